@@ -80,8 +80,8 @@ func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
 }
 
-// UseJournalsPlan connects to the cluster. Run then continues the plan in the journal.
-func (r *Apply) UseJournalsPlan(ctx context.Context) error {
+// UsePlanFromJournal connects to the cluster. Run then continues the plan in the journal.
+func (r *Apply) UsePlanFromJournal(ctx context.Context) error {
 	r.source = resumed
 	r.ws.scope = plans.Only() // approve checks the addresses of the plan
 	return r.ws.Connect(ctx)
@@ -107,7 +107,7 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 		o.Settings = &r.ws.Loaded.Desired.Apply
 	}
 	if r.rehearsal != nil {
-		r.openRehearsal()
+		r.prepareRehearsal()
 		o.Clock = r.rehearsal.clock
 		if r.request.Speed == 0 {
 			o.Foresee = r.rehearsal.box.UntilNextEvent

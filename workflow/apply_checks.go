@@ -28,7 +28,7 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 		r.ws.View.Resuming(p)
 	case saved:
 	}
-	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkCauses(), r.checkDeclared()); err != nil {
+	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
 		return err
 	}
 	return r.checkPolicies(live)
@@ -54,8 +54,8 @@ func (r *Apply) digestAsDeclared() string {
 	return plans.Digest(&p)
 }
 
-// checkCauses refuses a plan if the declarations that ask for it have errors now.
-func (r *Apply) checkCauses() error {
+// checkDeclarationErrors refuses a plan if the declarations that ask for it have errors now.
+func (r *Apply) checkDeclarationErrors() error {
 	var causes []plans.Address
 	for e := range r.Plan.Edits() {
 		causes = append(causes, e.Causes...)

@@ -51,8 +51,8 @@ func warning(code, summary, detail string, args ...any) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Summary: summary, Detail: fmt.Sprintf(detail, args...)}
 }
 
-// refusedPlan returns a plan that has only an error, by default one of git.
-func refusedPlan(ctx context.Context, ws *Workspace, err error) Planned {
+// failedPlan returns a plan that has only an error, by default one of git.
+func failedPlan(ctx context.Context, ws *Workspace, err error) Planned {
 	if ctx.Err() != nil {
 		err = diag.Interrupted()
 	}

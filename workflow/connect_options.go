@@ -27,8 +27,8 @@ type ConnectFlags struct {
 	Dial connection.DialFunc // replaces the machine's network and its proxy; nil except in tests
 }
 
-// NameCluster reports whether a command can connect without a configuration.
-func (f ConnectFlags) NameCluster() bool {
+// SpecifiesCluster reports whether a command can connect without a configuration.
+func (f ConnectFlags) SpecifiesCluster() bool {
 	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
 }
 

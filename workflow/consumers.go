@@ -13,7 +13,7 @@ import (
 // before it. It reads the plan from a file, or makes one if file is "". If the options name a cluster
 // and there is no configuration, the plan is nil.
 func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
-	onlyCluster := ws.Options.Connect.NameCluster() && !files.HasConfiguration(ws.Options.Dir)
+	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
 		p, seen := planTargets(ctx, ws, extraReads{})
 		if p.Errored {

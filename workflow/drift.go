@@ -27,13 +27,13 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 	}
 	unfinished, runs := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
-	r.ExcusePending(pendingKeys(ctx, ws, seen.snapshot, p.Scope), time.Now())
+	r.MarkPending(pendingKeys(ctx, ws, seen.snapshot, p.Scope), time.Now())
 	if seen.snapshot == nil {
 		return r, false
 	}
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
 	if runs {
-		r.ExcuseWorkOf(unfinished)
+		r.MarkInProgress(unfinished)
 	} else if unfinished != nil {
 		r.SuggestResume(unfinished)
 	}

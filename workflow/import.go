@@ -98,7 +98,7 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
 	exists := files.HasConfiguration(dir)
-	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.NameCluster()
+	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
 	switch {
 	case update && !exists:
 		return false, diag.Fail("No configuration to update in "+strconv.Quote(dir), "For a first import, leave out -update.")
@@ -185,12 +185,12 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	if err := ws.OpenJournal(ctx, nil); err != nil {
 		return nil, err
 	}
-	memory, err := ws.Journal.Read(ctx)
+	recorded, err := ws.Journal.Read(ctx)
 	if err != nil {
 		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")
 	}
-	return temporary.WithoutHolds(snap, memory.SortedSettings()), nil
+	return temporary.WithoutHolds(snap, recorded.SortedSettings()), nil
 }
 
 // newClusterBlock returns the block for the imported cluster. It connects as the options do.

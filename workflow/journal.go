@@ -133,17 +133,17 @@ func (ws *Workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (
 		return nil, false
 	}
 	holder, lockErr := ws.Journal.HeldBy(ctx) // first, so that a run that ends meanwhile does not seem to have stopped
-	memory, err := ws.Journal.Read(ctx)
+	recorded, err := ws.Journal.Read(ctx)
 	switch {
 	case err != nil:
 		snap.AddUnread(state.NewUnread(state.PartJournal, "", err))
 		return nil, false
-	case !memory.Unfinished():
+	case !recorded.Unfinished():
 		return nil, false
 	case lockErr != nil:
 		snap.AddUnread(state.NewUnread(state.PartLock, "", lockErr))
 		return nil, false
 	}
-	p, _ = memory.Begin.DecodePlan(ws.Journal.Name())
+	p, _ = recorded.Begin.DecodePlan(ws.Journal.Name())
 	return p, p != nil && holder != nil
 }

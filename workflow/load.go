@@ -133,7 +133,7 @@ func (ws *Workspace) LoadOptional() error {
 // LoadForCluster is LoadValid for commands that only need a cluster. If the options name it, they
 // work without a configuration.
 func (ws *Workspace) LoadForCluster() error {
-	if ws.Options.Connect.NameCluster() {
+	if ws.Options.Connect.SpecifiesCluster() {
 		return ws.LoadOptional()
 	}
 	return ws.LoadValid()

@@ -46,7 +46,7 @@ type Merge struct {
 func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Merge) {
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
-		return refusedPlan(ctx, ws, err), nil
+		return failedPlan(ctx, ws, err), nil
 	}
 	defer h.Close()
 	if len(merge.SharedErrors(ws.Loaded)) > 0 {
@@ -61,7 +61,7 @@ func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Me
 	}
 	p, err := m.decide(ctx, base, seen)
 	if err = errors.Join(err, h.Err()); err != nil {
-		return refusedPlan(ctx, ws, err), nil
+		return failedPlan(ctx, ws, err), nil
 	}
 	return seen.result(p), m
 }
@@ -176,17 +176,17 @@ func (m *Merge) RunOptions(o apply.Options) apply.Options {
 	return o
 }
 
-// Settle closes the keys of a plan that is applied, or records why they stay open. Its arguments
+// RecordResult closes the keys of a plan that is applied, or records why they stay open. Its arguments
 // are the results of Apply.Run.
-func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) error {
+func (m *Merge) RecordResult(ctx context.Context, result apply.Result, refused error) error {
 	if result.JournalLost {
 		return nil // the next run judges the keys again
 	}
-	memory, err := m.ws.Journal.Read(ctx)
+	recorded, err := m.ws.Journal.Read(ctx)
 	if err != nil {
 		return diag.Fail("Cannot read the journal", "%v", err)
 	}
-	cursor := memory.Cursors()[m.name]
+	cursor := recorded.Cursors()[m.name]
 	switch {
 	case refused != nil:
 		cursor = merge.Stopped(cursor, diag.FromError(refused, "").Summary)
@@ -198,8 +198,8 @@ func (m *Merge) Settle(ctx context.Context, result apply.Result, refused error) 
 	return m.ws.saveCursor(ctx, m.name, cursor)
 }
 
-// LeftOpen returns an error if this run leaves some of its own changes unapplied.
-func (m *Merge) LeftOpen(result apply.Result) error {
+// UnappliedError returns an error if this run leaves some of its own changes unapplied.
+func (m *Merge) UnappliedError(result apply.Result) error {
 	again := m.ws.Suggest("apply", "-changed")
 	own := m.Notes.Own()
 	lines := own.Lines()
@@ -220,11 +220,11 @@ func (m *Merge) LeftOpen(result apply.Result) error {
 	return diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
 }
 
-// CloseCopyingKeys closes the keys whose copies `cancel` has stopped, and returns them. The caller
+// DropCancelledChanges closes the keys whose copies `cancel` has stopped, and returns them. The caller
 // holds the lock.
-func (ws *Workspace) CloseCopyingKeys(ctx context.Context) (closed []plans.Key, err error) {
-	memory, err := ws.Journal.Read(ctx)
-	cursors := memory.Cursors()
+func (ws *Workspace) DropCancelledChanges(ctx context.Context) (closed []plans.Key, err error) {
+	recorded, err := ws.Journal.Read(ctx)
+	cursors := recorded.Cursors()
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		cursor, keys := merge.Cancelled(cursors[name])
 		if len(keys) == 0 {

@@ -126,7 +126,7 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 	if err != nil {
 		return ReadError(ctx, err)
 	}
-	memory, err := ws.Journal.Read(ctx)
+	recorded, err := ws.Journal.Read(ctx)
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
@@ -140,9 +140,9 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 		})
 	}
 	seen.client = ws.Client
-	seen.options.Ours = memory.HasMove
-	seen.options.OursInLogDir = memory.HasLogDirMove
-	seen.snapshot = temporary.WithoutHolds(snap, memory.SortedSettings())
+	seen.options.Ours = recorded.HasMove
+	seen.options.OursInLogDir = recorded.HasLogDirMove
+	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	return nil
 }
 

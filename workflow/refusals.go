@@ -42,7 +42,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	}
 	reasons := map[string]string{}
 	for topic, err := range refusals {
-		reasons[topic] = phrase.Safe(err.Error()) + "\n" + adviceFor(changeOf(p, topic), withoutBrokers[topic] == nil)
+		reasons[topic] = phrase.Safe(err.Error()) + "\n" + refusalAdvice(changeOf(p, topic), withoutBrokers[topic] == nil)
 	}
 	return reasons, noAnswer
 }
@@ -66,8 +66,8 @@ func changeOf(p *plans.Plan, topic string) *plans.Change {
 	return &p.Changes[at]
 }
 
-// adviceFor says what to do about a refused change.
-func adviceFor(change *plans.Change, onlyBrokersRefused bool) string {
+// refusalAdvice says what to do about a refused change.
+func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) string {
 	if onlyBrokersRefused {
 		return "They accept it without a choice of brokers. " + plans.HostedAdvice + "."
 	}
@@ -88,7 +88,7 @@ func trialOf(p *plans.Plan) (trial kafka.Trial) {
 			trial.Topics = append(trial.Topics, creationOf(change))
 		}
 		if n := change.Partitions; change.Action == plans.Update && n != nil {
-			add := state.NewPartitions{Topic: change.Topic, Count: int32(n.After), Assignments: newLists(change)}
+			add := state.NewPartitions{Topic: change.Topic, Count: int32(n.After), Assignments: newReplicaLists(change)}
 			trial.Partitions = append(trial.Partitions, add)
 		}
 		if change.Action == plans.Update && len(change.Config) > 0 {
@@ -98,8 +98,8 @@ func trialOf(p *plans.Plan) (trial kafka.Trial) {
 	return trial
 }
 
-// newLists returns the replicas of a change's new partitions.
-func newLists(change *plans.Change) (lists [][]state.BrokerID) {
+// newReplicaLists returns the replicas of a change's new partitions.
+func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	for _, a := range change.Assignments {
 		if len(a.Before) == 0 {
 			lists = append(lists, a.After)
@@ -116,7 +116,7 @@ func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 		b := snap.Broker(id)
 		return b == nil || !b.Alive || b.Cordoned
 	}
-	return slices.ContainsFunc(newLists(change), func(list []state.BrokerID) bool {
+	return slices.ContainsFunc(newReplicaLists(change), func(list []state.BrokerID) bool {
 		return slices.ContainsFunc(list, isClosed) || (first != nil && len(list) != len(first.Replicas))
 	})
 }
@@ -145,7 +145,7 @@ func asDiagnostics(err error) []diag.Diagnostic {
 func creationOf(change *plans.Change) state.NewTopic {
 	topic := state.NewTopic{
 		Name:              change.Topic,
-		Assignments:       newLists(change),
+		Assignments:       newReplicaLists(change),
 		Partitions:        int32(change.Partitions.After),
 		ReplicationFactor: int16(change.ReplicationFactor.After),
 		Config:            map[string]string{},

@@ -65,9 +65,9 @@ func (r *Apply) StartRehearsal() error {
 	return nil
 }
 
-// openRehearsal gives the embedded brokers links that are wide enough for the plan, unless
+// prepareRehearsal gives the embedded brokers links that are wide enough for the plan, unless
 // -link has set them, and says what the rehearsal assumes.
-func (r *Apply) openRehearsal() {
+func (r *Apply) prepareRehearsal() {
 	limits := r.Plan.Apply
 	rate := cmp.Or(r.ws.Options.Throttle, &limits.Throttle).BytesPerSecond
 	if limits.ThrottleSide == config.FollowerSide {

@@ -23,13 +23,13 @@ func Review(ctx context.Context, ws *Workspace, base string) Planned {
 	ws.Options.Config.Offline = true // see connectForReview
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
-		return refusedPlan(ctx, ws, err)
+		return failedPlan(ctx, ws, err)
 	}
 	defer h.Close()
 	r := &review{ws: ws, history: h, options: options, request: merge.PullRequest{Head: h.Latest}}
 	planned, err := r.plan(ctx, base)
 	if err = errors.Join(err, h.Err()); err != nil {
-		return refusedPlan(ctx, ws, err)
+		return failedPlan(ctx, ws, err)
 	}
 	return planned
 }
@@ -110,7 +110,7 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 		_, err := os.Stat(file)
 		return errors.Is(err, fs.ErrNotExist) && (isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name)
 	}
-	if isBroken || !base.IsEmpty() || r.ws.Options.Connect.NameCluster() {
+	if isBroken || !base.IsEmpty() || r.ws.Options.Connect.SpecifiesCluster() {
 		return false
 	}
 	dir, err := r.history.Find(ctx, base.Commit, "")

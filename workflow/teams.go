@@ -24,7 +24,7 @@ func leaveOutTeams(
 	if seen.snapshot == nil || len(d.Teams) == 0 {
 		return p
 	}
-	s := &separation{seen: seen, desired: d, objections: objections}
+	s := &teamFilter{seen: seen, desired: d, objections: objections}
 	rest := s.separate(ctx, p)
 	if rest == nil || len(rest.Steps) == 0 {
 		return p
@@ -46,13 +46,13 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 	if len(d.Teams) == 0 || !slices.ContainsFunc(p.Diagnostics, diag.IsGeneralError) {
 		return
 	}
-	if s := (&separation{seen: seen, desired: d, objections: errorsOf}); s.separate(ctx, p) != nil {
+	if s := (&teamFilter{seen: seen, desired: d, objections: errorsOf}); s.separate(ctx, p) != nil {
 		p.Diagnostics = slices.Concat(s.errors, slices.DeleteFunc(p.Diagnostics, isError))
 	}
 }
 
-// LeftOut returns an error if the plan of a run leaves out teams.
-func (r *Apply) LeftOut() error {
+// LeftOutError returns an error if the plan of a run leaves out teams.
+func (r *Apply) LeftOutError() error {
 	if r.Plan == nil || len(r.Plan.LeftOut) == 0 {
 		return nil
 	}
@@ -64,8 +64,8 @@ func isError(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError }
 
 func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnostics, isError) }
 
-// separation finds the teams without which a plan can be applied.
-type separation struct {
+// teamFilter finds the teams without which a plan can be applied.
+type teamFilter struct {
 	seen       observation // a copy, whose options can change
 	desired    *config.Desired
 	objections func(*plans.Plan) []diag.Diagnostic
@@ -76,9 +76,9 @@ type separation struct {
 
 // separate returns the plan without the teams that have errors. It returns nil if there are none, or
 // if errors remain.
-func (s *separation) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
+func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
-		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIn(s.teamOf(d)) })
+		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
 		if len(blamed) == 0 && len(s.objections(s.planOnly(ctx, nil))) == 0 {
 			blamed = s.errorsAlone(ctx, s.workByTeam(p))
 		}
@@ -99,15 +99,15 @@ func (s *separation) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 	return p
 }
 
-func (s *separation) teamOf(d diag.Diagnostic) string {
+func (s *teamFilter) teamOf(d diag.Diagnostic) string {
 	return plans.Address(d.Address).Team(s.desired)
 }
 
 // isIn reports whether a team is still in the plan. It is false for "".
-func (s *separation) isIn(team string) bool { return team != "" && !slices.Contains(s.teams, team) }
+func (s *teamFilter) isIncluded(team string) bool { return team != "" && !slices.Contains(s.teams, team) }
 
 // workByTeam returns, for each team, the addresses that a plan changes and the principals in its scope.
-func (s *separation) workByTeam(p *plans.Plan) (work [][]plans.Address) {
+func (s *teamFilter) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 	var all []plans.Address
 	for address := range p.Work() {
 		all = append(all, address)
@@ -121,7 +121,7 @@ func (s *separation) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 		byTeam[team] = append(byTeam[team], address)
 	}
 	for _, team := range s.desired.Teams {
-		if s.isIn(team.Name) && len(byTeam[team.Name]) > 0 {
+		if s.isIncluded(team.Name) && len(byTeam[team.Name]) > 0 {
 			work = append(work, byTeam[team.Name])
 		}
 	}
@@ -130,7 +130,7 @@ func (s *separation) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 
 // errorsAlone returns the errors of the teams whose work fails even alone, such as for a full disk or a
 // policy about the whole plan. Teams that fail only together, or with a drain, are not to blame.
-func (s *separation) errorsAlone(ctx context.Context, work [][]plans.Address) []diag.Diagnostic {
+func (s *teamFilter) errorsAlone(ctx context.Context, work [][]plans.Address) []diag.Diagnostic {
 	errs := s.objections(s.planOnly(ctx, slices.Concat(work...)))
 	switch half := len(work) / 2; {
 	case len(errs) == 0, len(work) == 0:
@@ -144,7 +144,7 @@ func (s *separation) errorsAlone(ctx context.Context, work [][]plans.Address) []
 	return errs
 }
 
-func (s *separation) planOnly(ctx context.Context, addresses []plans.Address) *plans.Plan {
+func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *plans.Plan {
 	alone := s.seen
 	alone.options.Targets = nil
 	return alone.plan(ctx, s.desired, plans.Only(addresses...))
@@ -152,7 +152,7 @@ func (s *separation) planOnly(ctx context.Context, addresses []plans.Address) *p
 
 // earlyRevocations returns an error for each ACL that must not go before a team that is left out has
 // changed its own: an ALLOW that the team's grant replaces, or a DENY that hides an ALLOW to revoke.
-func (s *separation) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic) {
+func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic) {
 	_, revocations := plans.ChangedACLs(rest.Access)
 	for _, a := range s.desired.Access(s.seen.snapshot.ACLs()) {
 		if !slices.Contains(s.teams, a.Team) {

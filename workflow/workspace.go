@@ -174,8 +174,8 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.View(snap), nil
 }
 
-// ClusterWords names the connected cluster for a question: `cluster "prod" (id "4L6g")`.
-func (ws *Workspace) ClusterWords() string {
+// DescribeCluster names the connected cluster for a question: `cluster "prod" (id "4L6g")`.
+func (ws *Workspace) DescribeCluster() string {
 	name, id := ws.Loaded.Desired.Cluster.Name, ws.Client.ClusterID()
 	if name == "" {
 		return fmt.Sprintf("cluster %q", id)

@@ -126,7 +126,7 @@ func (r *applyRun) prepare(file string) error {
 	c := r.c
 	switch {
 	case c.Bool("resume"):
-		return r.run.UseJournalsPlan(c.Context)
+		return r.run.UsePlanFromJournal(c.Context)
 	case file != "":
 		return r.run.UseSavedPlan(c.Context, file)
 	}
@@ -137,7 +137,7 @@ func (r *applyRun) prepare(file string) error {
 	if err != nil || r.run.Plan.Empty() || r.run.IsRehearsal() || c.Bool("auto-approve") {
 		return err
 	}
-	return confirm(c, "Apply this plan to "+r.ws.ClusterWords()+"?")
+	return confirm(c, "Apply this plan to "+r.ws.DescribeCluster()+"?")
 }
 
 // showNewPlan gives the run a plan that was just made, shows it, and checks it.

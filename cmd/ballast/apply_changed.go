@@ -33,20 +33,20 @@ func (r *applyRun) applyChanged() error {
 		o.Began = began
 		return r.run.Run(ctx, m.RunOptions(o))
 	})
-	unsettled := m.Settle(context.WithoutCancel(c.Context), result, refused)
+	recordErr := m.RecordResult(context.WithoutCancel(c.Context), result, refused)
 	if refused != nil { // nothing was written, but the keys are open now
-		return afterWrites(c, apply.ExitStopped, refused, unsettled, r.writeReport(result, refused))
+		return exitAfterWrites(c, apply.ExitStopped, refused, recordErr, r.writeReport(result, refused))
 	}
 	result.CanResume = false // -changed continues, and needs no plan from the journal
-	left := m.LeftOpen(result)
-	return afterWrites(c, result.Exit, r.printResult(result), unsettled, left, r.writeReport(result, left))
+	left := m.UnappliedError(result)
+	return exitAfterWrites(c, result.Exit, r.printResult(result), recordErr, left, r.writeReport(result, left))
 }
 
 // lock takes the journal's lock, and returns what earlier runs have left.
 func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
 	holder := workflow.Holder(r.c.Command.Name)
 	holder.Commit = commit
-	memory, err := apply.Lock(ctx, apply.Env{
+	recorded, err := apply.Lock(ctx, apply.Env{
 		Journal:     r.ws.Journal,
 		Events:      render.NewEvents(r.c.App.ErrWriter, eventOptions(r.c)).Event,
 		Holder:      holder,
@@ -55,7 +55,7 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	if ctx.Err() != nil {
 		return nil, diag.Interrupted()
 	}
-	return memory, err
+	return recorded, err
 }
 
 // checkChangedFlags refuses flags that would make -changed apply something else than git shows.

@@ -19,7 +19,7 @@ func (r *applyRun) end(result apply.Result) error {
 		result.CanResume = false
 		result.CanCancel = false
 	}
-	return afterWrites(r.c, result.Exit, r.writeReport(result, r.run.LeftOut()), r.printResult(result), r.run.LeftOut())
+	return exitAfterWrites(r.c, result.Exit, r.writeReport(result, r.run.LeftOutError()), r.printResult(result), r.run.LeftOutError())
 }
 
 // endRefused reports why nothing was written. Every refusal replaces the file of -report, which

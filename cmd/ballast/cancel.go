@@ -48,8 +48,8 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
-	closed, err := ws.CloseCopyingKeys(context.WithoutCancel(c.Context))
-	return afterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
+	closed, err := ws.DropCancelledChanges(context.WithoutCancel(c.Context))
+	return exitAfterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.
@@ -72,24 +72,24 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		}
 		return nil
 	}
-	memory, err := ws.Journal.Read(c.Context)
+	recorded, err := ws.Journal.Read(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
 	chosen := 0
 	for _, m := range moves {
-		if memory.HasMove(m.Topic, m.Partition) || c.Bool("all") {
+		if recorded.HasMove(m.Topic, m.Partition) || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(memory.HasMove(m.Topic, m.Partition)))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(recorded.HasMove(m.Topic, m.Partition)))
 	}
 	for _, m := range dirMoves {
-		ours := memory.HasLogDirMove(m.Request())
+		ours := recorded.HasLogDirMove(m.Request())
 		if ours || c.Bool("all") {
 			chosen++
 		}
 		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), ws.ClusterWords()))
+	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), ws.DescribeCluster()))
 }

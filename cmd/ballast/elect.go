@@ -58,7 +58,7 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	return afterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
+	return exitAfterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
 // confirmElections shows the partitions that other replicas lead and asks for
@@ -79,5 +79,5 @@ func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapsh
 		return len(electable), nil
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), ws.ClusterWords()))
+	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), ws.DescribeCluster()))
 }

@@ -27,7 +27,7 @@ func initCommand() *cli.Command {
 func runInit(c *cli.Context) error {
 	ws := newWorkspace(c, pathArgument(c))
 	var block config.Cluster
-	if flags := ws.Options.Connect; flags.NameCluster() {
+	if flags := ws.Options.Connect; flags.SpecifiesCluster() {
 		client, err := workflow.Dial(c.Context, flags, &config.Desired{})
 		if err != nil {
 			return err

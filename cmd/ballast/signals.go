@@ -65,9 +65,9 @@ func runInterruptibly[T any](
 	return result, err
 }
 
-// afterWrites prints the errors of a command that can have changed the cluster, and returns
+// exitAfterWrites prints the errors of a command that can have changed the cluster, and returns
 // its exit code. With errors that is 3, because 1 promises that nothing was written.
-func afterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
+func exitAfterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
 			printError(c.App, err)

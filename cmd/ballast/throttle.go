@@ -63,5 +63,5 @@ func clearThrottles(c *cli.Context, ws *workflow.Workspace) error {
 		return err
 	}
 	_, printErr := fmt.Fprintf(c.App.Writer, "Removed %s.\n", phrase.Count(len(removed), "throttle"))
-	return afterWrites(c, apply.ExitDone, err, printErr)
+	return exitAfterWrites(c, apply.ExitDone, err, printErr)
 }

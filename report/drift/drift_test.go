@@ -174,7 +174,7 @@ func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
 	// The same state occurs near the end of a run that raises the replication factor.
 	raise := p.Changes[0]
 	raise.ReplicationFactor = &plans.BeforeAfter{Before: 1, After: 3}
-	r.ExcuseWorkOf(&plans.Plan{Changes: []plans.Change{raise}})
+	r.MarkInProgress(&plans.Plan{Changes: []plans.Change{raise}})
 	if r.Drifted {
 		t.Errorf("the work of a running apply is drift: %+v", r.Durable)
 	}

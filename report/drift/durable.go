@@ -10,9 +10,9 @@ import (
 	"ballast/state"
 )
 
-// removedBy returns the differences that a plan removes. Those of drains, of the balance and inside
+// differencesOf returns the differences that a plan removes. Those of drains, of the balance and inside
 // of brokers are not listed by topic.
-func removedBy(p *plans.Plan) []Item {
+func differencesOf(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
 	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
 	valuesUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool {

@@ -70,8 +70,8 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 	return items
 }
 
-// SumUp replaces the temporary differences of a kind with one item, if more than limit topics have it.
-func SumUp(items []Item, limit int) []Item {
+// Summarize replaces the temporary differences of a kind with one item, if more than limit topics have it.
+func Summarize(items []Item, limit int) []Item {
 	items = slices.Clone(items)
 	for _, h := range healthKinds {
 		var topics, partitions int

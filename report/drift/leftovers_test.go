@@ -31,7 +31,7 @@ func TestWhichLeftoversAreDrift(t *testing.T) {
 		}
 		r := Make("test", &plans.Plan{}, s, d)
 		if c.applying {
-			r.ExcuseWorkOf(&plans.Plan{})
+			r.MarkInProgress(&plans.Plan{})
 		}
 		if r.Drifted != c.drifted {
 			t.Errorf("%s: drifted is %t, with %+v", name, r.Drifted, r.Leftovers)

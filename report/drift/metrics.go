@@ -20,7 +20,7 @@ const lastSuccess = "ballast_last_success_timestamp_seconds"
 // WriteMetrics writes the report in Prometheus' text format, for the node exporter. success is the
 // time of the last complete report, or the zero time. Unknown values have no sample.
 func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
-	m := metrics{registry: prometheus.NewRegistry(), cluster: label(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
+	m := metrics{registry: prometheus.NewRegistry(), cluster: sanitizeLabel(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
 	if !success.IsZero() {
 		m.gauge(lastSuccess, "Unix time of the last complete report.", float64(success.Unix()))
 	}
@@ -90,9 +90,9 @@ func (m metrics) addDrift(r *Report) {
 	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.", "team", "topic", "kind")
 	acls := m.vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.", "team", "principal", "kind")
 	for _, item := range r.Durable {
-		changes.WithLabelValues(item.Team, label(item.Topic), string(item.Kind)).Add(float64(max(1, item.Count)))
+		changes.WithLabelValues(item.Team, sanitizeLabel(item.Topic), string(item.Kind)).Add(float64(max(1, item.Count)))
 		if item.Principal != "" {
-			acls.WithLabelValues(item.Team, label(item.Principal), string(item.Kind)).Inc()
+			acls.WithLabelValues(item.Team, sanitizeLabel(item.Principal), string(item.Kind)).Inc()
 		}
 	}
 	undeclared := m.vector("ballast_topics_undeclared", "Topics that are neither declared nor expected, by team.", "team")
@@ -108,7 +108,7 @@ func (m metrics) addUnread(list []state.Unread) {
 		if _, ofBroker := u.Broker(); ofBroker {
 			broker = u.Name
 		}
-		unread.WithLabelValues(label(string(u.What)), label(string(u.Cause)), broker).Inc()
+		unread.WithLabelValues(sanitizeLabel(string(u.What)), sanitizeLabel(string(u.Cause)), broker).Inc()
 	}
 }
 
@@ -166,7 +166,7 @@ func (m metrics) addBrokers(brokers []Broker) {
 	networkIn := m.vector("ballast_broker_network_in_bytes_per_second", "Traffic from producers and leaders.", "broker", "rack")
 	networkOut := m.vector("ballast_broker_network_out_bytes_per_second", "Traffic to consumers and followers.", "broker", "rack")
 	for _, b := range brokers {
-		labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "rack": label(b.Rack)}
+		labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "rack": sanitizeLabel(b.Rack)}
 		replicas.With(labels).Set(float64(b.Replicas))
 		leaders.With(labels).Set(float64(b.Leaders))
 		bytes.With(labels).Set(float64(b.Bytes))
@@ -201,7 +201,7 @@ func (m metrics) addLogDirs(brokers []state.Broker) {
 	disk := m.vector("ballast_log_dir_disk_percent", "How full the log dir's disk is.", "broker", "path")
 	for _, b := range brokers {
 		for _, dir := range b.LogDirs {
-			labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "path": label(dir.Path)}
+			labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "path": sanitizeLabel(dir.Path)}
 			offline.With(labels).Set(oneIf(dir.Offline))
 			if !dir.Offline && dir.Usable.Known && dir.Total.Bytes > 0 {
 				used := dir.Total.Bytes - dir.Usable.Bytes
@@ -225,9 +225,9 @@ func LastSuccess(file []byte) time.Time {
 	return time.Time{}
 }
 
-// label returns a name as a metric label. It replaces characters that a terminal
+// sanitizeLabel returns a name as a metric label. It replaces characters that a terminal
 // interprets, since the cluster chooses these names.
-func label(name string) string {
+func sanitizeLabel(name string) string {
 	return strings.Map(func(r rune) rune {
 		if isControl(r) {
 			return unicode.ReplacementChar

@@ -18,8 +18,8 @@ type Pending struct {
 	Reason     string `json:"reason"`
 }
 
-// ExcusePending lists open keys as pending. The differences that they remove are not drift.
-func (r *Report) ExcusePending(open []journal.OpenKey, now time.Time) {
+// MarkPending lists open keys as pending. The differences that they remove are not drift.
+func (r *Report) MarkPending(open []journal.OpenKey, now time.Time) {
 	if len(open) == 0 {
 		return
 	}

@@ -116,7 +116,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		Leftovers: []Item{},
 		Brokers:   []Broker{},
 	}
-	for _, item := range removedBy(p) {
+	for _, item := range differencesOf(p) {
 		if item.isTemporary {
 			r.Transient = append(r.Transient, item)
 		} else {
@@ -130,7 +130,7 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 		r.Transient = append(r.Transient, imbalance(p)...)
 		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
 		r.Unmanaged = countUndeclared(s, d)
-		r.Brokers = loads(s, d)
+		r.Brokers = brokerLoads(s, d)
 		r.Failover = s.Failover(s, d.Sites.Of)
 		r.addLogDirs(p, s, d)
 		r.addUnread(s)
@@ -158,7 +158,7 @@ func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	}
 }
 
-func loads(s *state.Snapshot, d *config.Desired) []Broker {
+func brokerLoads(s *state.Snapshot, d *config.Desired) []Broker {
 	all := s.Loads()
 	network := s.NetworkUsage(s)
 	brokers := []Broker{}

@@ -7,10 +7,10 @@ import (
 	"ballast/plans"
 )
 
-// ExcuseWorkOf reports differences as temporary if the plan of a running apply removes them.
-func (r *Report) ExcuseWorkOf(running *plans.Plan) {
+// MarkInProgress reports differences as temporary if the plan of a running apply removes them.
+func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{}
-	work := &Report{Durable: removedBy(running)}
+	work := &Report{Durable: differencesOf(running)}
 	for _, move := range running.LogDirMoves {
 		work.Durable = append(work.Durable, Item{Kind: LogDirMove, Broker: &move.Broker})
 	}

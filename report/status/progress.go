@@ -54,7 +54,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 		progress.addRate(previous.Progress, rep.TakenAt.Sub(previous.TakenAt).Seconds())
 	}
 	rep.Progress = progress
-	rep.waitForSlowestCopy()
+	rep.accountForSlowestCopy()
 }
 
 // addMove counts a planned move. The topic is nil if the cluster does not show it.
@@ -93,9 +93,9 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
 }
 
-// waitForSlowestCopy keeps the time left of an apply from being below that of one of its copies.
+// accountForSlowestCopy keeps the time left of an apply from being below that of one of its copies.
 // The sum of all rates says nothing about a large partition that is copied alone in the end.
-func (rep *Report) waitForSlowestCopy() {
+func (rep *Report) accountForSlowestCopy() {
 	if rep.Progress == nil || rep.Progress.Left == nil {
 		return
 	}

@@ -15,7 +15,7 @@ func TestAnApplyTakesAtLeastAsLongAsItsSlowestCopy(t *testing.T) {
 			Progress: &Progress{Left: new(125.0)},
 			Moves:    []Move{{Ours: c.ours, Copies: []Copy{{}, {Left: &c.copy}}}},
 		}
-		rep.waitForSlowestCopy()
+		rep.accountForSlowestCopy()
 		if *rep.Progress.Left != c.want {
 			t.Errorf("%s: %g seconds left, want %g", name, *rep.Progress.Left, c.want)
 		}

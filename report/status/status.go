@@ -229,7 +229,7 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addMoves(snap, recorded, stored.replicas)
 	rep.addThrottles(snap, recorded)
 	rep.addBrokers(snap, stored.brokers)
-	rep.HeldMinISR = heldTopics(recorded)
+	rep.HeldMinISR = topicsWithLoweredMinISR(recorded)
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap, d)
 	rep.useDeclaredDisks(d)
@@ -259,7 +259,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	return recorded.WithFinishedSince(began)
 }
 
-func heldTopics(recorded *journal.State) (topics []string) {
+func topicsWithLoweredMinISR(recorded *journal.State) (topics []string) {
 	for _, s := range recorded.SortedSettings() {
 		if s.Name == state.MinISRConfig {
 			topics = append(topics, s.Resource().Name)

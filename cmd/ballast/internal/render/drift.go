@@ -28,7 +28,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
 		}
-		writeDifferences(t, "Temporary differences", drift.SumUp(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems)), layout.Dim)
+		writeDifferences(t, "Temporary differences", drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems)), layout.Dim)
 		writeUndeclared(t, r.Undeclared)
 		writeUndeclaredPrincipals(t, r.Principals)
 		t.Paragraph(layout.Bold, driftSummary(r))

@@ -21,8 +21,8 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
 		t.Line("%s: %s -> %s%s",
-			PartitionName(e.Topic, e.Partition), replicas(t, e.Before, e.After, "-",
-				layout.Red), replicas(t, e.After, e.Before, "+", layout.Green), why)
+			PartitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, "-",
+				layout.Red), replicaList(t, e.After, e.Before, "+", layout.Green), why)
 		t.Blank()
 		if e.Serves != "" {
 			t.Line("This change serves the balance of %s.", e.Serves.Words())

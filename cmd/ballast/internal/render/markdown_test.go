@@ -76,7 +76,7 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))
 	}
 	for i := range 40 {
-		long := strings.Repeat("<\u202e|", markdownWords)
+		long := strings.Repeat("<\u202e|", maxMessageLength)
 		if i == 0 {
 			long = strings.Repeat("<\u202e|", layout.MarkdownLimit/2) // longer than a whole comment
 		}

@@ -73,8 +73,8 @@ func noticeRank(d diag.Diagnostic) int {
 	return slices.Index(noticeWords, noticeWord(d))
 }
 
-// tone returns how severe a notice is. The result is also its CSS class.
-func tone(d diag.Diagnostic) string {
+// severityClass returns how severe a notice is. The result is also its CSS class.
+func severityClass(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
 		return "error"
@@ -88,10 +88,10 @@ func tone(d diag.Diagnostic) string {
 var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
 
 func noticeWord(d diag.Diagnostic) string {
-	if tone(d) == "warning" && diag.AffectsClients(d.Code) {
+	if severityClass(d) == "warning" && diag.AffectsClients(d.Code) {
 		return "Affects clients"
 	}
-	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[tone(d)]
+	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[severityClass(d)]
 }
 
 // minTopicsToMerge is the number of topics from which equal notices are shown as one.
@@ -158,7 +158,7 @@ func mergeKey(d diag.Diagnostic) string {
 
 // otherTopicNames names the other topics of a notice. Those that lose data are never left out.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	return layout.Options{Full: tone(d) == "loss"}.List(CollapseSequences(topics))
+	return layout.Options{Full: severityClass(d) == "loss"}.List(CollapseSequences(topics))
 }
 
 // writeNotice writes an error or a warning with its place and what to do.

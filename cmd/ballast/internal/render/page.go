@@ -30,7 +30,7 @@ var pageStyle template.CSS
 var pageScript template.JS
 
 var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
-	"tone":  tone,
+	"tone":  severityClass,
 	"word":  noticeWord,
 	"split": strings.Split,
 }).Parse(pageHTML))

@@ -63,7 +63,7 @@ func groupChanges(sorted []plans.Change) [][]plans.Change {
 			single++
 			return strconv.Itoa(single)
 		}
-		return kindOf(c)
+		return similarityKey(c)
 	})
 }
 
@@ -113,8 +113,8 @@ func changeRank(c plans.Change) int {
 	return 5
 }
 
-// symbols mark actions as Terraform does.
-var symbols = map[plans.Action]struct {
+// actionStyles mark actions as Terraform does.
+var actionStyles = map[plans.Action]struct {
 	sign   string
 	colour layout.Style
 	verb   string
@@ -124,9 +124,9 @@ var symbols = map[plans.Action]struct {
 	plans.Delete: {sign: "-", colour: layout.Red, verb: "will be deleted"},
 }
 
-// kindOf is equal for changes that are shown as one, such as topics that get the same
+// similarityKey is equal for changes that are shown as one, such as topics that get the same
 // configs.
-func kindOf(c plans.Change) string {
+func similarityKey(c plans.Change) string {
 	if slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 }) {
 		return fmt.Sprint(c.Action, valueWords(c), "copies")
 	}
@@ -184,9 +184,9 @@ func changeWords(alike ...plans.Change) string {
 	return words
 }
 
-// settings returns the names and values of what a change sets. Values of configs have
+// changedSettings returns the names and values of what a change sets. Values of configs have
 // the old one, too.
-func settings(c plans.Change) (out [][2]string) {
+func changedSettings(c plans.Change) (out [][2]string) {
 	add := func(name, value string) { out = append(out, [2]string{name, value}) }
 	if c.Partitions != nil {
 		add("partitions", numberChange(c.Action, c.Partitions))
@@ -214,7 +214,7 @@ func numberChange(action plans.Action, n *plans.BeforeAfter) string {
 
 // valueWords describes each setting that a change sets.
 func valueWords(c plans.Change) (parts []string) {
-	for _, s := range settings(c) {
+	for _, s := range changedSettings(c) {
 		parts = append(parts, s[0]+" "+s[1])
 	}
 	return parts

@@ -18,8 +18,8 @@ import (
 
 // This file has what a plan costs.
 
-// facts returns the lines below a plan: its steps, its cost, and its effect on failover.
-func facts(p *plans.Plan) (out []layout.Fact) {
+// costFacts returns the lines below a plan: its steps, its cost, and its effect on failover.
+func costFacts(p *plans.Plan) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
 		if len(negligibleMeasures(p.Balance)) > 0 {
 			return []layout.Fact{{Label: "Balance", Text: balanceWords(p.Balance)}}
@@ -114,8 +114,8 @@ func subjectOf(s plans.Step) (noun, name string) {
 	return noun, name
 }
 
-// toCopy returns how much a plan copies, as far as sizes are known.
-func toCopy(p *plans.Plan) string {
+// copySizeWords returns how much a plan copies, as far as sizes are known.
+func copySizeWords(p *plans.Plan) string {
 	switch {
 	case p.Estimate.UnknownSizes > 0 && p.Summary.BytesToCopy == 0:
 		return "of unknown size"
@@ -155,7 +155,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 // the balance block adds nothing.
 func copiesWords(p *plans.Plan) string {
 	copies := p.Optimality.ReplicaCopies
-	words := phrase.Count(copies.Planned, "replica") + " (" + toCopy(p) + ")"
+	words := phrase.Count(copies.Planned, "replica") + " (" + copySizeWords(p) + ")"
 	switch {
 	case p.Balance == nil || p.Balance.Copies == 0:
 		return words + lowerBoundWords(copies)

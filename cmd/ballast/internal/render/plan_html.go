@@ -20,12 +20,12 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
 		Taken:   Timestamp(p.Cluster.TakenAt),
 		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + QuoteIfNeeded(p.Cluster.ID),
-		Facts:   facts(p),
+		Facts:   costFacts(p),
 		Notices: notices(p),
 		Access:  accessTable(p),
 	}
 	if len(v.Notices) > 0 {
-		v.Tone = tone(v.Notices[0])
+		v.Tone = severityClass(v.Notices[0])
 	}
 	if (revokesAccess(p) || valuesLoseData(p)) && !p.Errored {
 		v.Tone = "loss"
@@ -50,7 +50,7 @@ func planTiles(p *plans.Plan) (tiles []layout.Fact) {
 	add(s.TopicsCreate > 0, "to create", phrase.Count(s.TopicsCreate, "topic"))
 	add(s.TopicsUpdate > 0, "to change", phrase.Count(s.TopicsUpdate, "topic"))
 	add(s.TopicsDelete > 0, "to delete", phrase.Count(s.TopicsDelete, "topic"))
-	add(s.BytesToCopy > 0 || p.Estimate.UnknownSizes > 0, "to copy", toCopy(p))
+	add(s.BytesToCopy > 0 || p.Estimate.UnknownSizes > 0, "to copy", copySizeWords(p))
 	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+Seconds(p.Estimate.Seconds))
 	return tiles
 }
@@ -71,7 +71,7 @@ func planData(p *plans.Plan) *pageData {
 	}
 	d := newPageData("before", "after", list)
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
-		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: settings(c)}
+		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: changedSettings(c)}
 		for _, r := range c.Risks {
 			if !r.Ignored {
 				t.Notices = append(t.Notices, topicNotice{Loss: diag.IsLoss(r.Code), Text: r.Message})

@@ -17,9 +17,9 @@ import (
 
 // How much a comment has before its details, which is about one screen.
 const (
-	markdownNotices = 12
-	markdownGroups  = 12
-	markdownWords   = 400 // characters of a message
+	markdownNotices  = 12
+	markdownGroups   = 12
+	maxMessageLength = 400 // characters of a message
 
 	markdownDiffBytes = 20_000 // the limit for the diff of changed blocks
 	markdownHeadBytes = 40_000 // after which no warning or row is added
@@ -32,7 +32,7 @@ const (
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
 	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name)) // two labels can share an id
-	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(title(p)))
+	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.review(p)
 	if p.Cluster.TakenAt == "" { // the cluster was not read
 		b.line("%s.\n", truncateMessage(Summary(p)))
@@ -57,7 +57,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		layout.Code(p.Config.Digest),
 		truncateMessage(layout.Options{}.List(p.Config.Files)),
 	})
-	foot += age(p.Cluster.TakenAt, now)
+	foot += ageLine(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.folded {
 		rest := *p // without what is shown above
 		rest.Review = nil
@@ -130,8 +130,8 @@ func (b *markdown) overview(groups [][]plans.Change) {
 // which can be zero.
 func truncateMessage(message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
-	if len(text) > markdownWords {
-		return string(text[:markdownWords-2]) + " …"
+	if len(text) > maxMessageLength {
+		return string(text[:maxMessageLength-2]) + " …"
 	}
 	return string(text)
 }
@@ -140,7 +140,7 @@ func truncateMessage(message string) string {
 // Leave this line out to compare two comments.
 const AgeLine = "<sub>Age of the state: "
 
-func age(takenAt string, now time.Time) string {
+func ageLine(takenAt string, now time.Time) string {
 	taken, err := time.Parse(time.RFC3339Nano, takenAt)
 	if err != nil || taken.IsZero() {
 		return ""

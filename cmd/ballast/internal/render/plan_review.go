@@ -91,8 +91,8 @@ func writeReview(t *layout.Writer, p *plans.Plan) {
 	writeReviewedKeys(t, p)
 }
 
-// title names the causes of a plan and what they cost: "drain broker 12, 1.5 TB, about 3h35m".
-func title(p *plans.Plan) string {
+// planTitle names the causes of a plan and what they cost: "drain broker 12, 1.5 TB, about 3h35m".
+func planTitle(p *plans.Plan) string {
 	var parts []string
 	keys := p.ReviewedKeys()
 	if p.Errored {

@@ -28,7 +28,7 @@ func clusterWords(c plans.Cluster) string {
 
 // heading returns the title of a plan as a heading.
 func heading(p *plans.Plan) string {
-	words := layout.OneLine(title(p))
+	words := layout.OneLine(planTitle(p))
 	return strings.ToUpper(words[:1]) + words[1:] // it begins with a word of ours
 }
 
@@ -59,7 +59,7 @@ func Summary(p *plans.Plan) string {
 	}
 	n := map[string]int{}
 	for _, d := range notices(p) {
-		n[tone(d)]++
+		n[severityClass(d)]++
 	}
 	if n["warning"] > 0 && !p.Empty() {
 		line += " Read the " + strings.TrimPrefix(phrase.Count(n["warning"], "warning"), "1 ") + " first."
@@ -88,7 +88,7 @@ func Changes(p *plans.Plan) string {
 			}
 		}
 	}
-	does := append(NonEmpty(CountIfAny("deletes data of %s", len(losing), "topic")), workWords(s, " ("+toCopy(p)+")")...)
+	does := append(NonEmpty(CountIfAny("deletes data of %s", len(losing), "topic")), workWords(s, " ("+copySizeWords(p)+")")...)
 	does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
 	does = append(does, logDirWork(p)...)
 	for _, b := range p.Brokers {

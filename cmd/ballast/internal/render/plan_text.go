@@ -55,7 +55,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)
 			t.Tables(planLogDirs(p))
-			t.Facts(facts(p))
+			t.Facts(costFacts(p))
 		}
 		if words := outsideWords(p); words != "" {
 			t.Advice("", words)
@@ -90,7 +90,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 	shown := 0
 	folds := len(list) > layout.FoldTopics
 	for _, c := range list {
-		kind := kindOf(c)
+		kind := similarityKey(c)
 		alike[kind]++
 		isExample := alike[kind] <= layout.FoldSimilar && shown < layout.FoldTopics
 		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
@@ -101,7 +101,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 			rest = append(rest, c)
 		}
 	}
-	groups := lists.GroupBy(rest, kindOf)
+	groups := lists.GroupBy(rest, similarityKey)
 	for i, g := range groups {
 		if i == layout.FoldKinds {
 			t.Line("  … %s; -full shows all", moreTopics(slices.Concat(groups[i:]...)))
@@ -119,7 +119,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 
 // writeHeading says what happens to a topic, or to several that change alike.
 func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
-	s := symbols[alike[0].Action]
+	s := actionStyles[alike[0].Action]
 	topics := "topic " + strconv.Quote(alike[0].Topic)
 	if len(alike) > 1 {
 		topics = phrase.Count(len(alike), "topic")
@@ -146,7 +146,7 @@ func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
 		return
 	}
 	values := layout.NewTable(layout.Left(""), layout.Left(""))
-	for _, s := range settings(c) {
+	for _, s := range changedSettings(c) {
 		values.Add(s[0], s[1])
 	}
 	t.Table("      ", values)
@@ -163,15 +163,15 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	before := make([]layout.Raw, n)
 	longest := 0
 	for i, a := range shown {
-		before[i] = replicas(t, a.Before, a.After, "-", layout.Red)
+		before[i] = replicaList(t, a.Before, a.After, "-", layout.Red)
 		longest = max(longest, layout.Width(string(before[i])))
 	}
 	rows := layout.NewTable(layout.Right(""), layout.Left(""), layout.Left(""))
 	for i, a := range shown {
-		lists := "new " + replicas(t, a.After, nil, "", layout.Plain)
+		lists := "new " + replicaList(t, a.After, nil, "", layout.Plain)
 		if len(a.Before) > 0 {
 			padding := strings.Repeat(" ", longest-layout.Width(string(before[i])))
-			lists = before[i] + layout.Raw(padding) + " -> " + replicas(t, a.After, a.Before, "+", layout.Green)
+			lists = before[i] + layout.Raw(padding) + " -> " + replicaList(t, a.After, a.Before, "+", layout.Green)
 		}
 		rows.Add(a.Partition, lists, t.Paint(layout.Dim, assignmentWords(c, a)))
 	}
@@ -181,8 +181,8 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 }
 
-// replicas writes a list with a sign before each broker that the other lacks.
-func replicas(t *layout.Writer, list, other []state.BrokerID, sign string, colour layout.Style) layout.Raw {
+// replicaList writes a list with a sign before each broker that the other lacks.
+func replicaList(t *layout.Writer, list, other []state.BrokerID, sign string, colour layout.Style) layout.Raw {
 	parts := make([]string, len(list))
 	for i, id := range list {
 		parts[i] = strconv.Itoa(int(id))

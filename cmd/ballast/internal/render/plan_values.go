@@ -23,8 +23,8 @@ func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
 	return before + " -> " + after
 }
 
-// heirWords says what an edit does to topics, or returns "".
-func heirWords(v *plans.ValueEdit) string {
+// inheritanceWords says what an edit does to topics, or returns "".
+func inheritanceWords(v *plans.ValueEdit) string {
 	if len(v.Losses) > 0 {
 		return "deletes " + v.LossWords()
 	} else if len(v.Topics) > 0 {
@@ -39,7 +39,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 	n := t.ShownCount(len(list), layout.FoldTopics)
 	for i := range list[:n] {
 		c := &list[i]
-		s := symbols[plans.Update]
+		s := actionStyles[plans.Update]
 		t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, c.Entity.Words()), s.verb,
 			t.Paint(layout.Dim, sourceSuffix(c.Source.File, c.Source.Line)))
 		for j := range c.Values {
@@ -73,7 +73,7 @@ func (b *markdown) values(p *plans.Plan) {
 		}
 		for j := range c.Values {
 			v := &c.Values[j]
-			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), heirWords(v)), "; ")
+			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), inheritanceWords(v)), "; ")
 			b.line("- **%s:** %s", truncateMessage(c.Entity.Words()), truncateMessage(words))
 		}
 	}
@@ -90,7 +90,7 @@ func valueTable(p *plans.Plan) []layout.TitledTable {
 	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("topics"))
 	for e := range p.Edits() {
 		if e.Values != nil {
-			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), heirWords(e.Value))
+			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), inheritanceWords(e.Value))
 		}
 	}
 	return []layout.TitledTable{{Title: "Values", Table: rows}}

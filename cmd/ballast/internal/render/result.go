@@ -111,8 +111,8 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	}
 	writeHeldMinISR(t, r.HeldMinISR)
 	writeNotStarted(t, r.Left)
-	writeUndone(t, "Postponed", r.Deferred, shown)
-	writeUndone(t, "Failed", r.Failed, shown)
+	writeNotDone(t, "Postponed", r.Deferred, shown)
+	writeNotDone(t, "Failed", r.Failed, shown)
 	writeNextCommands(t, r)
 }
 
@@ -155,7 +155,7 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 // more than a few are only counted.
 func writeNotStarted(t *layout.Writer, items []apply.Left) {
 	if t.ShownCount(len(items), layout.FoldSimilar) == len(items) {
-		writeUndone(t, "Not started", items, nil)
+		writeNotDone(t, "Not started", items, nil)
 		return
 	}
 	var counts []string
@@ -183,15 +183,15 @@ var taskNouns = map[plans.Kind]string{
 	plans.DeleteTopic:   "topic deletion",
 }
 
-// writeUndone writes parts of a plan that were not done, and why, unless that is already shown.
-func writeUndone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
+// writeNotDone writes parts of a plan that were not done, and why, unless that is already shown.
+func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
 	if len(items) == 0 {
 		return
 	}
 	t.Line("  %s:", title)
 	n := t.ShownCount(len(items), layout.FoldItems)
 	for _, l := range items[:n] {
-		line := undoneWords(t, l)
+		line := notDoneWords(t, l)
 		if l.Why != "" && !shown[l.Why] {
 			line += ": " + t.CompleteAdvice(l.Why)
 		}
@@ -200,7 +200,7 @@ func writeUndone(t *layout.Writer, title string, items []apply.Left, shown map[s
 	t.Folded("    ", len(items)-n, "item")
 }
 
-func undoneWords(t *layout.Writer, l apply.Left) string {
+func notDoneWords(t *layout.Writer, l apply.Left) string {
 	names := make([]string, len(l.Partitions))
 	for i, p := range l.Partitions {
 		names[i] = PartitionName(l.Topic, p)
@@ -237,7 +237,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 				" another preferred leader than before, because another tool started the move.")
 		}
 		writeHeldMinISR(t, r.HeldMinISR)
-		writeUndone(t, "Not cancelled", r.Refused, nil)
+		writeNotDone(t, "Not cancelled", r.Refused, nil)
 		writeReason(t, r.Reason)
 	})
 }
@@ -246,7 +246,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
-		writeUndone(t, "Not elected", r.Left, nil)
+		writeNotDone(t, "Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
 			t.Wrapped("", "Start the brokers that are down, wait until their replicas are in sync, "+
 				"and run `"+t.Complete(phrase.ElectCommand)+"` again.")

@@ -222,7 +222,7 @@ func writeMoves(t *layout.Writer, moves []status.Move) {
 		name := PartitionName(m.Topic, m.Partition)
 		change := MoveChange(m.Adding, m.Removing)
 		for _, c := range m.Copies {
-			rows.Add(name, change, int32(c.Broker), copied(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
+			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
 			name = ""
 			change = ""
 		}
@@ -245,7 +245,7 @@ func hasIdleCopy(m status.Move) bool {
 	})
 }
 
-func copied(c status.Copy) string {
+func copiedWords(c status.Copy) string {
 	switch {
 	case !c.Alive:
 		return "broker is down"

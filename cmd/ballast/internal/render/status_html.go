@@ -36,7 +36,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 	}
 	if len(v.Notices) > 0 {
 		v.Verdict = v.Notices[0].Summary
-		v.Tone = tone(v.Notices[0])
+		v.Tone = severityClass(v.Notices[0])
 	}
 	if len(d.Throttles) > 0 {
 		v.Tables = append(v.Tables, layout.TitledTable{Title: "Throttles", Table: throttleTable(layout.Options{}, d.Throttles)})
