@@ -11,40 +11,48 @@ import (
 	"ballast/state/sandbox"
 )
 
-// ApplyRequest is what an apply needs besides the options of its workspace.
+// ApplyRequest has the settings of an apply that are not part of the workspace's Options.
 type ApplyRequest struct {
-	ExpectDigest string  // the only plan that can be applied, or ""
-	Speed        float64 // a rehearsal's speed as a multiple of real time; 0 for as fast as possible
-	Link         int64   // bytes per second of each link in a rehearsal; 0 for one that is wide enough
+	// ExpectDigest is the digest that the plan must have. If it is "", any plan is accepted.
+	ExpectDigest string
+	// Speed is how many times faster than real time a rehearsal runs. 0 means as fast as possible.
+	Speed float64
+	// Link is the network bandwidth of each broker in a rehearsal, in bytes per second. With 0, the rehearsal
+	// chooses one that does not limit the plan.
+	Link int64
 
-	Execute      func(context.Context, apply.Options) (apply.Result, error) // apply.Run
-	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)            // sandbox.Start
+	// Execute and StartCluster are apply.Run and sandbox.Start, unless a test wraps them.
+	Execute      func(context.Context, apply.Options) (apply.Result, error)
+	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)
 }
 
-// Apply is one run that changes a cluster. Give it a plan with UseNewPlan, UseSavedPlan or
-// UseJournalsPlan, then call Run.
+// Apply is one run that changes a cluster. Give it a plan with UseNewPlan, UseSavedPlan or UsePlanFromJournal.
+// Then call UseJournal and Run.
 type Apply struct {
-	Plan *plans.Plan // for a resumed run, it is nil until Run has read the journal
+	// Plan is the plan to apply. For a resumed run, it is nil until Run has read the journal.
+	Plan *plans.Plan
 
-	ws        *Workspace
-	request   ApplyRequest
-	source    source
-	rehearsal *rehearsal // nil for a live cluster
+	ws      *Workspace
+	request ApplyRequest
+	source  source
+	// rehearsal is nil if the run changes a live cluster.
+	rehearsal *rehearsal
 }
 
-// NewApply returns a run on the cluster of a workspace. Close the workspace first, and then the run.
+// NewApply returns a run on the cluster of a workspace. Close the workspace before the run, because its client
+// can be connected to the run's embedded cluster.
 func NewApply(ws *Workspace, request ApplyRequest) *Apply { return &Apply{ws: ws, request: request} }
 
 // source is where the plan of a run comes from.
 type source int
 
 const (
-	planned source = iota + 1 // made by this process
-	saved                     // read from a file
-	resumed                   // read from the journal
+	planned source = iota + 1 // This process has made the plan.
+	saved                     // The plan comes from a file.
+	resumed                   // The plan comes from the journal.
 )
 
-// Close ends a rehearsal.
+// Close stops the embedded cluster of a rehearsal, if there is one.
 func (r *Apply) Close() {
 	if r.rehearsal != nil {
 		r.rehearsal.close()
@@ -61,10 +69,11 @@ func (r *Apply) UseNewPlan(p *plans.Plan) {
 	r.Plan = p
 }
 
-// UseSavedPlan reads and checks a saved plan, and opens its cluster and its journal.
+// UseSavedPlan reads and checks a plan file, and connects to the cluster. It also selects the journal that the
+// plan names. Errors in the configuration matter only if they concern the plan, which Run checks.
 func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	r.source = saved
-	r.ws.scope = plans.Only() // approve checks the addresses of the plan
+	r.ws.scope = plans.Only()
 	if r.Plan, err = files.ReadPlan(file); err != nil {
 		return err
 	}
@@ -80,15 +89,15 @@ func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
 }
 
-// UsePlanFromJournal connects to the cluster. Run then continues the plan in the journal.
+// UsePlanFromJournal connects to the cluster, so that Run can resume the plan in the journal. Errors in the
+// configuration matter only if they concern that plan, which Run checks.
 func (r *Apply) UsePlanFromJournal(ctx context.Context) error {
 	r.source = resumed
-	r.ws.scope = plans.Only() // approve checks the addresses of the plan
+	r.ws.scope = plans.Only()
 	return r.ws.Connect(ctx)
 }
 
-// UseJournal opens the journal that the run writes to. That of a saved plan or a rehearsal can
-// differ from the configuration's.
+// UseJournal opens the journal that the run writes to. A rehearsal gets a temporary one.
 func (r *Apply) UseJournal(ctx context.Context) error {
 	if r.rehearsal != nil {
 		return r.ws.openLocalJournal(r.rehearsal.dir)
@@ -96,8 +105,8 @@ func (r *Apply) UseJournal(ctx context.Context) error {
 	return r.ws.OpenJournal(ctx, r.Plan)
 }
 
-// Run applies the plan. It fills in those of the options that follow from the plan and the
-// configuration. An error means that nothing was written.
+// Run applies the plan. It completes o with the options that follow from the plan and the configuration. An
+// error means that nothing was written.
 func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) {
 	o.Plan = r.Plan
 	o.Approve = r.approve
@@ -118,7 +127,8 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 	}
 	result, err := r.request.Execute(ctx, o)
 	if err == nil && result.Exit == apply.ExitDone {
-		r.ws.Client.AwaitAgreement(ctx, changedTopics(r.Plan)) // so that a plan made now has no changes
+		// Brokers learn of changes one after another. Without this wait, the next plan could show them again.
+		r.ws.Client.AwaitAgreement(ctx, changedTopics(r.Plan))
 	}
 	return result, err
 }

@@ -14,16 +14,17 @@ import (
 	"ballast/state"
 )
 
-// This file has the checks of a plan that need the flags or the configuration. The preflight of
-// package apply calls approve, and has all other checks.
+// This file has the checks of a plan that need the flags or the configuration. All other checks are in the
+// preflight of package apply, which calls approve before the first write.
 
-// approve checks a plan against the current configuration. A saved plan can be older, and
-// anyone with access to the journal could have written the plan in it.
+// approve checks a plan against the current configuration. A saved plan can be older than the configuration,
+// and a resumed plan could come from anyone with write access to the journal.
 func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 	r.Plan = p
 	switch r.source {
 	case planned:
-		return nil // this process has just made it from the configuration
+		// This process has just made the plan from the configuration.
+		return nil
 	case resumed:
 		r.ws.View.Resuming(p)
 	case saved:
@@ -34,8 +35,8 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 	return r.checkPolicies(live)
 }
 
-// CheckPlan refuses an unexpected plan, one with errors, and one that deletes records
-// without consent.
+// CheckPlan refuses a plan that does not have the expected digest, has errors, or deletes records without
+// consent.
 func (r *Apply) CheckPlan() error {
 	p := r.Plan
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
@@ -46,15 +47,15 @@ func (r *Apply) CheckPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// digestAsDeclared returns the digest that `ballast plan` shows for the same plan. It does not
-// know a throttle that the options of this run have set.
+// digestAsDeclared returns the digest that the plan would have without the flag -throttle. `ballast plan` has
+// no such flag, so this is the digest that a reviewer has seen.
 func (r *Apply) digestAsDeclared() string {
 	p := *r.Plan
 	p.Apply.Throttle = *cmp.Or(r.ws.declaredThrottle, &p.Apply.Throttle)
 	return plans.Digest(&p)
 }
 
-// checkDeclarationErrors refuses a plan if the declarations that ask for it have errors now.
+// checkDeclarationErrors refuses a plan if the blocks that caused its changes have errors now.
 func (r *Apply) checkDeclarationErrors() error {
 	var causes []plans.Address
 	for e := range r.Plan.Edits() {
@@ -68,9 +69,9 @@ func (r *Apply) checkDeclarationErrors() error {
 	return diag.Fail("The configuration of this plan has errors", "Nothing was written. Correct them, and run the command again.")
 }
 
-// checkDeclared refuses a journal's plan that does what the configuration does not ask for.
-// Otherwise anyone who can write to a shared journal could change topics. A saved plan can
-// differ from the configuration, unless that has withdrawn its consent to a loss of records.
+// checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
+// anyone who can write to a shared journal could change topics. A saved plan can differ from the
+// configuration, so only its changes that delete records are checked.
 func (r *Apply) checkDeclared() error {
 	d := r.ws.Loaded.Desired
 	if len(d.Files) == 0 {
@@ -93,7 +94,7 @@ func (r *Apply) checkDeclared() error {
 	return nil
 }
 
-// checkPolicies evaluates the current policies for a saved plan, which can be older.
+// checkPolicies evaluates the current policies for a saved or resumed plan, which can be older than they are.
 func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 	if len(r.ws.Loaded.Desired.Policies) == 0 || r.Plan.Empty() {
 		return nil
@@ -107,9 +108,8 @@ func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 	return nil
 }
 
-// useJournalOfPlan uses the journal that a saved plan names, with or without a
-// configuration. If both name one, they must agree: runs with different locks would
-// not see each other.
+// useJournalOfPlan selects the journal that a saved plan names. If there is a configuration, it must name the
+// same journal, because runs with different journals do not lock each other out.
 func (r *Apply) useJournalOfPlan() error {
 	ofPlan := r.Plan.Journal
 	declared := &r.ws.Loaded.Desired.Journal
@@ -131,7 +131,7 @@ func describeJournal(j config.Journal) string {
 	return "a local file"
 }
 
-// PlanAgain returns the command that makes the plan again, and saves it to a file.
+// PlanAgain returns the command line that makes a new plan with the same scope and saves it to file.
 func (r *Apply) PlanAgain(file string) string {
 	var flags []string
 	if r.Plan.Review != nil {

@@ -10,8 +10,9 @@ import (
 	"ballast/report/check"
 )
 
-// Check checks the cluster once, or for up to some time until it passes twice in a row. Brokers
-// learn of a change one after another, and the next command may ask a slower one.
+// Check reads the cluster and returns the report of `ballast check`. If wait is above 0, it repeats that for
+// up to this time, until the check passes twice in a row. One pass is not enough: brokers learn of a change
+// one after another, and the next command could ask a slower broker.
 func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.LoadForCluster(); err != nil {
 		return nil, err
@@ -40,15 +41,16 @@ func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Durat
 		}
 		passedBefore = passed
 
-		pause := max(time.Second, time.Since(began)) // a large cluster is read less often
+		// A cluster that takes long to read gets longer pauses.
+		pause := max(time.Second, time.Since(began))
 		if (apply.WallClock{}).Sleep(ctx, min(pause, time.Until(deadline))) != nil {
 			return nil, diag.Interrupted()
 		}
 	}
 }
 
-// checkObstacle returns the first reason why a check has not passed, if any, and whether
-// waiting can help. It can help without a connection: the bootstrap broker may be restarting.
+// checkObstacle returns the first reason why a check has failed, or "", and reports whether waiting can help.
+// A failed connection is temporary, because the bootstrap broker can be restarting.
 func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary bool) {
 	switch {
 	case err != nil:

@@ -18,10 +18,13 @@ import (
 	"ballast/state"
 )
 
-// This file decides which commits a review and a merge compare: the head, and the last applied one.
+// This file chooses the two commits that a review or a merge compares: the head, which is checked out, and the
+// last applied commit. The journal records the last applied commit and the pending changes in a
+// journal.Cursor. It has one cursor for each label of a cluster block.
 
-// loadHead is loadForPlan for the configuration in the commit that is checked out. Errors of single
-// teams, topics and principals are not in the options. Unless there is an error, close the History.
+// loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
+// planner's options. The options leave out errors of single teams, topics and principals, which package merge
+// handles. If err is nil, the caller must close the History.
 func loadHead(ctx context.Context, ws *Workspace) (h *git.History, options planner.Options, err error) {
 	ws.Loaded = config.Empty()
 	checkout, err := git.Open(ctx, ws.Options.Dir)
@@ -40,7 +43,8 @@ func loadHead(ctx context.Context, ws *Workspace) (h *git.History, options plann
 	if ws.Loaded.Desired != nil {
 		options.ConfigDiagnostics = slices.DeleteFunc(options.ConfigDiagnostics, merge.IsIsolated)
 	}
-	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 { // a team can make git fail here
+	// The error is ignored, because the files of one team can make git fail here.
+	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 {
 		options.ConfigDiagnostics = append(options.ConfigDiagnostics, warning("uncommitted_changes", "Uncommitted changes are ignored",
 			"This command reads commit %.12s. To include %s, commit first.", h.Head, phrase.List("%q", changed)))
 	}
@@ -51,7 +55,7 @@ func warning(code, summary, detail string, args ...any) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Summary: summary, Detail: fmt.Sprintf(detail, args...)}
 }
 
-// failedPlan returns a plan that has only an error, by default one of git.
+// failedPlan returns a plan that has nothing but an error. An error without a code gets the code "git".
 func failedPlan(ctx context.Context, ws *Workspace, err error) Planned {
 	if ctx.Err() != nil {
 		err = diag.Interrupted()
@@ -59,15 +63,16 @@ func failedPlan(ctx context.Context, ws *Workspace, err error) Planned {
 	return Planned{Plan: planner.Errored(planner.Options{Tool: ws.Options.Tool}, []diag.Diagnostic{diag.FromError(err, "git")})}
 }
 
-// readerOf returns the merge.Reader of a history.
+// readerOf returns the function with which package merge reads the configuration of an earlier commit.
 func readerOf(ctx context.Context, h *git.History) merge.Reader {
 	return func(commit, dir string, only config.Part) (*merge.Version, error) {
 		return h.Read(ctx, commit, dir, only)
 	}
 }
 
-// cursorOf returns the cursor of a cluster's label, with its name in the journal. The name is "" if there
-// is none. Earlier versions recorded no label, and named a cursor after its directory.
+// cursorOf returns the cursor of a cluster label and its name in the journal. The name is "" if there is no
+// such cursor. Earlier versions of ballast recorded no label and named the cursor after its directory, so dir
+// is the fallback.
 func cursorOf(cursors map[string]journal.Cursor, label, dir string) (name string, c journal.Cursor) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		if c := cursors[name]; c.Dir != "" && c.Cluster == label {
@@ -81,8 +86,8 @@ func cursorOf(cursors map[string]journal.Cursor, label, dir string) (name string
 	return "", journal.Cursor{}
 }
 
-// readCursor returns the cursor of the loaded configuration, for a command that only reads it. It is zero
-// if there is none.
+// readCursor returns the cursor of the loaded configuration, or the zero Cursor if there is none. It takes no
+// lock, so it is for commands that do not change the cursor.
 func (ws *Workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 	recorded, err := ws.Journal.Read(ctx)
 	cursors := recorded.Cursors()
@@ -96,11 +101,12 @@ func (ws *Workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 	return c, err
 }
 
-// AddLastApplied records in a snapshot of the connected cluster how far merges have come. A review needs
-// that if it cannot read its base.
+// AddLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
+// snapshot needs them if its base commit has errors.
 func (ws *Workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) error {
 	if len(ws.Loaded.Desired.Files) == 0 {
-		return nil // only a configuration says where the journal is
+		// Without a configuration, the location of the journal is unknown.
+		return nil
 	}
 	if err := ws.OpenJournal(ctx, nil); err != nil {
 		return err
@@ -110,16 +116,19 @@ func (ws *Workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) e
 	return err
 }
 
-// chooseCursor returns the cursor that a merge continues, with its name in the journal. For the first merge
-// of a label it has no commit. The error says why the cursor of the label cannot be this checkout's.
+// chooseCursor returns the cursor that a merge continues from, and its name in the journal. For the first
+// merge of a label, the cursor has no commit. It returns an error if the label's cursor belongs to another
+// repository or directory, or if the head does not contain the last applied commit.
 func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cursor) (name string, c journal.Cursor, err error) {
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
-	newName := fmt.Sprintf("%s@%.12s", label, h.Head) // it stays the same if the label or the directory changes
+	// A cursor keeps its name if the label or the directory changes later.
+	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
 	if name, c = cursorOf(cursors, label, h.Dir); name == "" {
 		name, c, err = renamedCursor(ctx, h, label, cursors)
 		return cmp.Or(name, newName), c, err
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
+	// A foreign commit is one that the head does not contain.
 	switch isForeign := errors.Is(err, merge.ErrUnusableCommit); {
 	case err != nil && !isForeign:
 		return "", c, err
@@ -133,7 +142,8 @@ func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cur
 		return "", c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
 	case m.options.Since == "" && (c.Dir == h.Dir || h.IsOlderThan(ctx, c.Commit)):
 		return "", c, m.historyHasChanged(ctx, c, err)
-	case cursors[name].Dir == "": // without a first commit, it can be that of another repository
+	// Earlier versions did not record the repository, so this cursor can belong to another one.
+	case cursors[name].Dir == "":
 		return newName, journal.Cursor{}, nil
 	case c.Dir == h.Dir:
 		return name, c, nil
@@ -156,7 +166,8 @@ func (m *Merge) checkNeighbors(cursors map[string]journal.Cursor) error {
 	return nil
 }
 
-// renamedCursor returns the cursor of a label that the head's label has replaced in the same directory.
+// renamedCursor returns the cursor of the cluster's previous label, if the cluster block was renamed within
+// its directory. The name is "" if it was not.
 func renamedCursor(ctx context.Context, h *git.History, label string, cursors map[string]journal.Cursor) (string, journal.Cursor, error) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		c := cursors[name]
@@ -177,8 +188,8 @@ func (m *Merge) labelIsTaken(by string) error {
 		by, m.suggestSince("COMMIT"))
 }
 
-// historyHasChanged is the error for a last applied commit that the head does not contain. It names the
-// latest commit that the head has in common with what was applied.
+// historyHasChanged returns the error for a head that does not contain the last applied commit, as after a
+// force push. If possible, it advises continuing from the latest ancestor that both have in common.
 func (m *Merge) historyHasChanged(ctx context.Context, c journal.Cursor, why error) error {
 	const summary = "Cannot compare with the commit that was applied last"
 	const intro = "Nothing was written, because %v. An old job that runs again needs no action.\n"
@@ -191,7 +202,7 @@ func (m *Merge) historyHasChanged(ctx context.Context, c journal.Cursor, why err
 	return diag.Fail(summary, intro+"After a force push, %s", why, m.adviseFreshStart())
 }
 
-// adviseFreshStart ends a sentence with the way out that needs no earlier commit.
+// adviseFreshStart returns the second half of a sentence that advises starting again from the head.
 func (m *Merge) adviseFreshStart() string {
 	return "start again from this commit. That applies nothing, and lists the drift:\n  " + m.suggestSince(m.history.Head)
 }
@@ -200,7 +211,8 @@ func (m *Merge) suggestSince(commit string) string {
 	return m.ws.Suggest("apply", "-changed", "-since", fmt.Sprintf("%.12s", commit))
 }
 
-// readBase returns what a merge compares with: the commit of -since, or else that of the cursor.
+// readBase returns the configurations that a merge compares the head with. They start at the commit of -since,
+// or else at the last applied commit.
 func (m *Merge) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
 		return nil, diag.Fail("The journal does not say which commit was applied last",
@@ -217,7 +229,8 @@ func (m *Merge) readBase(ctx context.Context) (merge.Versions, error) {
 	return merge.ReadBase(first, m.cursor.Applied(), readerOf(ctx, m.history))
 }
 
-// readStart returns the configuration that the diff of a merge starts from.
+// readStart reads the configuration at the commit of -since, or else at the last applied commit. The error
+// wraps merge.ErrUnusableCommit if that configuration cannot be compared with the head.
 func (m *Merge) readStart(ctx context.Context) (v *merge.Version, err error) {
 	h, commit, dir := m.history, m.cursor.Commit, m.cursor.Dir
 	if m.options.Since != "" {

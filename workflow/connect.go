@@ -1,5 +1,3 @@
-// Package connect opens the connection to a cluster, as its block and the flags describe it, and
-// explains why that failed.
 package workflow
 
 import (
@@ -43,10 +41,10 @@ func sharedClusterError(d *config.Desired, label, id string) error {
 			"If they really share one Kafka cluster, add to both blocks: cluster_id = %q", id)
 }
 
-// CodeUnreachable is the code of the failure if no bootstrap address answers.
+// CodeUnreachable is the diagnostic code for a cluster that cannot be reached.
 const CodeUnreachable = "cluster_unreachable"
 
-// connectError explains why a connection failed.
+// connectError turns a failed connection into an error that says what to check.
 func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootstrap []string, err error) error {
 	var other *kafka.OtherClusterError
 	var unreachable *kafka.UnreachableError

@@ -18,22 +18,26 @@ import (
 	"ballast/state/kafka/credentials"
 )
 
-// ConnectFlags are what a command line says about the connection. They replace parts of a cluster block.
+// ConnectFlags are the connection settings from the command line. They override those of the cluster block.
 type ConnectFlags struct {
-	Bootstrap     []string // HOST:PORT
-	CommandConfig string   // a file with Kafka's client properties
-	Embedded      bool     // the cluster is a sandbox of this process
+	// Bootstrap has addresses of the form HOST:PORT.
+	Bootstrap []string
+	// CommandConfig is the path of a file with Kafka's client properties.
+	CommandConfig string
+	// Embedded is true if the cluster is a sandbox that runs in this process.
+	Embedded bool
 
-	Dial connection.DialFunc // replaces the machine's network and its proxy; nil except in tests
+	// Dial replaces the network and the proxy in tests. Otherwise it is nil.
+	Dial connection.DialFunc
 }
 
-// SpecifiesCluster reports whether a command can connect without a configuration.
+// SpecifiesCluster reports whether the flags are enough to connect without a configuration.
 func (f ConnectFlags) SpecifiesCluster() bool {
 	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
 }
 
-// Block returns a cluster block for a new configuration in a directory. It connects
-// as the flags do.
+// Block returns a cluster block with the same connection settings, for a new configuration in dir. The block
+// is named after the directory if possible, and id is its cluster_id.
 func (f ConnectFlags) Block(dir, id string) config.Cluster {
 	block := config.Cluster{
 		Bootstrap:      f.Bootstrap,
@@ -54,13 +58,14 @@ func (f ConnectFlags) Block(dir, id string) config.Cluster {
 	return block
 }
 
-// connectionOptions returns the options of a cluster block and the flags. A block with errors
-// is refused: the connection could lack its encryption.
+// connectionOptions combines a cluster block and the flags into the options of a Kafka client. It refuses a
+// block with errors, because the connection could then be unencrypted by mistake.
 func connectionOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
 	if block.Broken {
 		return o, diag.Fail("The cluster block has errors", "Correct them before connecting. `ballast validate` lists them.")
 	}
-	if !f.Embedded { // an embedded cluster is local, and has no authentication
+	// An embedded cluster is local, so it needs no authentication and no proxy.
+	if !f.Embedded {
 		if o, err = securityOptions(f, block); err != nil {
 			return o, err
 		}
@@ -108,8 +113,8 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 			"Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
 }
 
-// securityOptions returns the encryption and authentication: those of -command-config, or else
-// those of the cluster block. A properties file can also have addresses.
+// securityOptions returns the TLS and SASL options from -command-config, or else from the cluster block. If
+// they come from a properties file, they can include bootstrap addresses.
 func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err error) {
 	var at diag.Source
 	switch file := f.CommandConfig; {
@@ -163,5 +168,5 @@ func saslOf(s *config.SASL) *connection.SASL {
 	return out
 }
 
-// clusterName matches the names of directories that can name their cluster. "." and ".." cannot.
+// clusterName matches the directory names that are suitable as the label of a cluster block.
 var clusterName = regexp.MustCompile(`^\w[\w.-]*$`)

@@ -9,9 +9,9 @@ import (
 	"ballast/state"
 )
 
-// PlanForConsumers returns the plan whose effect on consumer groups is predicted, and the cluster
-// before it. It reads the plan from a file, or makes one if file is "". If the options name a cluster
-// and there is no configuration, the plan is nil.
+// PlanForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the
+// plan's effect on consumer groups. It reads the plan from file, or makes a new one if file is "". The plan is
+// nil if there is neither a file nor a configuration, but the flags specify a cluster.
 func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {

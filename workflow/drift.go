@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// Drift compares the cluster, or the snapshot file, with the configuration. If either cannot be read,
-// the report has only the errors, and compared is false.
+// Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of `ballast
+// drift`. If either cannot be read, the report has only the errors, and compared is false.
 func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) {
 	p, seen := planTargets(ctx, ws, extraReads{acls: true})
 	declared := ws.Loaded.Desired
@@ -40,12 +40,14 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 	return r, true
 }
 
-// pendingKeys returns the open keys of the observed cluster. Without a journal it returns none.
+// pendingKeys returns the merged changes within scope that are not applied yet. It returns none if the journal
+// was not read.
 func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.OpenKey {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil
 	}
-	cursor, _ := ws.readCursor(ctx) // the journal was just read
+	// The error is ignored, because the journal was just read successfully.
+	cursor, _ := ws.readCursor(ctx)
 	return slices.DeleteFunc(merge.Pending(cursor.Open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)

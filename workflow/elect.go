@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// ChooseTopics returns the topics that match globs, or all without globs.
+// ChooseTopics returns the set of topics that match the globs of `ballast elect -topic`. Without globs, it
+// chooses all topics. A glob that matches no topic is an error.
 func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error) {
 	chosen := map[string]bool{}
 	names := make([]string, len(snap.Topics))

@@ -11,21 +11,24 @@ import (
 	"ballast/merge/git"
 )
 
-// Holder describes this process and its command to others that wait for the lock, and to the history.
+// Holder describes this process as the holder of the journal's lock. Runs that wait for the lock show the
+// description, and so does `ballast history`.
 func Holder(command string) journal.Holder {
 	h := journal.Holder{PID: os.Getpid(), Command: command, Since: time.Now().UTC().Truncate(time.Second)}
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username
 	}
-	h.User = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.User) // all jobs run as one user
+	// In CI, all jobs run as the same system user, so the person who started the job says more.
+	h.User = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.User)
 	if host, err := os.Hostname(); err == nil {
 		h.Host = host
 	}
 	return h
 }
 
-// Commit returns the commit that a command runs from, or "". It asks Git, then the variables of
-// GitHub Actions and GitLab CI: a job can check out a later commit than its own.
+// Commit returns the commit that the configuration comes from, or "" if it is unknown. It asks git before the
+// variables of GitHub Actions and GitLab CI, because a job can check out a later commit than the one that
+// started it.
 func (ws *Workspace) Commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }

@@ -19,16 +19,22 @@ import (
 	"ballast/state"
 )
 
-// Imported is an import that was written.
+// This file has the steps of `ballast import`: it loads the existing files, reads the cluster, and refuses
+// imports that would be incomplete or of the wrong cluster. Package importer generates the HCL.
+
+// Imported is the result of a successful import.
 type Imported struct {
 	importer.Result
-	AddedCluster string // the label of the cluster that now shares the files with others, or ""
+	// AddedCluster is the label of a cluster that was added to files which already describe other clusters.
+	// Otherwise it is "".
+	AddedCluster string
 }
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
-// options name a cluster that has none. written is called for each file, with its path.
+// cluster has none yet. It calls written with the path of each file that it writes.
 func Import(ctx context.Context, ws *Workspace, o importer.Options, written func(path string)) (*Imported, error) {
-	ws.Options.Config.Offline = ws.Options.Snapshot != "" // it needs no secrets then
+	// An import from a snapshot does not connect, so it needs no secrets.
+	ws.Options.Config.Offline = ws.Options.Snapshot != ""
 	isNew, err := ws.loadForImport(o.Update)
 	if err != nil {
 		return nil, err
@@ -78,7 +84,7 @@ func Import(ctx context.Context, ws *Workspace, o importer.Options, written func
 	return result, nil
 }
 
-// writeFiles writes the files of an import in their order, each as a whole.
+// writeFiles writes the files of an import in order. No file is ever written partially.
 func writeFiles(dir string, changed []importer.File, written func(path string)) error {
 	for _, f := range changed {
 		path, write := filepath.Join(dir, f.Name), files.Rewrite
@@ -93,8 +99,9 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 	return nil
 }
 
-// loadForImport loads the configuration, and reports whether the import adds a cluster block. For a new
-// cluster, Loaded has only the labels: the settings and secrets of the others must not reach it.
+// loadForImport loads the configuration, and reports whether the import must add a cluster block. For a new
+// cluster, ws.Loaded gets only the cluster labels, so that the settings and secrets of other clusters are
+// never sent to it.
 func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
 	exists := files.HasConfiguration(dir)
@@ -114,7 +121,8 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add it, say where it is: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && exists:
-		ws.Options.Config.Cluster = "" // no block has the name yet
+		// Loading would fail with the label, since no block has it yet.
+		ws.Options.Config.Cluster = ""
 		err := ws.LoadValid()
 		ws.Options.Config.Cluster = name
 		switch {
@@ -128,21 +136,23 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 		}
 	}
 	if name == "" && ws.Options.Snapshot != "" {
-		return false, nil // a snapshot does not say how to connect
+		// A snapshot has no addresses to write into a cluster block.
+		return false, nil
 	}
 	ws.Loaded = config.Empty()
 	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
 	return true, nil
 }
 
-// declaresSomething reports whether a configuration has blocks that were written for some cluster. Teams,
-// defaults and policies can come before the first import.
+// declaresSomething reports whether a configuration declares topics, principals, brokers or other objects of a
+// particular cluster. Teams, defaults and policies do not count, since users can write them before the first
+// import.
 func declaresSomething(d *config.Desired) bool {
 	return len(d.Topics)+len(d.Absent)+len(d.Principals)+len(d.Brokers)+len(d.Values)+len(d.AbsentPrincipals) > 0
 }
 
-// readForImport reads the snapshot file, or else the cluster with its ACLs. It leaves out topics with names
-// that a configuration cannot have.
+// readForImport reads the snapshot file, or else the live cluster. It skips topics whose names are not valid
+// in a configuration, and warns of them.
 func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state.Snapshot, err error) {
 	if ws.Options.Snapshot != "" {
 		snap, err = ws.readSnapshotFile()
@@ -162,8 +172,8 @@ func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state
 	return snap, nil
 }
 
-// readLiveForImport leaves out a min ISR that an apply has lowered during a copy: once it was declared, it
-// would stay.
+// readLiveForImport reads the cluster with its ACLs and plain values. If an apply has temporarily lowered a
+// min ISR, the snapshot has the original value. Otherwise the import would make the low value permanent.
 func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.Snapshot, error) {
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
@@ -180,7 +190,8 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	}
 	ws.Client.AddFixedOverrides(ctx, snap)
 	if isNew {
-		return snap, nil // it has no journal yet
+		// A new cluster has no journal yet.
+		return snap, nil
 	}
 	if err := ws.OpenJournal(ctx, nil); err != nil {
 		return nil, err
@@ -193,10 +204,13 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	return temporary.WithoutHolds(snap, recorded.SortedSettings()), nil
 }
 
-// newClusterBlock returns the block for the imported cluster. It connects as the options do.
+// newClusterBlock returns the cluster block for the imported cluster, with the connection settings of the
+// flags.
 func (ws *Workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 	var flags ConnectFlags
-	if ws.Client != nil { // with a snapshot, addresses from the environment can be those of another cluster
+	// An import from a snapshot ignores the addresses: they can come from the environment and belong to
+	// another cluster.
+	if ws.Client != nil {
 		flags = ws.Options.Connect
 	}
 	block := flags.Block(ws.Options.Dir, id)
@@ -205,8 +219,8 @@ func (ws *Workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 	return &block
 }
 
-// whyHosted returns why the cluster that a snapshot was just read from seems to place replicas
-// itself, or "". Only the brokers' own refusals count, and not a missing right to move replicas.
+// whyHosted returns the reason to believe that the cluster places replicas itself, as hosted services do, or
+// "". It counts only refusals that are specific to the service, and not a missing right to move replicas.
 func (ws *Workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
 	moves, _ := snap.FindUnread(state.PartReassignments, "")
 	switch {
@@ -229,14 +243,14 @@ func (ws *Workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (strin
 	return "", nil
 }
 
-// importedParts are the parts of a cluster that an import writes down.
+// importedParts are the parts of a cluster that must be read for a complete import.
 var importedParts = []state.Part{
 	state.PartTopic, state.PartTopicList, state.PartTopicConfig, state.PartMetadata, state.PartReassignments, state.PartACLs,
 }
 
-// checkUnreadForImport warns of all that could not be read for an import. It returns an error if the files
-// would lack something that another try can read: a later plan would remove that from the cluster.
-// It also returns one if no topic can be seen because a right is missing.
+// checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if a
+// needed part failed for a reason other than a denial. The files would be incomplete, and a later plan would
+// remove the missing settings from the cluster. It also returns an error if a missing right hides all topics.
 func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
@@ -259,7 +273,7 @@ func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 		}
 		return diag.Fail("ballast's principal cannot see any topic", "%s", advice)
 	}
-	// The importer itself says that it leaves out the ACLs.
+	// Package importer has its own warning for unread ACLs.
 	ws.View.Diagnostics(ws.Loaded, findings.Unread(lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })))
 	return nil
 }

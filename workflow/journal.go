@@ -16,18 +16,22 @@ import (
 	"ballast/state/kafka"
 )
 
-// OpenJournal opens the journal that the configuration declares, unless the options name
-// another. It writes nothing. p is the plan to apply, or nil.
+// This file opens the journal of a workspace, which is a local file or a topic in the cluster.
+
+// OpenJournal opens the journal that the configuration declares, or the one of -local-journal. It writes
+// nothing. p is the plan to apply, or nil. The plan helps to place the journal's topic if that must be created
+// later.
 func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	declared := ws.Loaded.Desired.Journal
 	switch {
 	case ws.Options.LocalJournal != "":
 		return ws.openLocalJournal(ws.Options.LocalJournal)
 	case declared.Backend != config.KafkaJournal:
-		// CI jobs keep it outside of the checkout, so that a pull request cannot plant one.
+		// CI jobs keep the journal outside of the checkout, so that a pull request cannot supply a forged one.
 		return ws.openLocalJournal(cmp.Or(os.Getenv("BALLAST_JOURNAL_DIR"), ws.Options.Dir))
 	}
-	if ws.topicLog == nil { // one that is open has read the topic, and continues from there
+	// An open log is reused, so that the topic is not read from its start again.
+	if ws.topicLog == nil {
 		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{Topic: declared.Topic, Advice: ws.localJournalAdvice()})
 		if ctx.Err() != nil {
 			return diag.Interrupted()
@@ -43,7 +47,8 @@ func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 }
 
 func (ws *Workspace) openLocalJournal(dir string) error {
-	if _, err := os.Stat(dir); err != nil { // a lock would create it
+	// Taking the lock would create a missing directory, and hide a typo in its name.
+	if _, err := os.Stat(dir); err != nil {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
 	}
 	log, err := journal.OpenFile(dir, ws.Client.ClusterID())
@@ -54,7 +59,7 @@ func (ws *Workspace) openLocalJournal(dir string) error {
 	return nil
 }
 
-// setJournal replaces the journal that is open, if any.
+// setJournal makes log the journal of the workspace, and closes the previous one.
 func (ws *Workspace) setJournal(log journal.Log) {
 	if ws.Journal != nil {
 		ws.Journal.Close()
@@ -64,8 +69,9 @@ func (ws *Workspace) setJournal(log journal.Log) {
 	ws.Journal.LimitRestores(ws.declaredMinISR())
 }
 
-// declaredMinISR returns the limit of restores. It reads the cluster at most once, and only if a topic
-// that should inherit its min ISR has a held override.
+// declaredMinISR returns a function that looks up the declared min ISR of a topic. The journal never restores
+// a higher value, so that a forged record cannot stop producers. The function reads the cluster only for a
+// topic that inherits its min ISR, and keeps the result for later calls.
 func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
 	var inheritance *state.Inheritance
 	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
@@ -119,20 +125,21 @@ func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
 }
 
-// localJournalAdvice says how to repair a cluster whose journal is on brokers that are down.
+// localJournalAdvice returns the advice for a journal topic whose brokers are down.
 func (ws *Workspace) localJournalAdvice() string {
 	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.Options.RepairFlags)
 	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.Suggest("apply", flags...) +
 		"\nA local journal locks nobody out. First make sure that no other run is active"
 }
 
-// unfinishedPlan returns the plan of an apply that has not ended, and whether it still runs. It
-// returns nil if there is none. If that is unknown, it lists the reason in the snapshot.
+// unfinishedPlan returns the plan of an apply that has not finished, or nil, and reports whether that apply is
+// still running. If the journal or its lock cannot be read, it adds that to snap.Unread and returns nil.
 func (ws *Workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, runs bool) {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil, false
 	}
-	holder, lockErr := ws.Journal.HeldBy(ctx) // first, so that a run that ends meanwhile does not seem to have stopped
+	// The lock is read first. Otherwise a run that finishes between the two reads would seem to have crashed.
+	holder, lockErr := ws.Journal.HeldBy(ctx)
 	recorded, err := ws.Journal.Read(ctx)
 	switch {
 	case err != nil:

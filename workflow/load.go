@@ -16,10 +16,14 @@ import (
 	"ballast/plans"
 )
 
-// Load reads the configuration. It shows nothing: Loaded has the diagnostics.
+// This file has the ways to load a configuration. Commands differ in which blocks they need, and in whether
+// they work without a configuration.
+
+// Load reads the configuration into ws.Loaded. It does not show the diagnostics.
 func (ws *Workspace) Load() {
 	o := ws.Options.Config
-	if o.Blocks != nil { // findings need these blocks, but their errors must not stop it
+	// Findings use broker and ignore_warning blocks. If these have errors, the second load leaves them out.
+	if o.Blocks != nil {
 		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
 	ws.Loaded = load(ws.Options.Dir, o)
@@ -28,7 +32,7 @@ func (ws *Workspace) Load() {
 	}
 }
 
-// load is config.Load for a directory that can be in a checkout.
+// load is like config.Load, but tells it which folders are git submodules when it loads all blocks.
 func load(dir string, o config.Options) *config.Loaded {
 	if o.Blocks == nil {
 		o.Submodules = git.Submodules(context.Background(), dir)
@@ -36,14 +40,15 @@ func load(dir string, o config.Options) *config.Loaded {
 	return config.Load(dir, o)
 }
 
-// NeedOnly makes the workspace read only the cluster and journal blocks, and those of more kinds.
-// Errors elsewhere then do not stop the command.
+// NeedOnly limits loading to the cluster and journal blocks, and to blocks of the given kinds. Errors in other
+// blocks then do not stop the command.
 func (ws *Workspace) NeedOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
-// Declarations returns what findings are judged by, once the blocks of NeedOnly are loaded: the whole
-// configuration, or those blocks if the top folder cannot be evaluated. It reports no errors.
+// Declarations returns as much of the configuration as can be read, for the findings of a command that has
+// called NeedOnly. That is the whole configuration if it can be evaluated, and otherwise the blocks that are
+// already loaded. It shows no errors.
 func (ws *Workspace) Declarations() *config.Desired {
 	whole := ws.Options.Config
 	whole.Blocks = nil
@@ -68,12 +73,12 @@ func (ws *Workspace) checkLoaded(scope plans.Scope) error {
 	return nil
 }
 
-// Validate checks the configuration for the cluster of the options, or else for each of its clusters,
-// and returns what it declares for them. It shows each diagnostic once, and returns diag.ErrShown if
-// there are errors.
+// Validate checks the configuration for the chosen cluster, or else for each of its clusters, and returns one
+// result per cluster. It shows each diagnostic once, and returns diag.ErrShown if there are errors.
 func (ws *Workspace) Validate() ([]*config.Desired, error) {
 	o := ws.Options.Config
-	o.Offline = true // a pull request's configuration is not reviewed yet
+	// Validation runs on pull requests that nobody has reviewed yet, so it must not read secrets.
+	o.Offline = true
 	ws.Loaded = load(ws.Options.Dir, o)
 	names := ws.Loaded.Clusters
 	if o.Cluster != "" || len(names) <= 1 {
@@ -81,7 +86,8 @@ func (ws *Workspace) Validate() ([]*config.Desired, error) {
 	}
 	var declared []*config.Desired
 	var found diag.Set
-	clustersOf := map[string][]string{} // by the key of a diagnostic
+	// clustersOf maps the key of a diagnostic to the clusters that have it.
+	clustersOf := map[string][]string{}
 	for _, o.Cluster = range names {
 		loaded := load(ws.Options.Dir, o)
 		declared = append(declared, loaded.Desired)
@@ -104,8 +110,8 @@ func (ws *Workspace) Validate() ([]*config.Desired, error) {
 	return declared, nil
 }
 
-// checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration.
-// Their ids cannot show that, since cluster_id is optional and two labels can share one.
+// checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
+// labels, because cluster_id is optional and two labels can share one id. what is "snapshot" or "plan".
 func (ws *Workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {
@@ -115,8 +121,8 @@ func (ws *Workspace) checkLabel(what, label string) error {
 		"Nothing was written. Use a %s of cluster %q, or -cluster %s.", what, d.Cluster.Name, phrase.ShellWord(label))
 }
 
-// LoadOptional is LoadValid for commands that work without a configuration, too. The directory must
-// exist: a typo must not skip the policies and the cluster_id.
+// LoadOptional is like LoadValid, but accepts a directory without a configuration. The directory must exist,
+// so that a typo cannot skip the policies and the check of cluster_id.
 func (ws *Workspace) LoadOptional() error {
 	dir := ws.Options.Dir
 	if files.HasConfiguration(dir) {
@@ -130,8 +136,7 @@ func (ws *Workspace) LoadOptional() error {
 	return nil
 }
 
-// LoadForCluster is LoadValid for commands that only need a cluster. If the options name it, they
-// work without a configuration.
+// LoadForCluster is like LoadValid, but needs no configuration if the flags specify the cluster.
 func (ws *Workspace) LoadForCluster() error {
 	if ws.Options.Connect.SpecifiesCluster() {
 		return ws.LoadOptional()

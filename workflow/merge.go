@@ -21,28 +21,35 @@ import (
 	"ballast/state"
 )
 
+// This file runs `apply -changed`, which applies only what has changed in git since the last applied commit.
+// Package merge decides what to apply. This file reads the inputs for that decision, and keeps the
+// journal.Cursor up to date, which has the last applied commit and the pending changes.
+
 // MergeOptions are the options of `apply -changed`.
 type MergeOptions struct {
-	Since string // a commit that replaces the cursor, or ""
-	// Lock takes the journal's lock for a run of a commit, and returns its state.
+	// Since is a commit to compare with instead of the last applied one, or "".
+	Since string
+	// Lock takes the journal's lock on behalf of a commit, and returns the contents of the journal.
 	Lock func(ctx context.Context, commit string) (*journal.State, error)
 }
 
-// Merge is what one run of `apply -changed` records in the journal: call SaveCursor before its plan is
-// applied, and Settle afterwards. Package merge has the rules.
+// Merge is one run of `apply -changed`. Call SaveCursor before its plan is applied, and RecordResult
+// afterwards.
 type Merge struct {
+	// Notes has what the run reports besides its plan, such as conflicts.
 	Notes merge.Notes
 
-	ws       *Workspace
-	options  MergeOptions
-	history  *git.History
-	name     string // the cursor's name in the journal
+	ws      *Workspace
+	options MergeOptions
+	history *git.History
+	// name is the name of the cursor in the journal.
+	name     string
 	cursor   journal.Cursor
 	decision *merge.Decision
 }
 
-// PlanMerge plans the open keys under the lock, because the previous run can still change the
-// cluster and the journal. The Merge is usable only if the plan has no errors.
+// PlanMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
+// run could still be changing the cluster and the journal. Use the Merge only if the plan has no errors.
 func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Merge) {
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
@@ -66,7 +73,7 @@ func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Me
 	return seen.result(p), m
 }
 
-// observe takes the lock, and reads the base and as much of the cluster as the merge needs.
+// observe takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
 func (m *Merge) observe(ctx context.Context, options planner.Options) (base merge.Versions, seen observation, err error) {
 	if err := m.ws.openForPlan(ctx); err != nil {
 		return nil, seen, err
@@ -86,7 +93,7 @@ func (m *Merge) observe(ctx context.Context, options planner.Options) (base merg
 	return base, seen, err
 }
 
-// lockCursor takes the lock, and reads the cursor.
+// lockCursor takes the journal's lock, and sets m.cursor and m.name.
 func (m *Merge) lockCursor(ctx context.Context) error {
 	recorded, err := m.options.Lock(ctx, m.history.Head)
 	if errors.As(err, new(*journal.DamagedError)) {
@@ -104,7 +111,8 @@ func (m *Merge) lockCursor(ctx context.Context) error {
 	return err
 }
 
-// balanceScope returns a scope for observe, which measures traffic if the scope has the balance.
+// balanceScope returns a scope that contains the balance if this run can balance the cluster, and is empty
+// otherwise. observe uses it to decide whether to measure traffic.
 func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenKey) plans.Scope {
 	if merge.Balances(base, head, open) {
 		return plans.Only(plans.BalanceAddress)
@@ -112,6 +120,8 @@ func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenK
 	return plans.Only()
 }
 
+// decide lets package merge choose the changes to apply, and returns their plan. It also counts the drift that
+// the plan leaves alone.
 func (m *Merge) decide(ctx context.Context, base merge.Versions, seen observation) (p *plans.Plan, err error) {
 	run := &merge.Merge{
 		Head: m.history.Latest, Base: base, Cursor: m.cursor, Read: readerOf(ctx, m.history), Live: seen.snapshot, Now: time.Now(),
@@ -136,8 +146,8 @@ func (m *Merge) decide(ctx context.Context, base merge.Versions, seen observatio
 	return p, nil
 }
 
-// withRefusal adds an error to a plan that apply would refuse, such as for a missing right. The keys
-// that cause it then wait, instead of stopping every later merge.
+// withRefusal adds an error to a plan that apply would refuse, such as for a missing right. The changes that
+// cause the refusal then stay pending, instead of stopping every later merge.
 func withRefusal(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *plans.Plan) *plans.Plan {
 	if !p.Errored {
 		refusal := refusalByCluster(ctx, ws, snap, p)
@@ -146,14 +156,16 @@ func withRefusal(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *pl
 	return p
 }
 
-// driftPlan plans everything but the balance, which is never exact and takes long.
+// driftPlan plans the whole configuration, to find drift. It leaves out the balance, which is never exact and
+// takes long to plan.
 func driftPlan(loaded *config.Loaded, snap *state.Snapshot) *plans.Plan {
 	rulesOnly := *loaded.Desired
 	rulesOnly.Balance = nil
 	return planner.Make(&rulesOnly, snap, planner.Options{OnlyEdits: true, ConfigDiagnostics: loaded.Diagnostics})
 }
 
-// SaveCursor records the commit and the open keys together, before any write to the cluster.
+// SaveCursor records the head commit and the pending changes together in the journal. Call it before any write
+// to the cluster.
 func (m *Merge) SaveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
@@ -168,7 +180,7 @@ func (ws *Workspace) saveCursor(ctx context.Context, name string, c journal.Curs
 	return nil
 }
 
-// RunOptions returns the options of the run that applies the merge's plan.
+// RunOptions adds the merge's commit, throttle and left-out changes to the options of the run.
 func (m *Merge) RunOptions(o apply.Options) apply.Options {
 	o.Holder.Commit = m.history.Head
 	o.LeftOut = m.Notes.Addresses()
@@ -176,11 +188,12 @@ func (m *Merge) RunOptions(o apply.Options) apply.Options {
 	return o
 }
 
-// RecordResult closes the keys of a plan that is applied, or records why they stay open. Its arguments
-// are the results of Apply.Run.
+// RecordResult updates the pending changes in the journal after the run: it removes those that are applied,
+// and records why the others remain. Its arguments are the results of Apply.Run.
 func (m *Merge) RecordResult(ctx context.Context, result apply.Result, refused error) error {
 	if result.JournalLost {
-		return nil // the next run judges the keys again
+		// This run can no longer write to the journal. The next run checks the pending changes again.
+		return nil
 	}
 	recorded, err := m.ws.Journal.Read(ctx)
 	if err != nil {
@@ -198,7 +211,8 @@ func (m *Merge) RecordResult(ctx context.Context, result apply.Result, refused e
 	return m.ws.saveCursor(ctx, m.name, cursor)
 }
 
-// UnappliedError returns an error if this run leaves some of its own changes unapplied.
+// UnappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
+// run is complete.
 func (m *Merge) UnappliedError(result apply.Result) error {
 	again := m.ws.Suggest("apply", "-changed")
 	own := m.Notes.Own()
@@ -220,8 +234,8 @@ func (m *Merge) UnappliedError(result apply.Result) error {
 	return diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
 }
 
-// DropCancelledChanges closes the keys whose copies `cancel` has stopped, and returns them. The caller
-// holds the lock.
+// DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns
+// them. No later merge starts them again. The caller must hold the journal's lock.
 func (ws *Workspace) DropCancelledChanges(ctx context.Context) (closed []plans.Key, err error) {
 	recorded, err := ws.Journal.Read(ctx)
 	cursors := recorded.Cursors()

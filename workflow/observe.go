@@ -19,18 +19,21 @@ import (
 	"ballast/state/kafka"
 )
 
-// observation is the state that plans are made from. plan, apply, drift and consumers get it in
-// the same way, so that they see the same changes.
+// This file reads the state that a plan is made from, which is a live cluster or a snapshot file.
+
+// observation is the state of a cluster, ready for planning. The commands plan, apply, drift and consumers all
+// get it from observe, so that they see the same changes.
 type observation struct {
 	snapshot *state.Snapshot
 	options  planner.Options
-	client   *kafka.Client // nil if the snapshot comes from a file
+	// client is nil if the snapshot comes from a file.
+	client *kafka.Client
 }
 
-// extraReads says what to read of a live cluster besides what the configuration needs.
+// extraReads names the parts of a live cluster to read even if the configuration has no blocks for them.
 type extraReads struct {
-	acls   bool               // also if the configuration has no principal block
-	values []*state.ValueKind // also if it has no block of these kinds
+	acls   bool
+	values []*state.ValueKind
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -40,11 +43,11 @@ type savedSnapshot struct {
 	err      error
 }
 
-// loadForPlan loads the configuration and the snapshot file at the same time: for thousands of
-// topics, both take about as long. It returns the planner's options.
+// loadForPlan loads the configuration and the snapshot file, and returns the planner's options. It reads them
+// concurrently, because each takes about as long as the other for thousands of topics.
 func (ws *Workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
 
-// loadWithSnapshot is loadForPlan with another function that sets Loaded.
+// loadWithSnapshot is like loadForPlan, but calls load to set ws.Loaded.
 func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 	var reading sync.WaitGroup
 	if file := ws.Options.Snapshot; file != "" {
@@ -59,7 +62,8 @@ func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 	return options
 }
 
-// openForPlan connects to the cluster and opens its journal, unless that is done.
+// openForPlan connects to the cluster and opens its journal. It does nothing if the workspace is already
+// connected.
 func (ws *Workspace) openForPlan(ctx context.Context) error {
 	if ws.Client != nil {
 		return nil
@@ -89,7 +93,7 @@ func observe(ctx context.Context, ws *Workspace, options planner.Options, extra 
 	return seen, nil
 }
 
-// readSaved checks the snapshot of -snapshot, and takes it.
+// readSaved uses the file of -snapshot as the state, after checking its cluster label and its age.
 func (seen *observation) readSaved(ws *Workspace) error {
 	saved := ws.saved
 	if saved.err != nil {
@@ -103,8 +107,8 @@ func (seen *observation) readSaved(ws *Workspace) error {
 	return nil
 }
 
-// readLive connects to the cluster and reads it. The snapshot does not show a min ISR that an apply
-// has lowered during a copy, so that a new plan does not reset it early.
+// readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, the snapshot
+// has the original value, so that a new plan does not restore it too early.
 func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *TrafficMeter, extra extraReads) error {
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
@@ -146,11 +150,12 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 	return nil
 }
 
-// addGroups reads the consumer groups of the topics whose clients a plan can affect, so that it can
-// name them. If that fails, they are unread. The error is that of ctx.
+// addGroups reads the consumer groups of the topics whose clients a plan can affect, so that warnings can name
+// the groups. Failed reads go into snap.Unread. It returns an error only if ctx ends.
 func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) error {
 	lacksOffsets := func(t state.Topic) bool { return len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil }
-	affected := &state.Snapshot{Topics: lists.Filter(findings.TopicsNeedingGroups(d, snap), lacksOffsets)} // shares its partitions with snap
+	// These topics share their partitions with snap, so AddOffsets fills in both.
+	affected := &state.Snapshot{Topics: lists.Filter(findings.TopicsNeedingGroups(d, snap), lacksOffsets)}
 	if len(affected.Topics) == 0 {
 		return nil
 	}
@@ -170,7 +175,8 @@ func declaredNames(d *config.Desired) (names []string) {
 	return names
 }
 
-// readCluster reads the live or embedded cluster of a plan, with its rates if the plan needs them.
+// readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the plan need
+// them.
 func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter, options planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
 		return readRehearsal(ctx, ws.Client, file)
@@ -182,17 +188,18 @@ func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter, options p
 	return snap, err
 }
 
-// balancesTraffic reports whether a plan balances by network.
+// balancesTraffic reports whether the plan will balance the brokers by network traffic.
 func balancesTraffic(d *config.Desired, options planner.Options) bool {
 	if !d.Balance.Uses(config.ByNetwork) {
 		return false
 	}
-	scope, _ := planner.ScopeOf(d, &state.Snapshot{}, options) // for balance, live topics do not matter
+	// An empty snapshot is enough, since live topics do not decide whether the balance is in scope.
+	scope, _ := planner.ScopeOf(d, &state.Snapshot{}, options)
 	return scope.Has(plans.BalanceAddress)
 }
 
-// raisesRetention reports whether a live topic is declared with a higher limit of retention. The
-// forecast of the disks then needs the rates.
+// raisesRetention reports whether the configuration raises a retention limit of an existing topic. The planner
+// then needs write rates to forecast disk use.
 func raisesRetention(d *config.Desired, snap *state.Snapshot) bool {
 	for i := range d.Topics {
 		live := snap.Topic(d.Topics[i].Name)
@@ -205,8 +212,8 @@ func raisesRetention(d *config.Desired, snap *state.Snapshot) bool {
 	return false
 }
 
-// readRehearsal reads an embedded cluster. It has its own clock, so the rates are those of the
-// snapshot that it started from.
+// readRehearsal reads the embedded cluster of a rehearsal. Its clock is simulated, so the traffic rates are
+// copied from the snapshot file instead of being measured.
 func readRehearsal(ctx context.Context, client *kafka.Client, file string) (*state.Snapshot, error) {
 	saved, _, err := files.ReadSnapshot(file)
 	if err != nil {

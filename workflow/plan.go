@@ -13,23 +13,28 @@ import (
 	"ballast/state"
 )
 
+// This file makes the plans of `ballast plan` and `ballast apply`: it loads the configuration, observes the
+// cluster and calls the planner.
+
 // Planned is a plan with the state that it was made from.
 type Planned struct {
-	Plan     *plans.Plan     // never nil; it contains the errors
-	Snapshot *state.Snapshot // nil if the configuration or the cluster could not be read
+	// Plan is never nil. If planning failed, it contains the errors.
+	Plan *plans.Plan
+	// Snapshot is nil if the configuration or the cluster could not be read.
+	Snapshot *state.Snapshot
 
 	options planner.Options
 }
 
-// Plan loads the configuration, reads the snapshot file or the cluster, and plans the targets. If only
-// teams have errors, it leaves them out, so that the others can apply their changes.
+// Plan loads the configuration, reads the snapshot file or the cluster, and plans the targets. If all errors
+// belong to teams, it leaves those teams out, so that the others can still apply their changes.
 func Plan(ctx context.Context, ws *Workspace) Planned {
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
 }
 
-// PlanToApply is Plan for an apply. It also leaves out a team whose changes apply would refuse, such
-// as for missing consent.
+// PlanToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
+// without consent.
 func PlanToApply(ctx context.Context, ws *Workspace) Planned {
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, func(p *plans.Plan) []diag.Diagnostic {
@@ -43,13 +48,13 @@ func PlanToApply(ctx context.Context, ws *Workspace) Planned {
 	}))
 }
 
-// Explain returns the reasons for the placement of one partition. The plan must have a Snapshot.
+// Explain returns the reasons for the placement of one partition. planned.Snapshot must not be nil.
 func Explain(d *config.Desired, planned Planned, topic string, partition int32) (*planner.Explanation, error) {
 	return planner.Explain(d, planned.Snapshot, planned.options, topic, partition)
 }
 
-// planTargets loads, observes and plans. If one of the first two fails, the plan has the errors,
-// and the observation has no snapshot.
+// planTargets loads the configuration, observes the cluster and plans the targets. If loading or observing
+// fails, the plan has the errors, and the observation has no snapshot.
 func planTargets(ctx context.Context, ws *Workspace, extra extraReads) (*plans.Plan, observation) {
 	options := ws.loadForPlan()
 	options.Targets = ws.Options.Targets
@@ -73,13 +78,15 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan makes a plan from the observed state. If the brokers would refuse the changes
-// of some topics, it plans again with these as errors.
+// plan makes a plan from the observed state, and lets the brokers validate it. If they would refuse some
+// changes, it plans again, and the new plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
 	options := seen.options
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
 	refused, noAnswer := seen.refusalsOf(ctx, p)
+	// Some hosted clusters set topic configs that cannot be removed. Once the snapshot lists them, the plan
+	// keeps them.
 	if len(refused) > 0 && seen.client.AddFixedOverrides(ctx, seen.snapshot) {
 		p = planner.Make(d, seen.snapshot, options)
 		refused, noAnswer = seen.refusalsOf(ctx, p)

@@ -19,10 +19,15 @@ import (
 	"ballast/state/kafka"
 )
 
-// refusalsOf returns, by topic, why a live cluster would refuse a plan's new topics, partitions and
-// configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
+// This file finds out before any write whether a plan would be refused. Brokers validate its requests without
+// carrying them out, and package apply checks things such as rights.
+
+// refusalsOf returns, for each topic, why the brokers would refuse to create it, add its partitions or change
+// its configs. Only the brokers know their policies (create.topic.policy.class.name) and their vendor's rules.
+// noAnswer is set if the validation itself failed.
 func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[string]string, noAnswer error) {
-	if seen.client == nil || seen.options.WhatIf { // the cluster would refuse the brokers that it lacks
+	// A plan with -what-if uses brokers that do not exist, so the cluster would always refuse it.
+	if seen.client == nil || seen.options.WhatIf {
 		return nil, nil
 	}
 	trial := trialOf(p)
@@ -30,6 +35,8 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
 		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, changeOf(p, topic))
 	})
+	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
+	// The result only affects the advice.
 	withoutBrokers := refusals
 	if len(refusals) > 0 && !p.Hosted() {
 		for i := range trial.Topics {
@@ -38,7 +45,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 		for i := range trial.Partitions {
 			trial.Partitions[i].Assignments = nil
 		}
-		withoutBrokers, _ = seen.client.Refusals(ctx, trial) // only for the advice
+		withoutBrokers, _ = seen.client.Refusals(ctx, trial)
 	}
 	reasons := map[string]string{}
 	for topic, err := range refusals {
@@ -47,7 +54,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	return reasons, noAnswer
 }
 
-// valueRefusalsOf is refusalsOf for plain values.
+// valueRefusalsOf is like refusalsOf, but for plain values such as quotas.
 func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (_ map[state.Entity]string, noAnswer error) {
 	if seen.client == nil {
 		return nil, nil
@@ -60,13 +67,13 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (_ m
 	return reasons, noAnswer
 }
 
-// changeOf returns the change of a topic that a plan changes.
+// changeOf returns the change of a topic. The plan must have one.
 func changeOf(p *plans.Plan, topic string) *plans.Change {
 	at, _ := slices.BinarySearchFunc(p.Changes, topic, func(c plans.Change, name string) int { return strings.Compare(c.Topic, name) })
 	return &p.Changes[at]
 }
 
-// refusalAdvice says what to do about a refused change.
+// refusalAdvice says what to do about a change that the brokers refuse.
 func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) string {
 	if onlyBrokersRefused {
 		return "They accept it without a choice of brokers. " + plans.HostedAdvice + "."
@@ -80,7 +87,7 @@ func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) string {
 	return advice
 }
 
-// trialOf returns the changes of a plan that brokers can validate.
+// trialOf returns the requests of a plan that brokers can validate without carrying them out.
 func trialOf(p *plans.Plan) (trial kafka.Trial) {
 	for i := range p.Changes {
 		change := &p.Changes[i]
@@ -98,7 +105,7 @@ func trialOf(p *plans.Plan) (trial kafka.Trial) {
 	return trial
 }
 
-// newReplicaLists returns the replicas of a change's new partitions.
+// newReplicaLists returns the replica list of each partition that a change adds.
 func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	for _, a := range change.Assignments {
 		if len(a.Before) == 0 {
@@ -108,8 +115,8 @@ func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	return lists
 }
 
-// mustWait reports whether Kafka takes the replicas of new partitions only later: after the return
-// of a broker, the end of a cordon, or a move of partition 0.
+// mustWait reports whether Kafka refuses the replicas of new partitions only for now. That is the case while
+// one of their brokers is down or cordoned, or while partition 0 has another number of replicas.
 func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 	first := snap.Partition(state.TopicPartition{Topic: change.Topic})
 	isClosed := func(id state.BrokerID) bool {
@@ -121,7 +128,8 @@ func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 	})
 }
 
-// refusalByCluster returns the error for which apply would refuse a plan, such as a missing right, or none.
+// refusalByCluster returns the reason why apply would refuse a plan on this cluster, such as a missing right.
+// It returns nil if there is none.
 func refusalByCluster(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {
 		return nil
@@ -130,8 +138,8 @@ func refusalByCluster(ctx context.Context, ws *Workspace, snap *state.Snapshot, 
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 
-// asDiagnostics returns a refusal as an error of a plan whose other parts can be applied. For other
-// errors it returns none.
+// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. It
+// removes "Nothing was written.", because other parts of the plan can still be applied.
 func asDiagnostics(err error) []diag.Diagnostic {
 	refusal, ok := errors.AsType[*apply.Refusal](err)
 	if !ok {

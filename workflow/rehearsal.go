@@ -15,6 +15,9 @@ import (
 	"ballast/state/sandbox"
 )
 
+// This file sets up a rehearsal (`apply -sandbox`), which applies a plan to an embedded cluster that starts
+// from a snapshot.
+
 // MaxSpeed is the highest value of -speed.
 const MaxSpeed = 10_000
 
@@ -30,8 +33,8 @@ func (r *rehearsal) close() {
 	os.RemoveAll(r.dir)
 }
 
-// StartRehearsal starts the embedded cluster of Options.Sandbox, if that is set. The rest of
-// the command connects to it as if the flags named it.
+// StartRehearsal starts the embedded cluster if Options.Sandbox is set. It replaces the connection flags, so
+// that the rest of the command uses that cluster.
 func (r *Apply) StartRehearsal() error {
 	file := r.ws.Options.Sandbox
 	speed := r.request.Speed
@@ -46,7 +49,8 @@ func (r *Apply) StartRehearsal() error {
 		return err
 	}
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(300) // at the program's usual setting, garbage takes a third of a rehearsal's time
+		// At the program's usual setting, garbage collection would take a third of a rehearsal's time.
+		debug.SetGCPercent(300)
 	}
 	clock := sandbox.NewScaled(speed)
 	if speed == 0 {
@@ -65,13 +69,14 @@ func (r *Apply) StartRehearsal() error {
 	return nil
 }
 
-// prepareRehearsal gives the embedded brokers links that are wide enough for the plan, unless
-// -link has set them, and says what the rehearsal assumes.
+// prepareRehearsal sets the bandwidth of the embedded brokers high enough for the plan's throttle, unless
+// -link has set it. Then it shows the speeds that the rehearsal assumes.
 func (r *Apply) prepareRehearsal() {
 	limits := r.Plan.Apply
 	rate := cmp.Or(r.ws.Options.Throttle, &limits.Throttle).BytesPerSecond
 	if limits.ThrottleSide == config.FollowerSide {
-		rate *= int64(min(limits.MaxMovesPerBroker, len(r.rehearsal.box.Bootstrap()))) // a sender serves several receivers
+		// Only receivers are throttled, so one leader can send at this rate to several of them.
+		rate *= int64(min(limits.MaxMovesPerBroker, len(r.rehearsal.box.Bootstrap())))
 	}
 	speeds := "links of " + phrase.Bytes(r.request.Link) + "/s"
 	if r.request.Link == 0 {

@@ -17,10 +17,11 @@ import (
 	"ballast/state"
 )
 
-// Review is Plan for a pull request: it plans the keys that differ between a commit and the one that is
-// checked out. The plan is errored if the merge must not happen.
+// Review makes the plan of a pull request (`plan -base`). It plans only the settings that differ between the
+// commit base and the checked-out commit. If the plan has errors, the pull request should not be merged.
 func Review(ctx context.Context, ws *Workspace, base string) Planned {
-	ws.Options.Config.Offline = true // see connectForReview
+	// The pull request is not trusted, so only connectForReview reads secrets, and only for the cluster block.
+	ws.Options.Config.Offline = true
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
 		return failedPlan(ctx, ws, err)
@@ -46,6 +47,8 @@ func (r *review) warn(code, summary, detail string, args ...any) {
 	r.options.ConfigDiagnostics = append(r.options.ConfigDiagnostics, warning(code, summary, detail, args...))
 }
 
+// plan reads the base and the cluster, and plans the difference. It returns errors of git. Problems with the
+// configuration or the cluster become errors of the plan.
 func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	commit, err := r.resolve(ctx, base)
 	if err != nil {
@@ -62,7 +65,9 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return Planned{Plan: planner.Errored(r.options, nil)}, nil
 	}
 	if isBaseBroken {
-		r.ws.Options.MaxSnapshotAge = 0 // the errors can have stopped the job that takes snapshots
+		// Errors on the base branch can have stopped the job that takes snapshots. An old snapshot must not
+		// block their fix.
+		r.ws.Options.MaxSnapshotAge = 0
 	}
 	if r.lacksCluster(ctx) {
 		return r.planWithoutCluster(ctx)
@@ -81,13 +86,14 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	}
 	r.request.Live = seen.snapshot
 	p := r.request.Review(func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) })
-	r.request = merge.PullRequest{} // frees the base before the next plan
+	// The base configuration can be large, so its memory is released before the next plan.
+	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
 	return seen.result(p), nil
 }
 
-// resolve returns the commit to compare with. If the base has gone on since the head has left it, that
-// is their common ancestor: the pull request does not undo the later commits.
+// resolve returns the commit to compare with, which is the common ancestor of base and the head. If base has
+// newer commits, the pull request does not undo them, so they must not appear as differences.
 func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	commit, err := r.history.Resolve(ctx, base)
 	if err != nil {
@@ -101,8 +107,10 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	return common, err
 }
 
-// lacksCluster reports whether the review must do without the state of the cluster. Jobs on the main branch
-// take the snapshots, so there is none before they can read the configuration, in its directory and by its label.
+// lacksCluster reports whether the review must work without the state of the cluster. Jobs on the main branch
+// take the snapshots. So a snapshot can be missing if the base has errors, or does not have this cluster yet.
+// Without -snapshot, a review does not connect to a cluster that only the pull request declares, unless the
+// flags specify it.
 func (r *review) lacksCluster(ctx context.Context) bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
@@ -117,7 +125,7 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 	return err == nil && dir == base.Dir
 }
 
-// planWithoutCluster returns a plan that only lists the keys.
+// planWithoutCluster returns a plan that only lists the changed settings.
 func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 	r.warn("no_snapshot", "This cluster has no snapshot yet",
 		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: "+phrase.PlanCommand)
@@ -127,7 +135,7 @@ func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 	return Planned{Plan: r.request.Review(func(d *config.Desired, _ plans.Scope) *plans.Plan { return planner.WithoutCluster(d, r.options) })}, nil
 }
 
-// lastApplied returns how far merges have come, as the snapshot file or the journal says.
+// lastApplied returns the last applied commits, from the snapshot file or else from the journal.
 func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error) {
 	if r.ws.Options.Snapshot != "" {
 		if r.ws.saved.err != nil {
@@ -135,14 +143,17 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 		}
 		snap := r.ws.saved.snapshot
 		if base := r.request.Target; base.Desired != nil && base.IsEmpty() && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
-			return nil, nil // a new configuration shares the Kafka cluster of another one
+			// The configuration is new, and the snapshot's commits are those of another one on the same Kafka
+			// cluster.
+			return nil, nil
 		}
 		return snap.LastApplied, nil
 	}
 	if err := r.connectForReview(ctx); err != nil {
 		return nil, err
 	}
-	c, _ := r.ws.readCursor(ctx) // the plan warns if this fails
+	// The error is ignored, because observe warns of an unreadable journal.
+	c, _ := r.ws.readCursor(ctx)
 	return c.Applied(), nil
 }
 
@@ -161,8 +172,8 @@ func (r *review) connectForReview(ctx context.Context) error {
 	return r.ws.openForPlan(ctx)
 }
 
-// readBase reads the configuration before the pull request. For what it cannot find or read there, it
-// reads the last applied commits.
+// readBase reads the configuration as it was before the pull request. If parts of it are missing or have
+// errors, they are read from the last applied commits instead.
 func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit) error {
 	var lastDir string
 	if len(lastApplied) > 0 {

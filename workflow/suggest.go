@@ -11,8 +11,8 @@ import (
 // This file builds the commands that messages suggest. When they are pasted, they must reach the
 // same cluster, configuration and journal as the command that printed them.
 
-// Suggest returns the line that runs a command with flags on the same configuration, and with the
-// same throttle.
+// Suggest returns a command line for a command with the given flags. It adds the directory, the throttle and
+// the other flags that make it use the same configuration and cluster as this run.
 func (ws *Workspace) Suggest(command string, flags ...string) string {
 	words := slices.Concat([]string{"ballast", command}, flags)
 	if ws.Options.ThrottleFlag != "" && ws.Options.HasFlag(command, "throttle") {
@@ -25,7 +25,7 @@ func (ws *Workspace) Suggest(command string, flags ...string) string {
 	return phrase.ShellLine(words...)
 }
 
-// SuggestApplyOf returns the line that applies a saved plan with the same configuration.
+// SuggestApplyOf returns the command line that applies a saved plan with the same configuration.
 func (ws *Workspace) SuggestApplyOf(file string) string {
 	words := append([]string{"ballast", "apply"}, ws.inheritedFlags("apply")...)
 	if ws.Options.Dir != "." {
@@ -34,7 +34,8 @@ func (ws *Workspace) SuggestApplyOf(file string) string {
 	return phrase.ShellLine(append(words, file)...)
 }
 
-// inheritedFlags returns the flags of this run that another command needs, too.
+// inheritedFlags returns the flags of this run that a suggested command needs to reach the same cluster. It
+// hides the values of variables that can be secret.
 func (ws *Workspace) inheritedFlags(command string) (words []string) {
 	o := &ws.Options
 	inherit := func(flag, value string) {
@@ -44,7 +45,7 @@ func (ws *Workspace) inheritedFlags(command string) (words []string) {
 	}
 	inherit("cluster", o.Config.Cluster)
 	beforeSource := len(words)
-	// After a rehearsal, apply rehearses again, and plan reads its snapshot.
+	// After a rehearsal, a suggested apply is a rehearsal, too, and a suggested plan reads the same snapshot.
 	inherit("sandbox", o.Sandbox)
 	inherit("snapshot", cmp.Or(o.Snapshot, o.Sandbox))
 	if isLive := len(words) == beforeSource; isLive {

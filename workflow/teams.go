@@ -13,11 +13,12 @@ import (
 	"ballast/state"
 )
 
-// This file keeps the errors of a team from stopping the others: the team is left out of the plan.
-// Merges do the same key by key, in package merge.
+// This file keeps the errors of one team from stopping the others, by leaving that team out of the plan. For
+// `apply -changed`, package merge does the same for each single change.
 
-// leaveOutTeams returns a plan that can be applied in place of p, if only teams have errors and
-// others have work. The new plan still has those errors. objections says why a plan cannot be applied.
+// leaveOutTeams returns a plan without the teams that have errors. The new plan still lists those errors. It
+// returns p itself if an error belongs to no team, or if the other teams have no changes. objections returns
+// the reasons why a plan cannot be applied.
 func leaveOutTeams(
 	ctx context.Context, seen observation, d *config.Desired, p *plans.Plan, objections func(*plans.Plan) []diag.Diagnostic,
 ) *plans.Plan {
@@ -40,8 +41,8 @@ func leaveOutTeams(
 	return rest
 }
 
-// attributeErrors gives each error of a plan that has no address that of the team that causes it.
-// d is the configuration of the plan.
+// attributeErrors finds the team that causes each error without an address, and sets the error's address to
+// that team. d is the configuration that p was made from.
 func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p *plans.Plan) {
 	if len(d.Teams) == 0 || !slices.ContainsFunc(p.Diagnostics, diag.IsGeneralError) {
 		return
@@ -51,7 +52,7 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 	}
 }
 
-// LeftOutError returns an error if the plan of a run leaves out teams.
+// LeftOutError returns an error that names the teams which the plan leaves out, or nil if there are none.
 func (r *Apply) LeftOutError() error {
 	if r.Plan == nil || len(r.Plan.LeftOut) == 0 {
 		return nil
@@ -64,18 +65,20 @@ func isError(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError }
 
 func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnostics, isError) }
 
-// teamFilter finds the teams without which a plan can be applied.
+// teamFilter finds the teams that must be left out so that the rest of a plan can be applied.
 type teamFilter struct {
-	seen       observation // a copy, whose options can change
+	// seen is a copy of the observation, so the filter can change its options.
+	seen       observation
 	desired    *config.Desired
 	objections func(*plans.Plan) []diag.Diagnostic
 
-	teams  []string          // the teams that are left out, sorted
-	errors []diag.Diagnostic // the errors of those teams
+	// teams has the sorted names of the teams that are left out, and errors has their errors.
+	teams  []string
+	errors []diag.Diagnostic
 }
 
-// separate returns the plan without the teams that have errors. It returns nil if there are none, or
-// if errors remain.
+// separate plans again without the teams that have errors, until the plan has none. It returns nil if no team
+// was left out, or if an error belongs to no team.
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
@@ -103,10 +106,13 @@ func (s *teamFilter) teamOf(d diag.Diagnostic) string {
 	return plans.Address(d.Address).Team(s.desired)
 }
 
-// isIn reports whether a team is still in the plan. It is false for "".
-func (s *teamFilter) isIncluded(team string) bool { return team != "" && !slices.Contains(s.teams, team) }
+// isIncluded reports whether a team is still in the plan. It returns false for "".
+func (s *teamFilter) isIncluded(team string) bool {
+	return team != "" && !slices.Contains(s.teams, team)
+}
 
-// workByTeam returns, for each team, the addresses that a plan changes and the principals in its scope.
+// workByTeam returns one list of addresses for each team that is still in the plan. The list has the addresses
+// that the plan changes, and the team's principals that are in scope.
 func (s *teamFilter) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 	var all []plans.Address
 	for address := range p.Work() {
@@ -128,8 +134,9 @@ func (s *teamFilter) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 	return work
 }
 
-// errorsAlone returns the errors of the teams whose work fails even alone, such as for a full disk or a
-// policy about the whole plan. Teams that fail only together, or with a drain, are not to blame.
+// errorsAlone uses bisection to find the teams whose changes fail even if they are planned alone, and returns
+// their errors. Examples are a full disk or a policy about the whole plan. If changes fail only in combination
+// with those of other teams or with a drain, no team is responsible.
 func (s *teamFilter) errorsAlone(ctx context.Context, work [][]plans.Address) []diag.Diagnostic {
 	errs := s.objections(s.planOnly(ctx, slices.Concat(work...)))
 	switch half := len(work) / 2; {
@@ -150,8 +157,9 @@ func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *p
 	return alone.plan(ctx, s.desired, plans.Only(addresses...))
 }
 
-// earlyRevocations returns an error for each ACL that must not go before a team that is left out has
-// changed its own: an ALLOW that the team's grant replaces, or a DENY that hides an ALLOW to revoke.
+// earlyRevocations returns an error for each ACL that the plan rest would remove too early, because a left-out
+// team must change its ACLs first. An ALLOW must stay until the team's overlapping grant replaces it. A DENY
+// must stay until the team's overlapping ALLOW is revoked.
 func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic) {
 	_, revocations := plans.ChangedACLs(rest.Access)
 	for _, a := range s.desired.Access(s.seen.snapshot.ACLs()) {

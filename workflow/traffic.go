@@ -14,17 +14,21 @@ import (
 	"ballast/state/kafka"
 )
 
-// The values of Options.Traffic besides a duration.
+// This file sends the reads from which package state calculates traffic rates. Rates are either the mean of
+// the last day, from record timestamps, or measured between two readings of the cluster.
+
+// Options.Traffic is a duration or one of these values. DayTraffic asks for the mean of the last day, and
+// NoTraffic turns measuring off.
 const (
-	DayTraffic = "day"  // the mean of the last day
-	NoTraffic  = "none" // no rates
+	DayTraffic = "day"
+	NoTraffic  = "none"
 )
 
 const (
 	minTrafficWindow = time.Second
 	maxTrafficWindow = time.Hour
 
-	// sampleReadings is how often the logs of a sample are read again, if one of them is written.
+	// sampleReadings is how many times sample reads the logs again, at most.
 	sampleReadings = 4
 	// dayRatesLifetime is how long a command that reads a cluster repeatedly keeps the rates of the day.
 	dayRatesLifetime = 5 * time.Minute
@@ -32,14 +36,19 @@ const (
 
 // TrafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
 type TrafficMeter struct {
-	view           View
-	isOn           bool
-	window         time.Duration // 0 for the last day
+	view View
+	isOn bool
+	// window is the time between the two readings that are compared. 0 means the mean of the last day.
+	window         time.Duration
 	sampleInterval time.Duration
 
-	earlier *state.Snapshot // it has the rates of the day, or starts the window
-	next    *state.Snapshot // replaces earlier once it is a window old
-	samples *state.Samples  // of the compacted topics, at the start of the first window
+	// earlier is the reading at the start of the window. Without a window, it caches the rates of the last
+	// day.
+	earlier *state.Snapshot
+	// next replaces earlier as soon as it is one window old.
+	next *state.Snapshot
+	// samples has readings of the compacted topics from the start of the first window.
+	samples *state.Samples
 }
 
 // TrafficMeter returns the meter that Options.Traffic asks for. Without that option, it takes the mean
@@ -75,26 +84,30 @@ func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 	return snap, t.addLastDay(ctx, client, snap)
 }
 
-// addLastDay adds the offsets and the mean rates of the last day to a snapshot. The error is that of ctx.
+// addLastDay adds the offsets and the mean rates of the last day to a snapshot. It returns an error only if
+// ctx ends.
 func (t *TrafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
 	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < dayRatesLifetime {
 		snap.CopyTraffic(t.earlier)
 		return nil
 	}
-	// The lookup comes first. Otherwise a log that is purged in between would seem to have older records.
+	// The lookup by time comes before the offsets. Otherwise a log that is purged between the two reads would
+	// seem to have older records than it has.
 	day := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
 	if err := client.AddOffsets(ctx, snap); err != nil {
 		return err
 	}
 	recent := client.FirstRecords(ctx, snap, snap.RecentQueries(day))
 	snap.MeasureLastDay(day, recent, t.sample(ctx, client, snap, snap.DaySampleQueries(day)))
-	if !snap.IsUnread(state.TrafficParts...) { // else the next reading tries again
+	// Incomplete rates are not cached, so that the next reading tries again.
+	if !snap.IsUnread(state.TrafficParts...) {
 		t.earlier = snap
 	}
 	return ctx.Err()
 }
 
-// sample reads some logs of a snapshot again after an interval, and a few more times if one is written.
+// sample reads the logs of the queries again after one sampleInterval, to see how fast they grow. If any log
+// was written to, it takes a few more readings.
 func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
 	if len(queries) == 0 {
 		return nil
@@ -103,7 +116,8 @@ func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *s
 	due := snap.TakenAt
 	for i := range sampleReadings {
 		due = due.Add(t.sampleInterval)
-		isLate := i > 0 && t.sampleInterval > 0 && time.Now().After(due) // a large cluster is read less often
+		// If reading takes longer than the interval, as in a large cluster, some readings are skipped.
+		isLate := i > 0 && t.sampleInterval > 0 && time.Now().After(due)
 		if isLate {
 			continue
 		}
@@ -114,8 +128,9 @@ func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *s
 	return samples
 }
 
-// readWindow reads a cluster with its rates since an earlier reading. The first call waits for the
-// window. Later ones compare with a reading that is at least that old.
+// readWindow reads a cluster, and calculates its rates by comparing with an earlier reading. The first call
+// waits for the length of the window. Later calls do not wait: they use a reading that is at least one window
+// old.
 func (t *TrafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.earlier == nil {
 		first, err := ReadWithOffsets(ctx, client)

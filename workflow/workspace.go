@@ -19,56 +19,75 @@ import (
 
 // Options says where a command finds its configuration, its cluster and its journal.
 type Options struct {
-	Tool         string // such as "ballast 0.1.0"
-	Dir          string // the configuration's directory
-	Config       config.Options
-	Connect      ConnectFlags
-	LocalJournal string // a directory that replaces the configured journal, or ""
+	// Tool is the program's name and version, such as "ballast 0.1.0".
+	Tool string
+	// Dir is the directory of the configuration.
+	Dir     string
+	Config  config.Options
+	Connect ConnectFlags
+	// LocalJournal is a directory whose journal replaces the configured one, or "".
+	LocalJournal string
 
-	Snapshot       string        // a file that replaces the cluster, or ""
-	MaxSnapshotAge time.Duration // 0 allows any age
-	Sandbox        string        // the snapshot file that a rehearsal starts from, or ""
-	Traffic        string        // "" for the default of the command, DayTraffic, NoTraffic or a duration
-	SampleInterval time.Duration // between two readings of a log whose timestamps do not show its rate
+	// Snapshot is a snapshot file to read instead of the cluster, or "".
+	Snapshot string
+	// MaxSnapshotAge is the age above which that file is refused. 0 allows any age.
+	MaxSnapshotAge time.Duration
+	// Sandbox is the snapshot file that a rehearsal starts from, or "".
+	Sandbox string
+	// Traffic is DayTraffic, NoTraffic, a duration, or "" for the command's default.
+	Traffic string
+	// SampleInterval is the time between two readings of a log whose timestamps do not show its rate.
+	SampleInterval time.Duration
 
-	Targets      []string         // globs of the addresses to plan; none for all
-	Throttle     *config.Throttle // replaces the configured one, unless it is nil
-	ThrottleFlag string           // the same as it was typed, or ""
-	WhatIf       bool             // see planner.Options
+	// Targets has globs of the addresses to plan. If it is empty, everything is planned.
+	Targets []string
+	// Throttle replaces the configured throttle, unless it is nil.
+	Throttle *config.Throttle
+	// ThrottleFlag is Throttle as the user typed it, for suggested commands.
+	ThrottleFlag string
+	// WhatIf treats declared brokers that do not exist as new and empty.
+	WhatIf bool
 
-	// HasFlag reports whether a command has a flag. Suggested commands inherit only those.
+	// HasFlag reports whether a command has a flag, so that a suggested command gets only valid flags.
 	HasFlag func(command, flag string) bool
 	// RepairFlags are added to the apply that is suggested if the journal's brokers are down.
 	RepairFlags []string
 }
 
-// View shows what happens on the way. The caller shows results and returned errors.
+// View shows messages while a command is working. The caller shows the final result and any returned error.
 type View interface {
 	// Notice shows a warning or a remark.
 	Notice(text string)
 	// Diagnostics shows errors and warnings with their source lines.
 	Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
-	// GroupedDiagnostics is Diagnostics for a list in which many topics can have the same entry.
+	// GroupedDiagnostics is like Diagnostics, but merges entries that are the same for many topics.
 	GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
 	// Resuming shows the plan that a run continues.
 	Resuming(p *plans.Plan)
-	// Wait waits, and says why. It returns the error of ctx if that ends first.
+	// Wait waits for a length of time and shows the reason. It returns the error of ctx if ctx ends first.
 	Wait(ctx context.Context, why string, length time.Duration) error
 }
 
-// Workspace is a cluster with the configuration and the journal that belong to it.
+// Workspace is a cluster with the configuration and the journal that belong to it. A command sets Options and
+// View. Loaded, Client and Journal are nil until a method loads, connects or opens them.
 type Workspace struct {
 	Options Options
 	View    View
-	Loaded  *config.Loaded   // nil until it is loaded
-	Client  *kafka.Client    // nil until it is connected
-	Journal *journal.Journal // nil until it is opened
+	Loaded  *config.Loaded
+	Client  *kafka.Client
+	Journal *journal.Journal
 
-	topicLog         *kafka.Log       // Journal's log, if that is in the cluster
-	scope            plans.Scope      // LoadValid ignores errors at other addresses
-	saved            savedSnapshot    // set by loadForPlan
-	rehearsedCluster string           // the label in the snapshot of Options.Sandbox
-	declaredThrottle *config.Throttle // set if Options.Throttle has replaced it in Loaded
+	// topicLog is the log behind Journal if the journal is a Kafka topic, and nil otherwise.
+	topicLog *kafka.Log
+	// scope limits the configuration errors that stop LoadValid to those at its addresses.
+	scope plans.Scope
+	// saved is the snapshot file as loadForPlan has read it.
+	saved savedSnapshot
+	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox.
+	rehearsedCluster string
+	// declaredThrottle is the configured throttle if Options.Throttle has replaced it in Loaded, and nil
+	// otherwise.
+	declaredThrottle *config.Throttle
 }
 
 // Close closes whatever is open.
@@ -89,8 +108,8 @@ func (ws *Workspace) Open(ctx context.Context) error {
 	return ws.OpenJournal(ctx, nil)
 }
 
-// Connect loads the configuration and connects to its cluster. If the options name the cluster,
-// it needs no configuration.
+// Connect loads the configuration and connects to its cluster. If the flags specify the cluster, it needs no
+// configuration.
 func (ws *Workspace) Connect(ctx context.Context) error {
 	if err := ws.LoadForCluster(); err != nil {
 		return err
@@ -107,8 +126,8 @@ func (ws *Workspace) dial(ctx context.Context) (err error) {
 	return err
 }
 
-// ReadState loads the configuration, and returns the snapshot of the options or else that of the
-// live cluster. A snapshot file needs no configuration.
+// ReadState loads the configuration, and reads the snapshot file or else the live cluster. With a snapshot
+// file, the configuration is optional.
 func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		if err := ws.Connect(ctx); err != nil {
@@ -126,7 +145,8 @@ func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 	return ws.readSnapshotFile()
 }
 
-// readSnapshotFile reads the snapshot of the options, and shows its warnings. The configuration must be loaded.
+// readSnapshotFile reads the file of Options.Snapshot, and shows its warnings. The configuration must be
+// loaded.
 func (ws *Workspace) readSnapshotFile() (*state.Snapshot, error) {
 	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
 	if err != nil {
@@ -136,11 +156,12 @@ func (ws *Workspace) readSnapshotFile() (*state.Snapshot, error) {
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
-// ReadWithUsers is ReadState with consumer groups, ACLs and traffic.
+// ReadWithUsers is like ReadState, but also reads the consumer groups, ACLs and traffic of a live cluster.
 func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		return ws.TakeSnapshot(ctx)
 	}
+	// This call only refuses -traffic, which cannot be used with a snapshot file.
 	if _, err := ws.TrafficMeter(false); err != nil {
 		return nil, err
 	}
@@ -174,7 +195,7 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.View(snap), nil
 }
 
-// DescribeCluster names the connected cluster for a question: `cluster "prod" (id "4L6g")`.
+// DescribeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
 func (ws *Workspace) DescribeCluster() string {
 	name, id := ws.Loaded.Desired.Cluster.Name, ws.Client.ClusterID()
 	if name == "" {
@@ -183,13 +204,14 @@ func (ws *Workspace) DescribeCluster() string {
 	return fmt.Sprintf("cluster %q (id %q)", name, id)
 }
 
-// WarnOfUnread names all that a snapshot lacks, for commands whose result does not.
+// WarnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
+// result does not list them.
 func (ws *Workspace) WarnOfUnread(snap *state.Snapshot) {
 	ws.View.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
 }
 
-// ReadError is the error for a cluster that could not be read, unless the user
-// interrupted that.
+// ReadError turns a failed read of the cluster into an error for the user. If ctx has ended, it reports the
+// interruption instead.
 func ReadError(ctx context.Context, err error) error {
 	switch {
 	case ctx.Err() != nil:
