@@ -77,13 +77,14 @@ func runAllocate(c *cli.Context) error {
 	return nil
 }
 
-// Limits of flags. Kafka refuses more partitions in one request.
+// These constants limit the values of flags. Kafka refuses more than maxRequested partitions in one request.
 const (
 	maxRequested = 10_000
 	maxIndex     = 1_000_000
 )
 
-// allocationRequest reads the flags for Kafka's allocator.
+// allocationRequest reads the flags for Kafka's allocator, and refuses those that the chosen allocator would
+// ignore.
 func allocationRequest(c *cli.Context) (allocation.Request, error) {
 	r := allocation.Request{
 		Tool:      toolName(),
@@ -114,7 +115,8 @@ func optionalInt(c *cli.Context, name string) *int {
 	return new(c.Int(name))
 }
 
-// allocatedTopic returns the topic to place, with its declared rules.
+// allocatedTopic returns the topic to place, with its declared rules and the partition count of -partitions.
+// It refuses a request that Kafka would refuse.
 func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (config.Topic, error) {
 	t, err := allocation.Topic(d, snap, c.String("topic"), c.Int("replication-factor"))
 	if err != nil {

@@ -17,6 +17,9 @@ import (
 	"ballast/workflow"
 )
 
+// This file defines `ballast apply`. apply_changed.go has the variant -changed, and apply_result.go prints the
+// result.
+
 func applyCommand() *cli.Command {
 	return &cli.Command{
 		Name:      "apply",
@@ -60,7 +63,7 @@ func applyCommand() *cli.Command {
 	}
 }
 
-// Tests replace these two, to put runs and rehearsals under internal/checker.
+// Tests replace these functions, so that package checker can watch runs and rehearsals.
 var (
 	executePlan           = apply.Run
 	startRehearsalCluster = sandbox.Start
@@ -105,8 +108,8 @@ func runApply(c *cli.Context) error {
 	return r.end(result)
 }
 
-// execute finds the plan, checks it and applies it. file is the PLAN_FILE, or "". An error means
-// that nothing was written.
+// execute gets the plan, checks it and applies it. file is the PLAN_FILE, or "". An error means that nothing
+// was written.
 func (r *applyRun) execute(file string) (apply.Result, error) {
 	if err := r.prepare(file); err != nil {
 		return apply.Result{}, err
@@ -121,7 +124,8 @@ func (r *applyRun) execute(file string) (apply.Result, error) {
 	return result, err
 }
 
-// prepare connects to the cluster and gets the plan. Only a new plan needs confirmation.
+// prepare connects to the cluster, and gets the plan from the journal, from a file, or by planning. Only a new
+// plan needs confirmation.
 func (r *applyRun) prepare(file string) error {
 	c := r.c
 	switch {
@@ -140,7 +144,7 @@ func (r *applyRun) prepare(file string) error {
 	return confirm(c, "Apply this plan to "+r.ws.DescribeCluster()+"?")
 }
 
-// showNewPlan gives the run a plan that was just made, shows it, and checks it.
+// showNewPlan hands a new plan to the run and prints it. It returns an error if the plan cannot be applied.
 func (r *applyRun) showNewPlan(planned workflow.Planned) error {
 	c := r.c
 	r.run.UseNewPlan(planned.Plan)
@@ -156,7 +160,7 @@ func (r *applyRun) showNewPlan(planned workflow.Planned) error {
 	return r.run.CheckPlan()
 }
 
-// applyPlan applies the plan, or the journal's.
+// applyPlan runs the plan, and records the commit of the configuration with it.
 func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
 	if env.Holder.Commit = r.c.String("commit"); env.Holder.Commit == "" {
 		env.Holder.Commit = r.ws.Commit(r.c.Context)
@@ -164,7 +168,7 @@ func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, 
 	return r.run.Run(ctx, r.options(ctx, env))
 }
 
-// options returns those options of a run that come from the command line and its terminal.
+// options returns the options of a run that come from flags and signals.
 func (r *applyRun) options(ctx context.Context, env apply.Env) apply.Options {
 	env.Events = r.warnOfLocalJournal(env.Events)
 	return apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
@@ -190,12 +194,13 @@ func throttleOf(c *cli.Context) *config.Throttle {
 	if c.String("throttle") == "" {
 		return nil
 	}
-	throttle, _ := config.ParseThrottle(c.String("throttle")) // the flag has checked it
+	// The flag has already checked the value.
+	throttle, _ := config.ParseThrottle(c.String("throttle"))
 	return &throttle
 }
 
-// warnOfLocalJournal warns once the run has started that another machine cannot
-// continue it, if it runs without a terminal and no journal is declared.
+// warnOfLocalJournal wraps an event handler, so that it warns that no other machine can resume the run. The
+// warning is meant for CI jobs. It appears only if there is no terminal and no journal block.
 func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
 	declared := r.ws.Loaded.Desired.Journal.Source != (diag.Source{})
 	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
@@ -206,7 +211,8 @@ func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) 
 		`To keep it in the cluster, add: journal { backend = "kafka" }`
 	warned := false
 	return func(e event.Event) {
-		if !warned && e.Kind != event.Warning { // a run that is refused can warn, too
+		// A refused run emits only warnings, so the first other event shows that the run has started.
+		if !warned && e.Kind != event.Warning {
 			warned = true
 			next(event.Event{Kind: event.Warning, At: e.At, Message: warning})
 		}

@@ -13,15 +13,17 @@ import (
 	"ballast/workflow"
 )
 
-// applyChanged is `ballast apply -changed`.
+// applyChanged runs `ballast apply -changed`. It plans what has changed in git since the last applied commit,
+// records that in the journal as pending, applies it, and records the result.
 func (r *applyRun) applyChanged() error {
 	c := r.c
-	began := time.Now() // -max-duration includes the wait for the lock
+	// The time limit of -max-duration includes the wait for the lock.
+	began := time.Now()
 	planned, m := workflow.PlanMerge(c.Context, r.ws, workflow.MergeOptions{Since: c.String("since"), Lock: r.lock})
 	if err := r.showNewPlan(planned); err != nil {
 		return r.endRefused(err)
 	}
-	// The notes come before the run, which can take hours, or be killed.
+	// The notes are printed before the run, because the run can take hours or be killed.
 	if err := render.MergeNotes(c.App.ErrWriter, m.Notes, textOptions(c)); err != nil {
 		return r.endRefused(err)
 	}
@@ -34,15 +36,17 @@ func (r *applyRun) applyChanged() error {
 		return r.run.Run(ctx, m.RunOptions(o))
 	})
 	recordErr := m.RecordResult(context.WithoutCancel(c.Context), result, refused)
-	if refused != nil { // nothing was written, but the keys are open now
+	// The cluster is unchanged, but the journal now has pending changes, so the exit code is 3.
+	if refused != nil {
 		return exitAfterWrites(c, apply.ExitStopped, refused, recordErr, r.writeReport(result, refused))
 	}
-	result.CanResume = false // -changed continues, and needs no plan from the journal
+	// The way to continue is -changed, so the result must not suggest -resume.
+	result.CanResume = false
 	left := m.UnappliedError(result)
 	return exitAfterWrites(c, result.Exit, r.printResult(result), recordErr, left, r.writeReport(result, left))
 }
 
-// lock takes the journal's lock, and returns what earlier runs have left.
+// lock takes the journal's lock for the run of a commit, and returns the contents of the journal.
 func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
 	holder := workflow.Holder(r.c.Command.Name)
 	holder.Commit = commit
@@ -58,7 +62,7 @@ func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, err
 	return recorded, err
 }
 
-// checkChangedFlags refuses flags that would make -changed apply something else than git shows.
+// checkChangedFlags refuses flags that would make -changed apply anything other than the changes in git.
 func checkChangedFlags(c *cli.Context, file string) error {
 	if !c.Bool("changed") {
 		if given(c, "since") {

@@ -11,9 +11,9 @@ import (
 	"ballast/internal/files"
 )
 
-// This file reports how an apply has ended.
+// This file prints how an apply has ended, and writes the file of -report.
 
-// end reports how a run has ended, and returns its exit code.
+// end reports the result of a run that has started, and returns its exit code.
 func (r *applyRun) end(result apply.Result) error {
 	if r.run.IsRehearsal() {
 		result.CanResume = false
@@ -22,8 +22,8 @@ func (r *applyRun) end(result apply.Result) error {
 	return exitAfterWrites(r.c, result.Exit, r.writeReport(result, r.run.LeftOutError()), r.printResult(result), r.run.LeftOutError())
 }
 
-// endRefused reports why nothing was written. Every refusal replaces the file of -report, which
-// could otherwise show the success of an earlier run.
+// endRefused reports why a run was refused before any write. It also replaces the file of -report, which would
+// otherwise still show the success of an earlier run.
 func (r *applyRun) endRefused(reason error) error {
 	printError(r.c.App, reason)
 	if errors.Is(reason, diag.ErrShown) {
@@ -47,7 +47,7 @@ func (r *applyRun) printResult(result apply.Result) error {
 	return nil
 }
 
-// writeReport writes the file of -report.
+// writeReport writes the result as Markdown to the file of -report, if that flag is set.
 func (r *applyRun) writeReport(result apply.Result, failed error) error {
 	return files.Report.Write(r.c.App.Writer, r.c.String("report"), func(w io.Writer) error {
 		return render.Report(w, r.run.Plan, result, failed, textOptions(r.c))

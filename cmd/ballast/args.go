@@ -16,6 +16,9 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file adapts the cli library to the command lines that ballast accepts. It allows flags after arguments,
+// refuses empty values, and rewrites the library's errors so that they say what to do.
+
 // reorderArgs puts a command line into the order that the cli library needs: the
 // command, its flags as -name=value, "--", the arguments. Users can write flags
 // with one or two dashes, before or after the arguments.
@@ -42,12 +45,14 @@ func reorderArgs(app *cli.App, args []string) []string {
 		}
 		arg = "-" + strings.TrimLeft(arg, "-")
 		if arg == "-h" || arg == "-help" {
-			return append(args[:2:2], arg) // the library would look for help about the arguments
+			// The arguments are dropped, because the library would treat them as help topics.
+			return append(args[:2:2], arg)
 		}
 		name, _, hasValue := strings.Cut(arg[1:], "=")
 		if f := findFlag(command, name); f != nil && f.TakesValue() && !hasValue {
 			if len(rest) == 0 {
-				return append(ordered, arg) // the library reports the missing value
+				// The library reports the missing value.
+				return append(ordered, arg)
 			}
 			arg += "=" + rest[0]
 			rest = rest[1:]
@@ -57,8 +62,8 @@ func reorderArgs(app *cli.App, args []string) []string {
 	return slices.Concat(ordered, []string{"--"}, arguments)
 }
 
-// requireCommandFirst refuses a line such as `ballast -- plan`. The cli library accepts it, but
-// reorderArgs and givenFlags do not.
+// requireCommandFirst refuses a line such as `ballast -- plan`. The cli library would accept it, but
+// reorderArgs and givenFlags rely on the command being the first word.
 func requireCommandFirst(args []string) cli.BeforeFunc {
 	return func(c *cli.Context) error {
 		if c.NArg() > 0 && c.Args().First() != args[1] {
@@ -80,7 +85,8 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 // givenFlags yields the name and the value of each flag on the command line. A flag without a
 // value has "true".
 func givenFlags(c *cli.Context) iter.Seq2[string, string] {
-	line := c.Lineage()[1].Args().Tail() // in the order of reorderArgs
+	// reorderArgs has put all flags before "--", each as a single word.
+	line := c.Lineage()[1].Args().Tail()
 	return func(yield func(name, value string) bool) {
 		for _, arg := range line[:slices.Index(line, "--")] {
 			name, value, hasValue := strings.Cut(strings.TrimPrefix(arg, "-"), "=")
@@ -104,8 +110,8 @@ func given(c *cli.Context, flag string) bool {
 	return false
 }
 
-// refuseEmptyFlags checks the command line before an action. An empty value usually comes from a
-// shell variable that is not set. If it counted as no flag, -target "" would apply everything,
+// refuseEmptyFlags wraps an action, so that it refuses flags with empty values. An empty value usually comes
+// from a shell variable that is not set. If it counted as a missing flag, -target "" would apply everything,
 // and -sandbox "" would change the real cluster.
 func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	return func(c *cli.Context) error {
@@ -121,14 +127,15 @@ func refuseEmptyFlags(action cli.ActionFunc) cli.ActionFunc {
 	}
 }
 
-// safeguards are the flags without which a command changes more, or checks less.
+// safeguards are the flags that restrict a command. If one of them is lost, the command changes more or checks
+// less.
 var safeguards = []string{
 	"base", "changed", "config", "expect-digest", "max-duration", "max-snapshot-age",
 	"sandbox", "target", "throttle", "without-broker",
 }
 
-// checkSafeguardVariables refuses an empty environment variable of a safeguard, which would
-// count as not set. CI systems set a variable to "" if its source is missing.
+// checkSafeguardVariables refuses an empty environment variable for one of the safeguards. CI systems set a
+// variable to "" if its source is missing, and the cli library would ignore it.
 func checkSafeguardVariables(c *cli.Context) error {
 	for _, flag := range safeguards {
 		if findFlag(c.Command, flag) == nil || given(c, flag) {
@@ -142,7 +149,7 @@ func checkSafeguardVariables(c *cli.Context) error {
 	return nil
 }
 
-// unknownCommand reports that the command of the first argument does not exist.
+// unknownCommand returns the error for a first argument that is not a command.
 func unknownCommand(c *cli.Context) error {
 	var names []string
 	for _, command := range c.App.Commands {
@@ -153,7 +160,8 @@ func unknownCommand(c *cli.Context) error {
 	return fail("Unknown command "+strconv.Quote(name), "%s`ballast help` lists the commands.", hint)
 }
 
-// hintOr returns the hint for a word from another tool, with a space after it, or else a guess.
+// hintOr returns the hint for a command or flag that users know from another tool, followed by a space. If
+// there is no such hint, it returns guess.
 func hintOr(kind habits.Kind, word, guess string) string {
 	if hint := habits.Hint(kind, word); hint != "" {
 		return hint + " "
@@ -165,8 +173,8 @@ func hintOr(kind habits.Kind, word, guess string) string {
 // value on the command line or in an environment variable.
 var invalidValue = regexp.MustCompile(`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
 
-// explainFlagError makes the errors of these libraries say which flags and values
-// are valid.
+// explainFlagError rewrites a usage error of the cli library, so that it says which flags and values are
+// valid.
 func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	command := c.Command
 	if name, unknown := strings.CutPrefix(err.Error(), "flag provided but not defined: "); unknown {
@@ -199,7 +207,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	return fail("Invalid "+source+" "+quotedValue, "Use %s. `ballast help %s` lists the flags.", valid, command.Name)
 }
 
-// unknownFlag reports a flag that a command does not have, or that stands before the command.
+// unknownFlag returns the error for a flag that a command does not have, or that comes before the command.
 func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	if !inCommand {
 		hint := hintOr(habits.Flag, name, "")
@@ -215,7 +223,8 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		"%s`ballast help %s` lists its flags.", hint, command.Name)
 }
 
-// requireArgs returns a check of the number of arguments. most is 0 or 1.
+// requireArgs returns a hook that checks the number of arguments. Its error message assumes that most is 0 or
+// 1.
 func requireArgs(least, most int) cli.BeforeFunc {
 	return func(c *cli.Context) error {
 		if n := c.NArg(); n >= least && n <= most {
@@ -237,8 +246,8 @@ func pathArgument(c *cli.Context) string {
 	return c.Args().First()
 }
 
-// planArgument returns the directory of the configuration, and the PLAN_FILE if the
-// argument is one. Without a DIR, -config names the directory.
+// planArgument interprets an argument that can be a DIR or a PLAN_FILE. It returns the directory of the
+// configuration, and the plan file or "". If the argument is not a DIR, the directory comes from -config.
 func planArgument(c *cli.Context) (dir, file string, err error) {
 	target := pathArgument(c)
 	configDir := cmp.Or(c.String("config"), ".")

@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// This file has the brokers that size and allocate use: those of a live cluster, of a
-// snapshot, or assumed ones.
+// This file provides the brokers that the commands size and allocate calculate with. They come from a live
+// cluster, from a snapshot, or from the flags -brokers and -racks.
 
 func brokerFlags() []cli.Flag {
 	return clusterFlags(
@@ -45,8 +45,8 @@ func brokerSource(c *cli.Context) (source string, err error) {
 	return source, nil
 }
 
-// readBrokers returns the cluster with the brokers, and its configuration. Without a
-// live cluster, the configuration can be missing.
+// readBrokers returns the configuration and the cluster state to calculate with. The configuration is optional
+// with -snapshot or -bootstrap, and is not read with -brokers.
 func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	source, err := brokerSource(c)
 	if err != nil {
@@ -60,10 +60,12 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 		return config.Empty(), snap, err
 	case "snapshot":
 		if c.NArg() > 0 && !files.HasConfiguration(pathArgument(c)) {
-			return nil, nil, ws.LoadValid() // it says what is wrong with the directory
+			// Loading fails here, with an error that says what is wrong with the directory.
+			return nil, nil, ws.LoadValid()
 		}
 	default:
-		ws.Options.Snapshot = "" // it can come from the environment
+		// A snapshot from the environment must not override -bootstrap.
+		ws.Options.Snapshot = ""
 	}
 	snap, err := ws.ReadState(c.Context)
 	return ws.Loaded, snap, err

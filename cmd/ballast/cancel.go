@@ -40,7 +40,8 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	o := eventOptions(c)
-	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
+	// In a text log, the events would only repeat the result.
+	o.Quiet = o.Quiet || !o.JSON
 	result, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
 		return apply.Cancel(ctx, env, c.Bool("all"))
 	})
@@ -58,7 +59,9 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		return nil
 	}
 	moves, err := ws.Client.Reassignments(c.Context)
-	if err != nil && !state.CauseOf(err).IsDenial() { // then it cancels none
+	// If the cluster denies the list of moves, there are no reassignments to confirm, because none will be
+	// cancelled.
+	if err != nil && !state.CauseOf(err).IsDenial() {
 		return workflow.ReadError(c.Context, err)
 	}
 	snap, err := ws.Client.Snapshot(c.Context)

@@ -71,7 +71,7 @@ func runCheck(c *cli.Context) error {
 	return nil
 }
 
-// checkReport checks the live cluster, or the snapshot of -snapshot.
+// checkReport returns the report for the live cluster, or for the file of -snapshot.
 func checkReport(c *cli.Context, ws *workflow.Workspace, o check.Options) (*check.Report, error) {
 	if c.String("snapshot") == "" {
 		return ws.Check(c.Context, o, c.Duration("wait"))

@@ -7,19 +7,24 @@ import (
 	"unicode"
 )
 
-// CI systems run commands that they find in a job's log: GitHub Actions a line that begins with ::,
-// and it, Azure Pipelines and TeamCity a text such as ##[ or ##vso[ anywhere. Messages quote what
-// teams write, so all output passes through a writer that escapes these.
+// CI systems execute commands that they find in a job's log. In GitHub Actions, a line that begins with "::"
+// is a command. GitHub Actions, Azure Pipelines and TeamCity also react to markers such as "##[" or "##vso["
+// anywhere in a line. Messages quote text from teams' files, so all output passes through a writer that
+// escapes these markers.
 
-// withoutCICommands returns a writer that escapes such commands.
+// withoutCICommands returns a writer that escapes the markers of CI commands.
 func withoutCICommands(stream io.Writer) io.Writer { return &commandFilter{stream: stream} }
 
-// commandFilter replaces the last character of such a marker by \uXXXX, which keeps JSON as it is.
+// commandFilter replaces the last character of each marker with its \uXXXX escape, which does not change the
+// meaning of JSON. It keeps state between writes, because a marker can be split over two of them.
 type commandFilter struct {
 	stream io.Writer
 	mutex  sync.Mutex
-	colons int // since the line began with nothing but space; -1 after any other text
-	hashes int // in a row, or 2 if only letters have followed two or more
+	// colons counts the colons at the start of the line, after any spaces. It is -1 once other text has
+	// appeared.
+	colons int
+	// hashes counts consecutive "#" characters, up to 2. It stays at 2 while only lowercase letters follow.
+	hashes int
 }
 
 // Write implements io.Writer.

@@ -37,11 +37,13 @@ func completionCommand() *cli.Command {
 	}
 }
 
-// completeRequest is the first argument with which the scripts ask for completions. The second is the word
-// at the cursor, as far as it is typed. The others are the words before it, beginning with the command.
+// completeRequest is the hidden command with which the scripts ask for completions. Its first argument is the
+// partly typed word at the cursor. The other arguments are the words before the cursor, beginning with the
+// command.
 const completeRequest = "__complete"
 
-// completionScripts ask the program for the candidates. If it has none, they complete file names.
+// completionScripts has a script for each shell. The scripts ask ballast for candidates, and complete file
+// names if it has none.
 var completionScripts = map[string]string{
 	"bash": `# bash completion for ballast
 _ballast() {
@@ -93,14 +95,17 @@ type candidate struct{ word, help string }
 // its help.
 func printCompletions(app *cli.App, current string, before []string) {
 	for _, c := range candidates(app, current, before) {
-		isPrintable := phrase.Safe(c.word) == c.word && !strings.ContainsAny(c.word, "\t\n") // labels can come from a stranger
+		// Cluster labels come from files that can be untrusted, so they must not put control characters on the
+		// terminal.
+		isPrintable := phrase.Safe(c.word) == c.word && !strings.ContainsAny(c.word, "\t\n")
 		if isPrintable && strings.HasPrefix(c.word, current) {
 			fmt.Fprintf(app.Writer, "%s\t%s\n", c.word, c.help)
 		}
 	}
 }
 
-// candidates returns the words that can follow some others.
+// candidates returns the possible next words of a command line. before has the complete words, and current is
+// the partly typed one.
 func candidates(app *cli.App, current string, before []string) []candidate {
 	commands := lists.Map(app.Commands, func(c *cli.Command) candidate { return candidate{c.Name, c.Usage} })
 	if len(before) == 0 {
@@ -112,7 +117,8 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	}
 	line := reorderArgs(app, append([]string{app.Name}, before...))
 	end := slices.Index(line, "--")
-	if end < 0 { // the last word is a flag without its value
+	// The last word is a flag that still needs its value.
+	if end < 0 {
 		return flagValues(command, before[len(before)-1], "", before)
 	}
 	if flag, _, hasValue := strings.Cut(current, "="); hasValue && strings.HasPrefix(flag, "-") {
@@ -139,7 +145,7 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	return nil
 }
 
-// flagValues returns the values of a flag such as "--format", each after a prefix.
+// flagValues returns the valid values of a flag such as "--format", each with prefix before it.
 func flagValues(command *cli.Command, flag, prefix string, before []string) []candidate {
 	switch f := findFlag(command, strings.TrimLeft(flag, "-")).(type) {
 	case *choiceFlag:
@@ -152,11 +158,13 @@ func flagValues(command *cli.Command, flag, prefix string, before []string) []ca
 	return nil
 }
 
-// clusterLabels returns the labels of the cluster blocks in the directories that some words name, or else in
-// the current one. People usually type DIR last, so the subfolders come next.
+// clusterLabels returns the cluster labels to offer for -cluster. It looks in the directories named by words,
+// then in the current directory, and then in its subfolders. The subfolders help because people usually type
+// DIR last.
 func clusterLabels(words []string) []string {
 	var subfolders []string
-	entries, _ := os.ReadDir(".") // without them, there are fewer candidates
+	// An error only means fewer candidates.
+	entries, _ := os.ReadDir(".")
 	for _, e := range entries {
 		if e.IsDir() {
 			subfolders = append(subfolders, e.Name())
@@ -170,6 +178,7 @@ func clusterLabels(words []string) []string {
 	return nil
 }
 
+// withoutHelp turns words into candidates that have no help text.
 func withoutHelp(prefix string, words []string) []candidate {
 	return lists.Map(words, func(word string) candidate { return candidate{word: prefix + word} })
 }

@@ -74,7 +74,8 @@ func runConsumers(c *cli.Context) error {
 	return nil
 }
 
-// assignorsOf returns the assignors of the flag, or nil for each group's own.
+// assignorsOf returns the values of -assignor. The result is nil without the flag, which means each group's
+// own assignor.
 func assignorsOf(c *cli.Context) (out []consumers.Assignor, err error) {
 	for _, name := range c.StringSlice("assignor") {
 		if name == "all" {

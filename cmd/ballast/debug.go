@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// startDebugLog sends the messages of slog.Debug to w if BALLAST_LOG asks for them.
+// startDebugLog sends the messages of slog.Debug to w if BALLAST_LOG is "debug".
 func startDebugLog(w io.Writer) error {
 	switch level := os.Getenv("BALLAST_LOG"); strings.ToLower(level) {
 	case "", "off":

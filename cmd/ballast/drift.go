@@ -47,7 +47,7 @@ func runDrift(c *cli.Context) error {
 	r, compared := workflow.Drift(c.Context, ws)
 	printWithSource(c, ws.Loaded, r.Diagnostics)
 	if !compared {
-		// The metrics keep the time of the last success, so that alerts can use its age.
+		// The metrics file is left unchanged, so that an alert can notice the age of the last success.
 		if c.Bool("json") {
 			if err := printJSON(c, r); err != nil {
 				return err
@@ -71,13 +71,14 @@ func runDrift(c *cli.Context) error {
 	return nil
 }
 
-// writeMetrics writes the metrics file. After an error the time of the last
-// success in the file does not change.
+// writeMetrics writes the file of -metrics, if that flag is set. If the report has failed or could not be
+// printed, the file keeps its previous time of the last success.
 func writeMetrics(c *cli.Context, r *drift.Report, printed bool) error {
 	file := c.String("metrics")
 	success := time.Now()
 	if (r.Failed() || !printed) && file != "" {
-		metrics, _ := os.ReadFile(file) // may not exist
+		// If the file does not exist, there has been no success yet.
+		metrics, _ := os.ReadFile(file)
 		success = drift.LastSuccess(metrics)
 	}
 	return files.Metrics.Write(c.App.Writer, file, func(w io.Writer) error { return r.WriteMetrics(w, success) })

@@ -61,8 +61,8 @@ func runElect(c *cli.Context) error {
 	return exitAfterWrites(c, result.Exit, render.ElectResult(c.App.Writer, result, textOptions(c)))
 }
 
-// confirmElections shows the partitions that other replicas lead and asks for
-// confirmation. It returns how many preferred leaders can be elected.
+// confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.
+// It returns how many preferred leaders can be elected.
 func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, chosen map[string]bool) (int, error) {
 	electable, blocked := render.Elections(snap, chosen)
 	if lines := slices.Concat(electable, blocked); len(lines) > 0 {

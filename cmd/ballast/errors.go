@@ -13,20 +13,20 @@ import (
 	"ballast/workflow"
 )
 
-// Exit codes, which scripts depend on.
+// These are the exit codes. Scripts depend on them.
 const (
-	exitDone    = 0 // done, or nothing to do
-	exitError   = 1 // failed, refused or declined; nothing partially applied
-	exitChanges = 2 // changes, drift or problems were found
-	exitPartWay = 3 // apply stopped part way, and the journal says where
+	exitDone    = 0 // The command is done, or had nothing to do.
+	exitError   = 1 // It failed, was refused or was declined. Nothing is partially applied.
+	exitChanges = 2 // It found changes, drift or problems.
+	exitPartWay = 3 // It stopped part way, and the journal says where.
 )
 
-// exit is an error that only sets the exit code.
+// exit is an error that sets the exit code and prints nothing.
 type exit int
 
 func (e exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// fail returns a failure. The arguments are for the detail.
+// fail returns an error for the user. detail is a format for args, and should end with what to do.
 func fail(summary, detail string, args ...any) error {
 	return diag.Fail(summary, detail, args...)
 }
@@ -49,7 +49,7 @@ func printError(app *cli.App, err error) int {
 	d := diag.FromError(err, "")
 	d.Summary = phrase.CompleteCommands(d.Summary, commandCompleter(app))
 	d.Detail = phrase.CompleteCommands(d.Detail, commandCompleter(app))
-	// Lines are not wrapped: they can have commands to copy.
+	// Lines are not wrapped, because they can contain commands to copy.
 	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
 }

@@ -15,6 +15,9 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file has the constructors of flags, and the flags that several commands share. Every flag can also be
+// set by an environment variable.
+
 // envVarsOf returns the environment variable of a flag: BALLAST_ and its name.
 func envVarsOf(flag string) []string {
 	return []string{"BALLAST_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))}
@@ -49,7 +52,7 @@ func durationFlag(name, usage string) *cli.GenericFlag {
 	return &cli.GenericFlag{Name: name, Usage: usage, Value: new(duration), EnvVars: envVarsOf(name)}
 }
 
-// timeLimitFlag is a durationFlag that refuses 0, which would mean no limit at all.
+// timeLimitFlag returns a duration flag that refuses 0, because 0 would turn the limit off.
 func timeLimitFlag(name, usage string) cli.Flag {
 	f := durationFlag(name, usage)
 	f.Action = func(c *cli.Context, _ any) error {
@@ -70,7 +73,7 @@ func (d *duration) Set(text string) error {
 	return err
 }
 
-// String returns "" for 0, which the cli library takes for no default.
+// String returns "" for 0, so that the help shows no default.
 func (d *duration) String() string {
 	if d == nil || *d == 0 {
 		return ""
@@ -78,7 +81,7 @@ func (d *duration) String() string {
 	return time.Duration(*d).String()
 }
 
-// withCheck refuses values of a flag for which a function returns an error.
+// withCheck makes a flag refuse the values for which check returns an error.
 func withCheck(f *cli.StringFlag, check func(string) error) cli.Flag {
 	f.Action = func(_ *cli.Context, text string) error {
 		if err := check(text); text != "" && err != nil {
@@ -89,13 +92,13 @@ func withCheck(f *cli.StringFlag, check func(string) error) cli.Flag {
 	return f
 }
 
-// choiceFlag is a flag with a list of valid values.
+// choiceFlag is a flag with a list of valid values, which shell completion offers.
 type choiceFlag struct {
 	*cli.StringFlag
 	valid []string
 }
 
-// oneOf refuses values of a flag that are not in a list.
+// oneOf makes a flag accept only the given values.
 func oneOf(f *cli.StringFlag, valid ...string) cli.Flag {
 	f.Action = func(_ *cli.Context, text string) error { return checkChoice(f.Name, text, valid) }
 	return &choiceFlag{StringFlag: f, valid: valid}
@@ -108,7 +111,7 @@ func checkChoice(flag, text string, valid []string) error {
 	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", phrase.DidYouMeanAs("%s", text, valid), english.WordSeries(valid, "or"))
 }
 
-// between refuses numbers outside a range.
+// between makes a flag accept only the numbers from least to most.
 func between(least, most int, f *cli.IntFlag) cli.Flag {
 	f.Action = func(_ *cli.Context, n int) error {
 		if n < least || n > most {
@@ -119,9 +122,7 @@ func between(least, most int, f *cli.IntFlag) cli.Flag {
 	return f
 }
 
-// Flags that several commands have.
-
-// configFlags adds the flags that choose the cluster of a configuration, and set its variables.
+// configFlags adds -cluster, -var and -var-file, which every command that reads a configuration has.
 func configFlags(flags ...cli.Flag) []cli.Flag {
 	return append(flags,
 		stringFlag("cluster", "use the cluster block with the label `NAME`, if there are several"),
@@ -176,7 +177,7 @@ func configFlag() cli.Flag {
 	return stringFlag("config", "read the configuration in `DIR` if a PLAN_FILE is given (default: .)")
 }
 
-// Output formats of documents.
+// These are the values of -format.
 const (
 	formatText     = "text"
 	formatMarkdown = "markdown"
@@ -205,11 +206,12 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// nextTarget matches the end of one target and the beginning of another. A comma or a space
-// alone can be part of a principal, as in User:CN=app,OU=eu.
+// nextTarget matches the separator between two targets, with the beginning of the second one. A comma or a
+// space alone is not enough, because it can be part of a principal, as in User:CN=app,OU=eu.
 var nextTarget = regexp.MustCompile(`[,\s]+(topic\.|broker\.|team\.|principal\.|balance\b|$)`)
 
-// targets returns the values of -target. One environment variable can hold several.
+// targets returns the addresses of -target. A single value, such as that of BALLAST_TARGET, can hold several
+// of them.
 func targets(c *cli.Context) []string {
 	var all []string
 	for _, value := range c.StringSlice("target") {
@@ -224,7 +226,7 @@ func targets(c *cli.Context) []string {
 	return all
 }
 
-// checkSource refuses flags that contradict the source of the cluster's state.
+// checkSource refuses flags that mix a snapshot file with a live cluster.
 func checkSource(c *cli.Context) error {
 	switch {
 	case c.String("snapshot") != "" && given(c, "bootstrap"):

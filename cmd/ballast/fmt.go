@@ -25,7 +25,8 @@ func fmtCommand() *cli.Command {
 			"Examples:\n" +
 			"  ballast fmt\tformat all files below this directory\n" +
 			"  ballast fmt -check -diff prod\tcheck them in CI",
-		Before: func(*cli.Context) error { return nil }, // it takes any number of arguments
+		// This replaces the default hook, which allows only one argument.
+		Before: func(*cli.Context) error { return nil },
 		Flags: []cli.Flag{
 			boolFlag("check", "write nothing; exit with 1 if a file would change"),
 			boolFlag("diff", "print the changes"),
@@ -60,8 +61,8 @@ func runFmt(c *cli.Context) error {
 	return result
 }
 
-// formatFile formats one file, unless -check is set. It prints the file's name or the diff
-// if it changes. It reports whether the file is valid and, with -check, formatted.
+// formatFile formats one file, or only checks it with -check. If the formatting differs, it prints the file's
+// name or the diff. ok is false if the file has a syntax error, or if -check finds a difference.
 func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	before, err := os.ReadFile(file)
 	if err != nil {

@@ -58,7 +58,8 @@ func init() {
 	cli.VersionPrinter = func(c *cli.Context) { fmt.Fprintln(c.App.Writer, toolName()) }
 }
 
-// flagHelp returns the line of a flag in the help: "-name VALUE", a tab, its usage and its default.
+// flagHelp returns the help line of a flag: "-name VALUE", a tab, its usage and its default. VALUE is the word
+// that the usage has in backticks.
 func flagHelp(f cli.Flag) string {
 	doc := f.(cli.DocGenerationFlag)
 	name := "-" + f.Names()[0]

@@ -22,7 +22,7 @@ func historyCommand() *cli.Command {
 	}
 }
 
-// historyDocument is what -json prints: docs/history.schema.json.
+// historyDocument is the output of `ballast history -json`. docs/history.schema.json describes it.
 type historyDocument struct {
 	Format    string        `json:"format"`
 	Version   int           `json:"version"`

@@ -20,8 +20,8 @@ func main() {
 	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
 }
 
-// tuneGarbageCollection lets the heap grow to 128 MB at once, and from there only by little: plans
-// for large clusters are made in small containers.
+// tuneGarbageCollection delays the first collection until the program uses 128 MB, which makes small plans
+// fast. After that it collects more often than Go's default, so that large plans fit into small containers.
 func tuneGarbageCollection() {
 	const percent, off = 55, -1
 	if os.Getenv("GOMEMLIMIT") != "" {
@@ -30,7 +30,8 @@ func tuneGarbageCollection() {
 	}
 	debug.SetGCPercent(off)
 	noLimit := debug.SetMemoryLimit(128 << 20)
-	runtime.AddCleanup(new(*int), func(limit int64) { // runs after the first collection
+	// The object is garbage at once, so the cleanup runs after the first collection.
+	runtime.AddCleanup(new(*int), func(limit int64) {
 		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(limit)
 	}, noLimit)
@@ -65,10 +66,11 @@ func newApp() *cli.App {
 			"Exit codes: 0 done or nothing to do; 1 failed, refused or declined, nothing partially applied;\n" +
 			"2 changes or problems found (check, drift, plan -detailed-exitcode);\n" +
 			"3 stopped partway, to be resumed.",
-		Commands:                  commands(),
-		Version:                   version,
-		Flags:                     []cli.Flag{cli.HelpFlag},
-		Action:                    runHelp, // without a command, or with an unknown one
+		Commands: commands(),
+		Version:  version,
+		Flags:    []cli.Flag{cli.HelpFlag},
+		// This action runs if the command is missing or unknown.
+		Action:                    runHelp,
 		DisableSliceFlagSeparator: true,
 		CustomAppHelpTemplate:     appHelp,
 		OnUsageError:              explainFlagError,
@@ -88,8 +90,8 @@ func newApp() *cli.App {
 	return app
 }
 
-// run runs the command line and returns the exit code. The first signal ends the
-// context of the command, a second one ends the program.
+// run runs the command line and returns the exit code. The first signal cancels the command's context. A
+// second one ends the program, unless runInterruptibly handles it.
 func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	out, errOut = withoutCICommands(out), withoutCICommands(errOut)
 	app := newApp()

@@ -60,7 +60,8 @@ func runPlan(c *cli.Context) error {
 	ws := newWorkspace(c, pathArgument(c))
 	defer ws.Close()
 	ws.Options.WhatIf = c.Bool("what-if")
-	ws.Options.Config.Offline = ws.Options.Snapshot != "" // a pull request's configuration is not reviewed yet
+	// A plan from a snapshot can be for an unreviewed pull request, so it must not read secrets.
+	ws.Options.Config.Offline = ws.Options.Snapshot != ""
 	var planned workflow.Planned
 	if base := c.String("base"); base != "" {
 		planned = workflow.Review(c.Context, ws, base)
@@ -79,9 +80,11 @@ func runPlan(c *cli.Context) error {
 		return err
 	}
 	if formatOf(c) != formatText {
-		printWithSource(c, ws.Loaded, planned.Plan.Diagnostics) // the plan goes to a file or a program
+		// The plan goes to a file or a program, so the user sees its diagnostics on standard error.
+		printWithSource(c, ws.Loaded, planned.Plan.Diagnostics)
 	} else if planned.Plan.Errored {
-		fmt.Fprintln(c.App.ErrWriter) // between the summary and the errors
+		// An empty line separates the summary from the errors.
+		fmt.Fprintln(c.App.ErrWriter)
 		printErrors(c, ws.Loaded, planned.Plan)
 	}
 	if out != "" && planned.Snapshot != nil {
@@ -100,7 +103,8 @@ func runPlan(c *cli.Context) error {
 	return nil
 }
 
-// printNewPlan prints a new plan. As text it has no errors: printErrors shows them with their source.
+// printNewPlan prints a plan that was just made. The text format leaves out the errors, because printErrors
+// shows them with their source lines.
 func printNewPlan(c *cli.Context, p *plans.Plan) error {
 	o := textOptions(c)
 	o.ErrorsElsewhere = true
@@ -181,7 +185,7 @@ func explain(c *cli.Context, loaded *config.Loaded, planned workflow.Planned) er
 	return printDocument(c, e, render.Explanation)
 }
 
-// writePlan writes the document of a plan.
+// writePlan writes a plan as JSON.
 func writePlan(w io.Writer, p *plans.Plan) error {
 	return plans.Encode(layout.Visible(w), p)
 }
@@ -199,7 +203,7 @@ func printPlan(c *cli.Context, p *plans.Plan, o layout.Options) error {
 	return render.Text(c.App.Writer, p, o)
 }
 
-// checkBase refuses a review of only a part of a pull request.
+// checkBase refuses -base with -target, which would review only a part of a pull request.
 func checkBase(c *cli.Context) error {
 	if c.String("base") != "" && len(targets(c)) > 0 {
 		return fail("-base and -target cannot be used together", "A review shows what the merge applies: all that differs, and no more.")

@@ -51,6 +51,7 @@ func runReassignment(c *cli.Context) error {
 	return plans.ReassignmentOf(p).Encode(c.App.Writer)
 }
 
+// printPins converts a JSON file of kafka-reassign-partitions into topic blocks that pin the same replicas.
 func printPins(c *cli.Context, file string) error {
 	f, err := files.Open(file, "a reassignment", "ballast reassignment PLAN_FILE")
 	if err != nil {

@@ -45,6 +45,7 @@ func sandboxCommand() *cli.Command {
 	}
 }
 
+// behaviorNames returns the values of -behave for the help text, four per line.
 func behaviorNames() (text string) {
 	for row := range slices.Chunk(sandbox.Behaviors, 4) {
 		text += "  " + strings.Trim(fmt.Sprint(row), "[]") + "\n"
@@ -65,7 +66,8 @@ func linkFlag() cli.Flag {
 
 // linkOf returns the bytes per second of -link, or 0 if it is not set.
 func linkOf(c *cli.Context) int64 {
-	rate, _ := units.ParseRate(c.String("link")) // the flag has checked it
+	// The flag has already checked the value.
+	rate, _ := units.ParseRate(c.String("link"))
 	return rate
 }
 
@@ -132,7 +134,8 @@ func sandboxID(listen string) string {
 	return "ballast-sandbox-" + rand.Text()[:6]
 }
 
-const maxSandboxBrokers = 1_000 // each listens on its own port
+// maxSandboxBrokers limits -brokers, because each embedded broker listens on a port of its own.
+const maxSandboxBrokers = 1_000
 
 // emptyCluster returns a cluster without topics.
 func emptyCluster(brokers, racks int) (*state.Snapshot, error) {

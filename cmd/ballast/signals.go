@@ -17,12 +17,14 @@ import (
 	"ballast/workflow"
 )
 
-// brokenPipes takes SIGPIPE, which would end the process. Ctrl-C also ends the tee in
-// `ballast apply 2>&1 | tee log`, and the run must still clean up.
+// This file handles signals for the commands that change a cluster, so that Ctrl-C stops them cleanly.
+
+// brokenPipes receives SIGPIPE, which would otherwise end the process. In `ballast apply 2>&1 | tee log`,
+// Ctrl-C also ends tee, and the run must still be able to clean up.
 var brokenPipes = make(chan os.Signal, 1)
 
-// runInterruptibly runs a command of package apply and shows its events. The first signal stops it:
-// nothing new is started. The second one ends ctx.
+// runInterruptibly calls do, which runs a command of package apply, and shows its events. The first signal
+// closes Env.Stop, so that the run starts nothing new. The second signal cancels the context of do.
 func runInterruptibly[T any](
 	c *cli.Context, ws *workflow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {
@@ -58,15 +60,16 @@ func runInterruptibly[T any](
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)
-	case errors.Is(err, context.Canceled): // after the first write, a run returns a result instead
+	// Nothing was written: after its first write, an interrupted run returns a result instead of an error.
+	case errors.Is(err, context.Canceled):
 		err = diag.Interrupted()
 	}
 	events.End(result, err)
 	return result, err
 }
 
-// exitAfterWrites prints the errors of a command that can have changed the cluster, and returns
-// its exit code. With errors that is 3, because 1 promises that nothing was written.
+// exitAfterWrites prints the errors of a command that can have changed the cluster, and returns its exit code.
+// Any error makes the code 3, because 1 promises that nothing was written.
 func exitAfterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
 	for _, err := range errs {
 		if err != nil {
@@ -77,7 +80,7 @@ func exitAfterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
 	return exit(code)
 }
 
-// rateFactors delivers a factor for the throttle each time one of the rateSignals arrives.
+// rateFactors returns a channel that gets a factor for the throttle whenever one of the rateSignals arrives.
 func rateFactors(ctx context.Context) <-chan float64 {
 	factors := make(chan float64, 8)
 	signals := make(chan os.Signal, 8)

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// rateSignals change the throttle of a run by a factor.
+// rateSignals maps each signal to the factor by which it changes the throttle of a running apply.
 var rateSignals = map[os.Signal]float64{syscall.SIGUSR1: 0.5, syscall.SIGUSR2: 2}

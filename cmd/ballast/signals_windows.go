@@ -2,5 +2,6 @@ package main
 
 import "os"
 
-// rateSignals is empty, since Windows has no such signals.
+// rateSignals maps signals to factors for the throttle. It is empty, because Windows has no SIGUSR1 and
+// SIGUSR2.
 var rateSignals map[os.Signal]float64

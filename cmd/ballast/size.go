@@ -79,7 +79,7 @@ func runSize(c *cli.Context) error {
 	return nil
 }
 
-// sizingInput returns the input from the flags.
+// sizingInput checks the flags of `ballast size`, and converts them into the calculator's input.
 func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	retention := 7 * 24 * time.Hour
 	growth := c.Float64("growth")
@@ -112,6 +112,7 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	}, nil
 }
 
+// rateFlag returns a flag for a rate above 0, such as 50MB/s. value is its default, or "".
 func rateFlag(name, usage, value string) cli.Flag {
 	return withCheck(withDefault(value, stringFlag(name, usage)), func(text string) error {
 		n, err := units.ParseRate(text)
@@ -124,6 +125,7 @@ func rateFlag(name, usage, value string) cli.Flag {
 
 // rateOf returns the rate of a flag in bytes per second, or 0 if it is not set.
 func rateOf(c *cli.Context, flag string) int64 {
-	n, _ := units.ParseRate(c.String(flag)) // rateFlag has checked it
+	// rateFlag has already checked the value.
+	n, _ := units.ParseRate(c.String(flag))
 	return n
 }

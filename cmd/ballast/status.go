@@ -41,8 +41,10 @@ func statusCommand() *cli.Command {
 }
 
 const (
-	rateWindow = 2 * time.Second // between two readings, to measure speed
-	watchEvery = 5 * time.Second // the default of -every
+	// rateWindow is the time between the two readings that measure the speed of copies.
+	rateWindow = 2 * time.Second
+	// watchEvery is the default of -every.
+	watchEvery = 5 * time.Second
 )
 
 func runStatus(c *cli.Context) error {
@@ -88,6 +90,7 @@ func runStatus(c *cli.Context) error {
 		"The report has only what the bootstrap address returns. Its warnings name each address, the cause and what to try.")
 }
 
+// savedStatus prints the status of the file of -snapshot.
 func savedStatus(c *cli.Context, ws *workflow.Workspace) error {
 	if c.Bool("watch") {
 		return fail("-watch and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
@@ -129,7 +132,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 	return nil
 }
 
-// statusDocument is what -json prints.
+// statusDocument is the output of `ballast status -json`. docs/status.schema.json describes it.
 type statusDocument struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`

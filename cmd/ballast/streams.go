@@ -8,6 +8,8 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 )
 
+// This file finds out whether an input or output stream is a terminal, and what that terminal can show.
+
 // fileOf returns the file behind a stream, or nil.
 func fileOf(stream any) *os.File {
 	if filter, ok := stream.(*commandFilter); ok {
@@ -35,8 +37,8 @@ func terminalWidth(stream any) int {
 	return width
 }
 
-// usesColor reports whether to colour a stream: a terminal that is not dumb, unless
-// NO_COLOR is set (no-color.org).
+// usesColor reports whether to use colours on a stream. It must be a terminal, TERM must not be "dumb", and
+// NO_COLOR must not be set (see no-color.org).
 func usesColor(stream any) bool {
 	return isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }

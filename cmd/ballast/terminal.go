@@ -15,6 +15,9 @@ import (
 	"ballast/internal/phrase"
 )
 
+// This file has the options for printing, which follow from the flags and the terminal, and the confirmation
+// prompts.
+
 // textOptions returns the options for documents on standard output.
 func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.Writer) }
 
@@ -44,7 +47,7 @@ func eventOptions(c *cli.Context) render.EventOptions {
 	}
 }
 
-// confirm asks whether to write to a cluster. Anything but "yes" is an error.
+// confirm asks for confirmation before a write to the cluster. Any answer but "yes" is an error.
 func confirm(c *cli.Context, question string) error {
 	yes, err := ask(c, question)
 	if err == nil && !yes {

@@ -50,7 +50,8 @@ func runThrottle(c *cli.Context) error {
 // clearThrottles removes the throttles that the user chooses.
 func clearThrottles(c *cli.Context, ws *workflow.Workspace) error {
 	o := eventOptions(c)
-	o.Quiet = o.Quiet || !o.JSON // as text, the events would only repeat the result
+	// In a text log, the events would only repeat the result.
+	o.Quiet = o.Quiet || !o.JSON
 	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]status.Throttle, error) {
 		return apply.ClearThrottles(ctx, env, func(t status.Throttle) (bool, error) {
 			if c.Bool("auto-approve") {

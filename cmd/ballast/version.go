@@ -11,12 +11,14 @@ import (
 
 // The Makefile and GoReleaser set these variables when they link the program.
 var (
-	version  = "0.1.0"
-	commit   = "" // "" uses the commit that Go records
-	modified = "" // "true" if the sources differ from the commit
+	version = "0.1.0"
+	// If commit is "", the commit that the Go toolchain has recorded is used.
+	commit = ""
+	// modified is "true" if the sources differ from the commit.
+	modified = ""
 )
 
-// toolName returns the name and version that documents carry.
+// toolName returns the program's name and version, for the field "tool" of JSON documents.
 func toolName() string { return "ballast " + version }
 
 func versionCommand() *cli.Command {
@@ -32,7 +34,7 @@ func versionCommand() *cli.Command {
 	}
 }
 
-// build is the output of version -json. Unknown fields are left out.
+// build is the output of `ballast version -json`. Unknown fields are left out.
 type build struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit,omitempty"`
@@ -53,7 +55,7 @@ func runVersion(c *cli.Context) error {
 	return printJSON(c, buildOf(commit, modified, info.Settings))
 }
 
-// buildOf returns the build with the given commit, or else with the one that Go recorded.
+// buildOf describes this build. If commit is "", it uses the commit from the settings that Go has recorded.
 func buildOf(commit, modified string, recorded []debug.BuildSetting) build {
 	if commit == "" {
 		modified = ""

@@ -17,18 +17,20 @@ import (
 	"ballast/workflow"
 )
 
-// This file turns flags into the options of package workflow, and shows what it reports.
+// This file turns flags into the options of package workflow, and shows the messages of that package.
 
-// workspaceKey is the key in the app's metadata of the workspace that suggested commands repeat.
+// workspaceKey is the key under which cli.App.Metadata has the command's workspace. Errors and suggested
+// commands need it.
 const workspaceKey = "workspace"
 
-// dialKey is the key in the app's metadata of a network in memory, in which tests drive the clock.
+// dialKey is the key under which tests put a dial function into cli.App.Metadata, to use an in-memory network.
 const dialKey = "dial"
 
-// sampleIntervalKey is the key in the app's metadata of a time that replaces sampleInterval.
+// sampleIntervalKey is the key under which tests put a duration into cli.App.Metadata, to override
+// sampleInterval.
 const sampleIntervalKey = "sample interval"
 
-// sampleInterval is workflow.Options.SampleInterval. Tests on the wall clock set it to 0.
+// sampleInterval is the default of workflow.Options.SampleInterval. Tests that use the real clock set it to 0.
 var sampleInterval = time.Second
 
 // newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
@@ -62,8 +64,8 @@ func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 	return ws
 }
 
-// openWorkspace opens the cluster and the journal of the configuration in a directory. Of the
-// other blocks, it reads only those of the given kinds.
+// openWorkspace opens the cluster and the journal of the configuration in dir. It reads only the cluster and
+// journal blocks, and blocks of the given kinds.
 func openWorkspace(c *cli.Context, dir string, kinds ...string) (*workflow.Workspace, error) {
 	ws := newWorkspace(c, dir)
 	ws.NeedOnly(kinds...)
@@ -84,7 +86,7 @@ func commandCompleter(app *cli.App) func(command string) string {
 	}
 }
 
-// view is the workflow.View on standard error.
+// view implements workflow.View by writing to standard error.
 type view struct{ c *cli.Context }
 
 func (v view) Notice(text string) { fmt.Fprintln(v.c.App.ErrWriter, text) }

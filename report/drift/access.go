@@ -9,10 +9,14 @@ import (
 	"ballast/state"
 )
 
-// Kinds of lasting differences in ACLs.
+// This file has the differences in ACLs, and the principals that the configuration does not declare.
+
+// These are the kinds of lasting differences in ACLs.
 const (
-	ACLMissing Kind = "acl_missing" // a declared ACL does not exist
-	ACLSurplus Kind = "acl_surplus" // a declared principal has an ACL that no block grants
+	// ACLMissing means that a declared ACL does not exist.
+	ACLMissing Kind = "acl_missing"
+	// ACLSurplus means that a declared principal has an ACL that no block declares.
+	ACLSurplus Kind = "acl_surplus"
 )
 
 func aclDifference(e *plans.Edit) Item {
@@ -27,14 +31,15 @@ func aclDifference(e *plans.Edit) Item {
 	return item
 }
 
-// UndeclaredPrincipal has ACLs that no block manages. That is not drift, since apply would not
-// remove them.
+// UndeclaredPrincipal is a principal with ACLs that no block manages. These ACLs are not drift, since apply
+// would not remove them.
 type UndeclaredPrincipal struct {
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
 }
 
-// undeclaredPrincipals returns them sorted, without ballast's own. It returns nil if the ACLs are unknown.
+// undeclaredPrincipals returns a sorted list of the targeted principals whose ACLs no block manages. It leaves
+// out ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
 func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func(plans.Address) bool) []UndeclaredPrincipal {
 	if live == nil || live.Unreadable != "" {
 		return nil

@@ -10,10 +10,10 @@ import (
 	"ballast/state"
 )
 
-// Comparable returns the configuration to plan a report from. A plan refuses a topic that has too many
-// partitions, too much data to delete, or a replication factor that only the cluster can change.
-// These are drift, and must not hide the topic's other differences.
-// It returns d itself if no topic is affected.
+// Comparable returns a relaxed copy of the configuration, from which the plan for a drift report is made. The
+// planner refuses a topic that has more partitions than declared, too much data to delete, or a replication
+// factor that only a hosted cluster can change. Such an error would hide the topic's other differences, so the
+// copy drops these requirements. It returns d itself if no topic is affected.
 func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	out := *d
 	out.Topics = slices.Clone(d.Topics)
@@ -45,8 +45,8 @@ func hasExtraPartitions(t *config.Topic, s *state.Snapshot) bool {
 	return live != nil && t.Partitions > 0 && len(live.Partitions) > t.Partitions
 }
 
-// otherHostedFactor returns the replication factor that the cluster has given a topic instead of
-// the declared one, or 0.
+// otherHostedFactor returns the replication factor that a hosted cluster has given a topic, if it differs from
+// the declared one. Otherwise it returns 0.
 func otherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) int {
 	live := s.Topic(t.Name)
 	if !d.Cluster.Hosted || live == nil || t.ReplicationFactor == 0 || s.HostedFactor(live) == t.ReplicationFactor {
@@ -55,7 +55,8 @@ func otherHostedFactor(d *config.Desired, t *config.Topic, s *state.Snapshot) in
 	return s.HostedFactor(live)
 }
 
-// unplannable returns the differences in a scope that Comparable has left out of the plan.
+// unplannable returns the differences within scope that the plan lacks, because Comparable has dropped their
+// declarations.
 func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items []Item) {
 	for i := range d.Topics {
 		t := &d.Topics[i]

@@ -1,7 +1,6 @@
-// Package drift reports how a cluster differs from its configuration: lasting
-// differences, from a plan, and temporary ones, from a snapshot. It also says
-// whether the cluster or the configuration changed since an earlier state, and
-// writes metrics for Prometheus.
+// Package drift reports how a cluster differs from its configuration. Lasting differences come from
+// a plan, and count as drift. Temporary differences, such as a broker that is down, come from a
+// snapshot and do not count. The package also writes the report as metrics for Prometheus.
 //
 // Read report.go first.
 package drift

@@ -8,8 +8,11 @@ import (
 	"ballast/plans"
 )
 
-// A drain that has not ended is one difference of its broker, not drift of every team with a replica there.
+// An unfinished drain counts as one difference of its broker. It is not drift of every team that has a replica
+// on that broker.
 
+// servesOnlyBrokers reports whether broker blocks, such as a drain, are the only reason why a partition
+// changes.
 func servesOnlyBrokers(topic string, a *plans.Assignment) bool {
 	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return !cause.IsBroker() })
 }
@@ -56,7 +59,8 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 	return items
 }
 
-// SuggestResume advises to resume an apply that has stopped, for the drains that it worked on.
+// SuggestResume takes the plan of an apply that has stopped. For the drains in that plan, it changes the
+// suggested command to `ballast apply -resume`.
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		if item.Kind == Drain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {

@@ -10,8 +10,10 @@ import (
 	"ballast/state"
 )
 
-// differencesOf returns the differences that a plan removes. Those of drains, of the balance and inside
-// of brokers are not listed by topic.
+// This file turns the edits of a plan into lasting differences: whatever the plan would change is drift.
+
+// differencesOf returns the differences that a plan would remove. It lists moves for a drain once per broker.
+// It leaves moves for the balance to imbalance, and moves between log dirs to addLogDirs.
 func differencesOf(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
 	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
@@ -26,6 +28,8 @@ func differencesOf(p *plans.Plan) []Item {
 			moves = topicMoves{change: e.Change}
 		}
 		switch {
+		// A missing topic is one difference, whatever its settings. Values that could not be read are not
+		// differences.
 		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
 		case e.Field == plans.FieldACL && aclsUnknown:
 		case e.Field == plans.FieldValue && valuesUnknown:
@@ -62,14 +66,17 @@ func differenceOf(e *plans.Edit) []Item {
 		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
 	case e.Field == plans.FieldCordon && adds:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, declared drain = true"
-		item.isTemporary = true // operators remove cordons, and a replica on the broker is a difference by itself
+		// Operators remove cordons by hand. That is harmless, since a replica on the broker is a difference of
+		// its own.
+		item.isTemporary = true
 	case e.Field == plans.FieldCordon:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, declared drain = false"
 	case e.Field == plans.FieldACL:
 		item = aclDifference(e)
 	case e.Field == plans.FieldValue:
 		item = valueDifference(e)
-	default: // leaders are temporary, and addLogDirs counts moves between log dirs
+	// addFindings reports leaders as temporary differences, and addLogDirs reports moves between log dirs.
+	default:
 		return nil
 	}
 	return []Item{item}
@@ -112,8 +119,10 @@ type topicMoves struct {
 
 func (m *topicMoves) add(a *plans.Assignment) {
 	switch {
-	case len(a.Before) == 0: // reported as Partitions
-	case len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil: // reported for the whole topic
+	// A new partition is reported as a difference of the kind Partitions.
+	case len(a.Before) == 0:
+	// A changed replication factor is reported once for the whole topic.
+	case len(a.Before) != len(a.After) && m.change.ReplicationFactor != nil:
 	case servesOnlyBalance(m.change.Topic, a), servesOnlyBrokers(m.change.Topic, a):
 	case state.SameSet(a.Before, a.After):
 		m.misordered = append(m.misordered, *a)

@@ -11,7 +11,10 @@ import (
 	"ballast/state"
 )
 
-// healthKinds are the temporary differences of partitions, with the codes of their findings.
+// This file has the temporary differences that concern the health of brokers and partitions.
+
+// healthKinds are the kinds of temporary differences of partitions. Each has the code of the finding that
+// lists its partitions, except for InFlight.
 var healthKinds = []struct {
 	kind       Kind
 	code, text string
@@ -23,7 +26,8 @@ var healthKinds = []struct {
 	{kind: InFlight, text: "being reassigned"},
 }
 
-// addFindings adds the differences that end without apply, and warns of the other findings in a scope.
+// addFindings adds the temporary differences, which end without an apply. Other findings within scope become
+// warnings.
 func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
 	for _, b := range s.Brokers {
 		if !b.Alive {
@@ -55,7 +59,7 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	}
 }
 
-// itemsByTopic returns an item for each topic of a sorted list of partitions.
+// itemsByTopic returns one item for each topic in a sorted list of partitions.
 func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicPartition) (items []Item) {
 	for len(list) > 0 {
 		topic := list[0].Topic
@@ -70,7 +74,8 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 	return items
 }
 
-// Summarize replaces the temporary differences of a kind with one item, if more than limit topics have it.
+// Summarize shortens a list of temporary differences. If more than limit topics have the same kind of
+// difference, it replaces their items with one.
 func Summarize(items []Item, limit int) []Item {
 	items = slices.Clone(items)
 	for _, h := range healthKinds {

@@ -9,22 +9,26 @@ import (
 	"ballast/state"
 )
 
-// Kinds of leftovers, besides Cordon.
+// These are the kinds of leftovers. Cordon can be one, too.
 const (
-	Throttle  Kind = "throttle"    // while nothing moves
-	LowMinISR Kind = "low_min_isr" // an undeclared topic has less than it would inherit
+	// Throttle means that a throttle is set although nothing moves.
+	Throttle Kind = "throttle"
+	// LowMinISR means that an undeclared topic has a lower min ISR than it would inherit.
+	LowMinISR Kind = "low_min_isr"
 )
 
-// leftovers returns the settings that look as if a drain or a move had left them behind. They
-// can also be deliberate, so only those that do harm are drift.
+// leftovers returns the settings that a drain or a move seems to have left behind. They can also be
+// deliberate, so only the harmful ones count as drift.
 func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 	if d.Cluster.Hosted {
-		return nil // ballast sets none of them there, and the cluster can
+		// ballast never sets these on a hosted cluster, but the cluster itself can.
+		return nil
 	}
 	return slices.Concat(leftoverCordons(s, d), leftoverThrottles(s), lowMinISRs(s, d))
 }
 
-// leftoverCordons returns the cordons of brokers and log dirs whose blocks say nothing of a drain.
+// leftoverCordons returns the brokers and log dirs that are cordoned although their blocks do not mention a
+// drain.
 func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, b := range s.Brokers {
 		switch declared := d.DeclaredBroker(b.ID); {
@@ -54,9 +58,9 @@ func mayBeMoving(s *state.Snapshot) bool {
 	return s.MovesUnknown()
 }
 
-// leftoverThrottles returns the throttles of single brokers and topics, unless a move may need
-// them. A rate alone limits nothing, and "*" is a choice. A list of replicas is left from a move,
-// and slows their recovery.
+// leftoverThrottles returns the throttles of single brokers and topics, unless a move could need them. Only a
+// list of replicas is harmful: it is left from a move, and slows the recovery of those replicas. A rate limits
+// nothing without a list, and the list "*" is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) {
 		return nil
@@ -76,9 +80,9 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	return items
 }
 
-// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited
-// one. Apply lowers it during some copies, and cannot restore it if its journal is lost. The
-// topics of applications can have a low one of their own.
+// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited value. Apply
+// lowers the value during some copies, and cannot restore it if the journal is lost. A low value is not
+// harmful for an expected topic, because its application can have chosen it.
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {

@@ -10,14 +10,16 @@ import (
 	"ballast/state"
 )
 
-// Kinds of differences inside a broker.
+// These are the kinds of differences in the log dirs of a broker.
 const (
-	// FailedLogDir is a lasting difference until it has a block and its replicas are rebuilt.
+	// FailedLogDir means that a log dir is offline. That is a lasting difference until a block declares the
+	// log dir drained or dead, and its replicas are rebuilt.
 	FailedLogDir Kind = "failed_log_dir"
-	LogDirMove   Kind = "log_dir" // replicas belong in other log dirs
+	// LogDirMove means that replicas belong in other log dirs of the same broker.
+	LogDirMove Kind = "log_dir"
 )
 
-// addLogDirs adds failed log dirs, and the plan's moves between log dirs.
+// addLogDirs adds the failed log dirs, and the plan's moves between log dirs.
 func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired) {
 	offline := map[state.BrokerID]int{}
 	for _, partition := range s.Partitions {
@@ -27,7 +29,8 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 	}
 	moves := map[state.BrokerID]int{}
 	for _, m := range p.LogDirMoves {
-		if m.Cause != plans.BalanceAddress { // see imbalance
+		// imbalance reports the moves for the balance.
+		if m.Cause != plans.BalanceAddress {
 			moves[m.Broker]++
 		}
 	}

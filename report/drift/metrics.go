@@ -14,7 +14,10 @@ import (
 	"github.com/prometheus/common/expfmt"
 )
 
-// lastSuccess is the metric for alerts on a check that no longer runs.
+// This file writes a drift report as Prometheus metrics (`ballast drift -metrics`).
+
+// lastSuccess is the name of the metric with which an alert can detect that the drift check no longer
+// succeeds.
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
 // WriteMetrics writes the report in Prometheus' text format, for the node exporter. success is the
@@ -112,7 +115,8 @@ func (m metrics) addUnread(list []state.Unread) {
 	}
 }
 
-// count adds a number of problems. If parts are unread that could show more, it has no sample instead of 0.
+// count adds a gauge for a number of problems. If the number is 0 but the cluster was read incompletely, it
+// adds no sample, because the true number is unknown.
 func (m metrics) count(name, help string, value float64, isIncomplete bool) {
 	if value > 0 || !isIncomplete {
 		m.gauge(name, help, value)
@@ -213,7 +217,8 @@ func (m metrics) addLogDirs(brokers []state.Broker) {
 
 // LastSuccess returns the time of the last success in a metrics file, or the zero time.
 func LastSuccess(file []byte) time.Time {
-	const maxSeconds = 1 << 40 // a later time means that the file is damaged
+	// A later time means that the file is damaged.
+	const maxSeconds = 1 << 40
 	for line := range strings.Lines(string(file)) {
 		if strings.HasPrefix(line, lastSuccess) {
 			fields := strings.Fields(line)
@@ -225,8 +230,8 @@ func LastSuccess(file []byte) time.Time {
 	return time.Time{}
 }
 
-// sanitizeLabel returns a name as a metric label. It replaces characters that a terminal
-// interprets, since the cluster chooses these names.
+// sanitizeLabel replaces the control characters in a label value. Names come from the cluster, and a terminal
+// that shows the file would interpret such characters.
 func sanitizeLabel(name string) string {
 	return strings.Map(func(r rune) rune {
 		if isControl(r) {

@@ -13,17 +13,19 @@ import (
 // Pending is a merged change that `apply -changed` has not applied yet.
 type Pending struct {
 	plans.Key
-	Opened     string `json:"opened_at"` // RFC 3339
+	// Opened is the time since which the change is pending, in RFC 3339 format.
+	Opened     string `json:"opened_at"`
 	AgeSeconds int64  `json:"age_seconds"`
 	Reason     string `json:"reason"`
 }
 
-// MarkPending lists open keys as pending. The differences that they remove are not drift.
+// MarkPending lists the merged changes that are not applied yet. It removes the differences that these changes
+// will fix, since they are not drift.
 func (r *Report) MarkPending(open []journal.OpenKey, now time.Time) {
 	if len(open) == 0 {
 		return
 	}
-	isOpen := map[plans.Key]bool{}
+	isPending := map[plans.Key]bool{}
 	for _, key := range open {
 		r.Pending = append(r.Pending, Pending{
 			Key:        key.Key,
@@ -31,17 +33,18 @@ func (r *Report) MarkPending(open []journal.OpenKey, now time.Time) {
 			AgeSeconds: int64(max(0, now.Sub(key.Opened).Seconds())),
 			Reason:     cmp.Or(key.Reason, "a run has started it, and has not ended"),
 		})
-		isOpen[key.Key] = true
-		isOpen[causeKey(key.Address, key.Field)] = true
+		isPending[key.Key] = true
+		isPending[causeKey(key.Address, key.Field)] = true
 	}
-	// An error that keeps a topic from being created or deleted is the reason of its key, and hides nothing.
+	// If the creation or deletion of a topic is pending, the topic's error is only the reason for that. It
+	// hides no other difference.
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d diag.Diagnostic) bool {
-		return isOpen[plans.TopicKey(d.Topic, plans.FieldExists, "")]
+		return isPending[plans.TopicKey(d.Topic, plans.FieldExists, "")]
 	})
 	r.Errored = len(r.Diagnostics) > 0
 	durable := []Item{}
 	for _, item := range r.Durable {
-		if !item.isRemovedBy(isOpen) {
+		if !item.isRemovedBy(isPending) {
 			durable = append(durable, item)
 		}
 	}
@@ -49,8 +52,8 @@ func (r *Report) MarkPending(open []journal.OpenKey, now time.Time) {
 	r.Drifted = r.hasDrift()
 }
 
-// causeKey stands for all keys of an address that move replicas or leaders. For other fields it
-// is the zero key.
+// causeKey returns a key with only the address, which stands for any pending change there that moves replicas
+// or leaders. For fields that move nothing, it returns the zero key.
 func causeKey(address plans.Address, field plans.Field) plans.Key {
 	switch field {
 	case plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead:
@@ -60,32 +63,36 @@ func causeKey(address plans.Address, field plans.Field) plans.Key {
 	}
 }
 
-func (item *Item) isRemovedBy(isOpen map[plans.Key]bool) bool {
+// isRemovedBy reports whether pending changes will fix a difference. isPending has their keys, and the causeKey
+// of each.
+func (item *Item) isRemovedBy(isPending map[plans.Key]bool) bool {
 	switch item.Kind {
 	case Missing, Present:
-		return isOpen[plans.TopicKey(item.Topic, plans.FieldExists, "")]
+		return isPending[plans.TopicKey(item.Topic, plans.FieldExists, "")]
 	case Config:
-		return isOpen[plans.TopicKey(item.Topic, plans.FieldConfig, item.Name)]
+		return isPending[plans.TopicKey(item.Topic, plans.FieldConfig, item.Name)]
 	case Partitions:
-		return isOpen[plans.TopicKey(item.Topic, plans.FieldPartitions, "")]
+		return isPending[plans.TopicKey(item.Topic, plans.FieldPartitions, "")]
 	case ReplicationFactor:
-		return isOpen[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
+		return isPending[plans.TopicKey(item.Topic, plans.FieldReplicationFactor, "")]
 	case ACLMissing, ACLSurplus:
-		return isOpen[plans.ACLKey(item.acl)] || isOpen[plans.AbsentKey(item.Principal)]
+		return isPending[plans.ACLKey(item.acl)] || isPending[plans.AbsentKey(item.Principal)]
 	case Value:
-		return isOpen[plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}] ||
-			isOpen[plans.Key{Address: item.causes[0], Field: plans.FieldAbsent}]
+		return isPending[plans.Key{Address: item.Address, Field: plans.FieldValue, Item: item.Name}] ||
+			isPending[plans.Key{Address: item.causes[0], Field: plans.FieldAbsent}]
 	case Cordon, Drain, LogDirMove:
-		return isOpen[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
+		return isPending[plans.Key{Address: plans.BrokerAddress(*item.Broker)}]
 	case Placement, Order:
 		for _, cause := range item.causes {
-			if !isOpen[plans.Key{Address: cause}] && cause != plans.BalanceAddress {
+			if !isPending[plans.Key{Address: cause}] && cause != plans.BalanceAddress {
 				return false
 			}
 		}
 		return len(item.causes) > 0
-	case Throttle, LowMinISR, FailedLogDir: // no merge removes them
-	case DeadBroker, Offline, UnderMinISR, UnderReplicated, Applying, Unbalanced, InFlight, Leader: // they do not last
+	// No merge removes these kinds.
+	case Throttle, LowMinISR, FailedLogDir:
+	// These kinds are temporary anyway.
+	case DeadBroker, Offline, UnderMinISR, UnderReplicated, Applying, Unbalanced, InFlight, Leader:
 	}
 	return false
 }

@@ -14,81 +14,119 @@ const (
 	Version = 1
 )
 
-// Report is the drift document, as in docs/drift.schema.json.
+// Report is the result of `ballast drift`. docs/drift.schema.json describes its JSON form.
 type Report struct {
-	Format      string                `json:"format"`
-	Version     int                   `json:"version"`
-	Tool        string                `json:"tool"`
-	Cluster     plans.Cluster         `json:"cluster"`
-	Drifted     bool                  `json:"drifted"`
-	Errored     bool                  `json:"errored"`                        // the plan has errors, so differences can be missing
-	BrokenTeams []string              `json:"teams_with_errors,omitempty"`    // sorted
-	Durable     []Item                `json:"durable"`                        // lasting differences, which apply removes
-	Transient   []Item                `json:"transient"`                      // temporary differences, such as a dead broker
-	Leftovers   []Item                `json:"leftovers"`                      // settings that maintenance may have left behind; apply keeps them
-	Unmanaged   int                   `json:"topics_unmanaged"`               // topics that are not declared
-	Undeclared  []UndeclaredTopic     `json:"undeclared,omitempty"`           // those of them that are not expected
-	Principals  []UndeclaredPrincipal `json:"undeclared_principals,omitzero"` // nil if the ACLs are unknown
-	Pending     []Pending             `json:"pending,omitempty"`              // merged changes that are not applied yet
-	Brokers     []Broker              `json:"brokers"`
-	Failover    *state.Failover       `json:"failover,omitempty"`    // nil if traffic is unknown
-	Diagnostics []diag.Diagnostic     `json:"diagnostics,omitempty"` // the errors
-	Warnings    []diag.Diagnostic     `json:"warnings,omitempty"`    // findings and policies; they are not drift
-	Unread      []state.Unread        `json:"unread,omitempty"`      // without the parts of brokers that are down
+	Format  string        `json:"format"`
+	Version int           `json:"version"`
+	Tool    string        `json:"tool"`
+	Cluster plans.Cluster `json:"cluster"`
+	Drifted bool          `json:"drifted"`
+	// Errored is true if there are errors, which can hide differences.
+	Errored bool `json:"errored"`
+	// BrokenTeams has the sorted names of the teams with errors.
+	BrokenTeams []string `json:"teams_with_errors,omitempty"`
+	// Durable has the lasting differences, which stay until somebody acts.
+	Durable []Item `json:"durable"`
+	// Transient has the temporary differences, such as a broker that is down.
+	Transient []Item `json:"transient"`
+	// Leftovers has settings that maintenance may have left behind. Apply does not remove them.
+	Leftovers []Item `json:"leftovers"`
+	// Unmanaged counts all topics that are not declared.
+	Unmanaged int `json:"topics_unmanaged"`
+	// Undeclared lists the undeclared topics that are not expected either.
+	Undeclared []UndeclaredTopic `json:"undeclared,omitempty"`
+	// Principals lists the undeclared principals. It is nil if the ACLs are unknown.
+	Principals []UndeclaredPrincipal `json:"undeclared_principals,omitzero"`
+	// Pending has the merged changes that are not applied yet.
+	Pending []Pending `json:"pending,omitempty"`
+	Brokers []Broker  `json:"brokers"`
+	// Failover is nil if the traffic is unknown.
+	Failover *state.Failover `json:"failover,omitempty"`
+	// Diagnostics has only errors.
+	Diagnostics []diag.Diagnostic `json:"diagnostics,omitempty"`
+	// Warnings has findings and policy warnings, which are not drift.
+	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
+	// Unread lists what could not be read, except from brokers that are down.
+	Unread []state.Unread `json:"unread,omitempty"`
 
-	UnreadWarnings []diag.Diagnostic `json:"-"` // Unread in words, without the parts that are errors
+	// UnreadWarnings describes the entries of Unread that are not errors.
+	UnreadWarnings []diag.Diagnostic `json:"-"`
 
-	withLogDirs   []state.Broker // those with several log dirs or a failed one, for metrics
-	onlyTeamsFail bool           // all errors belong to teams, and the others are watched
+	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
+	withLogDirs []state.Broker
+	// onlyTeamsFail is true if every error belongs to a team, so the report is complete for the other teams.
+	onlyTeamsFail bool
 }
 
-// Item is one difference.
+// Item is one difference between the cluster and its configuration.
 type Item struct {
-	Kind      Kind            `json:"kind"`
-	Topic     string          `json:"topic,omitempty"`
-	Team      string          `json:"team,omitempty"`
-	Principal string          `json:"principal,omitempty"`
-	Address   plans.Address   `json:"address,omitempty"` // of a plain value
-	Name      string          `json:"name,omitempty"`    // of the config or the plain value
-	Broker    *state.BrokerID `json:"broker,omitempty"`  // set if the item is about one broker
-	Count     int             `json:"count"`             // the number of partitions, if the kind is about partitions
-	Detail    string          `json:"detail"`
-	Fix       string          `json:"fix,omitempty"` // a command that removes it, if a plain apply is not the best one
+	Kind      Kind   `json:"kind"`
+	Topic     string `json:"topic,omitempty"`
+	Team      string `json:"team,omitempty"`
+	Principal string `json:"principal,omitempty"`
+	// Address is set for a plain value, such as a quota.
+	Address plans.Address `json:"address,omitempty"`
+	// Name is the name of the config or plain value, or the path of the log dir.
+	Name string `json:"name,omitempty"`
+	// Broker is set if the item is about one broker.
+	Broker *state.BrokerID `json:"broker,omitempty"`
+	// Count is the number of affected partitions, for the kinds that are about partitions.
+	Count  int    `json:"count"`
+	Detail string `json:"detail"`
+	// Fix is a command that removes the difference, if there is a better one than a plain apply.
+	Fix string `json:"fix,omitempty"`
 
-	causes []plans.Address // for Placement, Order and Value
-	acl    state.ACL       // set for ACLMissing and ACLSurplus
+	// causes has the addresses of the blocks that ask for the change. It is set for Placement, Order and
+	// Value.
+	causes []plans.Address
+	// acl is set for ACLMissing and ACLSurplus.
+	acl state.ACL
 
-	harmful     bool // set for a leftover that counts as drift
-	isTemporary bool // of a difference that a plan removes: it does not count as drift
+	// harmful is true for a leftover that counts as drift.
+	harmful bool
+	// isTemporary is true for a difference that the plan would remove, but that does not count as drift.
+	isTemporary bool
 }
 
 // Kind is the kind of a difference.
 type Kind string
 
-// Kinds of lasting differences.
+// These are the kinds of lasting differences.
 const (
-	Missing           Kind = "missing" // a declared topic does not exist
-	Present           Kind = "present" // a topic exists that is declared absent
-	Config            Kind = "config"
-	Value             Kind = "value" // a plain value, such as that of a quota
+	// Missing means that a declared topic does not exist.
+	Missing Kind = "missing"
+	// Present means that a topic exists although it is declared absent.
+	Present Kind = "present"
+	Config  Kind = "config"
+	// Value means that a plain value differs, such as a quota.
+	Value             Kind = "value"
 	Partitions        Kind = "partitions"
 	ReplicationFactor Kind = "replication_factor"
-	Placement         Kind = "placement" // replicas are on other brokers
-	Drain             Kind = "drain"     // replicas or leaders must still leave a broker
-	Order             Kind = "order"     // another replica is the preferred leader
-	Cordon            Kind = "cordon"    // temporary if it is missing, and a leftover if the configuration says nothing about it
+	// Placement means that replicas are on the wrong brokers.
+	Placement Kind = "placement"
+	// Drain means that replicas or leaders must still leave a broker.
+	Drain Kind = "drain"
+	// Order means that the replicas are in the wrong order, so another one can be the preferred leader.
+	Order Kind = "order"
+	// Cordon means that a broker's cordon differs. A missing cordon is only temporary, and an undeclared one
+	// is a leftover.
+	Cordon Kind = "cordon"
 )
 
-// Kinds of temporary differences.
+// These are the kinds of temporary differences.
 const (
-	DeadBroker      Kind = "dead_broker"
-	Offline         Kind = "offline" // no leader
+	DeadBroker Kind = "dead_broker"
+	// Offline means that partitions have no leader.
+	Offline         Kind = "offline"
 	UnderMinISR     Kind = "under_min_isr"
 	UnderReplicated Kind = "under_replicated"
-	Applying        Kind = "applying"   // a running apply removes it
-	Unbalanced      Kind = "unbalanced" // the next run of the balance improves it
-	InFlight        Kind = "in_flight"
-	Leader          Kind = "leader" // not led by the preferred leader
+	// Applying marks a lasting difference that a running apply is removing.
+	Applying Kind = "applying"
+	// Unbalanced means that the next apply of the balance would make the load more even.
+	Unbalanced Kind = "unbalanced"
+	InFlight   Kind = "in_flight"
+	// Leader means that partitions are not led by their preferred leader.
+	Leader Kind = "leader"
 )
 
 // Broker is the load of a broker.
@@ -98,13 +136,13 @@ type Broker struct {
 	Alive    bool           `json:"alive"`
 	Replicas int            `json:"replicas"`
 	Leaders  int            `json:"leaders"`
-	Bytes    int64          `json:"bytes"` // without replicas of unknown size
+	// Bytes leaves out replicas of unknown size.
+	Bytes int64 `json:"bytes"`
 	state.Usage
 }
 
-// Make returns the report for a plan and the snapshot and configuration that it was made
-// from, see Comparable. The snapshot is nil if nothing could be read; then the report
-// only has the errors.
+// Make returns the drift report. p is a plan of Comparable(d, s) for the snapshot s. If nothing could be read,
+// s is nil, and the report has only the errors.
 func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Report {
 	r := &Report{
 		Format:    Format,
@@ -145,7 +183,8 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	for _, d := range list {
 		switch {
-		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe: // its difference is listed
+		// This error hides nothing, because the value's difference is listed anyway.
+		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe:
 			d.Severity = diag.SeverityWarning
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):

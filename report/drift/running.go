@@ -7,7 +7,8 @@ import (
 	"ballast/plans"
 )
 
-// MarkInProgress reports differences as temporary if the plan of a running apply removes them.
+// MarkInProgress takes the plan of an apply that is running. It turns the lasting differences that this plan
+// removes into temporary ones, so that a normal apply raises no drift alert.
 func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{}
 	work := &Report{Durable: differencesOf(running)}
@@ -16,7 +17,8 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 	}
 	for _, item := range work.Durable {
 		planned[item.changeKey()] = true
-		if item.Kind == ReplicationFactor { // once most partitions have it, the rest are reported as Placement
+		// Once most partitions have the new factor, the remaining ones appear as Placement.
+		if item.Kind == ReplicationFactor {
 			planned[Item{Kind: Placement, Topic: item.Topic}.changeKey()] = true
 		}
 	}
@@ -32,13 +34,13 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 		r.Transient = append(r.Transient, item)
 	}
 	r.Durable = durable
-	// Between two copies, the throttles are the running apply's.
+	// The running apply keeps its throttles between two copies, so they are not leftovers.
 	r.Leftovers = slices.DeleteFunc(r.Leftovers, func(i Item) bool { return i.Kind == Throttle })
 	r.Drifted = r.hasDrift()
 }
 
-// changeKey is equal for differences that the same change removes. The brokers of a placement do
-// not count, since two plans can choose different ones.
+// changeKey returns the same text for differences that the same change removes. It ignores the target brokers
+// of a placement, since two plans can choose different ones.
 func (item Item) changeKey() string {
 	if item.Kind == Placement || item.Kind == Order {
 		return fmt.Sprint(Placement, " ", item.Topic)

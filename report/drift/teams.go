@@ -16,8 +16,8 @@ type UndeclaredTopic struct {
 	Team  string `json:"team,omitempty"`
 }
 
-// AddOwners sets the team of each difference of a topic, finds the teams with errors, and lists the
-// undeclared topics and principals. If there are targets, it lists only those that match.
+// AddOwners sets the team of each item that is about a topic, and finds the teams with errors. It also lists
+// the undeclared topics and principals. If there are targets, it lists only those that match.
 func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
 	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
 		for i := range items {
@@ -35,7 +35,8 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
-	globs, _ := d.ExpandTargets(targets) // the plan has the error
+	// The plan already reports an invalid target.
+	globs, _ := d.ExpandTargets(targets)
 	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
 	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
 	usage := findings.NewUsage(d, s)
@@ -47,7 +48,8 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 	}
 }
 
-// Failed reports whether the report has errors beyond those of single teams. With targets, any error counts.
+// Failed reports whether the report has an error that does not belong to a team. With targets, any error
+// counts.
 func (r *Report) Failed() bool { return r.Errored && !r.onlyTeamsFail }
 
 // countUndeclared counts the topics without a block, including those that are expected.

@@ -9,8 +9,9 @@ import (
 	"ballast/state"
 )
 
-// addUnread names all that could not be read. A part that can hide a lasting difference is an error,
-// and the others are warnings. The plan has the errors of declarations that cannot be compared.
+// addUnread lists the parts of the cluster that could not be read. A part that can hide a lasting difference
+// becomes an error, and the others become warnings. The plan has its own errors for declarations that it could
+// not compare.
 func (r *Report) addUnread(s *state.Snapshot) {
 	r.Unread = s.UnexpectedUnread()
 	var needed, others []state.Unread
@@ -29,8 +30,9 @@ func (r *Report) addUnread(s *state.Snapshot) {
 	r.UnreadWarnings = findings.Unread(others)
 }
 
-// addDeniedValues lists the declared kinds of plain values whose read the cluster has denied. A snapshot does
-// not list them, since it does not know which are declared. The plan has their errors.
+// addDeniedValues adds an Unread entry for each declared kind of plain value that the cluster refused to
+// return. The snapshot has no such entries, because it does not know which kinds are declared. The plan
+// already has errors for them.
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
 		set, part := s.Values[b.Block], b.Kind().Part()
@@ -45,18 +47,21 @@ func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	}
 }
 
-// mayHideDrift reports whether a part can hide a lasting difference that no declaration names.
+// mayHideDrift reports whether an unread part can hide a lasting difference that the plan has no error for.
 func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	switch u.What {
 	case state.PartMetadata:
 		return true
-	case state.PartTopic, state.PartTopicConfig: // it is common to have rights only on the declared topics
+	// A denial does not count, because it is common to have rights only on the declared topics.
+	case state.PartTopic, state.PartTopicConfig:
 		return !u.Cause.IsDenial() && u.Cause != ""
-	case state.PartReassignments: // a list of throttled replicas is a leftover if nothing moves
+	// A list of throttled replicas is a harmful leftover if nothing moves, and that is unknown now.
+	case state.PartReassignments:
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
 			return t.Config[state.LeaderList].Value+t.Config[state.FollowerList].Value != ""
 		})
-	case state.PartLogDirs: // a live broker has offline replicas if a log dir has failed
+	// Offline replicas on a live broker are a sign of a failed log dir.
+	case state.PartLogDirs:
 		id, _ := u.Broker()
 		for _, p := range s.Partitions {
 			if slices.Contains(p.Offline, id) {
@@ -75,7 +80,7 @@ func (r *Report) MayHideTransient() bool {
 		state.PartReassignments, state.PartFencedBrokers, state.PartJournal)
 }
 
-// IsUnread reports whether one of some parts could not be read.
+// IsUnread reports whether any of the parts could not be read.
 func (r *Report) IsUnread(parts ...state.Part) bool {
 	return slices.ContainsFunc(r.Unread, func(u state.Unread) bool { return slices.Contains(parts, u.What) })
 }

@@ -9,21 +9,28 @@ import (
 	"ballast/state"
 )
 
+// This file adds the load of brokers and partitions to a report: disk use, traffic, and the effect of
+// failures.
+
 // PartitionLoad is the size and the traffic of a partition. Unknown figures are nil.
 type PartitionLoad struct {
 	state.TopicPartition
-	Leader      state.BrokerID `json:"leader"`
-	Bytes       *int64         `json:"bytes,omitempty"` // the size of one replica
-	WriteRate   *int64         `json:"write_bytes_per_second,omitempty"`
-	ReadRate    *int64         `json:"read_bytes_per_second,omitempty"`
-	Approximate bool           `json:"approximate,omitempty"`     // see state.Rate
-	Seconds     int64          `json:"traffic_seconds,omitempty"` // the period that the rates cover
+	Leader state.BrokerID `json:"leader"`
+	// Bytes is the size of one replica.
+	Bytes     *int64 `json:"bytes,omitempty"`
+	WriteRate *int64 `json:"write_bytes_per_second,omitempty"`
+	ReadRate  *int64 `json:"read_bytes_per_second,omitempty"`
+	// Approximate is true if the rates are estimates.
+	Approximate bool `json:"approximate,omitempty"`
+	// Seconds is the length of the period that the rates cover.
+	Seconds int64 `json:"traffic_seconds,omitempty"`
 }
 
 // topPartitions is how many of the largest and of the busiest partitions a report names.
 const topPartitions = 5
 
-// addUsage adds how full and how busy the brokers are, and the partitions that weigh most.
+// addUsage adds the disk use and traffic of each broker, the load after a failure, and the largest and busiest
+// partitions.
 func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 	network := snap.NetworkUsage(snap)
 	for i := range rep.Brokers {
@@ -56,7 +63,8 @@ func (rep *Report) addSites(snap *state.Snapshot, d *config.Desired) {
 	rep.SiteLosses = findings.SiteFailures(d, snap)
 }
 
-// heaviest returns the partitions with the highest weights above 0, the highest first.
+// heaviest returns up to topPartitions partitions with the highest weights, the highest first. It skips those
+// with a weight of 0.
 func heaviest(snap *state.Snapshot, weight func(*state.Partition) int64) []PartitionLoad {
 	type candidate struct {
 		topic string

@@ -6,28 +6,30 @@ import (
 	"ballast/state"
 )
 
-// LogDir is a log dir. The sizes of its volume can be unknown.
+// LogDir is a log dir of a broker. TotalBytes and UsableBytes are those of its volume, and are nil if unknown.
 type LogDir struct {
 	Path        string `json:"path"`
 	TotalBytes  *int64 `json:"total_bytes,omitempty"`
 	UsableBytes *int64 `json:"usable_bytes,omitempty"`
 	Offline     bool   `json:"offline"`
 
-	// Only on a broker with several log dirs:
-	Replicas   *int `json:"replicas,omitempty"` // nil if it is offline
+	// The remaining fields are set only for an online log dir of a broker that has several.
+	Replicas   *int `json:"replicas,omitempty"`
 	Cordoned   bool `json:"cordoned,omitempty"`
 	NearlyFull bool `json:"nearly_full,omitempty"`
 }
 
-// LogDirMove is a move between the log dirs of a broker that is in flight.
+// LogDirMove is a move in progress between two log dirs of a broker.
 type LogDirMove struct {
 	state.TopicPartition
 	Broker state.BrokerID `json:"broker"`
 	From   string         `json:"from"`
 	To     string         `json:"to"`
-	Bytes  int64          `json:"bytes"` // copied so far
-	Of     *int64         `json:"leader_bytes,omitempty"`
-	Ours   bool           `json:"ours"`
+	// Bytes is how much is copied so far. Of is the size of the leader's replica, or nil if unknown.
+	Bytes int64  `json:"bytes"`
+	Of    *int64 `json:"leader_bytes,omitempty"`
+	// Ours is true if the journal shows that ballast started the move.
+	Ours bool `json:"ours"`
 }
 
 // addLogDirs adds the log dirs of the report's brokers, and the moves between them.
@@ -65,8 +67,8 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 	}
 }
 
-// addLogDirMove counts a planned move between log dirs. The partition is nil if the cluster does
-// not show it.
+// addLogDirMove adds a planned move between log dirs to the progress. live is nil if the cluster does not show
+// the partition.
 func (p *Progress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
 	planned := m.Size().Bytes
 	p.Moves++

@@ -9,19 +9,23 @@ import (
 	"ballast/state"
 )
 
-// Progress is how far the moves of an unfinished apply have come, including those that it
-// has not started. It compares the journal's plan with the cluster, so it is also right if
-// the run has died.
+// Progress is how far the moves of an unfinished apply have come, including moves that have not started. It
+// comes from comparing the journal's plan with the cluster, so it is correct even if the run has crashed.
 type Progress struct {
-	Plan      string   `json:"plan"` // its digest
-	Moves     int      `json:"moves"`
-	MovesDone int      `json:"moves_done"`
-	Bytes     int64    `json:"bytes"` // all bytes to copy, by the sizes that the plan knew
-	BytesDone int64    `json:"bytes_done"`
-	Rate      *float64 `json:"bytes_per_second,omitempty"` // since the previous report
-	Left      *float64 `json:"left_seconds,omitempty"`     // at that rate, and at least that of each copy
+	// Plan is the digest of the plan.
+	Plan      string `json:"plan"`
+	Moves     int    `json:"moves"`
+	MovesDone int    `json:"moves_done"`
+	// Bytes is the total to copy, according to the sizes in the plan.
+	Bytes     int64 `json:"bytes"`
+	BytesDone int64 `json:"bytes_done"`
+	// Rate is the bytes per second since the previous report, or nil if unknown.
+	Rate *float64 `json:"bytes_per_second,omitempty"`
+	// Left is the remaining seconds at that rate. It is never less than the time that any single copy needs.
+	Left *float64 `json:"left_seconds,omitempty"`
 
-	Pace *throttle.Pace `json:"pace,omitempty"` // as the apply last recorded it; nil unless it is running
+	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
+	Pace *throttle.Pace `json:"pace,omitempty"`
 }
 
 // addProgress adds the progress of an unfinished apply. The previous report can be nil.
@@ -57,7 +61,7 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 	rep.accountForSlowestCopy()
 }
 
-// addMove counts a planned move. The topic is nil if the cluster does not show it.
+// addMove adds a planned move to the progress. topic is nil if the cluster does not show it.
 func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	var planned int64
 	if a.Bytes != nil {
@@ -69,6 +73,7 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 		return
 	}
 	switch live := &topic.Partitions[a.Partition]; {
+	// This move has not started.
 	case !slices.Equal(live.Target(), a.After):
 	case live.InFlight():
 		var copied int64
@@ -82,7 +87,7 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	}
 }
 
-// addRate compares with the progress of some seconds ago.
+// addRate sets Rate and Left by comparing with the progress of the given number of seconds ago.
 func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	copied := p.BytesDone - earlier.BytesDone
 	if earlier.Plan != p.Plan || copied <= 0 || seconds <= 0 {
@@ -93,8 +98,8 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
 }
 
-// accountForSlowestCopy keeps the time left of an apply from being below that of one of its copies.
-// The sum of all rates says nothing about a large partition that is copied alone in the end.
+// accountForSlowestCopy raises the time left of the apply to that of its slowest copy. The total rate would be
+// too optimistic if one large partition is still copying after all others are done.
 func (rep *Report) accountForSlowestCopy() {
 	if rep.Progress == nil || rep.Progress.Left == nil {
 		return

@@ -17,46 +17,63 @@ import (
 	"ballast/state"
 )
 
-// Report is the health of a cluster, with its moves and throttles. `ballast status -json`
-// prints it: docs/status.schema.json. Lists are never nil; what is not known is missing.
+// Report is the health of a cluster, with its moves and throttles. docs/status.schema.json describes its JSON
+// form. In JSON, lists are never null, and unknown values are left out. "Ours" means that the journal shows
+// ballast as the origin of a move or throttle.
 type Report struct {
-	ClusterID    string    `json:"cluster_id"`
-	TakenAt      time.Time `json:"taken_at"`
-	Unfinished   bool      `json:"unfinished"`     // the last apply has not finished
-	Note         string    `json:"note,omitempty"` // why it stopped
-	Journal      string    `json:"journal,omitempty"`
-	JournalError string    `json:"journal_error,omitempty"` // why it could not be read; nothing then counts as ours
-	Holder       *Holder   `json:"holder,omitempty"`        // the run that holds the journal's lock now
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// Unfinished is true if the last apply is still running or has stopped early.
+	Unfinished bool `json:"unfinished"`
+	// Note says why that apply has stopped.
+	Note    string `json:"note,omitempty"`
+	Journal string `json:"journal,omitempty"`
+	// JournalError says why the journal could not be read. No move or throttle counts as ours then.
+	JournalError string `json:"journal_error,omitempty"`
+	// Holder is the run that holds the journal's lock. It is set only while an apply is unfinished.
+	Holder *Holder `json:"holder,omitempty"`
 
-	Moves      []Move     `json:"moves"`
-	Throttles  []Throttle `json:"throttles"`
-	HeldMinISR []string   `json:"held_min_isr,omitempty"` // topics whose min ISR an apply has lowered for a copy
+	Moves     []Move     `json:"moves"`
+	Throttles []Throttle `json:"throttles"`
+	// HeldMinISR lists the topics whose min ISR an apply has temporarily lowered for a copy.
+	HeldMinISR []string `json:"held_min_isr,omitempty"`
 
 	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
 
-	Findings []diag.Diagnostic `json:"findings"` // see package findings
+	// Findings has the problems that package findings has diagnosed.
+	Findings []diag.Diagnostic `json:"findings"`
 
-	Offline         []state.TopicPartition `json:"offline"` // without a leader
-	UnderMinISR     []state.TopicPartition `json:"under_min_isr"`
-	AtMinISR        []state.TopicPartition `json:"at_min_isr"`        // degraded, so one more failure stops writes
-	UnderReplicated []state.TopicPartition `json:"under_replicated"`  // not counting replicas that a move adds
-	NotPreferred    []state.TopicPartition `json:"not_preferred_led"` // led, and not by the preferred leader
+	// Offline lists the partitions without a leader.
+	Offline     []state.TopicPartition `json:"offline"`
+	UnderMinISR []state.TopicPartition `json:"under_min_isr"`
+	// AtMinISR lists degraded partitions for which one more failure would stop writes.
+	AtMinISR []state.TopicPartition `json:"at_min_isr"`
+	// UnderReplicated ignores replicas that a move is still adding.
+	UnderReplicated []state.TopicPartition `json:"under_replicated"`
+	// NotPreferred lists the partitions that are led by another replica than the preferred one.
+	NotPreferred []state.TopicPartition `json:"not_preferred_led"`
 
 	Brokers []Broker `json:"brokers"`
 	Unread  []Unread `json:"unread"`
 
-	NoBrokerAnswers bool `json:"-"` // see state.Snapshot.NoBrokerAnswers
+	// NoBrokerAnswers is true if no broker answers at its advertised address. The report then has only what a
+	// bootstrap address has returned.
+	NoBrokerAnswers bool `json:"-"`
 
-	Failover *state.Failover `json:"failover,omitempty"` // nil if traffic is unknown
-	// SiteLosses has the damage if each site fails. It counts only the topics and configs that were read.
+	// Failover is nil if the traffic is unknown.
+	Failover *state.Failover `json:"failover,omitempty"`
+	// SiteLosses has the effect of the failure of each site. It counts only the topics and configs that could
+	// be read.
 	SiteLosses []plans.FailureImpact `json:"site_losses,omitempty"`
 
-	Progress *Progress       `json:"progress,omitempty"` // set if an apply is unfinished
+	// Progress is set if an apply is unfinished.
+	Progress *Progress       `json:"progress,omitempty"`
 	Largest  []PartitionLoad `json:"largest_partitions"`
-	Busiest  []PartitionLoad `json:"busiest_partitions"` // none if traffic is unknown
+	// Busiest is empty if the traffic is unknown.
+	Busiest []PartitionLoad `json:"busiest_partitions"`
 }
 
-// Holder is a journal.Holder with the names that the document has.
+// Holder is a journal.Holder with the JSON field names of the status document.
 type Holder struct {
 	User    string    `json:"user,omitempty"`
 	Host    string    `json:"host,omitempty"`
@@ -68,7 +85,7 @@ type Holder struct {
 
 func (h Holder) String() string { return journal.Holder(h).String() }
 
-// Unread is a state.Unread whose name can be missing.
+// Unread is a state.Unread that leaves an empty name out of JSON.
 type Unread struct {
 	What    state.Part  `json:"what"`
 	Name    string      `json:"name,omitempty"`
@@ -77,8 +94,8 @@ type Unread struct {
 	Address string      `json:"address,omitempty"`
 }
 
-// IsUnread reports whether one of some parts could not be read, other than of a broker that is down.
-// If the lock is unread, an apply can be running although the report has no Holder.
+// IsUnread reports whether any of the parts could not be read, ignoring brokers that are down. If
+// state.PartLock is unread, an apply can be running although the report has no Holder.
 func (rep *Report) IsUnread(parts ...state.Part) bool {
 	return slices.ContainsFunc(rep.UnexpectedUnread(), func(u state.Unread) bool { return slices.Contains(parts, u.What) })
 }
@@ -96,7 +113,7 @@ func (rep *Report) addUnread(what state.Part, name string, err error) {
 	rep.Unread = append(rep.Unread, Unread(state.NewUnread(what, name, err)))
 }
 
-// Move is a move in flight.
+// Move is a partition reassignment in progress.
 type Move struct {
 	state.TopicPartition
 	Target   []state.BrokerID `json:"target"`
@@ -106,16 +123,18 @@ type Move struct {
 	Copies   []Copy           `json:"copies"`
 }
 
-// Copy is how far one added replica has come. Bytes are nil if they
-// could not be read, as those of a broker that is down.
+// Copy is the progress of one replica that a move adds.
 type Copy struct {
 	Broker state.BrokerID `json:"broker"`
 	Alive  bool           `json:"alive"`
 	InSync bool           `json:"in_sync"`
-	Bytes  *int64         `json:"bytes,omitempty"`
-	Of     *int64         `json:"leader_bytes,omitempty"`
-	Rate   *float64       `json:"bytes_per_second,omitempty"` // since the previous report
-	Left   *float64       `json:"left_seconds,omitempty"`     // at that rate; nil if nothing arrives
+	// Bytes is how much is copied so far, and Of is the total to copy. Each is nil if it could not be read.
+	Bytes *int64 `json:"bytes,omitempty"`
+	Of    *int64 `json:"leader_bytes,omitempty"`
+	// Rate is the bytes per second since the previous report, or nil if unknown.
+	Rate *float64 `json:"bytes_per_second,omitempty"`
+	// Left is the remaining seconds at that rate. It is nil if the copy does not advance.
+	Left *float64 `json:"left_seconds,omitempty"`
 }
 
 // Throttle is a replication throttle that is set.
@@ -125,7 +144,9 @@ type Throttle struct {
 	Value    string               `json:"value"`
 	Source   state.ConfigSource   `json:"source"`
 	Ours     bool                 `json:"ours"`
-	Prior    *string              `json:"prior,omitempty"` // set for ballast's throttles: the value to restore
+	// Prior is the value that ballast will restore. It is set only if the throttle is ours and replaced a
+	// value.
+	Prior *string `json:"prior,omitempty"`
 }
 
 // Key names the throttle's config.
@@ -141,8 +162,9 @@ type Broker struct {
 	Alive    bool           `json:"alive"`
 	Replicas int            `json:"replicas"`
 	Leaders  int            `json:"leaders"`
-	Bytes    *int64         `json:"bytes,omitempty"` // on its log dirs; nil if unknown
-	LogDirs  []LogDir       `json:"log_dirs"`
+	// Bytes is the size of all replicas on the broker, or nil if unknown.
+	Bytes   *int64   `json:"bytes,omitempty"`
+	LogDirs []LogDir `json:"log_dirs"`
 	state.Usage
 }
 
@@ -158,20 +180,21 @@ type Cluster interface {
 type Source struct {
 	Cluster Cluster
 	Journal *journal.Journal
-	Config  *config.Desired  // nil: none
-	Now     func() time.Time // nil: time.Now
+	// Config can be nil.
+	Config *config.Desired
+	// Now replaces time.Now if it is not nil.
+	Now func() time.Time
 }
 
-// replica is a partition's copy on a broker.
+// replica identifies one replica of a partition.
 type replica struct {
 	state.TopicPartition
 	broker state.BrokerID
 }
 
-// Read reads what is in flight, what is throttled and by whom, and how healthy the
-// cluster is. The journal is read without its lock; without one, nothing counts as ours.
-// Previous is an earlier report, for rates, or nil. It returns an error only if the cluster
-// cannot be read.
+// Read reads the cluster's health, its moves and its throttles. It reads the journal without taking the lock,
+// to see which moves and throttles are ours. previous is an earlier report from which to calculate the speed
+// of copies, or nil. It returns an error only if the cluster cannot be read.
 func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	if from.Now == nil {
 		from.Now = time.Now
@@ -195,7 +218,8 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	return rep, nil
 }
 
-// OfSnapshot returns the report of a saved snapshot. That has no journal, and no speeds of copies.
+// OfSnapshot returns the report for a snapshot file. A snapshot has no journal, and does not show the speed of
+// copies.
 func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
 	snap = d.Cluster.View(snap)
 	rep := newReport(snap, snap.TakenAt)
@@ -223,7 +247,7 @@ func newReport(snap *state.Snapshot, at time.Time) *Report {
 	return rep
 }
 
-// describe adds all that one reading of a cluster shows.
+// describe fills in the parts of the report that need only one reading of the cluster.
 func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *journal.State, stored sizes) {
 	rep.addFindings(findings.Diagnose(d, snap))
 	rep.addMoves(snap, recorded, stored.replicas)
@@ -236,7 +260,8 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addSites(snap, d)
 }
 
-// readJournal returns what was ours while the cluster was read, which began at the given time.
+// readJournal adds the state of the last apply to the report, and returns the journal's contents. began is the
+// time at which the reading of the cluster started.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	recorded, err := j.Read(ctx)
@@ -255,7 +280,8 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	if rep.Holder == nil {
 		return recorded
 	}
-	// The snapshot can still show moves and throttles that the run has just finished with.
+	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished
+	// since.
 	return recorded.WithFinishedSince(began)
 }
 
@@ -268,13 +294,14 @@ func topicsWithLoweredMinISR(recorded *journal.State) (topics []string) {
 	return topics
 }
 
-// sizes are the bytes that the log dirs of live brokers hold, as far as they are known.
+// sizes has the bytes of each replica and of each live broker. Unknown sizes have no entry.
 type sizes struct {
 	replicas map[replica]int64
 	brokers  map[state.BrokerID]int64
 }
 
-// readSizes asks the brokers that have just reported their log dirs. It does not wait for the others again.
+// readSizes reads the size of each replica. It asks only the brokers that have returned their log dirs for the
+// snapshot, so that it does not wait for an unresponsive broker twice.
 func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }))
@@ -284,17 +311,17 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 			continue
 		}
 		s.brokers[d.Broker] = 0
-		for _, rep := range d.Replicas {
-			s.brokers[d.Broker] += rep.Bytes
-			if !rep.Future {
-				s.replicas[replica{rep.TopicPartition, d.Broker}] = rep.Bytes
+		for _, r := range d.Replicas {
+			s.brokers[d.Broker] += r.Bytes
+			if !r.Future {
+				s.replicas[replica{r.TopicPartition, d.Broker}] = r.Bytes
 			}
 		}
 	}
 	return s, err
 }
 
-// savedSizes is readSizes for a snapshot, in which every replica counts as large as its leader.
+// savedSizes estimates the sizes from a snapshot file, which counts each replica as large as its leader.
 func savedSizes(snap *state.Snapshot) sizes {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	loads := snap.Loads()
@@ -344,6 +371,7 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 				c.Bytes = &n
 			}
 			if n, ok := sizes[replica{tp, p.Leader}]; ok {
+				// With tiered storage, a new replica can skip a part of the leader's log.
 				c.Of = new(max(n-p.Skipped, min(n, sizes[replica{tp, b}])))
 			}
 			m.Copies = append(m.Copies, c)
@@ -352,7 +380,7 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 	}
 }
 
-// addRates works out the speed of each copy since an earlier report.
+// addRates calculates the speed of each copy since an earlier report, which can be nil.
 func (rep *Report) addRates(previous *Report) {
 	if previous == nil {
 		return

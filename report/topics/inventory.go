@@ -15,29 +15,34 @@ import (
 	"ballast/state"
 )
 
-// Report is the topics document, as in docs/topics.schema.json. A figure that is unknown is nil.
+// Report is the result of `ballast topics`. docs/topics.schema.json describes its JSON form.
 type Report struct {
-	Format         string    `json:"format"`
-	Version        int       `json:"version"`
-	Tool           string    `json:"tool"`
-	ClusterID      string    `json:"cluster_id"`
-	TakenAt        time.Time `json:"taken_at"`
-	TrafficSeconds int64     `json:"traffic_seconds,omitempty"` // see state.Snapshot.TrafficPeriod
-	Topics         []Topic   `json:"topics"`                    // the largest first
-	Teams          []Team    `json:"teams,omitzero"`            // the largest first; nil without Options.ByTeam
+	Format    string    `json:"format"`
+	Version   int       `json:"version"`
+	Tool      string    `json:"tool"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// TrafficSeconds is the length of the period over which traffic was measured.
+	TrafficSeconds int64 `json:"traffic_seconds,omitempty"`
+	// Topics is sorted by size, the largest first.
+	Topics []Topic `json:"topics"`
+	// Teams is sorted in the same way. It is nil unless Options.ByTeam is set.
+	Teams []Team `json:"teams,omitzero"`
 	// Unmeasured counts the topics that Options.Idle leaves out because their traffic is unknown for
 	// some of the period.
 	Unmeasured int `json:"unmeasured,omitempty"`
 }
 
-// Load is the size and the traffic of one or more topics.
+// Load is the size and the traffic of one or more topics. Unknown figures are nil.
 type Load struct {
-	Partitions  int    `json:"partitions"`
-	Bytes       *int64 `json:"bytes,omitempty"`        // the size of one copy
-	StoredBytes *int64 `json:"stored_bytes,omitempty"` // the size of all replicas
+	Partitions int `json:"partitions"`
+	// Bytes counts each partition once, and StoredBytes counts all replicas.
+	Bytes       *int64 `json:"bytes,omitempty"`
+	StoredBytes *int64 `json:"stored_bytes,omitempty"`
 	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
 	Reads       *int64 `json:"read_bytes_per_second,omitempty"`
-	Approximate bool   `json:"traffic_approximate,omitempty"` // see state.Rate
+	// Approximate is true if the rates are estimates.
+	Approximate bool `json:"traffic_approximate,omitempty"`
 }
 
 // Topic is one topic. Its lists are nil if they are unknown.
@@ -46,29 +51,37 @@ type Topic struct {
 	Team              string `json:"team,omitempty"`
 	ReplicationFactor int    `json:"replication_factor"`
 	Load
-	TrafficSeconds int64            `json:"traffic_seconds,omitempty"` // the shortest period that the rates of a partition cover
+	// TrafficSeconds is the shortest period that the rates of any partition cover.
+	TrafficSeconds int64            `json:"traffic_seconds,omitempty"`
 	Groups         []findings.Group `json:"groups,omitzero"`
-	Writers        []string         `json:"writers,omitzero"` // principals that live ACLs allow
-	Readers        []string         `json:"readers,omitzero"`
+	// Writers and Readers are the principals that the cluster's ACLs allow to write and read.
+	Writers []string `json:"writers,omitzero"`
+	Readers []string `json:"readers,omitzero"`
 	// ManagedBy is the application that seems to manage the topic, by its name or its ACLs.
 	ManagedBy string `json:"managed_by,omitempty"`
 }
 
-// Team is the sum of a team's listed topics. Those of no team have the name "".
+// Team is the total of a team's listed topics. Topics without a team are summed up under the name "".
 type Team struct {
 	Name   string `json:"name"`
 	Topics int    `json:"topics"`
 	Load
 }
 
-// Options select topics. A topic must pass all that are set.
+// Options select the topics to list. A topic must pass every filter that is set.
 type Options struct {
-	Tool    string           // such as "ballast 0.1.0"
-	Globs   []string         // its name matches one of them
-	Team    string           // it belongs to this team
-	Brokers []state.BrokerID // it has a replica on one of them
-	Idle    bool             // it was measured, and nobody wrote or read it
-	ByTeam  bool             // also fill in Report.Teams
+	// Tool is the program's name and version, such as "ballast 0.1.0".
+	Tool string
+	// Globs selects the topics whose name matches any glob.
+	Globs []string
+	// Team selects the topics of a team.
+	Team string
+	// Brokers selects the topics with a replica on any of these brokers.
+	Brokers []state.BrokerID
+	// Idle selects the topics that nobody wrote or read during the whole measured period.
+	Idle bool
+	// ByTeam makes Make fill in Report.Teams.
+	ByTeam bool
 }
 
 // Make lists the topics of a snapshot. It returns an error if the options name a team or a broker
@@ -138,7 +151,8 @@ func hasRates(s *state.Snapshot) bool {
 	return false
 }
 
-// describe returns a topic's row. permissions is nil if the ACLs are unknown, or the cluster has none.
+// describe returns the report's entry for a topic. permissions is nil if the ACLs are unknown, or if the
+// cluster has no authorizer.
 func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissions) Topic {
 	users := findings.UsersOf(t)
 	size := t.Size()
@@ -179,12 +193,12 @@ func ifKnown(n int64, known bool) *int64 {
 	return &n
 }
 
-// valueOf returns -1 for a figure that is unknown.
+// valueOf returns the figure that n points to, or -1 if it is unknown.
 func valueOf(n *int64) int64 { return *cmp.Or(n, new(int64(-1))) }
 
 func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(a.Bytes)) }
 
-// Sum returns the load of some topics together. A figure is unknown if that of one topic is.
+// Sum returns the total load of topics. A figure of the total is unknown if it is unknown for any topic.
 func Sum(topics []Topic) Load {
 	add := func(a, b *int64) *int64 { return ifKnown(valueOf(a)+valueOf(b), a != nil && b != nil) }
 	zero := new(int64)
