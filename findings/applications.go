@@ -16,10 +16,10 @@ import (
 // Usage answers who uses the topics of a cluster, and which of them an application manages itself.
 // It knows Kafka Streams, Kafka Connect and MirrorMaker only by the names of their topics and groups.
 type Usage struct {
-	permissions *Permissions
-	owned       []state.ACL // the rules that give a principal all rights on a prefix of topics
-	aliases     []string    // of the clusters that MirrorMaker copies from
-	streams     func() map[string][]string
+	permissions   *Permissions
+	ownerACLs     []state.ACL // the rules that give a principal all rights on a prefix of topics
+	mirrorAliases []string    // of the clusters that MirrorMaker copies from
+	streams       func() map[string][]string
 }
 
 // StreamsApplication is a Kafka Streams application with internal topics.
@@ -44,7 +44,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	}
 	u := &Usage{permissions: NewPermissions(acls), streams: sync.OnceValue(func() map[string][]string { return streamsTopics(s) })}
 	own := s.Access.OwnPrincipals()
-	u.owned = lists.Filter(acls, func(acl state.ACL) bool {
+	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
 		if acl.Kind != state.OnTopic || !acl.Prefixed || acl.Operation != state.OpAll || acl.Deny {
 			return false
 		}
@@ -54,7 +54,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	})
 	for i := range s.Topics {
 		if alias := specialtopics.MirrorAlias(s.Topics[i].Name); alias != "" {
-			u.aliases = append(u.aliases, alias)
+			u.mirrorAliases = append(u.mirrorAliases, alias)
 		}
 	}
 	return u
@@ -82,7 +82,7 @@ func (u *Usage) ManagerOf(topic string) Manager {
 	if kind, glob := specialtopics.Of(topic); kind != nil {
 		return Manager{Name: kind.Owner, Glob: glob}
 	}
-	for _, acl := range u.owned {
+	for _, acl := range u.ownerACLs {
 		if strings.HasPrefix(topic, acl.Name) {
 			return Manager{Name: fmt.Sprintf("principal %q", acl.Principal), Glob: acl.Glob()}
 		}
@@ -93,7 +93,7 @@ func (u *Usage) ManagerOf(topic string) Manager {
 // mirrorSource returns the alias of the cluster from which MirrorMaker copies a topic, or "". The
 // name of a copy begins with that alias (KIP-382).
 func (u *Usage) mirrorSource(topic string) string {
-	for _, alias := range u.aliases {
+	for _, alias := range u.mirrorAliases {
 		if strings.HasPrefix(topic, alias+".") {
 			return alias
 		}

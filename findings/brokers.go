@@ -160,12 +160,12 @@ func (c *cluster) isLost(p *state.Partition) bool {
 	})
 }
 
-// assigned is what the replica lists give a broker.
-type assigned struct{ replicas, leaders int }
+// replicaCounts is what the replica lists give a broker.
+type replicaCounts struct{ replicas, leaders int }
 
-func (c *cluster) assigned() (all state.ByBroker[*assigned]) {
+func (c *cluster) countReplicas() (all state.ByBroker[*replicaCounts]) {
 	for _, b := range c.snapshot.Brokers {
-		all.Set(b.ID, &assigned{})
+		all.Set(b.ID, &replicaCounts{})
 	}
 	for _, p := range c.snapshot.Partitions {
 		for i, id := range p.Target() {
@@ -186,7 +186,7 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 		maxLeaders  = 2000
 		maxReplicas = 4000
 	)
-	loads := c.assigned()
+	loads := c.countReplicas()
 	var overloaded []state.BrokerID
 	most := 0
 	for _, b := range c.snapshot.Brokers {
@@ -215,7 +215,7 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
 		return nil // that can explain it
 	}
-	loads := c.assigned()
+	loads := c.countReplicas()
 	var leaders, alive int
 	for _, b := range c.snapshot.Brokers {
 		leaders += loads.Get(b.ID).leaders

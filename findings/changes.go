@@ -25,7 +25,7 @@ var changeRules = []func(t *topicChange){
 	mayNotComplete,
 	copiesWithoutLeader,
 	deletion,
-	heldMinISR,
+	temporaryMinISR,
 	singlePartition,
 	deletedInUse,
 	grownInUse,
@@ -42,12 +42,12 @@ var changeRules = []func(t *topicChange){
 // topicChange is the input of a changeRule, and collects its findings.
 type topicChange struct {
 	*plans.Change
-	cluster *cluster
-	before  *state.Topic // nil for a new topic
-	after   *state.Topic // nil for a deleted topic
-	configs plans.ConfigTransition
-	hold    *plans.TemporaryMinISR // nil if apply does not lower the topic's min ISR
-	found   []Finding
+	cluster         *cluster
+	before          *state.Topic // nil for a new topic
+	after           *state.Topic // nil for a deleted topic
+	configs         plans.ConfigTransition
+	temporaryMinISR *plans.TemporaryMinISR // nil if apply does not lower the topic's min ISR
+	found           []Finding
 }
 
 // diagnoseChanges returns the findings about the changes of a plan. c is the cluster after it.
@@ -58,7 +58,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 	}
 	for i := range p.Changes {
 		name := p.Changes[i].Topic
-		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), hold: holds[name]}
+		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), temporaryMinISR: holds[name]}
 		t.configs = plans.NewConfigTransition(t.before, t.Config, c.inheritance)
 		for _, rule := range changeRules {
 			rule(&t)
@@ -184,9 +184,9 @@ func lowerMinISR(t *topicChange) {
 	}
 }
 
-// heldMinISR says that apply lowers min.insync.replicas while it copies.
-func heldMinISR(t *topicChange) {
-	if h := t.hold; h != nil {
+// temporaryMinISR says that apply lowers min.insync.replicas while it copies.
+func temporaryMinISR(t *topicChange) {
+	if h := t.temporaryMinISR; h != nil {
 		t.describe("min_isr_held", fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before),
 			"Otherwise Kafka would refuse writes with acks=all until they end.",
 			sentenceIf(h.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",

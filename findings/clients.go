@@ -65,8 +65,8 @@ func deletedInUse(t *topicChange) {
 	if t.Action != plans.Delete {
 		return
 	}
-	if u := t.users(); u.signs() != "" {
-		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", u.signs(), "Stop or move these clients first.")
+	if u := t.users(); u.describeClients() != "" {
+		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", u.describeClients(), "Stop or move these clients first.")
 	}
 }
 
@@ -89,8 +89,8 @@ func grownInUse(t *topicChange) {
 				"Partitions cannot be removed again. Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
 		}
 	}
-	if u.signs() != "" {
-		t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.signs())
+	if u.describeClients() != "" {
+		t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.describeClients())
 	}
 }
 
@@ -159,7 +159,7 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 // warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
 func (t *topicChange) warnProducers(code, key, problem, advice string) {
 	if u := t.users(); u.mayBeWritten(t.before) {
-		t.warn(code, "config."+key, problem, u.producerSigns(), sentenceIf(!u.Writes.Known, "Its traffic was not measured."), advice)
+		t.warn(code, "config."+key, problem, u.describeProducers(), sentenceIf(!u.Writes.Known, "Its traffic was not measured."), advice)
 	}
 }
 
@@ -178,7 +178,7 @@ func keylessRecords(t *topicChange) {
 func lowerBatchLimit(t *topicChange) {
 	for _, key := range []string{maxBatchBytes, "max.decompressed.message.bytes"} {
 		if before, after, isLower := t.lowers(key); isLower {
-			producers := t.users().producerSigns()
+			producers := t.users().describeProducers()
 			t.describe("max_message_bytes_lowered", fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after),
 				producers, sentenceIf(producers != "", "Lower their batch.size and max.request.size first."))
 		}
@@ -256,7 +256,7 @@ func otherTimestamps(t *topicChange) {
 	if byBroker {
 		problem = "will replace the timestamps of producers with the broker's time"
 	}
-	if consumers := t.users().consumerSigns(); consumers != "" {
+	if consumers := t.users().describeConsumers(); consumers != "" {
 		t.warn("timestamps_change", "config."+timestampType, problem, consumers,
 			"Windows and joins of Kafka Streams use these timestamps. Check first that no consumer depends on them.")
 	}

@@ -15,37 +15,37 @@ import (
 
 // This file names the configs of topics that cannot have their effect.
 
-// conditions say when Kafka uses a config. TestClientsOnRealKafka tries the first. The others were
+// configConditions say when Kafka uses a config. TestClientsOnRealKafka tries the first. The others were
 // only read in Kafka's documentation.
-var conditions = []struct {
+var configConditions = []struct {
 	keys   []string
 	on     string // the config that decides
 	holds  func(value string) bool
 	advice string
 }{
 	{
-		keys: []string{state.RetentionMs, state.RetentionBytes}, on: state.CleanupPolicy, holds: has("delete"),
+		keys: []string{state.RetentionMs, state.RetentionBytes}, on: state.CleanupPolicy, holds: valueContains("delete"),
 		advice: `Records never expire. To delete old ones, set cleanup.policy to "compact,delete".`,
 	}, {
 		keys: []string{state.TombstoneRetention, state.MaxCompactionLag, "min.cleanable.dirty.ratio", state.MinCompactionLag},
-		on:   state.CleanupPolicy, holds: has("compact"),
+		on:   state.CleanupPolicy, holds: valueContains("compact"),
 		advice: "Only compaction uses it.",
 	}, {
 		keys: []string{state.LocalRetentionBytes, state.LocalRetentionMs, state.RemoteCopyLagBytes, state.RemoteCopyLagMs},
-		on:   state.RemoteStorage, holds: has("true"),
+		on:   state.RemoteStorage, holds: valueContains("true"),
 		advice: "Without tiered storage, brokers keep all that retention.ms and retention.bytes allow.",
 	}, {
-		keys: []string{maxFutureMs, maxPastMs}, on: timestampType, holds: has("CreateTime"),
+		keys: []string{maxFutureMs, maxPastMs}, on: timestampType, holds: valueContains("CreateTime"),
 		advice: "Brokers replace the timestamps, and do not check them.",
 	},
-	{keys: []string{"compression.gzip.level"}, on: compression, holds: has("gzip"), advice: onlyForBrokers},
-	{keys: []string{"compression.lz4.level"}, on: compression, holds: has("lz4"), advice: onlyForBrokers},
-	{keys: []string{"compression.zstd.level"}, on: compression, holds: has("zstd"), advice: onlyForBrokers},
+	{keys: []string{"compression.gzip.level"}, on: compression, holds: valueContains("gzip"), advice: onlyForBrokers},
+	{keys: []string{"compression.lz4.level"}, on: compression, holds: valueContains("lz4"), advice: onlyForBrokers},
+	{keys: []string{"compression.zstd.level"}, on: compression, holds: valueContains("zstd"), advice: onlyForBrokers},
 }
 
 const onlyForBrokers = "It applies only if brokers compress with that codec."
 
-func has(word string) func(string) bool {
+func valueContains(word string) func(string) bool {
 	return func(value string) bool { return strings.Contains(strings.ToLower(value), strings.ToLower(word)) }
 }
 
@@ -57,7 +57,7 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 		if t == nil {
 			continue
 		}
-		for _, condition := range conditions {
+		for _, condition := range configConditions {
 			keys := lists.Filter(condition.keys, func(key string) bool { return c.expectsEffect(block, t, key) })
 			if len(keys) == 0 {
 				continue

@@ -19,12 +19,12 @@ type disk struct {
 	growth         float64 // of all replicas, within the horizon
 }
 
-func (d *disk) lacks() float64 { return d.growth - max(0, d.free) }
+func (d *disk) missingBytes() float64 { return d.growth - max(0, d.free) }
 
 // secondsLeft returns when a disk that lacks space is full.
 func (d *disk) secondsLeft() int {
 	const step = 60
-	return step * sort.Search(horizon/step, func(i int) bool {
+	return step * sort.Search(forecastSeconds/step, func(i int) bool {
 		grown := 0.0
 		for _, g := range d.replicas {
 			grown += g.after(float64(i * step))
@@ -68,7 +68,7 @@ func fillingDisks(c *cluster) []Finding {
 	}
 	var filling []*disk
 	for _, b := range c.snapshot.Brokers {
-		if d := disks[b.ID]; d != nil && d.lacks() > 0 {
+		if d := disks[b.ID]; d != nil && d.missingBytes() > 0 {
 			filling = append(filling, d)
 		}
 	}
@@ -83,7 +83,7 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 	var lacking float64
 	soonest := math.MaxInt
 	for _, d := range filling {
-		lacking += d.lacks()
+		lacking += d.missingBytes()
 		if seconds := d.secondsLeft(); seconds < soonest {
 			first, soonest = d, seconds
 		}
@@ -112,7 +112,7 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 		Summary: fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, sizeWords(lacking)),
 		Detail: fmt.Sprintf("Broker %d has %s, and needs %s within a year. Topic %q adds %s of that. %s "+
 			"Lower the retention, or add disk space.",
-			first.broker, sizeWords(first.capacity), sizeWords(first.capacity+first.lacks()), cause.topic.Name, sizeWords(bytes), basis),
+			first.broker, sizeWords(first.capacity), sizeWords(first.capacity+first.missingBytes()), cause.topic.Name, sizeWords(bytes), basis),
 		figure: figure{value: wholeBytes(lacking), words: sizeWords(lacking), none: "nothing"},
 	}
 	if cause.isChanged {

@@ -22,17 +22,17 @@ type effect int
 const (
 	goesOffline   effect = iota // no in-sync replica is left
 	refusesWrites               // too few are left for acks=all
-	effects                     // the number of effects
-	survives      = effects
+	numEffects                  // the number of effects
+	survives      = numEffects
 )
 
 // domains are the things of one kind that can fail: the brokers, the racks or the sites.
 type domains struct {
-	losses   []plans.FailureImpact
+	impacts  []plans.FailureImpact
 	numberOf state.ByBroker[int] // the place in losses, from 1
 	// exposed lists, by effect, the partitions that suffer it in some failure, and that no other
 	// finding explains.
-	exposed [effects][]state.TopicPartition
+	exposed [numEffects][]state.TopicPartition
 }
 
 // maxNamedOffline is how many offline partitions a plans.FailureImpact names.
@@ -44,7 +44,7 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	for i := range c.snapshot.Brokers {
 		id := &c.snapshot.Brokers[i].ID
 		brokers.numberOf.Set(*id, i+1)
-		brokers.losses = append(brokers.losses, plans.FailureImpact{Broker: id})
+		brokers.impacts = append(brokers.impacts, plans.FailureImpact{Broker: id})
 	}
 	racks = groupBrokers(c, c.rack, func(name string) plans.FailureImpact { return plans.FailureImpact{Rack: name} })
 	sites = groupBrokers(c, c.site, func(name string) plans.FailureImpact { return plans.FailureImpact{Site: name} })
@@ -58,9 +58,9 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
 			needed := c.snapshot.RequiredISR(p, minISR)
 			inSync = slices.DeleteFunc(append(inSync[:0], p.ISR...), func(id state.BrokerID) bool { return !c.alive.Get(id) })
-			ofBroker := brokers.count(tp, inSync, needed)
-			ofRack := racks.count(tp, inSync, needed)
-			ofSite := sites.count(tp, inSync, needed)
+			ofBroker := brokers.addPartition(tp, inSync, needed)
+			ofRack := racks.addPartition(tp, inSync, needed)
+			ofSite := sites.addPartition(tp, inSync, needed)
 			// A new partition can only be exposed to one broker if its topic is weak.
 			if ofBroker != survives && j < existing {
 				brokers.exposed[ofBroker] = append(brokers.exposed[ofBroker], tp)
@@ -87,7 +87,7 @@ func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(na
 	}
 	groups := &domains{}
 	for i, name := range slices.Sorted(maps.Keys(members)) {
-		groups.losses = append(groups.losses, newLoss(name))
+		groups.impacts = append(groups.impacts, newLoss(name))
 		for _, id := range members[name] {
 			groups.numberOf.Set(id, i+1)
 		}
@@ -95,9 +95,9 @@ func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(na
 	return groups
 }
 
-// count adds a partition to the loss of each domain whose failure harms it, and returns the worst effect.
-func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
-	if len(d.losses) == 0 {
+// addPartition adds a partition to the loss of each domain whose failure harms it, and returns the worst effect.
+func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
+	if len(d.impacts) == 0 {
 		return survives
 	}
 	var buffer [8]int
@@ -111,7 +111,7 @@ func (d *domains) count(tp state.TopicPartition, inSync []state.BrokerID, needed
 	worst := survives
 	for len(places) > 0 {
 		lost, _ := slices.BinarySearch(places, places[0]+1)
-		loss := &d.losses[places[0]]
+		loss := &d.impacts[places[0]]
 		places = places[lost:]
 		switch remaining := len(inSync) - lost; {
 		case remaining == 0:
@@ -134,17 +134,17 @@ func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.FailureImpact {
 		return nil
 	}
 	_, _, sites := failureDomains(newCluster(d, s, s))
-	return sites.losses
+	return sites.impacts
 }
 
 // WorstFailures returns the damage of the broker, the rack and the site whose failure takes the most
 // partitions offline, or else stops the most writes. Each is nil if the cluster has fewer than two.
 func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *plans.FailureImpact) {
 	worst := func(all *domains) *plans.FailureImpact {
-		if len(all.losses) < 2 {
+		if len(all.impacts) < 2 {
 			return nil
 		}
-		return new(slices.MaxFunc(all.losses, func(a, b plans.FailureImpact) int {
+		return new(slices.MaxFunc(all.impacts, func(a, b plans.FailureImpact) int {
 			return cmp.Or(cmp.Compare(a.Offline, b.Offline), cmp.Compare(a.BelowMinISR, b.BelowMinISR))
 		}))
 	}
@@ -152,9 +152,9 @@ func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *pl
 	return worst(brokers), worst(racks), worst(sites)
 }
 
-func failures(c *cluster) (found []Finding) {
+func failureRisks(c *cluster) (found []Finding) {
 	brokers, racks, sites := failureDomains(c)
-	for e := range effects {
+	for e := range numEffects {
 		found = append(found, brokers.finding(e, "broker", "Give them more replicas, and keep these in sync.")...)
 		found = append(found, racks.finding(e, "rack", "Spread their replicas over more racks.")...)
 		found = append(found, sites.finding(e, "site",
@@ -165,11 +165,11 @@ func failures(c *cluster) (found []Finding) {
 
 // finding returns the worst failure for one effect, if there is one.
 func (d *domains) finding(e effect, noun, advice string) []Finding {
-	if len(d.losses) < 2 {
+	if len(d.impacts) < 2 {
 		return nil
 	}
-	harmed := func(l plans.FailureImpact) int { return [effects]int{l.Offline, l.BelowMinISR}[e] }
-	worst := slices.MaxFunc(d.losses, func(a, b plans.FailureImpact) int { return cmp.Compare(harmed(a), harmed(b)) })
+	harmed := func(l plans.FailureImpact) int { return [numEffects]int{l.Offline, l.BelowMinISR}[e] }
+	worst := slices.MaxFunc(d.impacts, func(a, b plans.FailureImpact) int { return cmp.Compare(harmed(a), harmed(b)) })
 	who := fmt.Sprintf("%s %q", noun, cmp.Or(worst.Rack, worst.Site))
 	if worst.Broker != nil {
 		who = fmt.Sprintf("broker %d", *worst.Broker)
@@ -196,7 +196,7 @@ func (d *domains) finding(e effect, noun, advice string) []Finding {
 		Detail:     detailOf(d.exposed[e]),
 		Partitions: d.exposed[e],
 		subject:    fmt.Sprint(e),
-		figure:     count(n),
+		figure:     countFigure(n),
 		detailOf:   detailOf,
 	}}
 }

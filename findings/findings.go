@@ -29,16 +29,16 @@ var rules = []func(c *cluster) []Finding{
 	remainsOfAbsentPrincipals,
 	ineffectiveQuotas,
 	hiddenDefaults,
-	placedByBallast(brokersWithoutSite),
-	placedByBallast(emptySites),
-	placedByBallast(failures),
+	unlessHosted(brokersWithoutSite),
+	unlessHosted(emptySites),
+	unlessHosted(failureRisks),
 	weakTopics,
-	placedByBallast(overloadedBrokers),
-	placedByBallast(brokersWithoutLeaders),
+	unlessHosted(overloadedBrokers),
+	unlessHosted(brokersWithoutLeaders),
 }
 
-// placedByBallast leaves a rule about placement out if the cluster places replicas itself.
-func placedByBallast(rule func(*cluster) []Finding) func(*cluster) []Finding {
+// unlessHosted leaves a rule about placement out if the cluster places replicas itself.
+func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
 	return func(c *cluster) []Finding {
 		if c.config.Cluster.Hosted {
 			return nil

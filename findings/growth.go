@@ -11,8 +11,8 @@ import (
 
 // This file forecasts the size of partitions.
 
-// horizon is how far a forecast looks ahead, in seconds.
-const horizon = 365 * 24 * 60 * 60
+// forecastSeconds is how far a forecast looks ahead, in seconds.
+const forecastSeconds = 365 * 24 * 60 * 60
 
 // retention is how much of each partition a broker keeps on its disks. No limit is infinite.
 type retention struct{ seconds, bytes float64 }
@@ -66,13 +66,13 @@ func growthOf(p *state.Partition, was, now retention) growth {
 	final := size
 	switch {
 	case !g.isGuess:
-		final = min(size+g.rate*horizon, g.rate*min(now.seconds, math.MaxInt64), now.bytes)
+		final = min(size+g.rate*forecastSeconds, g.rate*min(now.seconds, math.MaxInt64), now.bytes)
 	case was == now || size == 0:
 	case was.isReachedBy(p) && now.bytes > was.bytes && !math.IsInf(now.bytes, 1):
 		final = now.bytes
 	case was.seconds > 0 && !math.IsInf(was.seconds, 1):
 		g.rate = size / was.seconds
-		final = min(size+g.rate*horizon, g.rate*now.seconds, now.bytes)
+		final = min(size+g.rate*forecastSeconds, g.rate*now.seconds, now.bytes)
 	default:
 		final = min(size, now.bytes)
 	}

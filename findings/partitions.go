@@ -75,15 +75,17 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
 				Detail:     phrase.List("%s", lists[r]) + rule.advice,
 				Partitions: lists[r],
-				figure:     count(n),
+				figure:     countFigure(n),
 			})
 		}
 	}
 	return found
 }
 
-// count is the figure of a finding that counts partitions.
-func count(n int) figure { return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"} }
+// countFigure is the figure of a finding that counts partitions.
+func countFigure(n int) figure {
+	return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"}
+}
 
 // PartitionsOf returns the partitions of the first finding with a code. It is never nil.
 func PartitionsOf(found []Finding, code string) []state.TopicPartition {

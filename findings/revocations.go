@@ -43,24 +43,24 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		u := UsersOf(t)
 		stopped := map[string][]Group{}
 		for _, g := range u.Groups {
-			if principal := lockedOut(before, after, state.OpRead, topic, state.Resource{Kind: state.OnGroup, Name: g.Name}); principal != "" {
+			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, state.Resource{Kind: state.OnGroup, Name: g.Name}); principal != "" {
 				stopped[principal] = append(stopped[principal], g)
 			}
 		}
 		for _, principal := range slices.Sorted(maps.Keys(stopped)) {
 			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name), groupSentence(stopped[principal]))
 		}
-		if principal := lockedOut(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
+		if principal := lockedOutPrincipal(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
 			if u.Writes.BytesPerSecond > 0 {
-				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.producerSigns())
-			} else if before.named(state.OpWrite, topic)[principal] {
+				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
+			} else if before.allowedPrincipals(state.OpWrite, topic)[principal] {
 				add(principal, fmt.Sprintf("is the last that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
 			}
 		}
 		for _, principal := range lostTransactions {
-			if u.mayBeWritten(t) && after.named(state.OpWrite, topic)[principal] {
+			if u.mayBeWritten(t) && after.allowedPrincipals(state.OpWrite, topic)[principal] {
 				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
-					"It loses its last transactional id, which transactional producers need.", u.producerSigns())
+					"It loses its last transactional id, which transactional producers need.", u.describeProducers())
 			}
 		}
 	}
@@ -80,13 +80,13 @@ func transactionalPrincipals(acls []state.ACL) []string {
 	return lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal }))
 }
 
-// lockedOut returns the principal of a client that needs an operation on some resources, if it loses
+// lockedOutPrincipal returns the principal of a client that needs an operation on some resources, if it loses
 // that right. Otherwise it returns "". A principal fits the client better if its ACLs name the
 // resources, the last one above all. If one that fits as well keeps the right, the client can be its own.
-func lockedOut(before, after *Permissions, op state.Operation, resources ...state.Resource) string {
+func lockedOutPrincipal(before, after *Permissions, op state.Operation, resources ...state.Resource) string {
 	fit := map[string]int{}
 	for i, r := range resources {
-		for principal, isNamed := range before.named(op, r) {
+		for principal, isNamed := range before.allowedPrincipals(op, r) {
 			points := 0
 			if isNamed {
 				points = 1 << i

@@ -71,16 +71,18 @@ func (u Users) mayBeWritten(t *state.Topic) bool {
 	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (!u.Writes.Known && hasRecords)
 }
 
-// signs returns a sentence for each sign that a topic is used, or "".
-func (u Users) signs() string { return joinSentences(u.producerSigns(), u.consumerSigns()) }
+// describeClients returns a sentence for each sign that a topic is used, or "".
+func (u Users) describeClients() string {
+	return joinSentences(u.describeProducers(), u.describeConsumers())
+}
 
-func (u Users) producerSigns() string {
+func (u Users) describeProducers() string {
 	return joinSentences(
 		sentenceIf(u.Writes.BytesPerSecond > 0, "Producers write %s/s.", phrase.Bytes(u.Writes.BytesPerSecond)),
 		sentenceIf(len(u.Writers) > 0, "Allowed to write: %s.", phrase.List("%q", u.Writers)))
 }
 
-func (u Users) consumerSigns() string {
+func (u Users) describeConsumers() string {
 	streams := lists.Map(u.Streams, func(app StreamsApplication) string { return app.ID })
 	var connectors []string
 	for _, g := range u.Groups {
@@ -119,11 +121,11 @@ func NewPermissions(acls []state.ACL) *Permissions {
 
 // Allowed returns the principals that ACLs allow an operation on a topic from some host, sorted.
 func (p *Permissions) Allowed(op state.Operation, topic string) []string {
-	return state.NotNil(slices.Sorted(maps.Keys(p.named(op, state.Resource{Kind: state.OnTopic, Name: topic}))))
+	return state.NotNil(slices.Sorted(maps.Keys(p.allowedPrincipals(op, state.Resource{Kind: state.OnTopic, Name: topic}))))
 }
 
-// rulesOn returns the ACLs that apply to one resource.
-func (p *Permissions) rulesOn(r state.Resource) []state.ACL {
+// aclsOn returns the ACLs that apply to one resource.
+func (p *Permissions) aclsOn(r state.Resource) []state.ACL {
 	acls := slices.Concat(p.byResource[r], p.byResource[state.Resource{Kind: r.Kind, Name: state.Wildcard}])
 	for end := range len(r.Name) {
 		acls = append(acls, p.byResource[state.Resource{Kind: r.Kind, Name: r.Name[:end+1], Prefixed: true}]...)
@@ -131,10 +133,10 @@ func (p *Permissions) rulesOn(r state.Resource) []state.ACL {
 	return acls
 }
 
-// named has an entry for each principal that is allowed an operation on a resource. It is false if only
+// allowedPrincipals has an entry for each principal that is allowed an operation on a resource. It is false if only
 // the wildcard allows it, which is no sign that the principal uses the resource.
-func (p *Permissions) named(op state.Operation, r state.Resource) map[string]bool {
-	acls := p.rulesOn(r)
+func (p *Permissions) allowedPrincipals(op state.Operation, r state.Resource) map[string]bool {
+	acls := p.aclsOn(r)
 	principals := map[string]bool{}
 	for _, acl := range acls {
 		if takesEffect(acl, acl.Principal, op, r, acls) {
@@ -146,13 +148,13 @@ func (p *Permissions) named(op state.Operation, r state.Resource) map[string]boo
 
 // namedPrincipals returns the principals that more than the wildcard allows an operation on a resource, sorted.
 func (p *Permissions) namedPrincipals(op state.Operation, r state.Resource) []string {
-	named := p.named(op, r)
+	named := p.allowedPrincipals(op, r)
 	return lists.Filter(slices.Sorted(maps.Keys(named)), func(principal string) bool { return named[principal] })
 }
 
 // allows reports whether a principal is allowed an operation on a resource, by its own ACLs or those of all users.
 func (p *Permissions) allows(principal string, op state.Operation, r state.Resource) bool {
-	acls := p.rulesOn(r)
+	acls := p.aclsOn(r)
 	return slices.ContainsFunc(acls, func(acl state.ACL) bool {
 		return (acl.Principal == principal || acl.Principal == state.AnyUser) && takesEffect(acl, principal, op, r, acls)
 	})

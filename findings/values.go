@@ -36,7 +36,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
 		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {
-			first := quotasBefore(e)
+			first := overridingQuotas(e)
 			i := slices.IndexFunc(first, func(other state.Entity) bool { return quotas[other][key] != "" })
 			if i < 0 {
 				continue
@@ -53,8 +53,8 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 	return found
 }
 
-// quotasBefore returns the quotas that match all clients of a quota, and that Kafka prefers to it (KIP-55).
-func quotasBefore(e state.Entity) []state.Entity {
+// overridingQuotas returns the quotas that match all clients of a quota, and that Kafka prefers to it (KIP-55).
+func overridingQuotas(e state.Entity) []state.Entity {
 	q := state.ParseQuotaEntity(e.Name)
 	user, hasUser := q[state.QuotaPrincipal]
 	client, hasClient := q[state.QuotaClientID]

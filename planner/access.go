@@ -11,7 +11,7 @@ import (
 
 // planAccess compares the principal blocks with the ACLs of the snapshot, within p.Scope, and sets p.Access.
 func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
-	compared := inScope(d, s, p.Scope)
+	compared := accessInScope(d, s, p.Scope)
 	if s.Access != nil && !s.Access.Authorizer { // an absent principal has no ACLs then, but can have quotas
 		compared = slices.DeleteFunc(compared, func(a *config.Access) bool { return a.IsAbsent && len(a.Declared) == 0 })
 	}

@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// inScope returns the declared and the live ACLs that a plan compares.
-func inScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
+// accessInScope returns the declared and the live ACLs that a plan compares.
+func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
 	all := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
 	if !scope.ByKeys {
 		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })

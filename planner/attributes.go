@@ -6,9 +6,9 @@ import (
 	"ballast/config"
 )
 
-// placementRules returns a topic's placement rules with JSON values, without those that have
+// declaredPlacementRules returns a topic's placement rules with JSON values, without those that have
 // their default value. The fields of config.Replicas and config.Leaders have the names.
-func placementRules(d *config.Desired, want *config.Topic) map[string]string {
+func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]string {
 	blocks := map[string]any{"replicas": want.Replicas, "leaders": want.Leaders}
 	if class := classOf(d, want); class != nil {
 		blocks["broker_class"] = config.Replicas{Brokers: class.Brokers, Racks: class.Racks}

@@ -34,7 +34,7 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		b.emptiedDirs = append(b.emptiedDirs, dir.Path)
 		// Until it restarts, a broker never copies a partition that it had in a failed log dir.
 		// Once these are rebuilt elsewhere, nothing shows which they were.
-		b.closed = b.closed || dir.Offline || !slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
+		b.noNewReplicas = b.noNewReplicas || dir.Offline || !slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
 	}
 }
 

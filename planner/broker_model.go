@@ -25,8 +25,8 @@ type brokerModel struct {
 	overflow     map[*state.Partition]bool // see findOverflow
 
 	// A block outside of the scope takes nothing away from the broker, but still keeps new load off it.
-	closed       bool // it gets no new replicas
-	noNewLeaders bool // it gets no new leaders
+	noNewReplicas bool // it gets no new replicas
+	noNewLeaders  bool // it gets no new leaders
 }
 
 // declare adds what the broker's block says.
@@ -64,10 +64,10 @@ func (b *brokerModel) canLead(p *state.Partition) bool {
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
 // isRestarting reports whether a broker is down, and can be waited for.
-func (b *brokerModel) isRestarting() bool { return b.isDown() && !b.closed && !b.Unregistered }
+func (b *brokerModel) isRestarting() bool { return b.isDown() && !b.noNewReplicas && !b.Unregistered }
 
-// isAwaitedInVain reports whether a broker keeps its replicas although it is not registered.
-func (b *brokerModel) isAwaitedInVain() bool { return b.Unregistered && !b.drains }
+// staysUnregistered reports whether a broker keeps its replicas although it is not registered.
+func (b *brokerModel) staysUnregistered() bool { return b.Unregistered && !b.drains }
 
 // hasUnknownRack reports whether a broker does not run, and neither Kafka nor the configuration has its rack.
 func (b *brokerModel) hasUnknownRack() bool { return !b.Alive && b.Rack == "" }

@@ -63,7 +63,7 @@ func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool
 			return plans.BrokerAddress(id)
 		}
 	}
-	servesOtherDrain := slices.ContainsFunc(p.Removing, func(id state.BrokerID) bool { return c.broker(id).closed })
+	servesOtherDrain := slices.ContainsFunc(p.Removing, func(id state.BrokerID) bool { return c.broker(id).noNewReplicas })
 	switch {
 	case servesOtherDrain && onlyReplaces:
 		return ""

@@ -8,13 +8,13 @@ import (
 	"ballast/state"
 )
 
-// changes compares every topic with its declaration and its placement. It returns the changes,
+// planChanges compares every topic with its declaration and its placement. It returns the changes,
 // and points each topic to its own.
-func changes(c *clusterModel, topics []*topicModel) []plans.Change {
+func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
 	lists.InParallel(len(topics), func(i int) {
 		t := topics[i]
-		markWaitingPartitions(c, t)
+		checkMinISRWithBrokersDown(c, t)
 		switch {
 		case t.isDeleted() && t.live != nil:
 			found[i] = deletionOf(c, t)
@@ -39,7 +39,7 @@ func changes(c *clusterModel, topics []*topicModel) []plans.Change {
 		t.configs = c.configs.after(t, change.Config)
 		markDataLoss(c, t)
 		if t.want != nil {
-			t.change.Rules = placementRules(c.config, t.want)
+			t.change.Rules = declaredPlacementRules(c.config, t.want)
 		}
 	}
 	return out
@@ -92,7 +92,7 @@ func changeOf(c *clusterModel, t *topicModel) *plans.Change {
 	if len(t.after) != existing {
 		out.Partitions = &plans.BeforeAfter{Before: existing, After: len(t.after)}
 	}
-	if t.hasSettings() {
+	if t.followsDeclaration() {
 		out.ReplicationFactor = factorChange(t)
 	}
 	return out
@@ -146,8 +146,8 @@ func brokerChanges(topo *topology) (out []plans.Broker) {
 	return out
 }
 
-// minISRHolds returns the topics whose min.insync.replicas apply lowers during their copies.
-func minISRHolds(c *clusterModel, topics []*topicModel) (holds []plans.TemporaryMinISR) {
+// temporaryMinISRs returns the topics whose min.insync.replicas apply lowers during their copies.
+func temporaryMinISRs(c *clusterModel, topics []*topicModel) (holds []plans.TemporaryMinISR) {
 	for _, t := range topics {
 		if t.change == nil || t.live == nil {
 			continue

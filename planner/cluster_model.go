@@ -55,23 +55,23 @@ func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
 	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
 }
 
-// waitReason is why a topic cannot have new replicas on a broker. It fits after "the broker is".
-type waitReason string
+// ineligibility is why a topic cannot have new replicas on a broker. It fits after "the broker is".
+type ineligibility string
 
 // The obstacles.
 const (
-	usable         waitReason = ""
-	notRegistered  waitReason = "not registered"
-	dead           waitReason = "dead"
-	down           waitReason = "down"
-	closedByLogDir waitReason = "closed by a log_dir block"
-	draining       waitReason = "draining"
-	cordoned       waitReason = "cordoned"
-	notAllowed     waitReason = "outside of the topic's racks, brokers or class"
+	usable         ineligibility = ""
+	notRegistered  ineligibility = "not registered"
+	dead           ineligibility = "dead"
+	down           ineligibility = "down"
+	closedByLogDir ineligibility = "closed by a log_dir block"
+	draining       ineligibility = "draining"
+	cordoned       ineligibility = "cordoned"
+	notAllowed     ineligibility = "outside of the topic's racks, brokers or class"
 )
 
-// obstacle returns why a topic cannot have new replicas on a broker, or Usable.
-func (c *clusterModel) obstacle(want *config.Topic, b *brokerModel) waitReason {
+// whyIneligible returns why a topic cannot have new replicas on a broker, or Usable.
+func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligibility {
 	switch {
 	case b.Unregistered:
 		return notRegistered
@@ -79,9 +79,9 @@ func (c *clusterModel) obstacle(want *config.Topic, b *brokerModel) waitReason {
 		return dead
 	case !b.Alive:
 		return down
-	case b.closed && len(b.emptiedDirs) > 0:
+	case b.noNewReplicas && len(b.emptiedDirs) > 0:
 		return closedByLogDir
-	case b.drains || b.closed:
+	case b.drains || b.noNewReplicas:
 		return draining
 	case b.Cordoned:
 		return cordoned
@@ -93,7 +93,7 @@ func (c *clusterModel) obstacle(want *config.Topic, b *brokerModel) waitReason {
 
 // eligible returns the indexes of the brokers that a topic can have new replicas on.
 func (c *clusterModel) eligible(want *config.Topic) []int16 {
-	return c.where(func(b *brokerModel) bool { return c.obstacle(want, b) == usable })
+	return c.brokersWhere(func(b *brokerModel) bool { return c.whyIneligible(want, b) == usable })
 }
 
 // declaredFactor returns the replication factor in a topic's declaration, or 0. Want has it only if

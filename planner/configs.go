@@ -57,7 +57,7 @@ func (r configResolver) declaredMinISR(t *topicModel) int { return r.minISR(r.af
 // overrides, so others are reset unless they belong to another tool.
 func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 	unreadable := t.live != nil && t.live.Config == nil
-	if !t.hasSettings() || unreadable {
+	if !t.followsDeclaration() || unreadable {
 		return nil
 	}
 	var out []plans.ConfigChange

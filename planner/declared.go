@@ -81,7 +81,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 	if t.role != roleDeclared && (change.Action == plans.Create || change.Partitions != nil) {
 		return "changes"
 	}
-	if !t.hasSettings() && len(change.Config) > 0 {
+	if !t.followsDeclaration() && len(change.Config) > 0 {
 		return "changes"
 	}
 	if change.Partitions != nil && change.Partitions.After != t.want.Partitions {

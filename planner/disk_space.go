@@ -16,7 +16,7 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse) *placement.Disk
 		return nil
 	}
 	if space.capacity > 0 {
-		free = min(free, space.capacity-use.held)
+		free = min(free, space.capacity-use.total)
 	}
 	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving, Scattered: space.scattered}
 	disk.Cordoned = b.cordonedCapacity()
@@ -93,13 +93,13 @@ func sumOfLogDirs(c *clusterModel, b *brokerModel, size func(state.LogDir) state
 // are in sync, negative if they do not fit. Bytes that have already arrived count once.
 func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 	if !s.free.Known {
-		return s.capacity - use.held, s.capacity > 0
+		return s.capacity - use.total, s.capacity > 0
 	}
 	free = s.free.Bytes - use.arriving - s.toRefill(use)
 	// If a copy's progress is not reported, used space that no other replica explains is that
 	// copy. More than the copy's size must be other data, and then nothing can be concluded.
-	unexplained := s.capacity - use.held - free
-	if s.capacity > 0 && unexplained > 0 && unexplained <= use.unreported {
+	unexplained := s.capacity - use.total - free
+	if s.capacity > 0 && unexplained > 0 && unexplained <= use.arrivingUnreported {
 		free += unexplained
 	}
 	return free, true
@@ -111,22 +111,22 @@ func (s brokerSpace) toRefill(use diskUse) int64 {
 	if !s.free.Known || s.capacity == 0 {
 		return use.behind
 	}
-	missing := use.held - use.arriving - use.behind - (s.capacity - s.free.Bytes)
-	return use.behind + min(use.lagging, max(0, missing))
+	missing := use.total - use.arriving - use.behind - (s.capacity - s.free.Bytes)
+	return use.behind + min(use.behindUnreported, max(0, missing))
 }
 
 // isRefilling reports whether a broker lacks more than a tenth of its data, as after it has lost a disk.
-func (s brokerSpace) isRefilling(use diskUse) bool { return s.toRefill(use)*10 > use.held }
+func (s brokerSpace) isRefilling(use diskUse) bool { return s.toRefill(use)*10 > use.total }
 
 // diskUse is the bytes of the replicas on one broker.
 type diskUse struct {
-	held       int64 // all, once the copies in flight have arrived
-	arriving   int64 // bytes that copies in flight still lack
-	unreported int64 // the part of arriving that is of copies without a reported progress
-	behind     int64 // bytes that replicas out of sync still lack, if they report their size
-	lagging    int64 // bytes of the other replicas out of sync
-	leaving    int64 // bytes that moves in flight remove
-	deleted    int64 // bytes of topics that the plan deletes
+	total              int64 // all, once the copies in flight have arrived
+	arriving           int64 // bytes that copies in flight still lack
+	arrivingUnreported int64 // the part of arriving that is of copies without a reported progress
+	behind             int64 // bytes that replicas out of sync still lack, if they report their size
+	behindUnreported   int64 // bytes of the other replicas out of sync
+	leaving            int64 // bytes that moves in flight remove
+	deleted            int64 // bytes of topics that the plan deletes
 }
 
 // diskUses returns the Use of each broker, without log dirs that accept no replicas.
@@ -149,17 +149,17 @@ func diskUses(topo *topology, topics []*topicModel) []diskUse {
 
 // add counts the replica of a partition on a broker.
 func (u *diskUse) add(p *state.Partition, b *state.Broker, deleted bool) {
-	u.held += p.Size.Bytes
+	u.total += p.Size.Bytes
 	copied, reported := p.Copied[b.ID]
 	switch lags := b.ReplicaState(p) == state.Lagging; {
 	case lags && reported:
 		u.behind += p.LeftToCopy(b.ID)
 	case lags:
-		u.lagging += p.Size.Bytes
+		u.behindUnreported += p.Size.Bytes
 	default:
 		u.arriving += p.LeftToCopy(b.ID)
 		if copied == 0 {
-			u.unreported += p.LeftToCopy(b.ID)
+			u.arrivingUnreported += p.LeftToCopy(b.ID)
 		}
 	}
 	if slices.Contains(p.Removing, b.ID) {

@@ -76,7 +76,7 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 	}
 	validateTopics(c, topics, o.Refused, r)
 	place(c, topics)
-	changes(c, topics)
+	planChanges(c, topics)
 	t := &topicModel{}
 	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.name == name }); i >= 0 {
 		t = topics[i]
@@ -249,7 +249,7 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	if p.Frozen && !p.Movable {
 		return "the partition does not move"
 	}
-	if why := c.obstacle(t.want, other); why != usable {
+	if why := c.whyIneligible(t.want, other); why != usable {
 		return "is " + string(why)
 	}
 	list := append(state.Without(e.After, []state.BrokerID{b}), other.ID)

@@ -13,16 +13,16 @@ import (
 // planHosted is the rest of Make for a cluster that places replicas itself. Its plans have
 // numbers of partitions and replicas, and nothing about brokers.
 func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
-	p.Changes = changes(c, topics)
+	p.Changes = planChanges(c, topics)
 	planValues(c.config, c.snapshot, p, o, r)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
 		after := withValues(verify(c, topics, p.Steps, r), p.Values)
 		p.Summary = summarize(p, topics)
-		p.Assumptions = basis(c, topics)
+		p.Assumptions = assumptionsOf(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
 		r.addFindings(p, compareFindings(c, p, after))
-		judge(c, topics, p, after, o, r)
+		checkCompletePlan(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)
 }

@@ -82,7 +82,7 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	placement.RuleEven: {
 		attribute: "replicas.rack_spread",
 		problem:   "no even spread over racks",
-		fix:       spreadLess,
+		fix:       relaxSpreadAdvice,
 	},
 	placement.RuleSites: {
 		attribute: "replicas.rack_spread",
@@ -92,7 +92,7 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	placement.RuleDistinct: {
 		attribute: "replicas.rack_spread",
 		problem:   "too few racks with brokers",
-		fix:       spreadLess,
+		fix:       relaxSpreadAdvice,
 	},
 	placement.RulePerRack: {
 		attribute: "replicas.per_rack",
@@ -111,7 +111,7 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	},
 }
 
-const spreadLess = "declare rack_spread = \"none\", change replication_factor, or add brokers"
+const relaxSpreadAdvice = "declare rack_spread = \"none\", change replication_factor, or add brokers"
 
 // rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
 // can use. It says which brokers to wait for, or else how to relax the rule.
@@ -135,18 +135,18 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	}
 	eligible := c.eligible(t.want)
 	unusable := ""
-	for _, why := range []waitReason{down, dead, draining, cordoned} {
-		if n := len(c.where(func(b *brokerModel) bool { return c.allows(t.want, b) && c.obstacle(t.want, b) == why })); n > 0 {
+	for _, why := range []ineligibility{down, dead, draining, cordoned} {
+		if n := len(c.brokersWhere(func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == why })); n > 0 {
 			unusable += fmt.Sprintf(", %d %s", n, why)
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
 	restarts := func(b *brokerModel) bool { return b.isRestarting() && (b.hasUnknownRack() || c.allows(t.want, b)) }
-	isCordoned := func(b *brokerModel) bool { return c.allows(t.want, b) && c.obstacle(t.want, b) == cordoned }
-	if awaited := brokersThatHelp(c, problem, t, c.where(restarts)); len(awaited) > 0 {
+	isCordoned := func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == cordoned }
+	if awaited := brokersThatHelp(c, problem, t, c.brokersWhere(restarts)); len(awaited) > 0 {
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = waitAdvice(awaited)
-	} else if cordoned := brokersThatHelp(c, problem, t, c.where(isCordoned)); len(cordoned) > 0 {
+	} else if cordoned := brokersThatHelp(c, problem, t, c.brokersWhere(isCordoned)); len(cordoned) > 0 {
 		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(cordoned), rule.fix)
 	}
 	t.reject("infeasible_"+string(in.Rule), source,
@@ -183,7 +183,7 @@ func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, 
 	}
 	rules := *t.rules
 	rules.Eligible = slices.Sorted(slices.Values(slices.Concat(rules.Eligible, more)))
-	if len(c.rackless(more)) > 0 {
+	if len(c.withoutRack(more)) > 0 {
 		rules.RackSpread = placement.SpreadNone
 		rules.LeaderRequired = false
 	}

@@ -28,7 +28,7 @@ type layout struct {
 // newLayouts returns the log dirs of some brokers, by broker index, with the replicas that
 // they have after the plan; nil for the other brokers. Nothing is placed or moved yet.
 func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel) bool) []*layout {
-	chosen := c.where(wanted)
+	chosen := c.brokersWhere(wanted)
 	if len(chosen) == 0 {
 		return nil
 	}
@@ -110,7 +110,7 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 		if c.config.Apply.ReclaimFirst {
 			dir.Used -= size
 		}
-	case !keeps(t, p, id):
+	case !staysOnBroker(t, p, id):
 		dir.Used -= size
 		dir.Leaving += size
 	case future != nil:
@@ -129,8 +129,8 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	}
 }
 
-// keeps reports whether a replica stays on its broker, as far as that is decided.
-func keeps(t *topicModel, p *state.Partition, id state.BrokerID) bool {
+// staysOnBroker reports whether a replica stays on its broker, as far as that is decided.
+func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 	return !slices.Contains(p.Removing, id) && (t.after == nil || slices.Contains(t.after[p.ID], id))
 }
 
@@ -172,7 +172,7 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	layouts = slices.DeleteFunc(layouts, func(l *layout) bool { return l == nil })
 	var balanced []*logdirs.Broker
 	for _, l := range layouts {
-		for _, r := range placeIn(c, l) {
+		for _, r := range placeReplicas(c, l) {
 			if r.From == nil {
 				l.unplaced = append(l.unplaced, r)
 			} else {
@@ -199,9 +199,9 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	return layouts
 }
 
-// placeIn places the replicas of a layout, and returns those that have no place. If the cluster
+// placeReplicas places the replicas of a layout, and returns those that have no place. If the cluster
 // does not let ballast choose, it returns all replicas in draining log dirs.
-func placeIn(c *clusterModel, l *layout) []*logdirs.Replica {
+func placeReplicas(c *clusterModel, l *layout) []*logdirs.Replica {
 	if !c.snapshot.FixedLogDirs {
 		return l.Place()
 	}
@@ -266,7 +266,7 @@ func findOverflow(c *clusterModel, topics []*topicModel) {
 			continue
 		}
 		l.owner.overflow = map[*state.Partition]bool{}
-		for _, r := range placeIn(c, l) {
+		for _, r := range placeReplicas(c, l) {
 			l.owner.overflow[c.snapshot.Partition(r.TopicPartition)] = true
 		}
 	}

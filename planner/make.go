@@ -47,8 +47,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	if c.config.Balance != nil {
 		r.addFindings(p, findings.DiagnoseBalance(c.config.Balance, shortfall))
 	}
-	p.Changes = changes(c, topics)
-	p.TemporaryMinISRs = minISRHolds(c, topics)
+	p.Changes = planChanges(c, topics)
+	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
 	p.Brokers = brokerChanges(c.topology)
 	planValues(d, s, p, o, r)
@@ -77,7 +77,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	addUsage(d, c.topology, s, after, p.Brokers)
 	estimateLogDirMoves(c, p)
 	summarizeLogDirs(c, layouts, p)
-	p.Assumptions = basis(c, topics)
+	p.Assumptions = assumptionsOf(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
 
 	failDiskFull(c, topics, sim, r)
@@ -88,18 +88,18 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		checkLogDirBlocks(&c.brokers[i], r)
 	}
 	r.addFindings(p, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, p)))
-	judge(c, topics, p, after, o, r)
+	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	return finish(p, d, o, r)
 }
 
-// judge reports what a complete plan leaves out, and the policies that it fails.
-func judge(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics) {
+// checkCompletePlan reports what a complete plan leaves out, and the policies that it fails.
+func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
 	checkDefaultMinISR(c.config, p, after, r)
-	warnOfUnusedConsent(c.config, p, r)
+	warnUnusedConsent(c.config, p, r)
 	addPolicyFailures(c, topics, p, after, r)
 }
 

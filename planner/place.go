@@ -18,7 +18,7 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	problem := &placement.Problem{
 		Brokers:  placementBrokers(c, topics),
 		Racks:    len(c.racks),
-		Sites:    c.racksOf,
+		Sites:    c.racksBySite,
 		Headroom: c.config.Apply.DiskHeadroom,
 		Balance:  balanceGoal(c, shortfall),
 	}
@@ -100,7 +100,7 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 // is cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions
 // leave that broker now. It reports whether the topic must be placed again.
 func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
-	isCordoned := func(id state.BrokerID) bool { return c.broker(id).closed && c.broker(id).Cordoned }
+	isCordoned := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	if !c.scope.Limited {
 		return false
 	}

@@ -50,7 +50,7 @@ func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, si
 	facts.EvensReplicaCounts = facts.EvensReplicaCounts && !isRestricted
 	required := requiredByDomain(c.topology, topics)
 	for d := range c.namedDomains {
-		members := c.ids(c.where(func(b *brokerModel) bool { return c.isIn(b, d) }))
+		members := c.ids(c.brokersWhere(func(b *brokerModel) bool { return c.isIn(b, d) }))
 		facts.Domains = append(facts.Domains, findings.Domain{Kind: d.kind, Name: d.name, Brokers: members, RequiredReplicas: required[d.index]})
 	}
 	return facts
@@ -89,7 +89,7 @@ func stuckPartitions(c *clusterModel, topics []*topicModel, b *brokerModel) map[
 		}
 	}
 	stays := func(t *topicModel, i int) bool { return slices.Contains(t.after[i], b.ID) }
-	if b.isAwaitedInVain() {
+	if b.staysUnregistered() {
 		collect(findings.Unregistered, func(t *topicModel, i int) bool { return t.planned() && stays(t, i) })
 	}
 	if b.hasUnknownRack() && !b.drains && !b.Unregistered {
@@ -106,7 +106,7 @@ func stuckPartitions(c *clusterModel, topics []*topicModel, b *brokerModel) map[
 			return isPinned && stays(t, i) && (b.drains || b.evicts(&t.live.Partitions[i]))
 		})
 	}
-	if b.Cordoned && !b.drains && !b.closed {
+	if b.Cordoned && !b.drains && !b.noNewReplicas {
 		collect(findings.Cordoned, func(t *topicModel, i int) bool {
 			return t.planned() && i < len(t.livePartitions()) && slices.Contains(t.live.Partitions[i].Replicas, b.ID)
 		})
@@ -153,7 +153,7 @@ func topicFacts(topo *topology, t *topicModel) findings.PlacedTopic {
 // laggingLeaders returns the partitions that another replica leads for now, because the replica that their
 // pin or leader preference names is out of sync.
 func laggingLeaders(topo *topology, t *topicModel) (waiting findings.Waiting) {
-	if !t.hasSettings() || (t.rules.LeaderRank == nil && len(t.want.Replicas.Pin) == 0) {
+	if !t.followsDeclaration() || (t.rules.LeaderRank == nil && len(t.want.Replicas.Pin) == 0) {
 		return waiting
 	}
 	for i := range t.livePartitions() {
@@ -183,7 +183,7 @@ func declaredLeader(topo *topology, t *topicModel, partition int) state.BrokerID
 func requiredByDomain(topo *topology, topics []*topicModel) []int {
 	required := make([]int, topo.domains.Len())
 	for _, t := range topics {
-		if !t.planned() || !t.hasSettings() {
+		if !t.planned() || !t.followsDeclaration() {
 			continue
 		}
 		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}

@@ -19,7 +19,7 @@ func placementBrokers(c *clusterModel, topics []*topicModel) []placement.Broker 
 		out[i] = placement.Broker{
 			Rack:         b.rackIndex,
 			Alive:        b.Alive,
-			Drains:       b.drains || b.closed,
+			Drains:       b.drains || b.noNewReplicas,
 			NoLeaders:    !b.acceptsLeaders(),
 			KeepsLeaders: b.noNewLeaders,
 			Weight:       b.weight,
@@ -70,8 +70,8 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	in.rules = placement.Topic{
 		Passive:  !t.startsMoves(),
 		Eligible: c.eligible(t.want),
-		Unusable: c.where(func(b *brokerModel) bool {
-			return !b.Unregistered && c.obstacle(t.want, b) != usable && c.allows(t.want, b)
+		Unusable: c.brokersWhere(func(b *brokerModel) bool {
+			return !b.Unregistered && c.whyIneligible(t.want, b) != usable && c.allows(t.want, b)
 		}),
 		EvenReplicas: in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:  in.want.Leaders.Balance == config.BalanceTopic,
@@ -123,7 +123,7 @@ func (in *topicInput) lacksRackOfSite() bool {
 		if in.eligibleIn[b.rackIndex] > 0 || (!b.hasUnknownRack() && !c.allows(in.want, &b)) {
 			return false
 		}
-		return b.isRestarting() || (b.closed && in.topic.live.HasReplicasOn(b.ID))
+		return b.isRestarting() || (b.noNewReplicas && in.topic.live.HasReplicasOn(b.ID))
 	})
 }
 
@@ -219,7 +219,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	} else {
 		p.Frozen = blocked
 	}
-	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, func(at int16) bool { return c.brokers[at].isAwaitedInVain() })
+	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, func(at int16) bool { return c.brokers[at].staysUnregistered() })
 	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
 		p.Frozen = true
 		p.Replicas = c.indexes(withAllowedLeader(c.topology, live, live.Target()))
@@ -243,7 +243,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
-	canLeave := b.closed && in.topic.startsMoves() // see leaveCordons
+	canLeave := b.noNewReplicas && in.topic.startsMoves() // see leaveCordons
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
 }
@@ -260,7 +260,7 @@ func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
 // staysOn reports whether a replica stays on a broker that is not eligible, because the
 // declaration against it is outside of the scope.
 func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
-	if b.closed {
+	if b.noNewReplicas {
 		return true
 	}
 	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
@@ -272,13 +272,13 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	topo := in.cluster.topology
 	strict := in.rules.Bounds(topo.domains, p.RF, in.eligibleIn)
-	bounds := including(strict, topo.countByDomain(p.Replicas))
+	bounds := widenToInclude(strict, topo.countByDomain(p.Replicas))
 	if len(topo.sites) == 0 || in.rules.RackSpread == placement.SpreadPerRack {
 		return bounds
 	}
 	if best := evenestSpread(topo, p, in.rules.Eligible); slices.EqualFunc(bounds, best, placement.Bound.Allows) {
 		firstSite := topo.domains.NoRack() + 1
-		copy(bounds[firstSite:], including(strict, best)[firstSite:])
+		copy(bounds[firstSite:], widenToInclude(strict, best)[firstSite:])
 	}
 	return bounds
 }

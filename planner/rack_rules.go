@@ -19,13 +19,13 @@ func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, r
 	case config.SpreadNone, config.SpreadKeep: // see keptBounds
 		return placement.SpreadNone, nil
 	case config.SpreadEven:
-		return placement.SpreadEven, c.rackless(c.eligible(want))
+		return placement.SpreadEven, c.withoutRack(c.eligible(want))
 	case config.SpreadDistinct:
-		return placement.SpreadDistinct, c.rackless(c.eligible(want))
+		return placement.SpreadDistinct, c.withoutRack(c.eligible(want))
 	case config.SpreadDefault:
 	}
-	alive := c.where(func(b *brokerModel) bool { return b.Alive })
-	if rackless = c.rackless(alive); len(rackless) == len(alive) {
+	alive := c.brokersWhere(func(b *brokerModel) bool { return b.Alive })
+	if rackless = c.withoutRack(alive); len(rackless) == len(alive) {
 		return placement.SpreadNone, nil
 	}
 	return placement.SpreadEven, rackless
@@ -49,8 +49,8 @@ func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int) []p
 	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)
 }
 
-// including returns bounds that are widened to allow a number of replicas in each domain.
-func including(bounds []placement.Bound, replicas []int16) []placement.Bound {
+// widenToInclude returns bounds that are widened to allow a number of replicas in each domain.
+func widenToInclude(bounds []placement.Bound, replicas []int16) []placement.Bound {
 	widened := make([]placement.Bound, len(bounds))
 	for i, b := range bounds {
 		widened[i] = b.Including(replicas[i])

@@ -15,7 +15,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	if len(p.Lost) > 0 {
 		eligible = slices.DeleteFunc(slices.Clone(eligible), p.IsDropped)
 	}
-	if len(eligible) == 0 || len(topo.rackless(eligible)) > 0 {
+	if len(eligible) == 0 || len(topo.withoutRack(eligible)) > 0 {
 		return nil
 	}
 	eligibleIn := topo.countByDomain(eligible)
@@ -26,7 +26,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	// The same holds for one whose drain is outside of the scope.
 	absent := 0
 	if len(p.Replicas) == int(p.RF) {
-		absent = len(topo.where(func(b *brokerModel) bool { return (b.isDown() || b.closed) && eligibleIn[b.rackIndex] == 0 }))
+		absent = len(topo.brokersWhere(func(b *brokerModel) bool { return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0 }))
 	}
 	switch racks := bounds[:len(topo.racks)]; {
 	case mustKeepRacks(topo, p, eligible):
@@ -39,7 +39,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 			racks[rack].Max = min(racks[rack].Max, placement.Exactly(p.RF).Split(inUse+absent).Max)
 		}
 	}
-	return including(bounds, evenest)
+	return widenToInclude(bounds, evenest)
 }
 
 // mustKeepRacks reports whether a partition needs no other replicas, and has one in an unknown rack.
@@ -47,7 +47,7 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
 	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
 	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
-	return isComplete && len(topo.rackless(p.Replicas)) > 0
+	return isComplete && len(topo.withoutRack(p.Replicas)) > 0
 }
 
 // canStayOn reports whether a partition can keep its replica on a broker.

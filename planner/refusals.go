@@ -114,8 +114,8 @@ func checkCollisions(c *clusterModel, topics []*topicModel) {
 	}
 }
 
-// checkKafkasOwn refuses to create, delete or grow a topic of the brokers, or to end its compaction.
-func checkKafkasOwn(t *topicModel) {
+// checkInternalTopic refuses to create, delete or grow a topic of the brokers, or to end its compaction.
+func checkInternalTopic(t *topicModel) {
 	if !specialtopics.IsKafkasOwn(t.name) {
 		return
 	}

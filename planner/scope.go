@@ -135,7 +135,7 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	if len(kept) > 0 {
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
-	if closed := c.where(func(b *brokerModel) bool { return b.closed }); len(closed) > 0 {
+	if closed := c.brokersWhere(func(b *brokerModel) bool { return b.noNewReplicas }); len(closed) > 0 {
 		detail += fmt.Sprintf("\nNot drained: broker %s.", phrase.List("%d", c.ids(closed)))
 	}
 	if len(c.config.Policies) > 0 {

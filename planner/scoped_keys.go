@@ -21,7 +21,7 @@ type topicKeys struct {
 // limitToKeys takes the values that are outside of the scope out of a topic's declaration. A new
 // topic gets all of them.
 func limitToKeys(scope plans.Scope, t *topicModel) {
-	if !scope.ByKeys || !t.hasSettings() || t.live == nil {
+	if !scope.ByKeys || !t.followsDeclaration() || t.live == nil {
 		return
 	}
 	has := func(field plans.Field, item string) bool { return scope.HasKey(plans.TopicKey(t.name, field, item)) }
@@ -66,17 +66,17 @@ func (t *topicModel) changesFactor(partition int32) bool {
 
 // startsMoves reports whether the topic's own declaration can change existing partitions.
 func (t *topicModel) startsMoves() bool {
-	return t.choosesOrder() || (t.hasSettings() && len(t.keys.factor) > 0)
+	return t.choosesOrder() || (t.followsDeclaration() && len(t.keys.factor) > 0)
 }
 
 // choosesOrder reports whether the topic's rules decide the leaders of its existing partitions.
 func (t *topicModel) choosesOrder() bool {
-	return t.hasSettings() && (t.keys == nil || t.keys.replicas || t.keys.leaders)
+	return t.followsDeclaration() && (t.keys == nil || t.keys.replicas || t.keys.leaders)
 }
 
 // choosesBrokers reports whether the topic's rules decide the brokers of an existing partition.
 func (t *topicModel) choosesBrokers(partition int32) bool {
-	return t.hasSettings() && (t.keys == nil || t.keys.replicas || t.keys.factor[partition])
+	return t.followsDeclaration() && (t.keys == nil || t.keys.replicas || t.keys.factor[partition])
 }
 
 // grows reports whether the plan adds partitions to the topic, or creates it.

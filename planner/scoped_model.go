@@ -15,7 +15,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	c.declared = d
 	for _, block := range d.Brokers {
 		b, within := c.broker(block.ID), c.config.DeclaredBroker(block.ID)
-		b.closed = b.closed || ((block.Drain || block.Dead) && !within.Drain && !within.Dead)
+		b.noNewReplicas = b.noNewReplicas || ((block.Drain || block.Dead) && !within.Drain && !within.Dead)
 		b.noNewLeaders = block.NoLeaders && !within.NoLeaders
 		isInScope := func(dir config.LogDir) bool { return slices.Contains(within.LogDirs, dir) }
 		b.closeLogDirs(slices.DeleteFunc(slices.Clone(block.LogDirs), isInScope))
@@ -23,7 +23,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		if !scope.Has(plans.TopicAddress(t.name)) {
-			leaveOut(c, t)
+			excludeFromScope(c, t)
 		}
 		limitToKeys(scope, t)
 		_, t.unmoved = slices.BinarySearch(scope.Unmoved, t.name)
@@ -45,10 +45,10 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	return &within
 }
 
-// leaveOut keeps a topic's own declaration from starting anything. Brokers and the balance
+// excludeFromScope keeps a topic's own declaration from starting anything. Brokers and the balance
 // can still move its replicas, within its rules.
-func leaveOut(c *clusterModel, t *topicModel) {
-	if !t.hasSettings() && t.role != roleAbsent {
+func excludeFromScope(c *clusterModel, t *topicModel) {
+	if !t.followsDeclaration() && t.role != roleAbsent {
 		return
 	}
 	t.outOfScope = true

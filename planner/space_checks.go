@@ -52,7 +52,7 @@ func firstFullBroker(sim *simulation, headroom float64) int32 {
 // describeFree says how much space a broker has now, and what is already on its way there.
 func describeFree(space brokerSpace, use diskUse) string {
 	if !space.free.Known {
-		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.capacity-use.held))
+		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.capacity-use.total))
 	}
 	words := fmt.Sprintf("It has %s free", phrase.Bytes(space.free.Bytes))
 	if after, _ := space.freeAfterArrivals(use); after < space.free.Bytes {

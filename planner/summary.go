@@ -67,8 +67,8 @@ func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string
 	return out
 }
 
-// basis notes what the plan read, so that apply can find out what has changed since.
-func basis(c *clusterModel, topics []*topicModel) plans.Assumptions {
+// assumptionsOf notes what the plan read, so that apply can find out what has changed since.
+func assumptionsOf(c *clusterModel, topics []*topicModel) plans.Assumptions {
 	out := plans.Assumptions{Brokers: []plans.AssumedBroker{}, Overrides: map[string]map[string]string{}}
 	for _, b := range c.snapshot.Brokers {
 		out.Brokers = append(out.Brokers, plans.AssumedBroker{ID: b.ID, Rack: b.Rack})

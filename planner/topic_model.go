@@ -55,7 +55,7 @@ const (
 // planned reports whether the plan places the topic's replicas.
 func (t *topicModel) planned() bool {
 	onlyLeavesBrokers := t.role == roleLeavesDraining || t.role == roleLeavesDead
-	return len(t.errors) == 0 && (t.hasSettings() || onlyLeavesBrokers || t.role == rolePassive)
+	return len(t.errors) == 0 && (t.followsDeclaration() || onlyLeavesBrokers || t.role == rolePassive)
 }
 
 // changeable reports whether the plan can change the topic. That includes topics whose replicas
@@ -65,9 +65,9 @@ func (t *topicModel) changeable() bool {
 	return t.planned() || (t.live != nil && onlyLeadersMove)
 }
 
-// hasSettings reports whether the plan brings the topic's replication factor and configs
+// followsDeclaration reports whether the plan brings the topic's replication factor and configs
 // in line with want.
-func (t *topicModel) hasSettings() bool {
+func (t *topicModel) followsDeclaration() bool {
 	return t.role == roleDeclared || t.role == roleFollowsDefaults
 }
 

@@ -17,11 +17,11 @@ import (
 // topology is the brokers, racks and sites of a cluster. Package placement knows them by their index in
 // these lists.
 type topology struct {
-	brokers []brokerModel // sorted by id: those in the snapshot, and those that only replica lists name
-	racks   []string      // sorted
-	sites   []string      // the declared sites that have one of the racks, sorted
-	racksOf [][]int16     // the racks of each site
-	domains *placement.Domains
+	brokers     []brokerModel // sorted by id: those in the snapshot, and those that only replica lists name
+	racks       []string      // sorted
+	sites       []string      // the declared sites that have one of the racks, sorted
+	racksBySite [][]int16     // the racks of each site
+	domains     *placement.Domains
 
 	byID state.ByBroker[*brokerModel]
 }
@@ -53,10 +53,10 @@ func (t *topology) addSites(declared config.Sites) {
 	for _, site := range declared {
 		if racks := slices.DeleteFunc(lists.Map(site.Racks, t.rackIndex), isUnknown); len(racks) > 0 {
 			t.sites = append(t.sites, site.Name)
-			t.racksOf = append(t.racksOf, racks)
+			t.racksBySite = append(t.racksBySite, racks)
 		}
 	}
-	t.domains = placement.NewDomains(len(t.racks), t.racksOf)
+	t.domains = placement.NewDomains(len(t.racks), t.racksBySite)
 }
 
 // domain is a rack or a site.
@@ -73,7 +73,7 @@ func (d domain) isSite() bool { return d.kind == "site" }
 // namedDomains yields the sites, and then the racks.
 func (t *topology) namedDomains(yield func(domain) bool) {
 	for i, name := range t.sites {
-		if !yield(domain{index: t.domains.SiteOf(t.racksOf[i][0]), kind: "site", name: name}) {
+		if !yield(domain{index: t.domains.SiteOf(t.racksBySite[i][0]), kind: "site", name: name}) {
 			return
 		}
 	}
@@ -140,8 +140,8 @@ func (t *topology) rackIndex(rack string) int16 {
 	return int16(len(t.racks))
 }
 
-// where returns the indexes of the brokers for which a condition holds.
-func (t *topology) where(holds func(b *brokerModel) bool) []int16 {
+// brokersWhere returns the indexes of the brokers for which a condition holds.
+func (t *topology) brokersWhere(holds func(b *brokerModel) bool) []int16 {
 	out := []int16{}
 	for i := range t.brokers {
 		if holds(&t.brokers[i]) {
@@ -200,8 +200,8 @@ func (t *topology) usedRacks() []string {
 	})
 }
 
-// rackless returns the ids of the given brokers that have no rack.
-func (t *topology) rackless(indexes []int16) []state.BrokerID {
+// withoutRack returns the ids of the given brokers that have no rack.
+func (t *topology) withoutRack(indexes []int16) []state.BrokerID {
 	return t.ids(slices.DeleteFunc(slices.Clone(indexes), func(at int16) bool { return t.brokers[at].Rack != "" }))
 }
 
@@ -263,7 +263,7 @@ func (t *topology) namesUnregistered(list []state.BrokerID) bool {
 
 // listBrokers returns a sentence that names the registered brokers.
 func listBrokers(topo *topology) string {
-	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.where(func(b *brokerModel) bool { return !b.Unregistered }))) + "."
+	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.brokersWhere(func(b *brokerModel) bool { return !b.Unregistered }))) + "."
 }
 
 // futureBrokers returns the blocks of brokers that the cluster does not have yet. A block that

@@ -24,10 +24,10 @@ func validateTopics(c *clusterModel, topics []*topicModel, refused map[string]st
 	checkCollisions(c, topics)
 	warnFutureBrokers(c, r)
 	for _, t := range topics {
-		if !t.hasSettings() && t.role != roleAbsent {
+		if !t.followsDeclaration() && t.role != roleAbsent {
 			continue
 		}
-		checkKafkasOwn(t)
+		checkInternalTopic(t)
 		switch {
 		case len(t.errors) > 0:
 		case t.live == nil && isUnread(c.snapshot, state.PartTopic, t.name):
@@ -180,12 +180,12 @@ func checkTeamSizes(c *clusterModel, topics []*topicModel) {
 		}
 		for _, t := range growing {
 			t.reject("plan_too_large", t.source("partitions"), fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica")),
-				fmt.Sprintf("The limit is %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewer))
+				fmt.Sprintf("The limit is %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewerAdvice))
 		}
 	}
 }
 
-const createFewer = "Declare fewer partitions, or create the topics in several runs with -target."
+const createFewerAdvice = "Declare fewer partitions, or create the topics in several runs with -target."
 
 // checkPlanSize refuses a plan with too many new replicas, and leaves their topics out.
 func checkPlanSize(topics []*topicModel, r *diagnostics) {
@@ -195,7 +195,7 @@ func checkPlanSize(topics []*topicModel, r *diagnostics) {
 	}
 	r.fail("plan_too_large", "", growing[0].source("partitions"),
 		fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
-		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewer))
+		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewerAdvice))
 	for _, t := range growing {
 		t.role = roleBroken
 	}
@@ -254,7 +254,7 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 // with acks=all fail. Kafka itself accepts that.
 func checkMinISR(c *clusterModel, t *topicModel) {
 	rf := t.factor()
-	if !t.planned() || !t.hasSettings() || rf == 0 {
+	if !t.planned() || !t.followsDeclaration() || rf == 0 {
 		return
 	}
 	minimum := c.configs.declaredMinISR(t)
@@ -299,7 +299,7 @@ func checkPins(c *clusterModel, t *topicModel) {
 			continue
 		}
 		for _, b := range t.want.Replicas.Pin[p] {
-			if c.obstacle(t.want, c.broker(b)) != usable {
+			if c.whyIneligible(t.want, c.broker(b)) != usable {
 				unusable[b] = append(unusable[b], partitionName(t.name, p))
 			}
 		}
@@ -310,7 +310,7 @@ func checkPins(c *clusterModel, t *topicModel) {
 			advice = waitAdvice([]state.BrokerID{b})
 		}
 		t.reject("pin_not_eligible", at,
-			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.obstacle(t.want, c.broker(b))),
+			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.whyIneligible(t.want, c.broker(b))),
 			advice)
 	}
 }
@@ -368,10 +368,10 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 	}
 }
 
-// markWaitingPartitions refuses a min.insync.replicas above the replicas of a partition that
+// checkMinISRWithBrokersDown refuses a min.insync.replicas above the replicas of a partition that
 // cannot get more, because it waits for a broker. apply could never set that value.
-func markWaitingPartitions(c *clusterModel, t *topicModel) {
-	if !t.planned() || !t.hasSettings() || t.live == nil {
+func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
+	if !t.planned() || !t.followsDeclaration() || t.live == nil {
 		return
 	}
 	for partition, replicas := range t.after {

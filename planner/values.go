@@ -42,7 +42,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		c.FindInheritingTopics(s, p.Changes)
 		if b := d.ValueBlock(c.Entity); b != nil {
 			c.AllowDataLoss = b.AllowDataLoss && c.LosesData()
-			checkRefusals(c, b, o.RefusedValues[c.Entity], r)
+			checkValueRefusals(c, b, o.RefusedValues[c.Entity], r)
 			checkOverridesFirst(d, c, b, r)
 		}
 	}
@@ -102,8 +102,8 @@ func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPr
 	}
 }
 
-// checkRefusals reports the edits that Kafka refuses. refusal is that of a live cluster for the whole change, or "".
-func checkRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
+// checkValueRefusals reports the edits that Kafka refuses. refusal is that of a live cluster for the whole change, or "".
+func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
 	reported := len(r.list)
 	for _, v := range c.Values {
 		fail := func(summary, detail string) {
@@ -241,8 +241,8 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 	return ""
 }
 
-// warnOfUnusedConsent warns of a block whose allow_data_loss no change of the plan needs.
-func warnOfUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
+// warnUnusedConsent warns of a block whose allow_data_loss no change of the plan needs.
+func warnUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
 	for i := range d.Values {
 		b := &d.Values[i]
 		address := plans.EntityAddress(b.Entity)

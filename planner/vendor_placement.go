@@ -20,7 +20,7 @@ type rackConstraint map[string]int16
 // vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
 func vendorConstraint(t *topicModel) rackConstraint {
 	text := orEmpty(t.live).Config[constraintKey].Value
-	if t.hasSettings() {
+	if t.followsDeclaration() {
 		text = cmp.Or(t.want.Config[constraintKey], text)
 	}
 	if text == "" {

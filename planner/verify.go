@@ -60,7 +60,7 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 		}
 	}
 	for _, a := range t.assignments() {
-		if why := unfitBroker(c.topology, t, &a); why != "" {
+		if why := whyAssignmentFails(c.topology, t, &a); why != "" {
 			return fmt.Sprintf("partition %d ends on %v, %s", a.Partition, a.After, why)
 		}
 		expectsPreferred := a.LeaderAfter == a.After[0] && c.broker(a.LeaderAfter).Alive
@@ -87,9 +87,9 @@ func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool
 	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
 }
 
-// unfitBroker says why Kafka would refuse the list of an assignment, or could not elect its leader
+// whyAssignmentFails says why Kafka would refuse the list of an assignment, or could not elect its leader
 // although it could elect another one. It returns "" if neither is the case.
-func unfitBroker(topo *topology, t *topicModel, a *plans.Assignment) string {
+func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) string {
 	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
 		return ""
 	}
@@ -191,7 +191,7 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 		return "" // their racks count for the spread, too
 	}
 	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
-		if d, isBroken := brokenBound(topo, including(bounds, topo.countByDomain(p.Replicas)), list, len(list)); isBroken {
+		if d, isBroken := brokenBound(topo, widenToInclude(bounds, topo.countByDomain(p.Replicas)), list, len(list)); isBroken {
 			return fmt.Sprintf("breaks the %s rule", d.kind)
 		}
 	}

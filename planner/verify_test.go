@@ -34,7 +34,7 @@ func verified(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step)
 	c, r := newClusterModel(d, s), &diagnostics{}
 	topics := selectTopics(d, s)
 	place(c, topics)
-	steps := plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply})
+	steps := plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply})
 	verify(c, topics, tamper(steps, topics[2]), r)
 	return r.list
 }
@@ -126,7 +126,7 @@ func TestAPlanThatBreaksTheRackRuleIsNotSafe(t *testing.T) {
 	place(c, topics)
 	topics[0].after[0] = []state.BrokerID{0, 1} // as if placement had a bug
 	found := &diagnostics{}
-	verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
+	verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
 	if !strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") {
 		t.Errorf("it passes: %+v", found.list)
 	}
@@ -147,7 +147,7 @@ func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
 		place(c, topics)
 		topics[0].after[0] = replicas // as if placement had a bug
 		found := &diagnostics{}
-		verify(c, topics, plans.Order(&plans.Plan{Changes: changes(c, topics), Apply: d.Apply}), found)
+		verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
 		if !strings.Contains(fmt.Sprint(found.list), problem) {
 			t.Errorf("%v: got %+v, want %q", replicas, found.list, problem)
 		}

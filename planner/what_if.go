@@ -43,7 +43,7 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	if racks := newRacks(c, assumed); len(racks) > 0 {
 		detail += fmt.Sprintf(" No existing broker is in %s %s.", english.PluralWord(len(racks), "rack", ""), phrase.List("%q", racks))
 	}
-	if rackless := c.rackless(c.indexes(assumed)); len(rackless) > 0 && len(c.usedRacks()) > 0 {
+	if rackless := c.withoutRack(c.indexes(assumed)); len(rackless) > 0 && len(c.usedRacks()) > 0 {
 		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.usedRacks()[0])
 	}
 	r.warn("what_if", "", diag.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)

@@ -121,10 +121,10 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 type brokers map[state.BrokerID]broker
 
 type broker struct {
-	rack    string
-	alive   bool
-	dead    bool          // declared so, and it does not answer
-	silence *state.Unread // why a broker that is listed as alive gave no answer, or nil
+	rack     string
+	alive    bool
+	dead     bool          // declared so, and it does not answer
+	noAnswer *state.Unread // why a broker that is listed as alive gave no answer, or nil
 }
 
 // newBrokers combines what a snapshot and a configuration say of the brokers.
@@ -137,7 +137,7 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 		known := broker{rack: b.Rack, alive: b.Alive}
 		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
 		if isUnread && (u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == "") {
-			known.silence = &u
+			known.noAnswer = &u
 		}
 		all[b.ID] = known
 	}
@@ -147,7 +147,7 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 			continue
 		}
 		b.rack = cmp.Or(b.rack, d.Rack)
-		answers := b.alive && b.silence == nil
+		answers := b.alive && b.noAnswer == nil
 		if d.Dead && !answers {
 			b.dead = true
 			b.alive = false
@@ -218,11 +218,11 @@ func (c checker) missingBrokers() (found []Finding) {
 				Detail:  fmt.Sprintf(`Start it. If it never comes back, declare: broker "%d" { dead = true }`, id),
 				Brokers: []state.BrokerID{id},
 			})
-		case b.silence != nil:
+		case b.noAnswer != nil:
 			found = append(found, Finding{
 				Code:    BrokerSilent,
 				Summary: fmt.Sprintf("Broker %d does not answer", id),
-				Detail:  findings.WhyUnread(*b.silence),
+				Detail:  findings.WhyUnread(*b.noAnswer),
 				Brokers: []state.BrokerID{id},
 			})
 		}
@@ -260,7 +260,7 @@ func (c checker) quorumFindings() []Finding {
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()
-		return !ofBroker || c.brokers[id].silence == nil || c.stops(id) || u.What == state.PartMetadata
+		return !ofBroker || c.brokers[id].noAnswer == nil || c.stops(id) || u.What == state.PartMetadata
 	})
 	describe := func(list []state.Unread) []Finding {
 		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding { return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail} })
@@ -280,7 +280,7 @@ func (c checker) needs(u state.Unread) bool {
 		return false // each partition whose min ISR is unknown is a reason
 	case state.PartLogDirs: // they show that the broker runs, and topics that the metadata hides
 		id, _ := u.Broker()
-		return !c.stops(id) || c.brokers[id].silence == nil
+		return !c.stops(id) || c.brokers[id].noAnswer == nil
 	default:
 		return true
 	}
