@@ -91,7 +91,7 @@ func (m *Merge) nextCursor(head *declarations) journal.Cursor {
 
 // withoutKeys returns a cursor without open keys, and without their plan.
 func withoutKeys(c journal.Cursor) journal.Cursor {
-	c.Open, c.Plan = nil, ""
+	c.Pending, c.Plan = nil, ""
 	return c
 }
 
@@ -109,7 +109,7 @@ func (d *Decision) add(c *change, live *state.Snapshot) {
 		}
 	}
 	if c.verdict != closes {
-		d.Cursor.Open = append(d.Cursor.Open, c.OpenKey)
+		d.Cursor.Pending = append(d.Cursor.Pending, c.PendingChange)
 	}
 }
 
@@ -124,18 +124,18 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 // Done returns a cursor once its plan is applied.
 func Done(c journal.Cursor) journal.Cursor {
 	after := withoutKeys(c)
-	for _, key := range c.Open {
+	for _, key := range c.Pending {
 		if key.Partial {
-			after.Open = append(after.Open, atRest(key, key.Reason))
+			after.Pending = append(after.Pending, atRest(key, key.Reason))
 		} else if !key.Started { // the copies of an earlier run can still be in flight
-			after.Open = append(after.Open, key)
+			after.Pending = append(after.Pending, key)
 		}
 	}
 	return after
 }
 
 // atRest returns a key that stays open, once no plan has it and none of its copies runs.
-func atRest(key journal.OpenKey, reason string) journal.OpenKey {
+func atRest(key journal.PendingChange, reason string) journal.PendingChange {
 	key = carriedOver(key)
 	key.Reason, key.Copying = reason, false
 	return key
@@ -143,9 +143,9 @@ func atRest(key journal.OpenKey, reason string) journal.OpenKey {
 
 // Stopped returns a cursor whose run has ended early. -resume can still close its keys.
 func Stopped(c journal.Cursor, reason string) journal.Cursor {
-	c.Open = slices.Clone(c.Open)
-	for i := range c.Open {
-		if key := &c.Open[i]; key.Started && !key.Partial {
+	c.Pending = slices.Clone(c.Pending)
+	for i := range c.Pending {
+		if key := &c.Pending[i]; key.Started && !key.Partial {
 			key.Reason = reason
 		}
 	}
@@ -157,11 +157,11 @@ func Stopped(c journal.Cursor, reason string) journal.Cursor {
 func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
 	after := withoutKeys(c)
 	var closed []plans.Key
-	for _, key := range c.Open {
+	for _, key := range c.Pending {
 		if isCopying(key) {
 			closed = append(closed, key.Key)
 		} else {
-			after.Open = append(after.Open, atRest(key, cmp.Or(key.Reason, "its run was cancelled")))
+			after.Pending = append(after.Pending, atRest(key, cmp.Or(key.Reason, "its run was cancelled")))
 		}
 	}
 	return after, closed
@@ -169,7 +169,7 @@ func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
 
 // Pending returns the open keys that the next run would still work on or wait for, given the
 // present configuration. The others are applied, or were changed by hand.
-func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, now time.Time) (pending []journal.OpenKey) {
+func Pending(open []journal.PendingChange, d *config.Desired, live *state.Snapshot, now time.Time) (pending []journal.PendingChange) {
 	if len(open) == 0 {
 		return nil
 	}
@@ -185,7 +185,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 			pending = append(pending, key)
 			continue
 		}
-		c := &change{OpenKey: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
+		c := &change{PendingChange: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
 		if acl, exists := acls[key.Key]; exists {
 			c.was.acl = &acl
 		} else if key.Field == plans.FieldACL && !c.target.isDeclared() && live.Access != nil && live.Access.Unreadable == "" {
@@ -198,7 +198,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 	judge(changes, head, live)
 	for _, c := range changes {
 		if c.verdict != closes && shownKey(c.Key, live) == c.Key {
-			pending = append(pending, c.OpenKey)
+			pending = append(pending, c.PendingChange)
 		}
 	}
 	return pending
@@ -206,7 +206,7 @@ func Pending(open []journal.OpenKey, d *config.Desired, live *state.Snapshot, no
 
 // Balances reports whether a run from base to head can balance the cluster. Only then does it
 // need to measure traffic.
-func Balances(base Versions, head *Version, open []journal.OpenKey) bool {
-	isOpen := slices.ContainsFunc(open, func(k journal.OpenKey) bool { return k.Key == plans.BalanceKey })
+func Balances(base Versions, head *Version, open []journal.PendingChange) bool {
+	isOpen := slices.ContainsFunc(open, func(k journal.PendingChange) bool { return k.Key == plans.BalanceKey })
 	return isOpen || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
 }

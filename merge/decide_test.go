@@ -43,9 +43,9 @@ func words(keys []plans.Key) string {
 func planOf(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }
 
 // decide runs a merge from base to head, with the keys that earlier runs have left. Commits are their own text.
-func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.OpenKey) *Decision {
+func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.PendingChange) *Decision {
 	t.Helper()
-	return mustDecide(t, mergeOf(t, head, journal.Cursor{Commit: base, Open: open}, live), makePlan)
+	return mustDecide(t, mergeOf(t, head, journal.Cursor{Commit: base, Pending: open}, live), makePlan)
 }
 
 func mergeOf(t *testing.T, head string, cursor journal.Cursor, live *state.Snapshot) *Merge {
@@ -216,11 +216,11 @@ func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
 func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 	commits := map[string]string{"base": `topic "a" {}`, "head": `topic "a" { config = { "segment.ms" = 2 } }`}
 	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
-	key := journal.OpenKey{
+	key := journal.PendingChange{
 		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: commits["base"], Expected: []string{plans.Absent}, Sent: []journal.Sent{{At: sent}},
 	}
 	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
-		m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["head"], Open: []journal.OpenKey{key}}, cluster(""))
+		m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["head"], Pending: []journal.PendingChange{key}}, cluster(""))
 		m.Now = sent.Add(after)
 		d, err := m.Decide(planOf)
 		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Conflicts) == 0) != repeats || len(d.Addresses()) > 0 {
@@ -265,7 +265,7 @@ func TestEarlierRunsUseUpTheBytesOfABalance(t *testing.T) {
 		decide(t, head, head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 			left = *d.Balance.MaxCopy
 			return planOf(d, scope)
-		}, journal.OpenKey{Key: plans.BalanceKey, Copied: copied})
+		}, journal.PendingChange{Key: plans.BalanceKey, Copied: copied})
 		if left != want {
 			t.Errorf("after %d bytes, %d are left, want %d", copied, left, want)
 		}
@@ -289,7 +289,7 @@ var factorKey = plans.TopicKey("a", plans.FieldReplicationFactor, "")
 func withFactor(n int) string { return fmt.Sprintf(`topic "a" { replication_factor = %d }`, n) }
 
 func TestAFactorStaysOpenUntilItsMovesHaveEnded(t *testing.T) {
-	open := []journal.OpenKey{{Key: factorKey, Expected: []string{"1", "2"}}}
+	open := []journal.PendingChange{{Key: factorKey, Expected: []string{"1", "2"}}}
 	live := cluster("")
 	for want, adding := range [][]state.BrokerID{nil, {2}} {
 		live.Topics[0].Partitions[0].Adding = adding
@@ -302,20 +302,20 @@ func TestAFactorStaysOpenUntilItsMovesHaveEnded(t *testing.T) {
 func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
 	live := cluster("")
 	live.Topics[0].Partitions = append(live.Topics[0].Partitions, state.Partition{ID: 1, Replicas: []state.BrokerID{1}})
-	earlier := journal.OpenKey{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
+	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
 	if d := decide(t, withFactor(2), withFactor(3), live, planOf, earlier); len(d.Conflicts) > 0 || !d.Plan.Scope.HasKey(factorKey) {
 		t.Errorf("got %+v", d)
 	}
 }
 
 func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
-	earlier := journal.OpenKey{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
 	for own, steps := range [][]plans.Step{nil, {{Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a"}}}}} {
 		d := decide(t, withFactor(3), withFactor(3), cluster(""), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 			scope.Unfinished = []plans.Unfinished{{Key: factorKey, Reason: "a broker is down"}}
 			return &plans.Plan{Scope: scope, Steps: steps}
 		}, earlier)
-		if len(d.Own().Waiting) != own || len(Done(d.Cursor).Open) != 1 {
+		if len(d.Own().Waiting) != own || len(Done(d.Cursor).Pending) != 1 {
 			t.Errorf("with %d steps: %+v", len(steps), d)
 		}
 	}
@@ -359,10 +359,10 @@ func TestOnlyAChangedThrottleIsSet(t *testing.T) {
 }
 
 func TestAConflictFailsOnlyTheRunThatOpensItsKey(t *testing.T) {
-	earlier := journal.OpenKey{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}, Started: true}
+	earlier := journal.PendingChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}, Started: true}
 	for base, own := range map[string]bool{withSegment(1): true, withSegment(2): false} {
 		d := decide(t, base, withSegment(2), cluster("3"), planOf, earlier)
-		if len(d.Conflicts) != 1 || d.Conflicts[0].Own != own || len(d.Cursor.Open) > 0 {
+		if len(d.Conflicts) != 1 || d.Conflicts[0].Own != own || len(d.Cursor.Pending) > 0 {
 			t.Errorf("from %s: %+v", base, d)
 		}
 	}
@@ -372,32 +372,32 @@ func TestTheNoteOfAMissingTopicIsOwnIfAnyOfItsKeysIs(t *testing.T) {
 	for _, fresh := range [][]bool{{false, false}, {true, false}, {false, true}} {
 		var d Decision
 		for i, key := range []plans.Key{segmentKey, factorKey} {
-			d.add(&change{OpenKey: journal.OpenKey{Key: key, Reason: "why"}, verdict: waits, fresh: fresh[i]}, &state.Snapshot{})
+			d.add(&change{PendingChange: journal.PendingChange{Key: key, Reason: "why"}, verdict: waits, fresh: fresh[i]}, &state.Snapshot{})
 		}
 		expectEqual(t, fmt.Sprint(fresh), d.Waiting, []Note{{Key: existsKey, Reason: "why", Own: fresh[0] || fresh[1]}})
 	}
 }
 
 func TestTheCursorAfterARun(t *testing.T) {
-	waiting := journal.OpenKey{Key: existsKey, Reason: "a policy"}
-	whole := journal.OpenKey{Key: segmentKey, Started: true}
-	partial := journal.OpenKey{Key: factorKey, SinceDir: ".", Reason: "no room", Started: true, Partial: true, Copying: true, Awaits: []journal.Request{{}}}
-	cursor := func(plan string, open ...journal.OpenKey) journal.Cursor {
-		return journal.Cursor{Cluster: "prod", Commit: "head", Behind: []state.AppliedCommit{{Commit: "old"}}, Plan: plan, Open: open}
+	waiting := journal.PendingChange{Key: existsKey, Reason: "a policy"}
+	whole := journal.PendingChange{Key: segmentKey, Started: true}
+	partial := journal.PendingChange{Key: factorKey, SinceDir: ".", Reason: "no room", Started: true, Partial: true, Copying: true, Awaits: []journal.Request{{}}}
+	cursor := func(plan string, open ...journal.PendingChange) journal.Cursor {
+		return journal.Cursor{Cluster: "prod", Commit: "head", Behind: []state.AppliedCommit{{Commit: "old"}}, Plan: plan, Pending: open}
 	}
 	before := cursor("plan", waiting, whole, partial)
 
-	expectEqual(t, "done", Done(before), cursor("", waiting, journal.OpenKey{Key: factorKey, SinceDir: ".", Reason: "no room"}))
-	copying := journal.OpenKey{Key: factorKey, Copying: true}
+	expectEqual(t, "done", Done(before), cursor("", waiting, journal.PendingChange{Key: factorKey, SinceDir: ".", Reason: "no room"}))
+	copying := journal.PendingChange{Key: factorKey, Copying: true}
 	expectEqual(t, "done without a key that copies", Done(cursor("plan", copying)), cursor("", copying))
 	interrupted := whole
 	interrupted.Reason = "interrupted"
 	expectEqual(t, "stopped", Stopped(before, "interrupted"), cursor("plan", waiting, interrupted, partial))
 	after, closed := Cancelled(before)
-	expectEqual(t, "cancelled", after, cursor("", waiting, journal.OpenKey{Key: segmentKey, Reason: "its run was cancelled"}))
+	expectEqual(t, "cancelled", after, cursor("", waiting, journal.PendingChange{Key: segmentKey, Reason: "its run was cancelled"}))
 	expectEqual(t, "closed by cancel", closed, []plans.Key{factorKey})
 	expectEqual(t, "the input", before, cursor("plan", waiting, whole, partial))
-	_, closed = Cancelled(cursor("plan", whole, journal.OpenKey{Key: factorKey, Started: true}))
+	_, closed = Cancelled(cursor("plan", whole, journal.PendingChange{Key: factorKey, Started: true}))
 	expectEqual(t, "closed in the journal of an earlier version", closed, []plans.Key{factorKey})
 }
 
@@ -433,29 +433,29 @@ func TestCancelClosesOnlyTheKeysThatCopy(t *testing.T) {
 
 func TestWhichOpenKeysArePending(t *testing.T) {
 	reading := clusterAllowing(t, "Read")
-	segment := journal.OpenKey{Key: segmentKey, Expected: []string{`"1"`}}
+	segment := journal.PendingChange{Key: segmentKey, Expected: []string{`"1"`}}
 	sent := segment
 	sent.Sent = []journal.Sent{{}}
-	revocation := journal.OpenKey{Key: plans.ACLKey(reading.Access.ACLs[0]), Expected: []string{plans.Present}}
+	revocation := journal.PendingChange{Key: plans.ACLKey(reading.Access.ACLs[0]), Expected: []string{plans.Present}}
 	for name, test := range map[string]struct {
 		head string
 		live *state.Snapshot
-		open []journal.OpenKey
+		open []journal.PendingChange
 		want string
 	}{
-		"a config":                     {withSegment(2), cluster("1"), []journal.OpenKey{segment}, "config"},
-		"one that is applied":          {withSegment(2), cluster("2"), []journal.OpenKey{segment}, ""},
-		"one that was changed by hand": {withSegment(2), cluster("3"), []journal.OpenKey{segment}, ""},
-		"one that was sent long ago":   {withSegment(2), cluster("1"), []journal.OpenKey{sent}, ""},
-		"a new topic, once":            {withSegment(2), &state.Snapshot{}, []journal.OpenKey{segment, {Key: existsKey}}, "exists"},
-		"a grant":                      {allows("Read"), cluster(""), []journal.OpenKey{{Key: revocation.Key}}, "acl"},
-		"a revocation":                 {"", reading, []journal.OpenKey{revocation}, "acl"},
-		"one that is applied, too":     {"", cluster(""), []journal.OpenKey{revocation}, ""},
-		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.OpenKey{revocation}, "acl"},
-		"one beside unreadable ACLs":   {"", &state.Snapshot{Access: &state.Access{Unreadable: "denied"}}, []journal.OpenKey{revocation}, "acl"},
-		"a config of a broken topic":   {brokenTopic, cluster("1"), []journal.OpenKey{segment}, "config"},
-		"a grant of a broken team":     {"team \"u\" { topics = [\"a*\"] }\n--- u\n{", cluster(""), []journal.OpenKey{{Key: revocation.Key}}, "acl"},
-		"the stop of a drain":          {"", cluster(""), []journal.OpenKey{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
+		"a config":                     {withSegment(2), cluster("1"), []journal.PendingChange{segment}, "config"},
+		"one that is applied":          {withSegment(2), cluster("2"), []journal.PendingChange{segment}, ""},
+		"one that was changed by hand": {withSegment(2), cluster("3"), []journal.PendingChange{segment}, ""},
+		"one that was sent long ago":   {withSegment(2), cluster("1"), []journal.PendingChange{sent}, ""},
+		"a new topic, once":            {withSegment(2), &state.Snapshot{}, []journal.PendingChange{segment, {Key: existsKey}}, "exists"},
+		"a grant":                      {allows("Read"), cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
+		"a revocation":                 {"", reading, []journal.PendingChange{revocation}, "acl"},
+		"one that is applied, too":     {"", cluster(""), []journal.PendingChange{revocation}, ""},
+		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.PendingChange{revocation}, "acl"},
+		"one beside unreadable ACLs":   {"", &state.Snapshot{Access: &state.Access{Unreadable: "denied"}}, []journal.PendingChange{revocation}, "acl"},
+		"a config of a broken topic":   {brokenTopic, cluster("1"), []journal.PendingChange{segment}, "config"},
+		"a grant of a broken team":     {"team \"u\" { topics = [\"a*\"] }\n--- u\n{", cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
+		"the stop of a drain":          {"", cluster(""), []journal.PendingChange{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
 		got := ""
 		for _, key := range Pending(test.open, versionOf(t, test.head, config.Part{}).Desired, test.live, time.Time{}.Add(time.Hour)) {
@@ -468,6 +468,6 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
 	balance := versionOf(t, "balance {}", config.Part{})
 	expectEqual(t, "new", Balances(Versions{versionOf(t, "", config.Part{})}, balance, nil), true)
-	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: plans.BalanceKey}}), true)
-	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.OpenKey{{Key: segmentKey}}), false)
+	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.PendingChange{{Key: plans.BalanceKey}}), true)
+	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.PendingChange{{Key: segmentKey}}), false)
 }

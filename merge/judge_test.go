@@ -113,16 +113,16 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 
 func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, planOf)
-	if got := d.Cursor.Open[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []string{plans.Absent, `"2"`}) {
+	if got := d.Cursor.Pending[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []string{plans.Absent, `"2"`}) {
 		t.Errorf("got %+v", got)
 	}
-	if got := d.Cursor.Open[2]; got.Field != plans.FieldLeaders || got.Expected != nil {
+	if got := d.Cursor.Pending[2]; got.Field != plans.FieldLeaders || got.Expected != nil {
 		t.Errorf("a rule has no live value, but got %+v", got)
 	}
 }
 
 func TestANewTopicDoesNotGetWhatIsNoLongerDeclared(t *testing.T) {
-	open := decide(t, "", withFactor(3), &state.Snapshot{}, refusing("", "topic.a")).Cursor.Open
+	open := decide(t, "", withFactor(3), &state.Snapshot{}, refusing("", "topic.a")).Cursor.Pending
 	d := decide(t, withFactor(3), `topic "a" {}`, &state.Snapshot{}, planOf, open...)
 	expectEqual(t, "the outcome", outcome(d), "topic.a exists, topic.a leaders, topic.a replicas")
 }
@@ -145,7 +145,7 @@ func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
 		{"", "y", "topic.a exists"},
 		{"x", "", "topic.a exists"},
 	} {
-		open := decide(t, "", deleted, withID(test.then), planOf).Cursor.Open
+		open := decide(t, "", deleted, withID(test.then), planOf).Cursor.Pending
 		if got := outcome(decide(t, deleted, deleted, withID(test.now), planOf, open...)); got != test.want {
 			t.Errorf("id %q, then %q: got %q, want %q", test.then, test.now, got, test.want)
 		}
@@ -162,24 +162,24 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 	for name, test := range map[string]struct {
 		head       string
 		live       *state.Snapshot
-		key        journal.OpenKey
+		key        journal.PendingChange
 		want       string
 		wantClosed []int32
 	}{
 		"none is done":      {live: clusterWithFactors(2, 2), want: "topic.a replication_factor"},
 		"all are done":      {live: clusterWithFactors(3, 3)},
 		"one is done":       {live: clusterWithFactors(3, 2), want: "topic.a replication_factor 1", wantClosed: []int32{0}},
-		"one is on its way": {live: moving, key: journal.OpenKey{Sent: longAgo}, want: "topic.a replication_factor 0", wantClosed: []int32{1}},
+		"one is on its way": {live: moving, key: journal.PendingChange{Sent: longAgo}, want: "topic.a replication_factor 0", wantClosed: []int32{1}},
 		"one is pinned":     {head: pinned, live: clusterWithFactors(1, 2), want: "topic.a replication_factor 1", wantClosed: []int32{0}},
 		"closed ones were taken back": {
-			live: clusterWithFactors(2, 2, 2), key: journal.OpenKey{Closed: []int32{2, 0}}, want: "topic.a replication_factor 1", wantClosed: []int32{0, 2},
+			live: clusterWithFactors(2, 2, 2), key: journal.PendingChange{Closed: []int32{2, 0}}, want: "topic.a replication_factor 1", wantClosed: []int32{0, 2},
 		},
 		"one was changed by hand": {
 			live: clusterWithFactors(2, 4), wantClosed: []int32{1},
 			want: "topic.a replication_factor 0\n" + conflict + "partition 1 has 4 replicas, not 2 as expected.",
 		},
 		"one was sent long ago": {
-			live: clusterWithFactors(2, 2), key: journal.OpenKey{Sent: longAgo}, wantClosed: []int32{0},
+			live: clusterWithFactors(2, 2), key: journal.PendingChange{Sent: longAgo}, wantClosed: []int32{0},
 			want: "topic.a replication_factor 1\n" + conflict + "partition 0 has 2 replicas" + doubt,
 		},
 	} {
@@ -190,18 +190,18 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 		d := decide(t, test.head, test.head, test.live, planOf, test.key)
 		if got := outcome(d); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
-		} else if got != "" && !slices.Equal(d.Cursor.Open[0].Closed, test.wantClosed) {
-			t.Errorf("%s: closed %v, want %v", name, d.Cursor.Open[0].Closed, test.wantClosed)
+		} else if got != "" && !slices.Equal(d.Cursor.Pending[0].Closed, test.wantClosed) {
+			t.Errorf("%s: closed %v, want %v", name, d.Cursor.Pending[0].Closed, test.wantClosed)
 		}
 	}
 }
 
 func TestANewFactorExpectsEachLiveOne(t *testing.T) {
 	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), planOf)
-	if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []string{"1", "2", "3"}) {
+	if got := d.Cursor.Pending[0].Expected; !slices.Equal(got, []string{"1", "2", "3"}) {
 		t.Fatalf("got %q", got)
 	}
-	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), planOf, d.Cursor.Open...)
+	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), planOf, d.Cursor.Pending...)
 	if got := outcome(d); !strings.HasSuffix(got, "not 1 or 2 or 3 as expected.") {
 		t.Error(got)
 	}
@@ -229,7 +229,7 @@ func TestTheVerdictOfAnACL(t *testing.T) {
 }
 
 func TestTheRevertOfAGrantThatWasNeverSentRevokesNothing(t *testing.T) {
-	open := decide(t, "", allows("Read"), cluster(""), refusing("", "acl")).Cursor.Open
+	open := decide(t, "", allows("Read"), cluster(""), refusing("", "acl")).Cursor.Pending
 	if got := outcome(decide(t, allows("Read"), "", clusterAllowing(t, "Describe"), planOf, open...)); got != "" {
 		t.Error(got)
 	}
@@ -240,7 +240,7 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 		d := decide(t, "", allows("Read"), &state.Snapshot{Access: access}, planOf)
 		if got := outcome(d); got != `Pending: principal "User:app": Read on topic "a": the ACLs cannot be read.` {
 			t.Errorf("with %+v: %s", access, got)
-		} else if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []string{plans.Absent}) {
+		} else if got := d.Cursor.Pending[0].Expected; !slices.Equal(got, []string{plans.Absent}) {
 			t.Errorf("with %+v, it expects %q", access, got)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 
 // change is an open key, with what git says about it.
 type change struct {
-	journal.OpenKey
+	journal.PendingChange
 	was, target value
 	fresh       bool           // this run has opened it
 	since       *Version       // the version that declares the old value; nil if that is unknown
@@ -36,15 +36,15 @@ func (m *Merge) open(base, head *declarations) (changes []*change, unconfirmed [
 	for _, c := range m.opened(base, head) {
 		all[c.Key] = c
 	}
-	var earlier []journal.OpenKey
-	for _, key := range m.Cursor.Open {
+	var earlier []journal.PendingChange
+	for _, key := range m.Cursor.Pending {
 		if c := all[key.Key]; c != nil {
 			c.keepExpectation(key)
 		} else {
 			earlier = append(earlier, key)
 		}
 	}
-	for _, keys := range lists.GroupBy(earlier, func(k journal.OpenKey) [2]string { return [2]string{k.Since, k.SinceDir} }) {
+	for _, keys := range lists.GroupBy(earlier, func(k journal.PendingChange) [2]string { return [2]string{k.Since, k.SinceDir} }) {
 		old, err := m.declarationsBefore(keys)
 		if err != nil {
 			return nil, nil, err
@@ -65,8 +65,8 @@ func (m *Merge) open(base, head *declarations) (changes []*change, unconfirmed [
 // declarationsBefore returns what the commit of some open keys declares for them, or nil if it cannot be
 // used. It reads only the top folder and those of their teams, and no other topics. So each pending
 // change adds little to the cost of a run.
-func (m *Merge) declarationsBefore(keys []journal.OpenKey) (*declarations, error) {
-	names := lists.SortedUnique(lists.Map(keys, func(k journal.OpenKey) string { return nameOf(k.Key) }))
+func (m *Merge) declarationsBefore(keys []journal.PendingChange) (*declarations, error) {
+	names := lists.SortedUnique(lists.Map(keys, func(k journal.PendingChange) string { return nameOf(k.Key) }))
 	isNamed := lists.Set(names)
 	v, err := m.Read.usable(keys[0].Since, cmp.Or(keys[0].SinceDir, m.Cursor.Dir), config.Part{
 		Team: func(t *config.Team) bool {
@@ -81,8 +81,8 @@ func (m *Merge) declarationsBefore(keys []journal.OpenKey) (*declarations, error
 }
 
 // newChange returns a key with its old value and its target.
-func newChange(key journal.OpenKey, old, head *declarations) *change {
-	c := &change{OpenKey: key, was: old.value(key.Key), target: head.value(key.Key)}
+func newChange(key journal.PendingChange, old, head *declarations) *change {
+	c := &change{PendingChange: key, was: old.value(key.Key), target: head.value(key.Key)}
 	c.since = old.source(key.Key, c.target)
 	if v := cmp.Or(c.since, old.versions.latest()); v != nil {
 		c.Since, c.SinceDir = v.Commit, v.Dir
@@ -94,7 +94,7 @@ func newChange(key journal.OpenKey, old, head *declarations) *change {
 // the judge takes the live value.
 func (m *Merge) opened(base, head *declarations) []*change {
 	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
-		c := newChange(journal.OpenKey{Key: key, Opened: m.Now.UTC()}, base, head)
+		c := newChange(journal.PendingChange{Key: key, Opened: m.Now.UTC()}, base, head)
 		c.fresh = true
 		switch {
 		case !canConflict(key):
@@ -111,7 +111,7 @@ func (m *Merge) opened(base, head *declarations) []*change {
 }
 
 // keepExpectation continues a key that was still open when another merge changed it.
-func (c *change) keepExpectation(earlier journal.OpenKey) {
+func (c *change) keepExpectation(earlier journal.PendingChange) {
 	c.Opened = earlier.Opened
 	c.Copying = isCopying(earlier) && c.was.text == c.target.text
 	if len(earlier.Closed) > 0 { // these partitions are open again, and expect the cursor's value
@@ -122,7 +122,7 @@ func (c *change) keepExpectation(earlier journal.OpenKey) {
 }
 
 // carriedOver returns a key without what was about the last run's plan.
-func carriedOver(k journal.OpenKey) journal.OpenKey {
+func carriedOver(k journal.PendingChange) journal.PendingChange {
 	k.Copying = isCopying(k)
 	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
 	k.Copied = max(0, k.Copied) // a journal cannot raise a limit
@@ -130,7 +130,7 @@ func carriedOver(k journal.OpenKey) journal.OpenKey {
 }
 
 // isCopying returns Copying. Versions that recorded no SinceDir did not record that either.
-func isCopying(k journal.OpenKey) bool {
+func isCopying(k journal.PendingChange) bool {
 	return k.Copying || (k.SinceDir == "" && k.Started && canMove(k.Key))
 }
 
@@ -139,7 +139,7 @@ func isCopying(k journal.OpenKey) bool {
 const repeatWithin = 2 * time.Minute
 
 // doubtfulOf returns the requests for a key that are too old to be repeated.
-func doubtfulOf(k journal.OpenKey, now time.Time) []journal.Sent {
+func doubtfulOf(k journal.PendingChange, now time.Time) []journal.Sent {
 	return slices.DeleteFunc(slices.Clone(k.Sent), func(s journal.Sent) bool { return now.Sub(s.At) <= repeatWithin })
 }
 

@@ -23,14 +23,14 @@ func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 	const dropped = `Dropped: topic "a": segment.ms: the journal has it as pending, but git shows no change of it.`
 	const unknown = `Conflict: topic "a": segment.ms: it is not as declared, and no applied commit shows whether a merge or a person has caused that.`
 	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "{": dropped, brokenTopic: unknown} {
-		key := journal.OpenKey{Key: segmentKey, Since: since, Expected: []string{`"1"`}}
+		key := journal.PendingChange{Key: segmentKey, Since: since, Expected: []string{`"1"`}}
 		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), planOf, key)), want)
 	}
 }
 
 func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
 	for failure, fails := range map[error]bool{errors.New("git has failed"): true, Unusable("not an ancestor"): false} {
-		m := mergeOf(t, "", journal.Cursor{Open: []journal.OpenKey{{Key: segmentKey, Since: "since"}}}, cluster(""))
+		m := mergeOf(t, "", journal.Cursor{Pending: []journal.PendingChange{{Key: segmentKey, Since: "since"}}}, cluster(""))
 		m.Read = func(string, string, config.Part) (*Version, error) { return nil, failure }
 		_, err := m.Decide(planOf)
 		expectEqual(t, "for a key", err != nil, fails)
@@ -42,8 +42,8 @@ func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
 func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 	since, head := commitOf("s: t: u: +u1"), commitOf("s: t: t1=1 u:")
 	revocation := plans.ACLKey(load(t, since).Principals[0].ACLs[0])
-	open := []journal.OpenKey{{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since}, {Key: revocation, Since: since}}
-	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster(""))
+	open := []journal.PendingChange{{Key: plans.TopicKey("t1", plans.FieldExists, ""), Since: since}, {Key: revocation, Since: since}}
+	m := mergeOf(t, head, journal.Cursor{Commit: head, Pending: open}, cluster(""))
 	var read []string
 	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
 		v := versionOf(t, commit, only)
@@ -57,8 +57,8 @@ func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 	const others = "topic \"other\" {\n for_each = [\"b\", \"c\"]\n name = each.value\n}\n"
 	since, head := withSegment(1)+"\n"+others, withSegment(2)
-	open := []journal.OpenKey{{Key: segmentKey, Since: since, Expected: []string{`"1"`}}}
-	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster("1"))
+	open := []journal.PendingChange{{Key: segmentKey, Since: since, Expected: []string{`"1"`}}}
+	m := mergeOf(t, head, journal.Cursor{Commit: head, Pending: open}, cluster("1"))
 	topics := 0
 	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
 		v := versionOf(t, commit, only)
@@ -71,26 +71,26 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 	now := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	earlier := journal.OpenKey{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []string{`"0"`}}
+	earlier := journal.PendingChange{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []string{`"0"`}}
 	for _, test := range []struct {
 		live string
-		open []journal.OpenKey
-		want journal.OpenKey
+		open []journal.PendingChange
+		want journal.PendingChange
 	}{
-		{"1", nil, journal.OpenKey{Opened: now, Expected: []string{`"1"`, `"2"`}}},
-		{"0", []journal.OpenKey{earlier}, journal.OpenKey{Opened: earlier.Opened, Expected: []string{`"0"`, `"2"`}}},
+		{"1", nil, journal.PendingChange{Opened: now, Expected: []string{`"1"`, `"2"`}}},
+		{"0", []journal.PendingChange{earlier}, journal.PendingChange{Opened: earlier.Opened, Expected: []string{`"0"`, `"2"`}}},
 	} {
-		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Open: test.open}, cluster(test.live))
+		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Pending: test.open}, cluster(test.live))
 		m.Now = now
 		d := mustDecide(t, m, func(*config.Desired, plans.Scope) *plans.Plan { return &plans.Plan{Digest: "plan"} })
 		test.want.Key, test.want.Since, test.want.SinceDir, test.want.Started = segmentKey, withSegment(1), ".", true
 		expectEqual(t, "the cursor", d.Cursor,
-			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)}, Open: []journal.OpenKey{test.want}, Plan: "plan"})
+			journal.Cursor{Commit: withSegment(2), Dir: ".", Earlier: []string{withSegment(1)}, Pending: []journal.PendingChange{test.want}, Plan: "plan"})
 	}
 }
 
 func TestTheLastMomentToRepeatARequest(t *testing.T) {
-	key := journal.OpenKey{Sent: []journal.Sent{{}}}
+	key := journal.PendingChange{Sent: []journal.Sent{{}}}
 	for after, want := range map[time.Duration]int{2 * time.Minute: 0, 2*time.Minute + time.Second: 1} {
 		if got := doubtfulOf(key, time.Time{}.Add(after)); len(got) != want {
 			t.Errorf("after %s: %+v", after, got)
@@ -100,13 +100,13 @@ func TestTheLastMomentToRepeatARequest(t *testing.T) {
 
 func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	const drain = `broker "1" { drain = true }`
-	key := journal.OpenKey{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
+	key := journal.PendingChange{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
 	earlier := key
 	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.Copies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
 	expectEqual(t, "carried over", carriedOver(earlier), key)
 
 	d := decide(t, "", "", cluster(""), refusing("", "drain"), earlier)
 	key.Reason = "No drain"
-	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Open: []journal.OpenKey{key}})
+	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Pending: []journal.PendingChange{key}})
 	expectEqual(t, "the notes", d.Notes, Notes{Waiting: []Note{{Key: key.Key, Reason: "No drain"}}})
 }

@@ -126,7 +126,7 @@ func TestAChangedClassReachesABrokenTeamWithItsFix(t *testing.T) {
 	}
 	live := &state.Snapshot{Topics: []state.Topic{{Name: "t1"}}}
 	d := decide(t, commit(1, ""), commit(2, "{"), live, planOf)
-	expectEqual(t, "while it is broken", len(d.Cursor.Open), 0)
+	expectEqual(t, "while it is broken", len(d.Cursor.Pending), 0)
 	d = mustDecide(t, mergeOf(t, commit(2, ""), d.Cursor, live), planOf)
 	expectEqual(t, "afterwards", shortWords(d.Plan.Scope.Keys), "t1 replicas")
 }
@@ -149,7 +149,7 @@ func TestANewBlockWithErrorsKeepsTheRulesForUndeclaredTopicsAway(t *testing.T) {
 }
 
 func TestAPendingChangeWaitsAlsoIfNoCommitCanReadItsTopic(t *testing.T) {
-	d := decide(t, brokenTopic, brokenTopic, cluster("1"), planOf, journal.OpenKey{Key: segmentKey, Since: withSegment(1)})
+	d := decide(t, brokenTopic, brokenTopic, cluster("1"), planOf, journal.PendingChange{Key: segmentKey, Since: withSegment(1)})
 	expectEqual(t, "waiting", d.Waiting, []Note{{Key: segmentKey, Reason: hasErrors}})
 }
 

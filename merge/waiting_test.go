@@ -86,10 +86,10 @@ func TestOnlyARevocationThatHasWaitedWaitsForOtherMerges(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, all).Principals[0].ACLs
 	held := decide(t, all, guest, live, refusingUser("guest"))
-	expectEqual(t, "after a correction that fails", words(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Open...).Plan.Scope.Keys), "")
+	expectEqual(t, "after a correction that fails", words(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Pending...).Plan.Scope.Keys), "")
 
 	planted := decide(t, all, all+guest, live, refusingUser("guest"))
-	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Open...).Plan.Scope.Keys), 1)
+	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Pending...).Plan.Scope.Keys), 1)
 }
 
 func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
@@ -97,7 +97,7 @@ func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, reads).Principals[0].ACLs
 	refused := decide(t, reads, owns, live, refusingUser("app"))
-	expectEqual(t, "written", words(decide(t, owns, "", live, planOf, refused.Cursor.Open...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	expectEqual(t, "written", words(decide(t, owns, "", live, planOf, refused.Cursor.Pending...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
 	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, planOf).Waiting), 0)
 }
 

@@ -9,10 +9,10 @@ import (
 )
 
 // started returns a key once a plan writes it.
-func started(key plans.Key, p *plans.Plan) journal.OpenKey {
-	c := &change{OpenKey: journal.OpenKey{Key: key}}
+func started(key plans.Key, p *plans.Plan) journal.PendingChange {
+	c := &change{PendingChange: journal.PendingChange{Key: key}}
 	c.start(workOf(p), declare(nil))
-	return c.OpenKey
+	return c.PendingChange
 }
 
 func TestWhichRequestsCloseAKey(t *testing.T) {
@@ -80,9 +80,9 @@ func TestTheBalanceCountsOnlyItsOwnCopies(t *testing.T) {
 }
 
 func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {
-	var open []journal.OpenKey
+	var open []journal.PendingChange
 	for _, base := range []string{allows("Read"), ""} {
-		open = decide(t, base, "", clusterAllowing(t, "Read"), planOf, open...).Cursor.Open
+		open = decide(t, base, "", clusterAllowing(t, "Read"), planOf, open...).Cursor.Pending
 		expectEqual(t, "expected", open[0].Expected, []string{plans.Present, plans.Absent})
 	}
 }

@@ -42,13 +42,13 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 
 // pendingKeys returns the merged changes within scope that are not applied yet. It returns none if the journal
 // was not read.
-func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.OpenKey {
+func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.PendingChange {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil
 	}
 	// The error is ignored, because the journal was just read successfully.
 	cursor, _ := ws.readCursor(ctx)
-	return slices.DeleteFunc(merge.Pending(cursor.Open, ws.Loaded.Desired, snap, time.Now()), func(key journal.OpenKey) bool {
+	return slices.DeleteFunc(merge.Pending(cursor.Pending, ws.Loaded.Desired, snap, time.Now()), func(key journal.PendingChange) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
 	})

@@ -84,9 +84,9 @@ func (m *Merge) observe(ctx context.Context, options planner.Options) (base merg
 	if base, err = m.readBase(ctx); err != nil {
 		return nil, seen, err
 	}
-	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Open)
-	extra := extraReads{acls: base.HasPrincipals() || len(m.cursor.Open) > 0, values: base.ValueKinds()}
-	if len(m.cursor.Open) > 0 {
+	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Pending)
+	extra := extraReads{acls: base.HasPrincipals() || len(m.cursor.Pending) > 0, values: base.ValueKinds()}
+	if len(m.cursor.Pending) > 0 {
 		extra.values = state.ValueKinds
 	}
 	seen, err = observe(ctx, m.ws, options, extra)
@@ -113,7 +113,7 @@ func (m *Merge) lockCursor(ctx context.Context) error {
 
 // balanceScope returns a scope that contains the balance if this run can balance the cluster, and is empty
 // otherwise. observe uses it to decide whether to measure traffic.
-func balanceScope(base merge.Versions, head *merge.Version, open []journal.OpenKey) plans.Scope {
+func balanceScope(base merge.Versions, head *merge.Version, open []journal.PendingChange) plans.Scope {
 	if merge.Balances(base, head, open) {
 		return plans.Only(plans.BalanceAddress)
 	}

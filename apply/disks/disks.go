@@ -19,48 +19,56 @@ import (
 	"ballast/state"
 )
 
-// Disks knows how much space each log dir has, and which copies are going to take it. Kafka
-// checks none of this: a copy that does not fit takes the log dir offline, with all its replicas.
+// Disks tracks the free space of each log dir, and the space that copies in progress still need. Kafka
+// does not check this itself. A copy that fills a log dir takes it offline, with all of its replicas.
 type Disks struct {
 	session *session.Session
 	job     *step.Job
 
-	Dirs     map[state.BrokerID][]*LogDir
-	Logs     map[Replica]ReplicaLog
-	Claims   map[Replica]*Claim
-	failures map[state.BrokerID]int // requests to choose a log dir that failed in a row
+	Dirs   map[state.BrokerID][]*LogDir
+	Logs   map[Replica]ReplicaLog
+	Claims map[Replica]*Claim
+	// failures counts how often in a row each broker has refused ballast's choice of a log dir.
+	failures map[state.BrokerID]int
 }
 
 // LogDir is a log dir as it was last read.
 type LogDir struct {
 	state.LogDir
 	Broker state.BrokerID
-	Closed bool // by the plan, or because Kafka has refused it
+	// Closed is true if the log dir must get no new replicas, because the plan says so or Kafka has
+	// refused it.
+	Closed bool
 	Claims []*Claim
-	refill int64 // bytes that replicas out of sync must still fetch into it
+	// refill is how many bytes its out-of-sync replicas must still fetch.
+	refill int64
 }
 
-// ReplicaLog is what a broker reported about a replica. Without a report, dir is nil.
+// ReplicaLog is what a broker has reported about one of its replicas. Dir is nil if the broker has not
+// reported the replica.
 type ReplicaLog struct {
-	Dir         *LogDir
-	Bytes       int64
-	Future      *LogDir // the target of its move, or nil
+	Dir   *LogDir
+	Bytes int64
+	// Future is the log dir that the replica is moving to, or nil. FutureBytes have arrived there.
+	Future      *LogDir
 	FutureBytes int64
 }
 
-// Claim is the space that a copy in flight needs. What is left counts from the last reading of
-// the broker, as the free space does.
+// Claim is the space that a copy in progress needs in a log dir.
 type Claim struct {
 	Replica
-	Dir  *LogDir
-	Size int64 // bytes of the whole replica
-	Left int64 // bytes still to copy
+	Dir *LogDir
+	// Size is the size of the whole replica in bytes.
+	Size int64
+	// Left is how many bytes were still missing at the last reading of the broker. The log dir's free
+	// space is from the same reading, so the two can be compared.
+	Left int64
 }
 
 // Gate is the name of the gate that waits for space.
 const Gate = "disk"
 
-// New returns the log dirs that the session's view shows.
+// New returns the Disks of a run, with the log dirs and replica sizes in the session's view.
 func New(s *session.Session, job *step.Job) *Disks {
 	d := &Disks{
 		session:  s,
@@ -84,7 +92,7 @@ func New(s *session.Session, job *step.Job) *Disks {
 	return d
 }
 
-// Dir returns a log dir, or nil.
+// Dir returns the log dir of a broker with the given path, or nil if it is unknown.
 func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
 	for _, dir := range d.Dirs[id] {
 		if dir.Path == path {
@@ -94,11 +102,12 @@ func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
 	return nil
 }
 
-// Store stores a broker's answer about some partitions.
+// Store updates a broker's log dirs, replicas and claims from its answer. asked lists the partitions in
+// the request. If the answer lacks one of them, the broker does not have that replica.
 func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
 	id := answer.Broker
 	for _, dir := range d.Dirs[id] {
-		dir.Offline = true // unless the broker still lists it
+		dir.Offline = true // The next loop resets this for each log dir that the broker still lists.
 	}
 	for _, shown := range answer.Dirs {
 		dir := d.Dir(id, shown.Path)
@@ -130,8 +139,9 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 	}
 }
 
-// Read asks brokers about some partitions, and about all that they are still fetching. A broker
-// that does not answer is missing from the result.
+// Read asks each broker in ask for its log dirs and the sizes of the listed partitions, and stores the
+// answers. It adds the partitions that the broker is still copying or catching up on to ask. A broker that
+// does not answer is missing from the result.
 func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
 	for r := range d.Claims {
 		if ask[r.Broker] != nil {
@@ -152,7 +162,8 @@ func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.Br
 	return answers
 }
 
-// Claim notes that a replica of a size is being copied into a log dir. A nil log dir is unknown.
+// Claim reserves space in a log dir for a copy, and replaces the replica's earlier claim. size is that of
+// the whole replica, in bytes. If dir is nil, the log dir is unknown, and nothing is reserved.
 func (d *Disks) Claim(r Replica, dir *LogDir, size int64) {
 	d.Release(r)
 	if dir == nil {
@@ -177,7 +188,8 @@ func (d *Disks) Release(r Replica) {
 	}
 }
 
-// Complete ends the claim of a copy that has arrived. The last reading does not show all of it.
+// Complete ends the claim of a copy that has finished. It subtracts the bytes that have arrived since the
+// last reading from the log dir's free space.
 func (d *Disks) Complete(r Replica) {
 	if c := d.Claims[r]; c != nil {
 		c.Dir.Usable.Bytes = max(0, c.Dir.Usable.Bytes-c.Left)
@@ -185,8 +197,9 @@ func (d *Disks) Complete(r Replica) {
 	}
 }
 
-// minFreeBytes returns the free space below which a copy must stop. Beyond what is left to copy, that
-// is half of its headroom, so that it does not end on a full disk. 1% of the disk is enough.
+// minFreeBytes returns how much free space a copy in progress needs to continue. That is what it has left
+// to copy, plus a reserve so that it does not end on a full disk. The reserve is half of the copy's
+// headroom, but at most 1 % of the disk.
 func (d *Disks) minFreeBytes(c *Claim) int64 {
 	reserve := (d.withHeadroom(c.Size) - c.Size) / 2
 	return c.Left + min(reserve, c.Dir.Total.Bytes/100)
@@ -196,19 +209,20 @@ func (d *Disks) withHeadroom(bytes int64) int64 {
 	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
 }
 
-// Unclaimed returns the free space of a log dir that no copy in flight and no replica out of sync needs.
+// Unclaimed returns the free bytes of a log dir that neither copies in progress nor out-of-sync replicas
+// need. The result can be negative.
 func (d *Disks) Unclaimed(dir *LogDir) int64 {
-	room := dir.Usable.Bytes - dir.refill
+	free := dir.Usable.Bytes - dir.refill
 	for _, c := range dir.Claims {
-		room -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
+		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
 	}
-	return room
+	return free
 }
 
 func (d *Disks) compareRoom(a, b *LogDir) int { return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b)) }
 
-// Fits reports whether a copy can start into a log dir. Brokers before Kafka 3.3 do not report
-// free space, and the plan has warned of that.
+// Fits reports whether a log dir has enough unclaimed space for a new copy, with headroom. It returns true
+// if the free space is unknown, as before Kafka 3.3. The plan warns of that case.
 func (d *Disks) Fits(dir *LogDir, size int64) bool {
 	return !dir.Usable.Known || max(0, d.Unclaimed(dir)) >= d.withHeadroom(size)
 }
@@ -224,7 +238,7 @@ func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event
 		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
 }
 
-// WhyUnsafe says why the copies into a log dir cannot all continue, or returns "".
+// WhyUnsafe returns the reason why not all copies into a log dir can continue, or "" if they can.
 func (d *Disks) WhyUnsafe(dir *LogDir) string {
 	needed := dir.refill
 	for _, c := range dir.Claims {
@@ -256,9 +270,9 @@ func (d *Disks) CanChoose(id state.BrokerID) bool {
 	return len(d.Dirs[id]) > 1 && d.failures[id] < maxFailures && d.session.Cluster.Supports(state.AlterLogDirsAPI)
 }
 
-// Choose returns the log dir for a copy: the planned one if the copy fits, or else the one with
-// the most room. If Kafka chooses, it can be any, so the one with the least room counts. It
-// returns nil if the broker has no log dir that takes replicas.
+// Choose returns the log dir for a new copy on a broker. That is the planned one if the copy fits there,
+// and otherwise the one with the most unclaimed space. If ballast cannot choose, Kafka may pick any log
+// dir, so Choose returns the one with the least space. It returns nil if no log dir accepts replicas.
 func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
 	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
 	switch dir := d.Dir(id, planned); {
@@ -272,7 +286,7 @@ func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
 	return slices.MaxFunc(open, d.compareRoom)
 }
 
-// Assignment returns what the plan has for a partition, or the zero value.
+// Assignment returns the plan's assignment for a partition, or the zero value if there is none.
 func (d *Disks) Assignment(tp state.TopicPartition) plans.Assignment {
 	if c := d.job.Changes[tp.Topic]; c != nil {
 		if a := c.Assignment(tp.Partition); a != nil {
@@ -287,7 +301,8 @@ func (d *Disks) PlannedDirs(tp state.TopicPartition) state.ReplicaDirs {
 	return d.Assignment(tp).LogDirs
 }
 
-// AssignLogDirs sets the log dirs of replicas, and returns the partitions for which that failed.
+// AssignLogDirs tells brokers which log dirs to use for some replicas. It returns the partitions for which
+// a broker has refused that. The error is set only if the run must stop writing.
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
@@ -302,7 +317,7 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 		failed[choices[i].TopicPartition] = true
 		switch {
 		case errors.Is(e, kerr.KafkaStorageError), errors.Is(e, kerr.InvalidReplicaAssignment):
-			d.Dir(id, choices[i].Path).Closed = true // it has just failed, or was cordoned
+			d.Dir(id, choices[i].Path).Closed = true // The log dir has just failed, or was cordoned.
 		case !counted[id]:
 			counted[id] = true
 			d.failures[id]++
@@ -315,8 +330,8 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 	return failed, err
 }
 
-// AssignNewPartitions sends the plan's log dirs for the partitions that some tasks create. If
-// that fails, Kafka chooses: an empty replica fills no disk.
+// AssignNewPartitions tells brokers the planned log dirs for the partitions that some tasks create. If a
+// broker refuses, the tasks continue and Kafka chooses, because an empty replica cannot fill a disk.
 func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 	var choices []state.AlterLogDir
 	for _, m := range slices.Concat(lists.Map(tasks, func(t *step.Task) []plans.Move { return t.Step.Moves })...) {
@@ -335,7 +350,8 @@ func (dir *LogDir) Request(tp state.TopicPartition) state.AlterLogDir {
 	return state.AlterLogDir{TopicPartition: tp, Broker: dir.Broker, Path: dir.Path}
 }
 
-// AlterLogDirs sends a request that is not a step, and returns what became of each item.
+// AlterLogDirs sends a request to set log dirs, and records it in the journal as op. It is for writes that
+// are not steps of the plan. Its results are those of session.Session.Write.
 func AlterLogDirs(s *session.Session, op journal.Op, alters []state.AlterLogDir) ([]error, error) {
 	if len(alters) == 0 {
 		return nil, nil
@@ -345,7 +361,7 @@ func AlterLogDirs(s *session.Session, op journal.Op, alters []state.AlterLogDir)
 	})
 }
 
-// Replica is a partition's copy on a broker.
+// Replica identifies the replica of a partition on one broker.
 type Replica struct {
 	state.TopicPartition
 	Broker state.BrokerID

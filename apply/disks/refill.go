@@ -7,7 +7,10 @@ import (
 	"ballast/state"
 )
 
-// lagging returns by broker the partitions whose replica there is out of sync.
+// Replicas that are out of sync also need disk space, for example after their broker has lost a disk and
+// fetches everything again. This file counts that space, so that new copies do not take it.
+
+// lagging returns, for each broker, the partitions whose replica on that broker is out of sync.
 func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 	lagging := map[state.BrokerID][]state.TopicPartition{}
 	for tp, p := range d.session.View.Partitions {
@@ -23,8 +26,8 @@ func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 	return lagging
 }
 
-// countRefill notes what a broker must still fetch for its replicas that are out of sync, as after
-// it has lost a disk. One that it does not have yet counts for the log dir with the most room.
+// countRefill sets the refill of each log dir of a broker, from the partitions that lag there. A replica
+// that the broker has not created yet counts for the log dir with the most unclaimed space.
 func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	for _, dir := range d.Dirs[id] {
 		dir.refill = 0

@@ -10,11 +10,15 @@ import (
 	"ballast/state"
 )
 
-// A gate is a check on the observed cluster. If it is closed, it returns a Blocker: why a task has
-// to wait, and what an operator can do. Each kind of step asks its gates in its method Gate.
+// This file has the health gates for moves and for new partitions. The kinds of step call them from their
+// method Gate. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why
+// the task must wait and what an operator can do.
 
-// MoveGate returns what the move of a partition waits for, or nil. A move that gives its
-// partition more live replicas waits only for what it cannot do without.
+// MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
+// from, live target brokers, and no other move of the same partition.
+//
+// A move that adds live replicas is a repair, and needs nothing else. Other moves also wait until the
+// replicas that they keep are in sync, and until the cluster is healthy.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
@@ -51,8 +55,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	return nil
 }
 
-// targetsGate closes if a broker that should get a replica is down. Kafka accepts such a
-// broker, and a move then stays in flight until it returns.
+// targetsGate closes if a broker that should get a replica is down. Kafka would accept such a move, but
+// the move could not finish until the broker returns.
 func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
 	for _, id := range brokers {
 		if !h.View.Alive[id] {

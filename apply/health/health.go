@@ -15,28 +15,38 @@ import (
 	"ballast/state"
 )
 
-// Health compares the cluster with how it was before the first write. No gate waits for what
-// was unhealthy already.
+// Health tracks the problems that have appeared in the cluster since the plan's first write, for the
+// gates. Problems that existed before then do not close the cluster-wide gate, so that a plan can repair
+// an unhealthy cluster.
 type Health struct {
 	session *session.Session
-	View    *session.View // the view that the last Update saw
-	withELR *session.View // a whole snapshot, read if a gate needs eligible leader replicas
+	// View is the view of the last call of Update.
+	View *session.View
+	// fullView caches the result of wholeCluster.
+	withELR *session.View
 	limits  config.Apply
-	MinISR  map[string]int // each readable topic's min ISR, without temporary values
+	// MinISR has the min ISR of each topic whose configs are readable. It ignores values that ballast has
+	// lowered temporarily.
+	MinISR map[string]int
 
-	// Before the first write:
+	// This group of fields describes the cluster before the first write.
 	WasDead       map[state.BrokerID]bool
 	WasOffline    map[state.TopicPartition]bool
 	WasUnderMin   map[state.TopicPartition]bool
 	hadPartitions map[string]int
 
-	UnderReplicated int // partitions with a replica out of sync
-	behindSince     map[state.TopicPartition]time.Time
-	Unhealthy       *event.Blocker                    // about all partitions that have become unhealthy, or nil
-	Busy            map[state.BrokerID]*event.Blocker // brokers on which a replica catches up
+	// UnderReplicated is the number of partitions with a replica that is out of sync.
+	UnderReplicated int
+	// behindSince is when each partition was first seen with a replica that is catching up.
+	behindSince map[state.TopicPartition]time.Time
+	// Unhealthy is set while partitions have newly lost their leader or fallen below their min ISR.
+	Unhealthy *event.Blocker
+	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
+	// up.
+	Busy map[state.BrokerID]*event.Blocker
 }
 
-// New returns the health of a job's cluster. No gate waits for what was unhealthy before.
+// New returns the Health for a job. before lists the problems that existed before the plan's first write.
 func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	v := job.Initial
 	h := &Health{
@@ -58,7 +68,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	return h
 }
 
-// Baseline returns what is unhealthy now.
+// Baseline returns the brokers and partitions that are unhealthy in a view.
 func Baseline(v *session.View) (b journal.Baseline) {
 	for _, broker := range v.Brokers {
 		if !broker.Alive {
@@ -76,16 +86,18 @@ func Baseline(v *session.View) (b journal.Baseline) {
 	return b
 }
 
-// Update takes a new view. A problem keeps its gate closed for gate_settle after its end.
+// Update recomputes the cluster's problems from a new view. A problem that has ended keeps its gate closed
+// for another gate_settle.
 func (h *Health) Update(v *session.View) {
 	h.View = v
 	h.UnderReplicated = 0
 	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
 	maps.DeleteFunc(h.Busy, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
-	var trouble []*event.Blocker
+	var outages []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
-		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic] // it has no leader for a moment
+		// A partition that was just created has no leader for a moment, which is not an outage.
+		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic]
 		if healthy || isNew {
 			delete(h.behindSince, tp)
 			continue
@@ -94,19 +106,21 @@ func (h *Health) Update(v *session.View) {
 			h.UnderReplicated++
 		}
 		if blocker := h.newOutage(tp, p); blocker != nil {
-			trouble = append(trouble, blocker)
+			outages = append(outages, blocker)
 		}
 		h.noteCatchingUp(tp, p)
 	}
-	if len(trouble) > 0 {
-		h.Unhealthy = trouble[0]
-		h.Unhealthy.More = trouble[1:]
+	if len(outages) > 0 {
+		h.Unhealthy = outages[0]
+		h.Unhealthy.More = outages[1:]
 		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration())
 	} else if h.Unhealthy != nil && expired(h.Unhealthy) {
 		h.Unhealthy = nil
 	}
 }
 
+// newOutage returns a blocker if a partition has lost its leader, or has fallen below its min ISR, since
+// the first write. Otherwise it returns nil.
 func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	switch minISR := h.MinISR[tp.Topic]; {
 	case h.WasOffline[tp]:
@@ -119,8 +133,9 @@ func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.B
 	return nil
 }
 
-// noteCatchingUp marks the brokers between which a replica catches up. That ends after
-// gate_timeout, so that one stuck replica does not keep its brokers from everything else.
+// noteCatchingUp adds a partition's leader and its lagging replicas to h.CatchingUp, so that no new copy
+// competes with them. It stops doing so after gate_timeout. Otherwise one stuck replica would block all
+// moves on its brokers.
 func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 	now := h.View.At
 	behind := h.View.CatchingUp(p)
@@ -142,8 +157,8 @@ func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 	}
 }
 
-// IsLost reports whether waiting for a replica does not help: its log dir has failed, or its
-// broker has been down since before the first write.
+// IsLost reports whether the replica of p on a broker is not expected to come back. That is the case if
+// its log dir has failed, or if its broker has been down since before the first write.
 func (h *Health) IsLost(p *state.Partition, id state.BrokerID) bool {
 	if h.View.Alive[id] {
 		return slices.Contains(p.Offline, id)

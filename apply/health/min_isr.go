@@ -12,14 +12,16 @@ import (
 	"ballast/state"
 )
 
-// This file has the gate for every change of min.insync.replicas: by a step, by a hold during
-// a copy, and by the restore after it.
+// This file has the gates for changes of min.insync.replicas. They apply when a step changes the value,
+// when ballast lowers it temporarily for a copy, and when ballast restores it afterwards.
 
 const minISRChangeGate = "min_isr_change"
 
-// MinISRGate returns what a change of a topic's min ISR waits for, or nil. A value of 0 is
-// unknown. No change may make a partition refuse writes. Any change also clears the eligible
-// leader replicas (KIP-966), which a partition without a leader needs.
+// MinISRGate returns what a change of a topic's min ISR must wait for, or nil. If before or after is 0,
+// the value is unknown, and the gate is closed.
+//
+// The change must not make a partition refuse writes that it accepts now. Every change also clears the
+// eligible leader replicas (KIP-966), so it waits while a partition without a leader has any.
 func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	t := h.session.View.Topic(topic)
 	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {
@@ -28,8 +30,8 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	return h.partitionsGate(t, before, after)
 }
 
-// DefaultMinISRGate is MinISRGate for the default of the cluster, which every topic without an override
-// inherits. Its change clears the eligible leader replicas of all topics.
+// DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
+// inherits the new value. The change also clears the eligible leader replicas of all other topics.
 func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
 	whole := h.wholeCluster()
 	if len(whole.Brokers) == 0 || after == 0 {
@@ -40,7 +42,7 @@ func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
 		before, known := t.MinISR()
 		inherited := after
 		if !known {
-			before = 1 // the worst case: the topic inherits it, and accepts writes now
+			before = 1 // Assume the worst case: the topic inherits the default, and accepts writes now.
 		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
 			inherited = before
 		}
@@ -51,7 +53,7 @@ func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
 	return nil
 }
 
-// partitionsGate is MinISRGate for values that are known.
+// partitionsGate checks each partition of a topic for a change of its min ISR between two known values.
 func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocker {
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
@@ -80,8 +82,9 @@ func MinISRUnknown(topic string) *event.Blocker {
 		"%s cannot be read", temporary.MinISRKey(topic))
 }
 
-// MinISRHoldGate is MinISRGate for a hold. A hold must also not let a partition accept
-// writes that it refuses because replicas are out of sync.
+// MinISRHoldGate is like MinISRGate, for lowering a min ISR temporarily during a copy. It also closes if a
+// partition refuses writes now because replicas are out of sync, and would accept them with the lower
+// value. Those writes would be less durable than the topic promises.
 func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	if closed := h.MinISRGate(topic, before, held); closed != nil {
 		return closed
@@ -98,8 +101,8 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 	return nil
 }
 
-// wholeCluster returns a whole snapshot, which is empty if it cannot be read. That takes long, so it is
-// kept for a while.
+// wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
+// empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
 func (h *Health) wholeCluster() *session.View {
 	if h.session.View.At.Sub(h.withELR.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
@@ -111,8 +114,8 @@ func (h *Health) wholeCluster() *session.View {
 	return h.withELR
 }
 
-// eligibleLeadersGate closes if a partition without a leader has eligible leader replicas,
-// or if that is unknown. Only a whole snapshot has them.
+// eligibleLeadersGate closes if a partition without a leader has eligible leader replicas, or if they are
+// unknown. The metadata of a round lacks them, so they come from wholeCluster.
 func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	p := h.wholeCluster().Partition(tp)
 	_, unread := h.withELR.FindUnread(state.PartELR, tp.Topic)
@@ -128,8 +131,9 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	return nil
 }
 
-// InheritedMinISR returns the highest min ISR that the leaders of a topic use if it has no
-// override, or 0 if one of them does not show it. Each broker is asked once per round.
+// InheritedMinISR returns the min ISR that a topic would have without an override. That is the highest
+// default among the brokers that lead its partitions. It returns 0 if one of them does not answer. Answers
+// are cached for the round.
 func (h *Health) InheritedMinISR(topic string) int {
 	leaders := h.session.View.Leaders(topic)
 	if len(leaders) == 0 {
@@ -137,7 +141,7 @@ func (h *Health) InheritedMinISR(topic string) int {
 	}
 	keys := lists.Map(leaders, func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) })
 	cache := h.session.View.BrokerConfigs
-	// The loop sees a stop by itself.
+	// The error only means that the run must stop, which the loop notices by itself.
 	shown, _ := h.session.ReadConfigs(lists.Filter(keys, func(k temporary.Key) bool { return !cache[k].Known }), nil)
 	maps.Copy(cache, shown)
 	values := lists.Map(keys, func(k temporary.Key) int { return cache[k].Number() })

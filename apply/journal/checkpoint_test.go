@@ -88,7 +88,7 @@ func drawRecords(t *rapid.T) []Record {
 	request := MoveRequest(plans.Reassign, "a", n)
 	setting := temporary.Setting{Key: temporary.BrokerKey(state.BrokerID(n), state.LeaderRate), Ours: []string{"1"}}
 	holder := &Holder{PID: int(n)}
-	key := OpenKey{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []string{"1"}, Awaits: []Request{request}}
+	key := PendingChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []string{"1"}, Awaits: []Request{request}}
 	r := rapid.SampledFrom([]Record{
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
@@ -102,7 +102,7 @@ func drawRecords(t *rapid.T) []Record {
 		{Kind: KindLost, Moves: moves, LogDirMoves: dirMoves},
 		{Kind: KindReleased, Released: []temporary.Key{setting.Key}},
 		{Kind: KindCordons, Cordons: map[state.BrokerID]string{state.BrokerID(n): "/a"}},
-		{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Open: []OpenKey{key}}}},
+		{Kind: KindCursor, Cursor: &cursorChange{Name: "prod", To: Cursor{Plan: "d", Pending: []PendingChange{key}}}},
 		{Kind: KindPace, Pace: &throttle.Pace{Behind: []state.TopicPartition{moves[0].Key()}}},
 		{Kind: KindStop, Holder: holder, Note: "interrupted"},
 		{Kind: KindEnd, Holder: holder, Cancelled: n == 0},
@@ -194,44 +194,44 @@ func TestALongRunKeepsItsJournalShort(t *testing.T) {
 
 func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
 	log := &memoryLog{}
-	var pending []OpenKey
+	var pending []PendingChange
 	for i := range 2000 {
 		key := plans.TopicKey(fmt.Sprintf("t%04d", i), plans.FieldExists, "")
-		pending = append(pending, OpenKey{Key: key, Since: "first", Opened: noon, Expected: []string{}, Reason: "it is not empty"})
+		pending = append(pending, PendingChange{Key: key, Since: "first", Opened: noon, Expected: []string{}, Reason: "it is not empty"})
 	}
-	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
+	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Pending: pending}, noon))
 	once := log.written
 	for _, commit := range []string{"second", "third", "fourth"} {
 		j := Open(log, "c1")
-		own := OpenKey{Key: plans.TopicKey("a", plans.FieldExists, ""), Started: true}
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: append([]OpenKey{own}, pending...), Plan: "d"}, noon))
+		own := PendingChange{Key: plans.TopicKey("a", plans.FieldExists, ""), Started: true}
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Pending: append([]PendingChange{own}, pending...), Plan: "d"}, noon))
 		must(t, j.Append(t.Context(), planOf(1000)))
 		must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: pending}, noon))
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Pending: pending}, noon))
 	}
-	if c := read(t, log).Cursors()["prod"]; c.Commit != "fourth" || len(c.Open) != 2000 || log.written > once+10_000 {
-		t.Errorf("commit %q has %d keys. They take %d bytes, and %d were written", c.Commit, len(c.Open), once, log.written)
+	if c := read(t, log).Cursors()["prod"]; c.Commit != "fourth" || len(c.Pending) != 2000 || log.written > once+10_000 {
+		t.Errorf("commit %q has %d keys. They take %d bytes, and %d were written", c.Commit, len(c.Pending), once, log.written)
 	}
 }
 
 func TestACursorIsSavedOnlyIfItDiffers(t *testing.T) {
 	log := &memoryLog{}
 	j := Open(log, "c1")
-	key := OpenKey{Key: plans.BalanceKey, Opened: time.Now(), Closed: []int32{1}}
+	key := PendingChange{Key: plans.BalanceKey, Opened: time.Now(), Closed: []int32{1}}
 	for range 2 {
-		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a", Open: []OpenKey{key}}, noon))
+		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a", Pending: []PendingChange{key}}, noon))
 	}
 	s, err := j.Read(t.Context())
 	if err != nil || s.Last.Seq != 2 {
 		t.Fatalf("%d records: %v", s.Last.Seq, err)
 	}
 	changed := s.Cursors()["prod"]
-	changed.Open[0].Closed[0] = 2
+	changed.Pending[0].Closed[0] = 2
 	must(t, j.SaveCursor(t.Context(), "prod", changed, noon))
-	if got := read(t, log).Cursors()["prod"].Open; len(got) != 1 || got[0].Closed[0] != 2 {
+	if got := read(t, log).Cursors()["prod"].Pending; len(got) != 1 || got[0].Closed[0] != 2 {
 		t.Errorf("after a change in place, the keys are %+v", got)
 	}
-	if j.SaveCursor(t.Context(), "prod", Cursor{Open: []OpenKey{{Key: plans.Key{Field: "new"}}}}, noon) == nil {
+	if j.SaveCursor(t.Context(), "prod", Cursor{Pending: []PendingChange{{Key: plans.Key{Field: "new"}}}}, noon) == nil {
 		t.Error("it has saved a key that it would never return")
 	}
 }

@@ -43,12 +43,12 @@ func TestAFinishedJournalOfAnyVersionIsReadAndKept(t *testing.T) {
 	for _, version := range []int{1, 3, Version, Version + 1} {
 		log := logOfLines(finishedJournal(version))
 		known := plans.TopicKey("a", plans.FieldExists, "")
-		if c := read(t, log).Cursors()["prod"]; c.Commit != "a" || len(c.Open) != 1 || c.Open[0].Key != known {
+		if c := read(t, log).Cursors()["prod"]; c.Commit != "a" || len(c.Pending) != 1 || c.Pending[0].Key != known {
 			t.Fatalf("version %d: the cursor is %+v", version, c)
 		}
 		for _, commit := range []string{"b", "c"} { // each run ends with a checkpoint
 			j := Open(log, "c1")
-			must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Open: []OpenKey{{Key: known, Reason: commit}}}, noon))
+			must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Pending: []PendingChange{{Key: known, Reason: commit}}}, noon))
 			if j.version != Version {
 				t.Errorf("version %d: a record of version %d follows its checkpoint", version, Version)
 			}

@@ -34,7 +34,7 @@ type Cursor struct {
 	Earlier []string `json:"earlier,omitempty"`
 
 	// Pending lists the pending changes, sorted by key.
-	Open []OpenKey `json:"open,omitempty"`
+	Pending []PendingChange `json:"open,omitempty"`
 	// Plan is the digest of the plan whose requests the pending changes wait for.
 	Plan string `json:"plan,omitempty"`
 
@@ -52,7 +52,7 @@ func (c Cursor) Applied() []state.AppliedCommit {
 
 // PendingChange is a change that was merged, but is not applied yet. It does not store the new value,
 // which always comes from git.
-type OpenKey struct {
+type PendingChange struct {
 	plans.Key
 	// Since is the commit that declared the old value.
 	Since string `json:"since"`
@@ -119,12 +119,12 @@ type cursorChange struct {
 // applyTo returns the cursor that results from applying c to before.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
 	removed := lists.Set(c.Closed)
-	for _, key := range c.To.Open {
+	for _, key := range c.To.Pending {
 		removed[key.Key] = true
 	}
 	after := c.To
-	after.Open = append(lists.Filter(before.Open, func(k OpenKey) bool { return !removed[k.Key] }), c.To.Open...)
-	slices.SortFunc(after.Open, func(a, b OpenKey) int { return a.Compare(b.Key) })
+	after.Pending = append(lists.Filter(before.Pending, func(k PendingChange) bool { return !removed[k.Key] }), c.To.Pending...)
+	slices.SortFunc(after.Pending, func(a, b PendingChange) int { return a.Compare(b.Key) })
 	return after
 }
 
@@ -134,7 +134,7 @@ func (c *cursorChange) applyTo(before Cursor) Cursor {
 func (s *State) Cursors() map[string]Cursor {
 	cursors := deepCopy(s.cursors)
 	for name, c := range cursors {
-		c.Open = lists.Filter(c.Open, func(k OpenKey) bool { return k.IsKnown() })
+		c.Pending = lists.Filter(c.Pending, func(k PendingChange) bool { return k.IsKnown() })
 		cursors[name] = c
 	}
 	return cursors
@@ -156,8 +156,8 @@ func deepCopy[T any](v T) (copied T) {
 // SaveCursor stores c under a name. It records only how c differs from the stored cursor, and writes
 // nothing if they are equal. The caller must hold the lock.
 func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
-	if i := slices.IndexFunc(c.Open, func(k OpenKey) bool { return !k.IsKnown() }); i >= 0 {
-		return fmt.Errorf("%s is not a kind of change that can be pending", c.Open[i].Words())
+	if i := slices.IndexFunc(c.Pending, func(k PendingChange) bool { return !k.IsKnown() }); i >= 0 {
+		return fmt.Errorf("%s is not a kind of change that can be pending", c.Pending[i].Words())
 	}
 	if err := j.refresh(ctx); err != nil {
 		return err
@@ -176,22 +176,22 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 // changeBetween returns the difference between two cursors, or nil if they are equal. It carries the
 // unknown fields of before, and of its pending changes, over to the result.
 func changeBetween(before, after Cursor) *cursorChange {
-	left := map[plans.Key]OpenKey{}
-	for _, key := range before.Open {
+	left := map[plans.Key]PendingChange{}
+	for _, key := range before.Pending {
 		left[key.Key] = key
 	}
 	change := &cursorChange{To: after}
-	change.To.Open = nil
+	change.To.Pending = nil
 	change.To.Unknown = before.Unknown
-	for _, key := range after.Open {
+	for _, key := range after.Pending {
 		key.Unknown = left[key.Key].Unknown
 		if !reflect.DeepEqual(key, left[key.Key]) {
-			change.To.Open = append(change.To.Open, key)
+			change.To.Pending = append(change.To.Pending, key)
 		}
 		delete(left, key.Key)
 	}
 	change.Closed = slices.SortedFunc(maps.Keys(left), plans.Key.Compare)
-	before.Open = nil
+	before.Pending = nil
 	if len(change.Closed) == 0 && reflect.DeepEqual(change.To, before) {
 		return nil
 	}
@@ -214,15 +214,15 @@ func (s *State) addCursors(r Record) {
 		if len(sent)+len(succeeded) == 0 {
 			continue
 		}
-		open := make([]OpenKey, 0, len(c.Open))
-		for _, key := range c.Open {
+		open := make([]PendingChange, 0, len(c.Pending))
+		for _, key := range c.Pending {
 			key.countCopies(sent)
 			key.noteSent(sent, succeeded, r.At)
 			if closed := key.advance(succeeded); !closed {
 				open = append(open, key)
 			}
 		}
-		c.Open = open
+		c.Pending = open
 		s.cursors[name] = c
 	}
 }
@@ -252,7 +252,7 @@ func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 }
 
 // countCopies moves the copies whose requests are being sent from Copies to Copied.
-func (k *OpenKey) countCopies(sent map[Request]bool) {
+func (k *PendingChange) countCopies(sent map[Request]bool) {
 	var left []Copy
 	for _, c := range k.Copies {
 		if sent[c.Request] {
@@ -266,7 +266,7 @@ func (k *OpenKey) countCopies(sent map[Request]bool) {
 
 // noteSent adds the awaited requests that are being sent to Sent, and removes those that are over. Sent
 // only serves to judge the live value, so a change without expected values does not record any.
-func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
+func (k *PendingChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		_, isOver := over[s.Request]
 		return isOver || sent[s.Request]
@@ -279,7 +279,7 @@ func (k *OpenKey) noteSent(sent, over map[Request]bool, at time.Time) {
 }
 
 // advance removes the requests that have succeeded from Awaits. It reports whether the change is now done.
-func (k *OpenKey) advance(succeeded map[Request]bool) (closed bool) {
+func (k *PendingChange) advance(succeeded map[Request]bool) (closed bool) {
 	if !slices.ContainsFunc(k.Awaits, func(r Request) bool { return succeeded[r] }) {
 		return false
 	}

@@ -16,12 +16,12 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		"refused":    {Answer{Refused: map[int]string{0: "no"}}, 1, 0},
 		"unanswered": {Answer{Unknown: map[int]string{0: "timeout"}}, 1, 1},
 	} {
-		key := OpenKey{Expected: []string{"1"}, Awaits: []Request{request}}
-		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenKey{key}}}}
+		key := PendingChange{Expected: []string{"1"}, Awaits: []Request{request}}
+		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Pending: []PendingChange{key}}}}
 		s.Last.Write = &Write{Op: request.Op, Items: []Item{request.Item}}
 		s.addCursors(s.Last)
 		s.addCursors(Record{Answer: &test.answer})
-		if open := s.cursors["prod"].Open; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
+		if open := s.cursors["prod"].Pending; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
 			t.Errorf("%s: %+v", name, open)
 		}
 	}

@@ -14,15 +14,16 @@ import (
 	"ballast/state"
 )
 
-// ChangeACLs grants or revokes ACLs. Both requests can be repeated without harm. Each broker
-// enforces its own copy of the ACLs, so a step is done once all that answer show it.
+// ChangeACLs is the kind of step that grants or revokes ACLs. Both requests are safe to repeat. Each
+// broker enforces its own copy of the ACLs, so a step is done only when every broker that answers shows
+// the change.
 type ChangeACLs struct {
 	step.Basic
 	session *session.Session
 	job     *step.Job
 
 	revokes bool
-	shown   []brokerACLs
+	shown   []brokerACLs // It has each live broker's answer in this round.
 }
 
 var _ step.Conditional = (*ChangeACLs)(nil)
@@ -60,7 +61,8 @@ func (*ChangeACLs) Rights(*plans.Step) []state.Right {
 	return []state.Right{{Operation: state.OpAlter}}
 }
 
-// Precondition refuses a cluster without an authorizer, and a plan that locks ballast out.
+// Precondition refuses the plan if the cluster's ACLs cannot be managed, for example without an
+// authorizer. It also refuses a plan that would lock ballast itself out.
 func (k *ChangeACLs) Precondition() (err error) {
 	live := *k.job.Initial.Snapshot
 	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
@@ -73,6 +75,7 @@ func (k *ChangeACLs) Precondition() (err error) {
 	return session.RefuseIfAny(reasons, "locks_out_ballast", "This plan would lock ballast out", "Nothing was written. "+plans.LockoutAdvice)
 }
 
+// Read asks every live broker for its ACLs, unless all tasks are still waiting for other tasks.
 func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	if !slices.ContainsFunc(tasks, func(t *step.Task) bool { return !t.Blocked && t.Active() }) {
 		return nil
@@ -91,6 +94,8 @@ func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	return cmp.Or(readers.Wait(), k.session.StopReason())
 }
 
+// Check completes a task once all answering brokers show it. If only some of them do for too long, the
+// task waits for the others instead of sending its request again.
 func (k *ChangeACLs) Check(t *step.Task) step.Observation {
 	answers := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
 	behind := lists.Filter(answers, func(b brokerACLs) bool { return !k.isDone(t.Step, b.acls) })
@@ -107,7 +112,8 @@ func (k *ChangeACLs) Check(t *step.Task) step.Observation {
 	return step.NotStarted
 }
 
-// isDone reports whether the sorted ACLs of a broker are as a step requires.
+// isDone reports whether a broker has all ACLs that a step grants, or none that it revokes. live must be
+// sorted.
 func (k *ChangeACLs) isDone(s *plans.Step, live []state.ACL) bool {
 	absent := len(state.ACLsWithout(s.ACLs, live))
 	if k.revokes {
@@ -116,6 +122,7 @@ func (k *ChangeACLs) isDone(s *plans.Step, live []state.ACL) bool {
 	return absent == 0
 }
 
+// Request sends the ACLs of all tasks together. A task gets the first error of its ACLs.
 func (k *ChangeACLs) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	send := k.session.Cluster.CreateACLs
 	if k.revokes {

@@ -17,7 +17,7 @@ import (
 	"ballast/state"
 )
 
-// SetConfig sets and deletes overrides of a topic.
+// SetConfig is the kind of step that sets and deletes config overrides of an existing topic.
 type SetConfig struct {
 	step.Basic
 	session  *session.Session
@@ -26,7 +26,7 @@ type SetConfig struct {
 	settings *settings.Settings
 
 	unfinished []*step.Task
-	shown      map[temporary.Key]session.Reading // in this round
+	shown      map[temporary.Key]session.Reading // It has the configs that this round has read.
 }
 
 var _ step.Destroyer = (*SetConfig)(nil)
@@ -53,6 +53,8 @@ func (*SetConfig) Destroys(s *plans.Step) bool {
 	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(c.Name) })
 }
 
+// Unconsented checks against the live topic whether the step's configs, such as a shorter retention,
+// delete more than the plan has consent for.
 func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	switch topic := live.Topic(s.Topic); {
 	case topic == nil:
@@ -79,7 +81,7 @@ func configKeys(tasks []*step.Task) (keys []temporary.Key) {
 	return keys
 }
 
-// sameValue compares two overrides by their meaning: Kafka shows 0.50 as 0.5.
+// sameValue reports whether two overrides mean the same, such as 0.50 and 0.5. nil stands for no override.
 func sameValue(key string, a, b *string) bool {
 	if a == nil || b == nil {
 		return a == b
@@ -91,7 +93,8 @@ func configsUnknown(topic string) step.Observation {
 	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
 }
 
-// dropped returns the observation of a config that the cluster has accepted, and does not show.
+// droppedConfig returns the observation for a config change that the cluster has accepted, but does not
+// show. own is the topic's override, or nil.
 func dropped(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
@@ -107,6 +110,8 @@ func (k *SetConfig) wasRead(t *step.Task) bool {
 	return asked
 }
 
+// Check compares each config with its values before and after the step. A min ISR that ballast has lowered
+// temporarily also matches the value that it had before.
 func (k *SetConfig) Check(t *step.Task) step.Observation {
 	if k.session.View.Topic(t.Topic) == nil {
 		return step.TopicMissing
@@ -137,6 +142,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	return result
 }
 
+// Gate blocks a change of min.insync.replicas that would stop producers. Other configs have no gate.
 func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	change := t.Step.Changed(state.MinISRConfig)
 	if change == nil || !k.wasRead(t) {
@@ -151,18 +157,22 @@ func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
 	return k.health.MinISRGate(t.Topic, before, after)
 }
 
-// minISRAfter returns min.insync.replicas after a change, or 0 if that is unknown.
+// minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is
+// unknown. If the change removes the override, that is the inherited value.
 func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
 	if change.After != nil {
 		return topicconfig.IntValue(*change.After)
 	}
 	inherited := k.health.InheritedMinISR(topic)
 	if planned := k.job.Changes[topic].Changed(change.Name).After; inherited == 0 && planned != nil {
-		return topicconfig.IntValue(*planned) // without the right to read broker configs, other topics show it
+		// Without the right to read broker configs, use the value that the planner has inferred from other
+		// topics.
+		return topicconfig.IntValue(*planned)
 	}
 	return inherited
 }
 
+// Admit holds back tasks whose configs this round has not read, because they were still blocked then.
 func (k *SetConfig) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(ready, k.wasRead), nil
 }
@@ -178,7 +188,8 @@ func (k *SetConfig) Request(ctx context.Context, tasks []*step.Task) ([]error, e
 	}))
 }
 
-// Temporary keeps a held min ISR until the declared value replaces it, which saves a write.
+// Temporary keeps a temporarily lowered min ISR in place if a task is going to set the topic's min ISR
+// anyway. Restoring it first would be a needless write.
 func (k *SetConfig) Temporary(wanted temporary.Wanted) {
 	for _, t := range k.unfinished {
 		if t.WillRun(k.session.Stopping) && t.Step.Changed(state.MinISRConfig) != nil {
@@ -187,7 +198,8 @@ func (k *SetConfig) Temporary(wanted temporary.Wanted) {
 	}
 }
 
-// Ended drops the holds that a declared min ISR has replaced.
+// Ended makes the journal forget each temporarily lowered min ISR that a task has overwritten with the
+// declared value. There is nothing left to restore.
 func (k *SetConfig) Ended(tasks []*step.Task) error {
 	var replaced []temporary.Key
 	for _, t := range tasks {

@@ -15,7 +15,8 @@ import (
 	"ballast/state"
 )
 
-// Cordon keeps Kafka from placing new replicas on a broker, or allows that again (KIP-1066).
+// Cordon is the kind of step that cordons or uncordons a broker, with the config cordoned.log.dirs
+// (KIP-1066). Kafka places no new replicas on a cordoned broker, so a drain cordons it first.
 type Cordon struct {
 	step.Basic
 	session *session.Session
@@ -49,7 +50,8 @@ func cordonKey(t *step.Task) temporary.Key {
 	return temporary.BrokerKey(*t.Step.Broker, state.CordonConfig)
 }
 
-// uncordoned returns the log dirs of a task's broker that a value of cordoned.log.dirs leaves out.
+// uncordoned returns the log dirs of a task's broker that are not cordoned by the given value of
+// cordoned.log.dirs.
 func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 	listed := lists.Map(strings.Split(value, ","), strings.TrimSpace)
 	for _, dir := range k.disks.Dirs[*t.Step.Broker] {
@@ -60,9 +62,12 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 	return paths
 }
 
-// value returns cordoned.log.dirs after a task, or nil if the task deletes it. A drain appends to
-// somebody else's list of log dirs, and its end restores that list from the journal. Known is
-// false if the journal does not have it.
+// value returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
+//
+// Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
+// single log dirs. A cordon then appends the other log dirs to that list, and an uncordon restores the
+// list from the journal. known is false if all log dirs are listed, and the journal lacks the earlier
+// list.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
 	namesPaths := own != nil && *own != "" && *own != allLogDirs
@@ -82,18 +87,19 @@ func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	return own, len(k.uncordoned(t, *own)) > 0
 }
 
-// Admit records the lists that drains are about to extend.
+// Admit records in the journal the lists of cordoned log dirs that the tasks are about to extend, so that
+// a later uncordon can restore them.
 func (k *Cordon) Admit(ready []*step.Task) ([]*step.Task, error) {
-	lists := map[state.BrokerID]string{}
+	earlier := map[state.BrokerID]string{}
 	for _, t := range ready {
 		if value, _ := k.value(t); *t.Step.Cordon && *value != allLogDirs {
-			lists[*t.Step.Broker] = *k.shown[cordonKey(t)].Own
+			earlier[*t.Step.Broker] = *k.shown[cordonKey(t)].Own
 		}
 	}
-	if len(lists) == 0 {
+	if len(earlier) == 0 {
 		return ready, nil
 	}
-	return ready, k.session.Record(journal.Record{Kind: journal.KindCordons, Cordons: lists})
+	return ready, k.session.Record(journal.Record{Kind: journal.KindCordons, Cordons: earlier})
 }
 
 func (k *Cordon) Read(tasks []*step.Task) (err error) {
@@ -101,6 +107,8 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
+// Check compares the broker's config with value. If something removes an accepted cordon again, the task
+// still completes with a warning, because a drain works without its cordon.
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)

@@ -20,7 +20,7 @@ import (
 	"ballast/state"
 )
 
-// CreateTopic creates a topic with its replicas and configs.
+// CreateTopic is the kind of step that creates a topic, with its replicas and configs.
 type CreateTopic struct {
 	step.Basic
 	session  *session.Session
@@ -55,7 +55,8 @@ func (k *CreateTopic) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-// Check also compares the configs, since a client can create the topic first.
+// Check compares an existing topic with the step, including its configs. A client may have created the
+// topic first, with other settings.
 func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
 	if topic == nil {
@@ -86,8 +87,9 @@ func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
-// Admit drops the holds of deleted topics of the same names. Their restore would remove a
-// declared value.
+// Admit chooses the log dirs of the new replicas. It also makes the journal forget any temporarily lowered
+// min ISR of a deleted topic with the same name. Restoring that value would overwrite the new topic's
+// declared one.
 func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
 	holds := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })
 	if err := k.settings.Forget(holds); err != nil {
@@ -109,8 +111,9 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 	}))
 }
 
-// differsFrom says how the last partitions of a topic differ from those that a step adds, or "".
-// If the cluster itself can be the cause, advice says what to do.
+// differsFrom compares a live topic with a step that creates it or adds partitions to it. why describes
+// the first difference, and is empty if there is none. advice is set if the cluster itself may have caused
+// the difference, as a hosted cluster does when it overrides the request.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice string) {
 	n := s.Growth()
 	if len(t.Partitions) != n.After || len(s.Moves) > n.After {
@@ -128,7 +131,8 @@ func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice st
 	return "", ""
 }
 
-// awaitLeaders completes the creation of partitions once all of them have leaders.
+// awaitLeaders returns Completed once all partitions that a step has created have a leader, and InProgress
+// until then.
 func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
 	for _, p := range t.Partitions {
 		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {

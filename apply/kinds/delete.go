@@ -14,7 +14,8 @@ import (
 	"ballast/state"
 )
 
-// DeleteTopic deletes a topic, unless it holds more than the plan allows.
+// DeleteTopic is the kind of step that deletes a topic. Right before the request, it checks that the topic
+// holds no more data than the plan allows.
 type DeleteTopic struct {
 	step.Basic
 	session *session.Session
@@ -44,7 +45,8 @@ func (*DeleteTopic) Rights(s *plans.Step) []state.Right {
 
 func (k *DeleteTopic) Check(t *step.Task) step.Observation {
 	topic := k.session.View.Topic(t.Topic)
-	if topic == nil || (t.Ours && k.job.IsRecreated(topic)) { // a client can create it again at once
+	// A client can auto-create the topic again right after its deletion.
+	if topic == nil || (t.Ours && k.job.IsRecreated(topic)) {
 		return step.Completed
 	}
 	return step.NotStarted
@@ -66,8 +68,9 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	return ""
 }
 
-// whyKept says why a topic must not be deleted, or "". Records in tiered storage are in no
-// log dir, so they cannot be measured.
+// whyNotDeletable returns the reason why a topic must not be deleted, or "" if it can be. A topic with
+// tiered storage needs explicit consent, because its remote records are in no log dir and cannot be
+// measured.
 func (k *DeleteTopic) whyKept(s *plans.Step, live *state.Snapshot) string {
 	change := k.job.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
@@ -97,8 +100,9 @@ func (k *DeleteTopic) whyKept(s *plans.Step, live *state.Snapshot) string {
 	return ""
 }
 
-// whyNotEmpty checks the offsets, because the log dirs can show a record late. rule says why
-// the topic must be empty.
+// whyNotEmpty returns "" if the offsets of all partitions show that a topic has no records. Otherwise it
+// returns the reason to keep the topic. Offsets are more current than the sizes of log dirs. rule says why
+// the topic must be empty, and becomes part of the reason.
 func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
 	var offsets map[int32]state.Offsets
 	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, func(ctx context.Context) (err error) {

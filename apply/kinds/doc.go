@@ -1,3 +1,4 @@
-// Package kinds has the kinds of step that copy no data, one per file. partitions.go is the
-// smallest. Package step has their interface, and package moves the kinds that copy.
+// Package kinds implements the kinds of step that copy no data, one per file. Read partitions.go first, as
+// an example. Package step defines and documents their interface, and package moves has the kinds that
+// copy data.
 package kinds

@@ -15,7 +15,8 @@ import (
 	"ballast/state"
 )
 
-// ElectLeaders makes the preferred leaders of partitions lead. It is never an unclean election.
+// ElectLeaders is the kind of step that makes the preferred leader of a partition its leader. It has one
+// task per partition, and never causes an unclean election.
 type ElectLeaders struct {
 	step.Basic
 	session       *session.Session
@@ -61,6 +62,7 @@ func (k *ElectLeaders) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
 }
 
+// Gate waits until the partition is not moving, and its preferred leader is in sync.
 func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
@@ -75,6 +77,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	return nil
 }
 
+// Admit starts as many elections as the limit on leader changes allows.
 func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Filter(ready, func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }), nil
 }

@@ -16,7 +16,7 @@ import (
 	"ballast/state"
 )
 
-// AddPartitions adds partitions to a topic.
+// AddPartitions is the kind of step that adds partitions to an existing topic.
 type AddPartitions struct {
 	step.Basic
 	session *session.Session
@@ -59,9 +59,12 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 	return awaitLeaders(topic, t.Step)
 }
 
-// Gate waits for the topic's moves. Kafka takes the number of replicas from the list of
-// partition 0, in which a move in flight has both the adding and the removing ones. A cluster
-// that places replicas itself can move some at any time, and is not waited for.
+// Gate waits until no partition of the topic is moving, and the brokers of the new partitions are up.
+// Kafka requires new partitions to have as many replicas as partition 0, and during a move it counts both
+// the old and the new replicas.
+//
+// A step without replica lists has no gate. Its cluster places replicas itself, and can move them at any
+// time.
 func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	if len(t.Step.Moves) == 0 {
 		return nil
@@ -88,6 +91,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
 
+// Admit chooses the log dirs of the new replicas, and starts all tasks.
 func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return ready, k.disks.AssignNewPartitions(ready)
 }

@@ -19,15 +19,17 @@ import (
 	"ballast/state"
 )
 
-// SetValues sets and removes plain values, such as quotas. Its requests can be repeated without harm. Each
-// broker uses its own copy of the values, so a step is done once all that answer show it.
+// SetValues is the kind of step that sets and removes plain values, such as quotas and broker defaults.
+// Its requests are safe to repeat. Each broker uses its own copy of the values, so a step is done only
+// when every broker that answers shows the change.
 type SetValues struct {
 	step.Basic
 	session *session.Session
 	job     *step.Job
 	health  *health.Health
 
-	shown map[*state.ValueKind][]brokerValues // in this round, of the brokers that have answered
+	// shown has the answers that brokers gave in this round.
+	shown map[*state.ValueKind][]brokerValues
 }
 
 var (
@@ -35,7 +37,8 @@ var (
 	_ step.Destroyer   = (*SetValues)(nil)
 )
 
-// brokerValues is what one broker shows of a kind, by entity and key.
+// brokerValues is one broker's answer about one kind of values. entities is indexed by entity, then by
+// key.
 type brokerValues struct {
 	broker   state.BrokerID
 	entities map[string]map[string]string
@@ -83,8 +86,8 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 	return &live, err
 }
 
-// Precondition refuses a cluster that does not offer the values, and a plan that is stale or deletes records
-// without consent.
+// Precondition refuses the plan if its values cannot be read, have changed since it was made, or would now
+// delete records without consent.
 func (k *SetValues) Precondition() error {
 	live, err := k.withValues(k.job.Initial.Snapshot)
 	if err != nil {
@@ -96,7 +99,9 @@ func (k *SetValues) Precondition() error {
 		c := &k.job.Plan.Values[i]
 		if set := live.Values[c.Block]; !set.IsKnown() {
 			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
-		} else if c.AllowDataLoss || !c.LosesData() { // otherwise apply.CheckPlan refuses it, with better advice
+			// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better
+			// advice.
+		} else if c.AllowDataLoss || !c.LosesData() {
 			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
 		}
 	}
@@ -112,7 +117,9 @@ func (k *SetValues) Destroys(s *plans.Step) bool {
 	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(kind.Key(c.Name).Topic) })
 }
 
-// Unconsented checks the topics as they are now, since their steps have ended. It leaves out those that the plan has created.
+// Unconsented checks whether a new default would delete records in the topics that inherit it. It takes
+// the topics as they are now, because their own steps have already run. Topics that this plan has created
+// do not count.
 func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string {
 	c := k.change(s)
 	live, err := k.withValues(snapshot)
@@ -137,7 +144,8 @@ func (k *SetValues) Read(tasks []*step.Task) error {
 	return k.session.StopReason()
 }
 
-// readFromAll returns the answers of the live brokers.
+// readFromAll asks every live broker for its values of a kind, and returns the answers of those that
+// responded.
 func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 	alive := k.session.View.LiveBrokers()
 	answers := make([]brokerValues, len(alive))
@@ -150,10 +158,12 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 			return err
 		})
 	}
-	_ = readers.Wait() // a broker with an error has no entities
+	_ = readers.Wait() // Brokers that have failed are filtered out by their nil entities.
 	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
 }
 
+// Check completes a task once all answering brokers show it. If only some of them do for too long, the
+// task waits for the others instead of sending its request again.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	c := k.change(t.Step)
 	answers, wasRead := k.shown[c.Kind()]
@@ -177,6 +187,8 @@ func (k *SetValues) Check(t *step.Task) step.Observation {
 	return step.NotStarted
 }
 
+// Gate blocks a change of the default min.insync.replicas that would stop producers. Other values have no
+// gate.
 func (k *SetValues) Gate(t *step.Task) *event.Blocker {
 	v := k.change(t.Step).InheritedAs(state.MinISRConfig)
 	if v == nil {

@@ -23,9 +23,12 @@ import (
 // cancelPoll is the time between two checks of a cancel.
 const cancelPoll = 200 * time.Millisecond
 
-// Cancel cancels moves in flight with a null list (KIP-455). Once that shows, it restores
-// the old order of the replicas, which Kafka does not. Kafka 4.4 refuses that for a partition
-// with a replica on a cordoned broker, which then keeps the order that the cancel left.
+// Cancel cancels moves between brokers (KIP-455), and waits until the cluster shows that. A move that ends
+// before its cancel arrives is returned neither as cancelled nor as refused.
+//
+// Kafka's cancel restores the set of replicas but not their order, so Cancel restores the order with a
+// second request. Kafka 4.4 refuses that request if a replica is on a cordoned broker. Such a partition
+// counts as cancelled, and Cancel warns of its order.
 func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
 	c := cancellation{
 		session: s,
@@ -55,10 +58,13 @@ type cancellation struct {
 	pending   []plans.Move
 	cancelled []plans.Move
 	refused   []step.Left
-	unordered []state.TopicPartition // cancelled, but not in their old order
+	unordered []state.TopicPartition // These were cancelled, but are not in their old order.
 
-	sentAt  map[cancelRequest]time.Time
-	showsBy map[state.TopicPartition]time.Time // when a request that Kafka may have carried out must be visible
+	// sentAt is when each request was last sent.
+	sentAt map[cancelRequest]time.Time
+	// showsBy is the time by which the last request for a partition must be visible, if Kafka has carried
+	// it out.
+	showsBy map[state.TopicPartition]time.Time
 }
 
 type cancelRequest struct {
@@ -66,7 +72,8 @@ type cancelRequest struct {
 	partition state.TopicPartition
 }
 
-// carryOut runs rounds until no move is pending, or CancelTimeout has passed.
+// runRounds reads the cluster and sends the requests that are due, until no move is pending or
+// CancelTimeout has passed.
 func (c *cancellation) carryOut() error {
 	began := c.session.Clock.Now()
 	for len(c.pending) > 0 {
@@ -106,7 +113,8 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
 			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
 		case tooLate:
-			// Old metadata of a cancelled move can look like its end.
+			// Stale metadata of a cancelled move can look as if the move had finished. Keep waiting until
+			// the cancel has had time to become visible.
 			if c.session.View.Partition(m.Key()) != nil && now.Before(c.showsBy[m.Key()]) {
 				pending = append(pending, m)
 			}
@@ -125,7 +133,8 @@ func (c *cancellation) update() map[cancelStage][]plans.Move {
 	return due
 }
 
-// send cancels moves, or puts their replicas back in order. It gives up those that Kafka refuses.
+// send sends one request that cancels moves or restores their replica order, depending on stage. A move
+// whose request Kafka refuses is no longer pending.
 func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -170,20 +179,21 @@ func refusedCancel(m plans.Move, why string) step.Left {
 	return step.Left{Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
 }
 
-// stageOfCancel is how far the cancellation of a move is.
+// cancelStage says how far the cancellation of a move has come.
 type cancelStage int
 
 const (
-	sendCancel    cancelStage = iota // it is in flight
-	sendReorder                      // it was cancelled, and its replicas are in another order than before
-	waitForEnd                       // its end does not show yet
-	undone                           // the replicas are as before
-	tooLate                          // it ended before the cancel came, or its topic was deleted
-	wouldLoseData                    // a cancel would leave the partition without a live replica
+	sendCancel    cancelStage = iota // The move is still in progress.
+	sendReorder                      // The move was cancelled, but its replicas are in another order than before.
+	waitForEnd                       // The move is over, but the metadata does not show the outcome yet.
+	undone                           // The replicas are as before the move.
+	tooLate                          // The move finished before the cancel, or its topic was deleted.
+	wouldLoseData                    // A cancel would leave the partition without a live replica.
 )
 
-// stageOfCancel returns the stage of a move. The old list is never submitted for a partition in
-// flight, because that would begin a second move.
+// stageOfCancel returns how far the cancellation of a move has come in a view. It never returns
+// sendReorder while the move is in progress, because submitting the old list would then start a second
+// move.
 func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 	p := v.Partition(m.Key())
 	switch {
@@ -205,11 +215,11 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 	return waitForEnd
 }
 
-// CancelTimeout is how long a cancel may take to show.
+// CancelTimeout is how long to wait for a cancel to become visible.
 const CancelTimeout = 2 * time.Minute
 
-// ObserveMoves reads the metadata until it has the moves in flight. A cluster that denies them
-// has none of ours, unless the journal says so.
+// ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If the
+// cluster denies that list and the journal has no moves, a view without the list is good enough.
 func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
 		err := s.Observe(0)

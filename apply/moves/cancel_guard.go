@@ -13,8 +13,9 @@ import (
 	"ballast/state"
 )
 
-// SafeToCancel refuses the moves whose cancel would stop producers. A cancel drops all new
-// replicas, also one that is in sync and that the partition has come to depend on.
+// SafeToCancel splits moves into those that can be cancelled, and those whose cancel would stop producers.
+// A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
+// partition may now need to reach its min ISR.
 func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
 	if len(moves) == 0 {
 		return nil, nil, nil
@@ -45,8 +46,8 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	return safe, refused, nil
 }
 
-// cancelStopsWrites reports whether a partition accepts writes with acks=all only because of
-// the replicas that its move adds. A min ISR of 0 is unknown.
+// cancelStopsWrites reports whether a partition accepts writes with acks=all only because of the replicas
+// that its move adds. If minISR is 0, it is unknown, and the worst case is assumed.
 func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR int) bool {
 	if p == nil {
 		return false
@@ -56,14 +57,16 @@ func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR
 	case len(after.ISR) == len(p.ISR):
 		return false
 	case len(after.ISR) == 0:
-		return false // no min ISR helps: Cancel or Kafka refuses this
+		// No replica would be left in sync, whatever the min ISR is. Cancel or Kafka refuses such a cancel
+		// for that reason.
+		return false
 	case minISR == 0:
 		return len(after.ISR) < len(after.Replicas)
 	}
 	return v.Writable(p, minISR) && !v.Writable(after, minISR)
 }
 
-// afterCancel returns a partition with only the replicas from before its move.
+// afterCancel returns the state that a partition would have if its move were cancelled now.
 func afterCancel(m plans.Move, p *state.Partition) *state.Partition {
 	added := state.Without(m.After, m.Before)
 	return &state.Partition{Replicas: m.Before, ISR: state.Without(p.ISR, added), Leader: p.Leader}

@@ -18,8 +18,8 @@ import (
 	"ballast/state"
 )
 
-// LogDirMovesToCancel returns the moves between log dirs that the journal has. With all, it adds
-// those of other tools.
+// LogDirMovesToCancel returns the moves between log dirs that ballast has started, according to the
+// journal. If all is true, it adds the moves of other tools.
 func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, error) {
 	moves := s.Recorded.SortedLogDirMoves()
 	if !all {
@@ -33,8 +33,9 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 	return append(moves, others...), nil
 }
 
-// CancelLogDirMoves cancels moves between log dirs, by asking for the log dir that the replica is
-// in, and waits until that shows. Moves that are already over are neither cancelled nor refused.
+// CancelLogDirMoves cancels moves between log dirs, and waits until the brokers show that. Kafka has no
+// cancel request for them. Instead, a move is cancelled by asking for the log dir that the replica is
+// still in. Moves that are already over are returned neither as cancelled nor as refused.
 func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
 	var over []plans.LogDirMove
 	sent := map[state.AlterLogDir]error{}
@@ -47,7 +48,8 @@ func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled 
 			answer, answered := answers[m.Broker]
 			dir, future := answer.Find(m.TopicPartition)
 			lastErr, wasSent := sent[m.Request()]
-			// If the move ends right before the request arrives, the request starts a move back.
+			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
+			// old log dir. That move has to be cancelled too.
 			isMoving := future == m.To || (wasSent && future == m.From)
 			switch {
 			case answered && !isMoving && wasSent && dir != m.To:
@@ -98,7 +100,7 @@ func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.Top
 	return partitions
 }
 
-// refusedDirCancel explains a cancel without effect. The error is that of its request, or nil.
+// refusedDirCancel describes a cancel that had no effect. err is the error of its last request, or nil.
 func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
 	why := fmt.Sprintf("broker %d does not confirm the cancel. Check that it runs", m.Broker)
 	if errors.Is(err, kerr.InvalidReplicaAssignment) {
@@ -110,7 +112,8 @@ func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
 	return step.Left{Kind: plans.MoveLogDir, Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
 }
 
-// recordLogDirMoves writes a record about some moves between log dirs, if there are any.
+// recordLogDirMoves writes a record of the given kind about moves between log dirs. It writes nothing if
+// there are none.
 func recordLogDirMoves(s *session.Session, kind journal.Kind, moves []plans.LogDirMove) error {
 	if len(moves) == 0 {
 		return nil

@@ -1,14 +1,16 @@
-// Package moves has the two kinds of step that copy data: reassign.go moves partitions between
-// brokers, and log_dirs.go moves replicas inside a broker. Read reassign.go first. Its parts:
+// Package moves implements the two kinds of step that copy data. reassign.go moves partitions between
+// brokers, and log_dirs.go moves replicas between the log dirs of one broker. Read reassign.go first.
+// Its parts are:
 //
-//	meter.go      how far the copies are
-//	window.go     which moves start now
-//	throttles.go  their throttles, as package throttle chooses them
-//	pacer.go      lets the rates follow the write delay; traffic.go measures producers
-//	progress.go   reports how far the moves of both kinds are
+//	meter.go      measures how far the copies have come
+//	traffic.go    measures how fast producers write to the moving partitions
+//	window.go     chooses which moves start now
+//	throttles.go  requests the throttles that package throttle computes
+//	pacer.go      adapts the throttles to the write delay
+//	progress.go   reports the progress of both kinds of move
 //	handover.go   elects the planned leader at the start of a copy
-//	writes.go     keeps their partitions writable
-//	space.go      keeps them from filling a disk
+//	writes.go     keeps the moving partitions writable
+//	space.go      keeps the copies from filling a disk
 //
-// cancel*.go cancel moves, for a run and for the command cancel.
+// The files cancel*.go cancel moves, both during a run and for `ballast cancel`.
 package moves

@@ -11,12 +11,14 @@ import (
 	"ballast/state"
 )
 
-// This file moves leaders at the start of their copy instead of its end, so that a draining broker
-// does not send everything. While a move is in flight, the preferred leader is already the first
-// of its new list (KIP-455). So a preferred election gives it the planned leader early.
+// The leader of a partition sends all of its copies, so a draining broker would have to send the data of
+// every partition that it leads. A handover avoids that by changing the leader at the start of a move
+// instead of at its end. During a move, the preferred leader is already the first replica of the new list
+// (KIP-455), so an ordinary preferred election is enough.
 
-// planHandovers marks the moves whose planned leader should send the copy. A move that was in flight
-// when the plan was made is only waited for: the plan shows no change of its leader.
+// planHandovers marks the moves whose planned leader should take over at the start, and send the copy. It
+// skips moves that were already in progress when the plan was made, because the plan shows no leader
+// change for them.
 func (m *meter) planHandovers() {
 	moves := lists.Filter(m.moves, func(mv *move) bool {
 		return !mv.Finished() && mv.Step != nil && !slices.Equal(mv.Move.Before, mv.Move.After)
@@ -28,7 +30,8 @@ func (m *meter) planHandovers() {
 	m.updateMoves()
 }
 
-// sender returns the broker that sends the copies of a move, or will do so once it has started.
+// sender returns the broker that sends the copies of a move. That is the planned leader if a handover to
+// it is due and possible, and otherwise the current leader.
 func (m *move) sender(p *state.Partition) state.BrokerID {
 	if next := m.Move.After[0]; m.handsOver && p.Leader != state.NoLeader && slices.Contains(p.ISR, next) {
 		return next
@@ -36,8 +39,9 @@ func (m *move) sender(p *state.Partition) state.BrokerID {
 	return p.Leader
 }
 
-// handOver elects the planned leaders of moves that have just started. It tries once: if that
-// fails, the old leader sends the copy. The start of the move has counted the change of leader.
+// handOver elects the planned leaders of the moves that have just started and are marked for a handover.
+// It tries only once. If the election fails, the old leader sends the copy. The leader budget is not used
+// here, because Admit has counted the change when the move started.
 func (k *Reassign) handOver() error {
 	var due []plans.Move
 	for _, m := range k.moves {

@@ -24,8 +24,9 @@ import (
 	"ballast/state"
 )
 
-// MoveLogDir moves replicas between the log dirs of their brokers (KIP-113). Only
-// DescribeLogDirs shows such a move: as a future replica in the target log dir.
+// MoveLogDir is the kind of step that moves a replica between the log dirs of one broker (KIP-113). The
+// metadata does not show such a move. Only DescribeLogDirs does, as a future replica in the target log
+// dir.
 type MoveLogDir struct {
 	step.Basic
 	session  *session.Session
@@ -34,43 +35,61 @@ type MoveLogDir struct {
 	disks    *disks.Disks
 	settings *settings.Settings
 
-	reassign *Reassign // has the rates, the pacer and the progress of both kinds
+	// reassign owns the rates, the pacer and the progress reporter, which both kinds of move share.
+	reassign *Reassign
 	moves    []*dirMove
 	byTask   map[*step.Task]*dirMove
 	brokers  map[state.BrokerID]*dirBroker
+	// measured is when the log dirs were last read.
 	measured time.Time
 }
 
 var _ step.Copier = (*MoveLogDir)(nil)
 
-// NewMoveLogDir returns the kind for one run. It shares the rates of reassign, whose tasks must be made first.
+// NewMoveLogDir returns the kind for one run. It uses parts that reassign.Tasks creates, so reassign must
+// come first in the list of kinds.
 func NewMoveLogDir(
 	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, reassign *Reassign,
 ) *MoveLogDir {
 	return &MoveLogDir{session: s, job: job, health: h, disks: d, settings: temp, reassign: reassign}
 }
 
-// dirMove is a task of MoveLogDir.
+// dirMove is a task of MoveLogDir, with the progress of its copy.
 type dirMove struct {
 	*step.Task
-	replica   disks.Replica
-	size      int64          // the replica's bytes, as last read
-	arrived   int64          // bytes in the target log dir
-	source    sample         // its size at the start of the present trafficWindow
-	writeRate int64          // bytes per second. Retention stops during the move, so the size shows it
-	leastLeft int64          // the least that was left to copy so far
-	stuck     *event.Blocker // why it must be cancelled, if Kafka refuses that
+	replica disks.Replica
+	// size is the size of the replica in bytes, as last read.
+	size int64
+	// arrived is how many bytes are in the target log dir.
+	arrived int64
+	// source is the size of the replica at the start of the current trafficWindow.
+	source sample
+	// writeRate is how many bytes per second producers write to the replica. Retention stops during the
+	// move, so the growth of the replica shows this rate.
+	writeRate int64
+	// leastLeft is the smallest number of bytes that was left to copy at any reading.
+	leastLeft int64
+	// stuck is set if the move must be cancelled, but Kafka has refused the cancel.
+	stuck *event.Blocker
 }
 
-// dirBroker is the state of a broker's moves. They share one throttle, and can wait for their turn.
+// dirBroker is the state of all log dir moves on one broker. They share one throttle, so one move can
+// stand still while another advances.
 type dirBroker struct {
-	answered  bool           // in the last reading
-	askAgain  time.Time      // after it gave no answer
-	advanced  time.Time      // when one of the moves last started or got closer to its end
-	stalled   *event.Blocker // set if a move in flight has stalled; the next ones wait for it
-	throttled bool           // a move has started, or is about to
-	rate      string         // the throttle that the last round has asked for
-	copied    int64          // bytes that its moves have copied in this run
+	// answered is true if the broker answered the last read of the log dirs.
+	answered bool
+	// askAgain is the earliest time to ask the broker again after it gave no answer.
+	askAgain time.Time
+	// advanced is when one of the moves last started or got closer to its end.
+	advanced time.Time
+	// stalled is set if a move in progress has stalled. It blocks the broker's pending moves.
+	stalled *event.Blocker
+	// throttled is true once a move has started or is about to start, so that the broker needs a throttle.
+	throttled bool
+	// rate is the throttle that the last round has asked for.
+	rate string
+	// copied is how many bytes the moves have copied in this run.
+	copied int64
 }
 
 func (*MoveLogDir) Info() step.Info {
@@ -93,7 +112,8 @@ func (k *MoveLogDir) Rights(*plans.Step) []state.Right {
 	return rights
 }
 
-// Tasks also takes over the moves of earlier runs, which keep their throttle until they end.
+// Tasks returns one task per planned move. It adds a task for each unfinished move of an earlier run that
+// the plan does not have, so that such a move keeps its throttle until it ends.
 func (k *MoveLogDir) Tasks(steps []*plans.Step) []*step.Task {
 	k.byTask = map[*step.Task]*dirMove{}
 	k.brokers = map[state.BrokerID]*dirBroker{}
@@ -119,7 +139,9 @@ func (k *MoveLogDir) add(t *step.Task) {
 	t.Address = planned.Cause
 	t.Topic = planned.Topic
 	if planned.InFlight || k.session.Recorded.HasLogDirMove(planned.Request()) {
-		t.SetStatus(step.Submitted) // it needs its throttle and its guard now, whatever its step waits for
+		// The move is already running. It needs its throttle and its disk checks now, even if its step
+		// still waits for another one.
+		t.SetStatus(step.Submitted)
 	}
 	m := &dirMove{Task: t, replica: disks.ReplicaOf(planned.TopicPartition, planned.Broker), size: planned.Size().Bytes}
 	k.moves = append(k.moves, m)
@@ -127,6 +149,7 @@ func (k *MoveLogDir) add(t *step.Task) {
 	k.brokers[planned.Broker] = &dirBroker{advanced: k.session.View.At}
 }
 
+// Read reads the log dirs of the tasks' brokers, at most once per second, and updates the moves.
 func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	now := k.session.Clock.Now()
 	if len(tasks) == 0 || now.Sub(k.measured) < time.Second {
@@ -149,7 +172,7 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	for id := range ask {
 		b := k.brokers[id]
 		if _, b.answered = answers[id]; !b.answered {
-			b.askAgain = now.Add(2 * took) // a broker that hangs must not hold up the run
+			b.askAgain = now.Add(2 * took) // A broker that hangs must not slow down every round.
 		}
 	}
 	for _, t := range tasks {
@@ -161,7 +184,8 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	return k.session.StopReason()
 }
 
-// noteCopied reports to the gate how much each broker has copied, up to the last reading.
+// noteCopied passes the bytes that each broker has copied so far to the throttle's rate control. It passes
+// -1 for a broker that did not answer.
 func (k *MoveLogDir) noteCopied() {
 	copied := map[temporary.Key]int64{}
 	for id, b := range k.brokers {
@@ -175,7 +199,7 @@ func (k *MoveLogDir) noteCopied() {
 	}
 }
 
-// measure updates a move by the last reading.
+// measure updates the size, progress, disk claim and write rate of a move from the last reading.
 func (k *MoveLogDir) measure(m *dirMove) {
 	log := k.disks.Logs[m.replica]
 	if log.Dir != nil {
@@ -215,7 +239,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case !slices.Contains(p.Replicas, id):
 		return step.Conflict("it is no longer on this broker")
 	case t.Blocked:
-		return step.NotStarted // the gate waits for a reading
+		return step.NotStarted // The log dirs are not read for blocked tasks. Gate waits for a reading.
 	case t.Step == nil && !k.session.View.Alive[id]:
 		down := event.ClusterBlocker(stallGate, id, "Start it. Its move then continues.", "broker %d is down", id)
 		return step.InProgress(down.LastingIf(k.health.WasDead[id]))
@@ -224,9 +248,9 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	case to == nil || to.Offline:
 		return step.Conflict("log dir %q has failed or was removed", t.DirMove.To)
 	case log.Future == to:
-		h := cmp.Or(m.stuck, k.stall(m))
-		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, h)
-		return step.InProgress(h)
+		blocker := cmp.Or(m.stuck, k.stall(m))
+		k.brokers[id].stalled = cmp.Or(k.brokers[id].stalled, blocker)
+		return step.InProgress(blocker)
 	case log.Future != nil:
 		return step.Conflict("another tool is moving it to %q", log.Future.Path)
 	case log.Dir == to:
@@ -241,7 +265,7 @@ func (k *MoveLogDir) Check(t *step.Task) step.Observation {
 	return step.NotStarted
 }
 
-// stall returns a blocker if none of a broker's moves gets closer to its end.
+// stall returns a blocker if no move on the broker of m has advanced for stall_timeout, and otherwise nil.
 func (k *MoveLogDir) stall(m *dirMove) *event.Blocker {
 	idle := k.measured.Sub(k.brokers[m.replica.Broker].advanced)
 	timeout := k.session.Poll.Every(k.job.Limits.StallTimeout.Duration(), 4) + 2*trafficWindow
@@ -257,6 +281,7 @@ func (k *MoveLogDir) startedByUs(m *dirMove) bool {
 	return k.session.Recorded.HasLogDirMove(m.DirMove.Request())
 }
 
+// Ended releases the disk claims of the tasks, and records in the journal how ballast's moves have ended.
 func (k *MoveLogDir) Ended(tasks []*step.Task) error {
 	ended := map[step.Status][]plans.LogDirMove{}
 	for _, t := range tasks {
@@ -289,8 +314,9 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 		temporary.LogDirRateKey(id), id))
 }
 
-// Admit starts one move per broker, or several small ones. Retention stops for each replica
-// that moves, so none should wait for its turn in Kafka.
+// Admit starts one move per broker, or several if they are small. Kafka would queue further moves, and
+// retention stops for a replica as soon as its move is requested. A move starts only after its broker has
+// confirmed the throttle.
 func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	inFlight := lists.Filter(k.moves, func(m *dirMove) bool { return m.Status == step.Submitted })
 	queued := map[state.BrokerID]time.Duration{}
@@ -320,9 +346,10 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 	return start, nil
 }
 
+// timeToCopy estimates how long the rest of a move takes at the full throttle.
 func (k *MoveLogDir) timeToCopy(m *dirMove) time.Duration {
 	left := max(0, m.size-k.disks.Logs[m.replica].FutureBytes)
-	const longest = 1e9 // seconds that a Duration can hold
+	const longest = 1e9 // This many seconds still fit into a Duration.
 	seconds := min(longest, schedule.CopySeconds(left, k.limit(), m.writeRate))
 	return max(session.ShortestWait, time.Duration(seconds*float64(time.Second)))
 }
@@ -335,7 +362,7 @@ func (k *MoveLogDir) Request(ctx context.Context, tasks []*step.Task) ([]error, 
 	return k.session.Cluster.AlterLogDirs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterLogDir { return t.DirMove.Request() }))
 }
 
-// whyUnsafe says why a move in flight must be cancelled, or returns "".
+// whyUnsafe returns the reason why a move in progress must be cancelled, or "" if it can continue.
 func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	log := k.disks.Logs[m.replica]
 	if log.Dir == nil || log.Future == nil || log.Future.Path != m.DirMove.To {
@@ -344,21 +371,22 @@ func (k *MoveLogDir) whyUnsafe(m *dirMove) string {
 	if why := k.disks.WhyUnsafe(log.Future); why != "" {
 		return why
 	}
-	// After a cancel, retention can take five minutes to run (log.retention.check.interval.ms).
-	const horizon = 2 * 5 * 60 // seconds
+	// The source log dir grows while retention is stopped. After a cancel, retention can take five minutes
+	// to run again (log.retention.check.interval.ms), so look twice that far ahead.
+	const horizon = 2 * 5 * 60 // This is in seconds.
 	seconds := min(horizon, (m.size-log.FutureBytes)/cmp.Or(k.rateOf(m.replica.Broker), schedule.Unthrottled))
 	if growth := m.writeRate * seconds; log.Dir.Usable.Known && growth > log.Dir.Usable.Bytes {
 		return fmt.Sprintf("%s has only %s free, and would grow by %s while the move stops retention",
 			log.Dir, phrase.Bytes(log.Dir.Usable.Bytes), phrase.Bytes(growth))
 	}
-	if h := k.stall(m); h != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
-		return h.Why
+	if blocker := k.stall(m); blocker != nil && k.job.Limits.OnFailedGate == config.CancelOnFailedGate {
+		return blocker.Why
 	}
 	return ""
 }
 
-// CancelUnsafe cancels the moves of ballast's that would fill a disk. If Kafka refuses that,
-// the throttle pauses the move, and the run stops waiting for it.
+// CancelUnsafe cancels ballast's moves for which whyUnsafe gives a reason. If Kafka refuses a cancel, the
+// move is throttled to almost nothing, and the run stops waiting for it.
 func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 	for _, m := range k.moves {
 		canCancel := m.Status == step.Submitted && k.startedByUs(m) && m.stuck == nil
@@ -391,7 +419,8 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 // limit returns the throttle in bytes per second, or 0 if there is none.
 func (k *MoveLogDir) limit() int64 { return k.reassign.throttles.ceiling() }
 
-// rateOf returns the bytes per second at which the gate lets a broker copy, or 0 if there is no throttle.
+// rateOf returns the bytes per second at which a broker is currently allowed to copy, or 0 if there is no
+// throttle.
 func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
 	if k.limit() == 0 {
 		return 0
@@ -399,8 +428,8 @@ func (k *MoveLogDir) rateOf(id state.BrokerID) int64 {
 	return k.reassign.throttles.rates.Of(id)
 }
 
-// Temporary asks for the throttle of each broker that moves replicas, or is about to. What producers
-// write to them comes on top, since the copy has to read that, too.
+// Temporary asks for a throttle on each broker that moves replicas, or is about to. The rate at which
+// producers write to those replicas is added to the throttle, because the copy must keep up with it.
 func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	writeRates := map[state.BrokerID]int64{}
 	awaited := map[state.BrokerID]bool{}
@@ -413,7 +442,7 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 			writeRates[id] += m.writeRate
 			awaited[id] = awaited[id] || next
 		case inFlight && !k.job.ThrottleGiven:
-			wanted.Keep(temporary.LogDirRateKey(id)) // the rate of the earlier run that started it
+			wanted.Keep(temporary.LogDirRateKey(id)) // Keep the rate of the earlier run that started the move.
 		}
 	}
 	if k.limit() > 0 {
@@ -428,7 +457,7 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	}
 	for _, m := range k.moves {
 		if m.stuck != nil && m.Status == step.Submitted {
-			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"} // the lowest rate: almost a pause
+			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"} // The lowest possible rate almost pauses the move.
 		}
 	}
 }

@@ -16,43 +16,65 @@ import (
 	"ballast/state"
 )
 
-// meter follows what the log dirs show: how large partitions are, and how far copies have come.
-// The offset lag that brokers report is 0 throughout a copy.
+// meter measures the moves between brokers: how large their partitions are, and how far their copies have
+// come. It reads both from the sizes in the log dirs. The offset lag that brokers report is of no use,
+// because it is 0 throughout a copy.
 type meter struct {
 	session *session.Session
 	job     *step.Job
 	disks   *disks.Disks
 
-	moves   []*move
-	brokers []state.BrokerID // by the index that package schedule uses
+	moves []*move
+	// brokers and indexOf convert between broker ids and the indexes that package schedule uses.
+	brokers []state.BrokerID
 	indexOf map[state.BrokerID]int32
 
-	sizes        map[state.TopicPartition]int64 // the bytes of each leader's replica
-	unresponsive map[state.BrokerID]time.Time   // brokers that gave no answer, and when to ask them again
-	measured     time.Time                      // when the receivers were last asked
-	sized        time.Time                      // when the leaders were last asked
+	// sizes has the size in bytes of each partition on its leader.
+	sizes map[state.TopicPartition]int64
+	// unresponsive has the brokers that gave no answer, with the time at which to ask them again.
+	unresponsive map[state.BrokerID]time.Time
+	// measured is when the receiving brokers were last asked.
+	measured time.Time
+	// sized is when the leaders were last asked.
+	sized time.Time
 
-	received, sent map[state.BrokerID]int64 // bytes of this run's copies
+	// received and sent count the bytes of this run's copies per broker.
+	received, sent map[state.BrokerID]int64
 }
 
-// copyProgress is how far the copies of a move are.
+// copyProgress is the progress of one move. A move has one copy for each new replica.
 type copyProgress struct {
-	remaining schedule.Move            // the copies that are not in sync yet
-	whole     schedule.Move            // all of them
-	arrived   int64                    // bytes of all copies
-	onDisk    map[state.BrokerID]int64 // bytes of each copy, by the log dirs
-	joined    []state.BrokerID         // receivers that were seen in sync
-	advanced  time.Time                // when bytes last arrived or a replica joined; zero before the start
+	// remaining describes the move to package schedule, with only the copies that are not in sync yet.
+	remaining schedule.Move
+	// whole is the same description with all copies.
+	whole schedule.Move
+	// arrived is the number of bytes that all copies have received together.
+	arrived int64
+	// onDisk has the size in bytes of the copy on each receiver.
+	onDisk map[state.BrokerID]int64
+	// joined lists the receivers that were seen in sync at least once.
+	joined []state.BrokerID
+	// advanced is when bytes last arrived or a replica joined the ISR. It is zero before the move starts.
+	advanced time.Time
 
-	counted map[state.BrokerID]int64 // the part of each copy that the meter's totals have
+	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
+	counted map[state.BrokerID]int64
 
-	copyFrom int64      // see state.Offsets.CopyFrom; it stays as it was at the start of the copy
-	untiered state.Size // bytes of each copy; only known if it skips what is in tiered storage
+	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
+	// once the move has started.
+	copyFrom int64
+	// untiered is the size of each copy. It is known only if the copies skip records that are in tiered
+	// storage.
+	untiered state.Size
 
-	backlog      sample    // bytes left to copy, taken once per backlogWindow
-	behindSince  time.Time // since when the backlog has not shrunk; zero if it has
-	leastBacklog int64     // at that time
-	warned       bool      // the run has warned that it falls behind
+	// backlog is the number of bytes left to copy, sampled once per backlogWindow.
+	backlog sample
+	// behindSince is when the backlog stopped shrinking. It is zero while the backlog shrinks.
+	behindSince time.Time
+	// leastBacklog is the backlog at behindSince.
+	leastBacklog int64
+	// warned is true once the run has warned that the move falls behind.
+	warned bool
 	writeMeter
 }
 
@@ -64,13 +86,15 @@ type sample struct {
 // total returns the bytes of all copies, or 0 if the size is unknown.
 func (c *copyProgress) total() int64 { return max(c.whole.Bytes, 0) * int64(len(c.whole.To)) }
 
-// copySize returns the bytes of each copy if the leader has that many.
+// copySize returns how many bytes each copy must receive, given the size of the partition on its leader.
+// With tiered storage, that can be less than the leader has.
 func (c *copyProgress) copySize(ofLeader int64) int64 {
 	if !c.untiered.Known {
 		return ofLeader
 	}
 	bytes := c.untiered.Bytes
-	for _, arrived := range c.onDisk { // an earlier run can have started it at an earlier offset
+	// A copy that an earlier run has started can begin at an earlier offset, and be larger.
+	for _, arrived := range c.onDisk {
 		bytes = max(bytes, arrived)
 	}
 	return min(bytes, ofLeader)
@@ -83,12 +107,23 @@ func (c *copyProgress) arrivedPerCopy() int64 {
 }
 
 const (
-	sizesEvery      = 3 * time.Second  // in its first seconds, a run reads them more often
-	unresponsiveFor = 30 * time.Second // a broker that hangs must not hold up the run
-	rateWindow      = 15 * time.Second // a throttle lets bytes through in bursts
-	slowStart       = 20 * time.Second // nothing may happen for so long after a large request
-	backlogWindow   = 40 * time.Second // a copy whose backlog has not shrunk in that time falls behind
-	trafficWindow   = 15 * time.Second // over which the rate of producers is measured
+	// sizesEvery is the usual time between two reads of the log dirs. A run reads them more often in its
+	// first seconds.
+	sizesEvery = 3 * time.Second
+	// unresponsiveFor is how long a broker that gave no answer is not asked again, so that it does not
+	// slow down every round.
+	unresponsiveFor = 30 * time.Second
+	// rateWindow is the period over which the reported rate is averaged, because a throttle lets bytes
+	// through in bursts.
+	rateWindow = 15 * time.Second
+	// slowStart is the extra time that a new move gets before it can count as stalled. After a large
+	// request, Kafka can take this long to start copying.
+	slowStart = 20 * time.Second
+	// backlogWindow is the period within which a move's backlog must shrink. Otherwise the move counts as
+	// falling behind.
+	backlogWindow = 40 * time.Second
+	// trafficWindow is the period over which the write rate of producers is measured.
+	trafficWindow = 15 * time.Second
 )
 
 func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) *meter {
@@ -117,7 +152,7 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 			mv.untiered = p.CopySize()
 		}
 		if p := s.View.Partition(mv.Partition()); p != nil && mv.Finished() {
-			m.updateCopies(mv, p) // progress also counts the bytes of earlier runs
+			m.updateCopies(mv, p) // The reported progress includes the bytes of earlier runs.
 		}
 	}
 	m.updateMoves()
@@ -133,9 +168,9 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 	return out
 }
 
-// measure reads the log dirs now and then. Sizes change slowly, so on a large cluster it asks
-// the leaders less often than the receivers. With often, it reads them every second. It reports
-// whether it has read any.
+// measure reads the log dirs if a reading is due, and reports whether it did. If often is true, a reading
+// is due every second on a small cluster. Partition sizes change slowly, so on a large cluster the leaders
+// are asked less often than the receivers.
 func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
 	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
@@ -174,8 +209,9 @@ func (m *meter) measure(often bool) bool {
 	return true
 }
 
-// copied returns the bytes that each broker has received and sent up to the last reading, by its
-// throttle. They are -1 for both ends of a copy whose receiver has not answered.
+// copied returns how many bytes each broker has received and sent in this run, up to the last reading.
+// Received bytes are under the key of the follower throttle, and sent bytes under that of the leader
+// throttle. If the receiver of a copy has not answered, the values for it and for the leader are -1.
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.moves {
@@ -226,7 +262,8 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 // isUnresponsive reports whether the last request for a broker's log dirs has failed.
 func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
 
-// measureTraffic measures what producers write to the partitions that are copied, as -traffic does.
+// measureTraffic reads the offsets of the partitions that are still to be copied, to measure how fast
+// producers write to them. It uses the same method as the flag -traffic.
 func (m *meter) measureTraffic() {
 	due := lists.Filter(m.moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
@@ -237,7 +274,8 @@ func (m *meter) measureTraffic() {
 		return
 	}
 	skipsTiered := m.job.Initial.SkipsTiered()
-	// Measure reports a stop.
+	// Partitions whose offsets cannot be read are skipped below. If the run must stop, Reassign.Read
+	// notices that.
 	offsets, _ := m.session.Cluster.PartitionOffsets(m.session.ReadCtx, lists.Map(due, func(mv *move) state.OffsetQuery {
 		t := m.job.Initial.Topic(mv.Topic)
 		return state.OffsetQuery{
@@ -272,6 +310,8 @@ func (m *meter) updateMoves() {
 	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
+// updateCopies recomputes mv.whole, mv.remaining and the move's progress from the partition's metadata and
+// the last reading of the log dirs.
 func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c := schedule.Move{
 		Bytes:     -1,
@@ -287,8 +327,9 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	}
 	if p.Leader != state.NoLeader {
 		c.Source = m.indexOf[mv.sender(p)]
-		// Kafka can elect a new preferred leader by itself (auto.leader.rebalance.enable), and does so
-		// for all partitions at once. Only a copy spreads that out.
+		// A move that only reorders the replicas also counts as a leader change. Kafka can elect new
+		// preferred leaders by itself (auto.leader.rebalance.enable), and then does so for all partitions
+		// at once. Moves that copy data end at different times, which spreads their elections out.
 		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
 		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
 		if next, exists := p.Successor(mv.Move.After, func(id state.BrokerID) bool { return m.session.View.Alive[id] }); exists {
@@ -312,22 +353,22 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		mv.onDisk[id] = copied
 		if inSync {
 			mv.joined = state.Union(mv.joined, id)
-			mv.arrived += max(c.Bytes, 0) + 1 // joining the ISR counts as progress, too
+			mv.arrived += max(c.Bytes, 0) + 1 // The extra byte makes joining the ISR count as progress.
 		} else {
 			mv.arrived += copied
 		}
 	}
 }
 
-// hasAdvanced reports whether the copy on a broker is closer to its end than at the last
-// reading, when the partition had previousSize bytes.
+// hasAdvanced reports whether the copy on a broker has made progress since the last reading. copied is its
+// size now, and previousSize is the partition's size at the last reading.
 func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool, previousSize int64) bool {
 	hasGrown := copied > c.onDisk[id]
 	if !slices.Contains(c.joined, id) {
 		return hasGrown || inSync
 	}
-	// A finished copy grows with every new record, and old metadata can show it out of sync.
-	// It only counts again if it has really fallen behind.
+	// A copy that has finished keeps growing with every new record, and stale metadata can show it as out
+	// of sync. Its growth counts as progress only if it has really fallen behind again.
 	return hasGrown && !inSync && copied < previousSize
 }
 
@@ -336,7 +377,9 @@ const stallGate = "stall"
 // stalled reports whether a move in flight makes no progress.
 func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
 
-// stall returns why a move in flight will not end, or nil. The run does not wait for such a move.
+// stall returns a blocker if a move in progress is not expected to finish, and otherwise nil. That is the
+// case if it has not advanced for stall_timeout, or has been falling behind its producers for longer. The
+// run does not wait for such a move.
 func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
 	timeout := m.session.Poll.Every(m.job.Limits.StallTimeout.Duration(), 4)
@@ -351,23 +394,24 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 		return nil
 	}
 	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
-	h := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
+	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
 	silent := lists.Filter(p.Adding, m.isUnresponsive)
 	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
 	case len(down) > 0:
-		h = event.ClusterBlocker(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
+		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
 	case p.Leader == state.NoLeader:
-		h = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
+		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
 	case len(silent) > 0:
-		h = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
 	case standsStill:
-		h.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))
+		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))
 	}
-	return h.LastingIf(true)
+	return blocker.LastingIf(true)
 }
 
-// noteBacklog finds a copy that grows, but no faster than its leader.
+// noteBacklog samples the bytes that are left to copy, once per period every, and updates behindSince.
+// This detects a copy that grows, but no faster than its leader.
 func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	if now.Sub(c.backlog.at) < every {
 		return
@@ -388,7 +432,7 @@ func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 // fallsBehind reports whether the copies of a move are not getting closer to their leader.
 func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
 
-// warnOfBacklogs reports each copy once that falls behind its producers.
+// warnOfBacklogs warns of the moves that fall behind their producers, once per move.
 func (m *meter) warnOfBacklogs() {
 	behind := lists.Filter(m.moves, func(mv *move) bool {
 		return mv.Status == step.Submitted && mv.fallsBehind() && mv.writeRate > 0 && !mv.warned

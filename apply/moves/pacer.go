@@ -18,8 +18,9 @@ import (
 	"ballast/state"
 )
 
-// pacer measures the write delay of the brokers that copy, also between their log dirs, and lets their rates follow it.
-// It also knows what limits the run.
+// pacer adapts the speed of copies to their effect on producers. It measures the write delay of the
+// brokers that copy, and passes it to throttle.Rates, which adjusts the throttles. It covers moves between
+// brokers and between log dirs. It also reports what currently limits the run's speed.
 type pacer struct {
 	session *session.Session
 	job     *step.Job
@@ -27,15 +28,23 @@ type pacer struct {
 	moves     []*move
 	dirMoves  []*dirMove
 	throttles *throttles
-	monitor   *delay.Monitor // nil if the run uses the fixed throttle
-	began     bool           // the baseline was measured, or that has failed
+	// monitor measures the write delay. It is nil if the run uses the fixed throttle.
+	monitor *delay.Monitor
+	// began is true once the pacer has tried to measure the baseline.
+	began bool
 
-	writeDelay *throttle.Report // nil until producers were measured during a copy
-	delay      *float64         // seconds, of the slowest broker
-	measured   time.Time
-	unmeasured bool             // the run has warned that measurements fail
-	atLowest   []state.BrokerID // the run has warned that these are at the lowest rate
-	recorded   time.Time        // when the journal last got the pace
+	// writeDelay is the report for the run's result. It is nil until producers were measured during a
+	// copy.
+	writeDelay *throttle.Report
+	// delay is the latest write delay of the slowest broker in seconds, or nil if it is unknown.
+	delay    *float64
+	measured time.Time
+	// unmeasured is true if the run has warned that the measurements are failing.
+	unmeasured bool
+	// atLowest lists the brokers that the run has warned of, because they stay at the lowest rate.
+	atLowest []state.BrokerID
+	// recorded is when the pace was last written to the journal.
+	recorded time.Time
 }
 
 const (
@@ -43,12 +52,13 @@ const (
 	unmeasuredAfter = 30 * time.Second
 	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
 	lowestRateFor = 5 * time.Minute
-	// paceEvery is how often the journal gets the pace, for `ballast status`.
+	// paceEvery is how often the pace is written to the journal, where `ballast status` reads it.
 	paceEvery = 15 * time.Second
 )
 
-// measure measures the baseline before the first copy, and later steers the rates. A run that only
-// watches the copies of an earlier one leaves their rates alone.
+// measure is called in every round. The first call measures the write delay before the copies, as a
+// baseline. Later calls measure it again and adjust the rates. A run that only watches the moves of an
+// earlier run does neither.
 func (p *pacer) measure() {
 	rates := p.throttles.rates
 	switch {
@@ -114,7 +124,8 @@ func (p *pacer) steer(rates *throttle.Rates) {
 	p.unmeasured = false
 }
 
-// warnOfLowestRate names the brokers that have been at the lowest rate for long, once per such time.
+// warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
+// broker again only after its rate has recovered in between.
 func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.BrokerID]delay.Reading) {
 	for _, id := range state.Without(brokers, p.atLowest) {
 		p.session.Emit(event.Event{
@@ -129,7 +140,8 @@ func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.Br
 	p.atLowest = brokers
 }
 
-// report adds readings to the run's report, unless the brokers have no producers.
+// report adds readings to the write delay in the run's result. lasted is the time since the previous
+// readings. Readings without any producers are left out.
 func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
 	p.delay = nil
 	if len(readings) == 0 || !p.monitor.SeesProducers() {
@@ -147,7 +159,8 @@ func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Du
 	p.writeDelay.Add(slowest, lasted, slowed)
 }
 
-// brokersOf returns the live brokers that receive some copies, can send them, or move them between their log dirs.
+// brokersOf returns the live brokers that take part in some moves, as a receiver, as a possible sender, or
+// with a move between their log dirs.
 func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.BrokerID) {
 	for _, m := range dirMoves {
 		brokers = state.Union(brokers, m.replica.Broker)
@@ -158,7 +171,7 @@ func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.B
 	return p.session.View.Live(brokers)
 }
 
-// pace returns what limits the run now, without its rate.
+// pace returns what currently limits the speed of the run. The caller fills in the field Rate.
 func (p *pacer) pace() throttle.Pace {
 	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
 	var blocker *event.Blocker
@@ -183,7 +196,7 @@ func (p *pacer) pace() throttle.Pace {
 	return pace
 }
 
-// recordPace writes the pace to the journal now and then, while moves are left.
+// recordPace writes the pace to the journal once per paceEvery, as long as the run waits for moves.
 func (p *pacer) recordPace(pace throttle.Pace) error {
 	if p.recorded.IsZero() {
 		p.recorded = p.session.View.At
@@ -196,5 +209,5 @@ func (p *pacer) recordPace(pace throttle.Pace) error {
 	return p.session.Record(journal.Record{Kind: journal.KindPace, Pace: &pace})
 }
 
-// WriteDelay returns how the write delay behaved, or nil if no producers were measured during a copy.
+// WriteDelay returns a summary of the write delay during the copies, or nil if no producers were measured.
 func (k *Reassign) WriteDelay() *throttle.Report { return k.pacer.writeDelay }

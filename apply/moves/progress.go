@@ -11,7 +11,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// addProgress counts a move with the bytes that it copies, and those that have arrived.
+// addProgress adds one move to p. total is the number of bytes that the move copies, and arrived is how
+// many of them are done.
 func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
 	p.Moves++
 	p.Bytes += total
@@ -26,18 +27,20 @@ func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
 	}
 }
 
-// progressReporter reports how far the moves of both kinds are, with their rate.
+// progressReporter emits the progress events of a run. They cover moves between brokers and between log
+// dirs.
 type progressReporter struct {
 	moves    []*move
 	dirMoves []*dirMove
 
 	reported     time.Time
 	reportedDone int
-	rate         float64  // bytes per second in the last event; 0 while nothing moves
-	samples      []sample // covers the last rateWindow
+	rate         float64  // This is the last event's bytes per second, or 0 while nothing moves.
+	samples      []sample // These are the copied bytes over the last rateWindow.
 }
 
-// report sends at most one event per second. The pace lacks its rate.
+// report emits a progress event, at most once per second and only while moves run or finish. It computes
+// the rate itself, so pace.Rate need not be set.
 func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	now := s.View.At
 	if len(pr.moves)+len(pr.dirMoves) == 0 || now.Sub(pr.reported) < time.Second {
@@ -68,7 +71,7 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	}
 	pr.rate = p.Rate
 	message := fmt.Sprintf("%d of %s done, %s of %s copied", p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
-	if len(pr.samples) > 1 { // one gives no rate
+	if len(pr.samples) > 1 { // A rate needs two samples.
 		message += ", " + p.Pace.String()
 	}
 	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: message})

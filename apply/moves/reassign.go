@@ -23,9 +23,12 @@ import (
 	"ballast/state"
 )
 
-// Reassign moves partitions to other brokers (KIP-455). Its parts: the meter follows the copies, the
-// window limits how many run at a time, throttles limit their rate, the pacer adapts that to
-// producers, the write guard keeps the partitions writable, and the space guard keeps disks from filling.
+// Reassign is the kind of step that moves partitions to other brokers (KIP-455). It has one task per
+// partition, and divides its work among several parts.
+//
+// The meter measures the copies. The window limits how many moves run at a time. The throttles limit their
+// rate, and the pacer adapts that rate to the producers. The write guard keeps the partitions writable,
+// and the space guard keeps disks from filling up.
 type Reassign struct {
 	step.Basic
 	session       *session.Session
@@ -36,9 +39,11 @@ type Reassign struct {
 	leaderChanges *step.LeaderBudget
 	rateFactors   <-chan float64
 
-	moves     []*move // in the order in which they start
-	byTask    map[*step.Task]*move
-	adopted   []*step.Task // moves that somebody else has started, and that were not reported yet
+	// moves is sorted in the order in which the moves should start. The meter keeps it that way.
+	moves  []*move
+	byTask map[*step.Task]*move
+	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
+	adopted   []*step.Task
 	meter     *meter
 	window    *window
 	throttles *throttles
@@ -50,21 +55,27 @@ type Reassign struct {
 
 var _ step.Copier = (*Reassign)(nil)
 
-// NewReassign returns the kind for one run. Each factor that it receives changes the throttle.
+// NewReassign returns the kind for one run. The throttle is multiplied by each factor that arrives on
+// rateFactors.
 func NewReassign(
 	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, leaders *step.LeaderBudget, rateFactors <-chan float64,
 ) *Reassign {
 	return &Reassign{session: s, job: job, health: h, disks: d, settings: temp, leaderChanges: leaders, rateFactors: rateFactors}
 }
 
-// move is a task of reassign.
+// move is a task of Reassign, with the progress of its copies.
 type move struct {
 	*step.Task
 	copyProgress
-	receivers    []state.BrokerID // brokers that get a replica
-	sources      []state.BrokerID // brokers that they can copy from
-	handsOver    bool             // its planned leader is still to be elected at the start of the copy
-	targetFailed bool             // a failed log dir of its receivers has been reported
+	// receivers lists the brokers that get a new replica.
+	receivers []state.BrokerID
+	// sources lists the brokers that had a replica before the move.
+	sources []state.BrokerID
+	// handsOver is true if the planned leader still has to be elected at the start of the move. See
+	// handover.go.
+	handsOver bool
+	// targetFailed is true once the run has reported that a receiver's log dir has failed.
+	targetFailed bool
 }
 
 func (*Reassign) Info() step.Info {
@@ -90,8 +101,9 @@ func (k *Reassign) Rights(s *plans.Step) []state.Right {
 	return rights
 }
 
-// Tasks also takes over the moves of earlier runs, which keep their temporary settings
-// until they end.
+// Tasks returns one task per planned move. It adds a task for each unfinished move of an earlier run that
+// the plan does not have, so that such a move keeps its temporary settings until it ends. Tasks also
+// creates the parts of Reassign, because they need the moves.
 func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	tasks := step.PartitionTasks(steps)
 	planned := map[state.TopicPartition][]state.BrokerID{}
@@ -136,6 +148,7 @@ func (k *Reassign) newMove(t *step.Task) *move {
 	return &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
 }
 
+// Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
 func (k *Reassign) Read([]*step.Task) error {
 	if rates := k.throttles.rates; k.meter.measure(rates != nil && rates.Gated()) && rates != nil {
 		rates.NoteCopied(k.meter.measured, k.meter.copied())
@@ -168,7 +181,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case p.InFlight() && t.Status == step.Submitted:
 		return step.Conflict("another tool is moving it to %v", p.Target())
 	case p.InFlight(), p.IsOn(t.Move.Before):
-		return step.NotStarted // the gate waits for the other move
+		return step.NotStarted // If another move is in progress, Gate waits for it.
 	case t.Status == step.Submitted:
 		return step.Conflict("%s", k.Info().WhyReverted)
 	case slices.Equal(t.Move.Before, t.Move.After):
@@ -177,7 +190,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
 }
 
-// Ended writes down which moves of ours are over, and reports the progress of both kinds of move.
+// Ended records in the journal how ballast's moves have ended. Since the loop calls it in every round, it
+// also refreshes the disk claims and reports the progress of both kinds of move.
 func (k *Reassign) Ended(tasks []*step.Task) error {
 	if partitions := step.PartitionsOf(k.adopted); len(partitions) > 0 {
 		k.adopted = nil
@@ -212,25 +226,26 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 	return k.session.RecordMoves(journal.KindLost, lost)
 }
 
-// Gate returns the first gate that keeps a move from starting.
+// Gate returns the blocker of the first gate that is closed for a move, or nil.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
-	if h := k.health.MoveGate(*t.Move); h != nil {
-		return h
+	if blocker := k.health.MoveGate(*t.Move); blocker != nil {
+		return blocker
 	}
 	return cmp.Or(k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
 }
 
-// spaceGate closes if a broker lacks the space for a move, and no move in flight can change that.
+// spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
+// change that broker's free space. Admit then holds the move back, without starting gate_timeout.
 func (k *Reassign) spaceGate(m *move) *event.Blocker {
-	if h := k.space.gate(m); h != nil && !k.window.changes(h.Broker) {
-		return h
+	if blocker := k.space.gate(m); blocker != nil && !k.window.changes(blocker.Broker) {
+		return blocker
 	}
 	return nil
 }
 
-// Admit returns the moves that fit into the window, and whose temporary settings are in
-// place. It asks for the settings of the others, which then start in a later round.
+// Admit returns the moves that fit into the window, and whose temporary settings are in place. For the
+// other moves that fit, it requests the settings, so that they can start in a later round.
 func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err := k.handOver(); err != nil {
 		return nil, err
@@ -238,7 +253,8 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
 	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && k.space.gate(m) == nil })
-	isNext := func(m *move) bool { return k.throttles.next[m] } // they keep their turn while their throttle is set
+	// Moves that were chosen in an earlier round, and are waiting for their throttle, go first.
+	isNext := func(m *move) bool { return k.throttles.next[m] }
 	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
 	chosen := k.window.choose(candidates)
 
@@ -274,8 +290,8 @@ func (k *Reassign) Temporary(wanted temporary.Wanted) {
 	k.writes.temporary(wanted, k.moves)
 }
 
-// CancelUnsafe cancels the moves that would fill a disk, or else those that are stuck. It
-// reports whether there were any.
+// CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
+// stuck. It reports whether it has tried to cancel any.
 func (k *Reassign) CancelUnsafe() (bool, error) {
 	reasons, err := k.space.check(k.throttles.ceiling())
 	if err != nil {
@@ -287,7 +303,9 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 	unsafe := lists.Filter(k.moves, func(m *move) bool { return reasons[m] != "" })
 	for _, m := range unsafe {
 		k.session.Warn("Cancelling the %s: %s", m.Task, reasons[m])
-		if k.space.producersNeed(m) { // a full disk would stop the producers of many partitions
+		// The move is cancelled even so, because a full disk would stop the producers of many more
+		// partitions.
+		if k.space.producersNeed(m) {
 			k.session.Warn("After the cancel, %s can refuse writes with acks=all. Start its brokers %v, or lower its min.insync.replicas",
 				m.Partition(), m.sources)
 		}
@@ -295,9 +313,9 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 	return true, k.cancel(unsafe, reasons)
 }
 
-// cancelStuck cancels the moves into a failed log dir. If on_failed_gate says so, it also cancels
-// those that make no progress. It keeps those that producers need, and reports whether it has
-// cancelled any.
+// cancelStuck cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
+// cancels those that have stalled. It keeps any move whose cancel would stop producers. It reports whether
+// it has tried to cancel any.
 func (k *Reassign) cancelStuck() (bool, error) {
 	var stuck []*move
 	reasons := map[*move]string{}
@@ -329,7 +347,7 @@ func (k *Reassign) cancelStuck() (bool, error) {
 	return len(stuck) > 0, k.cancel(stuck, reasons)
 }
 
-// cancel cancels moves of ballast's that are in flight, and fails their tasks.
+// cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
 func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
 	cancelled, refused, err := Cancel(k.session, lists.Map(moves, func(m *move) plans.Move {
 		return k.session.Recorded.Moves[m.Partition()]
@@ -356,8 +374,8 @@ func startedByBallast(s *session.Session, t *step.Task) bool {
 	return known && slices.Equal(m.After, t.Move.After)
 }
 
-// inFlight reports whether a move was submitted and is not known to have ended. After its
-// end, its task can still wait for replicas to be in sync.
+// inFlight reports whether a move was submitted and is not known to have ended. This differs from the
+// task's status, which stays Submitted after the move until the replicas are in sync.
 func (m *move) inFlight(v *session.View) bool {
 	return m.Status == step.Submitted && (v.MovesUnknown || !v.Partition(m.Partition()).IsOn(m.Move.After))
 }

@@ -19,19 +19,23 @@ import (
 	"ballast/state"
 )
 
-// spaceGuard keeps moves between brokers from filling a disk. It chooses the log dir of each
-// copy, starts a move only if it fits, and finds the moves in flight that no longer do.
+// spaceGuard keeps moves between brokers from filling a disk. It chooses the log dir of each copy, and
+// lets a move start only if it fits. It also finds the moves in progress that no longer fit, so that
+// Reassign can cancel them.
 type spaceGuard struct {
 	session *session.Session
 	job     *step.Job
 	health  *health.Health
 	disks   *disks.Disks
 
-	meter    *meter
-	chosen   map[disks.Replica]*disks.LogDir
-	inFlight map[disks.Replica]*move // the copies in flight; nil for those that the plan does not have
-	checked  time.Time               // the reading that was last checked
-	warned   map[*disks.LogDir]bool
+	meter *meter
+	// chosen has the log dir that each copy should go to.
+	chosen map[disks.Replica]*disks.LogDir
+	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
+	inFlight map[disks.Replica]*move
+	// checked is the time of the last reading that findUnsafe has seen.
+	checked time.Time
+	warned  map[*disks.LogDir]bool
 }
 
 func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
@@ -85,7 +89,7 @@ func (g *spaceGuard) destination(r disks.Replica) *disks.LogDir {
 	return cmp.Or(g.disks.Logs[r].Future, g.disks.Logs[r].Dir, g.chosen[r])
 }
 
-// sizeOf returns the last known size of a partition, or 0.
+// sizeOf returns the last known size of a partition in bytes, or 0 if it is unknown.
 func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	size, measured := g.meter.sizes[tp]
 	if p := g.job.Initial.Partition(tp); !measured && p != nil {
@@ -94,7 +98,8 @@ func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
 	return size
 }
 
-// targets returns a log dir for each receiver of a move, or why one may have no room.
+// targets returns a log dir for each receiver of a move. It returns a blocker instead if a receiver lacks
+// the space, or if its space is unknown.
 func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
 	var targets []*disks.LogDir
 	size, sized := g.meter.sizes[m.Partition()]
@@ -119,16 +124,17 @@ func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
 	return targets, nil
 }
 
-// plannedUnchecked reports whether no broker reports its log dirs, and the plan has warned that
-// it cannot check the space for a move. If the plan knew the size, its reviewer relies on the check.
+// plannedUnchecked reports whether a move can start without a check of disk space. That requires that no
+// broker reports its log dirs, and that the plan did not know the move's size either. Such a plan warns
+// that space is not checked. With any other plan, its reviewer relies on the check.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.disks.Assignment(m.Partition()).Bytes == nil
 }
 
-// gate returns why a move has no room now, or nil.
+// gate returns a blocker if a move does not fit now, and otherwise nil.
 func (g *spaceGuard) gate(m *move) *event.Blocker {
-	_, h := g.targets(m)
-	return h
+	_, blocker := g.targets(m)
+	return blocker
 }
 
 // reserve claims space for moves that are about to start, and assigns their log dirs. It
@@ -137,9 +143,9 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	var fitting []*move
 	var choices []state.AlterLogDir
 	for _, m := range moves {
-		targets, h := g.targets(m)
-		if h != nil {
-			continue // one before it has taken the room
+		targets, blocker := g.targets(m)
+		if blocker != nil {
+			continue // An earlier move in this list has taken the space.
 		}
 		fitting = append(fitting, m)
 		for _, dir := range targets {
@@ -156,9 +162,10 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	return lists.Filter(fitting, func(m *move) bool { return !failed[m.Partition()] }), err
 }
 
-// check looks at each new reading of the log dirs. It redirects copies that are in the wrong
-// one, and returns the moves that would fill a disk, with the reason. The rate is the throttle
-// in bytes per second, or 0.
+// findUnsafe returns ballast's moves that would fill a disk, each with the reason. It only warns of such
+// moves that another tool has started. It first redirects the copies that are in the wrong log dir. rate
+// is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there is a new
+// reading of the log dirs.
 func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil
@@ -172,13 +179,14 @@ func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
 	reasons := map[*move]string{}
 	for _, r := range ours {
 		why := g.whyCopyUnsafe(r, rate)
-		if why == "" || g.disks.Claims[r].Dir.Offline { // no cancel saves a failed disk
+		// A log dir that has already failed cannot be saved. cancelStuck handles its copies.
+		if why == "" || g.disks.Claims[r].Dir.Offline {
 			continue
 		}
 		m := g.inFlight[r]
 		reasons[m] = why
 		for _, id := range m.receivers {
-			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // the copies after it may fit now
+			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // With this space released, the remaining copies may fit.
 		}
 	}
 	for _, r := range lists.Filter(copies, func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }) {
@@ -201,8 +209,8 @@ func (g *spaceGuard) failedTarget(m *move) *disks.LogDir {
 	return nil
 }
 
-// cancelOrder returns the plan's copies in flight, in the order in which they make way for
-// the others. Those with the most left to copy come first, and those that producers need last.
+// cancelOrder returns the run's copies in progress, in the order in which to cancel them if space runs
+// out. Copies with the most bytes left come first. Copies that producers depend on come last.
 func (g *spaceGuard) cancelOrder() []disks.Replica {
 	copies := lists.Filter(slices.Collect(maps.Keys(g.inFlight)), func(r disks.Replica) bool {
 		return g.inFlight[r] != nil && g.disks.Claims[r] != nil
@@ -232,13 +240,13 @@ func (g *spaceGuard) producersNeed(m *move) bool {
 	return cancelStopsWrites(g.session.View, submitted, g.session.View.Partition(m.Partition()), g.health.MinISR[m.Topic])
 }
 
-// whyCopyUnsafe says why a copy cannot continue, or returns "".
+// whyCopyUnsafe returns the reason why a copy must be cancelled, or "" if it can continue.
 func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	c := g.disks.Claims[r]
 	if c == nil {
 		return ""
 	}
-	// During a correction, the copy also grows in the wrong log dir.
+	// While a copy is being redirected, it also keeps growing in the wrong log dir.
 	untilNextCheck := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*int64(2*sizesEvery/time.Second))
 	if wrong := g.disks.Logs[r].Dir; wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
 		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
@@ -246,8 +254,9 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	return g.disks.WhyUnsafe(c.Dir)
 }
 
-// redirect redirects copies that are not in their chosen log dir: a broker forgets the choice when
-// it restarts. The copy of an earlier run stays in its log dir, if it can.
+// redirect moves copies that are not in their chosen log dir to that log dir. This happens after a
+// restart, because a broker then forgets the choice. A copy that an earlier run has started stays where it
+// is, unless that log dir is closed or too full.
 func (g *spaceGuard) redirect(copies []disks.Replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {
@@ -263,6 +272,6 @@ func (g *spaceGuard) redirect(copies []disks.Replica) error {
 			choices = append(choices, chosen.Request(r.TopicPartition))
 		}
 	}
-	_, err := g.disks.AssignLogDirs(choices) // the next reading shows whether it worked
+	_, err := g.disks.AssignLogDirs(choices) // The next reading shows whether the brokers have followed.
 	return err
 }

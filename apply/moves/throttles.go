@@ -19,9 +19,9 @@ import (
 	"ballast/state"
 )
 
-// throttles asks for the throttles that package throttle chooses, and keeps each move from starting
-// before its own are in place. Every copy gets one, since a partition that is empty now can fill
-// at any time.
+// throttles manages the replication throttles of the moves between brokers. It requests the values that
+// package throttle computes, and keeps each move from starting until its throttle is in place. Even an
+// empty partition is throttled, because it can receive data at any time.
 type throttles struct {
 	session     *session.Session
 	job         *step.Job
@@ -29,14 +29,18 @@ type throttles struct {
 	rateFactors <-chan float64
 
 	moves []*move
-	rates *throttle.Rates // nil if the run has no throttle
+	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	next   map[*move]bool           // moves that start once their throttle shows
-	listed map[*move]*throttle.Copy // those that the last round has asked a throttle for
-	asked  map[temporary.Key]string // the values that it has asked for
+	// next has the moves that start as soon as their throttle is confirmed.
+	next map[*move]bool
+	// listed has the moves that the last round has put into the throttled replica lists.
+	listed map[*move]*throttle.Copy
+	// asked has the values that the last round has requested.
+	asked map[temporary.Key]string
 }
 
-// newThrottles takes over the throttles of the moves that earlier runs have started.
+// newThrottles returns the throttles for a run's moves. Moves that an earlier run has started keep that
+// run's rates at first, unless -throttle is given.
 func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, moves []*move) *throttles {
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves}
 	if job.Limits.BytesPerSecond == 0 {
@@ -47,20 +51,20 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 		id, isRate := key.Broker()
 		value := record.Latest()
 		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
-			value = key.OwnValue(b.Config) // the journal has only the first value of a steered rate
+			value = key.OwnValue(b.Config) // The journal has only the first value of a steered rate.
 		}
 		if isRate && value != nil && !job.ThrottleGiven {
 			earlier[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
 	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
-	t.rates.Inherit(earlier) // until this run starts a move
+	t.rates.Inherit(earlier) // These rates apply until this run starts a move of its own.
 	return t
 }
 
 func (t *throttles) bothSides() bool { return t.job.Limits.ThrottleSide == config.BothSides }
 
-// ceiling returns the throttle in bytes per second and broker, or 0 if there is none.
+// ceiling returns the throttle in bytes per second per broker, or 0 if there is none.
 func (t *throttles) ceiling() int64 {
 	if t.rates == nil {
 		return 0
@@ -68,7 +72,7 @@ func (t *throttles) ceiling() int64 {
 	return t.rates.Ceiling()
 }
 
-// followSignal changes the ceiling if a signal has asked for that.
+// followSignal multiplies the ceiling by a factor, if the user has sent a signal to change the speed.
 func (t *throttles) followSignal() {
 	select {
 	case factor := <-t.rateFactors:
@@ -94,12 +98,15 @@ func (t *throttles) applies(m *move) bool {
 	case p.IsMovingTo(m.Move.After):
 		return startedByBallast(t.session, m.Task)
 	case m.Status == step.Pending:
-		return !t.session.Stopping && !p.InFlight() // our list would slow the move that it waits for
+		// If another tool is moving the partition, ballast's list would slow down the very move that this
+		// one waits for.
+		return !t.session.Stopping && !p.InFlight()
 	}
 	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
 }
 
-// copyOf returns what a move still has to copy, or nil if its new replicas are in sync.
+// copyOf describes what a move still has to copy, for package throttle. It returns nil if all new replicas
+// are in sync.
 func (t *throttles) copyOf(m *move) *throttle.Copy {
 	p := t.session.View.Partition(m.Partition())
 	receivers := state.Without(m.receivers, p.ISR)
@@ -122,7 +129,8 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 	return c
 }
 
-// prepare notes the moves that are about to start. Those that wait for their throttle keep it.
+// prepare sets next to the chosen moves, and to the earlier chosen ones whose throttle is still late. Once
+// a move is chosen, the rates of earlier runs no longer apply.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
@@ -136,8 +144,8 @@ func (t *throttles) prepare(chosen []*move) {
 	}
 }
 
-// listCapacity returns the bytes that a list has left beside the entries of other tools. At
-// least half of it is ours.
+// listCapacity returns how many bytes of a throttled replica list ballast can use. The entries of other
+// tools reduce that, but by at most half of the maximum size.
 func (t *throttles) listCapacity(key temporary.Key) int {
 	used := 0
 	if topic := t.job.Initial.Topic(key.Of); topic != nil {
@@ -148,7 +156,8 @@ func (t *throttles) listCapacity(key temporary.Key) int {
 	return state.MaxConfigBytes - used
 }
 
-// settingsOf returns the settings of a listed move, each with the brokers that have to show it.
+// settingsOf returns the throttle settings that a listed move depends on, each with the brokers that must
+// confirm it. It returns none for a move that is not listed.
 func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerID] {
 	return func(yield func(temporary.Key, []state.BrokerID) bool) {
 		if t.listed[m] == nil {
@@ -167,7 +176,8 @@ func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerI
 	}
 }
 
-// inPlace reports whether all live brokers of a move have just confirmed its throttle.
+// inPlace reports whether a move can start as far as throttles are concerned. That is true if it needs
+// none, or if all of its live brokers have confirmed its throttle in this round.
 func (t *throttles) inPlace(m *move) bool {
 	if !t.applies(m) {
 		return true
@@ -182,16 +192,16 @@ func (t *throttles) inPlace(m *move) bool {
 
 const throttleGate = "throttle"
 
-// gate closes if the throttle of a move takes long to show.
-func (t *throttles) gate(m *move) (h *event.Blocker) {
+// gate closes if the brokers take unusually long to confirm the throttle of a move.
+func (t *throttles) gate(m *move) (blocker *event.Blocker) {
 	for key, brokers := range t.settingsOf(m) {
-		h = cmp.Or(h, t.settings.Gate(throttleGate, key, brokers...))
+		blocker = cmp.Or(blocker, t.settings.Gate(throttleGate, key, brokers...))
 	}
-	return h
+	return blocker
 }
 
-// temporary asks for the throttles of the copies in flight, and of those that start next. A broker
-// keeps its rate until its last copy has ended.
+// temporary adds the throttles of the copies in progress, and of those that start next, to wanted. A
+// broker keeps its rate until its last copy has ended.
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	for _, m := range t.moves {
@@ -199,7 +209,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven
 		switch applies := t.applies(m); {
 		case isInherited, applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
-			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // as the earlier run has set them
+			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // Keep the throttles that the earlier run has set.
 		case applies:
 			wanted.Keep(rateKeys(brokers)...)
 		}
@@ -221,17 +231,18 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	t.asked = values
 }
 
-// isOnItsWay reports whether a rate that was asked for does not show yet. It then stays while a move waits
-// for it, since a rate that changed in every round would never show.
+// isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
+// keep such a rate unchanged while a move waits for it. A rate that changed in every round would never be
+// confirmed.
 func (t *throttles) isOnItsWay(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
 	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
 }
 
-// isSteered reports whether a rate is another one than the configured throttle.
+// isSteered reports whether a rate differs from the configured throttle.
 func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatInt(t.ceiling(), 10) }
 
-// choose lists as many copies as the lists hold, first those in flight. It returns the lists
-// and the rates.
+// choose computes the throttled replica lists and the rates for this round, and returns their values. It
+// lists as many copies as fit into the lists, starting with those in progress, and notes them in t.listed.
 func (t *throttles) choose() map[temporary.Key]string {
 	t.listed = map[*move]*throttle.Copy{}
 	if t.rates == nil {

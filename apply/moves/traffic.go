@@ -6,15 +6,22 @@ import (
 	"ballast/state"
 )
 
-// writeMeter follows how fast producers write to a partition that is copied. Its windows start
-// short and grow, both at the start of the run and at the start of the copy.
+// writeMeter measures how fast producers write to a partition that is moved. The throttle must allow for
+// that rate, or the copy would never catch up. The rate is measured over windows between two readings of
+// the offsets. At the start of the run, and again at the start of the copy, the windows are short and then
+// grow.
 type writeMeter struct {
-	writeRate int64 // bytes per second; 0 until it is measured
+	// writeRate is in bytes per second. It is 0 until the first window has ended.
+	writeRate int64
 
-	log        state.LogReading
-	last       state.Rate // the rate in the last window
-	since      time.Time  // the first reading of the run, or of the copy
-	duringCopy bool       // the last reading was taken
+	// log is the last reading.
+	log state.LogReading
+	// last is the rate in the last window.
+	last state.Rate
+	// since is the time of the first reading of the run or, once it has started, of the copy.
+	since time.Time
+	// duringCopy is true if the last reading was taken during the copy.
+	duringCopy bool
 }
 
 // isDue reports whether it is time for the next reading.
@@ -26,9 +33,11 @@ func (w *writeMeter) isDue(now time.Time, copying bool) bool {
 	return w.since.IsZero() || copying != w.duringCopy || now.Sub(w.log.At) >= window
 }
 
-// addReading ends a window. Before the copy, the lower of two windows counts: a burst that is over
-// must not raise the throttle. During it the higher one does: offsets stand still for a while if a
-// follower fails, but the records still have to be copied.
+// addReading ends a window, and updates writeRate from the last two windows.
+//
+// Before the copy, the lower of their rates counts, so that a burst that is over does not raise the
+// throttle. During the copy, the higher one counts. Offsets can stand still for a while when a follower
+// fails, but the records that are written in that time still have to be copied.
 func (w *writeMeter) addReading(log state.LogReading, copying bool) {
 	if rate := state.WriteRate(w.log, log); rate.Known && !w.since.IsZero() {
 		w.writeRate = rate.BytesPerSecond

@@ -12,30 +12,31 @@ import (
 	"ballast/state"
 )
 
-// window decides which moves start beside those in flight. Package schedule has the rules,
-// which the plan's estimate uses, too.
+// window decides which moves can start in addition to those in progress. The rules are in package
+// schedule, so that the plan's estimate follows the same ones.
 type window struct {
 	session       *session.Session
 	job           *step.Job
 	leaderChanges *step.LeaderBudget
 
 	meter *meter
-	rates *throttle.Rates // nil without a throttle
+	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// Of the present round:
+	// refresh computes the remaining fields once per round. countedIn is the view that it has used.
 	countedIn *session.View
 	schedule  *schedule.Window
-	changing  map[int32]bool // brokers whose free space moves in flight will change
+	// changing marks the brokers, by index, whose free space the moves in progress will change.
+	changing map[int32]bool
 }
 
-// refresh counts the moves in flight, once per round.
+// refresh builds the schedule from the moves in progress, unless it has done so for the current view.
 func (w *window) refresh() {
 	if w.countedIn == w.session.View {
 		return
 	}
 	w.countedIn = w.session.View
 	w.changing = map[int32]bool{}
-	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // the space guard checks each log dir
+	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // Disk space is left to the space guard.
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), unlimited)
 	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
 	if w.rates != nil {
@@ -56,7 +57,7 @@ func (w *window) refresh() {
 	}
 }
 
-// changes reports whether moves in flight will change the free space of a broker.
+// willChangeSpace reports whether moves in progress will change the free space of a broker.
 func (w *window) changes(id state.BrokerID) bool {
 	w.refresh()
 	return w.changing[w.meter.indexOf[id]]
@@ -73,7 +74,8 @@ func (w *window) choose(candidates []*move) []*move {
 	s.Seconds = w.session.TimeLeft().Seconds()
 	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
-	// If nothing else is in the way, only the time limit keeps a move from starting.
+	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
+	// candidate was chosen.
 	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
 	outOfTime := s.Seconds > 0 && len(chosen) == 0 && nothingInTheWay
 	for _, m := range candidates {

@@ -16,16 +16,21 @@ import (
 	"ballast/state"
 )
 
-// writeGuard keeps a move from stopping the producers of its partition. It holds the min ISR
-// of the topics for which the plan says so (see plans.TemporaryMinISR). And right before any move,
-// it asks the leader for the min ISR that it really uses.
+// writeGuard keeps a move from stopping the producers of its partition. Kafka caps the min ISR at the
+// number of replicas, and a move raises that number before the new replicas are in sync. If that would
+// stop writes, the guard lowers the topic's min ISR during the copies, which is called a hold. See
+// plans.TemporaryMinISR.
+//
+// Right before a move starts, the guard also asks the leader for the min ISR that it really uses.
 type writeGuard struct {
 	session  *session.Session
 	job      *step.Job
 	settings *settings.Settings
 
-	holding map[string]bool          // topics whose hold has begun
-	unsafe  map[*move]*event.Blocker // moves whose leaders have answered with too high a value, or not at all
+	// holding marks the topics whose hold this run has requested.
+	holding map[string]bool
+	// unsafe has the moves whose leader has reported too high a min ISR, or has not answered.
+	unsafe map[*move]*event.Blocker
 }
 
 func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
@@ -38,9 +43,9 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 	return h != nil && (g.stopsWrites(m, h.Before) || g.prolongsOutage(m, h.Before))
 }
 
-// prolongsOutage reports whether a partition that refuses writes now would continue refusing them
-// during its move, even if its replicas came back. Such a move is a repair, so it starts
-// without the hold if that cannot be set.
+// prolongsOutage reports whether a partition that refuses writes now would keep refusing them throughout
+// its move, even if its old replicas came back. Such a move is a repair. So if the hold is blocked,
+// prolongsOutage returns false, and the move starts without it.
 func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
 	// Kafka caps the min ISR at the number of replicas, and a move raises that number at once.
 	losesCap := len(m.receivers) > 0 && len(m.sources) < minISR
@@ -67,14 +72,15 @@ func (g *writeGuard) gate(m *move) *event.Blocker {
 	return cmp.Or(g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...), g.unsafe[m])
 }
 
-// prepare begins the holds that some moves need.
+// prepare marks the holds that the chosen moves need. The method temporary then requests them.
 func (g *writeGuard) prepare(moves []*move) {
 	for _, m := range lists.Filter(moves, g.needsMinISRHold) {
 		g.holding[m.Topic] = true
 	}
 }
 
-// confirm returns the moves that their leaders confirm to be safe.
+// confirm returns the moves that can start: their hold is in place if they need one, and their leader
+// reports a min ISR with which writes continue.
 func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
 	moves = lists.Filter(moves, func(m *move) bool {
 		return !g.needsMinISRHold(m) || g.settings.InPlace(temporary.MinISRKey(m.Topic), g.heldValue(m.Topic), m.sources...)
@@ -86,12 +92,13 @@ func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
 	return lists.Filter(moves, func(m *move) bool { return g.unsafe[m] == nil }), nil
 }
 
-// refresh asks again about the moves that were unsafe.
+// refresh asks the leaders again about the pending moves that were unsafe.
 func (g *writeGuard) refresh() error {
 	maps.DeleteFunc(g.unsafe, func(m *move, _ *event.Blocker) bool { return m.Status != step.Pending })
 	return g.askLeaders(slices.Collect(maps.Keys(g.unsafe)))
 }
 
+// askLeaders reads the min ISR from the leader of each move's partition, and updates g.unsafe.
 func (g *writeGuard) askLeaders(moves []*move) error {
 	leaders := map[temporary.Key][]state.BrokerID{}
 	for _, m := range moves {
@@ -118,8 +125,8 @@ func (g *writeGuard) heldValue(topic string) string {
 	return strconv.Itoa(g.job.MinISRHolds[topic].Value)
 }
 
-// temporary asks for a hold while a move that needs it is still to start. Any hold stays,
-// also one of an earlier run, while the topic has a copy in flight.
+// temporary requests a topic's hold while a move that needs it has not started yet. While a move of the
+// topic is in progress, it keeps any existing hold, including one from an earlier run.
 func (g *writeGuard) temporary(wanted temporary.Wanted, moves []*move) {
 	for _, m := range moves {
 		key := temporary.MinISRKey(m.Topic)
@@ -128,7 +135,7 @@ func (g *writeGuard) temporary(wanted temporary.Wanted, moves []*move) {
 		case m.inFlight(g.session.View):
 			wanted.Keep(key)
 		case m.Status != step.Pending, g.session.Stopping, m.Blocked:
-		case m.Postponed && g.gate(m) == nil: // it waits for something else, possibly for long
+		case m.Postponed && g.gate(m) == nil: // The move waits for something else, possibly for a long time.
 		case (held || g.holding[m.Topic]) && g.needsMinISRHold(m):
 			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}
 		}

@@ -13,10 +13,11 @@ type Clock interface {
 	Sleep(ctx context.Context, d time.Duration) error
 }
 
-// WallClock is the real time.
+// WallClock is the Clock that uses real time.
 type WallClock struct{}
 
-// IsRealTime reports whether the session's time passes by itself, also during requests.
+// IsRealTime reports whether the session uses the wall clock. A simulated clock advances only in Sleep, so
+// requests take no time on it.
 func (s *Session) IsRealTime() bool {
 	_, isWallClock := s.Clock.(WallClock)
 	return isWallClock

@@ -8,12 +8,12 @@ import (
 	"ballast/state"
 )
 
-// ConfirmedByOthers returns the items whose topics have the same ISRs on two brokers as in
-// the view, or full ones. The others wait for a later round. Items without a topic always pass.
+// ConfirmedByOthers double-checks the session's view right before a write. It asks two brokers about the
+// items' topics, and returns the items for which neither contradicts the view's ISRs. The caller leaves
+// the other items for a later round. An item whose topic is not in the view always passes.
 //
-// It comes right before a write. Gates decide on the view, which is one broker's answer from
-// the start of the round. That broker can have lost its controller, and a slow request can
-// have passed since.
+// Gates decide on the view, which is a single broker's answer from the start of the round. That broker may
+// have lost contact with the controller, or the ISRs may have changed during a slow request.
 func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T {
 	topics := lists.Filter(lists.Map(items, topicOf), func(name string) bool { return s.View.Topic(name) != nil })
 	if len(topics) == 0 {
@@ -32,10 +32,12 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 	return lists.Filter(items, func(item T) bool { return !unconfirmed[topicOf(item)] })
 }
 
-// contradictsISRs reports whether an answer has an ISR that is neither full nor as in the view.
-// A larger one counts, too: gates do not protect a partition that seems to refuse writes already.
-// It also returns true if the two differ in the topic's id or in its number of partitions, since
-// gates have not seen a partition that the view lacks.
+// contradictsISRs reports whether a broker's answer about a topic contradicts the view. It does so if a
+// partition has an ISR that is neither full nor the same as in the view. That includes a larger ISR,
+// because gates do not protect a partition that seems to refuse writes already.
+//
+// A different topic id or number of partitions is also a contradiction, because the gates have not checked
+// partitions that the view lacks.
 func contradictsISRs(viewed, answer *state.Topic) bool {
 	if answer == nil || viewed.HasDifferentID(answer) || len(answer.Partitions) != len(viewed.Partitions) {
 		return true

@@ -7,14 +7,21 @@ import (
 	"ballast/apply/journal"
 )
 
-// Env is what every command works with.
+// Env has what every command of package apply needs from its caller.
 type Env struct {
 	Cluster Cluster
-	Journal *journal.Journal  // not locked yet; a command that writes locks it and leaves it locked
-	Clock   Clock             // nil: WallClock
-	Stop    <-chan struct{}   // closed at the first signal; nil: never
-	Events  func(event.Event) // nil: nobody listens. Never called concurrently
-	Holder  journal.Holder    // who runs, for the lock
+	// Journal does not have to be locked yet. A command that writes takes the lock, and leaves it to the
+	// caller to release it.
+	Journal *journal.Journal
+	// Clock defaults to WallClock.
+	Clock Clock
+	// Stop is closed to ask the command to stop, as the first Ctrl-C does. It can be nil.
+	Stop <-chan struct{}
+	// Events receives the command's events, and is never called concurrently. It can be nil.
+	Events func(event.Event)
+	// Holder identifies this run to others while it holds the lock.
+	Holder journal.Holder
 
-	LockTimeout time.Duration // how long to wait for another run's lock
+	// LockTimeout is how long to wait if another run holds the lock.
+	LockTimeout time.Duration
 }

@@ -11,31 +11,41 @@ import (
 // of the whole cluster, so that gates never decide on old data. Rounds on a large cluster are
 // therefore further apart.
 type Poller struct {
-	Interval        time.Duration // the least mean time between two rounds
-	Cost            time.Duration // how long the last read of the metadata took
-	budgetUsedUntil time.Time     // until when the past rounds have used up the budget
+	// Interval is the minimum average time between two rounds. It grows with the number of partitions.
+	Interval time.Duration
+	// Cost is how long the last read of the metadata took.
+	Cost time.Duration
+	// budgetUsedUntil is the time up to which past rounds have used the budget of one round per Interval.
+	budgetUsedUntil time.Time
 
-	// Of a rehearsal:
-	foresee  func() time.Duration // see Options.Foresee
-	skip     time.Duration        // how long it can wait as soon as nothing happens
-	idleWait time.Duration        // the longest wait, if that is above the interval
+	// The remaining fields are set only in a rehearsal, which skips rounds to run quickly. For foresee,
+	// see apply.Options.Foresee.
+	foresee func() time.Duration
+	// skip is how far the rehearsal can jump ahead even right after a change.
+	skip time.Duration
+	// idleWait is the longest jump. It is short enough for a stalled copy to be noticed in time.
+	idleWait time.Duration
 }
 
 const (
+	// ShortestWait and LongestWait are the usual bounds of the time between two reads of the cluster.
 	ShortestWait = 50 * time.Millisecond
 	LongestWait  = time.Second
 
 	// partitionsPerSecond limits the metadata that a run reads to about 1 MB per second.
 	partitionsPerSecond = 25_000
-	// burstRounds can follow each other at once, so a small change is quick on any cluster.
+	// burstRounds is how many rounds can follow each other without waiting for Interval. It keeps a small
+	// change quick on a large cluster.
 	burstRounds = 6
-	// partitionsPerRehearsal limits the metadata that a whole rehearsal reads.
+	// partitionsPerRehearsal limits the total number of partitions that all rounds of a rehearsal read.
 	partitionsPerRehearsal = 3_000_000
-	// skipsPerRehearsal divides the estimate into waits that are too short to change the result.
+	// skipsPerRehearsal is the number of skips into which the plan's estimated duration is divided. Each
+	// skip is then too short to change the result of the rehearsal.
 	skipsPerRehearsal = 500
 )
 
-// NewPoller returns the poller for a plan on a cluster of the view's size.
+// NewPoller returns the poller for a plan, on a cluster of the view's size. foresee is nil unless the run
+// is a rehearsal.
 func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	partitions := 0
 	for i := range v.Topics {
@@ -51,26 +61,27 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	return poll
 }
 
-// Next returns the time until the next round. It grows with the time since the last change.
+// Next returns how long to wait before the next round. changed is when something last happened in the run.
+// The longer ago that is, the longer the wait.
 func (p *Poller) Next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
-	// The wait has a ceiling, which is higher if reads are slow, and in a quiet rehearsal.
+	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
 	longest := max(LongestWait, 5*p.Cost, min(quiet/50, p.idleWait))
 	wait := min(ShortestWait+quiet/2, longest)
 	if p.foresee != nil && quiet > 0 {
-		// On average, a real run sees a change half a wait after it.
+		// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
 		if next := p.foresee(); next > 0 {
 			wait = max(wait, min(next+LongestWait/2, max(p.skip, quiet), p.idleWait))
 		}
 	}
 
-	// A token bucket: each round costs one interval, and burstRounds can be saved up.
+	// This is a token bucket. Each round costs one Interval, and up to burstRounds can be saved up.
 	p.budgetUsedUntil = Latest(p.budgetUsedUntil, now.Add(-burstRounds*p.Interval)).Add(p.Interval)
 	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
-// Every returns the time between two reads that are due every so many rounds on a large
-// cluster, and after a fixed time on a small one.
+// Every scales a period or a timeout to the size of the cluster. It returns least, or the time that the
+// given number of rounds takes if that is longer.
 func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
 	return max(least, time.Duration(rounds)*p.Interval)
 }

@@ -21,10 +21,11 @@ import (
 	"ballast/state"
 )
 
-// This file reads the cluster. A read gives a value, "not there" or "unknown".
+// This file reads the cluster. Every read distinguishes three results: a value, a confirmed absence, and
+// unknown. A read that fails never counts as an absence.
 
-// Observe reads brokers and all partitions, with the moves in flight, into s.view. It retries
-// until the timeout has passed; with 0, it tries once.
+// Observe reads the brokers, all partitions and the moves in progress, and replaces s.View with them. It
+// retries until the timeout has passed. With a timeout of 0, it tries once.
 func (s *Session) Observe(timeout time.Duration) error {
 	var meta *state.Snapshot
 	err := s.RetryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
@@ -44,8 +45,9 @@ func (s *Session) Observe(timeout time.Duration) error {
 	return s.confirmDeletions(previous)
 }
 
-// confirmDeletions asks other brokers about topics that have left the metadata. If they do
-// not confirm that, the view keeps the topic as it was, marked as unconfirmed.
+// confirmDeletions checks whether the topics that have disappeared from the metadata were really deleted.
+// It asks brokers for a config of each topic, which fails for an unknown topic. Without that confirmation,
+// the topic stays in the view as it was, and is marked as unconfirmed.
 func (s *Session) confirmDeletions(previous *View) error {
 	missing := lists.Filter(previous.Topics, func(t state.Topic) bool { return s.View.Topic(t.Name) == nil })
 	if len(missing) == 0 {
@@ -65,8 +67,9 @@ func (s *Session) confirmDeletions(previous *View) error {
 // MeasureTimeout is how long apply tries to read the size of a topic.
 const MeasureTimeout = 20 * time.Second
 
-// SnapshotOf reads the whole cluster. It tries for a while to get the configs and sizes of
-// the named topics, and then returns what it has.
+// SnapshotOf reads the whole cluster. It retries for up to MeasureTimeout until the snapshot has the
+// configs and sizes of the named topics. After that, it returns the last snapshot even if they are
+// missing.
 func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 	var last *state.Snapshot
 	err := s.RetryRead("the cluster", MeasureTimeout, func(ctx context.Context) (err error) {
@@ -89,16 +92,17 @@ func (s *Session) SnapshotOf(topics []string) (*state.Snapshot, error) {
 	return nil, err
 }
 
-// Reading is a config as some brokers show it. It is known if all that answer agree.
+// Reading is the value of one config, combined from the answers of several brokers. It is Known if at
+// least one broker has answered, and all answers agree on the resource's own value.
 type Reading struct {
 	temporary.Observed
-	Brokers []state.BrokerID // the brokers that have answered
+	Brokers []state.BrokerID // These brokers have answered.
 }
 
 // Number returns the effective value as a whole number, or 0 if it is unknown.
 func (r Reading) Number() int { return topicconfig.IntValue(r.Effective.Value) }
 
-// add adds the answer of a broker.
+// add returns the reading with one more broker's answer. A failed read leaves it unchanged.
 func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]state.ConfigValue, err error) Reading {
 	deleted := errors.Is(err, kerr.UnknownTopicOrPartition)
 	if err != nil && !deleted {
@@ -111,15 +115,16 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 	case !r.Known, r.Deleted != deleted, !state.SameOverride(r.Own, seen.Own):
 		r.Observed = temporary.Observed{}
 	case topicconfig.IntValue(seen.Effective.Value) > r.Number():
-		r.Effective = seen.Effective // brokers can have different defaults; the strictest min ISR counts
+		// Brokers can have different defaults. For the min ISR, the highest one is the safe choice.
+		r.Effective = seen.Effective
 	}
 	r.Brokers = append(r.Brokers, from)
 	return r
 }
 
-// ReadConfigs reads configs once, and returns a reading for every key. A broker's config
-// comes from that broker. A topic's comes from the live brokers that ask has for its key, or
-// else from a few others. The error is only set if the run has to stop.
+// ReadConfigs reads configs without retrying, and returns a Reading for every key. A broker's config is
+// read from that broker. A topic's config is read from the live brokers in ask[key], or from SomeBrokers
+// if there are none. A failed read gives an unknown Reading. The error is set only if the run must stop.
 func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) (map[temporary.Key]Reading, error) {
 	readings := map[temporary.Key]Reading{}
 	if len(keys) == 0 {
@@ -139,7 +144,7 @@ func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]stat
 			configs, errs := s.Cluster.ConfigsFrom(s.ReadCtx, id, resources, names)
 			mu.Lock()
 			defer mu.Unlock()
-			i := 0 // keys and resources have the same order
+			i := 0 // The keys and the resources are in the same order.
 			for _, key := range keys {
 				if resources[i] != key.Resource() {
 					i++
@@ -173,12 +178,13 @@ func (s *Session) keysByBroker(keys []temporary.Key, ask map[temporary.Key][]sta
 }
 
 const (
+	// ParallelReads is how many brokers are asked at the same time.
 	ParallelReads  = 32
 	brokersPerRead = 2
 )
 
-// SomeBrokers returns a few live brokers, and others after each read. So one broker that
-// lags can neither mislead a run nor hold it up.
+// SomeBrokers returns up to two live brokers, chosen anew after each call of ReadConfigs. So a single
+// broker that lags can neither mislead a run nor block it for long.
 func (s *Session) SomeBrokers() []state.BrokerID {
 	live := s.View.LiveBrokers()
 	random := rand.New(rand.NewPCG(s.configReads, 0))
@@ -189,8 +195,8 @@ func (s *Session) SomeBrokers() []state.BrokerID {
 // RepeatEvery is the time between two messages about the same problem.
 const RepeatEvery = 30 * time.Second
 
-// RetryRead asks the cluster until it answers or the timeout has passed. An error that
-// another try cannot change is returned at once.
+// RetryRead calls ask until it succeeds or the timeout has passed. It gives up at once if Kafka answers
+// with a permanent error. what names the data for messages, such as "the cluster's metadata".
 func (s *Session) RetryRead(what string, timeout time.Duration, ask func(ctx context.Context) error) error {
 	began := s.Clock.Now()
 	var reported time.Time

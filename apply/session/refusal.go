@@ -5,12 +5,13 @@ import (
 	"strings"
 )
 
-// Refusal is the error of a command that has written nothing. Its exit status is 1.
+// Refusal is the error of a command that refuses to start, and has written nothing. The command exits with
+// status 1.
 type Refusal struct {
-	Code    string   // stable, e.g. "stale_plan", "locked", "other_cluster"
-	Summary string   // one line, what is wrong
-	Items   []string // one line each, what exactly
-	Next    string   // what to do, or to type
+	Code    string   // It is stable for scripts, such as "stale_plan" or "locked".
+	Summary string   // It says in one line what is wrong.
+	Items   []string // Each item is one line of detail.
+	Next    string   // It says what the user can do next.
 }
 
 func (r *Refusal) Error() string {
@@ -25,7 +26,7 @@ func (r *Refusal) Error() string {
 	return b.String()
 }
 
-// RefuseIfAny returns a *Refusal with some items, or nil if there are none.
+// RefuseIfAny returns a *Refusal that lists the items, or nil if there are no items.
 func RefuseIfAny(items []string, code, summary, next string) error {
 	if len(items) == 0 {
 		return nil

@@ -18,31 +18,44 @@ import (
 	"ballast/state"
 )
 
-// Session is one command at work. It reads the cluster, and writes to it and to the journal.
+// Session is the state of one running command. All of the command's writes to the cluster and to the
+// journal go through it.
+//
+// A command stops in two stages. After the first signal, it starts nothing new, but a write in progress
+// gets writeGrace to finish. The second signal stops it at once.
 type Session struct {
 	Env
-	Recorded    *journal.State // empty before Lock; from then on, the journal keeps it up to date
-	View        *View          // the cluster as it was last read
-	Began       time.Time
-	MaxDuration time.Duration // 0: no limit
-	JournalLost bool          // the journal or its lock is lost, so nothing more may be written
-	Wrote       bool          // a write to the cluster was sent
-	configReads uint64        // so far; the seed of SomeBrokers
+	// Recorded is the journal's state. It is empty before Lock, and always up to date afterwards.
+	Recorded *journal.State
+	// View is the cluster as it was last read.
+	View  *View
+	Began time.Time
+	// MaxDuration is the time after Began at which the command must stop. 0 means no limit.
+	MaxDuration time.Duration
+	// JournalLost is true once the journal has failed or its lock is lost. Nothing more may be written.
+	JournalLost bool
+	// Wrote is true once a write was sent to the cluster.
+	Wrote bool
+	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
+	configReads uint64
 
-	Poll     *Poller // how often to read; nil until a run begins
-	Stopping bool    // no task starts any more
+	// Poll decides how often to read the cluster. It is nil until a run begins.
+	Poll *Poller
+	// Stopping is true once the run is ending, and starts no more tasks.
+	Stopping bool
 
-	Ctx       context.Context // ends with the second signal: stop at once
-	ReadCtx   context.Context // ends with the first: start nothing more
-	writeCtx  context.Context // ends writeGrace after ReadCtx
-	interrupt func()          // ends ReadCtx
-	End       func()          // releases the contexts
+	Ctx       context.Context // It ends with the second signal.
+	ReadCtx   context.Context // It ends with the first signal.
+	writeCtx  context.Context // It ends writeGrace after ReadCtx.
+	interrupt func()          // It ends ReadCtx.
+	End       func()          // It releases the contexts.
 }
 
 // writeGrace is how long a write can continue after the first signal.
 const writeGrace = 5 * time.Second
 
-// New begins a session. The end of ctx is the second signal. Call End afterwards.
+// New starts a session. Closing e.Stop is the first signal, and the end of ctx is the second. Call End
+// when the command is over.
 func New(ctx context.Context, e Env) *Session {
 	if e.Clock == nil {
 		e.Clock = WallClock{}
@@ -58,7 +71,7 @@ func New(ctx context.Context, e Env) *Session {
 	})
 	go func() {
 		select {
-		case <-e.Stop: // never if it is nil
+		case <-e.Stop: // A nil channel is never ready.
 			interrupt()
 		case <-reads.Done():
 		}
@@ -75,7 +88,7 @@ func New(ctx context.Context, e Env) *Session {
 	}
 }
 
-// lockPoll is how often a lock that another run holds is tried again.
+// lockPoll is the time between two tries to take a lock that another run holds.
 const lockPoll = time.Second
 
 // Lock takes the journal's lock, and reads what earlier runs have left.
@@ -88,7 +101,8 @@ func (s *Session) Lock() error {
 	return err
 }
 
-// waitForLock tries the lock until LockTimeout has passed. It names each holder once.
+// waitForLock tries to take the lock until LockTimeout has passed. It warns once about each holder that it
+// waits for.
 func (s *Session) waitForLock() error {
 	var reported journal.Holder
 	for {
@@ -104,11 +118,11 @@ func (s *Session) waitForLock() error {
 			reported = held.Holder
 			s.Warn("Waiting for the lock of %s, held by %s", s.Journal.Name(), held.Holder)
 		}
-		_ = s.Sleep(lockPoll) // the next try sees a stop
+		_ = s.Sleep(lockPoll) // The next iteration notices if the run must stop.
 	}
 }
 
-// lockRefusal says who holds the lock, and what to do.
+// lockRefusal returns a refusal that says who holds the lock, and what the user can do.
 func (s *Session) lockRefusal(held *journal.LockedError) error {
 	wait := "Wait for it with -lock-timeout 10m"
 	if held.Expires > 0 {
@@ -123,7 +137,7 @@ func (s *Session) lockRefusal(held *journal.LockedError) error {
 	}
 }
 
-// Emit reports an event, with the present time.
+// Emit sends an event to Env.Events, with the current time.
 func (s *Session) Emit(e event.Event) {
 	e.At = s.Clock.Now()
 	s.Events(e)
@@ -145,7 +159,7 @@ func (s *Session) StopReason() error {
 		return fmt.Errorf("-max-duration %s is over", s.MaxDuration)
 	}
 	select {
-	case <-s.Stop: // the goroutine of New may not have run yet
+	case <-s.Stop: // The goroutine in New may not have noticed the signal yet.
 		s.interrupt()
 	default:
 	}
@@ -163,8 +177,8 @@ func (s *Session) TimeLeft() time.Duration {
 	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond)
 }
 
-// LimitTo runs work until a time after the session's start; 0 means no limit. In real time, the
-// limit also ends requests that hang.
+// LimitTo calls work with a time limit, which counts from s.Began. A limit of 0 means none. Once it has
+// passed, StopReason returns an error. With the wall clock, the limit also interrupts requests that hang.
 func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	s.MaxDuration = maxDuration
 	defer func() { s.MaxDuration = 0 }()
@@ -174,7 +188,8 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	return work()
 }
 
-// AllowCleanUp lets an interrupted session read and write for a few seconds more.
+// AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
+// its temporary settings. Call done afterwards.
 func (s *Session) AllowCleanUp() (done func()) {
 	if s.ReadCtx.Err() == nil {
 		return func() {}
@@ -185,13 +200,13 @@ func (s *Session) AllowCleanUp() (done func()) {
 	return cancel
 }
 
-// Sleep waits on the session's clock, or until it has to stop.
+// Sleep waits for d on the session's clock, or until the run must stop. It returns StopReason.
 func (s *Session) Sleep(d time.Duration) error {
 	_ = s.Clock.Sleep(s.ReadCtx, min(d, cmp.Or(s.TimeLeft(), d)))
 	return s.StopReason()
 }
 
-// RecordMoves writes a record about some moves, if there are any.
+// RecordMoves writes a record of the given kind about some moves. It writes nothing if there are none.
 func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -199,7 +214,7 @@ func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	return s.Record(journal.Record{Kind: kind, Moves: moves})
 }
 
-// Record writes a record to the journal.
+// Record writes a record to the journal. If that fails, it sets JournalLost.
 func (s *Session) Record(r journal.Record) error {
 	if err := s.append(r); err != nil {
 		s.JournalLost = true
@@ -222,9 +237,11 @@ func (s *Session) append(r journal.Record) error {
 	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
 }
 
-// Write sends one write to the cluster between its two records, and returns what
-// became of each of its n items. The second result means that nothing more may be
-// written.
+// Write sends a write with n items to the cluster, by calling send. It checks the lock and records w
+// before that, and records the answer afterwards.
+//
+// The first result has one error per item, which OutcomeOf classifies. The second result is set if the run
+// must stop writing, because it lost the journal or was interrupted.
 func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	if err := s.checkLock(); err != nil {
 		return nil, err
@@ -240,7 +257,8 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
 }
 
-// WriteUnrecorded is like Write, but adds no records. It is for a write that earlier records cover.
+// WriteUnrecorded is like Write, but adds no records to the journal. Use it only if earlier records
+// already tell a later run how to undo the write.
 func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	if err := s.checkLock(); err != nil {
 		return nil, err
@@ -248,7 +266,8 @@ func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error
 	return s.send(n, send)
 }
 
-// checkLock comes right before each write, since a lock alone keeps nobody from writing.
+// checkLock returns an error if the lock is lost. It runs right before each write, because Kafka would
+// also accept the write from a run that no longer holds the lock.
 func (s *Session) checkLock() error {
 	done := s.reportIfSlow("the lock of " + s.Journal.Name())
 	err := s.Journal.Held(s.writeCtx)
@@ -269,9 +288,10 @@ func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) (
 	done()
 	if failed != nil {
 		if s.Ctx.Err() != nil {
-			return nil, errInterrupted // the next run reads what became of it
+			return nil, errInterrupted // The next run finds out whether the write was carried out.
 		}
-		// A write can take several requests. Those that succeeded must not count as refused.
+		// A write can consist of several requests. If only some of them were refused, keep the results of
+		// the items, so that those that succeeded do not count as refused.
 		isPartial := OutcomeOf(failed) != Unanswered && len(errs) == n && errors.Join(errs...) != nil
 		if !isPartial {
 			errs = slices.Repeat([]error{failed}, n)
@@ -298,20 +318,21 @@ func answerTo(seq int64, errs []error) *journal.Answer {
 // Outcome is what became of one item of a write.
 type Outcome int
 
+// The outcomes of an item.
 const (
 	Accepted   Outcome = iota
-	Retriable          // not carried out; the same request may succeed later
-	Rejected           // not carried out, and never will be
-	Unanswered         // no answer: it may have been carried out
+	Retriable          // It was not carried out, but the same request may succeed later.
+	Rejected           // It was not carried out, and a retry would not help.
+	Unanswered         // There was no answer, so it may have been carried out.
 )
 
-// transientErrors are the refusals that a later request may not get again.
+// transientErrors are the errors of Kafka that usually go away if the request is repeated.
 var transientErrors = []error{
 	kerr.NotController, kerr.ThrottlingQuotaExceeded, kerr.LeaderNotAvailable, kerr.NotLeaderForPartition,
 	kerr.BrokerNotAvailable, kerr.NetworkException, kerr.CoordinatorLoadInProgress,
 }
 
-// OutcomeOf returns what the error of one item of a write means.
+// OutcomeOf classifies the error of one item of a write.
 func OutcomeOf(err error) Outcome {
 	var answer *state.Error
 	switch {

@@ -7,11 +7,12 @@ import (
 	"ballast/internal/phrase"
 )
 
-// slowAfter is how long a request can take before the run says that it waits.
+// slowAfter is how long a request can take before the run warns that it is waiting.
 const slowAfter = 10 * time.Second
 
-// reportIfSlow says what the session waits for, if that takes long: a broker that hangs answers
-// nothing until a timeout. Call done right after the request; no event may be sent in between.
+// reportIfSlow starts to watch a request, and warns repeatedly if it takes long. Without that, the run
+// would be silent until a hanging broker times out. Call done right after the request. The warnings come
+// from another goroutine, so the caller must not emit events before it has called done.
 func (s *Session) reportIfSlow(what string) (done func()) {
 	if !s.IsRealTime() {
 		return func() {}

@@ -12,23 +12,30 @@ import (
 	"ballast/state"
 )
 
-// MetadataGracePeriod is how long the effect of a request can take to show. Metadata was
-// seen to lag by a second and a half.
+// MetadataGracePeriod is how long a run waits for the effect of a request to become visible. It leaves a
+// wide margin: the longest lag of metadata that was measured is 1.5 seconds.
 const MetadataGracePeriod = 10 * time.Second
 
-// View is the cluster at one moment.
+// View is the cluster as one round of a run has read it. Usually it has only metadata, and no configs or
+// sizes.
 type View struct {
 	*state.Snapshot
-	At           time.Time
-	Alive        map[state.BrokerID]bool
-	MovesUnknown bool            // the controller did not list the moves in flight
-	Unconfirmed  map[string]bool // topics that are shown as they were, because the metadata lacks them
+	// At is when the view was read.
+	At    time.Time
+	Alive map[state.BrokerID]bool
+	// MovesUnknown is true if the controller did not list the moves in progress.
+	MovesUnknown bool
+	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
+	// confirmed. The view shows them as they were last seen.
+	Unconfirmed map[string]bool
 
-	endingSince   map[state.TopicPartition]time.Time // see markEndingMoves
-	BrokerConfigs map[temporary.Key]Reading          // those that were read in this round
+	// endingSince is when markEndingMoves first corrected each partition.
+	endingSince map[state.TopicPartition]time.Time
+	// BrokerConfigs caches the broker configs that were read in this round.
+	BrokerConfigs map[temporary.Key]Reading
 }
 
-// NewView returns the view of a snapshot that was read at a time.
+// NewView returns the view of a snapshot. at is when the snapshot was read.
 func NewView(snap *state.Snapshot, at time.Time) *View {
 	v := &View{
 		Snapshot:      snap,
@@ -45,9 +52,10 @@ func NewView(snap *state.Snapshot, at time.Time) *View {
 	return v
 }
 
-// markEndingMoves shows copies as in flight that the controller has just ended, while the
-// metadata still shows them before their end. Otherwise their new replicas would look like
-// replicas that have fallen behind.
+// markEndingMoves corrects the view for moves that have just ended. The controller no longer lists such a
+// move, but a broker's metadata can still show the state before its end. The new replicas would then look
+// like ordinary replicas that are out of sync. So the move is shown as in progress, for at most
+// MetadataGracePeriod.
 func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]plans.Move) {
 	moves := maps.Clone(ours)
 	for tp, p := range previous.Partitions {
@@ -64,7 +72,7 @@ func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]pla
 			continue
 		}
 		if len(removed) == 0 && len(state.Without(added, p.ISR)) == 0 {
-			continue // the end shows
+			continue // The metadata already shows the end of the move.
 		}
 		v.endingSince[tp] = cmp.Or(previous.endingSince[tp], v.At)
 		if v.At.Sub(v.endingSince[tp]) < MetadataGracePeriod {
@@ -102,8 +110,8 @@ func (v *View) PartitionsOn(b state.BrokerID) (out []state.TopicPartition) {
 	return out
 }
 
-// CatchingUp returns the replicas out of sync that can get back in sync by themselves: on live
-// brokers, and not on a failed log dir.
+// CatchingUp returns the replicas of a partition that are out of sync, but can recover by themselves.
+// Their brokers are alive, and their log dirs have not failed.
 func (v *View) CatchingUp(p *state.Partition) []state.BrokerID {
 	return v.Online(p, p.OutOfSync())
 }
@@ -113,7 +121,7 @@ func (v *View) Live(brokers []state.BrokerID) []state.BrokerID {
 	return lists.Filter(brokers, func(id state.BrokerID) bool { return v.Alive[id] })
 }
 
-// Online returns the live brokers of a list, without those whose replica is in a failed log dir.
+// Online returns the brokers of a list that are alive, and whose replica of p is not in a failed log dir.
 func (v *View) Online(p *state.Partition, brokers []state.BrokerID) []state.BrokerID {
 	return state.Without(v.Live(brokers), p.Offline)
 }

@@ -1,4 +1,6 @@
-// Package settings writes the temporary settings that tasks need, reads them back, and restores
-// them. Package temporary decides what to do with each value, and package moves which values
-// are needed. Read settings.go, then restore.go.
+// Package settings manages the temporary settings of a run: throttles, and a min.insync.replicas that is
+// lowered during copies. It writes them, reads them back, and restores the earlier values.
+//
+// Package moves says which settings are needed. Package temporary decides, without I/O, what to do with
+// each of them. Read settings.go first, then restore.go.
 package settings

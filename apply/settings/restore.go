@@ -15,10 +15,11 @@ import (
 	"ballast/state"
 )
 
-// This file restores temporary settings. A record leaves the journal only when brokers show
-// that nothing of ours is left.
+// This file restores the earlier values of temporary settings. The journal keeps the record of a setting
+// until brokers show that ballast's value is gone, so an interrupted restore is finished by a later run.
 
-// PriorValue returns the value that a setting had before, for Alter.
+// PriorValue returns the value that a setting had before ballast changed it. Pass it to Alter to restore
+// that value.
 func PriorValue(record temporary.Setting) *string { return record.Prior }
 
 // KeysOf returns the keys of some records.
@@ -28,7 +29,7 @@ func KeysOf(records []temporary.Setting) []temporary.Key {
 
 func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
 
-// topicOfMinISR returns the topic of a held min ISR, and "" for a throttle.
+// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle.
 func topicOfMinISR(record temporary.Setting) string {
 	if record.IsMinISR() {
 		return record.Of
@@ -36,8 +37,9 @@ func topicOfMinISR(record temporary.Setting) string {
 	return ""
 }
 
-// Unused returns the records that no task needs. It leaves out those of brokers that are
-// down: they take no config, and keep their throttle until a later run finds them back.
+// Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
+// throttles of brokers that are down, and reports each such broker once. A later run removes those
+// throttles after the broker has returned.
 func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
 		if _, needed := wanted[record.Key]; needed || s.KeepAll {
@@ -55,12 +57,13 @@ func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 	})
 }
 
+// reachable reports whether a setting belongs to a topic or to a live broker.
 func (s *Settings) reachable(record temporary.Setting) bool {
 	id, ofBroker := record.Broker()
 	return !ofBroker || s.session.View.Alive[id]
 }
 
-// Remaining returns the settings that stay on topics and on live brokers.
+// Remaining returns the temporary settings that are still set on topics and on live brokers.
 func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMinISR) {
 	records := lists.Filter(s.session.Recorded.SortedSettings(), s.reachable)
 	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
@@ -73,8 +76,8 @@ func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMi
 	return changesOf(lists.Filter(records, isThrottle), temporary.Setting.Latest), holds
 }
 
-// ReleaseAll restores all settings but the wanted ones, and waits until that shows. Those
-// that cannot be restored in time stay in the journal.
+// ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that. A
+// setting that is not restored within restoreTimeout stays in the journal. That is not an error.
 func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	began := s.session.Clock.Now()
 	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
@@ -88,7 +91,9 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 		if err := s.session.Sleep(wait); err != nil {
 			return err
 		}
-		if wait == session.LongestWait || len(s.skipped) > 0 { // a broker can have died or returned, or a replica caught up
+		// Refresh the view during a longer wait. A broker may have died or returned, or a replica that
+		// blocks the restore of a min ISR may have caught up.
+		if wait == session.LongestWait || len(s.skipped) > 0 {
 			if err := s.session.Observe(restoreTimeout); err != nil {
 				return err
 			}
@@ -96,9 +101,9 @@ func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
 	}
 }
 
-// markReturnedBrokers corrects the view if it shows a broker with a throttle as down, although
-// it is back. The view can come from a broker that has lost its controller. So can any other
-// metadata, which is why the broker itself has to answer, too.
+// markReturnedBrokers checks the brokers that have a throttle and that the view shows as down. The view
+// may be stale, because it can come from a broker that has lost contact with the controller. Other
+// metadata can be stale too, so a broker is marked as alive only if it also answers a request itself.
 func (s *Settings) markReturnedBrokers() {
 	down := map[state.BrokerID]temporary.Key{}
 	for key, record := range s.session.Recorded.Settings {
@@ -119,7 +124,9 @@ func (s *Settings) markReturnedBrokers() {
 	}
 }
 
-// release takes records one step towards their prior values.
+// release does the next step of restoring some settings. It reads their current values, and writes the
+// earlier value where ballast's is still set. It drops the records of settings that are restored, or that
+// somebody else has changed.
 func (s *Settings) release(records []temporary.Setting) error {
 	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
 	if err != nil {
@@ -129,8 +136,8 @@ func (s *Settings) release(records []temporary.Setting) error {
 	var finished []temporary.Key
 	for _, record := range records {
 		seen := shown[record.Key]
-		isOfEarlier := record.IsOfEarlier(s.topicOf(record.Key))
-		if isOfEarlier {
+		isOfDeletedTopic := record.IsOfEarlier(s.topicOf(record.Key))
+		if isOfDeletedTopic {
 			record.Prior = nil
 		}
 		switch s.releaseAction(record, seen) {
@@ -138,7 +145,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 			restore = append(restore, record)
 		case temporary.Forget:
 			finished = append(finished, record.Key)
-			if !seen.Deleted && !isOfEarlier {
+			if !seen.Deleted && !isOfDeletedTopic {
 				restored = append(restored, record)
 			}
 		case temporary.Yield:
@@ -163,7 +170,9 @@ func (s *Settings) release(records []temporary.Setting) error {
 	return err
 }
 
-// releaseAction is temporary.Release with the gate for a min ISR, and with time between tries.
+// releaseAction decides what to do with a setting that is no longer needed. It follows temporary.Release,
+// but delays a restore while the gate for the min ISR is closed, or while an earlier restore can still
+// take effect.
 func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
 	if record.IsOfEarlier(s.topicOf(record.Key)) {
 		return s.releaseOfEarlier(record, seen)
@@ -185,7 +194,8 @@ func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading)
 	return action
 }
 
-// Forget drops the records of some keys from the journal, if it has them.
+// Forget removes settings from the journal without restoring them. It ignores keys that the journal does
+// not have.
 func (s *Settings) Forget(keys []temporary.Key) error {
 	keys = lists.Filter(keys, func(key temporary.Key) bool { return s.session.Recorded.Setting(key) != nil })
 	if len(keys) == 0 {
@@ -194,7 +204,7 @@ func (s *Settings) Forget(keys []temporary.Key) error {
 	return s.session.Record(journal.Record{Kind: journal.KindReleased, Released: keys})
 }
 
-// ReportRestored reports settings that are as before again.
+// ReportRestored emits the events for settings that have their earlier values again.
 func (s *Settings) ReportRestored(records []temporary.Setting) {
 	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
 		s.session.Emit(event.Event{
@@ -217,6 +227,8 @@ func (s *Settings) ReportRestored(records []temporary.Setting) {
 // HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
 type HeldMinISR struct {
 	Topic string `json:"topic"`
-	Why   string `json:"why,omitempty"` // a gate that keeps it from being restored; "" if a copy needs it
-	Undo  string `json:"undo"`          // the command that restores it by hand
+	// Why names the blocker that prevents the restore. It is empty if a copy still needs the lower value.
+	Why string `json:"why,omitempty"`
+	// Undo is the command that restores the value by hand.
+	Undo string `json:"undo"`
 }

@@ -25,54 +25,87 @@ import (
 	"ballast/state"
 )
 
-// Settings brings the cluster's temporary settings in line with what the tasks need. Package
-// temporary decides what to do with each. This type reads, writes and reports.
+// Settings keeps the cluster's temporary settings in line with what the tasks need. In each round, the
+// loop calls Confirm before tasks start, and Reconcile at the end. Package temporary makes the decision
+// for each setting, and Settings does the reading, writing and reporting.
 type Settings struct {
 	session *session.Session
 	job     *step.Job
 	health  *health.Health
 
-	inUse     map[temporary.Key]*setting
-	restoring map[temporary.Key]time.Time      // when to send the prior value again
-	blockers  map[temporary.Key]*event.Blocker // gates that keep a min ISR from being restored
-	inherited map[string]int                   // by topic: the min ISR that this run saw before its hold
-	ours      temporary.History                // all values that this run has written
-	suffix    string                           // the last digits of the rates that this run steers
-	skipped   map[state.BrokerID]bool          // brokers that were reported to keep their throttle
+	// inUse has the settings that tasks currently need.
+	inUse map[temporary.Key]*setting
+	// restoring has the earliest time at which each setting's restore can be sent again.
+	restoring map[temporary.Key]time.Time
+	// blockers has the closed gates that prevent the restore of a min ISR.
+	blockers map[temporary.Key]*event.Blocker
+	// inherited has the min ISR that each topic inherited before this run lowered it.
+	inherited map[string]int
+	// ours has the values that this run has written.
+	ours temporary.History
+	// suffix is the last digits of this run's steered rates. See temporary.NewSuffix.
+	suffix string
+	// skipped has the brokers that are down, and whose remaining throttle was already reported.
+	skipped map[state.BrokerID]bool
 
-	Written  time.Time // when a value was last set
-	verified time.Time // when confirmed values were last read again
-	released time.Time // when unused values were last restored
+	// Written is when a value was last set.
+	Written time.Time
+	// verified is when the confirmed values were last read again.
+	verified time.Time
+	// released is when unused settings were last restored.
+	released time.Time
+	// Restored lists the throttles that this run has restored.
 	Restored []event.ThrottleChange
-	KeepAll  bool // restore nothing: the journal's settings belong to another run's moves
+	// KeepAll turns all restores off. Set it if the journal's settings belong to moves that this command
+	// does not manage.
+	KeepAll bool
 }
 
-// setting is the state of a wanted value.
+// wantedValue tracks a value that tasks need, from its first write until brokers confirm it.
 type setting struct {
 	temporary.Want
-	attempt  temporary.Attempt
-	shownBy  []state.BrokerID // brokers that have confirmed the value
-	since    time.Time        // when it was last confirmed or changed
-	resendAt time.Time        // when to write it again if it does not show; zero before the first write
-	accepted time.Time        // when Kafka accepted it, see noteAccepted; zero once a broker has shown it
-	resent   bool             // accepted is the time of a second write
-	missing  time.Time        // when brokers last agreed that it is not set
-	announce bool             // it was written, and no event has said so yet
-	blocker  *event.Blocker   // why it cannot be written now
-	lost     bool             // somebody has changed or removed it, and ours does not show again yet
-	warned   bool             // the run has warned of such a change
-	yielded  bool             // somebody else has changed it, and it stays theirs
+	attempt temporary.Attempt
+	// shownBy lists the brokers that have confirmed the value.
+	shownBy []state.BrokerID
+	// since is when the value was first wanted, or was last known to be in place.
+	since time.Time
+	// resendAt is when to write the value again if it is still not visible. It is zero before the first
+	// write.
+	resendAt time.Time
+	// accepted is when Kafka accepted the value. It is reset once brokers show a value for the config. See
+	// noteAccepted.
+	accepted time.Time
+	// resent is true if accepted is the time of the second write.
+	resent bool
+	// missing is when brokers last agreed that the config is not set.
+	missing time.Time
+	// announce is true if the value was written, and no event has reported that yet.
+	announce bool
+	// blocker says why the value cannot be written now.
+	blocker *event.Blocker
+	// lost is true if somebody has changed or removed the value, and it is not back in place yet.
+	lost bool
+	// warned is true once the run has warned of such a change.
+	warned bool
+	// yielded is true if the run has given up on the value. Only a min ISR is given up.
+	yielded bool
 }
 
 const (
-	verifyEvery    = 5 * time.Second  // how often to look for changes by others
-	droppedAfter   = 30 * time.Second // an accepted value that no broker has shown by then is not waited for
-	releaseEvery   = time.Second
-	restoreTimeout = 30 * time.Second // at the end of a run
+	// verifyEvery is how often confirmed values are read again, to notice changes by others.
+	verifyEvery = 5 * time.Second
+	// droppedAfter is how long an accepted value can stay invisible. After that, the run assumes that the
+	// cluster has dropped it, as some hosted clusters do.
+	droppedAfter = 30 * time.Second
+	// releaseEvery is how often unused settings are restored during a run.
+	releaseEvery = time.Second
+	// restoreTimeout is how long the end of a run waits for its restores.
+	restoreTimeout = 30 * time.Second
 )
 
-// ResendAfter returns how long a write has to show, given Kafka's answer. After mass changes,
-// an accepted value was seen to take well over ten seconds.
+// ResendAfter returns how long to wait for a write to become visible before sending it again. answer is
+// the write's error. An accepted write gets a minute, because after a large change it can take well over
+// ten seconds.
 func ResendAfter(answer error) time.Duration {
 	if answer == nil {
 		return time.Minute
@@ -80,9 +113,10 @@ func ResendAfter(answer error) time.Duration {
 	return 3 * time.Second
 }
 
-// New returns the settings of a session. Health has the gates for changes of a min ISR.
+// New returns the Settings of a run. h provides the gates for changes of a min ISR.
 func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
-	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0)) // a simulated clock repeats a run exactly
+	// The seed comes from the session's clock, so that a run on a simulated clock is reproducible.
+	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0))
 	return &Settings{
 		suffix:    temporary.NewSuffix(random.Uint64()),
 		session:   s,
@@ -96,14 +130,16 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 	}
 }
 
-// InPlace reports whether the live ones of some brokers have confirmed a value.
+// InPlace reports whether a setting is wanted with the given value, and all live brokers in the list have
+// confirmed it.
 func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.BrokerID) bool {
 	v := s.inUse[key]
 	return v != nil && v.Value == value && len(state.Without(s.session.View.Live(brokers), v.shownBy)) == 0
 }
 
-// Gate returns why a wanted value is not in place on some brokers, once that takes longer
-// than usual. Otherwise it returns nil.
+// Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
+// to confirm it. name is the gate's name in the blocker. During the usual short wait, Gate returns nil, so
+// callers must also check InPlace.
 func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
 	if v == nil {
@@ -121,7 +157,8 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
 }
 
-// Prior returns what a config's own value would be without ballast's temporary one.
+// Prior returns the override that a config would have without ballast's temporary value. own is the
+// override that the cluster shows, or nil.
 func (s *Settings) Prior(key temporary.Key, own *string) *string {
 	if record := s.recordOf(key); record != nil && record.IsOurs(own) {
 		return record.Prior
@@ -129,7 +166,8 @@ func (s *Settings) Prior(key temporary.Key, own *string) *string {
 	return own
 }
 
-// Confirm reads back the values that were written. It writes nothing.
+// Confirm reads back the values that are not confirmed yet. A value that a task is about to start with
+// must be confirmed anew in every round. Confirm writes nothing.
 func (s *Settings) Confirm() error {
 	for _, v := range s.inUse {
 		if v.Awaited {
@@ -140,7 +178,8 @@ func (s *Settings) Confirm() error {
 	return err
 }
 
-// Reconcile writes the wanted values that are not in place, and restores all others.
+// Reconcile writes the wanted values that are not in place, and restores the settings that are no longer
+// wanted.
 func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	now := s.session.View.At
 	s.track(wanted)
@@ -162,8 +201,9 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 	return s.release(s.Unused(wanted))
 }
 
-// Secure is for the end of a run that leaves copies in flight. It takes those that have not
-// started out of the lists, and puts back the throttles that somebody has removed.
+// PrepareToStop leaves the throttles in order for the copies that continue after the run. It writes the
+// wanted values a last time, which takes moves that never started out of the throttled replica lists. It
+// also puts back throttles that somebody has removed.
 func (s *Settings) Secure(wanted temporary.Wanted) error {
 	const tries, pause = 4, 200 * time.Millisecond
 	s.track(wanted)
@@ -185,7 +225,7 @@ func (s *Settings) LostThrottles() []temporary.Key {
 	return lists.Filter(keys, func(key temporary.Key) bool { return s.inUse[key].lost && !key.IsMinISR() })
 }
 
-// track updates the settings in use.
+// track makes inUse match the wanted values. A value that has changed must be confirmed again.
 func (s *Settings) track(wanted temporary.Wanted) {
 	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *setting) bool { return wanted[key].Value == "" && !v.yielded })
 	for key, w := range wanted {
@@ -215,7 +255,8 @@ func (s *Settings) track(wanted temporary.Wanted) {
 	}
 }
 
-// decision is what to do with a value that is not in place.
+// decision says what to do with a value that is not in place. next is the record to write, and shown is
+// what the brokers have answered.
 type decision struct {
 	key    temporary.Key
 	action temporary.Action
@@ -223,15 +264,15 @@ type decision struct {
 	shown  session.Reading
 }
 
-// compare reads the values that are not confirmed. With verify, it also reads the others,
-// each from one broker that has confirmed it.
+// compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
+// write. If verify is true, it also reads each confirmed value again from one broker.
 func (s *Settings) compare(verify bool) ([]decision, error) {
 	ask := map[temporary.Key][]state.BrokerID{}
 	for key, v := range s.inUse {
 		live := s.session.View.Live(v.Brokers)
 		switch unconfirmed := state.Without(live, v.shownBy); {
 		case s.isRecreated(key):
-			v.lost = false // no copy of ours runs in the new topic
+			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
 		case v.yielded, len(live) == 0:
 		case len(unconfirmed) > 0:
 			ask[key] = live
@@ -276,7 +317,8 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	return decisions, nil
 }
 
-// set writes values. The journal keeps what was there before.
+// set carries out the decisions of compare. It returns an error if somebody keeps changing a throttle,
+// because the run can then no longer control its copies.
 func (s *Settings) set(decisions []decision) error {
 	var values []temporary.Setting
 	var yielded error
@@ -298,6 +340,7 @@ func (s *Settings) set(decisions []decision) error {
 		values = append(values, d.next)
 	}
 	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
+	// Values that the journal's records already cover go in a write of their own, which needs no record.
 	covered := slices.DeleteFunc(slices.Clone(values), s.needsRecord)
 	others := lists.Filter(values, s.needsRecord)
 	if err := s.write(covered); err != nil {
@@ -306,7 +349,8 @@ func (s *Settings) set(decisions []decision) error {
 	return cmp.Or(s.write(others), yielded)
 }
 
-// write writes the latest value of each record, and notes when to check it.
+// write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
+// throttle, write returns an error. If Kafka rejects a min ISR, only the moves that need it are blocked.
 func (s *Settings) write(values []temporary.Setting) error {
 	errs, err := s.Alter(journal.OpSet, values, temporary.Setting.Latest)
 	if err != nil {
@@ -321,7 +365,9 @@ func (s *Settings) write(values []temporary.Setting) error {
 		if errs[i] == nil && !v.lost {
 			v.noteAccepted(value.Key, s.Written, s.session.Poll.Every(droppedAfter, 8))
 		}
-		if v.lost { // copies run without it, and it can be removed again before it shows
+		// Copies are running without this throttle. Retry soon, because it can be removed again before it
+		// becomes visible.
+		if v.lost {
 			v.resendAt = s.Written.Add(releaseEvery)
 		}
 		if session.OutcomeOf(errs[i]) != session.Rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
@@ -335,8 +381,9 @@ func (s *Settings) write(values []temporary.Setting) error {
 	return nil
 }
 
-// noteAccepted starts the time after which a value counts as dropped. A throttle gets a second
-// write first, since another tool can have removed it before it showed.
+// noteAccepted notes that Kafka has accepted the value. If the value is not visible after patience, Gate
+// treats it as dropped by the cluster. A throttle is written a second time before that, which restarts the
+// wait, because another tool may have removed the first write.
 func (v *setting) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
 	case v.accepted.IsZero():
@@ -349,7 +396,8 @@ func (v *setting) noteAccepted(key temporary.Key, now time.Time, patience time.D
 	}
 }
 
-// noteCorrection prepares to write a throttle again that somebody has changed or removed.
+// noteCorrection notes that the run is about to rewrite a throttle that somebody has changed or removed,
+// and warns of it.
 func (s *Settings) noteCorrection(d decision) {
 	v := s.inUse[d.key]
 	v.attempt.Confirmed = false
@@ -363,8 +411,8 @@ func (s *Settings) noteCorrection(d decision) {
 	v.warned = true
 }
 
-// mayLowerMinISR reports whether a min ISR can be lowered now. If so, it says how to undo that,
-// in case the journal gets lost.
+// mayLowerMinISR reports whether a min ISR can be lowered now. Before the first write, it emits an event
+// with the command that undoes the change, in case the journal gets lost.
 func (s *Settings) mayLowerMinISR(d decision) bool {
 	v := s.inUse[d.key]
 	if d.action == temporary.Yield {
@@ -391,15 +439,17 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 	return true
 }
 
-// giveUp ends the attempts to hold a min ISR. The moves that need it do not start.
+// giveUp stops trying to lower a min ISR. The moves that need the lower value are blocked for the rest of
+// the run.
 func (v *setting) giveUp(why string, args ...any) {
 	v.yielded = true
 	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
 		LastingIf(true)
 }
 
-// Alter writes one value of each record, and returns what became of each. The records are
-// sorted by key. Every write of a temporary setting goes through here.
+// Alter writes one value for each record, and returns one error per record. The function value picks what
+// to write, such as PriorValue. The records must be sorted by key. Every write of a temporary setting goes
+// through Alter, which refuses configs that cannot be temporary.
 func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string) ([]error, error) {
 	if len(records) == 0 {
 		return nil, nil
@@ -426,21 +476,22 @@ func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(
 	}
 	if op == journal.OpSet && !slices.ContainsFunc(records, s.needsRecord) {
 		for _, record := range records {
-			s.session.Recorded.Settings[record.Key] = record // only this run knows the latest value
+			s.session.Recorded.Settings[record.Key] = record // The latest value is kept only in memory.
 		}
 		return s.session.WriteUnrecorded(len(records), send)
 	}
 	return s.session.Write(journal.Write{Op: op, Settings: records}, len(records), send)
 }
 
-// needsRecord reports whether the journal must get a setting before its latest value is written.
+// needsRecord reports whether a setting must be recorded in the journal before its latest value is
+// written. A new value of a steered rate usually need not be.
 func (s *Settings) needsRecord(next temporary.Setting) bool {
 	recorded := s.session.Recorded.Setting(next.Key)
 	return recorded == nil || !recorded.Covers(next)
 }
 
-// reportThrottles reports throttles that brokers have confirmed, with the highest rate that
-// is set on any broker.
+// reportThrottles emits an event for throttles that brokers have just confirmed. Its message gives the
+// highest rate that is wanted on any broker.
 func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 	if len(confirmed) == 0 {
 		return
@@ -451,7 +502,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
 		}
 	}
-	// Brokers confirm in different rounds, so each message names its own.
+	// Brokers confirm their throttles in different rounds, so the message names those of this round.
 	names := map[state.ResourceType][]string{}
 	for _, resource := range slices.Compact(lists.Map(confirmed, temporary.Setting.Resource)) {
 		names[resource.Type] = append(names[resource.Type], resource.Name)

@@ -9,10 +9,11 @@ import (
 	"ballast/state"
 )
 
-// A topic can be deleted and created again at any time, but Kafka addresses configs by name. This
-// file keeps the settings of the old topic away from the new one.
+// Kafka addresses the configs of a topic by its name, but a topic can be deleted and created again at any
+// time. This file uses topic ids to keep the temporary settings of the old topic away from the new one.
 
-// topicOf returns the live topic of a key, or nil if it is missing or the key is a broker's.
+// topicOf returns the live topic that a key belongs to. It returns nil for a broker's key, and for a topic
+// that does not exist.
 func (s *Settings) topicOf(key temporary.Key) *state.Topic {
 	if key.Type != state.TopicResource {
 		return nil
@@ -20,13 +21,14 @@ func (s *Settings) topicOf(key temporary.Key) *state.Topic {
 	return s.session.View.Topic(key.Of)
 }
 
-// isRecreated reports whether the topic of a key is another one than the run began with.
+// isRecreated reports whether a key's topic was deleted and created again since the plan was made.
 func (s *Settings) isRecreated(key temporary.Key) bool {
 	t := s.topicOf(key)
 	return t != nil && s.job.IsRecreated(t)
 }
 
-// recordOf returns the journal's record of a key, unless it belongs to an earlier topic.
+// recordOf returns the journal's record of a key. It returns nil if there is none, or if the record
+// belongs to a deleted topic of the same name.
 func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 	if record := s.session.Recorded.Setting(key); record != nil && !record.IsOfEarlier(s.topicOf(key)) {
 		return record
@@ -34,8 +36,9 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 	return nil
 }
 
-// withoutRecreated drops the corrections for topics that other brokers show with a new id. A new
-// topic looks as if somebody had removed our values, and the view can be too old to have it.
+// withoutRecreated removes the decisions for topics that other brokers show with a new id. A recreated
+// topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to
+// show the new id, so two brokers are asked before such values are put back.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	corrected := lists.Filter(decisions, func(d decision) bool { return d.action != temporary.Write && s.topicOf(d.key) != nil })
 	if len(corrected) == 0 {
@@ -52,8 +55,9 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 	})
 }
 
-// releaseOfEarlier decides about a record of a deleted topic whose name a new one has. The new
-// topic keeps its min ISR. A list with exactly our entries has come over from the old one, and goes.
+// releaseOfDeletedTopic decides what to do with the record of a topic that was deleted and created again.
+// The new topic's min ISR is never touched. A throttled replica list is removed only if it is exactly a
+// value that ballast has written for the old topic.
 func (s *Settings) releaseOfEarlier(record temporary.Setting, seen session.Reading) temporary.Action {
 	confirmed := session.ConfirmedByOthers(s.session, []string{record.Of}, func(topic string) string { return topic })
 	switch {

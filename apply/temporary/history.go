@@ -5,15 +5,16 @@ import (
 	"slices"
 )
 
-// History has the values that the present run has written, except for steered rates. Lists can change
-// every second, so a broker that lags can show an older value than a record has. The zero value is empty.
+// History remembers all values that the current run has written, except for steered rates. A Setting keeps
+// only the last few values, but a throttled replica list can change every second. Without History, an
+// older value on a lagging broker would look like somebody else's change. The zero value is ready to use.
 type History struct {
 	written map[writtenValue]bool
 }
 
 type writtenValue struct {
 	Key
-	hash uint64 // a list can have 32 kB
+	hash uint64 // Only a hash is kept, because a list can be 32 kB long.
 }
 
 func valueOf(key Key, value string) writtenValue {
@@ -22,7 +23,7 @@ func valueOf(key Key, value string) writtenValue {
 	return writtenValue{key, hash.Sum64()}
 }
 
-// Add notes the latest value of a record.
+// Add remembers the latest value of a record.
 func (h *History) Add(record Setting) {
 	if h.written == nil {
 		h.written = map[writtenValue]bool{}
@@ -32,8 +33,8 @@ func (h *History) Add(record Setting) {
 	}
 }
 
-// Complete returns a record that also has a shown value, if the run has written that earlier.
-// The record and the value can be nil.
+// WithShown returns a copy of record that also lists shown as one of ballast's values, if this run has
+// written that value. Otherwise it returns record itself. Both arguments can be nil.
 func (h *History) Complete(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil || slices.Contains(record.Ours, *shown) || !h.written[valueOf(record.Key, *shown)] {
 		return record

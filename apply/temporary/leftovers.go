@@ -4,11 +4,11 @@ import (
 	"ballast/state"
 )
 
-// This file finds what a run can have left if its journal is lost. Such settings can also be
-// deliberate, or belong to another tool.
+// This file finds the settings that a run may have left behind if its journal was lost. The results are
+// only hints: such settings can also be deliberate, or belong to another tool.
 
-// Throttles returns the throttles that single brokers and topics have. A default for all brokers
-// is left out: no tool sets one for a move.
+// Throttles returns the throttles that are set on single brokers and on topics. It leaves out a
+// cluster-wide default, because no tool sets one for a move.
 func Throttles(s *state.Snapshot) (keys []Key) {
 	add := func(key Key, configs map[string]state.ConfigValue) {
 		if own := key.OwnValue(configs); own != nil && *own != "" {
@@ -27,8 +27,8 @@ func Throttles(s *state.Snapshot) (keys []Key) {
 	return keys
 }
 
-// LowMinISRs returns the topics whose min.insync.replicas is below the inherited one, and that one.
-// It returns none if the inherited value is unknown.
+// LowMinISRs returns the topics whose min.insync.replicas is below the value that they would inherit, and
+// that inherited value. It returns no topics if the inherited value is unknown.
 func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 	value, _ := state.NewInheritance(s).Inherited(state.MinISRConfig)
 	inherited = count(value.Value)

@@ -10,13 +10,17 @@ import (
 	"ballast/state"
 )
 
-// Observed is what brokers show of a config. The zero value is unknown: they did not
-// answer, or they disagree.
+// This file is the state machine of a temporary setting. Set decides how a config gets the wanted value,
+// and Release decides how it gets its earlier value back. Both compare the journal's record with what the
+// brokers show, and return an Action.
+
+// Observed is the state of a config as the brokers show it. The zero value means unknown: the brokers
+// did not answer, or they disagree.
 type Observed struct {
 	Known     bool
-	Deleted   bool              // the topic does not exist
-	Own       *string           // the resource's own value; nil if it has none
-	Effective state.ConfigValue // own or inherited
+	Deleted   bool              // The topic does not exist.
+	Own       *string           // This is the value that is set on the resource itself, or nil.
+	Effective state.ConfigValue // This is the value in effect, which can be inherited.
 }
 
 // Action is what to do next with a setting.
@@ -24,32 +28,38 @@ type Action int
 
 // The actions.
 const (
-	Wait    Action = iota // read it again later
-	InPlace               // it has the wanted value
-	Write                 // write the wanted value
-	PutBack               // somebody has removed our value or our entries: write the wanted value again
-	Correct               // somebody else has changed it: write the wanted value again
-	Restore               // write the prior value
-	Forget                // nothing of ours is left: drop the record
-	Yield                 // leave the value as it is, because it is not ours to change
+	Wait    Action = iota // Read the config again later.
+	InPlace               // Do nothing, because the config has the wanted value.
+	Write                 // Write the wanted value.
+	PutBack               // Write the wanted value again, because somebody has removed it or edited the list.
+	Correct               // Write the wanted value again, because somebody has set another rate.
+	Restore               // Write the earlier value.
+	Forget                // Drop the record, because ballast's value is gone.
+	Yield                 // Leave the config alone, because its value is not ballast's to change.
 )
 
-// Attempt is what the present run knows about a setting, beyond the journal.
+// Attempt is what the current run knows about a setting, in addition to the journal's record.
 type Attempt struct {
-	Confirmed bool   // brokers have shown a value of ours, and nobody has removed it since
-	InTransit bool   // the latest value was just written, and can still show up
-	Corrected bool   // the run has overwritten somebody else's change once
-	Suffix    string // the run's suffix if the wanted value is a steered rate, and otherwise ""
+	// Confirmed is true if brokers have shown one of ballast's values, and nobody has removed it since.
+	Confirmed bool
+	// InTransit is true if the latest value was just written, and may not be visible yet.
+	InTransit bool
+	// Corrected is true if the run has already overwritten somebody else's change once.
+	Corrected bool
+	// Suffix is the run's suffix if the wanted value is a steered rate. Otherwise it is empty.
+	Suffix string
 }
 
-// keptValues is how many of its own values a record has. A broker that lags shows an older one.
+// keptValues is how many of ballast's latest values a record keeps. It keeps several, because a broker
+// that lags still shows an older one.
 const keptValues = 4
 
-// Set decides how a config gets the wanted value. The record is nil if the journal has
-// none. For Write, PutBack and Correct it also returns the new record, whose Latest is to be written.
+// Set decides what to do so that a config gets the wanted value. record is nil if the journal has no
+// record of the config. For Write, PutBack and Correct, Set also returns the new record, whose Latest is
+// the value to write.
 //
-// A list of throttled replicas keeps the entries from before. The min ISR is only ever
-// lowered from its prior value, and never corrected.
+// A throttled replica list keeps the entries that it had before. A min ISR is only ever lowered, and is
+// left alone once somebody else has changed it.
 func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	if !seen.Known || seen.Deleted {
 		return Wait, Setting{}
@@ -72,7 +82,7 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	return Write, next
 }
 
-// setFirst decides about a config that ballast has not changed yet.
+// setFirst is Set for a config that ballast has not changed yet.
 func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	next := Setting{Key: key, Prior: seen.Own}.with(want, attempt.Suffix, nil)
 	if state.SameOverride(seen.Own, next.Latest()) {
@@ -92,7 +102,9 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 	return Write, next
 }
 
-// correct decides about a config that somebody else has changed since ballast did.
+// setAfterChange is Set for a config that somebody else has changed after ballast. A removed throttle and
+// an edited list are always put back. A changed rate is corrected only once, so that two tools do not
+// overwrite each other forever.
 func correct(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	action := Correct
 	switch {
@@ -103,13 +115,14 @@ func correct(record Setting, want string, seen Observed, attempt Attempt) (Actio
 	case attempt.Corrected:
 		return Yield, Setting{}
 	}
-	record.Prior = record.withoutOurs(seen.Own) // their value comes back in the end
+	record.Prior = record.withoutOurs(seen.Own) // The restore will bring back the other party's value.
 	return action, record.with(want, attempt.Suffix, nil)
 }
 
 func (k Key) isList() bool { return k.Name == state.LeaderList || k.Name == state.FollowerList }
 
-// withoutOurs returns the part of a value that others have written. They can have added to our list.
+// withoutOurs returns a throttled replica list without the entries that ballast has added, or nil if no
+// others remain. It returns any other config's value unchanged.
 func (s Setting) withoutOurs(value *string) *string {
 	if value == nil || !s.isList() {
 		return value
@@ -128,7 +141,7 @@ func (s Setting) withoutOurs(value *string) *string {
 	return new(strings.Join(theirs, ","))
 }
 
-// entriesOf returns the entries of lists of throttled replicas.
+// entriesOf returns the set of entries in some throttled replica lists.
 func entriesOf(lists ...string) map[string]bool {
 	entries := map[string]bool{}
 	for entry := range strings.SplitSeq(strings.Join(lists, ","), ",") {
@@ -137,14 +150,16 @@ func entriesOf(lists ...string) map[string]bool {
 	return entries
 }
 
-// with returns the record after a write of the wanted value. It keeps a value of ours that is
-// still shown, however many writes have failed since. With a suffix, the value is a steered rate.
+// with returns the record as it will be after writing the wanted value. If suffix is set, the value is a
+// steered rate and gets that suffix. shown is the value that brokers show now. If it is one of ballast's,
+// it stays in Ours, however many writes have failed since.
 func (s Setting) with(want, suffix string, shown *string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
 	}
 	if suffix != "" {
-		s.Suffix = cmp.Or(s.Suffix, suffix) // the last write of an earlier run can still be on its way
+		// Keep the suffix of an earlier run, because that run's last write can still take effect.
+		s.Suffix = cmp.Or(s.Suffix, suffix)
 		want = withSuffix(want, s.Suffix)
 	}
 	isShown := s.IsOurs(shown)
@@ -158,8 +173,8 @@ func (s Setting) with(want, suffix string, shown *string) Setting {
 	return s
 }
 
-// mergeLists adds entries to a list of throttled replicas. If both do not fit into one
-// value, the prior entries are left out until the restore.
+// mergeLists adds entries to an earlier throttled replica list. If the result would be too long for a
+// config, it returns only the new entries. The restore brings the earlier ones back.
 func mergeLists(prior *string, entries string) string {
 	switch {
 	case prior == nil, *prior == "", len(*prior)+len(entries) >= state.MaxConfigBytes:
@@ -172,9 +187,11 @@ func mergeLists(prior *string, entries string) string {
 	return strings.Join(append([]string{*prior}, added...), ",")
 }
 
-// Release decides how a config that no copy needs gets its prior value back. For a min ISR,
-// inherited is the value that the topic has without an override, or 0 if that is unknown.
-// It must come from the cluster: a restore never lowers the min ISR, whatever the record says.
+// Release decides what to do so that a config which no copy needs gets its earlier value back.
+//
+// For a min ISR, inherited is the value that the topic would have without an override, or 0 if that is
+// unknown. It must come from the cluster and not from the journal. That way a restore never lowers a min
+// ISR, even if the record was forged.
 func Release(record Setting, seen Observed, inherited int) Action {
 	asBefore := state.SameOverride(seen.Own, record.Prior)
 	switch {
@@ -185,7 +202,8 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	case seen.Deleted, asBefore && record.Restored:
 		return Forget
 	case asBefore:
-		return Restore // a broker that lags can still get our value
+		// Write the earlier value anyway. The broker may lag, and ballast's value may still arrive there.
+		return Restore
 	case !record.IsOurs(seen.Own):
 		return Yield
 	case !record.IsMinISR():
@@ -200,7 +218,8 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	return Restore
 }
 
-// PriorMinISR returns the min ISR that a restore leads to, given the inherited one.
+// PriorMinISR returns the min ISR that the topic will have after a restore. That is inherited if the topic
+// had no override.
 func (s Setting) PriorMinISR(inherited int) int {
 	if s.Prior == nil {
 		return inherited
@@ -208,15 +227,15 @@ func (s Setting) PriorMinISR(inherited int) int {
 	return count(*s.Prior)
 }
 
-// count returns a number of replicas, or 0 if the text is not one.
+// parseCount parses a non-negative integer. It returns 0 if the text is not one.
 func count(text string) int {
 	n, _ := strconv.Atoi(strings.TrimSpace(text))
 	return max(n, 0)
 }
 
-// WithoutHolds returns a cluster as it will be once each min ISR that ballast holds is
-// restored. Plans are made from that, so a hold is neither drift nor reset early. The given
-// snapshot is not changed.
+// WithoutHolds returns a copy of a snapshot in which every min ISR that ballast has lowered temporarily
+// has its earlier value. Plans are made from that copy, so the lowered value is neither reported as drift
+// nor reset too early.
 func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 	out := *s
 	out.Topics = slices.Clone(s.Topics)

@@ -1,9 +1,10 @@
-// Package temporary decides what to do with configs that apply sets for the time of a copy
-// and then restores: throttles, and min.insync.replicas. It has no I/O and no clock.
+// Package temporary decides what to do with the configs that apply sets during a copy and restores
+// afterwards: throttles and min.insync.replicas. It has no I/O and no clock. Package settings carries out
+// its decisions.
 //
-// setting.go has the record of such a setting, and the few configs that it can be about.
-// machine.go has the decisions, as functions of that record and of what brokers show.
-// suffix.go marks steered rates, so that one record stands for all of their values.
+// setting.go has the journal's record of such a setting, and the list of configs that can be temporary.
+// machine.go has the decisions, as functions of that record and of what the brokers show. suffix.go marks
+// rates that change often, so that one record covers all of their values.
 package temporary
 
 import (
@@ -20,8 +21,8 @@ import (
 // Key names a config of a broker or a topic.
 type Key struct {
 	Type state.ResourceType `json:"type"`
-	Of   string             `json:"of"`   // the topic, the broker's id, or "" for the default of all brokers
-	Name string             `json:"name"` // the config's name
+	Of   string             `json:"of"`   // This is the topic, the broker's id, or "" for the default of all brokers.
+	Name string             `json:"name"` // This is the name of the config.
 }
 
 // BrokerKey names a config of a broker.
@@ -44,7 +45,8 @@ func (k Key) IsMinISR() bool { return k.Name == state.MinISRConfig }
 // Resource returns the broker or topic that has the config.
 func (k Key) Resource() state.ConfigResource { return state.ConfigResource{Type: k.Type, Name: k.Of} }
 
-// Broker returns the broker that has the config, or false if it is not of a single broker.
+// Broker returns the broker that has the config. It returns false for a topic's config and for the default
+// of all brokers.
 func (k Key) Broker() (state.BrokerID, bool) {
 	if k.Type != state.BrokerResource {
 		return 0, false
@@ -53,7 +55,8 @@ func (k Key) Broker() (state.BrokerID, bool) {
 	return state.BrokerID(id), err == nil
 }
 
-// Compare orders keys: those of brokers first, then by id or name.
+// Compare orders the keys of brokers before those of topics. Shorter names come first, which sorts broker
+// ids numerically.
 func (k Key) Compare(other Key) int {
 	return cmp.Or(
 		cmp.Compare(other.Type, k.Type),
@@ -74,8 +77,8 @@ func (k Key) String() string {
 	return k.Name + " of broker " + k.Of
 }
 
-// OwnValue returns the value that is set on the key's resource itself, among that
-// resource's effective configs. It returns nil if the value is inherited or not set.
+// OwnValue returns the value that is set on the key's resource itself, given all effective configs of that
+// resource. It returns nil if the value is inherited or not set.
 func (k Key) OwnValue(configs map[string]state.ConfigValue) *string {
 	own := state.SourceBroker
 	if k.Type == state.TopicResource {
@@ -92,16 +95,22 @@ func (k Key) OwnValue(configs map[string]state.ConfigValue) *string {
 // Setting is the journal's record of a config that ballast has changed and must restore.
 type Setting struct {
 	Key
-	TopicID   string             `json:"topic_id,omitempty"`  // "" for a broker, and on a cluster without ids
-	Prior     *string            `json:"prior"`               // the resource's own value before; nil if it had none
-	Inherited *state.ConfigValue `json:"inherited,omitempty"` // the min ISR that was in effect, if Prior is nil
-	Ours      []string           `json:"ours"`                // the last values that ballast has written, oldest first
-	Suffix    string             `json:"suffix,omitempty"`    // set for a steered rate: values that end in these digits are ours, too
-	Restored  bool               `json:"-"`                   // Kafka has accepted Prior again, but may not show it yet
+	// TopicID is empty for a broker's config, and on a cluster without topic ids.
+	TopicID string `json:"topic_id,omitempty"`
+	// Prior is the value that was set on the resource before, or nil if there was none.
+	Prior *string `json:"prior"`
+	// Inherited is the min ISR that was in effect before, if Prior is nil.
+	Inherited *state.ConfigValue `json:"inherited,omitempty"`
+	// Ours lists the last few values that ballast has written, oldest first.
+	Ours []string `json:"ours"`
+	// Suffix is set for a steered rate. Every value that ends in these digits also counts as ballast's.
+	Suffix string `json:"suffix,omitempty"`
+	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
+	Restored bool `json:"-"`
 }
 
-// Latest returns the value that ballast wrote last, or nil. If an earlier run has steered the rate, its
-// broker can have a newer one.
+// Latest returns the last value in Ours, or nil if there is none. For a steered rate from an earlier run,
+// the broker can have a newer value, because the journal does not record each of them.
 func (s Setting) Latest() *string {
 	if len(s.Ours) == 0 {
 		return nil
@@ -109,13 +118,13 @@ func (s Setting) Latest() *string {
 	return &s.Ours[len(s.Ours)-1]
 }
 
-// IsOfEarlier reports whether the setting belongs to a deleted topic with the name of a live one,
-// by their ids (KIP-516). The live topic can be nil.
+// IsOfDeletedTopic reports whether the setting belongs to a deleted topic that had the same name as the
+// live one. It compares their ids (KIP-516). It returns false if live is nil.
 func (s Setting) IsOfEarlier(live *state.Topic) bool {
 	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
 }
 
-// IsOurs reports whether ballast has written a value in place of the prior one.
+// IsOurs reports whether a value was written by ballast, and differs from the earlier value.
 func (s Setting) IsOurs(value *string) bool {
 	return s.hasWritten(value) && !state.SameOverride(value, s.Prior)
 }
@@ -124,17 +133,19 @@ func (s Setting) hasWritten(value *string) bool {
 	return value != nil && (slices.Contains(s.Ours, *value) || s.hasSuffix(*value))
 }
 
-// The forms of values. Kafka also accepts "+5" and "0:1,".
+// These patterns match the valid values. They are lenient, because Kafka also accepts "+5" as a number and
+// "0:1," as a list.
 var (
 	number      = regexp.MustCompile(`^\+?[0-9]{1,19}$`)
 	suffixForm  = regexp.MustCompile(`^[0-9]{2}[1-9]$`)
 	replicaList = regexp.MustCompile(`^[*0-9:,]*$`)
 )
 
-// resourceName matches topics and broker ids. People paste it into a shell with UndoCommand.
+// resourceName matches topic names and broker ids. It must exclude shell syntax, because users paste the
+// result of UndoCommand into a shell.
 var resourceName = regexp.MustCompile(`^[A-Za-z0-9._-]*$`)
 
-// allowed has the only configs that can be temporary, without the resource's name.
+// allowed maps each config that can be temporary to the pattern of its values. The keys leave Of empty.
 var allowed = map[Key]*regexp.Regexp{
 	{Type: state.BrokerResource, Name: state.LeaderRate}:   number,
 	{Type: state.BrokerResource, Name: state.FollowerRate}: number,
@@ -144,8 +155,8 @@ var allowed = map[Key]*regexp.Regexp{
 	{Type: state.TopicResource, Name: state.MinISRConfig}:  number,
 }
 
-// Validate returns an error for a record that no run writes. A run restores what the
-// journal says, so a forged journal could otherwise change any config.
+// Validate returns an error for a record that ballast would never write. A run restores whatever the
+// journal says, so without this check a forged journal could change any config.
 func (s Setting) Validate() error {
 	form, ok := allowed[Key{Type: s.Type, Name: s.Name}]
 	if !ok {
@@ -163,7 +174,7 @@ func (s Setting) Validate() error {
 	return nil
 }
 
-// UndoCommand returns the command with which a person restores the setting of a topic.
+// UndoCommand returns the kafka-configs command that restores a topic's setting by hand.
 func (s Setting) UndoCommand() string {
 	change := "--delete-config " + s.Name
 	if s.Prior != nil {

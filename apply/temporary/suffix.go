@@ -9,12 +9,13 @@ import (
 	"ballast/state"
 )
 
-// A steered rate changes thousands of times in a long run, but the journal records it once. All of
-// its values end in the same three digits. That record has them, so a later run knows which values
-// are ballast's.
+// A steered rate is a throttle that the run keeps adjusting, for example to the write delay. It can change
+// thousands of times in a long run, which is too often to record in the journal. So all of its values end
+// in the same three digits, the suffix, and the journal records only that. A later run recognizes
+// ballast's values by their suffix.
 
-// NewSuffix returns the last three digits for steered rates, given a random number. They never end
-// a round number, a multiple of 1,024 or a run of one digit, which people and other tools choose.
+// NewSuffix derives a three-digit suffix from a random number. It avoids the endings of rates that people
+// and other tools are likely to choose: round numbers, multiples of 1,024, and repeated digits.
 func NewSuffix(random uint64) string {
 	var candidates []int
 	for n := 1; n < 1000; n += 2 {
@@ -25,11 +26,12 @@ func NewSuffix(random uint64) string {
 	return fmt.Sprintf("%03d", candidates[random%uint64(len(candidates))])
 }
 
-// lowestSuffixed is the lowest rate that a suffix changes by 2 % at most, in bytes per second.
+// lowestSuffixed is the lowest rate that gets a suffix, in bytes per second. From this rate on, a suffix
+// changes the rate by at most 2 %.
 const lowestSuffixed = 50_000
 
-// withSuffix returns the highest rate that ends in a suffix and is not above the given one. A very
-// low rate stays as it is, so each of its changes is recorded.
+// withSuffix rounds a rate down to the nearest value that ends in the suffix. A rate below lowestSuffixed
+// is returned unchanged, so the journal must record each of its changes.
 func withSuffix(rate, suffix string) string {
 	bytesPerSecond, err := strconv.ParseInt(rate, 10, 64)
 	if err != nil || bytesPerSecond < lowestSuffixed {
@@ -43,8 +45,8 @@ func (s Setting) hasSuffix(value string) bool {
 	return s.Suffix != "" && strings.HasSuffix(value, s.Suffix)
 }
 
-// Covers reports whether the journal's record s is all that a later run needs to restore next, which
-// is a newer record of the same config.
+// Covers reports whether the journal's record s makes it unnecessary to record next, a newer record of the
+// same config. That is the case if a later run could restore the config from s alone.
 func (s Setting) Covers(next Setting) bool {
 	hasNewValue := slices.ContainsFunc(next.Ours, func(value string) bool { return !s.hasWritten(&value) })
 	return s.Suffix != "" && !hasNewValue && !s.Restored && state.SameOverride(s.Prior, next.Prior)

@@ -4,15 +4,21 @@ import (
 	"ballast/state"
 )
 
-// Wanted has the temporary settings that tasks need.
+// Wanted collects the temporary settings that the tasks need in one round. The run restores every setting
+// that is not in it.
 type Wanted map[Key]Want
 
 // Want is the value that a setting should have.
 type Want struct {
-	Value   string           // "" keeps a setting as it is
-	Brokers []state.BrokerID // the brokers that must show a topic's setting
-	Steered bool             // the value is a rate that changes often, and its last digits do not matter
-	Awaited bool             // a task starts once it shows, so it is read again in every round
+	// Value is the wanted value. If it is empty, the setting is neither written nor restored.
+	Value string
+	// Brokers lists the brokers that must confirm a topic's setting.
+	Brokers []state.BrokerID
+	// Steered is true for a rate that changes often. Its last digits are replaced by the run's suffix.
+	Steered bool
+	// Awaited is true if a task starts as soon as the value is confirmed. Such a value is read again in
+	// every round.
+	Awaited bool
 }
 
 // Keep prevents settings from being restored, without asking for a value.

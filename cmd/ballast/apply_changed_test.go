@@ -225,14 +225,14 @@ func (b *branch) editCursor(edit func(*journal.Cursor)) {
 
 func (b *branch) forgeKey(key plans.Key, since, dir string) {
 	b.editCursor(func(c *journal.Cursor) {
-		c.Open = append(c.Open, journal.OpenKey{Key: key, Since: since, SinceDir: dir})
+		c.Pending = append(c.Pending, journal.PendingChange{Key: key, Since: since, SinceDir: dir})
 	})
 }
 
 // letAnHourPass dates the requests in the journal back, since a change by hand takes its time.
 func (b *branch) letAnHourPass() {
 	b.editCursor(func(c *journal.Cursor) {
-		for _, key := range c.Open {
+		for _, key := range c.Pending {
 			for i := range key.Sent {
 				key.Sent[i].At = key.Sent[i].At.Add(-time.Hour)
 			}
@@ -429,7 +429,7 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 		log, _ := journal.OpenFile(b.dir, b.box.Snapshot().ClusterID)
 		recorded, _ := journal.Open(log, b.box.Snapshot().ClusterID).Read(t.Context())
 		_, cursor := onlyCursor(recorded)
-		return b.box.Snapshot().Topic("c") != nil && len(cursor.Open) == 1
+		return b.box.Snapshot().Topic("c") != nil && len(cursor.Pending) == 1
 	}, "-changed")(os.Kill)
 	b.checkConfig("b", segment, anHour)
 	b.setByHand("b", segment, "") // the killed run has closed that key

@@ -653,7 +653,7 @@ func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] 
 func (h *history) openInJournal() (keys map[plans.Key]bool) {
 	h.editJournal(func(_ *journal.Journal, s *journal.State) error {
 		_, cursor := onlyCursor(s)
-		keys = lists.Set(lists.Map(cursor.Open, func(k journal.OpenKey) plans.Key { return k.Key }))
+		keys = lists.Set(lists.Map(cursor.Pending, func(k journal.PendingChange) plans.Key { return k.Key }))
 		return nil
 	})
 	return keys
