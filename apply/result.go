@@ -31,7 +31,7 @@ func finishRun(l *loop, stop error) Result {
 		if stop != nil && l.session.Observe(0) == nil {
 			_ = l.finish() // The run already has a reason to stop, and reports only that one.
 		}
-		stop = cmp.Or(stop, l.settings.Secure(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
+		stop = cmp.Or(stop, l.settings.PrepareToStop(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
 		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s",

@@ -219,7 +219,9 @@ func (d *Disks) Unclaimed(dir *LogDir) int64 {
 	return free
 }
 
-func (d *Disks) compareRoom(a, b *LogDir) int { return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b)) }
+func (d *Disks) compareUnclaimed(a, b *LogDir) int {
+	return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b))
+}
 
 // Fits reports whether a log dir has enough unclaimed space for a new copy, with headroom. It returns true
 // if the free space is unknown, as before Kafka 3.3. The plan warns of that case.
@@ -279,11 +281,11 @@ func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
 	case len(open) == 0:
 		return nil
 	case !d.CanChoose(id):
-		return slices.MinFunc(open, d.compareRoom)
+		return slices.MinFunc(open, d.compareUnclaimed)
 	case dir != nil && dir.Open() && d.Fits(dir, size):
 		return dir
 	}
-	return slices.MaxFunc(open, d.compareRoom)
+	return slices.MaxFunc(open, d.compareUnclaimed)
 }
 
 // Assignment returns the plan's assignment for a partition, or the zero value if there is none.

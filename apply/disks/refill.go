@@ -36,7 +36,7 @@ func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	for _, tp := range lagging {
 		log := d.Logs[Replica{tp, id}]
 		if log.Dir == nil && len(open) > 0 {
-			log.Dir = slices.MaxFunc(open, d.compareRoom)
+			log.Dir = slices.MaxFunc(open, d.compareUnclaimed)
 		}
 		if p := d.job.Initial.Partition(tp); p != nil && log.Dir != nil {
 			log.Dir.refill += max(0, p.Size.Bytes-log.Bytes)

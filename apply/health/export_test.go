@@ -12,4 +12,4 @@ func (h *Health) EligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	return h.eligibleLeadersGate(tp)
 }
 
-func (h *Health) SetSnapshotWithELR(v *session.View) { h.withELR = v }
+func (h *Health) SetSnapshotWithELR(v *session.View) { h.fullView = v }

@@ -48,7 +48,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 		return h.Unhealthy
 	}
 	for _, id := range append(added, p.Leader) {
-		if busy := h.Busy[id]; busy != nil {
+		if busy := h.CatchingUp[id]; busy != nil {
 			return busy
 		}
 	}

@@ -63,9 +63,9 @@ func TestHealthIgnoresNewPartitionsAndStuckReplicas(t *testing.T) {
 	f.SetPartitions("4,5,3 isr=4,5", "1,2 isr=")
 	f.Advance(f.Limits.GateTimeout.Duration())
 	Expect(t, "a new partition without a leader", GateOf(f.Health.Unhealthy), "open")
-	Expect(t, "until gate_timeout", GateOf(f.Health.Busy[3]), "under_replicated")
+	Expect(t, "until gate_timeout", GateOf(f.Health.CatchingUp[3]), "under_replicated")
 	f.Advance(time.Minute)
-	Expect(t, "after gate_timeout", GateOf(f.Health.Busy[3]), "open")
+	Expect(t, "after gate_timeout", GateOf(f.Health.CatchingUp[3]), "open")
 }
 
 func TestTheGatesOfAMinISR(t *testing.T) {
@@ -122,7 +122,7 @@ func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	f.Advance(0)
 	Expect(t, "gate", GateOf(f.Health.Unhealthy), "offline")
 	Expect(t, "partitions out of sync", f.Health.UnderReplicated, 1)
-	Expect(t, "brokers that catch up", len(f.Health.Busy), 0)
+	Expect(t, "brokers that catch up", len(f.Health.CatchingUp), 0)
 }
 
 func TestTheGateOfAMinISRLooksAtEveryPartition(t *testing.T) {
@@ -158,7 +158,7 @@ func TestAReplicaThatFallsBehindAgainGetsANewTimeout(t *testing.T) {
 		f.Advance(time.Hour)
 		f.SetPartitions("1,2,3 isr=1,2")
 		f.Advance(time.Second)
-		Expect(t, between, GateOf(f.Health.Busy[3]), "under_replicated")
+		Expect(t, between, GateOf(f.Health.CatchingUp[3]), "under_replicated")
 	}
 }
 

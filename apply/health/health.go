@@ -23,8 +23,8 @@ type Health struct {
 	// View is the view of the last call of Update.
 	View *session.View
 	// fullView caches the result of wholeCluster.
-	withELR *session.View
-	limits  config.Apply
+	fullView *session.View
+	limits   config.Apply
 	// MinISR has the min ISR of each topic whose configs are readable. It ignores values that ballast has
 	// lowered temporarily.
 	MinISR map[string]int
@@ -43,7 +43,7 @@ type Health struct {
 	Unhealthy *event.Blocker
 	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
 	// up.
-	Busy map[state.BrokerID]*event.Blocker
+	CatchingUp map[state.BrokerID]*event.Blocker
 }
 
 // New returns the Health for a job. before lists the problems that existed before the plan's first write.
@@ -51,7 +51,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	v := job.Initial
 	h := &Health{
 		session:       s,
-		withELR:       &session.View{},
+		fullView:      &session.View{},
 		limits:        job.Limits,
 		MinISR:        v.MinISRs(),
 		WasDead:       lists.Set(before.Dead),
@@ -59,7 +59,7 @@ func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 		WasUnderMin:   lists.Set(before.UnderMinISR),
 		hadPartitions: map[string]int{},
 		behindSince:   map[state.TopicPartition]time.Time{},
-		Busy:          map[state.BrokerID]*event.Blocker{},
+		CatchingUp:    map[state.BrokerID]*event.Blocker{},
 	}
 	for _, t := range v.Topics {
 		h.hadPartitions[t.Name] = len(t.Partitions)
@@ -92,7 +92,7 @@ func (h *Health) Update(v *session.View) {
 	h.View = v
 	h.UnderReplicated = 0
 	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
-	maps.DeleteFunc(h.Busy, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
+	maps.DeleteFunc(h.CatchingUp, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
 	var outages []*event.Blocker
 	for tp, p := range v.Partitions {
 		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
@@ -153,7 +153,7 @@ func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
 		"its replica on broker %d is catching up", behind[0])
 	busy.Until = now.Add(h.limits.GateSettle.Duration())
 	for _, id := range append(behind, p.Leader) {
-		h.Busy[id] = busy
+		h.CatchingUp[id] = busy
 	}
 }
 

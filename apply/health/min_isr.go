@@ -104,21 +104,21 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 // wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
 // empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
 func (h *Health) wholeCluster() *session.View {
-	if h.session.View.At.Sub(h.withELR.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
+	if h.session.View.At.Sub(h.fullView.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
 		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
 		if err != nil {
 			snap = &state.Snapshot{}
 		}
-		h.withELR = session.NewView(snap, h.session.View.At)
+		h.fullView = session.NewView(snap, h.session.View.At)
 	}
-	return h.withELR
+	return h.fullView
 }
 
 // eligibleLeadersGate closes if a partition without a leader has eligible leader replicas, or if they are
 // unknown. The metadata of a round lacks them, so they come from wholeCluster.
 func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 	p := h.wholeCluster().Partition(tp)
-	_, unread := h.withELR.FindUnread(state.PartELR, tp.Topic)
+	_, unread := h.fullView.FindUnread(state.PartELR, tp.Topic)
 	switch {
 	case p == nil, p.Leader != state.NoLeader, unread:
 		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",

@@ -95,7 +95,7 @@ func configsUnknown(topic string) step.Observation {
 
 // droppedConfig returns the observation for a config change that the cluster has accepted, but does not
 // show. own is the topic's override, or nil.
-func dropped(c plans.StepConfig, own *string) step.Observation {
+func droppedConfig(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
 			"Unless somebody has set it again, the cluster keeps it: add it to ignore_config", c.Name, state.QuoteValue(own))
@@ -131,7 +131,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 			return configsUnknown(t.Topic)
 		case has(c.After):
 		case has(c.Before) && t.Effective:
-			result = dropped(c, shown.Own)
+			result = droppedConfig(c, shown.Own)
 		case has(c.Before):
 			result = step.NotStarted
 		default:

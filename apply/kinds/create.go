@@ -75,7 +75,7 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		switch {
 		case sameValue(c.Name, shown.Own, c.After):
 		case t.Effective:
-			return dropped(c, shown.Own)
+			return droppedConfig(c, shown.Own)
 		default:
 			return step.Conflict("it already exists, but %s is %s", c.Name, state.QuoteValue(shown.Own))
 		}

@@ -62,7 +62,7 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 	if k.job.Plan.Hosted() {
 		live = live.Hosted()
 	}
-	if why := k.whyKept(s, live); why != "" {
+	if why := k.whyNotDeletable(s, live); why != "" {
 		return "not deleted, because " + why
 	}
 	return ""
@@ -71,7 +71,7 @@ func (k *DeleteTopic) Unconsented(s *plans.Step, live *state.Snapshot) string {
 // whyNotDeletable returns the reason why a topic must not be deleted, or "" if it can be. A topic with
 // tiered storage needs explicit consent, because its remote records are in no log dir and cannot be
 // measured.
-func (k *DeleteTopic) whyKept(s *plans.Step, live *state.Snapshot) string {
+func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) string {
 	change := k.job.Changes[s.Topic]
 	offersNoSizes := live.Lacks(state.DescribeLogDirsAPI)
 	switch t := live.Topic(s.Topic); {

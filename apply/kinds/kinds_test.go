@@ -149,9 +149,9 @@ func TestAllowRemoteCoversTieredStorage(t *testing.T) {
 	k := NewDeleteTopic(f.Session, f.Job)
 	step := &plans.Step{Topic: "orders", MaxBytes: new(int64(100)), AllowRemote: true}
 	f.SetConfig(state.RemoteStorage, "true")
-	Expect(t, "tiered", k.whyKept(step, f.View.Snapshot), "")
+	Expect(t, "tiered", k.whyNotDeletable(step, f.View.Snapshot), "")
 	f.Orders.Config = nil
-	Expect(t, "unknown", k.whyKept(step, f.View.Snapshot), "")
+	Expect(t, "unknown", k.whyNotDeletable(step, f.View.Snapshot), "")
 }
 
 func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {

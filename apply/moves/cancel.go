@@ -36,7 +36,7 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 		sentAt:  map[cancelRequest]time.Time{},
 		showsBy: map[state.TopicPartition]time.Time{},
 	}
-	if err := c.carryOut(); err != nil || len(c.cancelled) == 0 {
+	if err := c.runRounds(); err != nil || len(c.cancelled) == 0 {
 		return c.cancelled, c.refused, err
 	}
 	slices.SortFunc(c.cancelled, func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
@@ -74,7 +74,7 @@ type cancelRequest struct {
 
 // runRounds reads the cluster and sends the requests that are due, until no move is pending or
 // CancelTimeout has passed.
-func (c *cancellation) carryOut() error {
+func (c *cancellation) runRounds() error {
 	began := c.session.Clock.Now()
 	for len(c.pending) > 0 {
 		if err := ObserveMoves(c.session); err != nil {

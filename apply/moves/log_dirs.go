@@ -310,7 +310,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
-	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.Busy[id], k.settings.Gate(throttleGate,
+	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.CatchingUp[id], k.settings.Gate(throttleGate,
 		temporary.LogDirRateKey(id), id))
 }
 
@@ -449,7 +449,7 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		for key, rate := range k.reassign.throttles.rates.LogDirThrottles(k.session.View.At, writeRates) {
 			id, _ := key.Broker()
 			b := k.brokers[id]
-			if !awaited[id] || !k.reassign.throttles.isOnItsWay(key, b.rate, id) {
+			if !awaited[id] || !k.reassign.throttles.isUnconfirmed(key, b.rate, id) {
 				b.rate = strconv.FormatInt(rate, 10)
 			}
 			wanted[key] = temporary.Want{Value: b.rate, Steered: k.reassign.throttles.isSteered(b.rate)}

@@ -238,7 +238,7 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 // spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
 // change that broker's free space. Admit then holds the move back, without starting gate_timeout.
 func (k *Reassign) spaceGate(m *move) *event.Blocker {
-	if blocker := k.space.gate(m); blocker != nil && !k.window.changes(blocker.Broker) {
+	if blocker := k.space.gate(m); blocker != nil && !k.window.willChangeSpace(blocker.Broker) {
 		return blocker
 	}
 	return nil
@@ -293,7 +293,7 @@ func (k *Reassign) Temporary(wanted temporary.Wanted) {
 // CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
 // stuck. It reports whether it has tried to cancel any.
 func (k *Reassign) CancelUnsafe() (bool, error) {
-	reasons, err := k.space.check(k.throttles.ceiling())
+	reasons, err := k.space.findUnsafe(k.throttles.ceiling())
 	if err != nil {
 		return false, err
 	}

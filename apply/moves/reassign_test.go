@@ -157,7 +157,7 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		f.start()
 		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
 		c.change(f)
-		_, err := f.kind.space.check(1) // so slow that "/a" lasts until the next reading
+		_, err := f.kind.space.findUnsafe(1) // so slow that "/a" lasts until the next reading
 		f.Must(err)
 		Expect(t, name, f.Stub.Writes == 1, c.redirected)
 		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)
@@ -376,7 +376,7 @@ func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
 	k.space.refresh()
 	Expect(t, "claims, without the replica in sync", len(f.Disks.Claims), 2)
 	k.meter.measured = f.View.At
-	reasons, err := k.space.check(0)
+	reasons, err := k.space.findUnsafe(0)
 	f.Must(err)
 	ExpectText(t, "the small one", reasons[k.byTask[tasks[0]]], "")
 	ExpectText(t, "the large one", reasons[k.byTask[tasks[1]]], "still need")

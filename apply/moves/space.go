@@ -166,7 +166,7 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 // moves that another tool has started. It first redirects the copies that are in the wrong log dir. rate
 // is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there is a new
 // reading of the log dirs.
-func (g *spaceGuard) check(rate int64) (map[*move]string, error) {
+func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil
 	}

@@ -216,7 +216,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		for key, brokers := range t.settingsOf(m) {
 			isAwaited := m.Status == step.Pending
 			_, isRate := key.Broker()
-			if isRate && isAwaited && t.isOnItsWay(key, t.asked[key], brokers...) {
+			if isRate && isAwaited && t.isUnconfirmed(key, t.asked[key], brokers...) {
 				values[key] = t.asked[key]
 			}
 			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
@@ -234,7 +234,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 // isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
 // keep such a rate unchanged while a move waits for it. A rate that changed in every round would never be
 // confirmed.
-func (t *throttles) isOnItsWay(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
+func (t *throttles) isUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
 	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
 }
 

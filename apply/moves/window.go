@@ -58,7 +58,7 @@ func (w *window) refresh() {
 }
 
 // willChangeSpace reports whether moves in progress will change the free space of a broker.
-func (w *window) changes(id state.BrokerID) bool {
+func (w *window) willChangeSpace(id state.BrokerID) bool {
 	w.refresh()
 	return w.changing[w.meter.indexOf[id]]
 }

@@ -36,7 +36,7 @@ func TestOnlyAMoveThatAdvancesTakesRoomInTheWindow(t *testing.T) {
 		f.Limits.MaxBatchPartitions = 1
 		k := planMoves(f, "1,3", "1,4")
 		k.moves[0].Status, k.moves[0].Blocker = c.status, c.hold
-		Expect(t, name+", free space changes", fmt.Sprint(lists.Filter(f.View.LiveBrokers(), k.window.changes)), c.changing)
+		Expect(t, name+", free space changes", fmt.Sprint(lists.Filter(f.View.LiveBrokers(), k.window.willChangeSpace)), c.changing)
 		Expect(t, name, len(k.window.choose(k.moves[1:])), c.starts)
 		Expect(t, name+", again in that round", len(k.window.choose(k.moves[1:])), 0)
 	}

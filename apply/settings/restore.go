@@ -136,7 +136,7 @@ func (s *Settings) release(records []temporary.Setting) error {
 	var finished []temporary.Key
 	for _, record := range records {
 		seen := shown[record.Key]
-		isOfDeletedTopic := record.IsOfEarlier(s.topicOf(record.Key))
+		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
 		if isOfDeletedTopic {
 			record.Prior = nil
 		}
@@ -174,14 +174,14 @@ func (s *Settings) release(records []temporary.Setting) error {
 // but delays a restore while the gate for the min ISR is closed, or while an earlier restore can still
 // take effect.
 func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
-	if record.IsOfEarlier(s.topicOf(record.Key)) {
-		return s.releaseOfEarlier(record, seen)
+	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
+		return s.releaseOfDeletedTopic(record, seen)
 	}
 	inherited := 0
 	if record.IsMinISR() && record.Prior == nil {
 		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
 	}
-	action := temporary.Release(*s.ours.Complete(&record, seen.Own), seen.Observed, inherited)
+	action := temporary.Release(*s.ours.WithShown(&record, seen.Own), seen.Observed, inherited)
 	if action != temporary.Restore {
 		return action
 	}

@@ -34,7 +34,7 @@ type Settings struct {
 	health  *health.Health
 
 	// inUse has the settings that tasks currently need.
-	inUse map[temporary.Key]*setting
+	inUse map[temporary.Key]*wantedValue
 	// restoring has the earliest time at which each setting's restore can be sent again.
 	restoring map[temporary.Key]time.Time
 	// blockers has the closed gates that prevent the restore of a min ISR.
@@ -62,7 +62,7 @@ type Settings struct {
 }
 
 // wantedValue tracks a value that tasks need, from its first write until brokers confirm it.
-type setting struct {
+type wantedValue struct {
 	temporary.Want
 	attempt temporary.Attempt
 	// shownBy lists the brokers that have confirmed the value.
@@ -122,7 +122,7 @@ func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
 		session:   s,
 		job:       job,
 		health:    h,
-		inUse:     map[temporary.Key]*setting{},
+		inUse:     map[temporary.Key]*wantedValue{},
 		restoring: map[temporary.Key]time.Time{},
 		blockers:  map[temporary.Key]*event.Blocker{},
 		inherited: map[string]int{},
@@ -204,7 +204,7 @@ func (s *Settings) Reconcile(wanted temporary.Wanted) error {
 // PrepareToStop leaves the throttles in order for the copies that continue after the run. It writes the
 // wanted values a last time, which takes moves that never started out of the throttled replica lists. It
 // also puts back throttles that somebody has removed.
-func (s *Settings) Secure(wanted temporary.Wanted) error {
+func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 	const tries, pause = 4, 200 * time.Millisecond
 	s.track(wanted)
 	for range tries {
@@ -227,14 +227,14 @@ func (s *Settings) LostThrottles() []temporary.Key {
 
 // track makes inUse match the wanted values. A value that has changed must be confirmed again.
 func (s *Settings) track(wanted temporary.Wanted) {
-	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *setting) bool { return wanted[key].Value == "" && !v.yielded })
+	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *wantedValue) bool { return wanted[key].Value == "" && !v.yielded })
 	for key, w := range wanted {
 		if w.Value == "" {
 			continue
 		}
 		v := s.inUse[key]
 		if v == nil {
-			v = &setting{}
+			v = &wantedValue{}
 			s.inUse[key] = v
 		}
 		if v.Value == "" || s.InPlace(key, v.Value, v.Brokers...) {
@@ -290,7 +290,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 	for _, key := range keys {
 		v := s.inUse[key]
 		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
-		action, next := temporary.Set(key, s.ours.Complete(s.recordOf(key), shown[key].Own), v.Value,
+		action, next := temporary.Set(key, s.ours.WithShown(s.recordOf(key), shown[key].Own), v.Value,
 			shown[key].Observed, v.attempt)
 		if shown[key].Known && shown[key].Own == nil {
 			v.missing = s.session.Clock.Now()
@@ -384,7 +384,7 @@ func (s *Settings) write(values []temporary.Setting) error {
 // noteAccepted notes that Kafka has accepted the value. If the value is not visible after patience, Gate
 // treats it as dropped by the cluster. A throttle is written a second time before that, which restarts the
 // wait, because another tool may have removed the first write.
-func (v *setting) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
+func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
 	case v.accepted.IsZero():
 		v.accepted, v.resent = now, false
@@ -441,7 +441,7 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 
 // giveUp stops trying to lower a min ISR. The moves that need the lower value are blocked for the rest of
 // the run.
-func (v *setting) giveUp(why string, args ...any) {
+func (v *wantedValue) giveUp(why string, args ...any) {
 	v.yielded = true
 	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
 		LastingIf(true)

@@ -30,7 +30,7 @@ func (s *Settings) isRecreated(key temporary.Key) bool {
 // recordOf returns the journal's record of a key. It returns nil if there is none, or if the record
 // belongs to a deleted topic of the same name.
 func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
-	if record := s.session.Recorded.Setting(key); record != nil && !record.IsOfEarlier(s.topicOf(key)) {
+	if record := s.session.Recorded.Setting(key); record != nil && !record.IsOfDeletedTopic(s.topicOf(key)) {
 		return record
 	}
 	return nil
@@ -58,7 +58,7 @@ func (s *Settings) withoutRecreated(decisions []decision) []decision {
 // releaseOfDeletedTopic decides what to do with the record of a topic that was deleted and created again.
 // The new topic's min ISR is never touched. A throttled replica list is removed only if it is exactly a
 // value that ballast has written for the old topic.
-func (s *Settings) releaseOfEarlier(record temporary.Setting, seen session.Reading) temporary.Action {
+func (s *Settings) releaseOfDeletedTopic(record temporary.Setting, seen session.Reading) temporary.Action {
 	confirmed := session.ConfirmedByOthers(s.session, []string{record.Of}, func(topic string) string { return topic })
 	switch {
 	case !seen.Known, len(confirmed) == 0:

@@ -35,7 +35,7 @@ func (h *History) Add(record Setting) {
 
 // WithShown returns a copy of record that also lists shown as one of ballast's values, if this run has
 // written that value. Otherwise it returns record itself. Both arguments can be nil.
-func (h *History) Complete(record *Setting, shown *string) *Setting {
+func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil || slices.Contains(record.Ours, *shown) || !h.written[valueOf(record.Key, *shown)] {
 		return record
 	}

@@ -31,7 +31,7 @@ func Throttles(s *state.Snapshot) (keys []Key) {
 // that inherited value. It returns no topics if the inherited value is unknown.
 func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 	value, _ := state.NewInheritance(s).Inherited(state.MinISRConfig)
-	inherited = count(value.Value)
+	inherited = parseCount(value.Value)
 	for i := range s.Topics {
 		if own, known := s.Topics[i].MinISR(); known && own < inherited {
 			topics = append(topics, &s.Topics[i])

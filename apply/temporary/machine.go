@@ -70,7 +70,7 @@ func Set(key Key, record *Setting, want string, seen Observed, attempt Attempt) 
 	next := record.with(want, attempt.Suffix, seen.Own)
 	notShownYet := !attempt.Confirmed && state.SameOverride(seen.Own, record.Prior)
 	if !record.hasWritten(seen.Own) && !notShownYet {
-		return correct(*record, want, seen, attempt)
+		return setAfterChange(*record, want, seen, attempt)
 	}
 	written := !record.Restored && state.SameOverride(record.Latest(), next.Latest())
 	switch {
@@ -91,10 +91,10 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 	if !key.IsMinISR() {
 		return Write, next
 	}
-	switch inEffect := count(seen.Effective.Value); {
+	switch inEffect := parseCount(seen.Effective.Value); {
 	case inEffect == 0:
 		return Wait, Setting{}
-	case inEffect <= count(want):
+	case inEffect <= parseCount(want):
 		return InPlace, Setting{}
 	case seen.Own == nil:
 		next.Inherited = &seen.Effective
@@ -105,7 +105,7 @@ func setFirst(key Key, want string, seen Observed, attempt Attempt) (Action, Set
 // setAfterChange is Set for a config that somebody else has changed after ballast. A removed throttle and
 // an edited list are always put back. A changed rate is corrected only once, so that two tools do not
 // overwrite each other forever.
-func correct(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
+func setAfterChange(record Setting, want string, seen Observed, attempt Attempt) (Action, Setting) {
 	action := Correct
 	switch {
 	case record.IsMinISR():
@@ -212,7 +212,7 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	switch restored := record.PriorMinISR(inherited); {
 	case restored == 0:
 		return Wait
-	case restored < count(*seen.Own):
+	case restored < parseCount(*seen.Own):
 		return Yield
 	}
 	return Restore
@@ -224,11 +224,11 @@ func (s Setting) PriorMinISR(inherited int) int {
 	if s.Prior == nil {
 		return inherited
 	}
-	return count(*s.Prior)
+	return parseCount(*s.Prior)
 }
 
 // parseCount parses a non-negative integer. It returns 0 if the text is not one.
-func count(text string) int {
+func parseCount(text string) int {
 	n, _ := strconv.Atoi(strings.TrimSpace(text))
 	return max(n, 0)
 }
@@ -241,14 +241,14 @@ func WithoutHolds(s *state.Snapshot, records []Setting) *state.Snapshot {
 	out.Topics = slices.Clone(s.Topics)
 	for _, record := range records {
 		t := out.Topic(record.Of)
-		if !record.IsMinISR() || t == nil || record.IsOfEarlier(t) || !record.IsOurs(record.OwnValue(t.Config)) {
+		if !record.IsMinISR() || t == nil || record.IsOfDeletedTopic(t) || !record.IsOurs(record.OwnValue(t.Config)) {
 			continue
 		}
 		prior := record.Inherited
 		if record.Prior != nil {
 			prior = &state.ConfigValue{Value: *record.Prior, Source: state.SourceTopic}
 		}
-		if prior != nil && count(prior.Value) > count(t.Config[record.Name].Value) {
+		if prior != nil && parseCount(prior.Value) > parseCount(t.Config[record.Name].Value) {
 			t.TemporaryMinISR, _ = t.MinISR()
 			t.Config = maps.Clone(t.Config)
 			t.Config[record.Name] = *prior

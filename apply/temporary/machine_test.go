@@ -168,11 +168,11 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 		history.Add(*record)
 	}
 	shown := own("1")
-	action, next := Set(rate, history.Complete(record, shown.Own), "7", shown, Attempt{Confirmed: true})
+	action, next := Set(rate, history.WithShown(record, shown.Own), "7", shown, Attempt{Confirmed: true})
 	if action != Write || next.Prior != nil || !next.IsOurs(shown.Own) {
 		t.Errorf("action %d, record %+v", action, next.Ours)
 	}
-	if history.Complete(record, new("99")).IsOurs(new("99")) {
+	if history.WithShown(record, new("99")).IsOurs(new("99")) {
 		t.Error("a value that was never written counts as ours")
 	}
 }

@@ -120,7 +120,7 @@ func (s Setting) Latest() *string {
 
 // IsOfDeletedTopic reports whether the setting belongs to a deleted topic that had the same name as the
 // live one. It compares their ids (KIP-516). It returns false if live is nil.
-func (s Setting) IsOfEarlier(live *state.Topic) bool {
+func (s Setting) IsOfDeletedTopic(live *state.Topic) bool {
 	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
 }
 

@@ -37,7 +37,7 @@ func withSuffix(rate, suffix string) string {
 	if err != nil || bytesPerSecond < lowestSuffixed {
 		return rate
 	}
-	return strconv.FormatInt((bytesPerSecond-int64(count(suffix)))/1000, 10) + suffix
+	return strconv.FormatInt((bytesPerSecond-int64(parseCount(suffix)))/1000, 10) + suffix
 }
 
 // hasSuffix reports whether a value is one of the setting's steered rates.
