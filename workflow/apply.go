@@ -43,7 +43,7 @@ type Apply struct {
 // can be connected to the run's embedded cluster.
 func NewApply(ws *Workspace, request ApplyRequest) *Apply { return &Apply{ws: ws, request: request} }
 
-// source is where the plan of a run comes from.
+// source is the origin of a run's plan.
 type source int
 
 const (

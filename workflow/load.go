@@ -32,7 +32,7 @@ func (ws *Workspace) Load() {
 	}
 }
 
-// load is like config.Load, but tells it which folders are git submodules when it loads all blocks.
+// load is like config.Load, but fills in Options.Submodules from git when it loads all blocks.
 func load(dir string, o config.Options) *config.Loaded {
 	if o.Blocks == nil {
 		o.Submodules = git.Submodules(context.Background(), dir)

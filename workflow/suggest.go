@@ -73,8 +73,8 @@ func targetFlags(addresses []string) (words []string) {
 	return words
 }
 
-// CompleteCommand is Suggest for a command that another package suggests, such as phrase.ResumeCommand.
-// No word of the command can contain a space. Until a configuration is loaded, the command stays as it is.
+// CompleteCommand is like Suggest, but takes a short command such as phrase.ResumeCommand, whose words are
+// separated by spaces. It returns the command unchanged if no configuration is loaded.
 func (ws *Workspace) CompleteCommand(command string) string {
 	if ws.Loaded == nil {
 		return command

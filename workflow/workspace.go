@@ -90,7 +90,7 @@ type Workspace struct {
 	declaredThrottle *config.Throttle
 }
 
-// Close closes whatever is open.
+// Close closes the journal and the connection, if they are open.
 func (ws *Workspace) Close() {
 	if ws.Journal != nil {
 		ws.Journal.Close()

@@ -3,9 +3,9 @@ package main
 import (
 	"fmt"
 
-	"ballast/internal/phrase"
-
 	"github.com/urfave/cli/v2"
+
+	"ballast/internal/phrase"
 )
 
 func validateCommand() *cli.Command {

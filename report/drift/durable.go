@@ -10,7 +10,7 @@ import (
 	"ballast/state"
 )
 
-// This file turns the edits of a plan into lasting differences: whatever the plan would change is drift.
+// This file turns the edits of a plan into lasting differences. Each change that the plan would make is drift.
 
 // differencesOf returns the differences that a plan would remove. It lists moves for a drain once per broker.
 // It leaves moves for the balance to imbalance, and moves between log dirs to addLogDirs.
@@ -28,8 +28,8 @@ func differencesOf(p *plans.Plan) []Item {
 			moves = topicMoves{change: e.Change}
 		}
 		switch {
-		// A missing topic is one difference, whatever its settings. Values that could not be read are not
-		// differences.
+		// A missing topic counts as one difference, without its settings. Values that could not be read are
+		// not differences.
 		case e.Change != nil && e.Change.Action == plans.Create && e.Field != plans.FieldExists:
 		case e.Field == plans.FieldACL && aclsUnknown:
 		case e.Field == plans.FieldValue && valuesUnknown:

@@ -13,7 +13,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Allocation compares Kafka's placement of partitions with ballast's.
+// Allocation writes the result of `ballast allocate`, which compares Kafka's placement of partitions with
+// ballast's.
 func Allocation(w io.Writer, d *allocation.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("%s", allocationTitle(d))
@@ -41,7 +42,7 @@ func allocationTitle(d *allocation.Document) string {
 	return fmt.Sprintf("New topic %q: %s, on %s", d.Topic, shape, onBrokers)
 }
 
-// allocatorName is the head of Kafka's column: the allocator and its inputs.
+// allocatorName returns the heading of Kafka's column, which names the allocator and its inputs.
 func allocatorName(d *allocation.Document) string {
 	if d.Seed != nil {
 		return fmt.Sprintf("Kafka %s, seed %d", d.Allocator, *d.Seed)
@@ -49,6 +50,7 @@ func allocatorName(d *allocation.Document) string {
 	return fmt.Sprintf("Kafka %s, start %d, shift %d", d.Allocator, *d.Start, *d.Shift)
 }
 
+// writeAllocated writes the replica list of each partition in both placements.
 func writeAllocated(t *layout.Writer, d *allocation.Document) {
 	n := t.ShownCount(len(d.Rows), layout.FoldPartitions)
 	rows := layout.NewTable(layout.Right("partition"), layout.Left(allocatorName(d)), layout.Left("ballast"))
@@ -67,7 +69,7 @@ func brokerList[T any](list []T) string {
 	return fmt.Sprint(list)
 }
 
-// writeAllocatedBrokers shows what each broker holds of the topic in both placements.
+// writeAllocatedBrokers writes how many replicas and leaders of the topic each broker gets in both placements.
 func writeAllocatedBrokers(t *layout.Writer, d *allocation.Document) {
 	n := t.ShownCount(len(d.Brokers), layout.FoldBrokers)
 	rows := layout.NewTable(
@@ -97,7 +99,8 @@ func stateWord(b allocation.Broker) string {
 	return "alive"
 }
 
-// figureFacts returns the figures of a placement. Those without a text are 0.
+// figureFacts returns the figures that rate a placement, always in the same order. Figures that matter only
+// above 0 have an empty text for 0.
 func figureFacts(f *allocation.Figures) []layout.Fact {
 	ifAny := func(n int) string {
 		if n == 0 {
@@ -123,7 +126,7 @@ func figureFacts(f *allocation.Figures) []layout.Fact {
 	}
 }
 
-// writeFigures shows the figures that at least one side has.
+// writeFigures compares the figures of both placements. It leaves out the rows for which neither has a text.
 func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return
@@ -134,7 +137,8 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 	ballast := figureFacts(cmp.Or(d.Ballast, none))
 	cell := func(f *allocation.Figures, text string) string {
 		if f == nil {
-			return "-" // this side could not place the topic
+			// This allocator could not place the topic.
+			return "-"
 		}
 		return cmp.Or(text, "0")
 	}
@@ -152,6 +156,7 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 	}
 }
 
+// rangeWords returns "3" or "2 to 4", or "" for nil.
 func rangeWords(s *allocation.Span) string {
 	switch {
 	case s == nil:

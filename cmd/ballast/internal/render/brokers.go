@@ -18,16 +18,15 @@ import (
 	"ballast/state"
 )
 
-// This file has the tables of brokers, for plans and for status.
+// This file builds the tables of brokers that plans and status reports show.
 
-// movesSomething reports whether a plan moves replicas or leaders. Only then does it show
-// its brokers.
+// movesSomething reports whether a plan moves replicas or leaders. Other plans show no table of brokers.
 func movesSomething(p *plans.Plan) bool {
 	return p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0
 }
 
-// writeBrokers writes the brokers that a plan changes. If there are many, it writes those that
-// change most, and the highest values of all.
+// writeBrokers writes the table of the brokers that a plan changes. If there are too many, it shows those that
+// change most, and adds a line with the highest usage of any broker.
 func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	list := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
 	if !movesSomething(p) || len(list) == 0 {
@@ -35,7 +34,8 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	}
 	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), func(b plans.Broker) float64 {
 		bytes := float64(b.After.Bytes - b.Before.Bytes)
-		leaders := float64(b.After.Leaders - b.Before.Leaders) // these matter only if no data moves
+		// Byte counts are far larger, so leaders decide the ranking only if no data moves.
+		leaders := float64(b.After.Leaders - b.Before.Leaders)
 		return math.Abs(bytes) + math.Abs(leaders)
 	})
 	t.Line("Brokers:")
@@ -51,7 +51,7 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	t.Blank()
 }
 
-// writeFoldedBrokers writes how many brokers were left out, and what they have in common.
+// writeFoldedBrokers writes that n brokers are left out. which describes them, such as "with smaller changes".
 func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
 		t.Line("  … %s %s; -full shows all", More(n, "broker"), which)
@@ -64,7 +64,7 @@ func isUnaffected(b plans.Broker) bool {
 	return sameLoad && reflect.DeepEqual(b.Before.Usage, b.After.Usage) && b.BytesIn+b.BytesOut == 0
 }
 
-// highest returns the n items with the highest weights, in the order of the list.
+// highest returns the n items with the highest weights. They keep the order that they have in list.
 func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 	indexes := make([]int, len(list))
 	for i := range indexes {
@@ -92,11 +92,12 @@ func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 	}
 }
 
-// measure is one figure of a state.Usage, in the unit of its head.
+// measure is a column that shows one figure of a state.Usage. Its head names the unit.
 type measure struct {
 	head      string
 	isTraffic bool
-	value     func(state.Usage) *float64 // nil if unknown
+	// value returns the figure in that unit, or nil if it is unknown.
+	value func(state.Usage) *float64
 }
 
 var measures = []measure{
@@ -128,7 +129,7 @@ func (m measure) text(u state.Usage) string {
 	return fmt.Sprintf("%s%.1f", mark, *v)
 }
 
-// approximately returns the mark before a figure that is a guess.
+// approximately returns the prefix "~" for a figure that is an estimate, and "" otherwise.
 func approximately(isGuess bool) string {
 	if isGuess {
 		return "~"
@@ -136,7 +137,7 @@ func approximately(isGuess bool) string {
 	return ""
 }
 
-// compare orders by this measure. Unknown values come first.
+// compare orders two usages by this measure. Unknown values come first.
 func (m measure) compare(a, b state.Usage) int {
 	return cmp.Compare(valueOr(m.value(a), -1), valueOr(m.value(b), -1))
 }
@@ -148,7 +149,8 @@ func valueOr[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// brokerTable returns the table of a plan's brokers, without the columns that say nothing.
+// brokerTable returns the table of a plan's brokers. It leaves out columns that have no information for any of
+// them.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }
@@ -183,8 +185,8 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 	return t
 }
 
-// transferColumns returns the columns for the bytes of copies. The one with the highest value shows
-// the bottleneck, so it is never hidden.
+// transferColumns returns the columns for the bytes that brokers receive and send during copies. The column
+// with the highest value shows the bottleneck, so a narrow terminal never hides it.
 func transferColumns(list []plans.Broker) (receives, sends layout.Column) {
 	var in, out int64
 	for i := range list {
@@ -239,7 +241,8 @@ func writeUsageNote(t *layout.Writer, usages []state.Usage) {
 	}
 }
 
-// usageNote returns the trafficNote of a table of brokers, or "" if it shows no traffic.
+// usageNote returns the note on traffic that goes below a table of brokers, or "" if the table shows no
+// traffic.
 func usageNote(usages []state.Usage) string {
 	known := slices.IndexFunc(usages, func(u state.Usage) bool { return u.NetworkIn != nil })
 	if known < 0 {
@@ -248,7 +251,7 @@ func usageNote(usages []state.Usage) string {
 	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, func(u state.Usage) bool { return u.Approximate }))
 }
 
-// trafficNote says which period rates cover. It returns "" if that is unknown.
+// trafficNote returns a sentence that says which period the traffic rates cover, or "" if that is unknown.
 func trafficNote(seconds int64, hasApproximate bool) string {
 	if seconds == 0 {
 		return ""
@@ -260,7 +263,8 @@ func trafficNote(seconds int64, hasApproximate bool) string {
 	return note
 }
 
-// loadFigures returns the figures by which a broker can stand out.
+// loadFigures returns the figures that decide how far a broker is from the average. Unknown figures count as
+// 0.
 func loadFigures(b status.Broker) [4]float64 {
 	return [4]float64{
 		float64(valueOr(b.Bytes, 0)),
@@ -298,7 +302,7 @@ func statusBrokerTable(list []status.Broker) (t layout.Table) {
 	return t
 }
 
-// freeBytes returns the free space of the log dirs that work, or nil if it is unknown.
+// freeBytes returns the free space of all online log dirs, or nil if it is unknown.
 func freeBytes(dirs []status.LogDir) (free *int64) {
 	for _, d := range dirs {
 		if d.Offline {

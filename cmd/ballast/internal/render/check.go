@@ -11,7 +11,8 @@ import (
 	"ballast/report/check"
 )
 
-// Check writes why a check fails, and who takes over the leaders, and then the verdict.
+// Check writes the result of `ballast check`: the reasons for a failure, the brokers that would take over
+// leaders, and the verdict.
 func Check(w io.Writer, r *check.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		writeBriefNotices(t, r.Findings)

@@ -19,11 +19,13 @@ import (
 )
 
 const (
-	foldMembers = 24 // members of a group
-	foldRanges  = 4  // ranges of partitions of a member
+	// Without -full, a group shows foldMembers members, and a member shows foldRanges ranges of partitions.
+	foldMembers = 24
+	foldRanges  = 4
 )
 
-// Consumers writes which member of a group reads what, now and after a plan.
+// Consumers writes the result of `ballast consumers`: which member of each group reads which partitions, now
+// and after a plan.
 func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s", QuoteIfNeeded(d.ClusterID))
@@ -45,7 +47,7 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	})
 }
 
-// ConsumersMarkdown writes the same as a comment for a pull request.
+// ConsumersMarkdown is like Consumers, but writes a comment for a pull request.
 func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 	var text bytes.Buffer
 	if err := Consumers(&text, d, layout.Options{Width: 120}); err != nil {
@@ -118,6 +120,7 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 	}
 }
 
+// writeForecast writes the predicted result of a group's next rebalance with one assignor.
 func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) {
 	if !f.Own {
 		t.Line("  With assignor %s:", QuoteIfNeeded(string(f.Assignor)))
@@ -135,13 +138,15 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 	switch {
 	case len(f.Moved)+len(f.Added)+len(f.Gone) == 0:
 		t.Line("  No member is affected.")
-	case f.Assignor == "cooperative-sticky": // KIP-429
+	// This assignor rebalances incrementally (KIP-429).
+	case f.Assignor == "cooperative-sticky":
 		t.Line("  Only partitions that move pause during the rebalance (%s).", phrase.Count(f.Rebalances, "rebalance"))
 	default:
 		t.Line("  All members pause during the rebalance, because this assignor is eager.")
 	}
 }
 
+// spreadWords describes how evenly the partitions are spread over the members of a group.
 func spreadWords(s consumers.Spread) string {
 	words := fmt.Sprintf("%s, %s per member",
 		phrase.Count(s.Partitions, "partition"), rangeWords(&allocation.Span{Least: s.Least, Most: s.Most}))
@@ -179,8 +184,8 @@ func writeForecastMembers(t *layout.Writer, g *consumers.Group, changes []consum
 	t.Folded("  ", len(changes)-n, "member")
 }
 
-// memberNames names static members by their instance id and others by their id,
-// without most of its UUID.
+// memberNames maps the id of each member to a name to show. A static member is shown by its instance id. Other
+// ids end in a UUID, which is shortened unless full is set.
 func memberNames(g *consumers.Group, full bool) map[string]string {
 	names := map[string]string{}
 	for _, m := range g.Members {
@@ -196,10 +201,10 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 	return names
 }
 
-// uuidEnd matches a UUID at the end of a name, after its first 8 digits.
+// uuidEnd matches the part of a trailing UUID that follows its first 8 digits.
 var uuidEnd = regexp.MustCompile(`(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
-// partitionRanges returns partitions by topic, with ranges: "orders 0-2,5; audit 1".
+// partitionRanges describes a sorted list of partitions compactly, such as "orders 0-2,5; audit 1".
 func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
 	var parts []string
 	for i := 0; i < len(list); {

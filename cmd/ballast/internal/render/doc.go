@@ -1,10 +1,9 @@
-// Package render shows plans and the state of a cluster to people. It decides nothing, and equal
-// documents give equal output.
+// Package render shows plans and the state of a cluster to people. It decides nothing, and the same
+// input always gives the same output.
 //
-// To change what a plan shows, start in plan.go, plan_cost.go, plan_summary.go and
-// notices.go: they have the words for all formats.
-// plan_text.go, plan_markdown.go and plan_html.go lay them out.
-// status.go is about live clusters. brokers.go has the tables of brokers for both plans and status.
+// To change what a plan shows, start in plan.go, plan_cost.go, plan_summary.go and notices.go, which
+// have the wording that all formats share. plan_text.go, plan_markdown.go and plan_html.go lay it out.
 //
-// events.go and result.go show a run. Each other command has the file of its name. All write through package layout.
+// events.go and result.go show a run of apply. Each other command has a file of its name, such as
+// status.go. Package layout escapes, wraps and aligns their text.
 package render

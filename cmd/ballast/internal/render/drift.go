@@ -14,7 +14,7 @@ import (
 	"ballast/state"
 )
 
-// Drift writes a drift report: lasting differences first, then temporary ones.
+// Drift writes the result of `ballast drift`. Lasting differences come before temporary ones.
 func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
@@ -80,7 +80,8 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 	t.Blank()
 }
 
-// writeUndeclaredPrincipals writes those with the widest access first.
+// writeUndeclaredPrincipals writes the principals whose ACLs no block manages. Those with the widest access
+// come first.
 func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
 	if len(list) == 0 {
 		return
@@ -100,7 +101,7 @@ func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipa
 	t.Blank()
 }
 
-// widestFirst puts rules for the cluster or for all names before the others.
+// widestFirst orders ACLs so that ALLOW rules for the cluster or for all names come before the others.
 func widestFirst(a, b state.ACL) int {
 	rank := func(acl state.ACL) int {
 		if !acl.Deny && (acl.Kind == state.OnCluster || acl.Name == state.Wildcard) {
@@ -132,6 +133,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	t.Blank()
 }
 
+// driftSummary returns the last line of a drift report.
 func driftSummary(r *drift.Report) string {
 	teams := english.PluralWord(len(r.BrokenTeams), "team", "") + " " + phrase.List("%s", r.BrokenTeams)
 	line := "No drift"

@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// Elections describes the partitions that are not led by their preferred leader:
-// those whose preferred leader can be elected, and the others with the reason.
+// Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
+// electable has those whose preferred leader can be elected now. blocked has the others, each with the reason.
 func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
 	for _, t := range snap.Topics {
 		if !chosen[t.Name] {

@@ -21,22 +21,31 @@ import (
 // EventOptions say how the events of a run are shown.
 type EventOptions struct {
 	layout.Options
-	Bar  bool // show progress as a bar, for terminals
-	JSON bool // write each event as a line of JSON
+	// Bar shows progress as a bar instead of as lines. It needs a terminal.
+	Bar bool
+	// JSON writes each event as a line of JSON.
+	JSON bool
 }
 
-// Events shows what a run does: a bar on a terminal, and a line per event that is not routine.
+// Events is the live log of a run. It writes a line for each event that matters, and shows progress as a bar
+// or as occasional lines. It is safe for concurrent use.
 type Events struct {
 	EventOptions
-	mu           sync.Mutex
-	w            io.Writer
-	bar          *progressbar.ProgressBar
-	lastProgress time.Time // when progress was last written, in the run's own time
-	lastBlockers string    // the reasons to wait that were last written
-	restored     int       // throttle values, summed up at the end
-	routine      int       // routine events so far
-	throttled    bool      // the first throttle was shown. Progress sums up its changes
-	written      bool      // whether any line was written
+	mu  sync.Mutex
+	w   io.Writer
+	bar *progressbar.ProgressBar
+	// lastProgress is the time of the last progress event that was written, by the run's clock.
+	lastProgress time.Time
+	// lastBlockers is the text of the last reasons to wait that were written.
+	lastBlockers string
+	// restored counts the restored throttle values, which End reports in one line.
+	restored int
+	// routine counts the routine events so far.
+	routine int
+	// throttled is true once the run has set its first throttle.
+	throttled bool
+	// written is true once any line of text was written.
+	written bool
 }
 
 // NewEvents returns a view that writes to w.
@@ -61,7 +70,8 @@ func (v *Events) Event(e event.Event) {
 	case isRoutine(e) && !v.showsRoutine(e.At):
 		return
 	case !isProgress:
-		v.lastProgress = time.Time{} // the next progress is due at once
+		// After any other line, the next progress event is written at once.
+		v.lastProgress = time.Time{}
 	}
 	if v.JSON {
 		e.At = e.At.UTC()
@@ -72,7 +82,8 @@ func (v *Events) Event(e event.Event) {
 	blockers := ""
 	switch e.Kind {
 	case event.Done, event.Stopped:
-		return // the result says it
+		// The result of the run, which is printed afterwards, has the same information.
+		return
 	case event.ThrottleRestored:
 		v.restored += len(e.Throttles)
 		return
@@ -97,7 +108,7 @@ func (v *Events) line(at time.Time, colour layout.Style, message string) {
 	})
 }
 
-// routineKinds are the events of moves that go as planned. Progress sums them up.
+// routineKinds are the kinds of events for moves that go as planned. The progress display sums them up.
 var routineKinds = []event.Kind{
 	event.Submitted,
 	event.Adopted,
@@ -111,8 +122,8 @@ func isRoutine(e event.Event) bool {
 	return slices.Contains(routineKinds, e.Kind) && len(e.Partitions)+len(e.Throttles) > 0
 }
 
-// showsThrottle reports whether to write that a throttle was set. Lists change with every move, and
-// rates follow the write delay, so a text log shows only the first.
+// showsThrottle reports whether to write an event for a throttle that was set. Throttles change with every
+// move and with the write delay, so a text log without -full shows only the first event.
 func (v *Events) showsThrottle() bool {
 	isFirst := !v.throttled
 	v.throttled = true
@@ -136,9 +147,10 @@ func (v *Events) showsRoutine(at time.Time) bool {
 	return v.routine <= routineLines
 }
 
+// interrupted is the kind of the event that Interrupted writes. Package apply never emits it.
 const interrupted event.Kind = "interrupted"
 
-// eventColours has the events that are shown with -quiet, too.
+// eventColours has the colours of the important events. Only these events are shown with -quiet.
 var eventColours = map[event.Kind]layout.Style{
 	event.Failed:       layout.Red,
 	event.Stopped:      layout.Red,
@@ -152,8 +164,8 @@ var eventColours = map[event.Kind]layout.Style{
 	event.MinISRHeld:   layout.Yellow,
 }
 
-// waiting returns what the run waits for: everything if that is new, otherwise
-// only for how long.
+// waiting returns the line for an event of a waiting run, and the text of its reasons. The reasons are "" if
+// they are the same as last time.
 func (v *Events) waiting(e event.Event) (message, blockers string) {
 	var b strings.Builder
 	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, "            ", e.Blockers) })
@@ -168,8 +180,7 @@ func (v *Events) waiting(e event.Event) (message, blockers string) {
 	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), blockers
 }
 
-// writeBlockers writes each reason to wait once, with the partitions that it concerns, and
-// what to do.
+// writeBlockers writes each reason to wait once, with the partitions that it affects and the advice for it.
 func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
 	reasons := lists.GroupBy(list, func(h event.Blocker) [2]string { return [2]string{h.Why, h.Do} })
 	n := t.ShownCount(len(reasons), layout.FoldItems)
@@ -196,7 +207,7 @@ func (v *Events) encode(document any) {
 	_ = json.NewEncoder(layout.Visible(v.w)).Encode(document)
 }
 
-// Interrupted confirms the first interrupt.
+// Interrupted writes that the first Ctrl-C has arrived, and what a second one does.
 func (v *Events) Interrupted() {
 	v.Event(event.Event{
 		At:      time.Now(),
@@ -205,8 +216,8 @@ func (v *Events) Interrupted() {
 	})
 }
 
-// End writes the result as the last line of JSON events. Text has the result on standard
-// output: then End removes the bar, sums up, and leaves a line before the result.
+// End finishes the log. A JSON log gets the result as its last line. For a text log, End removes the bar and
+// reports the restored throttles, and the caller prints the result.
 func (v *Events) End(result any, err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -252,7 +263,8 @@ func progressWords(e event.Event) string {
 	return e.Message
 }
 
-// barWords returns what stands beside the bar, the most important first: a narrow terminal cuts off the end.
+// barWords returns the text beside the progress bar. The most important parts come first, because a narrow
+// terminal cuts off the end.
 func barWords(p *event.Progress) string {
 	var parts []string
 	if p.Left >= 0 && p.MovesDone < p.Moves {
@@ -265,6 +277,7 @@ func barWords(p *event.Progress) string {
 	return strings.Join(NonEmpty(append(parts, p.Delay())...), ", ")
 }
 
+// moveBar updates the progress bar. The bar counts bytes if their total is known, and otherwise moves.
 func (v *Events) moveBar(e event.Event) {
 	p := e.Progress
 	done := int64(p.MovesDone)
@@ -276,7 +289,8 @@ func (v *Events) moveBar(e event.Event) {
 	if total <= 0 {
 		return
 	}
-	barWidth := max(10, min(30, v.LineWidth()-120)) // the words come first
+	// On a narrow terminal, the bar shrinks to leave room for the text.
+	barWidth := max(10, min(30, v.LineWidth()-120))
 	if v.bar == nil || v.bar.GetMax64() != total {
 		v.clear()
 		v.bar = progressbar.NewOptions64(total,
@@ -289,8 +303,9 @@ func (v *Events) moveBar(e event.Event) {
 			progressbar.OptionUseANSICodes(v.Color),
 		)
 	}
-	_ = v.bar.Set64(min(done, total-1)) // a full bar would end itself
-	// A line that wraps cannot be redrawn, and would scroll.
+	// The library would finish a bar that reaches its total, but the run can still have work to do.
+	_ = v.bar.Set64(min(done, total-1))
+	// The text is cut to fit, because a line that wraps cannot be redrawn in place.
 	const aroundBar = len(" 100% ||    ")
 	v.bar.Describe(runewidth.Truncate(barWords(p), v.LineWidth()-barWidth-aroundBar, "…"))
 }

@@ -9,7 +9,8 @@ import (
 	"ballast/planner"
 )
 
-// Explanation writes why a plan places the replicas of a partition as it does.
+// Explanation writes the result of `ballast plan -explain`: why the plan places the replicas of a partition as
+// it does.
 func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		reasons := make([]string, len(e.Reasons))
@@ -21,8 +22,8 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
 		t.Line("%s: %s -> %s%s",
-			PartitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, "-",
-				layout.Red), replicaList(t, e.After, e.Before, "+", layout.Green), why)
+			PartitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, "-", layout.Red),
+			replicaList(t, e.After, e.Before, "+", layout.Green), why)
 		t.Blank()
 		if e.Serves != "" {
 			t.Line("This change serves the balance of %s.", e.Serves.Words())
@@ -44,6 +45,7 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 	})
 }
 
+// writeExplained writes why one broker gets a replica, and why each other broker does not.
 func writeExplained(t *layout.Writer, r planner.ExplainedReplica) {
 	kept := "new"
 	if r.Kept {

@@ -12,14 +12,16 @@ import (
 	"ballast/state"
 )
 
-// This file shows what a failure does: to partitions, and to the load of the busiest broker.
+// This file shows what would happen if a broker, a rack or a site failed: how many partitions become
+// unavailable, and how much load the busiest remaining broker gets.
 
-// failoverWords says how a plan changes that load, or returns "" if it hardly does. Without
-// traffic, it counts leaders.
+// failoverWords says how a plan changes the load of the busiest broker after a failure. It returns "" if the
+// load hardly changes. If the traffic is unknown, it counts leaders instead.
 func failoverWords(t *plans.Takeover) string {
 	before, after := t.TrafficBefore, t.TrafficAfter
 	if before == nil || after == nil {
-		const noticeable = 0.05 // of the number before
+		// Changes of up to 5 % are not worth a line.
+		const noticeable = 0.05
 		if math.Abs(float64(t.MostLeadersAfter-t.MostLeadersBefore)) <= noticeable*float64(t.MostLeadersBefore) {
 			return ""
 		}
@@ -48,7 +50,8 @@ func failoverWords(t *plans.Takeover) string {
 	return "The busiest broker sends " + strings.Join(cases, ", ")
 }
 
-// failoverTable returns the worst failures of a cluster, or nothing if its traffic is unknown or 0.
+// failoverTable returns a table with the worst failure of a broker, a rack and a site. It returns no table if
+// the traffic is unknown or 0.
 func failoverTable(f *state.Failover) []layout.TitledTable {
 	if f == nil || f.Broker.NetworkOut == 0 {
 		return nil

@@ -11,7 +11,8 @@ import (
 	"ballast/plans"
 )
 
-// History writes the runs of a journal, each with its result, its author and its changes.
+// History writes the result of `ballast history`: each run in the journal, with its result, its author and its
+// changes.
 func History(w io.Writer, journalName string, runs []journal.Run, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		for _, run := range runs {
@@ -30,7 +31,7 @@ var resultColours = map[journal.Result]layout.Style{
 	journal.Aborted:    layout.Red,
 }
 
-// hashTail matches a hash, and captures the beginning by which people know it.
+// hashTail matches a long hash, and captures its first 12 digits, which are the usual short form.
 var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
 
 func writeRun(t *layout.Writer, r journal.Run) {

@@ -12,14 +12,14 @@ import (
 	"ballast/state"
 )
 
-// This file has the log dirs of brokers that have several, for plans and for status.
+// This file builds the tables of log dirs that plans and status reports show for brokers with several of them.
 
 func logDirMoveColumns(more ...layout.Column) []layout.Column {
 	return append([]layout.Column{layout.Right("broker"), layout.Left("partition"), layout.Left("log dir")}, more...)
 }
 
-// planLogDirs returns a plan's moves between log dirs, and the log dirs of the brokers whose
-// data it changes.
+// planLogDirs returns two tables: a plan's moves between log dirs, and the log dirs of the brokers whose disk
+// use it changes. Empty tables are left out.
 func planLogDirs(p *plans.Plan) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Right("copies"), layout.Left("reason").Optional(1))}
 	for _, m := range p.LogDirMoves {
@@ -78,7 +78,8 @@ func (d brokerDir) used() (used, total int64) {
 	return *d.TotalBytes - *d.UsableBytes, *d.TotalBytes
 }
 
-// fullness is the fraction that is used. A failed log dir is above all others.
+// fullness returns the used fraction of the disk, for sorting. It returns 2 for a failed log dir, so that it
+// sorts as the fullest.
 func (d brokerDir) fullness() float64 {
 	if d.Offline {
 		return 2
@@ -99,6 +100,7 @@ func (d brokerDir) state() string {
 	return "online"
 }
 
+// severalLogDirs returns the log dirs of all brokers that have more than one.
 func severalLogDirs(r *status.Report) (dirs []brokerDir) {
 	for _, b := range r.Brokers {
 		for _, d := range b.LogDirs {
@@ -110,8 +112,8 @@ func severalLogDirs(r *status.Report) (dirs []brokerDir) {
 	return dirs
 }
 
-// statusLogDirs returns the moves between log dirs in progress, and the log dirs. If they are too
-// many to show, the fullest come first.
+// statusLogDirs returns two tables: the moves between log dirs that are in progress, and the log dirs. If
+// there are too many log dirs to show, the fullest come first.
 func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {

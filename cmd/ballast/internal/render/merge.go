@@ -11,8 +11,11 @@ import (
 	"ballast/plans"
 )
 
-// MergeNotes writes what `apply -changed` does not apply. It folds nothing: a conflict is
-// reported only once.
+// This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
+// setting, such as the retention.ms of a topic.
+
+// MergeNotes writes the changes that `apply -changed` does not apply. It never shortens the list, because each
+// conflict is reported only once.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		lines := notes.Lines()
@@ -25,7 +28,7 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	})
 }
 
-// ClosedKeys writes the merged changes that `cancel` has stopped.
+// ClosedKeys writes the merged changes that `ballast cancel` has stopped.
 func ClosedKeys(w io.Writer, keys []plans.Key, o layout.Options) error {
 	if len(keys) == 0 {
 		return nil
@@ -40,8 +43,8 @@ func ClosedKeys(w io.Writer, keys []plans.Key, o layout.Options) error {
 	})
 }
 
-// keyLines returns a line for each key of a pull request. Each begins with "+", "-", "~" or "!".
-// It folds those that neither revoke, delete nor conflict.
+// keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~" or
+// "!". A long list is cut, but only at a change that does not revoke access, delete data or conflict.
 func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {
@@ -86,7 +89,8 @@ func keyLine(k *plans.KeyChange) string {
 	return fmt.Sprintf("~ %s: %s -> %s", k.Words(), k.Before, k.After)
 }
 
-// shownKeys returns the keys of a pull request, without those that its changed blocks show.
+// shownKeys returns the settings that a pull request changes. It leaves out the throttle and the balance if
+// the diff of changed blocks already shows them.
 func shownKeys(p *plans.Plan) []plans.KeyChange {
 	return slices.DeleteFunc(slices.Clone(p.ReviewedKeys()), func(k plans.KeyChange) bool {
 		return k.Key == plans.ThrottleKey || (k.Key == plans.BalanceKey && k.Before != k.After)
@@ -114,7 +118,8 @@ func (b *markdown) reviewedKeys(p *plans.Plan) {
 	}
 }
 
-// keyTable returns the keys of a pull request for a page, if there are any.
+// keyTable returns the settings that a pull request changes as a table for the HTML page, or no table if there
+// are none.
 func keyTable(p *plans.Plan) []layout.TitledTable {
 	rows := layout.NewTable(layout.Left("change"))
 	for _, line := range keyLines(layout.Options{Full: true}, shownKeys(p)) {

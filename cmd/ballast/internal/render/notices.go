@@ -15,17 +15,20 @@ import (
 	"ballast/plans"
 )
 
-// This file orders, merges and writes notices: errors, warnings and losses of data.
+// This file orders, merges and writes notices. A notice is an error, a warning, or the announcement that a
+// change deletes data.
 
-// allNotices returns what to read before a plan is applied, the most severe first:
-// errors, what deletes data, what affects clients, risks of single topics, other warnings.
+// allNotices returns the diagnostics of a plan and the risks of its changes, the most severe first. The order
+// is: errors, losses of data, effects on clients, risks of single topics, and other warnings.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
 	var out []diag.Diagnostic
-	diagnosed := map[[2]string]bool{} // a finding about a topic is also a risk of its change
+	// The same problem can be both a diagnostic and a risk of the topic's change. It is shown only once.
+	diagnosed := map[[2]string]bool{}
 	for _, d := range p.Diagnostics {
 		diagnosed[[2]string{d.Topic, d.Code}] = true
 	}
-	lowered := map[string]bool{} // these topics need no second warning about their few replicas
+	// A topic with a warning about lowered redundancy needs no second one about having few replicas.
+	lowered := map[string]bool{}
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		for _, r := range c.Risks {
 			if r.Ignored {
@@ -45,9 +48,10 @@ func allNotices(p *plans.Plan) []diag.Diagnostic {
 	return out
 }
 
-// notices is allNotices with the notices that differ only in their topic merged.
+// notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
+// riskNotice converts a risk of a change into a notice. The first sentence of its message becomes the summary.
 func riskNotice(c plans.Change, r plans.Risk) diag.Diagnostic {
 	first, rest, _ := strings.Cut(r.Message, ". ")
 	d := diag.Diagnostic{
@@ -64,8 +68,8 @@ func riskNotice(c plans.Change, r plans.Risk) diag.Diagnostic {
 	return d
 }
 
-// noticeRank orders notices. Warnings about remapped keys come last, since there can be
-// thousands of them.
+// noticeRank returns the position of a notice in the sort order. Warnings about remapped record keys come
+// last, since there can be thousands of them.
 func noticeRank(d diag.Diagnostic) int {
 	if d.Code == "keys_remapped" {
 		return len(noticeWords)
@@ -73,7 +77,8 @@ func noticeRank(d diag.Diagnostic) int {
 	return slices.Index(noticeWords, noticeWord(d))
 }
 
-// severityClass returns how severe a notice is. The result is also its CSS class.
+// severityClass returns "error", "loss" or "warning" for a notice. The HTML page uses the result as a CSS
+// class.
 func severityClass(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
@@ -84,7 +89,7 @@ func severityClass(d diag.Diagnostic) string {
 	return "warning"
 }
 
-// noticeWords begin the notices in every view, the most severe first.
+// noticeWords are the labels with which a notice can begin, the most severe first.
 var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
 
 func noticeWord(d diag.Diagnostic) string {
@@ -94,13 +99,13 @@ func noticeWord(d diag.Diagnostic) string {
 	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[severityClass(d)]
 }
 
-// minTopicsToMerge is the number of topics from which equal notices are shown as one.
+// minTopicsToMerge is the smallest number of topics whose equal notices are shown as one.
 const minTopicsToMerge = 3
 
 var digits = regexp.MustCompile(`[0-9]+`)
 
-// MergeSimilar merges diagnostics that say the same about several topics. The first
-// stays and names the other topics.
+// MergeSimilar merges diagnostics that say the same about several topics. It keeps the diagnostic of the first
+// topic, and adds the names of the other topics to its detail.
 func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 	for _, same := range lists.GroupBy(all, mergeKey) {
 		if isOneLiner(same[0]) && len(same) > 1 {
@@ -116,7 +121,8 @@ func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 			}
 		}
 		slices.Sort(others)
-		others = slices.Compact(others) // one topic can have several
+		// One topic can have several diagnostics in the same group.
+		others = slices.Compact(others)
 		if 1+len(others) < minTopicsToMerge {
 			out = append(out, same...)
 			continue
@@ -132,13 +138,14 @@ func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
 	return out
 }
 
-// isOneLiner reports whether a warning is about an old grant. Every plan has these, so they share one line.
+// isOneLiner reports whether a warning is about an existing grant that matches no topic. These warnings recur
+// in every plan, so they share one line.
 func isOneLiner(d diag.Diagnostic) bool {
 	return d.Code == findings.GrantWithoutTopic && d.Detail == ""
 }
 
-// mergeKey is equal for diagnostics that differ only in their topic and in numbers. For a
-// loss and for clients, the numbers and details must be equal, too: they say what is at stake.
+// mergeKey returns the same text for diagnostics that differ only in their topic and in numbers. Losses of
+// data and effects on clients must also have equal numbers and details, because these say what is at stake.
 func mergeKey(d diag.Diagnostic) string {
 	if isOneLiner(d) {
 		return d.Code
@@ -151,17 +158,19 @@ func mergeKey(d diag.Diagnostic) string {
 	}
 	message := d.Summary
 	if d.Severity == diag.SeverityError {
-		message += d.Detail // has what to do
+		// The detail of an error says what to do, so errors with different details stay apart.
+		message += d.Detail
 	}
 	return string(d.Severity) + d.Code + digits.ReplaceAllString(strings.ReplaceAll(message, d.Topic, ""), "")
 }
 
-// otherTopicNames names the other topics of a notice. Those that lose data are never left out.
+// otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose
+// data.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
 	return layout.Options{Full: severityClass(d) == "loss"}.List(CollapseSequences(topics))
 }
 
-// writeNotice writes an error or a warning with its place and what to do.
+// writeNotice writes an error or a warning, with its source line and its advice.
 func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	colour := layout.Yellow
 	if d.Severity == diag.SeverityError {
@@ -174,7 +183,7 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	t.Blank()
 }
 
-// sourceSuffix returns a place in the configuration, to follow what it is about.
+// sourceSuffix returns a position in the configuration as " (FILE:LINE)", or "" if there is no file.
 func sourceSuffix(file string, line int) string {
 	if file == "" {
 		return ""
@@ -182,8 +191,8 @@ func sourceSuffix(file string, line int) string {
 	return fmt.Sprintf(" (%s:%d)", file, line)
 }
 
-// writeBriefNotices writes a line for each warning, or for several that are alike. Reports that are read
-// every day use it: they have the advice only with Full.
+// writeBriefNotices writes one line for each warning, or for each group of similar ones. It is for reports
+// that people read every day, so it shows the advice only with -full.
 func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 	if t.Full {
 		for _, d := range list {

@@ -3,9 +3,6 @@ package render
 import (
 	"bufio"
 	"cmp"
-
-	"ballast/cmd/ballast/internal/render/layout"
-
 	_ "embed"
 	"encoding/json"
 	"errors"
@@ -14,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/report/status"
@@ -35,33 +33,40 @@ var pageTemplate = template.Must(template.New("page").Funcs(template.FuncMap{
 	"split": strings.Split,
 }).Parse(pageHTML))
 
-// page is a web page that needs no network and no other file. The template
-// writes what matters most. The script draws the cluster and the topics, as many
-// as fit on a screen.
+// page is the input of the template html/page.html, for plans and status reports. The result is one web page
+// that needs no network and no other file. The template writes the text and the tables. The script
+// html/page.js draws the brokers and the topics from pageData.
 type page struct {
 	Cluster string
-	Taken   string // when the cluster was read
+	// Taken is the time at which the cluster was read.
+	Taken   string
 	Verdict string
-	Tone    string // the CSS class of the verdict
+	// Tone is the CSS class of the verdict.
+	Tone    string
 	Summary string
-	Heading string        // stands above the picture
-	Tiles   []layout.Fact // at the top
-	Facts   []layout.Fact // at the end
-	Footer  string
+	// Heading is the title of the picture of the cluster.
+	Heading string
+	// Tiles are the figures at the top of the page, and Facts are those at its end.
+	Tiles  []layout.Fact
+	Facts  []layout.Fact
+	Footer string
 
-	BrokersNote string // stands below the table of brokers
+	// BrokersNote is shown below the table of brokers.
+	BrokersNote string
 	Notices     []diag.Diagnostic
-	Access      layout.Table // changed ACLs
-	Brokers     layout.Table // without rows, the page has no picture
-	Tables      []layout.TitledTable
-	Progress    *status.Progress
+	// Access has the changed ACLs.
+	Access layout.Table
+	// Brokers is the table of brokers. If it has no rows, the page has no picture.
+	Brokers  layout.Table
+	Tables   []layout.TitledTable
+	Progress *status.Progress
 
 	Style        template.CSS
 	Script, Data template.JS
 }
 
-// write writes the page with what its script draws. JSON escapes <, > and &, so no name
-// can end a script.
+// write writes the page, and embeds d as JSON for the script. The JSON encoder escapes <, > and &, so no topic
+// name can end the script element.
 func (p page) write(w io.Writer, d *pageData) error {
 	data, err := json.Marshal(d)
 	if err != nil {
@@ -74,20 +79,24 @@ func (p page) write(w io.Writer, d *pageData) error {
 	return errors.Join(pageTemplate.Execute(b, p), b.Flush())
 }
 
-// pageData is what the script draws.
+// pageData is the data from which html/page.js draws the picture.
 type pageData struct {
-	Sides   [2]string    `json:"sides"` // titles of the two states of the brokers
+	// Sides has the titles of the two states that the picture compares, such as "before" and "after".
+	Sides   [2]string    `json:"sides"`
 	Brokers []pageBroker `json:"brokers"`
 	Flows   []*flow      `json:"flows"`
 	Topics  []pageTopic  `json:"topics"`
-	Words   []string     `json:"words"` // descriptions of partitions, each stored once
+	// Words has the descriptions of partitions. Many partitions share one, so they refer to it by index.
+	Words []string `json:"words"`
 
-	words   map[string]int // index of Words
+	// words maps a description to its index in Words.
+	words   map[string]int
 	brokers map[state.BrokerID]*pageBroker
-	flows   map[flow]*flow // the keys have no amounts
+	// flows finds an entry of Flows. Each key is that flow with N set to zero.
+	flows map[flow]*flow
 }
 
-// newPageData begins with the brokers, by site and rack.
+// newPageData returns page data that has only the brokers, sorted by site and rack.
 func newPageData(before, after string, brokers []pageBroker) *pageData {
 	slices.SortFunc(brokers, func(a, b pageBroker) int {
 		return cmp.Or(strings.Compare(a.Site, b.Site), strings.Compare(a.Rack, b.Rack), cmp.Compare(a.ID, b.ID))
@@ -117,10 +126,10 @@ func (d *pageData) intern(words string) int {
 	return d.words[words]
 }
 
-// figures are bytes, replicas and leaders.
+// figures is an amount of load: bytes, replicas and leaders.
 type figures [3]int64
 
-// The indexes of figures, as in the measures of page.js.
+// These are the indexes in figures. They must match the order of the measures in page.js.
 const (
 	bytesAt = iota
 	replicasAt
@@ -130,19 +139,22 @@ const (
 func loadOf(l plans.Load) figures { return figures{l.Bytes, int64(l.Replicas), int64(l.Leaders)} }
 
 type pageBroker struct {
-	ID      state.BrokerID `json:"id"`
-	Rack    string         `json:"rack"`
-	Site    string         `json:"site,omitempty"`
-	State   string         `json:"state,omitempty"` // "" if it is simply alive
-	Before  figures        `json:"before"`
-	Peak    figures        `json:"peak"`
-	After   figures        `json:"after"`
-	Created figures        `json:"created"` // the part of After that new partitions cause
+	ID   state.BrokerID `json:"id"`
+	Rack string         `json:"rack"`
+	Site string         `json:"site,omitempty"`
+	// State is "down", or "" for a live broker.
+	State  string  `json:"state,omitempty"`
+	Before figures `json:"before"`
+	Peak   figures `json:"peak"`
+	After  figures `json:"after"`
+	// Created is the part of After that comes from new partitions.
+	Created figures `json:"created"`
 
-	Usage map[string][]reading `json:"usage"` // by the head of a measure: now, and for a plan also afterwards
+	// Usage maps the head of a measure to its present value. For a plan, the value afterwards follows.
+	Usage map[string][]reading `json:"usage"`
 }
 
-// reading is the value of a measure, nil if unknown, and how to write it.
+// reading is the value of a measure with its formatted text. Value is nil if it is unknown.
 type reading struct {
 	Value *float64 `json:"value"`
 	Text  string   `json:"text"`
@@ -158,7 +170,7 @@ func usageOf(states ...state.Usage) map[string][]reading {
 	return usage
 }
 
-// flow is what goes from one broker to another. A copy also stays on the first.
+// flow is the load that goes from one broker to another. If Copy is true, the first broker keeps its replicas.
 type flow struct {
 	From state.BrokerID `json:"from"`
 	To   state.BrokerID `json:"to"`
@@ -167,13 +179,15 @@ type flow struct {
 }
 
 type pageTopic struct {
-	Name       string          `json:"name"`
-	Action     plans.Action    `json:"action"`
-	Words      string          `json:"words"`
-	Loss       bool            `json:"loss,omitempty"`
-	Notices    []topicNotice   `json:"notices,omitempty"`
-	Values     [][2]string     `json:"values,omitempty"`     // name, before and after
-	Partitions []pagePartition `json:"partitions,omitempty"` // those that change
+	Name    string        `json:"name"`
+	Action  plans.Action  `json:"action"`
+	Words   string        `json:"words"`
+	Loss    bool          `json:"loss,omitempty"`
+	Notices []topicNotice `json:"notices,omitempty"`
+	// Values has the name of each changed setting, and a text with its old and new value.
+	Values [][2]string `json:"values,omitempty"`
+	// Partitions has only the partitions that change.
+	Partitions []pagePartition `json:"partitions,omitempty"`
 }
 
 type topicNotice struct {
@@ -181,21 +195,21 @@ type topicNotice struct {
 	Text string `json:"text"`
 }
 
-// pagePartition is a partition's number, its replicas before and after, and the
-// index of its words.
+// pagePartition is a partition's number, its replicas before and after, and the index of its description in
+// pageData.Words.
 type pagePartition struct {
 	id            int32
 	before, after []state.BrokerID
 	words         int
 }
 
-// MarshalJSON writes an array: there can be 200,000 of them.
+// MarshalJSON writes an array instead of an object to save space, since a page can have 200,000 partitions.
 func (p pagePartition) MarshalJSON() ([]byte, error) {
 	return json.Marshal([]any{p.id, state.NotNil(p.before), state.NotNil(p.after), p.words})
 }
 
-// addAssignment adds what a partition moves. A new replica takes the place of one that goes, or is
-// a copy of the leader's. Preferred leaders go from one broker to another.
+// addAssignment adds the flows for the change of one partition. An added replica flows from the replica that
+// it replaces, or else is a copy from the leader. A change of the preferred leader is a flow, too.
 func (d *pageData) addAssignment(a plans.Assignment) {
 	if len(a.Before) == 0 {
 		for i, b := range a.After {
@@ -231,8 +245,9 @@ func (d *pageData) addAssignment(a plans.Assignment) {
 	}
 }
 
-// replacements returns the removed replica that each added one replaces. It pairs brokers of the same
-// rack first, and then of the same site. So the picture shows no change of either that does not happen.
+// replacements maps each added replica to the removed one that it replaces. It pairs brokers of the same rack
+// first, and then those of the same site. Otherwise the picture would show needless moves between racks or
+// sites.
 func (d *pageData) replacements(added, removed []state.BrokerID) map[state.BrokerID]state.BrokerID {
 	rack := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Rack }
 	site := func(id state.BrokerID) string { return valueOr(d.brokers[id], pageBroker{}).Site }

@@ -13,12 +13,13 @@ import (
 	"ballast/plans"
 )
 
-// This file has the words for the changes of topics, which all formats share.
+// This file orders, groups and describes the changes of topics. The text, Markdown and HTML formats all use
+// it.
 
 func deletesData(c plans.Change) bool { return c.Action == plans.Delete || c.LosesData() }
 
-// sortedChanges returns the changes in the order in which a reviewer needs them: those that
-// delete data, then those that copy most, and then new settings, new topics, and the rest.
+// sortedChanges returns the changes in the order of their importance to a reviewer. Changes that delete data
+// come first, then those that copy most. New settings, new topics and the rest follow.
 func sortedChanges(changes []plans.Change) []plans.Change {
 	type ranked struct {
 		index, rank int
@@ -52,10 +53,11 @@ func sizeSuffix(bytes int64) string {
 	return " (" + phrase.Bytes(bytes) + ")"
 }
 
-// largestTopics is how many of the topics that copy most are shown by themselves in any plan.
+// largestTopics is the number of topics with the largest copies that are never grouped with others.
 const largestTopics = 5
 
-// groupChanges puts sorted changes of the same kind together, except for the largest ones.
+// groupChanges groups similar changes of a list from sortedChanges. Each of the largest copies gets a group of
+// its own.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
 	single := 0
 	return lists.GroupBy(sorted, func(c plans.Change) string {
@@ -67,8 +69,8 @@ func groupChanges(sorted []plans.Change) [][]plans.Change {
 	})
 }
 
-// withoutReorderings returns the changes without the partitions whose followers are only reordered.
-// One line below the plan counts these, and -full lists them.
+// withoutReorderings removes the partitions whose only change is the order of their followers. A line below
+// the plan counts these partitions, and -full lists them.
 func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	for _, c := range changes {
 		if slices.ContainsFunc(c.Assignments, isReordering) {
@@ -96,6 +98,7 @@ func reorderings(p *plans.Plan) (n int) {
 	return n
 }
 
+// changeRank returns the rank of a change for sortedChanges. Lower ranks come first.
 func changeRank(c plans.Change) int {
 	hasNewSettings := c.Partitions != nil || c.ReplicationFactor != nil || len(c.Config) > 0
 	switch {
@@ -113,7 +116,7 @@ func changeRank(c plans.Change) int {
 	return 5
 }
 
-// actionStyles mark actions as Terraform does.
+// actionStyles has the sign, colour and wording of each action. The signs are the same as Terraform's.
 var actionStyles = map[plans.Action]struct {
 	sign   string
 	colour layout.Style
@@ -124,7 +127,7 @@ var actionStyles = map[plans.Action]struct {
 	plans.Delete: {sign: "-", colour: layout.Red, verb: "will be deleted"},
 }
 
-// similarityKey is equal for changes that are shown as one, such as topics that get the same
+// similarityKey returns the same text for changes that can be shown as one, such as topics that get the same
 // configs.
 func similarityKey(c plans.Change) string {
 	if slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 }) {
@@ -135,8 +138,8 @@ func similarityKey(c plans.Change) string {
 	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasRemoved > 0, n.LeadersMoved > 0)
 }
 
-// namesWithSizes names topics that change alike, each with the size of its copies. Without sizes,
-// it shortens sequences of names. mark can quote a name.
+// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. If they
+// copy nothing, it shortens runs of numbered names instead. mark formats each name.
 func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {
@@ -155,7 +158,7 @@ func namesWithSizes(alike []plans.Change, mark func(name string) string) []strin
 	return names
 }
 
-// moreTopics counts changes that are not shown, with the size of their copies.
+// moreTopics describes changes that are not shown, such as "3 more topics (1.5 TB)".
 func moreTopics(changes []plans.Change) string {
 	var bytes int64
 	for i := range changes {
@@ -164,18 +167,19 @@ func moreTopics(changes []plans.Change) string {
 	return More(len(changes), "topic") + sizeSuffix(bytes)
 }
 
-// changeWords describes a change, or several of the same kind, in one line without the
-// names of the topics.
+// changeWords describes a change, or several similar ones, in one line without the names of the topics.
 func changeWords(alike ...plans.Change) string {
 	var n plans.Summary
 	for i := range alike {
 		n.Add(alike[i].Edits())
 	}
 	if n.ReplicasAdded > 0 {
-		n.ReplicasRemoved = 0 // each copy replaces a replica
+		// Copies usually replace replicas, so the removals are not counted separately.
+		n.ReplicasRemoved = 0
 	}
+	// valueWords already describes partitions and configs.
 	n.PartitionsAdded = 0
-	n.ConfigsChanged = 0 // valueWords has them
+	n.ConfigsChanged = 0
 	moves := workWords(n, sizeSuffix(n.BytesToCopy))
 	words := strings.Join(append(valueWords(alike[0]), moves...), ", ")
 	if len(alike) > 1 && len(moves) > 0 {
@@ -184,8 +188,7 @@ func changeWords(alike ...plans.Change) string {
 	return words
 }
 
-// changedSettings returns the names and values of what a change sets. Values of configs have
-// the old one, too.
+// changedSettings returns the name of each setting that a change sets, and a text with its old and new value.
 func changedSettings(c plans.Change) (out [][2]string) {
 	add := func(name, value string) { out = append(out, [2]string{name, value}) }
 	if c.Partitions != nil {
@@ -220,7 +223,7 @@ func valueWords(c plans.Change) (parts []string) {
 	return parts
 }
 
-// reasonWords says why a partition changes.
+// reasonWords has the wording of the reasons for a partition's change. Other reasons are shown by their name.
 var reasonWords = map[plans.Reason]string{
 	plans.ReasonReplicationFactor: "replication factor",
 	plans.ReasonBrokerSet:         "brokers",
@@ -231,8 +234,8 @@ func reasonWord(r plans.Reason) string {
 	return cmp.Or(reasonWords[r], QuoteIfNeeded(string(r)))
 }
 
-// assignmentWords returns what a partition copies, its leader if that changes, and
-// the reasons that the topic's change does not show.
+// assignmentWords describes the change of a partition: the size of its copies, its new leader, and the reasons
+// that are not obvious from the rest of the output.
 func assignmentWords(c plans.Change, a plans.Assignment) string {
 	var parts []string
 	if a.Bytes != nil && *a.Bytes > 0 {

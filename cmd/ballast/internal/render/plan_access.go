@@ -11,10 +11,10 @@ import (
 	"ballast/state"
 )
 
-// This file has what views say about ACLs. Revocations come before all other changes,
-// because they stop running applications.
+// This file shows the changes of ACLs in all formats. Revocations come before all other changes, because they
+// stop running applications.
 
-// accessList is the ACLs with which one principal loses access, or those with which it gets more.
+// accessList has the ACL changes of one principal that all have the same effect, such as a loss of access.
 type accessList struct {
 	who   string
 	verb  string
@@ -22,7 +22,8 @@ type accessList struct {
 	acls  []state.ACL
 }
 
-// accessLists splits the changes of a plan. A new DENY revokes access, and removing one grants it.
+// accessLists splits the ACL changes of a plan into those that reduce access and those that widen it. A new
+// DENY counts as a revocation, and removing a DENY counts as a grant.
 func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 	for _, c := range p.Access {
 		add := func(lists *[]accessList, verb string, acls []state.ACL) {
@@ -63,7 +64,7 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutShownGrants leaves out the lists whose ACLs the comment already shows as changes of the merge.
+// withoutShownGrants leaves out the grants that the comment already lists under "This merge changes".
 func (b *markdown) withoutShownGrants(grants []accessList) []accessList {
 	lines := lists.Set(strings.Split(b.String(), "\n"))
 	return lists.Filter(grants, func(list accessList) bool {
@@ -73,7 +74,8 @@ func (b *markdown) withoutShownGrants(grants []accessList) []accessList {
 	})
 }
 
-// writeAccess never folds: one ACL can open or close the whole cluster.
+// writeAccess writes lists of ACLs. It never shortens them, because one ACL can open or close the whole
+// cluster.
 func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 	for _, list := range lists {
 		t.Line("  %s %s %s%s", sign, t.Paint(layout.Bold, list.who), list.verb, t.Paint(layout.Dim, list.place))
@@ -84,7 +86,7 @@ func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 	}
 }
 
-// access writes the first lists. The details have all of them.
+// access writes the first few lists of ACLs. The details at the end of the comment have all of them.
 func (b *markdown) access(verb string, lists []accessList) {
 	if len(lists) == 0 {
 		return
@@ -104,7 +106,7 @@ func (b *markdown) access(verb string, lists []accessList) {
 	b.line("")
 }
 
-// accessTable has one row for each changed ACL.
+// accessTable returns a table for the HTML page, with one row for each changed ACL.
 func accessTable(p *plans.Plan) layout.Table {
 	rows := layout.NewTable(layout.Left("change"), layout.Left("principal"), layout.Left("access"))
 	grants, revocations := plans.ChangedACLs(p.Access)

@@ -16,9 +16,9 @@ import (
 	"ballast/plans"
 )
 
-// This file has what a plan costs.
+// This file describes what a plan costs: its steps, the data that it copies, and the time that it takes.
 
-// costFacts returns the lines below a plan: its steps, its cost, and its effect on failover.
+// costFacts returns the lines below a plan: its steps, its cost, and its effect on balance and failover.
 func costFacts(p *plans.Plan) (out []layout.Fact) {
 	if len(p.Steps) == 0 {
 		if len(negligibleMeasures(p.Balance)) > 0 {
@@ -27,7 +27,8 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 		return nil
 	}
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
-	if len(p.Steps) > 1 || movesSomething(p) || p.Empty() { // the diff has all of a single step
+	// A single step is obvious from the change that is shown above.
+	if len(p.Steps) > 1 || movesSomething(p) || p.Empty() {
 		add("Steps", stepsWords(p.Steps))
 	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
@@ -54,7 +55,8 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 	return out
 }
 
-// lowerBoundWords compares a number with the fewest that any plan needs, if known.
+// lowerBoundWords returns a suffix that compares a planned number with the proven minimum, or "" if no minimum
+// is known.
 func lowerBoundWords(a plans.BoundedCount) string {
 	switch {
 	case a.LowerBound == a.Planned:
@@ -88,7 +90,8 @@ func stepsWords(steps []plans.Step) string {
 		if list[0].Kind == plans.MoveLogDir {
 			things = phrase.Count(partitions, "replica")
 		}
-		if list[0].Kind == plans.SetValues && names[""] { // a block without a label
+		// A block without a label exists only once, so it needs no count.
+		if list[0].Kind == plans.SetValues && names[""] {
 			things = noun
 		}
 		verb := stepVerbs[list[0].Kind]
@@ -114,7 +117,7 @@ func subjectOf(s plans.Step) (noun, name string) {
 	return noun, name
 }
 
-// copySizeWords returns how much a plan copies, as far as sizes are known.
+// copySizeWords describes how much data a plan copies, as far as the sizes are known.
 func copySizeWords(p *plans.Plan) string {
 	switch {
 	case p.Estimate.UnknownSizes > 0 && p.Summary.BytesToCopy == 0:
@@ -125,6 +128,7 @@ func copySizeWords(p *plans.Plan) string {
 	return phrase.Bytes(p.Summary.BytesToCopy)
 }
 
+// timeWords describes how long a plan will take, and what the estimate assumes.
 func timeWords(e plans.Estimate, a config.Apply) string {
 	s := "about " + Seconds(e.Seconds)
 	switch {
@@ -151,8 +155,8 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 	return s
 }
 
-// copiesWords says what a plan copies. The lower bound is about rules, so it is shown only if
-// the balance block adds nothing.
+// copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
+// is left out if some copies are for the balance.
 func copiesWords(p *plans.Plan) string {
 	copies := p.Optimality.ReplicaCopies
 	words := phrase.Count(copies.Planned, "replica") + " (" + copySizeWords(p) + ")"
@@ -179,8 +183,8 @@ func balanceWords(b *plans.Balance) string {
 	return words
 }
 
-// negligibleMeasures names the measures that stay beyond the tolerance only because the absolute
-// differences are small. The balance can be nil.
+// negligibleMeasures returns the measures that stay beyond the tolerance only because their absolute
+// differences are too small to balance. b can be nil.
 func negligibleMeasures(b *plans.Balance) (names []string) {
 	if b == nil {
 		return nil

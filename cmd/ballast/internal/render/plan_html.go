@@ -55,7 +55,7 @@ func planTiles(p *plans.Plan) (tiles []layout.Fact) {
 	return tiles
 }
 
-// planData returns what the page of a plan draws.
+// planData returns the data for the picture on a plan's page.
 func planData(p *plans.Plan) *pageData {
 	list := make([]pageBroker, len(p.Brokers))
 	for i, b := range p.Brokers {

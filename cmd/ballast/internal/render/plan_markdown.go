@@ -15,26 +15,30 @@ import (
 	"ballast/plans"
 )
 
-// How much a comment has before its details, which is about one screen.
+// These limits keep the part of a comment above its details to about one screen.
 const (
-	markdownNotices  = 12
-	markdownGroups   = 12
-	maxMessageLength = 400 // characters of a message
+	markdownNotices = 12
+	markdownGroups  = 12
+	// maxMessageLength is counted in characters.
+	maxMessageLength = 400
 
-	markdownDiffBytes = 20_000 // the limit for the diff of changed blocks
-	markdownHeadBytes = 40_000 // after which no warning or row is added
+	// markdownDiffBytes limits the diff of changed blocks.
+	markdownDiffBytes = 20_000
+	// markdownHeadBytes is the length of the comment from which no more warnings or rows are added.
+	markdownHeadBytes = 40_000
 )
 
-// Markdown writes a plan as a comment for a pull request. Its first line is the
-// same for all plans of a cluster, so that a new comment can replace the last.
-// Its last line has the age of the cluster's state; all others are equal for
-// equal plans.
+// Markdown writes a plan as a comment for a pull request. The first line is the same for all plans of a
+// cluster, so that CI can find and replace its previous comment. Only the last line, which has the age of the
+// cluster's state, depends on now.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
-	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name)) // two labels can share an id
+	// The marker includes the label, because two labels can share a cluster id.
+	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name))
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
 	b.review(p)
-	if p.Cluster.TakenAt == "" { // the cluster was not read
+	// A plan has no time if the cluster was not read.
+	if p.Cluster.TakenAt == "" {
 		b.line("%s.\n", truncateMessage(Summary(p)))
 	} else {
 		b.line("%s. Cluster %s as of %s.\n",
@@ -59,7 +63,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	})
 	foot += ageLine(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.folded {
-		rest := *p // without what is shown above
+		// The details leave out the parts that the comment already has in full.
+		rest := *p
 		rest.Review = nil
 		rest.Outside = plans.Outside{}
 		var details bytes.Buffer
@@ -77,7 +82,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 // markdown is a comment that is being written.
 type markdown struct {
 	strings.Builder
-	folded bool // a warning is only in the details
+	// folded is true if some warnings appear only in the details.
+	folded bool
 }
 
 // line writes a line, and escapes its arguments.
@@ -85,7 +91,7 @@ func (b *markdown) line(format string, args ...any) {
 	b.WriteString(layout.FormatEscaped(layout.EscapeMarkdown, format+"\n", args))
 }
 
-// review writes what a pull request changes besides the cluster.
+// review writes the blocks and the settings that a pull request changes.
 func (b *markdown) review(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		b.line("**This changes how ballast works:**\n")
@@ -108,7 +114,7 @@ func (b *markdown) notices(list []diag.Diagnostic) {
 	}
 }
 
-// overview writes a table with a row for each kind of change.
+// overview writes a table with a row for each group of similar changes.
 func (b *markdown) overview(groups [][]plans.Change) {
 	if len(groups) == 0 {
 		return
@@ -126,8 +132,8 @@ func (b *markdown) overview(groups [][]plans.Change) {
 	b.line("")
 }
 
-// truncateMessage returns the beginning of a message. It counts characters, not their width,
-// which can be zero.
+// truncateMessage cuts a message to maxMessageLength, and removes its final period. It counts characters
+// instead of their width, because a width can be zero.
 func truncateMessage(message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
 	if len(text) > maxMessageLength {
@@ -136,8 +142,8 @@ func truncateMessage(message string) string {
 	return string(text)
 }
 
-// AgeLine begins the line of a comment that has the age of the cluster's state.
-// Leave this line out to compare two comments.
+// AgeLine is the prefix of the line that shows the age of the cluster's state. Leave out this line to compare
+// two comments.
 const AgeLine = "<sub>Age of the state: "
 
 func ageLine(takenAt string, now time.Time) string {

@@ -15,7 +15,8 @@ import (
 	"ballast/plans"
 )
 
-// This file has what views say about the plan of a pull request.
+// This file has the parts of a plan that a pull request needs: its title, and the diff of blocks that change
+// how ballast works.
 
 // changedBlocks returns the blocks that a pull request changes, such as cluster and policy.
 func changedBlocks(p *plans.Plan) []config.BlockChange {
@@ -25,7 +26,7 @@ func changedBlocks(p *plans.Plan) []config.BlockChange {
 	return p.Review.Blocks
 }
 
-// blockWords names changes of blocks: `change the apply block, remove policy "naming"`.
+// blockWords describes changes of blocks, such as `change the apply block, remove policy "naming"`.
 func blockWords(blocks []config.BlockChange) string {
 	var words []string
 	for _, b := range blocks {
@@ -45,7 +46,8 @@ func blockWords(blocks []config.BlockChange) string {
 	return phrase.List("%s", words)
 }
 
-// maxDiffLine keeps one long line from pushing the others out of a comment.
+// maxDiffLine limits the length of a line in a diff, so that one long line cannot push the others out of a
+// comment.
 const maxDiffLine = 1000
 
 // blockDiff returns the lines of changed blocks. Each begins with "+", "-" or a space.
@@ -69,7 +71,8 @@ func blockDiff(blocks []config.BlockChange) []string {
 	return out
 }
 
-// outsideWords says in one line what is outside the scope of a plan, or returns "".
+// outsideWords returns a line that counts the differences and errors outside the scope of a plan, or "" if
+// there are none.
 func outsideWords(p *plans.Plan) string {
 	found := NonEmpty(CountIfAny("%s", p.Outside.Drifted, "difference"), CountIfAny("%s", p.Outside.Errors, "error"))
 	if len(found) == 0 {
@@ -78,7 +81,8 @@ func outsideWords(p *plans.Plan) string {
 	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: " + phrase.DriftCommand
 }
 
-// writeReview writes what comes before the changes of a pull request.
+// writeReview writes the blocks and the settings that a pull request changes. It writes nothing for other
+// plans.
 func writeReview(t *layout.Writer, p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		t.Line("%s", t.Paint(layout.Bold, "This changes how ballast works:"))
@@ -91,7 +95,7 @@ func writeReview(t *layout.Writer, p *plans.Plan) {
 	writeReviewedKeys(t, p)
 }
 
-// planTitle names the causes of a plan and what they cost: "drain broker 12, 1.5 TB, about 3h35m".
+// planTitle sums up the causes of a plan and their cost, such as "drain broker 12, 1.5 TB, about 3h35m".
 func planTitle(p *plans.Plan) string {
 	var parts []string
 	keys := p.ReviewedKeys()
@@ -121,7 +125,8 @@ func planTitle(p *plans.Plan) string {
 	return "no changes"
 }
 
-// causeWords says what happens at the addresses of a plan: "drain broker 4", "create 3 topics".
+// causeWords describes the declarations that cause a plan's changes, such as "drain broker 4" and "create 3
+// topics".
 func causeWords(p *plans.Plan) []string {
 	type cause struct{ verb, noun, name string }
 	topicVerbs := map[plans.Action]string{plans.Create: "create", plans.Update: "change", plans.Delete: "delete"}
@@ -135,7 +140,8 @@ func causeWords(p *plans.Plan) []string {
 		switch change := work[address].Change; {
 		case address == plans.BalanceAddress:
 			words = append(words, "balance the cluster")
-		case name == "": // a block without a label
+		// This is a block without a label, such as broker_defaults.
+		case name == "":
 			words = append(words, "change "+noun)
 		case change != nil:
 			causes = append(causes, cause{verb: topicVerbs[change.Action], noun: noun, name: name})

@@ -18,7 +18,7 @@ import (
 
 // This file sums up a plan in one line.
 
-// clusterWords names a cluster by its name, if it has one, and its id.
+// clusterWords returns "NAME (ID)" for a cluster, or only the id if it has no name.
 func clusterWords(c plans.Cluster) string {
 	if c.Name == "" {
 		return QuoteIfNeeded(c.ID)
@@ -26,10 +26,11 @@ func clusterWords(c plans.Cluster) string {
 	return QuoteIfNeeded(c.Name) + " (" + QuoteIfNeeded(c.ID) + ")"
 }
 
-// heading returns the title of a plan as a heading.
+// heading returns the title of a plan with a capital first letter.
 func heading(p *plans.Plan) string {
 	words := layout.OneLine(planTitle(p))
-	return strings.ToUpper(words[:1]) + words[1:] // it begins with a word of ours
+	// A title always begins with an ASCII word, so its first byte is a whole letter.
+	return strings.ToUpper(words[:1]) + words[1:]
 }
 
 // Summary returns the last line of a plan: its changes, and how many warnings and errors it has.
@@ -72,7 +73,7 @@ func Summary(p *plans.Plan) string {
 	return line
 }
 
-// Changes says how much a plan changes.
+// Changes sums up a plan: how many topics it creates, changes and deletes, and what else it does.
 func Changes(p *plans.Plan) string {
 	s := p.Summary
 	line := fmt.Sprintf("%s to create, %s to change, %s to delete.",
@@ -112,7 +113,7 @@ func Changes(p *plans.Plan) string {
 	return line
 }
 
-// workWords says what is done to existing topics. The size is that of all copies, or "".
+// workWords describes the work on existing topics. size is a suffix with the size of all copies, or "".
 func workWords(s plans.Summary, size string) []string {
 	return NonEmpty(
 		CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),
@@ -123,7 +124,7 @@ func workWords(s plans.Summary, size string) []string {
 	)
 }
 
-// unchangedWords says what a plan without changes looked at.
+// unchangedWords says how many topics a plan without changes has compared.
 func unchangedWords(s plans.Summary) string {
 	if s.TopicsUnchanged == 0 {
 		return "No topics are declared."

@@ -14,14 +14,14 @@ import (
 	"ballast/state"
 )
 
-// Text writes a plan for a terminal: what deletes data, warnings, changes to
-// existing topics, new topics, brokers, cost, and the summary.
+// Text writes a plan for a terminal. Revocations and losses of data come first, then warnings and the other
+// changes. The brokers, the cost and the summary end it.
 func Text(w io.Writer, p *plans.Plan, o layout.Options) error {
 	_, grants := accessLists(p)
 	return textWithGrants(w, p, grants, o)
 }
 
-// textWithGrants is Text with only some of the plan's grants.
+// textWithGrants is like Text, but shows only the given grants.
 func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		writeReview(t, p)
@@ -30,7 +30,8 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			list = withoutReorderings(list)
 		}
 		list = sortedChanges(list)
-		destructive := 0 // these come first
+		// sortedChanges has put the changes that delete data first.
+		destructive := 0
 		for destructive < len(list) && deletesData(list[destructive]) {
 			destructive++
 		}
@@ -82,8 +83,8 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// writeChanges writes changes in detail until there are too many, and then one entry for each
-// kind. New topics are the first to be folded: they put nothing at risk.
+// writeChanges writes changes in detail up to a limit, and the rest as one entry for each group of similar
+// changes. New topics are shown in detail only with -full, because they put nothing at risk.
 func writeChanges(t *layout.Writer, list []plans.Change) {
 	var rest []plans.Change
 	alike := map[string]int{}
@@ -117,7 +118,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 	}
 }
 
-// writeHeading says what happens to a topic, or to several that change alike.
+// writeHeading writes the line that says what happens to a topic, or to several with similar changes.
 func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 	s := actionStyles[alike[0].Action]
 	topics := "topic " + strconv.Quote(alike[0].Topic)
@@ -127,7 +128,8 @@ func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
 }
 
-// writeChange writes all that changes of a topic. In a large plan, that includes the sum of its copies.
+// writeChange writes the change of one topic in detail. In a large plan, it adds the total size of the topic's
+// copies.
 func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
 	place := ""
 	if c.Source != nil {
@@ -157,6 +159,8 @@ func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
 	t.Blank()
 }
 
+// writeAssignments writes the old and new replicas of each partition. If there are too many, it shows those
+// that copy most.
 func writeAssignments(t *layout.Writer, c plans.Change) {
 	n := t.ShownCount(len(c.Assignments), layout.FoldPartitions)
 	shown := highest(c.Assignments, n, func(a plans.Assignment) float64 { return float64(valueOr(a.Bytes, 0)) })
@@ -181,7 +185,8 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 }
 
-// replicaList writes a list with a sign before each broker that the other lacks.
+// replicaList formats a list of brokers, such as "[1 +4 3]". It marks each broker that is not in other with
+// sign and colour.
 func replicaList(t *layout.Writer, list, other []state.BrokerID, sign string, colour layout.Style) layout.Raw {
 	parts := make([]string, len(list))
 	for i, id := range list {

@@ -10,20 +10,22 @@ import (
 	"ballast/plans"
 )
 
-// This file has what views say about plain values, such as quotas.
+// This file shows the changes of plain values in all formats. A plain value is a setting that is only a key
+// with a value, such as a quota or a broker default.
 
-// valuesLoseData reports whether a changed default deletes records.
+// valuesLoseData reports whether the plan deletes records by changing a broker default.
 func valuesLoseData(p *plans.Plan) bool {
 	return slices.ContainsFunc(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })
 }
 
-// valueEditWords returns "7 days -> 1 day".
+// valueEditWords returns the old and new value, such as "7 days -> 1 day".
 func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
 	before, after := c.Words(v)
 	return before + " -> " + after
 }
 
-// inheritanceWords says what an edit does to topics, or returns "".
+// inheritanceWords says how a changed default affects the topics that inherit it, or returns "" if there are
+// none.
 func inheritanceWords(v *plans.ValueEdit) string {
 	if len(v.Losses) > 0 {
 		return "deletes " + v.LossWords()
@@ -33,7 +35,7 @@ func inheritanceWords(v *plans.ValueEdit) string {
 	return ""
 }
 
-// writeValues writes the changes that delete records, or else all others. It folds only the latter.
+// writeValues writes the changed values that delete records if losing is true, and otherwise the other ones.
 func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == losing })
 	n := t.ShownCount(len(list), layout.FoldTopics)
@@ -63,7 +65,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 	}
 }
 
-// values writes the first changes. The details have all of them.
+// values writes the first few changed values. The details at the end of the comment have all of them.
 func (b *markdown) values(p *plans.Plan) {
 	for i := range p.Values {
 		c := &p.Values[i]
@@ -82,7 +84,8 @@ func (b *markdown) values(p *plans.Plan) {
 	}
 }
 
-// valueTable has one row for each changed value. It returns no table if there is none.
+// valueTable returns a table for the HTML page with one row for each changed value, or no table if there are
+// none.
 func valueTable(p *plans.Plan) []layout.TitledTable {
 	if len(p.Values) == 0 {
 		return nil

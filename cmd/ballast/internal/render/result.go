@@ -17,8 +17,10 @@ import (
 	"ballast/plans"
 )
 
-// Result writes how a run of apply ended. If it stopped early, that is what is left,
-// what continues, and what to type next.
+// This file writes how a run of apply, cancel or elect has ended.
+
+// Result writes how a run of apply ended. For a run that stopped early, it shows the remaining work, the moves
+// that continue, and the commands to run next.
 func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		done := countWords(r.Counts)
@@ -41,7 +43,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	})
 }
 
-// runTime says how long the runs of a plan have worked.
+// runTime says how long a plan has taken, including the runs before it was resumed.
 func runTime(r apply.Result) string {
 	if r.Earlier < 1 {
 		return Elapsed(r.Elapsed)
@@ -49,17 +51,13 @@ func runTime(r apply.Result) string {
 	return Elapsed(r.Elapsed) + " (" + Elapsed(r.Earlier) + " of it in earlier runs)"
 }
 
-// countWords says what was done, or "" if that is nothing.
+// countWords describes the work that s counts, or returns "" if there is none.
 func countWords(s plans.Summary) string {
-	size := ""
-	if s.BytesToCopy > 0 {
-		size = " (" + phrase.Bytes(s.BytesToCopy) + ")"
-	}
 	return strings.Join(NonEmpty(
 		CountIfAny("%s created", s.TopicsCreate, "topic"),
 		CountIfAny("%s changed", s.TopicsUpdate, "topic"),
 		CountIfAny("%s deleted", s.TopicsDelete, "topic"),
-		CountIfAny("%s copied"+size, s.ReplicasAdded, "replica"),
+		CountIfAny("%s copied"+sizeSuffix(s.BytesToCopy), s.ReplicasAdded, "replica"),
 		CountIfAny("%s removed", s.ReplicasRemoved, "replica"),
 		CountIfAny("%s added", s.PartitionsAdded, "partition"),
 		CountIfAny("%s moved", s.LeadersMoved, "leader"),
@@ -116,7 +114,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 	writeNextCommands(t, r)
 }
 
-// writeNextCommands writes what to type after a run has stopped.
+// writeNextCommands writes the commands to run after a run has stopped.
 func writeNextCommands(t *layout.Writer, r apply.Result) {
 	if r.CanResume || r.CanCancel {
 		t.Blank()
@@ -151,8 +149,8 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 	t.Folded("  ", len(holds)-n, "topic")
 }
 
-// writeNotStarted writes the parts of a plan that did not get their turn. Nothing is wrong with them, so
-// more than a few are only counted.
+// writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so it
+// only counts them if there are more than a few.
 func writeNotStarted(t *layout.Writer, items []apply.Left) {
 	if t.ShownCount(len(items), layout.FoldSimilar) == len(items) {
 		writeNotDone(t, "Not started", items, nil)
@@ -169,7 +167,7 @@ func writeNotStarted(t *layout.Writer, items []apply.Left) {
 	t.Wrapped("  ", "Not started: "+strings.Join(counts, ", ")+".")
 }
 
-// taskNouns name one part of a kind of step.
+// taskNouns has the noun for one unit of work of each kind of step.
 var taskNouns = map[plans.Kind]string{
 	plans.Cordon:        "cordon change",
 	plans.Grant:         "grant",
@@ -183,7 +181,8 @@ var taskNouns = map[plans.Kind]string{
 	plans.DeleteTopic:   "topic deletion",
 }
 
-// writeNotDone writes parts of a plan that were not done, and why, unless that is already shown.
+// writeNotDone writes the parts of a plan that were not done, each with its reason. It leaves out the reasons
+// that are in shown, because the user has just read them.
 func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
 	if len(items) == 0 {
 		return
@@ -261,8 +260,8 @@ func writeReason(t *layout.Writer, reason string) {
 	}
 }
 
-// Report writes how a run of apply ended as Markdown, for a comment or the summary of
-// a job. The plan can be nil. Failed is the error of a run that was refused, wholly or in part.
+// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. p can be nil.
+// failed is the error of a run that was refused wholly or in part, or nil.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.Options) error {
 	title := "Applied"
 	switch {

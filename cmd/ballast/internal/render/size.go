@@ -13,7 +13,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Size writes how many partitions a throughput needs, why, and the limits.
+// Size writes the result of `ballast size`: how many partitions a throughput needs, why, and whether the
+// brokers' limits allow it.
 func Size(w io.Writer, r *sizing.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		growth := ""
@@ -87,7 +88,7 @@ func writeNeeds(t *layout.Writer, r *sizing.Report) {
 	t.Blank()
 }
 
-// multipleWords explains the number of partitions.
+// multipleWords returns a suffix that says why the number of partitions was rounded up, or "".
 func multipleWords(r *sizing.Report) string {
 	switch r.MultipleOf {
 	case sizing.OfBrokers:
@@ -103,7 +104,7 @@ func multipleWords(r *sizing.Report) string {
 	return ""
 }
 
-// sizeChecks name what is checked, and what helps if a limit is exceeded.
+// sizeChecks has the name of each check, and the advice for when its limit is exceeded.
 var sizeChecks = map[string]struct{ name, remedy string }{
 	"replication_factor": {
 		name:   "replicas of a partition",
@@ -185,7 +186,7 @@ func worstOn(c sizing.Check) string {
 	return ""
 }
 
-// BrokenLimits describes the limits that a size exceeds, and what helps.
+// BrokenLimits describes each limit that the result exceeds, with advice.
 func BrokenLimits(r *sizing.Report) string {
 	var lines []string
 	for _, c := range r.Checks {

@@ -15,7 +15,8 @@ import (
 	"ballast/state"
 )
 
-// Status writes the state of a live cluster for a terminal: the progress of an apply first, then problems.
+// Status writes the result of `ballast status` for a terminal. The progress of an apply comes first, and
+// problems follow.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	return writeStatus(w, d, o, false)
 }
@@ -60,7 +61,7 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 	}
 }
 
-// statusNotices returns what an operator should know first.
+// statusNotices returns the errors and warnings of a status report.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	return slices.Concat(
 		findingNotices(d, o),
@@ -74,7 +75,8 @@ func newNotice(severity diag.Severity, summary string, detail ...string) diag.Di
 	return diag.Diagnostic{Severity: severity, Summary: summary, Detail: strings.Join(detail, "\n")}
 }
 
-// paceNotices warns of copies that fall behind, and of brokers that have been at the lowest rate for long.
+// paceNotices warns of copies that fall behind their leader, and of brokers that have copied at the lowest
+// rate for a long time.
 func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 	if p == nil || p.Pace == nil {
 		return nil
@@ -90,7 +92,8 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 	return out
 }
 
-// findingNotices returns the findings. With Full, those about health name all their partitions.
+// findingNotices returns the findings as notices. With -full, the findings about health list all their
+// partitions.
 func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	if !o.Full {
 		return MergeSimilar(d.Findings)
@@ -177,7 +180,7 @@ func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	return t
 }
 
-// statusFacts returns the figures that sum a cluster up.
+// statusFacts returns the figures for the summary line of a status report.
 func statusFacts(d *status.Report) []layout.Fact {
 	alive := 0
 	for _, b := range d.Brokers {
@@ -185,7 +188,7 @@ func statusFacts(d *status.Report) []layout.Fact {
 			alive++
 		}
 	}
-	// count says what is unknown if parts are unread that could show more.
+	// count says "unknown" or "at least" if one of the parts shownBy could not be read.
 	count := func(n int, noun string, shownBy ...state.Part) string {
 		switch {
 		case !d.IsUnread(shownBy...):

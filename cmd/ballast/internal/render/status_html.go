@@ -44,7 +44,8 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 	return v.write(w, statusData(d))
 }
 
-// statusData returns what the page draws. Moves are drawn like those of a plan.
+// statusData returns the data for the picture on a status page. Moves in progress are drawn like those of a
+// plan.
 func statusData(r *status.Report) *pageData {
 	list := make([]pageBroker, len(r.Brokers))
 	for i, b := range r.Brokers {
@@ -72,8 +73,9 @@ func statusData(r *status.Report) *pageData {
 	return d
 }
 
-// addMove adds a move in progress to the brokers and flows. Its present state is drawn as
-// the state before, without what was copied so far.
+// addMove adds a move in progress to the brokers and flows. The brokers' present load already includes the
+// partial copies. So addMove subtracts them for the state before the move, and completes them for the state
+// after it.
 func (d *pageData) addMove(m status.Move) pagePartition {
 	change := func(id state.BrokerID, measure int, before, after int64) {
 		if b := d.brokers[id]; b != nil {
@@ -101,7 +103,7 @@ func (d *pageData) addMove(m status.Move) pagePartition {
 	return pagePartition{id: m.Partition, before: before, after: m.Target, words: d.intern(copyWords(Initiator(m.Ours), m.Copies))}
 }
 
-// progressOf returns the bytes that copies have done, their size, and the seconds left for the slowest.
+// progressOf returns the bytes copied so far, the total bytes, and the seconds left for the slowest copy.
 func progressOf(copies []status.Copy) (done, size, left int64) {
 	for _, c := range copies {
 		if c.Of != nil && c.Bytes != nil {
@@ -115,6 +117,7 @@ func progressOf(copies []status.Copy) (done, size, left int64) {
 	return done, size, left
 }
 
+// copyWords appends the progress of copies to the text first.
 func copyWords(first string, copies []status.Copy) string {
 	done, size, left := progressOf(copies)
 	if size > 0 {

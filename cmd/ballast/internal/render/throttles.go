@@ -12,6 +12,8 @@ import (
 	"ballast/state"
 )
 
+// This file shows the replication throttles in a status report.
+
 func writeThrottles(t *layout.Writer, list []status.Throttle) {
 	if len(list) == 0 {
 		return
@@ -25,8 +27,8 @@ func writeThrottles(t *layout.Writer, list []status.Throttle) {
 	t.Blank()
 }
 
-// throttleTable has a row for each value of each kind of throttle. A kind with many values,
-// such as the replica lists of a drain, is summed up in one.
+// throttleTable returns a table with a row for each distinct value of each throttle config. A config with many
+// values, such as the replica lists of a drain, gets a single row.
 func throttleTable(o layout.Options, list []status.Throttle) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	describe := func(value string, same []status.Throttle) {
@@ -56,7 +58,8 @@ func throttledResources(o layout.Options, same []status.Throttle) string {
 	return phrase.Count(len(same), "broker")
 }
 
-// valueRange sums up the values of throttles with the same name.
+// valueRange sums up the values of one throttle config as a range of rates, or as "various" if they are not
+// rates.
 func valueRange(kind []status.Throttle) string {
 	var rates []int64
 	for _, t := range kind {
@@ -72,12 +75,13 @@ func valueRange(kind []status.Throttle) string {
 // ThrottleValue returns the value of a throttle, with rates in readable units.
 func ThrottleValue(name, text string) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && !strings.HasSuffix(name, ".replicas") {
-		return PerSecond(n) // 0 stops all copies
+		// A rate of 0 is shown as a rate, too: it stops all copies and does not mean "unlimited".
+		return PerSecond(n)
 	}
 	return configValue(&text)
 }
 
-// Resource names what a config belongs to.
+// Resource names the topic or broker that a config belongs to.
 func Resource(r state.ConfigResource) string {
 	switch {
 	case r.Type == state.TopicResource:

@@ -12,7 +12,7 @@ import (
 	"ballast/report/topics"
 )
 
-// Topics writes the topics of a cluster, or their sums by team.
+// Topics writes the result of `ballast topics`: the topics of a cluster, or their totals by team.
 func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		rows, notes := topicTable(o, r.Topics)
@@ -21,7 +21,8 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		}
 		if len(r.Topics) > 0 {
 			wide := *t
-			wide.Full = t.Full || t.Width <= 0 // a pipe gets all columns
+			// Output to a pipe gets all columns.
+			wide.Full = t.Full || t.Width <= 0
 			wide.Table("", rows)
 			t.Blank()
 		}
@@ -42,8 +43,8 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 	})
 }
 
-// topicTable returns a row for each topic, without the columns that say nothing. Principals that can
-// use all of several topics are in the notes instead.
+// topicTable returns a table with a row for each topic, and leaves out empty columns. Principals that can use
+// every listed topic appear once in notes, instead of in each row.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
 	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
@@ -80,6 +81,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	return t, notes
 }
 
+// commonPrincipals returns the principals that of returns for every topic. It returns none for a single topic.
 func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []string {
 	if len(list) < 2 {
 		return nil
@@ -89,7 +91,7 @@ func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []str
 	})
 }
 
-// cellOf returns a list for a cell. A nil list is unknown.
+// cellOf formats a list for a table cell. It returns "unknown" for nil, and "-" for an empty list.
 func cellOf[T any](o layout.Options, list []T, name func(T) string) string {
 	if list == nil {
 		return "unknown"

@@ -12,10 +12,12 @@ import (
 	"ballast/state"
 )
 
-// longValue is the width from which only the differences of two values are shown.
+// This file formats the old and new values of topic configs.
+
+// longValue is the length above which two values are shown as a diff instead of in full.
 const longValue = 60
 
-// configWords returns the new value of a config, after the old one if there is one.
+// configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one.
 func configWords(k plans.ConfigChange) string {
 	after := valueWithSource(k.Name, k.After, k.AfterSource)
 	if k.Pins {
@@ -30,8 +32,8 @@ func configWords(k plans.ConfigChange) string {
 	return valueWithSource(k.Name, k.Before, k.BeforeSource) + " -> " + after
 }
 
-// valueWithSource returns a value with readable units and its source, unless that is the
-// topic: "604800000 (7 days, default)".
+// valueWithSource formats a value with readable units and its source, such as "604800000 (7 days, default)".
+// The source is left out if it is the topic itself.
 func valueWithSource(name string, v *string, source state.ConfigSource) string {
 	var notes []string
 	if v != nil {
@@ -60,8 +62,8 @@ func configValue(v *string) string {
 	return QuoteIfNeeded(*v)
 }
 
-// inlineDiff shows two long values as one: [-removed-], {+added+}, and equal
-// parts shortened.
+// inlineDiff shows the difference between two long values in one line, as [-removed-] and {+added+}. It
+// shortens the equal parts.
 func inlineDiff(before, after string) string {
 	d := diffmatchpatch.New()
 	var b strings.Builder
@@ -78,7 +80,7 @@ func inlineDiff(before, after string) string {
 	return b.String()
 }
 
-// shorten keeps the ends of a text.
+// shorten cuts out the middle of a long text, and leaves keep characters at each end.
 func shorten(s string, keep int) string {
 	if r := []rune(s); len(r) > 2*keep+3 {
 		return string(r[:keep]) + "…" + string(r[len(r)-keep:])

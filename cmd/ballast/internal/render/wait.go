@@ -11,8 +11,8 @@ import (
 	"ballast/apply"
 )
 
-// Wait waits for a while and says why: with a progress bar on a terminal, and otherwise in one
-// line. A JSON log gets nothing. It returns the error of ctx if that ends first.
+// Wait waits for a length of time and shows why, with a progress bar on a terminal and otherwise in one line.
+// It writes nothing to a JSON log. It returns the error of ctx if ctx ends first.
 func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o EventOptions) error {
 	const frame = 200 * time.Millisecond
 	text := fmt.Sprintf("%s for %s", what, Seconds(int64(length.Seconds())))

@@ -1,4 +1,3 @@
-// Package wording has durations, rates, changes and names in the words that all views use.
 package render
 
 import (
@@ -13,6 +12,8 @@ import (
 	"ballast/internal/phrase"
 	"ballast/state"
 )
+
+// This file formats durations, rates, changes and names, so that they read the same in all views.
 
 // PerSecond returns a rate, such as "50 MB/s".
 func PerSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
@@ -33,7 +34,7 @@ func Seconds(n int64) string {
 // withoutZeros removes the smaller units of a duration if they are 0.
 var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
 
-// Elapsed returns how long a run took.
+// Elapsed formats how long a run took.
 func Elapsed(seconds float64) string {
 	if seconds < 1 {
 		return "under a second"
@@ -41,7 +42,7 @@ func Elapsed(seconds float64) string {
 	return Seconds(int64(seconds))
 }
 
-// Timestamp returns a time of a document, to the second.
+// Timestamp formats an RFC 3339 time in UTC, without fractions of a second.
 func Timestamp(rfc3339 string) string {
 	t, err := time.Parse(time.RFC3339Nano, rfc3339)
 	if err != nil {
@@ -67,8 +68,8 @@ func NonEmpty(texts ...string) []string {
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }
 
-// CollapseSequences shortens names that differ in a number at the end and follow one
-// another: "topic-001 … topic-300 (300)".
+// CollapseSequences shortens each run of three or more consecutively numbered names, as in "topic-001 …
+// topic-300 (300)".
 func CollapseSequences(names []string) (out []string) {
 	for i := 0; i < len(names); {
 		end := i + 1
@@ -87,7 +88,7 @@ func CollapseSequences(names []string) (out []string) {
 	return out
 }
 
-// nextName returns a name with the next number at its end, or "" if it has none.
+// nextName increments the number at the end of a name. It returns "" if the name does not end in a number.
 func nextName(name string) string {
 	prefix := strings.TrimRight(name, "0123456789")
 	n, err := strconv.ParseUint(name[len(prefix):], 10, 64)
@@ -97,7 +98,7 @@ func nextName(name string) string {
 	return fmt.Sprintf("%s%0*d", prefix, len(name)-len(prefix), n+1)
 }
 
-// Arrow returns a value before and after, or one if they are equal.
+// Arrow returns "BEFORE -> AFTER", or the value once if both are equal.
 func Arrow(before, after string) string {
 	if before == after {
 		return after
@@ -155,7 +156,7 @@ func Initiator(ours bool) string {
 	return "another tool"
 }
 
-// QuoteIfNeeded quotes a name only if it could be misread without quotes.
+// QuoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
 func QuoteIfNeeded(name string) string {
 	switch {
 	case name == "":

@@ -13,7 +13,9 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Raw is text that is already escaped, by Paint, Code or OneLine, or that needs no escaping.
+// This file escapes untrusted text, such as topic names and config values, for terminals, Markdown and JSON.
+
+// Raw is text that must not be escaped again, such as the result of Paint or Code.
 type Raw string
 
 // FormatEscaped formats a line and escapes every value that is not Raw.
@@ -35,8 +37,8 @@ func FormatEscaped(escape func(string) string, format string, args []any) string
 // OneLine is [phrase.Safe] for text on a single line: a line feed becomes \n.
 func OneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
 
-// EscapeMarkdown escapes text so that Markdown shows it on one line and acts on nothing
-// in it: no markup, HTML, mention, issue number or link.
+// EscapeMarkdown escapes text so that Markdown shows it literally on one line. The text cannot produce markup,
+// HTML, mentions, issue references or links.
 func EscapeMarkdown(text string) string {
 	text = OneLine(strings.ReplaceAll(text, "\n", " "))
 	link := strings.Contains(strings.ToLower(text), "www.")
@@ -53,8 +55,8 @@ func EscapeMarkdown(text string) string {
 	return b.String()
 }
 
-// Code sets a name as code in Markdown. An element is used because a backtick
-// cannot be escaped within backticks.
+// Code formats a name as code in Markdown. It uses an HTML element, because a backtick cannot be escaped
+// within backticks.
 func Code(name string) Raw {
 	if name == "" {
 		return ""
@@ -62,14 +64,16 @@ func Code(name string) Raw {
 	return Raw("<code>" + EscapeMarkdown(name) + "</code>")
 }
 
-// Visible returns a writer that escapes control and format characters as \u001b, which
-// JSON and JavaScript read back as the same character.
+// Visible returns a writer that escapes control and format characters in the form \u001b. A terminal does not
+// interpret that, but JSON and JavaScript read it back as the same character.
 func Visible(w io.Writer) io.Writer { return &visible{w: w} }
 
 type visible struct {
-	w      io.Writer
-	rest   []byte // the beginning of a character
-	buffer []byte // reused for each chunk
+	w io.Writer
+	// rest has the first bytes of a UTF-8 character that the last chunk has cut off.
+	rest []byte
+	// buffer is reused for each chunk.
+	buffer []byte
 }
 
 // printableASCII returns how many bytes at the start of a text are printable ASCII.
@@ -100,7 +104,8 @@ func (v *visible) writeChunk(p []byte) error {
 	}
 	out := v.buffer[:0]
 	for utf8.FullRune(text) {
-		if n := printableASCII(text); n > 0 { // most of a document, which can have 100 MB
+		// This fast path handles most of a document, which can be 100 MB long.
+		if n := printableASCII(text); n > 0 {
 			out = append(out, text[:n]...)
 			text = text[n:]
 			continue
@@ -121,16 +126,17 @@ func (v *visible) writeChunk(p []byte) error {
 	return err
 }
 
-// MarkdownLimit is how long a comment on GitHub can be, in characters. Comments are
-// measured in bytes, which is stricter.
+// MarkdownLimit is the maximum length of a comment on GitHub, in characters. Callers count bytes, which is
+// stricter.
 const MarkdownLimit = 65_536
 
 var manyBackticks = regexp.MustCompile("`{20,}")
 
-// Fenced returns text as a code block of about maxBytes at most. The fence is longer
-// than any in the text.
+// Fenced returns text as a Markdown code block, cut to about maxBytes. The fence is longer than any run of
+// backticks in the text, so the text cannot end the block.
 func Fenced(language, text string, maxBytes int) string {
-	text = manyBackticks.ReplaceAllString(text, "``…") // otherwise the fences alone could exceed the limit
+	// Very long runs of backticks are shortened, or the fences alone could exceed maxBytes.
+	text = manyBackticks.ReplaceAllString(text, "``…")
 	fence := "```"
 	for strings.Contains(text, fence) {
 		fence += "`"

@@ -13,9 +13,11 @@ import (
 
 // Column is a column of a table.
 type Column struct {
-	Head     string
-	Left     bool // align to the left
-	dropRank int  // 0 if the column is always shown
+	Head string
+	// Left aligns the cells to the left instead of the right.
+	Left bool
+	// dropRank is set by Optional. It is 0 for a column that is always shown.
+	dropRank int
 }
 
 // Left returns a column that is aligned to the left.
@@ -24,14 +26,14 @@ func Left(head string) Column { return Column{Head: head, Left: true} }
 // Right returns a column that is aligned to the right.
 func Right(head string) Column { return Column{Head: head} }
 
-// Optional lets a narrow terminal drop the column. The column with the highest rank goes first.
+// Optional returns a column that is hidden if the table is too wide. Columns with higher ranks are hidden
+// first.
 func (c Column) Optional(rank int) Column {
 	c.dropRank = rank
 	return c
 }
 
-// Table is a table for a terminal or, by the template "table", for a web page. Its
-// cells are strings, which are escaped when they are written, or Raw.
+// Table is a table for a terminal or a web page. Cells are escaped when they are written, unless they are Raw.
 type Table struct {
 	Columns []Column
 	Rows    [][]any
@@ -43,7 +45,7 @@ func NewTable(columns ...Column) Table { return Table{Columns: columns} }
 // Add adds a row with a cell for each column.
 func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
-// AddColumn adds a column to a table that has a row for each item.
+// AddColumn adds a column to a table that has one row per item. cell returns the column's value for an item.
 func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 	if t.Rows == nil {
 		t.Rows = make([][]any, len(items))
@@ -54,8 +56,8 @@ func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 	}
 }
 
-// Table writes a table in aligned columns. Columns that do not fit are named
-// below it. A table without heads has no line for them.
+// Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below the
+// table. If no column has a head, it writes no header line.
 func (t *Writer) Table(indent string, x Table) {
 	cells := make([][]string, len(x.Rows))
 	widths := make([]int, len(x.Columns))
@@ -126,7 +128,7 @@ func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidd
 	return shown, hidden
 }
 
-// Uncoloured removes the sequences that Paint writes.
+// Uncoloured removes the ANSI sequences that Paint adds.
 func Uncoloured(text string) string { return styles.ReplaceAllString(text, "") }
 
 var styles = regexp.MustCompile("\x1b\\[[0-9;]*m")
@@ -145,7 +147,7 @@ type TitledTable struct {
 	Table Table
 }
 
-// Tables writes tables with their titles. Of a long one it writes the first rows.
+// Tables writes tables with their titles. It shows only the first rows of a long table.
 func (t *Writer) Tables(list []TitledTable) {
 	for _, x := range list {
 		rows := len(x.Table.Rows)
@@ -166,7 +168,7 @@ func WithRows(list ...TitledTable) []TitledTable {
 // Fact is a figure with its label.
 type Fact struct{ Label, Text string }
 
-// Facts writes each fact behind its label.
+// Facts writes each fact on a line of its own, after its label.
 func (t *Writer) Facts(list []Fact) {
 	for _, f := range list {
 		t.Wrapped(fmt.Sprintf("%-10s", f.Label+":"), f.Text)

@@ -14,26 +14,37 @@ import (
 // DefaultWidth is the width of text that does not go to a terminal.
 const DefaultWidth = 100
 
-// How much of a long document is shown, unless Options.Full is set.
+// These limits say how many items of a long list are shown, unless Options.Full is set. Leaving out the other
+// items is called folding.
 const (
-	FoldTopics     = 25 // topics in detail
-	FoldSimilar    = 3  // topics in detail that change alike, if there are more than FoldTopics
-	FoldKinds      = 50 // kinds of change of further topics
-	FoldNames      = 10 // names in a sentence or a cell
-	FoldPartitions = 12 // partitions of a topic
+	// FoldTopics limits the topics that are shown in detail.
+	FoldTopics = 25
+	// FoldSimilar limits how many topics with the same change are shown in detail, if there are more than
+	// FoldTopics.
+	FoldSimilar = 3
+	// FoldKinds limits the groups of similar changes that sum up the remaining topics.
+	FoldKinds = 50
+	// FoldNames limits the names in a sentence or a table cell.
+	FoldNames = 10
+	// FoldPartitions limits the partitions of one topic.
+	FoldPartitions = 12
 	FoldBrokers    = 20
-	FoldItems      = 10 // lines of other lists
+	// FoldItems limits the lines of all other lists.
+	FoldItems = 10
 )
 
 // Options say how text is written. The zero Options are for a pipe.
 type Options struct {
-	Width int  // in columns; 0 is DefaultWidth
-	Color bool // use ANSI colours
-	Full  bool // show full lists
-	Quiet bool // show only warnings and the summary
+	// Width is the terminal's number of columns. It is 0 for a pipe.
+	Width int
+	// Color turns on ANSI colours.
+	Color bool
+	// Full turns off folding, and shows all columns of tables.
+	Full bool
+	// Quiet shows only warnings and the summary.
+	Quiet bool
 
-	// ErrorsElsewhere leaves out the errors of a plan. The caller prints them
-	// with the lines of the configuration.
+	// ErrorsElsewhere leaves out the errors of a plan, because the caller prints them with their source lines.
 	ErrorsElsewhere bool
 
 	// CompleteCommand adds the flags and the directory of this run to a command such as
@@ -54,7 +65,7 @@ func (o Options) CompleteAdvice(advice string) string {
 	return phrase.CompleteCommands(advice, o.Complete)
 }
 
-// LineWidth returns the columns of a line: Width or its default, and at least 40.
+// LineWidth returns the number of columns at which text is wrapped: Width or DefaultWidth, but at least 40.
 func (o Options) LineWidth() int {
 	if o.Width <= 0 {
 		return DefaultWidth
@@ -62,10 +73,11 @@ func (o Options) LineWidth() int {
 	return max(o.Width, 40)
 }
 
-// Style is an ANSI sequence. Green is added, red is removed, yellow changes.
+// Style is the ANSI sequence of a colour. In plans, green marks additions, red marks removals, and yellow
+// marks changes.
 type Style string
 
-// The styles.
+// These are the styles that Paint accepts.
 const (
 	Plain   Style = ""
 	Bold    Style = "\x1b[1m"
@@ -86,23 +98,22 @@ func (o Options) Paint(s Style, text string) Raw {
 	return Raw(string(s) + text + reset)
 }
 
-// Writer writes to a terminal or a pipe. It keeps the first error until
-// it is flushed.
+// Writer writes escaped text to a terminal or a pipe. Its methods return no errors: Write returns the first
+// one at the end.
 type Writer struct {
 	Options
 	w *bufio.Writer
 }
 
-// Write runs draw and returns the first error of writing.
+// Write calls draw with a Writer for w, flushes it, and returns the first write error.
 func Write(w io.Writer, o Options, draw func(*Writer)) error {
 	t := &Writer{Options: o, w: bufio.NewWriterSize(w, 1<<16)}
 	draw(t)
 	return t.w.Flush()
 }
 
-// Line writes a line. All values are escaped. On a terminal, a line that is too long continues
-// below with an indent, since the terminal would break it inside a word. In a pipe it stays
-// one line, for grep.
+// Line formats a line and escapes its arguments. On a terminal, it wraps a long line between words and indents
+// the rest. In a pipe, it does not wrap, so that grep finds whole lines.
 func (t *Writer) Line(format string, args ...any) {
 	line := FormatEscaped(OneLine, format, args)
 	if t.Width <= 0 || Width(line) <= t.LineWidth() {
@@ -123,7 +134,7 @@ func (t *Writer) Verbatim(format string, args ...any) {
 	t.w.WriteString(FormatEscaped(OneLine, format, args) + "\n")
 }
 
-// Advice writes what to do. It is not wrapped, so that a command in it can be copied.
+// Advice writes advice and completes the commands in it. It does not wrap, so that the commands can be copied.
 func (t *Writer) Advice(indent, advice string) {
 	t.Verbatim("%s%s", indent, t.CompleteAdvice(advice))
 }
@@ -131,8 +142,8 @@ func (t *Writer) Advice(indent, advice string) {
 // Command writes a completed command after a label. The line is not wrapped, so that it can be copied.
 func (t *Writer) Command(label, command string) { t.Verbatim("%s%s", label, t.Complete(command)) }
 
-// Wrapped writes a message of any length behind an indent or a mark, and its further
-// lines below its start.
+// Wrapped writes a message after a prefix such as an indent or a bullet. It wraps the message, and aligns the
+// further lines with its start.
 func (t *Writer) Wrapped(mark, message string) {
 	t.Painted(Plain, Raw(OneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
 }
@@ -140,8 +151,8 @@ func (t *Writer) Wrapped(mark, message string) {
 // Paragraph writes a wrapped message in a colour.
 func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", message) }
 
-// Painted writes a wrapped message in a colour. Its first line begins with first, and the
-// others with next.
+// Painted writes a wrapped message in a colour. The first line has the prefix first, and all further lines
+// have the prefix next.
 func (t *Writer) Painted(s Style, first Raw, next, message string) {
 	for _, line := range wrap(phrase.Safe(message), t.LineWidth()-max(Width(string(first)), len(next))) {
 		t.Verbatim("%s%s", first, t.Paint(s, line))
@@ -158,12 +169,12 @@ func (o Options) ShownCount(n, limit int) int {
 	return limit
 }
 
-// List joins names, and folds a long list.
+// List joins names into one text, and folds a long list.
 func (o Options) List(names []string) string {
 	return phrase.Fold(names, o.ShownCount(len(names), FoldNames), func(name string) string { return name })
 }
 
-// Folded writes how many items were left out, if any.
+// Folded writes a line that says that n items were left out. It writes nothing if n is 0.
 func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
 		t.Line("%s… %s; -full shows all", indent, phrase.Count(n, "more "+noun))
@@ -173,11 +184,13 @@ func (t *Writer) Folded(indent string, n int, noun string) {
 // wrap breaks escaped text at spaces into lines of at most width columns. A suggested command
 // stays on one line, so that it can be copied.
 func wrap(text string, width int) []string {
-	const keptSpace = "\x00" // escaped text has no control characters
+	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
+	const keptSpace = "\x00"
 	text = phrase.ReplaceCommands(text, func(command string) string {
 		return strings.ReplaceAll(command, " ", keptSpace)
 	})
-	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace) // A command stays with its label.
+	// A command also stays on the same line as the word before its colon.
+	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace)
 	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
 	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
 }
