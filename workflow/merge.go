@@ -236,7 +236,7 @@ func (m *Merge) UnappliedError(result apply.Result) error {
 
 // DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns
 // them. No later merge starts them again. The caller must hold the journal's lock.
-func (ws *Workspace) DropCancelledChanges(ctx context.Context) (closed []plans.Key, err error) {
+func (ws *Workspace) DropCancelledChanges(ctx context.Context) (dropped []plans.Key, err error) {
 	recorded, err := ws.Journal.Read(ctx)
 	cursors := recorded.Cursors()
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
@@ -245,9 +245,9 @@ func (ws *Workspace) DropCancelledChanges(ctx context.Context) (closed []plans.K
 			continue
 		}
 		if err := ws.saveCursor(ctx, name, cursor); err != nil {
-			return closed, err
+			return dropped, err
 		}
-		closed = append(closed, keys...)
+		dropped = append(dropped, keys...)
 	}
-	return closed, err
+	return dropped, err
 }

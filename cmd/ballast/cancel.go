@@ -49,8 +49,8 @@ func runCancel(c *cli.Context) error {
 		return err
 	}
 	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
-	closed, err := ws.DropCancelledChanges(context.WithoutCancel(c.Context))
-	return exitAfterWrites(c, result.Exit, printed, err, render.ClosedKeys(c.App.ErrWriter, closed, textOptions(c)))
+	dropped, err := ws.DropCancelledChanges(context.WithoutCancel(c.Context))
+	return exitAfterWrites(c, result.Exit, printed, err, render.CancelledChanges(c.App.ErrWriter, dropped, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.

@@ -28,8 +28,8 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	})
 }
 
-// ClosedKeys writes the merged changes that `ballast cancel` has stopped.
-func ClosedKeys(w io.Writer, keys []plans.Key, o layout.Options) error {
+// CancelledChanges writes the merged changes that `ballast cancel` has stopped.
+func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
 	if len(keys) == 0 {
 		return nil
 	}
