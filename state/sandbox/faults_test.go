@@ -160,6 +160,7 @@ func TestTheRequestLogListsWrites(t *testing.T) {
 	dry := kmsg.NewPtrCreatePartitionsRequest()
 	dry.ValidateOnly = true
 	ask[*kmsg.CreatePartitionsResponse](l, 1, dry)
+	ask[*kmsg.AlterClientQuotasResponse](l, 1, &kmsg.AlterClientQuotasRequest{ValidateOnly: true})
 	if w := l.Writes(); len(w) != 0 {
 		t.Fatalf("%+v", w)
 	}

@@ -56,6 +56,8 @@ func isWrite(request kmsg.Request) bool {
 		return !m.ValidateOnly
 	case *kmsg.CreatePartitionsRequest:
 		return !m.ValidateOnly
+	case *kmsg.AlterClientQuotasRequest:
+		return !m.ValidateOnly
 	case *kmsg.IncrementalAlterConfigsRequest:
 		return !m.ValidateOnly
 	}
