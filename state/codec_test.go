@@ -15,7 +15,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// small is a document of two brokers and one topic; tests change words in it.
+// small is a document with two brokers and one topic. Tests replace parts of its text.
 const small = `{"format":"ballast-snapshot","version":1,"cluster_id":"c","taken_at":"2026-01-01T00:00:00Z",
 "brokers":[
  {"id":1,"rack":"r1","host":"h","port":9092,"alive":true,"log_dirs":[{"path":"/d","total_bytes":10,"usable_bytes":5}],"config":{"x":{"value":"1","source":"broker"}}},

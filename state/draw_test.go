@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawSnapshot draws any snapshot that a cluster may have, normalised.
+// drawSnapshot generates a random, valid and normalized snapshot.
 func drawSnapshot(t *rapid.T) *Snapshot {
 	s := &Snapshot{
 		ClusterID:   rapid.StringN(1, 22, -1).Draw(t, "cluster"),
@@ -72,7 +72,8 @@ func drawPartition(t *rapid.T, brokers []Broker, id int32) Partition {
 	p.Replicas = all[:rapid.IntRange(1, len(all)).Draw(t, "rf")]
 	p.ISR = drawSet(t, p.Replicas)
 	p.Adding = drawSet(t, p.Replicas)
-	p.Removing = drawSet(t, p.Replicas[1:]) // a move leaves at least one
+	// A move must leave at least one replica.
+	p.Removing = drawSet(t, p.Replicas[1:])
 	p.Offline = drawSet(t, p.Replicas)
 	p.ELR = drawSet(t, p.Replicas)
 	if rapid.Bool().Draw(t, "measured") {

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// FuzzDecode: whatever the bytes, Decode answers; what it accepts is JSON by
-// the standard library's judgement too, and is the same after a round trip.
+// FuzzDecode checks that Decode never panics. A document that it accepts must also be valid JSON
+// for the standard library, and must survive a round trip.
 func FuzzDecode(f *testing.F) {
 	f.Add([]byte(small))
 	f.Add([]byte(`{"format":"ballast-snapshot","version":1,"brokers":[],"topics":[],"unread":[{"what":"a","name":"\u00e9\ud83d\ude00","reason":"c"}]}`))

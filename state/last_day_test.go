@@ -8,14 +8,19 @@ import (
 
 // dayScene is a partition, and what its leader answers. Records have 100 bytes.
 type dayScene struct {
-	config                  string // keys and values
+	// config lists the topic's config keys and values.
+	config                  string
 	earliest, latest, bytes int64
-	first                   int64         // the offset of the day's first record
-	age                     time.Duration // of that record; 0 if there is none
-	hasEnded                bool
-	seconds                 [][2]int64 // the records and bytes that the log gains in each second of a sample
-	silentAt                string     // the request without an answer: "day", "recent" or "sample"
-	committed               commits
+	// first is the offset of the day's first record.
+	first int64
+	// age is the age of that record, or 0 if the log has no record of the day.
+	age      time.Duration
+	hasEnded bool
+	// seconds has the records and bytes that the log gains in each second of a sample.
+	seconds [][2]int64
+	// silentAt names the request that gets no answer: "day", "recent" or "sample".
+	silentAt  string
+	committed commits
 }
 
 // measure returns the partition with its rates, and the requests that it took.
@@ -64,7 +69,7 @@ func (c dayScene) measure() (*Partition, string) {
 
 func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 	const (
-		hour      = 36_000 // records at 1000 bytes per second
+		hour      = 36_000 // These are the records of an hour at 1000 bytes per second.
 		day       = 24 * hour
 		compacted = "cleanup.policy compact"
 		sixHours  = "retention.ms 21600000"

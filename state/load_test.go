@@ -27,7 +27,8 @@ func TestDiskPercent(t *testing.T) {
 	reports := state.Broker{LogDirs: []state.LogDir{{Total: state.KnownSize(1000), Usable: state.KnownSize(600)}, {Offline: true}}}
 	old := state.Broker{LogDirs: []state.LogDir{{}}}
 	got := []*float64{
-		reports.DiskPercent(state.Load{Bytes: 300}, 100, 5000), // other files count, the declaration does not
+		// The reported use includes other files, and the declared capacity is ignored.
+		reports.DiskPercent(state.Load{Bytes: 300}, 100, 5000),
 		old.DiskPercent(state.Load{Bytes: 300}, 100, 5000),
 		old.DiskPercent(state.Load{Bytes: 300}, 100, 0),
 		old.DiskPercent(state.Load{UnknownSizes: 1}, 0, 5000),

@@ -38,7 +38,8 @@ func TestTopicSizeIsUnknownIfOnePartitionIs(t *testing.T) {
 func TestNormalizedSnapshotsCanBeShared(t *testing.T) {
 	s, _ := decodeText(t, small)
 	done := make(chan error)
-	for range 4 { // the race detector reports a write
+	// If Normalize writes to the shared snapshot, the race detector reports it.
+	for range 4 {
 		go func() { done <- s.Normalize() }()
 	}
 	for range 4 {

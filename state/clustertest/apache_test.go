@@ -58,7 +58,8 @@ func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
 	}
 	t.Cleanup(resume)
 	s, took := snapshot(t, k)
-	if took > 40*time.Second { // a few requests may wait for it, 5 s each
+	// A few requests may each wait 5 s for the broker that does not answer.
+	if took > 40*time.Second {
 		t.Errorf("with a broker that hangs, a snapshot took %v", took)
 	}
 	if b := s.Broker(4); (b == nil && c.Options.Major() >= 4) || (b != nil && b.LogDirs != nil) {
@@ -83,7 +84,7 @@ func snapshot(t *testing.T, k *kafka.Client) (*state.Snapshot, time.Duration) {
 	return s, time.Since(began)
 }
 
-// remove deletes a topic at a test's end, when its context has ended.
+// remove deletes a topic during a test's cleanup, when the test's own context has already ended.
 func remove(t *testing.T, k *kafka.Client, topic string) {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()

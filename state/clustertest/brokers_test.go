@@ -6,8 +6,8 @@ import (
 	"ballast/state"
 )
 
-// brokers: the six brokers are alive, with their racks, their log dirs and the
-// cluster's id, whatever is asked for.
+// brokers checks that every kind of read shows the cluster's id and six live brokers, and that they
+// have their racks and log dirs.
 func brokers(s *suite) {
 	snap, err := s.Cluster.Snapshot(s.ctx)
 	s.must(err)
@@ -45,8 +45,8 @@ func brokers(s *suite) {
 	}
 }
 
-// cordon: no list can name a cordoned broker, not even to keep its replica. The controller learns
-// of a cordon, and of its end, later than the broker.
+// cordon checks that no replica list can name a cordoned broker, not even to keep its replica. The
+// controller learns later than the broker that a cordon has begun or ended.
 func cordon(s *suite) {
 	if s.Before44 {
 		s.Skip("only Kafka 4.4 refuses cordoned brokers")

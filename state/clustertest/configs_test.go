@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// topicConfigs: an override has the topic as its source, wherever it comes
-// from, and without it the inherited value is back.
+// topicConfigs checks that an override has the topic as its source, however it was set, and that
+// the inherited value returns when the override is deleted.
 func topicConfigs(s *suite) {
 	name := s.create(ids(1, 2))
 	was, ok := s.config(topicRes(name), "retention.ms")
@@ -52,8 +52,8 @@ func (s *suite) onlyTheKeysAskedFor(name string) {
 	}
 }
 
-// configErrors: a resource's changes are refused or done together, and what
-// would be lost on the way is not sent.
+// configErrors checks that the changes to one resource succeed or fail together, and that the
+// client does not send a value that Kafka would not store correctly.
 func configErrors(s *suite) {
 	name := s.create(ids(1, 2))
 	alter := func(what string, want error, res state.ConfigResource, keysAndValues ...string) {
@@ -87,8 +87,8 @@ func configErrors(s *suite) {
 	}
 }
 
-// throttleRates: a broker's rate is its own, the default's is everybody's, and
-// the more specific wins.
+// throttleRates checks that a broker's rate applies only to that broker, that the default applies
+// to all, and that a broker's own rate overrides the default.
 func throttleRates(s *suite) {
 	const key = "follower.replication.throttled.rate"
 	s.resetAtEnd(brokerRes(2), key)

@@ -9,9 +9,9 @@ import (
 	"ballast/state"
 )
 
-// deaths: a dead broker is fenced after its session; its replicas
-// stay, offline and out of the ISR; moves onto it wait for it, and can be
-// cancelled; when it is back everything is as it was.
+// deaths checks that a dead broker is fenced when its session expires. Its replicas stay, but are
+// offline and out of the ISR. Moves onto it wait, and can be cancelled. After its restart,
+// everything is as before.
 func deaths(s *suite) {
 	if s.Kill == nil {
 		s.Skip("this cluster's brokers cannot be killed")
@@ -27,7 +27,8 @@ func deaths(s *suite) {
 	})
 	s.await("the broker is known to be dead", func() error { return s.seenDead(name) })
 	s.readWithout(6)
-	if !s.ZooKeeper { // which refuses to move onto the dead
+	// With ZooKeeper, Kafka refuses moves onto a dead broker.
+	if !s.ZooKeeper {
 		s.moveOntoTheDead(name)
 	}
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}})
@@ -68,8 +69,8 @@ func (s *suite) seenDead(name string) error {
 	return nil
 }
 
-// readWithout checks that a snapshot is read all the same, and says what of
-// the dead broker it lacks.
+// readWithout checks that a snapshot can be read while a broker is dead, and that it lists that
+// broker's parts as unread.
 func (s *suite) readWithout(id state.BrokerID) {
 	s.Helper()
 	snap, err := s.Cluster.Snapshot(s.ctx)

@@ -8,8 +8,8 @@ import (
 	"ballast/state"
 )
 
-// elections: the first replica leads after its election, and an election that
-// is not needed is no error.
+// elections checks that the preferred replica leads after an election, and that an unnecessary
+// election is not an error.
 func elections(s *suite) {
 	name := s.create(ids(1, 2, 3), ids(4, 5, 6))
 	tp := func(topic string, n int32) state.TopicPartition {
@@ -30,8 +30,8 @@ func elections(s *suite) {
 	}
 }
 
-// electionInFlight: the first replica of a move's new list can be elected before the copy has
-// ended, and the move continues. Its log end and its high watermark can be read.
+// electionInFlight checks that the first replica of a move's target can be elected before the copy
+// has ended, and that the move continues. The new leader's log end and high watermark can be read.
 func electionInFlight(s *suite) {
 	name := s.create(ids(1, 2))
 	partitions := []state.TopicPartition{{Topic: name}}

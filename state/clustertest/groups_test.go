@@ -34,12 +34,13 @@ func TestGroupsInTheSandbox(t *testing.T) {
 func TestGroupsInApacheKafka(t *testing.T) {
 	c := realkafka.Shared(t)
 	groups(t, c.Bootstrap(), c.AwaitTopics)
-	if c.Options.Major() >= 4 { // which keeps groups without members and offsets for a while
+	// Kafka 4 keeps a group without members and offsets for a while.
+	if c.Options.Major() >= 4 {
 		t.Run("listed, empty and unknown ones", func(t *testing.T) { others(t, dial(t, c.Bootstrap())) })
 	}
 }
 
-// balancers are a client's assignors, under the names of Kafka's.
+// balancers maps Kafka's assignors to those of franz-go.
 var balancers = map[consumers.Assignor]kgo.GroupBalancer{
 	consumers.Range:             kgo.RangeBalancer(),
 	consumers.RoundRobin:        kgo.RoundRobinBalancer(),
@@ -47,8 +48,8 @@ var balancers = map[consumers.Assignor]kgo.GroupBalancer{
 	consumers.CooperativeSticky: kgo.CooperativeStickyBalancer(),
 }
 
-// groups checks that groups which a client has joined are read as they are, and
-// that what is predicted for a growth is what they get.
+// groups checks that the client reads real consumer groups correctly, and that the predicted
+// assignment after adding partitions is the one that the group gets.
 func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, ...string) error) {
 	c := dial(t, bootstrap)
 	for _, a := range consumers.Assignors {
@@ -128,8 +129,8 @@ func others(t *testing.T, c *kafka.Client) {
 	}
 }
 
-// rebalancing: while a group's leader has not assigned anything yet, no more is
-// told of its members than who they are.
+// rebalancing checks that only the members' identities are known until the group's leader has
+// assigned the partitions.
 func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	m, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ClientID("client"))
 	if err != nil {

@@ -32,7 +32,7 @@ func TestALogInTheSandbox(t *testing.T) {
 
 func TestALogInApacheKafka(t *testing.T) { logs(t, realkafka.Shared(t).Bootstrap()) }
 
-// logs checks what a journal in the cluster needs to be relied upon for.
+// logs checks the guarantees that a journal in the cluster depends on.
 func logs(t *testing.T, bootstrap []string) {
 	c := dial(t, bootstrap)
 	t.Cleanup(func() { remove(t, c, logOptions.Topic) })
@@ -52,7 +52,8 @@ func logs(t *testing.T, bootstrap []string) {
 	wantRecords(t, l, "begin", "two", "", string(big))
 	refused(t, c, "first")
 	held(t, l)
-	wantRecords(t, openLog(t, c), "begin", "two", "", string(big)) // reading needs no lock
+	// Reading needs no lock.
+	wantRecords(t, openLog(t, c), "begin", "two", "", string(big))
 
 	begin(t, l, "again", "b")
 	wantRecords(t, l, "again", "b")
@@ -73,7 +74,7 @@ func logs(t *testing.T, bootstrap []string) {
 	smallMessages(t, c)
 }
 
-// smallMessages: a record is cut into parts that the topic accepts.
+// smallMessages checks that a record is cut into messages that the topic accepts.
 func smallMessages(t *testing.T, c *kafka.Client) {
 	limit := state.AlterConfigs{
 		Resource: state.ConfigResource{Type: state.TopicResource, Name: logOptions.Topic},
@@ -91,9 +92,8 @@ func smallMessages(t *testing.T, c *kafka.Client) {
 	wantRecords(t, openLog(t, c), large, large)
 }
 
-// pausedHolder: the lock of a process that hangs is free when its session expires,
-// and what it wrote is there. When it wakes up it knows that it has lost the lock,
-// and writes nothing more.
+// pausedHolder checks that a process that hangs loses the lock when its session expires, and that
+// its earlier records stay. When it resumes, it notices the loss and writes nothing more.
 func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), holdVariable+"="+strings.Join(bootstrap, ","))
@@ -142,7 +142,8 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	}
 }
 
-// holdVariable tells a process to lock a log of the cluster that it names.
+// holdVariable is the environment variable that makes the test binary run hold. Its value is the
+// cluster's address.
 const holdVariable = "BALLAST_TEST_HOLD"
 
 // hold locks a log, writes to it, and says when the lock is lost.

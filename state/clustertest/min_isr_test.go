@@ -9,8 +9,8 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// minISR: a write with acks=all needs min.insync.replicas in sync. Since Kafka 3.7 it needs
-// at most all replicas, and those that a move is adding count.
+// minISR checks that a write with acks=all needs min.insync.replicas in sync. Since Kafka 3.7, it
+// needs at most all replicas, including those that a move is adding.
 func minISR(s *suite) {
 	snapshot, err := s.Cluster.Snapshot(s.ctx)
 	s.must(err)
@@ -19,7 +19,8 @@ func minISR(s *suite) {
 		s.Fatalf("the snapshot does not say that MinISRCapped is %t", capped)
 	}
 	name := s.create(ids(1))
-	s.must(s.Fill(s.ctx, name, 0, 3_000_000)) // more than one fetch, which passes any throttle
+	// The first fetch passes any throttle, so the partition must be larger than one fetch.
+	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
 	s.hold(name)
 	s.set(topicRes(name), state.MinISRConfig, "2")
 	s.acceptsWrites("one replica, min ISR 2", name, capped)

@@ -10,9 +10,9 @@ import (
 	"ballast/state"
 )
 
-// moves: a move ends with the replicas that were asked for, in order, in sync;
-// the leader stays if it stays a replica, and goes to the first of the new
-// ones if not; the removed replica is deleted.
+// moves checks that a move ends with the requested replicas, in order and in sync, and that the
+// removed replica is deleted. The leader stays if it is still a replica. Otherwise the first of the
+// new replicas leads.
 func moves(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2), ids(1, 2))
 	s.must(s.Fill(s.ctx, name, 0, 500_000))
@@ -39,8 +39,8 @@ func moves(s *suite) {
 	})
 }
 
-// instantMoves: what copies nothing is done when it is acknowledged, and was
-// never in flight.
+// instantMoves checks that a move that copies nothing is complete when it is acknowledged, and is
+// never listed as in flight.
 func instantMoves(s *suite) {
 	name := s.create(ids(1, 3, 5), ids(1, 3, 5), ids(1, 3, 5))
 	s.move(name, 0, ids(5, 1, 3))
@@ -59,8 +59,8 @@ func instantMoves(s *suite) {
 	}
 }
 
-// hold throttles a topic's copying to nothing, on both sides, on all brokers,
-// and resets that when the test ends.
+// hold throttles a topic's copies to almost nothing, for leaders and followers on all brokers,
+// until the test ends.
 func (s *suite) hold(topic string) {
 	s.Helper()
 	for id := state.BrokerID(1); id <= 6; id++ {
@@ -78,15 +78,16 @@ func (s *suite) rate(id state.BrokerID, bytesPerSecond string) {
 	s.set(brokerRes(id), state.FollowerRate, bytesPerSecond)
 }
 
-// cancel: a move that is held can be seen, is not done twice, and a cancel
-// gives the old replicas back as a set.
+// cancel checks that a throttled move is listed, that submitting it again changes nothing, and that
+// cancelling it restores the old set of replicas.
 func cancel(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2))
 	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
 	s.must(s.Fill(s.ctx, name, 1, 1_000_000))
 	s.hold(name)
 	s.move(name, 0, ids(3, 4))
-	s.move(name, 0, ids(3, 4)) // again: accepted, and nothing changes
+	// Kafka accepts the same move again, and changes nothing.
+	s.move(name, 0, ids(3, 4))
 	s.move(name, 1, ids(2, 3))
 	s.await("the move is in flight", func() error { return s.inFlight(name) })
 	all, err := s.Cluster.Metadata(s.ctx, nil)
@@ -108,7 +109,8 @@ func cancel(s *suite) {
 		s.Errorf("[1 2] -> [2 3], cancelled, is %v; Kafka leaves [2 1]", p.Replicas)
 	}
 	s.await("the partial copy goes", func() error {
-		if _, ok := s.replicaSize(3, name, 0); ok && !s.ZooKeeper { // there it stays on the disk
+		// With ZooKeeper, the cancelled replica stays on the disk.
+		if _, ok := s.replicaSize(3, name, 0); ok && !s.ZooKeeper {
 			return errors.New("it is on broker 3")
 		}
 		return nil
@@ -130,7 +132,7 @@ func (s *suite) inFlight(name string) error {
 	return nil
 }
 
-// moveErrors: a request is good or bad for each partition by itself.
+// moveErrors checks that each partition of a request is accepted or refused on its own.
 func moveErrors(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2))
 	move := func(topic string, n int32, replicas []state.BrokerID) state.Reassignment {

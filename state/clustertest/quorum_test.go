@@ -1,6 +1,6 @@
 package clustertest_test
 
-// quorum: the controllers vote, and of the suite's brokers none is one.
+// quorum checks that the controllers are voters, and that none of the brokers is.
 func quorum(s *suite) {
 	voters, err := s.Cluster.Voters(s.ctx)
 	s.must(err)

@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// sizes: a partition's size is its leader's, in the broker's log dirs and in
-// the snapshot, and its offsets say that something was written.
+// sizes checks that a partition's size is that of its leader, both in the log dirs and in the
+// snapshot, and that its offsets show the writes.
 func sizes(s *suite) {
 	const bytes = 1_000_000
 	name := s.create(ids(4, 6), ids(5, 1))

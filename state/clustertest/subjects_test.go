@@ -8,13 +8,14 @@ import (
 	"ballast/state/kafka"
 )
 
-// harness is a running cluster and what the suite can do to it. The cluster
-// has the brokers 1 to 6 in racks r1 (1, 2), r2 (3, 4) and r3 (5, 6), Kafka's
-// default configs, and no topics but those of others, which are left alone.
+// harness is a running cluster, and the operations that the suite can run on it. The cluster has
+// the brokers 1 to 6 in racks r1 (1, 2), r2 (3, 4) and r3 (5, 6), and Kafka's default configs. The
+// suite ignores topics that it did not create.
 type harness struct {
 	Cluster   *kafka.Client
 	Bootstrap []string
-	ClusterID string // as the cluster was started with
+	// ClusterID is the id that the cluster was started with.
+	ClusterID string
 
 	// Fill appends at least that many bytes to a partition and returns when
 	// its in-sync replicas have them.
@@ -35,11 +36,11 @@ type harness struct {
 	// Before44 says that its Kafka accepts replicas on cordoned brokers, or has no cordons.
 	Before44 bool
 
-	// Speed is how many times as fast as real time the cluster's clock runs; 0 is 1.
+	// Speed is how many times as fast as real time the cluster's clock runs. 0 counts as 1.
 	Speed float64
 }
 
-// subjects are what the suite is about.
+// subjects lists the checks of the suite.
 var subjects = []struct {
 	name string
 	test func(*suite)

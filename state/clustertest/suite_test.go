@@ -16,7 +16,7 @@ import (
 	"ballast/state"
 )
 
-// suite is one subject's run.
+// suite is the context in which one subject runs against one cluster.
 type suite struct {
 	*testing.T
 	harness
@@ -103,7 +103,8 @@ func (s *suite) createAs(name string, config map[string]string, assignments ...[
 			s.Errorf("cleaning up: %v", err)
 		}
 	})
-	s.Cluster.AwaitAgreement(s.ctx, []string{name}) // the next request can go to any broker
+	// The next request can go to any broker.
+	s.Cluster.AwaitAgreement(s.ctx, []string{name})
 	s.await("the topic is created", func() error {
 		t := s.topic(name)
 		if t == nil || len(t.Partitions) != len(assignments) {
@@ -118,7 +119,7 @@ func (s *suite) createAs(name string, config map[string]string, assignments ...[
 	})
 }
 
-// topic reads a topic's metadata, nil if it does not exist.
+// topic reads a topic's metadata. It returns nil if the topic does not exist.
 func (s *suite) topic(name string) *state.Topic {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
@@ -130,7 +131,8 @@ func (s *suite) topic(name string) *state.Topic {
 func (s *suite) partition(topic string, n int32) *state.Partition {
 	s.Helper()
 	var t *state.Topic
-	s.await(fmt.Sprintf("%s-%d is shown", topic, n), func() error { // with ZooKeeper, brokers learn of it one after another
+	// With ZooKeeper, brokers learn of a new partition one after another.
+	s.await(fmt.Sprintf("%s-%d is shown", topic, n), func() error {
 		if t = s.topic(topic); t == nil || int(n) >= len(t.Partitions) {
 			return errors.New("it is not in the metadata")
 		}
@@ -139,7 +141,7 @@ func (s *suite) partition(topic string, n int32) *state.Partition {
 	return &t.Partitions[n]
 }
 
-// ongoing is the partition's move in flight, nil for none.
+// ongoing returns the partition's move in flight, or nil.
 func (s *suite) ongoing(topic string, n int32) *state.OngoingReassignment {
 	s.Helper()
 	list, err := s.Cluster.Reassignments(s.ctx)

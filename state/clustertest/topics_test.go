@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// topics: what was asked for is there, in the order that was asked for.
+// topics checks that a new topic has the requested replicas, in the requested order.
 func topics(s *suite) {
 	name := s.create(ids(3, 1, 5), ids(6, 2, 4))
 	t := s.topic(name)
@@ -41,7 +41,7 @@ func topics(s *suite) {
 	})
 }
 
-// inEveryReading checks that readings of all topics have the topic too.
+// inEveryReading checks that the reads of all topics also show the topic.
 func (s *suite) inEveryReading(name string) {
 	s.Helper()
 	all, err := s.Cluster.Metadata(s.ctx, nil)
@@ -61,8 +61,8 @@ func (s *suite) inEveryReading(name string) {
 	}
 }
 
-// topicErrors: each item has its own error, and the good ones among the bad
-// ones are done.
+// topicErrors checks that each item of a request has its own error, and that valid items succeed
+// next to invalid ones.
 func topicErrors(s *suite) {
 	name := s.create(ids(1, 3), ids(2, 4))
 	good := name + "-good"
@@ -79,7 +79,8 @@ func topicErrors(s *suite) {
 	expect(kerr.InvalidTopicException, "no/slash", nil, ids(1))
 	expect(kerr.InvalidConfig, name+"-config", map[string]string{"no.such.key": "1"}, ids(1))
 	expect(kerr.InvalidConfig, name+"-value", map[string]string{"retention.ms": "soon"}, ids(1))
-	if !s.ZooKeeper { // which accepts both
+	// With ZooKeeper, Kafka accepts both requests.
+	if !s.ZooKeeper {
 		expect(kerr.InvalidReplicaAssignment, name+"-99", nil, ids(1, 99))
 		expect(kerr.InvalidReplicaAssignment, name+"-none", nil, ids())
 	}

@@ -22,7 +22,8 @@ func TestASnapshotIsNotThatOfABrokerThatIsCutOff(t *testing.T) {
 	if errs, err := connect(t, s).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")}); err != nil || errs[0] != nil {
 		t.Fatal(errs, err)
 	}
-	for range 8 { // the brokers are chosen at random
+	// The client chooses brokers at random, so one read would not be enough.
+	for range 8 {
 		c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:2]})
 		snap, err := c.Snapshot(t.Context())
 		if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
@@ -37,7 +38,8 @@ func TestASnapshotWaitsForABrokerThatIsBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.Close() })
-	if err := s.CutOff(1, 4); err != nil { // of which connecting takes some
+	// Connecting uses up some of the four stale answers.
+	if err := s.CutOff(1, 4); err != nil {
 		t.Fatal(err)
 	}
 	writer := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:]})
@@ -105,7 +107,8 @@ func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
 			fault.Only = asksForAllTopics
 			fault.Brokers = []state.BrokerID{3}
 			s.InjectFault(fault)
-			for range 10 { // the brokers are chosen at random
+			// The client chooses brokers at random, so one read would not be enough.
+			for range 10 {
 				snap, err := dial(t, options).Snapshot(t.Context())
 				must(t, err)
 				if snap.Topic("later") == nil && len(snap.Unread) == 0 {

@@ -59,7 +59,8 @@ func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
 		if s, err := c.Snapshot(t.Context()); err != nil || len(s.Brokers) != 2 {
 			t.Errorf("%s: %v", mechanism, err)
 		}
-		for _, name := range []string{"a", "b"} { // the second on a connection that was tried out
+		// The second write reuses a connection.
+		for _, name := range []string{"a", "b"} {
 			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: name, Assignments: [][]state.BrokerID{{0}}}})
 			if err != nil || errs[0] != nil {
 				t.Errorf("%s: %v %v", mechanism, errs, err)

@@ -52,7 +52,7 @@ func TestTheDebugLogHasEveryRequest(t *testing.T) {
 		text := read()
 		for key := range s.Loads() {
 			if key == apiVersionsKey {
-				continue // the sandbox does not record those whose version is too new
+				continue // The sandbox does not record a request whose version is too new.
 			}
 			name := kmsg.NameForKey(key)
 			if got, want := strings.Count(text, " api="+name+" "), len(s.Requests(key)); got != want {

@@ -71,7 +71,8 @@ func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
 	ours := start(t, topics([]string{"a"}, 1))
 	other := start(t, func(s *state.Snapshot) { s.ClusterID = "another" })
 	c := dial(t, kafka.Options{Bootstrap: append(other.Bootstrap(), ours.Bootstrap()[0]), ClusterID: ours.ClusterID()})
-	for range 20 { // requests go to the brokers and the bootstrap addresses in turn
+	// The client chooses among the brokers and the bootstrap address, so it takes many requests.
+	for range 20 {
 		_, errs, err := c.Configs(t.Context(), []state.ConfigResource{{Type: state.TopicResource, Name: "a"}}, nil)
 		must(t, errors.Join(err, errs[0]))
 	}

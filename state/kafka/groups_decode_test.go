@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
@@ -35,7 +34,8 @@ func assigned(version int16) []byte {
 
 func TestEveryVersionOfMemberMetadataIsRead(t *testing.T) {
 	want := []state.TopicPartition{{Topic: "a", Partition: 0}, {Topic: "a", Partition: 2}, {Topic: "b", Partition: 0}, {Topic: "b", Partition: 2}}
-	for version := range kerr.LeaderNotAvailable.Code { // one more than there are: only what is added at the end may differ
+	// This includes one version that does not exist yet. A new version only adds fields at the end.
+	for version := range int16(5) {
 		var m state.GroupMember
 		readMember(&m, subscription(version), assigned(version))
 		if m.Malformed != "" || !slices.Equal(m.Topics, []string{"a", "b"}) {

@@ -65,7 +65,8 @@ func TestAGroupIsReadWithItsMembers(t *testing.T) {
 func TestAnUnauthorizedGroupHasAnError(t *testing.T) {
 	for name, key := range map[string]int16{"its coordinator": findCoordinatorKey, "the group": describeGroupsKey} {
 		s, _ := withGroup(t)
-		s.InjectFault(sandbox.Fault{Key: listGroupsKey, Code: kerr.ClusterAuthorizationFailed.Code}) // so its coordinator is unknown
+		// Without the listing, the client does not know the group's coordinator.
+		s.InjectFault(sandbox.Fault{Key: listGroupsKey, Code: kerr.ClusterAuthorizationFailed.Code})
 		s.InjectFault(sandbox.Fault{Key: key, Code: kerr.GroupAuthorizationFailed.Code})
 		_, errs := describe(t, connect(t, s), "g")
 		var of *state.Error
@@ -104,7 +105,7 @@ func TestABrokerThatDoesNotListItsGroupsIsReported(t *testing.T) {
 	}
 }
 
-// To look for the coordinator of a group makes Kafka create the topic for groups.
+// Asking for a group's coordinator makes Kafka create __consumer_offsets.
 func TestNoCoordinatorIsRequestedIfThereAreNoGroups(t *testing.T) {
 	s := start(t, nil)
 	s.InjectFault(sandbox.Fault{Key: findCoordinatorKey, Code: kerr.CoordinatorNotAvailable.Code})

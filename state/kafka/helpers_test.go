@@ -96,7 +96,9 @@ func startInMemory(t *testing.T, from *state.Snapshot) (*sandbox.Sandbox, kafka.
 	must(t, err)
 	t.Cleanup(func() {
 		s.Close()
-		time.Sleep(time.Minute) // of the fake clock: the clients' timers must end before the test
+		// The clients' timers must end before the test does. The clock is fake, so this takes no
+		// time.
+		time.Sleep(time.Minute)
 	})
 	return s, kafka.Options{Bootstrap: s.Bootstrap(), Proxy: network.Dial}
 }

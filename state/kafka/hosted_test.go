@@ -13,7 +13,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// simulate runs a test in simulated time, with a client of three brokers that behave in some ways.
+// simulate runs a test in simulated time, with a client of a sandbox that has three brokers and the
+// given behaviors.
 func simulate(t *testing.T, behaviors []sandbox.Behavior, test func(*testing.T, *sandbox.Sandbox, *kafka.Client)) {
 	synctest.Test(t, func(t *testing.T) {
 		o := sandbox.Options{Snapshot: sandbox.Empty(3, 0), Network: &sandbox.Network{}, Behaviors: behaviors}

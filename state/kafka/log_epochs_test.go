@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// latestOf returns the records of messages such as "KEY=VALUE" and "KEY=VALUE<RUN_THAT_IT_FOLLOWS".
-// A key alone is a tombstone.
+// latestOf returns the records that result from messages such as "KEY=VALUE" and
+// "KEY=VALUE<PREVIOUS_EPOCH". A key alone is a tombstone.
 func latestOf(messages string) string {
 	var r logContents
 	for offset, text := range strings.Fields(messages) {

@@ -25,9 +25,10 @@ import (
 // logLab is an embedded cluster with a log, on a fake clock.
 type logLab struct {
 	*testing.T
-	box         *sandbox.Sandbox
-	client      *Client
-	timePerByte atomic.Int64 // of the link to the cluster, in nanoseconds
+	box    *sandbox.Sandbox
+	client *Client
+	// timePerByte is how many nanoseconds the link to the cluster takes for each byte.
+	timePerByte atomic.Int64
 }
 
 func inLogLab(t *testing.T, test func(*logLab)) {
@@ -39,7 +40,9 @@ func inLogLab(t *testing.T, test func(*logLab)) {
 		lab.must(err)
 		t.Cleanup(func() {
 			lab.box.Close()
-			time.Sleep(time.Minute) // of the fake clock: the clients' timers must end before the test
+			// The clients' timers must end before the test does. The clock is fake, so this takes
+			// no time.
+			time.Sleep(time.Minute)
 		})
 		dial := func(ctx context.Context, kind, address string) (net.Conn, error) {
 			conn, err := network.Dial(ctx, kind, address)
@@ -59,12 +62,12 @@ type slowConn struct {
 
 func (c slowConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	time.Sleep(time.Duration(int64(n) * c.timePerByte.Load())) // of the fake clock
+	time.Sleep(time.Duration(int64(n) * c.timePerByte.Load())) // The clock is fake.
 	return n, err
 }
 
 func (c slowConn) Write(b []byte) (int, error) {
-	time.Sleep(time.Duration(int64(len(b)) * c.timePerByte.Load())) // of the fake clock
+	time.Sleep(time.Duration(int64(len(b)) * c.timePerByte.Load())) // The clock is fake.
 	return c.Conn.Write(b)
 }
 
@@ -108,7 +111,8 @@ func (lab *logLab) want(l *Log, want string) (fetched int64) {
 	return lab.box.Loads()[kmsg.Fetch.Int16()].Bytes
 }
 
-// deliver produces messages without any check, as if they had been on their way for long.
+// deliver produces messages without any check of the lock, as if they had been in transit for a
+// long time.
 func (lab *logLab) deliver(messages []message) {
 	lab.Helper()
 	for batch := range slices.Chunk(messages, maxItems) {
@@ -119,8 +123,8 @@ func (lab *logLab) deliver(messages []message) {
 	}
 }
 
-// compact hides the batches that Kafka's cleaner would remove by now: those with only tombstones, and
-// with messages whose key has a later one.
+// compact hides the batches that Kafka's log cleaner would have removed: those that hold only
+// tombstones and messages that a later one with the same key has replaced.
 func (lab *logLab) compact() {
 	newest := map[string]message{}
 	end, err := lab.open().read(lab.Context(), 0, func(m message) bool {
@@ -180,7 +184,8 @@ func TestLateWritesOfAnEarlierHolderChangeNothing(t *testing.T) {
 					next, watcher := lab.lock(), lab.open()
 					if arrival == 0 {
 						lab.deliver(late[what])
-						lab.records(watcher) // it can see them until the second holder writes
+						// A reader can see the late messages until the second holder writes.
+						lab.records(watcher)
 					}
 					for i, step := range steps {
 						lab.must(step.write(next, ctx, []byte(step.record)))
@@ -213,7 +218,8 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 		late := second.split(recordID{second.epoch, 2}, second.last.epoch, []byte("late"))
 		second.Close()
 		var err error
-		first.lock, _, err = first.takeLock(ctx, nil) // as kafka-go does by itself after an outage
+		// After an outage, kafka-go joins the group again by itself in the same way.
+		first.lock, _, err = first.takeLock(ctx, nil)
 		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
 		lab.deliver(late)
 		lab.want(lab.open(), "[a b]")
@@ -325,7 +331,7 @@ func TestTheNextCheckpointDeletesWhatAKilledHolderHasLeft(t *testing.T) {
 	})
 }
 
-// Both take minutes, longer than any time limit of the client.
+// The read and the write each take minutes, which is longer than any time limit of the client.
 func TestReadsAndWritesThatMakeProgressGoOn(t *testing.T) {
 	inLogLab(t, func(lab *logLab) {
 		lab.timePerByte.Store(int64(time.Second) / 125_000)
@@ -349,7 +355,8 @@ func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
 		lab.want(lab.open(), "[a "+large+"]")
 		l.Close()
 		l = lab.lock()
-		lab.must(l.Checkpoint(lab.Context(), []byte("b"))) // its tombstones need smaller batches, too
+		// The checkpoint's tombstones need smaller batches, too.
+		lab.must(l.Checkpoint(lab.Context(), []byte("b")))
 		lab.want(lab.open(), "[b]")
 		setLimit("500")
 		if err := l.Append(lab.Context(), []byte(large)); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "Raise max.message.bytes") {
@@ -359,7 +366,8 @@ func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
 }
 
 func TestAReaderNoticesThatTheTopicWasCreatedAgain(t *testing.T) {
-	for _, records := range []int{1, 3} { // fewer than it has read, or more
+	// The new topic has fewer or more records than the reader has seen.
+	for _, records := range []int{1, 3} {
 		inLogLab(t, func(lab *logLab) {
 			ctx := lab.Context()
 			l, reader := lab.lock(), lab.open()
@@ -367,7 +375,7 @@ func TestAReaderNoticesThatTheTopicWasCreatedAgain(t *testing.T) {
 			lab.want(reader, "[a b]")
 			l.Close()
 			if records == 1 {
-				reader.topicID = "" // as on a cluster without ids
+				reader.topicID = "" // Some clusters have no topic ids.
 			}
 			lab.must(lab.box.ForeignDelete("journal"))
 			l = lab.lock()

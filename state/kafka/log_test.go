@@ -154,7 +154,8 @@ func (c frozenConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// Each broker is the first address in turn, and one leads the topic, and one coordinates the lock.
+// Each broker hangs in turn while it is the first address. One of them also leads the topic, and
+// one coordinates the lock.
 func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
 	const failover = 15 * time.Second
 	for i := range 3 {
@@ -190,7 +191,7 @@ func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
 				if took := time.Since(start); took > 3*failover {
 					t.Errorf("broker %d hangs: a record takes %s", i+1, took)
 				}
-				time.Sleep(time.Second) // of the fake clock
+				time.Sleep(time.Second) // The clock is fake.
 			}
 			frozen.Store(false)
 			if records, err := l.Records(t.Context()); err != nil || len(records) != 1+appended {

@@ -46,7 +46,8 @@ func onNetwork(t *testing.T, test func(*testing.T, networked)) {
 
 func (n networked) address(id state.BrokerID) string { return n.Bootstrap()[id-1] }
 
-// outages are the ways in which a broker answers nothing, with the cause and the words that each has.
+// outages are the ways in which a broker can fail to answer, each with its expected cause and
+// message.
 var outages = map[string]struct {
 	begin func(networked, state.BrokerID) (end func())
 	cause state.Cause
@@ -123,7 +124,8 @@ func TestADeadlineDoesNotReplaceTheCause(t *testing.T) {
 		n.network.Fail(n.address(3), sandbox.Dropped)
 		c := dial(t, n.options)
 		var last error
-		for range 4 { // each gives up before the connection does
+		// Each request times out before the attempt to connect does.
+		for range 4 {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			_, last = c.ACLsFrom(ctx, 3)
 			cancel()

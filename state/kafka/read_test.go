@@ -94,7 +94,8 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 		}
 		s := start(t, topics(names, 3))
 		c := connect(t, s)
-		if _, err := c.Snapshot(t.Context()); err != nil { // opens the connections
+		// The first snapshot opens the connections.
+		if _, err := c.Snapshot(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		s.ForgetRequests()
@@ -103,7 +104,9 @@ func TestRequestsDoNotGrowWithTopics(t *testing.T) {
 		}
 		n = 0
 		for _, r := range s.Requests() {
-			if r.Key != apiVersionsKey { // of a further connection, where answers come late
+			// If answers are slow, the client opens more connections, each with an ApiVersions
+			// request.
+			if r.Key != apiVersionsKey {
 				n++
 			}
 		}
@@ -154,7 +157,7 @@ func TestAnAnswerThatIsNotKafkasIsRefused(t *testing.T) {
 	}
 }
 
-// BenchmarkSnapshot reads 100,000 partitions: two seconds are promised.
+// BenchmarkSnapshot reads 100,000 partitions. The goal is two seconds.
 func BenchmarkSnapshot(b *testing.B) {
 	var names []string
 	for i := range 2000 {

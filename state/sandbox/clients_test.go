@@ -271,7 +271,7 @@ func coordinator(l *lab) int32 {
 	return ask[*kmsg.FindCoordinatorResponse](l, 1, find).Coordinators[0].NodeID
 }
 
-// TestCloseEndsEverything: no goroutine waits for a broker that is gone.
+// TestCloseEndsEverything checks that no goroutine is left waiting after Close.
 func TestCloseEndsEverything(t *testing.T) {
 	l := newLab(t)
 	l.create("t", ids(1))

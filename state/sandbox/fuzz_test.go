@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// FuzzRequest feeds whatever bytes to a broker: it answers or cuts the
-// connection, and never panics.
+// FuzzRequest sends arbitrary bytes to a broker. The broker must answer or cut the connection, and
+// never panic.
 func FuzzRequest(f *testing.F) {
 	clock := NewManual(time.Unix(0, 0))
 	for key := range apiOf {
@@ -25,7 +25,7 @@ func FuzzRequest(f *testing.F) {
 		}
 		defer s.Close()
 		s.cluster.addPartition(s.cluster.addTopic("t"), []int32{1, 2})
-		s.stop() // so that no request waits
+		s.stop() // In a stopped sandbox, no request waits.
 		s.answer(1, "127.0.0.1", raw)
 		s.Snapshot()
 	})

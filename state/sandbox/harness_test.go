@@ -25,13 +25,14 @@ const MB = 1_000_000
 type lab struct {
 	*testing.T
 	*sandbox.Sandbox
-	clock   *sandbox.Manual
-	client  *kgo.Client
-	network *sandbox.Network // nil: TCP
+	clock  *sandbox.Manual
+	client *kgo.Client
+	// network is nil if the lab uses TCP.
+	network *sandbox.Network
 }
 
-// newLab starts six brokers in three racks, a session of 6 s, and copies at
-// 100 MB/s if nothing throttles them.
+// newLab starts six brokers in three racks. Their sessions last 6 s, and they copy at 100 MB/s
+// without a throttle.
 func newLab(t *testing.T, change ...func(*sandbox.Options)) *lab {
 	t.Helper()
 	clock := sandbox.NewManual(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
@@ -73,7 +74,8 @@ func ask[T kmsg.Response](l *lab, broker int, req kmsg.Request) T {
 	l.Helper()
 	resp, err := try(l, broker, req)
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || errors.Is(err, syscall.ECONNRESET) {
-		resp, err = try(l, broker, req) // the broker was restarted: the connection was the old one
+		// If the broker was restarted, the first try used a stale connection.
+		resp, err = try(l, broker, req)
 	}
 	if err != nil {
 		l.Fatalf("%s: %v", kmsg.NameForKey(req.Key()), err)
@@ -238,8 +240,8 @@ func (l *lab) restart(id state.BrokerID) {
 	l.pass(time.Second)
 }
 
-// size returns the bytes of a partition on a broker by its DescribeLogDirs,
-// -1 if it has no log there.
+// size returns the bytes of a partition that a broker reports in DescribeLogDirs, or -1 if the
+// broker has no replica of it.
 func (l *lab) size(topic string, p int32, broker int) int64 {
 	l.Helper()
 	resp := ask[*kmsg.DescribeLogDirsResponse](l, broker, kmsg.NewPtrDescribeLogDirsRequest())
@@ -289,7 +291,7 @@ func (l *lab) mustSet(broker int, kind kmsg.ConfigResourceType, name string, pai
 	}
 }
 
-// config reads a config as a broker shows it; source 0 if it is not there.
+// config reads a config as a broker shows it. The source is 0 if the broker does not show it.
 func (l *lab) config(broker int, kind kmsg.ConfigResourceType, name, key string) (value string, source kmsg.ConfigSource) {
 	l.Helper()
 	req := kmsg.NewPtrDescribeConfigsRequest()

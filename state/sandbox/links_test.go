@@ -64,7 +64,8 @@ func (l *lab) throttleLeader(topic string, rate int) {
 }
 
 func TestWritesWaitLongerAsCopiesFillALink(t *testing.T) {
-	l := newBusyLab(t, 10*MB) // broker 1 sends that to a follower and to a consumer
+	// Broker 1 sends these writes to a follower and to a consumer.
+	l := newBusyLab(t, 10*MB)
 	l.delayIs(5*time.Millisecond, 15*time.Millisecond)
 
 	l.throttleLeader("big", 25*MB)

@@ -318,7 +318,7 @@ func TestACopyMayBeginLate(t *testing.T) {
 	l.is("t", 0, ids(1, 3), ids(1, 3))
 }
 
-// As measured on 4.0.2.
+// This behavior was measured on Apache Kafka 4.0.2.
 func TestBefore43ADeadReplicaThatStaysHoldsAMoveUp(t *testing.T) {
 	l := newLab(t, func(o *sandbox.Options) { o.Before43 = true })
 	l.create("grow", ids(1, 6))

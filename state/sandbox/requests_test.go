@@ -167,7 +167,8 @@ func TestConfigsThatAreRefused(t *testing.T) {
 	}
 	code, text = l.set(1, topicRes, "t", "retention.ms", "5", "retention.ms", "6")
 	l.refused("twice", code, text, kerr.InvalidRequest.Code, "Error due to duplicate config keys")
-	l.mustSet(1, topicRes, "t", "min.insync.replicas", "5") // above RF: Kafka takes it
+	// Kafka accepts a min ISR above the replication factor.
+	l.mustSet(1, topicRes, "t", "min.insync.replicas", "5")
 	l.mustSet(1, topicRes, "t", state.LeaderList, "77:99")
 }
 
@@ -253,7 +254,8 @@ func TestElections(t *testing.T) {
 	code, text = l.elect(0, "e", 0)
 	l.refused("preferred dead", code, text, kerr.PreferredLeaderNotAvailable.Code, "The preferred leader was not available.")
 	l.restart(2)
-	l.leads("e", 0, 1) // it does not come back by itself
+	// The leadership does not move back by itself.
+	l.leads("e", 0, 1)
 	code, text = l.elect(0, "e", 0)
 	l.refused("preferred back", code, text, 0, "")
 	l.leads("e", 0, 2)

@@ -128,7 +128,7 @@ func TestBrokersListenOnNeighbouringPorts(t *testing.T) {
 	for base := 21_000; base < 30_000; base += 97 {
 		s, err := sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(3, 0), Listen: fmt.Sprintf("127.0.0.1:%d", base)})
 		if err != nil {
-			continue // one of the ports is somebody's
+			continue // Another process uses one of the ports.
 		}
 		defer s.Close()
 		same(t, "addresses", s.Bootstrap(), []string{fmt.Sprintf("127.0.0.1:%d", base), fmt.Sprintf("127.0.0.1:%d", base+1), fmt.Sprintf("127.0.0.1:%d", base+2)})

@@ -10,7 +10,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// copied checks how much of a replica is there, to 2 %.
+// copied checks how many bytes a replica has, within 2 %.
 func (l *lab) copied(topic string, p int32, broker int, want int64) {
 	l.Helper()
 	if got := l.size(topic, p, broker); math.Abs(float64(got-want)) > 0.02*float64(want) {
@@ -167,7 +167,8 @@ func TestProduceTrafficOfListedFollowersEatsTheLeadersRate(t *testing.T) {
 	l.pass(10 * time.Second)
 	l.copied("t", 0, 3, 20*MB)
 	l.copied("t", 0, 1, 90*MB)
-	l.is("t", 0, ids(1, 2, 3), ids(1, 2)) // 5 - 3 < 3: it never ends
+	// The throttle leaves less than producers write (5 - 3 < 3), so the copy never ends.
+	l.is("t", 0, ids(1, 2, 3), ids(1, 2))
 	l.mustSet(1, brokerRes, "1", state.LeaderRate, "20000000")
 	l.pass(10 * time.Second)
 	l.is("t", 0, ids(1, 2, 3), ids(1, 2, 3))

@@ -59,8 +59,7 @@ func (x *tools) file(name, content string) string {
 	return path
 }
 
-// TestKafkasToolsReadTheSandbox: every line that is looked for is what the
-// same tool printed of a real cluster.
+// TestKafkasToolsReadTheSandbox looks for lines that the same tools printed for a real cluster.
 func TestKafkasToolsReadTheSandbox(t *testing.T) {
 	x := newTools(t)
 	x.shows(x.run(realkafka.TopicCommand, "--create", "--topic", "orders", "--replica-assignment", "1:3,2:4,5:1", "--config", "retention.ms=1000000"),
@@ -81,7 +80,8 @@ func TestKafkasToolsReadTheSandbox(t *testing.T) {
 		"  follower.replication.throttled.rate=1000000 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:follower.replication.throttled.rate=1000000}")
 	x.shows(x.run(realkafka.ReassignCommand, "--list"), "orders-0: replicas: 5,6,1,3. adding: 5,6. removing: 1,3.")
 	x.shows(x.run(realkafka.ReassignCommand, "--verify", "--reassignment-json-file", move), "Reassignment of partition orders-0 is still in progress.")
-	x.showsSize(5, 5*MB) // two copies share the leader's 1 MB/s
+	// Two copies share the leader's 1 MB/s.
+	x.showsSize(5, 5*MB)
 
 	x.pass(time.Hour)
 	x.shows(x.run(realkafka.ReassignCommand, "--verify", "--reassignment-json-file", move),
@@ -96,7 +96,7 @@ func TestKafkasToolsReadTheSandbox(t *testing.T) {
 	x.shows(x.run(realkafka.TopicCommand, "--describe", "--topic", "orders"), "Partition: 0\tLeader: 6\tReplicas: 6,5\tIsr: 5,6")
 }
 
-// showsSize checks what kafka-log-dirs tells of partition 0 on a broker.
+// showsSize checks the size that kafka-log-dirs reports for partition 0 on a broker.
 func (x *tools) showsSize(broker int, want int64) {
 	x.Helper()
 	out := x.run(realkafka.LogDirsCommand, "--describe", "--topic-list", "orders")

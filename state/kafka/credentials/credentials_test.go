@@ -89,7 +89,7 @@ func (s *stores) read(lines ...string) (kafka.Options, error) {
 	return o, err
 }
 
-// visit connects to a server that has the certificate, and asks for it, too.
+// visit connects to a server that presents the certificate, and also asks the client for it.
 func (s *stores) visit(c *tls.Config) error {
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
