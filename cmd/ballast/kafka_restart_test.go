@@ -22,19 +22,21 @@ func rollingRestartLosesNothing(t *testing.T, s *story) {
 		t.Fatal(err)
 	}
 	defer client.Close()
+	// The next story must not reuse this name. After a restart, a broker of Kafka 4.4 was seen to report
+	// the configs of a deleted topic for a new topic of the same name.
 	errs, err := client.CreateTopics(t.Context(), []state.NewTopic{{
-		Name:        "orders",
+		Name:        "writes",
 		Assignments: [][]state.BrokerID{{1, 2, 3}, {2, 3, 4}, {3, 4, 1}, {4, 1, 2}, {1, 3, 4}, {2, 4, 1}, {3, 1, 2}, {4, 2, 3}},
 		Config:      map[string]string{state.MinISRConfig: "2"},
 	}})
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
-	if err := cluster.AwaitTopics(t.Context(), "orders"); err != nil {
+	if err := cluster.AwaitTopics(t.Context(), "writes"); err != nil {
 		t.Fatal(err)
 	}
 	before := leadersOf(t, bootstrap)
-	stopProducer := produce(t, bootstrap, "orders")
+	stopProducer := produce(t, bootstrap, "writes")
 
 	exit, out := rollingRestart(t, bootstrap, "3m", func(id state.BrokerID) error {
 		if err := cluster.Stop(id); err != nil {
@@ -53,7 +55,7 @@ func rollingRestartLosesNothing(t *testing.T, s *story) {
 	if err != nil || written == 0 {
 		t.Fatalf("%d records are produced, and then: %v", written, err)
 	}
-	readsBack(t, bootstrap, "orders", written)
+	readsBack(t, bootstrap, "writes", written)
 	t.Logf("%d records are written and read back, the slowest write in %v", written, slowest)
 
 	if err := cluster.Kill(3); err != nil {

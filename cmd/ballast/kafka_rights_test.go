@@ -81,6 +81,8 @@ func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
 		t.Fatal(errs, err)
 	}
 	s.fill("orders", 2, 1_000_000)
+	offsets := kadm.Offsets{"orders": {0: {Topic: "orders", At: 1, LeaderEpoch: -1}}}
+	wait.Until(s, "a group has read the topic", func() bool { return admin.CommitAllOffsets(t.Context(), "billing", offsets) == nil })
 	s.put("main.hcl", secureCluster(s)+`
 topic "orders" {
   partitions          = 3
@@ -136,7 +138,7 @@ absent_topic "retired" {}
 	for _, r := range of("plan") {
 		revoke(r)
 		exit := exitError
-		if r.kind == "cluster" && r.operation == "DescribeConfigs" {
+		if r.kind == "group" || (r.kind == "cluster" && r.operation == "DescribeConfigs") {
 			exit = exitDone // with a warning
 		}
 		says(r, exit, []string{"plan"}, "needs "+r.operation)
