@@ -1,0 +1,54 @@
+package state
+
+import (
+	"cmp"
+	"encoding/json"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/google/jsonschema-go/jsonschema"
+)
+
+// The schema of a snapshot accepts unknown fields, since older versions must read newer snapshots.
+// So validating a snapshot does not show that the schema lacks one of its fields.
+func TestSchemaHasEveryField(t *testing.T) {
+	text, err := os.ReadFile("../docs/snapshot.schema.json")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var root jsonschema.Schema
+	if err := json.Unmarshal(text, &root); err != nil {
+		t.Fatal(err)
+	}
+	var check func(path string, goType reflect.Type, schema *jsonschema.Schema)
+	check = func(path string, goType reflect.Type, schema *jsonschema.Schema) {
+		if schema == nil {
+			t.Errorf("%s is not in the schema", path)
+			return
+		}
+		if name, isRef := strings.CutPrefix(schema.Ref, "#/$defs/"); isRef {
+			schema = root.Defs[name]
+		}
+		switch kind := goType.Kind(); {
+		case goType.Implements(reflect.TypeFor[json.Marshaler]()):
+			// The JSON of such a type does not follow from its fields.
+		case kind == reflect.Pointer:
+			check(path, goType.Elem(), schema)
+		case kind == reflect.Slice:
+			check(path+"[]", goType.Elem(), schema.Items)
+		case kind == reflect.Map:
+			check(path+".*", goType.Elem(), schema.AdditionalProperties)
+		case kind == reflect.Struct:
+			for _, field := range reflect.VisibleFields(goType) {
+				name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+				if isInlined := field.Anonymous && name == ""; !isInlined && field.IsExported() && name != "-" {
+					name = cmp.Or(name, field.Name)
+					check(path+"."+name, field.Type, schema.Properties[name])
+				}
+			}
+		}
+	}
+	check("snapshot", reflect.TypeFor[snapshotDocument[topicDocument]](), &root)
+}
