@@ -7,7 +7,8 @@ import (
 	"ballast/state"
 )
 
-// wantOnly checks that there is one sentence, and that it has a text. For "" there must be none.
+// wantOnly checks that there is exactly one sentence, and that it contains text. If text is "",
+// there must be no sentence.
 func wantOnly(t *testing.T, name string, sentences []string, text string) {
 	t.Helper()
 	if text == "" && len(sentences) == 0 {

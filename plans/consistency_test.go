@@ -7,7 +7,8 @@ import (
 	"ballast/state"
 )
 
-// Anybody can compute steps, a digest and a checksum.
+// Anybody who edits a plan can compute matching steps, a digest and a checksum. Decode must
+// still refuse the plan if its changes contradict themselves.
 func TestASealedPlanThatContradictsItselfIsRefused(t *testing.T) {
 	for name, edit := range map[string]func(*Plan){
 		"nothing":                    func(*Plan) {},

@@ -21,7 +21,7 @@ func TestWhichBrokersMakeAPlanStale(t *testing.T) {
 		"unregistered":            {AssumedBroker{1, "a"}, nil, "not registered"},
 	} {
 		p := planOf(Create, Change{})
-		p.Changes = append(p.Changes, Change{Topic: "b", Action: Update}) // places nothing
+		p.Changes = append(p.Changes, Change{Topic: "b", Action: Update}) // This change places no replicas.
 		p.Assumptions.Brokers = []AssumedBroker{c.planned}
 		b := state.Topic{Name: "b", Partitions: []state.Partition{{Replicas: brokers(2)}}}
 		wantOnly(t, name, Stale(p, &state.Snapshot{Brokers: c.live, Topics: []state.Topic{b}}), c.want)
@@ -47,14 +47,15 @@ func TestWhichOverridesMakeAPlanStale(t *testing.T) {
 	}
 }
 
-// Apply waits for them instead, so that a run can be resumed.
+// Apply waits until it can read the configs, so that an interrupted run can be resumed.
 func TestUnreadableConfigsOfANewTopicAreNotStale(t *testing.T) {
 	p := planOf(Create, Change{Config: retention("1", "2", "")})
 	wantOnly(t, "unreadable", Stale(p, &state.Snapshot{Topics: []state.Topic{{Name: "a"}}}), "")
 }
 
 func TestWhichTopicsMakeAPlanStale(t *testing.T) {
-	on := func(replicas ...state.BrokerID) []state.Topic { // one per partition
+	// on returns a topic with one partition on each of the brokers.
+	on := func(replicas ...state.BrokerID) []state.Topic {
 		topic := state.Topic{Name: "a", ID: "1"}
 		for _, id := range replicas {
 			topic.Partitions = append(topic.Partitions, state.Partition{Replicas: brokers(id)})
@@ -67,10 +68,11 @@ func TestWhichTopicsMakeAPlanStale(t *testing.T) {
 	growth := planOf(Update, Change{Partitions: &BeforeAfter{1, 2}, Assignments: []Assignment{moved, added}})
 	creation := planOf(Create, Change{Partitions: &BeforeAfter{0, 2}})
 	for name, c := range map[string]struct {
-		plan   *Plan
-		live   []state.Topic
-		want   string
-		places bool // so a new broker makes it stale, too
+		plan *Plan
+		live []state.Topic
+		want string
+		// places is true if replicas remain to be placed. A new broker then makes the plan stale.
+		places bool
 	}{
 		"not moved yet":        {move, on(1), "", true},
 		"moved":                {move, on(2), "", false},

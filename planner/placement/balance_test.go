@@ -209,7 +209,8 @@ func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
 	}
 }
 
-// An approved balance takes its reviewed bytes as the limit.
+// When an approved balance is applied, the bytes of the reviewed plan become MaxCopy. That limit
+// must not change the plan.
 func TestALimitOfThePlansOwnBytesChangesNothing(t *testing.T) {
 	p := loaded(expansion)
 	reviewed := Solve(p)
@@ -222,10 +223,10 @@ func TestALimitOfThePlansOwnBytesChangesNothing(t *testing.T) {
 func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 	for _, c := range []struct {
 		obstacle Obstacle
-		measure  int // in balanceAll
+		measure  int // This is an index into the measures of balanceAll.
 		racks    []int
 		change   func(p *Problem)
-		peers    []int16 // brokers that can still be even among themselves
+		peers    []int16 // These brokers can still be even among themselves.
 	}{
 		{UnequalRacks, 0, []int{4, 4, 2}, func(*Problem) {}, upTo(8)},
 		{HeavyPartition, 2, []int{4, 4, 4}, func(p *Problem) {
@@ -257,8 +258,8 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 	}
 }
 
-// Three topics of six equal partitions can be split evenly over three brokers, but the cheapest
-// moves first can lead into a dead end.
+// Three topics of six equal partitions can be split evenly over three brokers, but taking the
+// cheapest moves first can end in a local optimum.
 func TestFewPartitionsEndWithAGapToTheTolerance(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 8))
 	for try := range 200 {

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Each of two racks must carry 60. The first has one broker. One broker of the second has 20 already.
+// Each of two racks must carry a load of 60. The first rack has only one broker. In the second
+// rack, one broker already has a load of 20.
 func TestTheLowestLevelRisesWithinTheBoundsOfRacks(t *testing.T) {
 	brokers := []waterFillBroker{{share: 1e3}, {share: 1e3}, {share: 1e3, load: 20}}
 	rack := waterFillNode{least: 60, most: 60, perBroker: 60}

@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Rules and numbers of copies are compared with every possible placement. The
-// rules are written down once more here, in the plainest way.
+// These tests compare the result of Solve with every possible placement of a small problem. They
+// have their own, plain implementation of the rules, and share no code with the solver.
 
 func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkAgainstAllPlacements(t, drawProblem(t)) })
@@ -38,15 +38,16 @@ func checkAgainstAllPlacements(t *rapid.T, p *Problem) {
 	}
 }
 
-// value is what a placement costs: unevenness if balance is asked for, then copies.
+// value is the cost of a placement. The unevenness counts first, but only if the topic has
+// EvenReplicas. The number of copies breaks ties.
 type value struct{ uneven, copies int }
 
 func (a value) less(b value) bool {
 	return a.uneven < b.uneven || a.uneven == b.uneven && a.copies < b.copies
 }
 
-// compare tries all placements of a topic. It returns the fewest copies of those that are as even
-// as the solution, unless there are too many to try.
+// compare tries all placements of a topic, and fails if one is better than the solution. It returns
+// the copies of the solution. tried is false if there are too many placements to try.
 func compare(t *rapid.T, p *Problem, s *Solution, topic int) (copies int, tried bool) {
 	lists := slices.Clone(s.Topics[topic].Replicas)
 	var choices [][][]int16
@@ -73,7 +74,8 @@ func compare(t *rapid.T, p *Problem, s *Solution, topic int) (copies int, tried 
 	return got.copies, true
 }
 
-// checkLegal fails unless a list is among the legalSets, and returns them.
+// checkLegal fails unless the brokers of a list are one of the partition's legalSets. It returns
+// all those sets.
 func checkLegal(t *rapid.T, p *Problem, topic, partition int, list []int16) [][]int16 {
 	legal := legalSets(p, topic, partition, list)
 	sorted := slices.Sorted(slices.Values(list))
@@ -90,8 +92,8 @@ func listsOf(s *Solution) (out [][][]int16) {
 	return out
 }
 
-// legalSets returns the sets of brokers that a partition may be on. Those that wait
-// for a dead broker are taken as solved.
+// legalSets returns the sets of brokers that a partition can be on. Whether a replica stays on a
+// broker that is down is not a choice here: it is taken from solved, the solver's list.
 func legalSets(p *Problem, topic, partition int, solved []int16) (out [][]int16) {
 	t := &p.Topics[topic]
 	part := &t.Partitions[partition]
@@ -161,7 +163,7 @@ func isSpread(p *Problem, rule RackSpread, inUse map[int16]bool, held map[int16]
 	return rule == SpreadNone || isEven(inSites)
 }
 
-// valueOf counts what the lists of a topic cost. Other topics play no part.
+// valueOf returns the cost of a topic's replica lists, without regard to other topics.
 func valueOf(p *Problem, topic int, lists [][]int16) (v value) {
 	t := &p.Topics[topic]
 	counts := make([]int, len(p.Brokers))
@@ -179,8 +181,8 @@ func valueOf(p *Problem, topic int, lists [][]int16) (v value) {
 	return v
 }
 
-// skewOf sums count² / weight over the eligible brokers. The replica that rounds a broker's share
-// up counts the same on all.
+// skewOf sums count² / weight over the eligible brokers. The replica that rounds a broker's
+// fractional share up costs the same on every broker.
 func skewOf(p *Problem, t *Topic, counts []int) (skew int) {
 	const multipleOfWeights = 6
 	var replicas, weights int

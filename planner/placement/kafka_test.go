@@ -7,10 +7,9 @@ import (
 	"testing"
 )
 
-// After an expansion no new broker is more than a twentieth short of its share of
-// replicas or leaders, those in a rack receive about as many bytes, and a second plan is
-// empty. The racks are as Kafka's users have
-// them: equal, unequal, fewer replicas than racks, and none.
+// After an expansion, no broker is more than 5 % short of its share of replicas or leaders. The new
+// brokers of a rack receive about equal bytes, and a second plan is empty. The cases cover the
+// racks of real clusters: equal racks, unequal racks, more racks than replicas, and a single rack.
 func TestNewBrokersGetTheirShareOnKafkasLayouts(t *testing.T) {
 	for _, striped := range []bool{false, true} {
 		for _, racks := range [][]int{{10, 10, 10}, {12, 9, 6, 3}, {30}} {
@@ -55,7 +54,8 @@ func checkShares(t *testing.T, l layout) {
 	}
 	partitions := l.topics * l.partitions
 	for b := range p.Brokers {
-		// A rack holds one replica of a partition at most if there are as many racks.
+		// If there are at least as many racks as replicas, a rack holds at most one replica of a
+		// partition.
 		share := partitions * l.rf / len(p.Brokers)
 		if len(l.racks) >= l.rf {
 			share = min(share, partitions/l.racks[p.Brokers[b].Rack])

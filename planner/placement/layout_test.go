@@ -16,12 +16,17 @@ import (
 // layout is a cluster on which Kafka itself placed the topics, before some brokers
 // were added.
 type layout struct {
-	striped                bool // by Kafka's striped placer rather than the classic allocator
-	racks                  []int
-	fresh                  int // one in so many brokers of each rack is new; 0: none
-	drain                  int // one in so many is drained
+	// striped chooses Kafka's striped placer instead of the classic allocator.
+	striped bool
+	// racks has the number of brokers in each rack.
+	racks []int
+	// If fresh is n, every nth broker of each rack is new. If it is 0, no broker is new.
+	fresh int
+	// drain chooses the brokers that drain, in the same way.
+	drain                  int
 	topics, partitions, rf int
-	even                   bool // each topic, its replicas and its leaders
+	// even sets EvenReplicas and EvenLeaders for each topic.
+	even bool
 }
 
 func (l layout) problem() *Problem {
@@ -108,7 +113,8 @@ func cpu() float64 {
 	return float64(r.Utime.Nano()+r.Stime.Nano()) / 1e9
 }
 
-// report gives replicas and leaders per broker: of new brokers and of old ones.
+// report adds the copies and leader changes of a solution to the benchmark's results. It also logs
+// the replicas and leaders per broker, for old and new brokers separately.
 func report(b *testing.B, p *Problem, s *Solution) {
 	replicas, leaders, was, in := make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]int64, len(p.Brokers))
 	copies, bytes := 0, int64(0)

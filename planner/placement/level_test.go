@@ -17,7 +17,8 @@ func draining(brokers int, partitions ...Partition) *Problem {
 	return p
 }
 
-// Broker 1 has four idle partitions, and broker 2 has none. Counts alone would give it all four heavy ones.
+// Broker 1 has four idle partitions, and broker 2 has none. By counts alone, broker 2 would get all
+// four heavy partitions.
 func TestADrainSharesBytesAndTraffic(t *testing.T) {
 	idle := Partition{Replicas: []int16{1}}
 	for name, heavy := range map[string]Partition{"bytes": {Size: 1e12}, "writes": {WriteRate: 1e7}} {
@@ -53,7 +54,8 @@ func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
 	}
 }
 
-// In the first case, the brokers differ by as much as is drained. Idle partitions make counts unimportant.
+// In the first case, the two brokers differ by exactly the drained bytes, and still receive equal
+// parts. The many empty partitions keep the counts of replicas from deciding.
 func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 	drained := Partition{Replicas: []int16{0}, Size: 25e9}
 	for _, c := range []struct {

@@ -6,8 +6,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// The other tests show that no plan copies less than Solve does, so a bound above its
-// copies would be wrong. Nothing caps the bound.
+// The tests in exact_test.go show that no plan copies less than Solve does. A bound above the
+// copies of Solve would therefore be wrong. Solve does not cap the bound at its own copies, so this
+// test can fail.
 func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 	n, reached := 0, 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -20,7 +21,8 @@ func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 			reached++
 		}
 	})
-	if t.Logf("%d of %d bounds are reached", reached, n); n >= 100 && reached*10 < n*9 { // -short draws too few to say
+	// With -short, there are too few cases for a meaningful ratio.
+	if t.Logf("%d of %d bounds are reached", reached, n); n >= 100 && reached*10 < n*9 {
 		t.Error("fewer than nine in ten")
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// after is the problem once a solution has been carried out. Replicas that lagged still do.
+// after returns the problem as it is once a solution has been applied. Replicas that were out of
+// sync stay out of sync.
 func after(p *Problem, s *Solution) *Problem {
 	out := *p
 	out.Topics = slices.Clone(p.Topics)

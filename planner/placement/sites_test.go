@@ -13,7 +13,8 @@ func inThreeSites(partitions ...Partition) *Problem {
 	return p
 }
 
-// With two sites, a surplus in one is a lack in the other. With three, each can occur alone.
+// With two sites, too many replicas in one site mean too few in the other. It takes three sites to
+// test each fault alone.
 func TestOneCopyMendsASiteWithTooFewOrTooMany(t *testing.T) {
 	for _, before := range [][]int16{{0, 1, 3, 4}, {0, 1, 2, 3, 6}} {
 		s := Solve(inThreeSites(Partition{RF: int16(len(before)), Replicas: before}))

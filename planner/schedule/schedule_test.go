@@ -23,8 +23,8 @@ func copyOf(bytes int64, from int32, to ...int32) *Move {
 	return &Move{Bytes: bytes, Source: from, To: to}
 }
 
-// The busiest broker is kept busy: no plan takes much longer than it alone, or than the
-// largest copy.
+// The schedule keeps the busiest broker busy. So no plan takes much longer than that broker's
+// copies, or than the largest single copy.
 func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 	r := rand.New(rand.NewSource(1))
 	sizes := map[string]func() int64{
@@ -66,8 +66,8 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 	}
 }
 
-// As many copies leave a broker at a time as the limit says, small ones aside, and only
-// as many arrive as keep it busy.
+// A broker sends at most PerBroker large copies at a time, and any number of small ones. It
+// receives only as many copies as keep it busy.
 func TestCopiesInParallel(t *testing.T) {
 	l := limits
 	l.PerBroker = 2
@@ -131,8 +131,8 @@ func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 	}
 }
 
-// Leader changes are limited per interval. A large plan is simulated in longer steps than
-// that, and each step has the leader changes of all its intervals.
+// Leader changes are limited per interval. A large plan is simulated in time steps that are
+// longer than an interval, so each step must allow the leader changes of all its intervals.
 func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
 	var moves []*Move
 	for i := range int32(60_000) {
