@@ -78,8 +78,8 @@ func (d ReassignmentFile) Encode(w io.Writer) error {
 	return e.Encode(d)
 }
 
-// DecodeReassignment reads a file, and returns an error for anything that Kafka's tool would
-// refuse.
+// DecodeReassignment reads a file. It returns an error if the file has unknown fields, lists a
+// partition twice, or has an invalid replica list.
 func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
 	var d ReassignmentFile
 	text, err := io.ReadAll(r)

@@ -155,9 +155,9 @@ func describeOverride(overrides map[string]string, key string) string {
 	return "no override"
 }
 
-// checkLogDirs checks that each replica that moves between log dirs is in its source or its target.
-// If the broker does not report the replica's log dir, the health gates of apply wait until it
-// does.
+// checkLogDirs checks that each replica that moves between log dirs is in its source or its
+// target. It skips a replica whose log dir the broker does not report, since apply checks that
+// before it starts the move.
 func (s *staleCheck) checkLogDirs() {
 	for _, m := range s.plan.LogDirMoves {
 		subject := fmt.Sprintf("%s on broker %d", m.TopicPartition, m.Broker)
