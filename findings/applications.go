@@ -16,25 +16,32 @@ import (
 // Usage answers who uses the topics of a cluster, and which of them an application manages itself.
 // It knows Kafka Streams, Kafka Connect and MirrorMaker only by the names of their topics and groups.
 type Usage struct {
-	permissions   *Permissions
-	ownerACLs     []state.ACL // the rules that give a principal all rights on a prefix of topics
-	mirrorAliases []string    // of the clusters that MirrorMaker copies from
-	streams       func() map[string][]string
+	permissions *Permissions
+	// ownerACLs give a principal all rights on a prefix of topics. That principal's application manages them.
+	ownerACLs []state.ACL
+	// mirrorAliases are the names of the clusters that MirrorMaker copies from.
+	mirrorAliases []string
+	// streams returns the internal topics of each Kafka Streams application. They are worked out on first use.
+	streams func() map[string][]string
 }
 
 // StreamsApplication is a Kafka Streams application with internal topics.
 type StreamsApplication struct {
-	ID     string   // its application.id, which is also its group
-	Topics []string // its changelog and repartition topics, sorted
+	// ID is the application.id, which is also the name of the application's consumer group.
+	ID string
+	// Topics are the application's changelog and repartition topics, sorted.
+	Topics []string
 }
 
-// Manager is the application that creates and configures a topic, so that no block should.
+// Manager is the application that creates and configures a topic. Such a topic should have no topic block.
 type Manager struct {
-	Name string // such as "Kafka Connect" or `principal "User:app"`; "" for an ordinary topic
-	Glob string // matches the topic, and others of its kind
+	// Name is for messages, such as "Kafka Connect" or `principal "User:app"`. It is "" for an ordinary topic.
+	Name string
+	// Glob matches the topic and the application's other topics of the same kind.
+	Glob string
 }
 
-// NewUsage returns the usage that a snapshot shows. The principals are those of its ACLs and of the configuration.
+// NewUsage returns the usage that a snapshot shows. It considers both the live and the declared ACLs.
 func NewUsage(d *config.Desired, s *state.Snapshot) *Usage { return newUsage(d, s, s.ACLs()) }
 
 func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
@@ -48,7 +55,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 		if acl.Kind != state.OnTopic || !acl.Prefixed || acl.Operation != state.OpAll || acl.Deny {
 			return false
 		}
-		// All rights on all topics of a team are those of an administrator, not of an application.
+		// A principal with all rights on all topics of a team is an administrator, not an application.
 		isWholeTeam := slices.ContainsFunc(d.Teams, func(t config.Team) bool { return slices.Contains(t.Topics, acl.Glob()) })
 		return !isWholeTeam && !slices.Contains(own, acl.Principal)
 	})
@@ -90,8 +97,8 @@ func (u *Usage) ManagerOf(topic string) Manager {
 	return Manager{}
 }
 
-// mirrorSource returns the alias of the cluster from which MirrorMaker copies a topic, or "". The
-// name of a copy begins with that alias (KIP-382).
+// mirrorSource returns the alias of the cluster from which MirrorMaker copies a topic, or "". The name of a
+// mirrored topic begins with that alias, as in "east.orders" (KIP-382).
 func (u *Usage) mirrorSource(topic string) string {
 	for _, alias := range u.mirrorAliases {
 		if strings.HasPrefix(topic, alias+".") {
@@ -102,7 +109,8 @@ func (u *Usage) mirrorSource(topic string) string {
 }
 
 // streamsTopics returns the internal topics of Kafka Streams by application. Their names begin with the
-// application's group and a dash. If several groups fit, the longest name counts.
+// application's group and a dash, which TestClientsOnRealKafka confirms. If several groups fit a topic, it belongs
+// to the group with the longest name.
 func streamsTopics(s *state.Snapshot) map[string][]string {
 	groups := lists.Set(cmp.Or(s.Access, &state.Access{}).Groups)
 	for _, p := range s.Partitions {

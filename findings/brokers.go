@@ -13,6 +13,9 @@ import (
 	"ballast/state"
 )
 
+// This file names failed brokers and log dirs, the data that is lost with them, and brokers with too much or too
+// little work.
+
 // Codes of the findings about brokers that other packages refer to.
 const (
 	BrokerDown   = "broker_down"
@@ -20,8 +23,8 @@ const (
 	LogDirFailed = "log_dir_failed"
 )
 
-// brokersDown names the brokers that should run and do not. That includes those that only replica
-// lists still name.
+// brokersDown names the brokers that should run and do not. That includes brokers that are no longer registered,
+// but still appear in replica lists.
 func brokersDown(c *cluster) (found []Finding) {
 	down := map[state.BrokerID][]state.TopicPartition{}
 	for _, b := range c.snapshot.Brokers {
@@ -31,7 +34,8 @@ func brokersDown(c *cluster) (found []Finding) {
 	}
 	for tp, p := range c.snapshot.Partitions {
 		for _, id := range p.Target() {
-			if !c.alive.Get(id) && id >= 0 { // in a plan, a negative id stands for a broker that the cluster chooses
+			// In a plan, a negative id stands for a broker that the cluster has yet to choose.
+			if !c.alive.Get(id) && id >= 0 {
 				down[id] = append(down[id], tp)
 			}
 		}
@@ -81,6 +85,7 @@ func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
 	return found
 }
 
+// failedLogDirs names the offline log dirs of live brokers.
 func failedLogDirs(c *cluster) (found []Finding) {
 	for _, b := range c.snapshot.Brokers {
 		for _, dir := range b.LogDirs {
@@ -117,15 +122,19 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	}
 }
 
-// lostPartitions names the partitions whose data was only on brokers or disks that are dead for good.
+// lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. Each special
+// topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
 func lostPartitions(c *cluster) (found []Finding) {
-	// Kafka 4.4 elects the empty broker only if it has reported its new log dir before it is unfenced.
+	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. The election comes last,
+	// because Kafka 4.4 elects the empty broker by itself only if it reports its new log dir before it is
+	// unfenced.
 	const keepTheRest = "To lose only these partitions:\n" +
 		"  1. If one has a live replica out of sync, keep its records with kafka-leader-election --election-type unclean.\n" +
 		"  2. Start a broker with the same id and an empty disk, and remove dead = true.\n" +
 		"  3. Run that election for each partition that still has no leader."
 	advice := map[string]string{"": keepTheRest}
-	lost := map[string][]state.TopicPartition{} // by special topic; "" has those of all others
+	// The key is the name of a special topic, or "" for all ordinary topics.
+	lost := map[string][]state.TopicPartition{}
 	for _, tp := range c.partitionsWhere(c.isLost) {
 		group := ""
 		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
@@ -148,7 +157,8 @@ func lostPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// isLost reports whether a partition has no live leader, and a replica that is declared not to return.
+// isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir that the
+// configuration has given up.
 func (c *cluster) isLost(p *state.Partition) bool {
 	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
 		block := c.config.DeclaredBroker(id)
@@ -160,9 +170,10 @@ func (c *cluster) isLost(p *state.Partition) bool {
 	})
 }
 
-// replicaCounts is what the replica lists give a broker.
+// replicaCounts is how many replicas a broker has, and for how many partitions it is the preferred leader.
 type replicaCounts struct{ replicas, leaders int }
 
+// countReplicas returns the counts of each broker once the moves in flight have ended.
 func (c *cluster) countReplicas() (all state.ByBroker[*replicaCounts]) {
 	for _, b := range c.snapshot.Brokers {
 		all.Set(b.ID, &replicaCounts{})
@@ -180,7 +191,8 @@ func (c *cluster) countReplicas() (all state.ByBroker[*replicaCounts]) {
 	return all
 }
 
-// overloadedBrokers names the brokers with too many partitions.
+// overloadedBrokers names the brokers with too many partitions. The limits are common advice for Kafka, and were
+// not measured.
 func overloadedBrokers(c *cluster) (found []Finding) {
 	const (
 		maxLeaders  = 2000
@@ -213,7 +225,7 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 func brokersWithoutLeaders(c *cluster) (found []Finding) {
 	prefersLeaders := func(t config.Topic) bool { return t.Leaders.Places() > 0 }
 	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
-		return nil // that can explain it
+		return nil // A leader preference can keep leaders off a broker on purpose.
 	}
 	loads := c.countReplicas()
 	var leaders, alive int
@@ -225,7 +237,7 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 	}
 	share := leaders / max(1, alive)
 	if share < 2 {
-		return nil // with so few partitions, it can be chance
+		return nil // With so few partitions, a broker can lead none by chance.
 	}
 	for _, b := range c.snapshot.Brokers {
 		block := c.config.DeclaredBroker(b.ID)

@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// changeRules judge the change of one topic. This file has those that describe the change itself,
-// and clients.go has those that depend on who uses the topic.
+// changeRules judge the change of one topic. This file has the rules that describe the change itself. clients.go
+// has the rules that depend on who uses the topic.
 var changeRules = []func(t *topicChange){
 	harmToOwner,
 	newPartitions,
@@ -39,26 +39,30 @@ var changeRules = []func(t *topicChange){
 	changedMirror,
 }
 
-// topicChange is the input of a changeRule, and collects its findings.
+// topicChange is the input of the changeRules, and collects their findings.
 type topicChange struct {
 	*plans.Change
-	cluster         *cluster
-	before          *state.Topic // nil for a new topic
-	after           *state.Topic // nil for a deleted topic
-	configs         plans.ConfigTransition
-	temporaryMinISR *plans.TemporaryMinISR // nil if apply does not lower the topic's min ISR
+	cluster *cluster
+	// before is nil for a new topic.
+	before *state.Topic
+	// after is nil for a deleted topic.
+	after   *state.Topic
+	configs plans.ConfigTransition
+	// temporaryMinISR is nil unless apply lowers the topic's min.insync.replicas while it copies.
+	temporaryMinISR *plans.TemporaryMinISR
 	found           []Finding
 }
 
-// diagnoseChanges returns the findings about the changes of a plan. c is the cluster after it.
+// diagnoseChanges returns the findings about a plan's changes of topics, broker defaults and ACLs. c is the
+// cluster after the plan.
 func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
-	holds := map[string]*plans.TemporaryMinISR{}
+	lowered := map[string]*plans.TemporaryMinISR{}
 	for i := range p.TemporaryMinISRs {
-		holds[p.TemporaryMinISRs[i].Topic] = &p.TemporaryMinISRs[i]
+		lowered[p.TemporaryMinISRs[i].Topic] = &p.TemporaryMinISRs[i]
 	}
 	for i := range p.Changes {
 		name := p.Changes[i].Topic
-		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), temporaryMinISR: holds[name]}
+		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), temporaryMinISR: lowered[name]}
 		t.configs = plans.NewConfigTransition(t.before, t.Config, c.inheritance)
 		for _, rule := range changeRules {
 			rule(&t)
@@ -68,7 +72,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 	return slices.Concat(found, diagnoseInherited(c, p), revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
 }
 
-// describe adds a finding of the kind Consequence. Its detail is some sentences, of which any can be "".
+// describe adds a finding of the kind Consequence. The detail is a list of sentences, and empty ones are skipped.
 func (t *topicChange) describe(code, summary string, detail ...string) {
 	t.found = append(t.found, Finding{
 		Code:    code,
@@ -84,6 +88,7 @@ func (t *topicChange) warn(code, attribute, problem string, detail ...string) {
 	t.found = append(t.found, *t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...)))
 }
 
+// joinSentences joins the sentences that are not empty with spaces.
 func joinSentences(sentences ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(sentences), func(s string) bool { return s == "" }), " ")
 }
@@ -104,7 +109,7 @@ func (t *topicChange) updates(key string) bool {
 	return t.Action == plans.Update && t.Changed(key) != nil
 }
 
-// lowers returns the values of a limit of an existing topic, and whether the limit gets lower.
+// lowers returns the old and the new value of a config that is a limit, and whether the change lowers that limit.
 func (t *topicChange) lowers(key string) (before, after string, isLower bool) {
 	if !t.updates(key) {
 		return "", "", false
@@ -119,7 +124,8 @@ func (t *topicChange) isKeyed() bool {
 	return block != nil && block.Keyed
 }
 
-// harmToOwner says what a change breaks for the program that keeps its state in the topic.
+// harmToOwner says what a change breaks for the program that keeps its state in the topic, such as Kafka Connect.
+// Package specialtopics has these consequences. They were only read in the programs' sources and documentation.
 func harmToOwner(t *topicChange) {
 	kind, _ := specialtopics.Of(t.Topic)
 	if kind == nil || kind.LostRecords == "" {
@@ -141,8 +147,8 @@ func harmToOwner(t *topicChange) {
 	}
 }
 
-// singlePartition points to the line that gives a topic more than the one partition that its
-// owner needs. That line is often in defaults.
+// singlePartition warns if a topic gets several partitions although its owner needs exactly one. The finding
+// points to the line that declares the number, which is often in defaults.
 func singlePartition(t *topicChange) {
 	if t.Partitions == nil || t.Partitions.After <= 1 {
 		return
@@ -152,10 +158,10 @@ func singlePartition(t *topicChange) {
 	}
 }
 
-// newPartitions says what new partitions mean for consumers. Those that start at the end see a new
-// partition late and skip what it has by then. If records have keys, these move to other
-// partitions: producers choose one by hash(key) modulo the number of partitions. Both were only
-// read in Kafka's documentation.
+// newPartitions says what new partitions mean for consumers. A consumer with auto.offset.reset=latest notices a
+// new partition late, and skips the records that were written until then. Records with keys go to other partitions
+// than before, because producers choose by hash(key) modulo the number of partitions. Both claims were only read
+// in Kafka's documentation.
 func newPartitions(t *topicChange) {
 	if !t.grows() {
 		return
@@ -174,6 +180,8 @@ func newPartitions(t *topicChange) {
 		latest)
 }
 
+// lowerMinISR says that a lower min.insync.replicas weakens acks=all. Package clustertest tries that config on
+// real Kafka.
 func lowerMinISR(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
@@ -184,7 +192,8 @@ func lowerMinISR(t *topicChange) {
 	}
 }
 
-// temporaryMinISR says that apply lowers min.insync.replicas while it copies.
+// temporaryMinISR says that apply lowers min.insync.replicas while it copies. Package clustertest tries on real
+// Kafka that the replicas which a move adds count for that config.
 func temporaryMinISR(t *topicChange) {
 	if h := t.temporaryMinISR; h != nil {
 		t.describe("min_isr_held", fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before),
@@ -194,7 +203,7 @@ func temporaryMinISR(t *topicChange) {
 	}
 }
 
-// dataLoss names the records that each changed config deletes.
+// dataLoss names the records that each changed config deletes. plans.ConfigTransition has decided which those are.
 func dataLoss(t *topicChange) {
 	for i := range t.Config {
 		if k := &t.Config[i]; k.LosesData() {
@@ -221,7 +230,7 @@ func lossCode(k *plans.ConfigChange) string {
 	return "cleanup_policy_delete"
 }
 
-// deletion names the records that are deleted with a topic.
+// deletion says how much data is deleted with a topic.
 func deletion(t *topicChange) {
 	if t.Action != plans.Delete {
 		return
@@ -237,7 +246,7 @@ func deletion(t *topicChange) {
 		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s.", phrase.Bytes(*t.MaxBytes)))
 }
 
-// lowerRedundancy names a lower replication factor, or else the pins that remove replicas.
+// lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.
 func lowerRedundancy(t *topicChange) {
 	if factor := t.ReplicationFactor; factor != nil {
 		if t.Action == plans.Update && factor.After < factor.Before {
@@ -272,8 +281,8 @@ func (t *topicChange) countPartitions(holds func(a *plans.Assignment) bool) stri
 	return fmt.Sprintf("%s (the first is %s)", phrase.Count(n, "partition"), first)
 }
 
-// lowerRackDiversity names the partitions that span fewer racks than now, except if each replica
-// has its own rack.
+// lowerRackDiversity names the partitions that will span fewer racks than now. A partition that only loses
+// replicas, and keeps each remaining one in its own rack, does not count.
 func lowerRackDiversity(t *topicChange) {
 	countRacks := func(list []state.BrokerID) int {
 		racks := make([]string, 0, 8)
@@ -290,8 +299,9 @@ func lowerRackDiversity(t *topicChange) {
 	}
 }
 
-// mayNotComplete names the moves that keep a replica that is down or out of sync. Before
-// Kafka 4.3 they hang. Since then, they can end with fewer live copies.
+// mayNotComplete names the moves that keep a replica that is down or out of sync. Such a move hangs before Kafka
+// 4.3, which was tried on Kafka 4.0. Since 4.3, it can end with fewer live replicas than the partition should
+// have.
 func mayNotComplete(t *topicChange) {
 	broker := state.NoLeader
 	which := t.countPartitions(func(a *plans.Assignment) bool {
@@ -315,7 +325,8 @@ func mayNotComplete(t *topicChange) {
 	}
 }
 
-// copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader.
+// copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader,
+// which was tried on Kafka 4.3.
 func copiesWithoutLeader(t *topicChange) {
 	which := t.countPartitions(func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) })
 	if which != "" {
@@ -324,7 +335,8 @@ func copiesWithoutLeader(t *topicChange) {
 	}
 }
 
-// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
+// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones. Kafka
+// gives them that of partition 0, which was tried on Kafka 4.3.
 func otherFactorOfNewPartitions(t *topicChange) {
 	if !t.grows() {
 		return

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// This file says what the change of a topic does to its clients. TestClientsOnRealKafka tries each
-// claim, unless its comment says that it was only read. TestEveryTopicConfigIsJudgedForClients gives
-// the reason for each config that has no rule.
+// This file says what the change of a topic does to its clients. TestClientsOnRealKafka tries each claim on real
+// Kafka, unless the rule's comment says otherwise. TestEveryTopicConfigIsJudgedForClients gives the reason for
+// each topic config that has no rule.
 
 // The topic configs that decide which records Kafka accepts from producers.
 const (
@@ -26,7 +26,7 @@ const (
 	timestampType  = "message.timestamp.type"
 	maxPastMs      = "message.timestamp.before.max.ms"
 	maxFutureMs    = "message.timestamp.after.max.ms"
-	brokersSetTime = "LogAppendTime" // a value of timestampType
+	brokersSetTime = "LogAppendTime" // This is a value of timestampType.
 )
 
 // needsGroups reports whether the findings about a change depend on the topic's consumer groups.
@@ -34,8 +34,9 @@ func needsGroups(c *plans.Change) bool {
 	return c.Action == plans.Delete || (c.Action == plans.Update && (c.Partitions != nil || c.LosesData() || c.Changed(timestampType) != nil))
 }
 
-// TopicsNeedingGroups returns the topics of a snapshot whose consumer groups a plan can need. It
-// answers before the plan is made, so it can return too many. Reading groups is slow on a large cluster.
+// TopicsNeedingGroups returns the topics whose consumer groups a plan may need to know. Reading groups is slow on
+// a large cluster, so callers read only these. The function runs before the plan is made, and can therefore return
+// more topics than necessary.
 func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
 	losesAccess := slices.ContainsFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return takesAccess(a.Missing(), a.Surplus()) })
 	keys := append(lists.Filter(topicconfig.KnownKeys(), plans.CanDeleteRecords), timestampType)
@@ -70,9 +71,9 @@ func deletedInUse(t *topicChange) {
 	}
 }
 
-// grownInUse names the users of a topic that gets more partitions. A Streams application has one task
-// for each partition of its largest input, and stops if an internal topic has another number
-// (InternalTopicManager).
+// grownInUse names the users of a topic that gets more partitions. A Streams application has one task for each
+// partition of its largest input. It stops if one of its internal topics has a different number of partitions
+// (Kafka's class InternalTopicManager).
 func grownInUse(t *topicChange) {
 	if !t.grows() {
 		return
@@ -119,10 +120,11 @@ func unreadRecords(t *topicChange) {
 	}
 }
 
-// keptShare estimates the share of a partition's records, from the newest, that the change leaves
-// alone. It assumes steady writes, and returns 0 if the snapshot allows no estimate.
+// keptShare estimates which share of a partition's records the change keeps, from 0 to 1. The kept records are the
+// newest ones. It assumes steady writes, and returns 0 if the snapshot allows no estimate.
 func (t *topicChange) keptShare(p *state.Partition) float64 {
-	// Kafka cleans logs only now and then, so a consumer that keeps up has at least this long.
+	// Kafka cleans logs only periodically, so even the shortest limit keeps records for about this many
+	// milliseconds.
 	const cleanerDelay = float64(time.Minute / time.Millisecond)
 	ofBytes := func(bytes float64) float64 {
 		if !p.Size.Known {
@@ -149,7 +151,9 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 				kept = math.Min(kept, ofAge(max(float64(lost.To), cleanerDelay)))
 			case plans.LossUnknown:
 				kept = 0
-			case plans.LossOfTieredStorage, plans.LossByElection: // the first spares local records, and no client can avoid the second
+			// The loss of tiered storage spares the local records, and catching up does not protect a consumer
+			// from an election.
+			case plans.LossOfTieredStorage, plans.LossByElection:
 			}
 		}
 	}
@@ -195,8 +199,8 @@ func uncompressedBatches(t *topicChange) {
 	}
 }
 
-// tooFewInSync warns if min.insync.replicas rises above the replicas that are in sync. The tests of
-// package clustertest try what Kafka then refuses.
+// tooFewInSync warns if min.insync.replicas rises above the number of replicas that are in sync. Package
+// clustertest tries on real Kafka which writes are then refused.
 func tooFewInSync(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
@@ -214,8 +218,8 @@ func tooFewInSync(t *topicChange) {
 	}
 }
 
-// copiesOfLargeBatches warns if a topic gets new replicas, and its segments are already too small. If
-// the plan makes them so, smallSegments says it.
+// copiesOfLargeBatches warns if a topic gets new replicas while its segments are smaller than its largest batch.
+// If the plan itself changes one of the two sizes, smallSegments reports the problem instead.
 func copiesOfLargeBatches(t *topicChange) {
 	copies := slices.ContainsFunc(t.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 })
 	if !copies || t.updates(segmentBytes) || t.updates(maxBatchBytes) {
@@ -226,8 +230,9 @@ func copiesOfLargeBatches(t *topicChange) {
 	}
 }
 
-// refusedTimestamps warns of a narrower range for the timestamps that producers set (LogValidator).
-// The limit for both directions, which Kafka 4.0 has removed, was only read in the documentation.
+// refusedTimestamps warns of a narrower range for the timestamps that producers set (Kafka's class LogValidator).
+// Kafka 4.0 has removed message.timestamp.difference.max.ms, so its effect was only read in the documentation. So
+// was the claim that Streams and MirrorMaker keep the timestamps of their input.
 func refusedTimestamps(t *topicChange) {
 	if t.configs.After.Has(timestampType, brokersSetTime) {
 		return
@@ -262,8 +267,9 @@ func otherTimestamps(t *topicChange) {
 	}
 }
 
-// changedMirror warns of configs that are set on a copy of MirrorMaker. It sets those of the source
-// again every ten minutes. That was only read in its source (MirrorSourceConnector.syncTopicConfigs).
+// changedMirror warns of changed configs on a topic that MirrorMaker copies from another cluster. That MirrorMaker
+// copies the source's configs was tried on Kafka 4.3. That it does so again every ten minutes, and so undoes the
+// change, was only read in its source (MirrorSourceConnector.syncTopicConfigs).
 func changedMirror(t *topicChange) {
 	isCopied := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
 	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isCopied) {

@@ -11,16 +11,19 @@ import (
 	"ballast/state"
 )
 
-// cluster is the input of the rules.
+// cluster is the input of the rules: a state of the cluster, together with its configuration.
 type cluster struct {
-	config   *config.Desired
-	snapshot *state.Snapshot // the state to diagnose
-	live     *state.Snapshot // the state in which sizes and rates were measured; can be snapshot
+	config *config.Desired
+	// snapshot is the state to diagnose. For a plan, it is the predicted state with or without the plan.
+	snapshot *state.Snapshot
+	// live is the state that was read, in which sizes and rates were measured. Without a plan, it is snapshot.
+	live *state.Snapshot
 
 	inheritance *state.Inheritance
 	alive       state.ByBroker[bool]
 	racks       state.ByBroker[string]
-	usage       func() *Usage // the clients of the live state, with the ACLs of snapshot
+	// usage combines the clients of the live state with the ACLs of snapshot. It is worked out on first use.
+	usage func() *Usage
 }
 
 func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
@@ -51,7 +54,8 @@ func (c *cluster) minISR(t *state.Topic) int {
 	return topicconfig.IntValue(c.value(t, state.MinISRConfig))
 }
 
-// source returns the line that declares an attribute of a topic, or else its block.
+// source returns the line that declares an attribute of a topic, or else the first line of the topic's block. It
+// is zero for an undeclared topic.
 func (c *cluster) source(topic, attribute string) diag.Source {
 	if t := c.config.Topic(topic); t != nil {
 		return t.At(attribute)
@@ -62,7 +66,8 @@ func (c *cluster) source(topic, attribute string) diag.Source {
 	return diag.Source{}
 }
 
-// rack returns a broker's rack, or "". Metadata has no rack of a broker that is down.
+// rack returns a broker's rack, or "". It falls back to the declared rack, because Kafka's metadata omits brokers
+// that are down.
 func (c *cluster) rack(b *state.Broker) string {
 	return cmp.Or(b.Rack, c.config.DeclaredBroker(b.ID).Rack)
 }

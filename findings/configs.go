@@ -13,13 +13,14 @@ import (
 	"ballast/state"
 )
 
-// This file names the configs of topics that cannot have their effect.
+// This file names the topic configs that have no effect, do not fit together, or block an upgrade of Kafka.
 
-// configConditions say when Kafka uses a config. TestClientsOnRealKafka tries the first. The others were
-// only read in Kafka's documentation.
+// configConditions lists the configs that Kafka uses only if another config has a certain value.
+// TestClientsOnRealKafka tries the first entry. The others were only read in Kafka's documentation.
 var configConditions = []struct {
-	keys   []string
-	on     string // the config that decides
+	keys []string
+	// on is the config that decides, and holds reports whether its value lets the keys take effect.
+	on     string
 	holds  func(value string) bool
 	advice string
 }{
@@ -45,6 +46,7 @@ var configConditions = []struct {
 
 const onlyForBrokers = "It applies only if brokers compress with that codec."
 
+// valueContains returns a test for whether a config's value contains a word, in upper or lower case.
 func valueContains(word string) func(string) bool {
 	return func(value string) bool { return strings.Contains(strings.ToLower(value), strings.ToLower(word)) }
 }
@@ -74,8 +76,9 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 	return found
 }
 
-// expectsEffect reports whether a topic has a config from its own block that asks for something.
-// A line in defaults is meant for other topics, too, and a negative limit asks for none.
+// expectsEffect reports whether the author of a topic's block expects a config to do something. That is not so if
+// the value is Kafka's default, or negative for "no limit". Nor is it so for a line in defaults, which is also
+// meant for other topics.
 func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
 	value, isDeclared := block.Config[key]
 	if !isDeclared || t.Config[key].Source != state.SourceTopic || strings.HasPrefix(value, "-") {
@@ -97,11 +100,13 @@ func smallSegments(c *cluster) (found []Finding) {
 	return found
 }
 
-// smallSegment returns nil if a topic's segments can hold its largest batch. The leader refuses a larger
-// batch, and so does a follower that copies an older one (UnifiedLog.append). The follower's part was
-// only read in the source.
+// smallSegment returns a finding if a topic's segments cannot hold its largest batch, and nil otherwise. The
+// leader refuses a batch that is larger than a segment, which TestClientsOnRealKafka tries. A follower also
+// refuses to copy such a batch, which was only read in Kafka's source (UnifiedLog.append).
 func smallSegment(c *cluster, t *state.Topic) *Finding {
-	const batchHeader = 12 // by which Kafka's default for batches exceeds its smallest segment
+	// Kafka's default for max.message.bytes exceeds its smallest segment by these bytes, which must not cause a
+	// finding.
+	const batchHeader = 12
 	segment, batch := int64(topicconfig.IntValue(c.value(t, segmentBytes))), int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
 	if segment == 0 || segment+batchHeader >= batch {
 		return nil
@@ -114,9 +119,9 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	return f
 }
 
-// configsOfKafka3 names the overrides that Kafka 4 does not accept. A broker of Kafka 4.3 did not
-// start with a segment.bytes that it would refuse. For removed keys, that was only read in the
-// notes on upgrading.
+// configsOfKafka3 names the overrides that Kafka 3 accepts and Kafka 4 does not. It was tried on Kafka 4.3 that a
+// broker does not start if a topic's segment.bytes is too small. The removed keys were only read in Kafka's
+// upgrade notes.
 func configsOfKafka3(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]

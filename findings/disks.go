@@ -11,17 +11,23 @@ import (
 	"ballast/state"
 )
 
-// disk is all working log dirs of a broker together. Sizes are in bytes.
+// This file names the disks that are nearly full, or that will fill up. growth.go forecasts the partitions on
+// them.
+
+// disk stands for all working log dirs of a broker together. Sizes are in bytes.
 type disk struct {
 	broker         state.BrokerID
 	capacity, free float64
 	replicas       []growth
-	growth         float64 // of all replicas, within the horizon
+	// growth is how much all replicas together grow within forecastSeconds.
+	growth float64
 }
 
+// missingBytes returns how much more space the forecast needs than is free. It is negative if there is space to
+// spare.
 func (d *disk) missingBytes() float64 { return d.growth - max(0, d.free) }
 
-// secondsLeft returns when a disk that lacks space is full.
+// secondsLeft returns the time until the disk is full, to the minute. The disk must have missingBytes.
 func (d *disk) secondsLeft() int {
 	const step = 60
 	return step * sort.Search(forecastSeconds/step, func(i int) bool {
@@ -78,6 +84,7 @@ func fillingDisks(c *cluster) []Finding {
 	return []Finding{describeFilling(c, filling, topics)}
 }
 
+// describeFilling returns one finding for all disks that fill up. Its detail is about the disk that is full first.
 func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding {
 	var first *disk
 	var lacking float64
@@ -126,8 +133,8 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 	return f
 }
 
-// mainCause returns the topic that grows most on a broker, and by how many bytes. Topics that
-// grow after a change come before all others.
+// mainCause returns the topic that grows most on a broker, and by how many bytes. If some growing topics are
+// changed by the plan, it chooses among those.
 func mainCause(topics []topicGrowth, broker state.BrokerID) (cause topicGrowth, most float64) {
 	cause.topic = topics[0].topic
 	for _, t := range topics {
@@ -145,6 +152,7 @@ func mainCause(topics []topicGrowth, broker state.BrokerID) (cause topicGrowth, 
 	return cause, most
 }
 
+// wholeBytes converts a forecast to an integer. It caps the value, since a forecast can be too large for an int64.
 func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
 
 func sizeWords(bytes float64) string { return phrase.Bytes(wholeBytes(bytes)) }

@@ -16,29 +16,31 @@ import (
 
 // This file works out what the failure of one broker, rack or site does to partitions.
 
-// effect is what a failure does to a partition.
+// effect is what a failure does to a partition. A lower value is worse.
 type effect int
 
 const (
-	goesOffline   effect = iota // no in-sync replica is left
-	refusesWrites               // too few are left for acks=all
-	numEffects                  // the number of effects
+	goesOffline   effect = iota // No in-sync replica is left.
+	refusesWrites               // Too few in-sync replicas are left for acks=all.
+	numEffects                  // This is the number of harmful effects, for arrays.
 	survives      = numEffects
 )
 
-// domains are the things of one kind that can fail: the brokers, the racks or the sites.
+// domains are the failure domains of one kind: all brokers, all racks or all sites.
 type domains struct {
-	impacts  []plans.FailureImpact
-	numberOf state.ByBroker[int] // the place in losses, from 1
-	// exposed lists, by effect, the partitions that suffer it in some failure, and that no other
-	// finding explains.
+	// impacts has the damage that the failure of each domain does.
+	impacts []plans.FailureImpact
+	// numberOf is the index in impacts of each broker's domain, plus 1. It is 0 for a broker in no domain.
+	numberOf state.ByBroker[int]
+	// exposed lists, for each effect, the partitions that some failure harms in this way. It leaves out the
+	// partitions that the failure of a smaller domain harms as much, since another finding names those.
 	exposed [numEffects][]state.TopicPartition
 }
 
 // maxNamedOffline is how many offline partitions a plans.FailureImpact names.
 const maxNamedOffline = 5
 
-// failureDomains returns the losses of each broker, each rack and each site.
+// failureDomains returns the impact of the failure of each broker, each rack and each site.
 func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	brokers = &domains{}
 	for i := range c.snapshot.Brokers {
@@ -61,7 +63,8 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 			ofBroker := brokers.addPartition(tp, inSync, needed)
 			ofRack := racks.addPartition(tp, inSync, needed)
 			ofSite := sites.addPartition(tp, inSync, needed)
-			// A new partition can only be exposed to one broker if its topic is weak.
+			// One broker can only take down a new partition if its topic has too few replicas, and weakTopics
+			// reports that.
 			if ofBroker != survives && j < existing {
 				brokers.exposed[ofBroker] = append(brokers.exposed[ofBroker], tp)
 			}
@@ -76,7 +79,8 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 	return brokers, racks, sites
 }
 
-// groupBrokers returns the racks or the sites, sorted by name. nameOf returns that of a broker, or "".
+// groupBrokers returns the racks or the sites, sorted by name. nameOf returns the name of a broker's rack or site,
+// or "".
 func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(name string) plans.FailureImpact) *domains {
 	members := map[string][]state.BrokerID{}
 	for i := range c.snapshot.Brokers {
@@ -95,7 +99,8 @@ func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(na
 	return groups
 }
 
-// addPartition adds a partition to the loss of each domain whose failure harms it, and returns the worst effect.
+// addPartition adds a partition to the impact of each domain whose failure harms it, and returns the worst effect.
+// needed is how many replicas must be in sync for acks=all.
 func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
 	if len(d.impacts) == 0 {
 		return survives
@@ -109,6 +114,7 @@ func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID,
 	}
 	slices.Sort(places)
 	worst := survives
+	// places is sorted, so each pass takes all in-sync replicas of one domain.
 	for len(places) > 0 {
 		lost, _ := slices.BinarySearch(places, places[0]+1)
 		loss := &d.impacts[places[0]]
@@ -137,8 +143,9 @@ func SiteFailures(d *config.Desired, s *state.Snapshot) []plans.FailureImpact {
 	return sites.impacts
 }
 
-// WorstFailures returns the damage of the broker, the rack and the site whose failure takes the most
-// partitions offline, or else stops the most writes. Each is nil if the cluster has fewer than two.
+// WorstFailures returns the impact of the worst failure of one broker, of one rack and of one site. The worst
+// failure takes the most partitions offline. If several take equally many, it is the one that stops the most
+// writes. A result is nil if the cluster has fewer than two domains of that kind.
 func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *plans.FailureImpact) {
 	worst := func(all *domains) *plans.FailureImpact {
 		if len(all.impacts) < 2 {
@@ -152,6 +159,7 @@ func WorstFailures(d *config.Desired, s *state.Snapshot) (broker, rack, site *pl
 	return worst(brokers), worst(racks), worst(sites)
 }
 
+// failureRisks names the partitions that go offline, or refuse writes, if one broker, rack or site fails.
 func failureRisks(c *cluster) (found []Finding) {
 	brokers, racks, sites := failureDomains(c)
 	for e := range numEffects {
@@ -163,7 +171,8 @@ func failureRisks(c *cluster) (found []Finding) {
 	return found
 }
 
-// finding returns the worst failure for one effect, if there is one.
+// finding describes the failure that has one effect on the most partitions. It returns nil if no failure has that
+// effect.
 func (d *domains) finding(e effect, noun, advice string) []Finding {
 	if len(d.impacts) < 2 {
 		return nil

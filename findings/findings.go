@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// rules judge a cluster, and changeRules what a plan does to a topic. Findings of the same Kind keep this order.
+// rules judge a state of the cluster. Findings of the same Kind are shown in this order.
 var rules = []func(c *cluster) []Finding{
 	brokersDown,
 	failedLogDirs,
@@ -37,7 +37,7 @@ var rules = []func(c *cluster) []Finding{
 	unlessHosted(brokersWithoutLeaders),
 }
 
-// unlessHosted leaves a rule about placement out if the cluster places replicas itself.
+// unlessHosted wraps a rule about placement, so that it is skipped if the cluster places replicas itself.
 func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
 	return func(c *cluster) []Finding {
 		if c.config.Cluster.Hosted {
@@ -47,24 +47,32 @@ func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
 	}
 }
 
-// Finding is one problem of a cluster.
+// Finding is one problem of a cluster or of a plan.
 type Finding struct {
-	Code    string // stable, such as "broker_down"
-	Kind    Kind
-	Address plans.Address // what it is about, or its main cause; "" for the whole cluster
-	Source  diag.Source   // the line to change; zero if there is none
-	Summary string        // one line, with its figure
-	Detail  string        // why it matters, and what to do
+	// Code is stable, so that programs and policies can rely on it. An example is "broker_down".
+	Code string
+	Kind Kind
+	// Address is the subject of the finding, or its main cause. It is "" for the whole cluster.
+	Address plans.Address
+	// Source is the line of the configuration to change. It is zero if there is none.
+	Source diag.Source
+	// Summary is one line that states the problem and its size.
+	Summary string
+	// Detail says why the problem matters, and what to do.
+	Detail string
 
-	// Partitions are those that it affects, by topic and id. If the finding counts partitions
-	// that another one explains, they are not listed.
+	// Partitions are the affected partitions, sorted by topic and id. The summary can count more, because
+	// partitions that another finding explains are not listed.
 	Partitions []state.TopicPartition
 
-	topic   string // that it is about, if Address is not the topic's
-	subject string // tells apart findings with the same code
+	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
+	topic string
+	// subject distinguishes findings with the same code. Compare matches the findings with and without a plan by
+	// both.
+	subject string
 	figure  figure
-	// detailOf is set if the finding counts only with partitions to list, and in a plan only with
-	// new ones. It returns the Detail that names them.
+	// detailOf returns a Detail that names some partitions. If it is set, the finding is shown only if it has
+	// Partitions. A plan then shows it only for the partitions that are newly affected.
 	detailOf func([]state.TopicPartition) string
 }
 
@@ -73,20 +81,25 @@ type Kind int
 
 // The kinds of findings.
 const (
-	Broken      Kind = iota + 1 // a broker or a disk has failed, or data is lost
-	Outage                      // clients fail now
-	Degraded                    // partitions work, but not as they are assigned
-	Ineffective                 // a declaration cannot work
-	Risky                       // all works now, but not after a failure or in the future
-	Limitation                  // a plan lacks a fact, or cannot achieve all that is declared
-	Consequence                 // what a change itself does to its topic; a plan has it only among the change's risks
+	Broken      Kind = iota + 1 // A broker or a disk has failed, or data is lost.
+	Outage                      // Clients fail now.
+	Degraded                    // Partitions work, but not as they are assigned.
+	Ineffective                 // A declaration cannot work.
+	Risky                       // Everything works now, but not after a failure or in the future.
+	Limitation                  // A plan lacks a fact, or cannot achieve all that is declared.
+	Consequence                 // A change affects its own topic. Plans list this only among the risks of that change.
 )
 
-// figure measures a finding. The zero figure is that of a finding that cannot get worse.
+// figure is the size of a problem, by which Compare decides whether a plan makes it worse. A finding with the zero
+// figure cannot get worse.
 type figure struct {
-	value int64  // higher is worse
-	words string // the value as the summary shows it
-	none  string // the words for a cluster without the finding; "" if there are none
+	// A higher value is worse.
+	value int64
+	// words is the value as the summary shows it.
+	words string
+	// none replaces words for a cluster without the problem, such as "0". If it is "", the summary shows no old
+	// value.
+	none string
 }
 
 // Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
@@ -107,16 +120,23 @@ func diagnose(c *cluster) (found []Finding) {
 
 // Change is the effect of a plan. Its snapshots are normalized.
 type Change struct {
-	Live    *state.Snapshot // as it was read: sizes, rates and free space are of this state
-	Without *state.Snapshot // once the moves in flight have ended
-	With    *state.Snapshot // once the plan is applied, too
+	// Live is the cluster as it was read. Sizes, rates and free space were measured in this state.
+	Live *state.Snapshot
+	// Without is the cluster once the moves in flight have ended.
+	Without *state.Snapshot
+	// With is the cluster once those moves have ended and the plan is applied.
+	With *state.Snapshot
+	// InScope reports whether the plan covers an address.
 	InScope func(plans.Address) bool
-	Plan    *plans.Plan // its changes of topics and ACLs are read; nil for none
+	// Plan provides the changes of topics, broker defaults and ACLs. It can be nil.
+	Plan *plans.Plan
 }
 
-// Compare returns the findings of a plan: those about its changes, the new and the worse ones with
-// both figures in their summaries, and those in its scope that are Broken or Ineffective. It includes
-// those that the configuration turns off, since policies see them.
+// Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has
+// the problems that are new or worse with the plan, and their summaries also give the size without it. The third
+// has the problems in the plan's scope that are Broken or Ineffective, even if they are old.
+//
+// The result includes the findings that the configuration turns off, since policies see them.
 func Compare(d *config.Desired, c Change) (shown []Finding) {
 	type key struct{ code, subject string }
 	before := map[key]*Finding{}
@@ -198,8 +218,8 @@ func (f *Finding) Risk() plans.Risk {
 	return plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: joinSentences(f.Summary+".", f.Detail)}
 }
 
-// Diagnostics returns findings for a report on a live cluster, in which a failure is an error. The
-// result is never nil.
+// Diagnostics converts findings for a report on a live cluster. Those of the kinds Broken and Outage become
+// errors, and the others warnings. The result is never nil.
 func Diagnostics(found []Finding) []diag.Diagnostic {
 	out := make([]diag.Diagnostic, len(found))
 	for i := range found {

@@ -11,6 +11,8 @@ import (
 	"ballast/state"
 )
 
+// This file names the declared ACLs that cannot work, and the DENY rules that a plan removes.
+
 // GrantWithoutTopic is the code of the finding about an ACL on a topic that does not exist.
 const GrantWithoutTopic = "grant_without_topic"
 
@@ -58,8 +60,9 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	return found
 }
 
-// readersWithoutGroup names the declared principals that can read a topic, but cannot join any group.
-// Only a consumer that assigns itself partitions and commits no offsets works like that.
+// readersWithoutGroup names the declared principals that can read a topic, but cannot join any group. Only a
+// consumer that assigns itself partitions and commits no offsets works like that. TestAccessOnRealKafka tries a
+// consumer without the right to its group.
 func readersWithoutGroup(c *cluster) (found []Finding) {
 	hasGroup := map[string]bool{}
 	reads := map[string]state.ACL{}
@@ -77,7 +80,7 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 		if !isReader || hasGroup[block.Name] || hasGroup[state.AnyUser] || block.Name == state.AnyUser {
 			continue
 		}
-		delete(reads, block.Name) // a principal can have several blocks
+		delete(reads, block.Name) // A principal with several blocks gets only one finding.
 		found = append(found, Finding{
 			Code:    "reader_without_group",
 			Kind:    Risky,
@@ -91,8 +94,9 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 	return found
 }
 
-// denies reports whether a rule takes away all that another one allows. A DENY of an operation
-// does not extend to those that it implies (Kafka's class StandardAuthorizerData).
+// denies reports whether a rule is a DENY that cancels everything that another ACL allows. A DENY of an operation
+// does not extend to the operations that it implies. This was only read in Kafka's source
+// (StandardAuthorizerData).
 func denies(rule, allowed state.ACL) bool {
 	return rule.Deny &&
 		(rule.Principal == allowed.Principal || rule.Principal == state.AnyUser) &&
@@ -101,7 +105,8 @@ func denies(rule, allowed state.ACL) bool {
 		rule.Covers(allowed.Resource)
 }
 
-// lacksTopicOf reports whether an ACL names one topic that nobody is going to create.
+// lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor an
+// application is going to create.
 func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	if _, isPrefix := acl.Prefix(); isPrefix || acl.Kind != state.OnTopic || c.snapshot.Topic(acl.Name) != nil {
 		return false
@@ -119,8 +124,9 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
 }
 
-// undeclaredPrincipals returns the principals that have live ACLs but no block, by their names in
-// lower case. It leaves out a name if a declared principal of that spelling has ACLs, too.
+// undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower
+// case. A name is left out if a declared principal that differs only in case also has live ACLs, because then both
+// spellings are in use.
 func undeclaredPrincipals(c *cluster) map[string]string {
 	declared := map[string]bool{}
 	for i := range c.config.Principals {
@@ -143,8 +149,9 @@ func undeclaredPrincipals(c *cluster) map[string]string {
 // certificatePart matches the start of a part of a distinguished name, with the spaces around it.
 var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
 
-// usualSpelling returns a principal as clients have it. Kafka's type is "User", and it names a
-// certificate as in RFC 2253: upper-case keys, and no spaces around commas (DefaultKafkaPrincipalBuilder).
+// usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
+// is named as in RFC 2253, with upper-case keys and no spaces around commas. This was only read in Kafka's source
+// (DefaultKafkaPrincipalBuilder). If a principal in others differs only in case, its spelling is returned.
 func usualSpelling(principal string, others map[string]string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {
@@ -161,7 +168,8 @@ func usualSpelling(principal string, others map[string]string) string {
 	return spelling
 }
 
-// removedDenials names the DENY rules that are gone. That widens access, although it looks like a revocation.
+// removedDenials names the DENY rules that a plan removes. That widens access, although it looks like a
+// revocation.
 func removedDenials(c *cluster) (found []Finding) {
 	for _, acl := range c.live.ACLs() {
 		if !acl.Deny {

@@ -9,20 +9,23 @@ import (
 	"ballast/state"
 )
 
-// This file forecasts the size of partitions.
+// This file forecasts the size of partitions from their write rates and their retention. How Kafka applies
+// retention to compacted and tiered topics was only read in its documentation.
 
-// forecastSeconds is how far a forecast looks ahead, in seconds.
+// forecastSeconds is how far a forecast looks ahead: one year.
 const forecastSeconds = 365 * 24 * 60 * 60
 
-// retention is how much of each partition a broker keeps on its disks. No limit is infinite.
+// retention is how much of each partition a broker keeps on its disks. A limit that is not set is +Inf.
 type retention struct{ seconds, bytes float64 }
 
-// retentionOf returns a topic's limits. It returns false if they do not decide its size, since
-// it is compacted, or if they are unknown.
+// retentionOf returns a topic's limits. It returns false if the topic is compacted, because its limits then do not
+// decide its size. It also returns false if the topic's configs are unknown.
 func (c *cluster) retentionOf(t *state.Topic) (retention, bool) {
 	limit := func(key, localKey string) float64 {
 		value := c.value(t, key)
-		if local := c.value(t, localKey); t.Tiered() && local != "-2" { // KIP-405
+		// A tiered topic keeps its local retention on the disks. The value -2 means "as the total retention"
+		// (KIP-405).
+		if local := c.value(t, localKey); t.Tiered() && local != "-2" {
 			value = local
 		}
 		if n := plans.ParseLimit(value); n < math.MaxInt64 {
@@ -37,14 +40,17 @@ func (c *cluster) retentionOf(t *state.Topic) (retention, bool) {
 	return r, t.Config != nil && !state.Compacts(c.value(t, state.CleanupPolicy))
 }
 
-// growth is how each replica of a partition changes in size within the horizon.
+// growth is how each replica of a partition changes in size within forecastSeconds.
 type growth struct {
-	bytes   float64 // negative if it shrinks
-	rate    float64 // bytes per second; 0 if it shrinks, or if the speed is unknown
-	isGuess bool    // it does not rest on a measured rate
+	// bytes is negative if the replica shrinks.
+	bytes float64
+	// rate is in bytes per second. It is 0 if the replica shrinks, or if the speed is unknown.
+	rate float64
+	// isGuess is set if the forecast is not based on a measured rate.
+	isGuess bool
 }
 
-// after returns the change after some seconds. One without a rate counts at once.
+// after returns the change in bytes after some seconds. Without a rate, the whole change happens at once.
 func (g growth) after(seconds float64) float64 {
 	if g.rate == 0 {
 		return g.bytes
@@ -52,8 +58,9 @@ func (g growth) after(seconds float64) float64 {
 	return min(g.bytes, g.rate*seconds)
 }
 
-// growthOf forecasts a partition that was measured with one retention, and has another now.
-// Without a steady rate, it assumes that the partition has reached the size that the old one allows.
+// growthOf forecasts an existing partition. It was measured under the retention was, and gets the retention now.
+// Without a steady write rate, the forecast assumes that the partition has reached the size that the old retention
+// allows.
 func growthOf(p *state.Partition, was, now retention) growth {
 	if !p.Size.Known {
 		return growth{}
@@ -78,7 +85,8 @@ func growthOf(p *state.Partition, was, now retention) growth {
 	}
 	g.bytes = final - size
 	if g.bytes <= 0 {
-		// A low rate can be a quiet hour, so only a lower limit frees space.
+		// A low rate can come from a quiet hour. So a partition is expected to shrink only as far as a lower limit
+		// forces it.
 		kept := min(size, now.bytes)
 		if now.seconds < was.seconds && !math.IsInf(was.seconds, 1) {
 			kept = min(kept, size*now.seconds/was.seconds)
@@ -88,27 +96,30 @@ func growthOf(p *state.Partition, was, now retention) growth {
 	return g
 }
 
-// hasSteadyRate reports whether a partition's write rate says more about its future than its size does.
-// The mean of a whole day always does. A rate of a short time does not, if the log's start already moves:
-// it is then that of a burst, or the application purges the log long before its retention.
+// hasSteadyRate reports whether a partition's write rate predicts its future size better than its present size
+// does. The mean rate of a whole day always does. A rate from a short period is not trusted if Kafka already
+// deletes old records of the partition. The rate can then be a burst, or the application purges the log long
+// before its retention ends.
 func (r retention) hasSteadyRate(p *state.Partition) bool {
 	coversDay := p.TrafficPeriod >= state.Day && !p.WriteRate.Approximate
 	startMoves := p.Offsets != nil && p.Offsets.Earliest > 0
 	if !p.WriteRate.Known || coversDay || !startMoves || r.isReachedBy(p) {
 		return p.WriteRate.Known
 	}
-	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond)) // the seconds that the log holds at this rate
+	// covered is how many seconds of writes the log holds at this rate.
+	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
 	if p.TrafficPeriod > 0 {
 		covered = min(covered, p.TrafficPeriod.Seconds())
 	}
 	return covered > min(r.seconds/2, state.Day.Seconds())
 }
 
-// isReachedBy reports whether the limit of bytes is what keeps a partition from growing.
+// isReachedBy reports whether a partition has grown to about the limit of bytes.
 func (r retention) isReachedBy(p *state.Partition) bool { return float64(p.Size.Bytes) >= 0.9*r.bytes }
 
-// growthOfNew forecasts a partition that is added beside an existing one. It takes its records
-// from the others, so the topic only grows if these are at their limit of bytes.
+// growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from
+// the existing ones. So the topic as a whole grows only if those, represented by sibling, are at their limit of
+// bytes.
 func growthOfNew(sibling *state.Partition, was, now retention) growth {
 	if !was.isReachedBy(sibling) || math.IsInf(now.bytes, 1) {
 		return growth{}
@@ -119,8 +130,9 @@ func growthOfNew(sibling *state.Partition, was, now retention) growth {
 	return growth{bytes: now.bytes, rate: float64(sibling.WriteRate.BytesPerSecond), isGuess: !sibling.WriteRate.Known}
 }
 
-// growthOfNewTopic forecasts each partition of a topic that has no rate yet. It reaches its limit of
-// bytes, unless that is only the cluster's default and records also expire by age.
+// growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to
+// reach its limit of bytes. The exception is a limit that is only the cluster's default, if records also expire by
+// age.
 func growthOfNewTopic(t *state.Topic, r retention) growth {
 	isOwnLimit := t.Config[state.RetentionBytes].Source == state.SourceTopic || t.Config[state.LocalRetentionBytes].Source == state.SourceTopic
 	if math.IsInf(r.bytes, 1) || (!isOwnLimit && !math.IsInf(r.seconds, 1)) {
@@ -133,7 +145,8 @@ func growthOfNewTopic(t *state.Topic, r retention) growth {
 type topicGrowth struct {
 	topic      *state.Topic
 	partitions []growth
-	isChanged  bool // it is new, or its retention or its number of partitions differs from the live one
+	// isChanged is set if the topic is new, or if the plan changes its retention or its number of partitions.
+	isChanged bool
 }
 
 // forecast returns the topics that change in size.
@@ -167,6 +180,7 @@ func forecast(c *cluster) (all []topicGrowth) {
 	return all
 }
 
-// isPurgedByStreams reports whether a topic has the name of a repartition topic. Kafka Streams deletes
-// their records once it has processed them (KIP-204), also while they are too young to show that.
+// isPurgedByStreams reports whether a topic has the name of a repartition topic. Kafka Streams deletes the records
+// of such a topic once it has processed them, which was only read in KIP-204. The name also identifies a topic
+// that is too young for its offsets to show that.
 func isPurgedByStreams(t *state.Topic) bool { return strings.HasSuffix(t.Name, "-repartition") }

@@ -47,7 +47,8 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			rule(&t)
 		}
 		for _, f := range t.found {
-			if f.Kind == Consequence { // the plan has no change of the topic that could show it
+			// A Consequence is shown with the change of its topic, and the plan has no such change here.
+			if f.Kind == Consequence {
 				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", t.Topic, f.Summary)
 			}
 			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".", f.Detail)
@@ -67,5 +68,5 @@ func inheritsOtherValue(d *config.Desired, t *state.Topic, key string) bool {
 	if value, isDeclared := defaults.Values[known.Broker]; isDeclared {
 		return !topicconfig.SameValue(key, value, t.Config[key].Value)
 	}
-	return t.Config[key].Source == state.SourceCluster // it is reset
+	return t.Config[key].Source == state.SourceCluster // The plan resets the cluster's default.
 }

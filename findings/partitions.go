@@ -11,16 +11,19 @@ import (
 	"ballast/state"
 )
 
+// This file names the partitions that are unhealthy now.
+
 // Codes of the findings about the health of partitions. Each lists all partitions that it counts.
 const (
-	Offline         = "offline" // no leader
+	Offline         = "offline" // The partition has no leader.
 	UnderMinISR     = "under_min_isr"
-	AtMinISR        = "at_min_isr"       // a replica is out of sync, and one more stops writes
-	UnderReplicated = "under_replicated" // replicas that a move adds do not count
+	AtMinISR        = "at_min_isr"       // A replica is out of sync, and the loss of one more stops writes.
+	UnderReplicated = "under_replicated" // Replicas that a move is adding do not count.
 	NotPreferred    = "leader_not_preferred"
 )
 
-// healthRules judge a partition. minISR is that of its topic, or 0 if it is unknown.
+// healthRules judge a partition. one and many continue the summary after "1 partition" and "2 partitions". minISR
+// is the topic's min.insync.replicas, or 0 if it is unknown.
 var healthRules = []struct {
 	code      string
 	kind      Kind
@@ -82,7 +85,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// countFigure is the figure of a finding that counts partitions.
+// countFigure returns the figure of a finding that counts partitions.
 func countFigure(n int) figure {
 	return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"}
 }

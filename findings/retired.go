@@ -12,9 +12,11 @@ import (
 	"ballast/state"
 )
 
-// This file says what a principal keeps if a plan seems to take all from it.
+// This file names the access that a principal keeps, although a plan seems to remove all of it.
 
-// remainsOfAbsentPrincipals names what stays of each absent principal that the plan changes.
+// remainsOfAbsentPrincipals names what a principal keeps despite its absent_principal block: ACLs that ballast
+// cannot declare, and its credentials. The credentials are mentioned only by the plan that removes the principal's
+// access.
 func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	for _, absent := range c.config.AbsentPrincipals {
 		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
@@ -51,18 +53,21 @@ func countGrants(s *state.Snapshot, principal string) int {
 	return n
 }
 
-// accessElsewhere names the access that a principal keeps if it loses all that it has on the resources of one
-// team, or of none. Blocks add up, so one folder cannot retire a principal.
+// accessElsewhere warns if a principal loses all its access to the resources of one team, but keeps access to
+// others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
+// so emptying one of them does not retire the principal.
 func accessElsewhere(c *cluster) (found []Finding) {
 	lost := map[config.Grantee]bool{}
-	loses := map[string]bool{} // by principal
+	// loses has the principals that lose some access.
+	loses := map[string]bool{}
 	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
 		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
 			lost[c.config.GranteeOf(acl)], loses[acl.Principal] = true, true
 		}
 	}
 	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
-		loses[acl.Principal] = loses[acl.Principal] && acl.Deny // nobody retires a principal that gets new access
+		// A principal that also gets new access is not being retired.
+		loses[acl.Principal] = loses[acl.Principal] && acl.Deny
 	}
 	kept := map[string][]state.ACL{}
 	for _, acl := range c.snapshot.ACLs() {

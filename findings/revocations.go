@@ -13,8 +13,8 @@ import (
 
 // This file says what a change of ACLs does to clients.
 
-// revokedInUse names the consumer groups and the producers that lose their access to a topic. Kafka
-// does not say which principal a client has, so the one whose ACLs fit the client best is taken for it.
+// revokedInUse names the consumer groups and the producers that lose their access to a topic. Kafka does not say
+// which principal a client uses, so the rule assumes the principal whose ACLs fit the client best.
 // TestAccessOnRealKafka tries what clients can do without each right.
 func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	grants, revocations := plans.ChangedACLs(changes)
@@ -29,7 +29,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	for i := range c.live.Topics {
 		t := &c.live.Topics[i]
 		if c.snapshot.Topic(t.Name) == nil {
-			continue // deletedInUse names its users
+			continue // deletedInUse names the users of a deleted topic.
 		}
 		topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 		add := func(principal, problem string, detail ...string) {
@@ -72,7 +72,7 @@ func takesAccess(added, removed []state.ACL) bool {
 	return len(removed) > 0 || slices.ContainsFunc(added, func(acl state.ACL) bool { return acl.Deny })
 }
 
-// transactionalPrincipals returns the principals that some ACLs allow a transactional id, sorted.
+// transactionalPrincipals returns the principals that the ACLs allow to use some transactional id, sorted.
 func transactionalPrincipals(acls []state.ACL) []string {
 	acls = lists.Filter(acls, func(acl state.ACL) bool {
 		return acl.Kind == state.OnTransactionalID && acl.Allows(state.OpWrite, acl.Resource)
@@ -80,9 +80,12 @@ func transactionalPrincipals(acls []state.ACL) []string {
 	return lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal }))
 }
 
-// lockedOutPrincipal returns the principal of a client that needs an operation on some resources, if it loses
-// that right. Otherwise it returns "". A principal fits the client better if its ACLs name the
-// resources, the last one above all. If one that fits as well keeps the right, the client can be its own.
+// lockedOutPrincipal guesses the principal of a client that needs an operation on all of some resources. It
+// returns that principal if it loses the right, and "" otherwise.
+//
+// A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
+// weigh more than earlier ones. If an equally good candidate keeps the right, the client may use that one, and the
+// result is "".
 func lockedOutPrincipal(before, after *Permissions, op state.Operation, resources ...state.Resource) string {
 	fit := map[string]int{}
 	for i, r := range resources {
@@ -121,7 +124,8 @@ func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic s
 	return cause
 }
 
-// firstACLs names the existing resources that get their first ACL.
+// firstACLs names the existing resources that get their first ACL. With allow.everyone.if.no.acl.found=true, that
+// locks out all other clients. This was only read in Kafka's documentation.
 func firstACLs(c *cluster, changes []plans.AccessChange) []Finding {
 	if c.live.Access == nil || len(changes) == 0 {
 		return nil

@@ -12,9 +12,9 @@ import (
 
 // This file compares the site blocks with the racks of the cluster.
 
-// BrokersWithoutSite returns a finding for each rack that is in no site, and one for the live brokers
-// without a rack. It returns nil if no sites are declared. Brokers that are down and have no replicas
-// do not count, so that a rack can leave its site once it is empty.
+// BrokersWithoutSite returns a finding for each rack that is in no site, and one for the live brokers without a
+// rack. It returns nil if no sites are declared. Brokers that are down and have no replicas do not count, so that
+// a rack can be removed from its site block once it is empty.
 func BrokersWithoutSite(d *config.Desired, s *state.Snapshot) []Finding {
 	return brokersWithoutSite(&cluster{config: d, snapshot: s})
 }
@@ -52,8 +52,8 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 	return found
 }
 
-// emptySites names the sites in which the cluster has no broker. If a broker is down and its rack is
-// unknown, it can be in any of them.
+// emptySites names the sites in which the cluster has no broker. It reports nothing while a broker with an unknown
+// rack is down, because that broker can be in any site.
 func emptySites(c *cluster) (found []Finding) {
 	hasBrokers := map[string]bool{}
 	for i := range c.snapshot.Brokers {

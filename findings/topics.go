@@ -11,7 +11,10 @@ import (
 	"ballast/state"
 )
 
-// weakTopics names the topics with risky settings. Those that Kafka and applications manage are left out.
+// This file names the topics whose settings make an outage or a loss of records likely.
+
+// weakTopics names the topics with risky settings. It skips undeclared topics that Kafka, ballast or an
+// application manages.
 func weakTopics(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]
@@ -45,6 +48,7 @@ func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Fi
 	}
 }
 
+// fewReplicas warns of fewer than three replicas, if the cluster has enough brokers for three.
 func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	if factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
 		return nil
@@ -60,7 +64,8 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	return f
 }
 
-// noSpareReplica compares min.insync.replicas with the replication factor.
+// noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7, a
+// write needs at most as many replicas as the partition has. Package clustertest tries that on real Kafka.
 func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const attribute = "config." + state.MinISRConfig
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
@@ -88,6 +93,8 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	return f
 }
 
+// uncleanElection warns of unclean.leader.election.enable. The loss of records was only read in Kafka's
+// documentation.
 func uncleanElection(c *cluster, t *state.Topic) *Finding {
 	if !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
 		return nil
@@ -96,11 +103,12 @@ func uncleanElection(c *cluster, t *state.Topic) *Finding {
 		"After a failure, a replica that lacks records can become leader. Those records are then lost."+howToTurnOff("unclean_leader_election"))
 }
 
+// howToTurnOff returns the last line of a warning that users often accept on purpose.
 func howToTurnOff(code string) string {
 	return fmt.Sprintf("\nTo turn off this warning: ignore_warning %q {}", code)
 }
 
-// isTestTopic reports whether a topic's name has test among its words.
+// isTestTopic reports whether one of the words in a topic's name is "test" or "tests".
 func isTestTopic(name string) bool {
 	words := strings.FieldsFunc(name, func(r rune) bool { return strings.ContainsRune(".-_", r) })
 	return slices.Contains(words, "test") || slices.Contains(words, "tests")

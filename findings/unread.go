@@ -14,8 +14,10 @@ import (
 	"ballast/state"
 )
 
-// Unread returns a warning for each cause for which parts of a cluster could not be read. It names
-// the parts, the brokers with their addresses, and what to try. Every command words them like this.
+// This file describes the parts of a cluster that could not be read, in the same words for every command.
+
+// Unread returns a warning for each cause for which parts of a cluster could not be read. The warning names the
+// parts, the brokers with their addresses, and what to try.
 func Unread(list []state.Unread) []diag.Diagnostic {
 	return lists.Map(unreadParts(list), func(f Finding) diag.Diagnostic { return f.Warning() })
 }
@@ -56,7 +58,8 @@ func unreadParts(list []state.Unread) []Finding {
 		reason string
 	}
 	groups := lists.GroupBy(list, func(u state.Unread) group {
-		if u.Address != "" { // one broker without an answer takes several parts with it
+		// A broker that does not answer makes several parts unreadable, and they share one warning.
+		if u.Address != "" {
 			return group{cause: u.Cause}
 		}
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}
@@ -83,7 +86,8 @@ func WhyUnread(same ...state.Unread) string {
 // partWords names parts, such as "the configs and the log dirs of broker 3".
 func partWords(list []state.Unread) string {
 	var owners []string
-	nouns := map[string][]string{} // by owner
+	// nouns has the names of the parts for each owner.
+	nouns := map[string][]string{}
 	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
 		owner := ownerWords(same)
 		if !slices.Contains(owners, owner) {
@@ -94,7 +98,8 @@ func partWords(list []state.Unread) string {
 	return strings.Join(lists.Map(owners, func(owner string) string { return english.WordSeries(nouns[owner], "and") + owner }), ", and ")
 }
 
-// ownerWords returns whose part is unread, such as " of brokers 1, 2", or "" for the cluster's.
+// ownerWords says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole
+// cluster.
 func ownerWords(same []state.Unread) string {
 	names := slices.Compact(lists.Map(same, func(u state.Unread) string { return u.Name }))
 	switch kind := same[0].What.Of(); {

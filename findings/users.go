@@ -12,22 +12,27 @@ import (
 	"ballast/state"
 )
 
-// Users is what a snapshot shows of a topic's clients.
+// Users is what a snapshot shows of a topic's clients. It has no share groups (KIP-932), because a snapshot does
+// not say which topics they read. So no text may conclude from it that a topic is unused.
 type Users struct {
-	Writes, Reads state.Rate // unknown if that of a partition is
-	// Groups are the consumer groups with committed offsets, the furthest behind first. It is nil
-	// if none is listed and some are unknown.
+	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
+	Writes, Reads state.Rate
+	// Groups are the consumer groups with committed offsets, the furthest behind first. It is empty if the topic
+	// has none, and nil if none was found but some offsets could not be read.
 	Groups []Group
 
-	// Usage.Of sets the other fields.
-	Writers, Readers []string             // principals whose ACLs name the topic or a prefix of it, sorted
-	Streams          []StreamsApplication // those that have the topic as an input
+	// Writers and Readers are the principals whose ACLs name the topic or a prefix of it, sorted. Only Usage.Of
+	// sets them.
+	Writers, Readers []string
+	// Streams are the applications that have the topic as an input. Only Usage.Of sets them.
+	Streams []StreamsApplication
 }
 
 // Group is a consumer group of a topic.
 type Group struct {
 	Name string `json:"name"`
-	Lag  int64  `json:"lag"` // records that it has not read, in the partitions where it has committed
+	// Lag counts the records that the group has not read, in the partitions for which it has committed an offset.
+	Lag int64 `json:"lag"`
 }
 
 // UsersOf returns the traffic and the consumer groups of a topic.
@@ -71,7 +76,7 @@ func (u Users) mayBeWritten(t *state.Topic) bool {
 	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (!u.Writes.Known && hasRecords)
 }
 
-// describeClients returns a sentence for each sign that a topic is used, or "".
+// describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.
 func (u Users) describeClients() string {
 	return joinSentences(u.describeProducers(), u.describeConsumers())
 }
@@ -86,6 +91,7 @@ func (u Users) describeConsumers() string {
 	streams := lists.Map(u.Streams, func(app StreamsApplication) string { return app.ID })
 	var connectors []string
 	for _, g := range u.Groups {
+		// Kafka Connect names the group of a sink connector like this. That was only read in its documentation.
 		if name, isSink := strings.CutPrefix(g.Name, "connect-"); isSink {
 			connectors = append(connectors, name)
 		}
@@ -105,7 +111,8 @@ func groupSentence(groups []Group) string {
 	}))
 }
 
-// Permissions answers who can use a topic or a group. Super users need no ACL, so it does not know them.
+// Permissions answers who is allowed to use a topic or a group. It does not know super users, since they need no
+// ACL.
 type Permissions struct {
 	byResource map[state.Resource][]state.ACL
 }
@@ -133,8 +140,9 @@ func (p *Permissions) aclsOn(r state.Resource) []state.ACL {
 	return acls
 }
 
-// allowedPrincipals has an entry for each principal that is allowed an operation on a resource. It is false if only
-// the wildcard allows it, which is no sign that the principal uses the resource.
+// allowedPrincipals has an entry for each principal that is allowed an operation on a resource. The value is true
+// if an ACL names the resource or a prefix of it. It is false if only the wildcard matches, which is no sign that
+// the principal uses the resource.
 func (p *Permissions) allowedPrincipals(op state.Operation, r state.Resource) map[string]bool {
 	acls := p.aclsOn(r)
 	principals := map[string]bool{}
@@ -146,7 +154,8 @@ func (p *Permissions) allowedPrincipals(op state.Operation, r state.Resource) ma
 	return principals
 }
 
-// namedPrincipals returns the principals that more than the wildcard allows an operation on a resource, sorted.
+// namedPrincipals returns the principals that are allowed an operation by an ACL that names the resource or a
+// prefix of it, sorted.
 func (p *Permissions) namedPrincipals(op state.Operation, r state.Resource) []string {
 	named := p.allowedPrincipals(op, r)
 	return lists.Filter(slices.Sorted(maps.Keys(named)), func(principal string) bool { return named[principal] })
@@ -160,7 +169,8 @@ func (p *Permissions) allows(principal string, op state.Operation, r state.Resou
 	})
 }
 
-// takesEffect reports whether a rule allows an operation on a resource, and no other one denies it to a principal.
+// takesEffect reports whether a rule allows an operation on a resource, and none of the other ACLs denies it to a
+// principal.
 func takesEffect(rule state.ACL, principal string, op state.Operation, r state.Resource, others []state.ACL) bool {
 	use := state.ACL{Principal: principal, Resource: r, Operation: op, Host: rule.Host}
 	return rule.Allows(op, r) && !slices.ContainsFunc(others, func(other state.ACL) bool { return denies(other, use) })

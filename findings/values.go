@@ -12,9 +12,11 @@ import (
 	"ballast/state"
 )
 
-// This file has the mistakes in quotas and broker defaults that Kafka accepts.
+// This file names the mistakes in quotas and broker defaults that Kafka accepts without an error.
 
-// ineffectiveQuotas names the quotas that limit no client. It looks only if the configuration has a quota.
+// ineffectiveQuotas names the quotas that limit no client: those that another quota hides, and those for a user
+// named "User:…". Both mistakes were tried on Kafka 4.3. The rule reports nothing unless the configuration
+// declares a quota.
 func ineffectiveQuotas(c *cluster) (found []Finding) {
 	quotas := map[state.Entity]map[string]string{}
 	for _, b := range c.config.Values {
@@ -72,7 +74,8 @@ func overridingQuotas(e state.Entity) []state.Entity {
 	return lists.Map(before, func(other state.QuotaEntity) state.Entity { return state.Entity{Block: e.Block, Name: other.String()} })
 }
 
-// hiddenDefaults names the declared broker defaults that the own value of a broker hides.
+// hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has its
+// own value. This order was only read in Kafka's source.
 func hiddenDefaults(c *cluster) (found []Finding) {
 	b := c.config.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
 	if b == nil {
@@ -92,6 +95,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 	return found
 }
 
+// ineffectiveValue returns an Ineffective finding that points to a key of a quota or of the broker defaults.
 func (c *cluster) ineffectiveValue(code string, e state.Entity, key, summary, detail string) Finding {
 	f := Finding{Code: code, Kind: Ineffective, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
 	if b := c.config.ValueBlock(e); b != nil {

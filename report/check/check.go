@@ -18,20 +18,29 @@ import (
 
 // Options say what to check. Without brokers, racks and sites, only the present health is checked.
 type Options struct {
-	Tool           string           // such as "ballast 0.1.0"
-	WithoutBrokers []state.BrokerID // can also be KRaft controllers
+	// Tool names the program and its version, such as "ballast 0.1.0".
+	Tool string
+	// WithoutBrokers are the nodes that would stop. They can also be KRaft controllers.
+	WithoutBrokers []state.BrokerID
 	WithoutRacks   []string
-	WithoutSites   []string        // the names of site blocks in Config
-	Accept         []string        // globs of topics whose partitions pass if they cannot survive the stop
-	Config         *config.Desired // says which brokers are dead, and the racks of those that are down; nil: none
+	// WithoutSites are the names of site blocks in Config.
+	WithoutSites []string
+	// Accept has globs of topics whose outage during the stop is accepted, if they have too few replicas to
+	// survive it.
+	Accept []string
+	// Config says which brokers are dead, and gives the racks of brokers that are down. It can be nil.
+	Config *config.Desired
 }
 
 // Observation is what was read of a cluster.
 type Observation struct {
-	Snapshot  *state.Snapshot
-	Voters    []state.Voter // none with ZooKeeper
-	VotersErr error         // why the voters are unknown
-	FromFile  bool          // a snapshot file has no voters
+	Snapshot *state.Snapshot
+	// Voters are the controllers of the KRaft quorum. A cluster with ZooKeeper has none.
+	Voters []state.Voter
+	// VotersErr says why the voters could not be read.
+	VotersErr error
+	// FromFile is set if the snapshot comes from a file, which does not record the voters.
+	FromFile bool
 }
 
 // Make checks an observation. It returns an error if the options name a broker, a rack or a site
@@ -40,7 +49,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
 	seen.Snapshot = d.Cluster.View(seen.Snapshot)
 	if d.Cluster.Hosted && state.CauseOf(seen.VotersErr).IsDenial() {
-		seen.Snapshot.MarkNotOffered(state.DescribeQuorumAPI) // in the view, which is a copy
+		// Hosted clusters often hide their quorum. View has returned a copy, so the caller's snapshot does not
+		// change.
+		seen.Snapshot.MarkNotOffered(state.DescribeQuorumAPI)
 		seen.VotersErr = nil
 	}
 	unread := seen.Snapshot.UnexpectedUnread()
@@ -75,8 +86,9 @@ func Make(seen Observation, o Options) (*Report, error) {
 	return r, nil
 }
 
-// otherFindings returns the findings that are not about brokers that are down or the health of
-// partitions. A check judges those more strictly, since it also knows which brokers do not answer.
+// otherFindings returns the cluster's findings as warnings, except those about brokers that are down and about the
+// health of partitions. The check judges these two itself and more strictly, since it also knows which brokers do
+// not answer.
 func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
 		if f.Code != findings.BrokerDown && f.Kind != findings.Outage && f.Kind != findings.Degraded {
@@ -106,13 +118,15 @@ func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Re
 	}
 }
 
-// checker has the input of all rules.
+// checker has the input of all rules of a check.
 type checker struct {
 	Observation
-	brokers  brokers
-	stopping []state.BrokerID // sorted
+	brokers brokers
+	// stopping are the nodes that would stop, sorted.
+	stopping []state.BrokerID
 	accept   []string
-	hosted   bool // the cluster places replicas itself
+	// hosted is set if the cluster places replicas itself.
+	hosted bool
 }
 
 func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stopping, id) }
@@ -121,16 +135,18 @@ func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stoppi
 type brokers map[state.BrokerID]broker
 
 type broker struct {
-	rack     string
-	alive    bool
-	dead     bool          // declared so, and it does not answer
-	noAnswer *state.Unread // why a broker that is listed as alive gave no answer, or nil
+	rack  string
+	alive bool
+	// dead is set if the broker is declared dead and does not answer.
+	dead bool
+	// noAnswer says why a broker that is listed as alive did not answer. It is nil if the broker answered.
+	noAnswer *state.Unread
 }
 
-// newBrokers combines what a snapshot and a configuration say of the brokers.
+// newBrokers combines what a snapshot and a configuration say about the brokers.
 //
-// Kafka lists a broker that was killed as alive and in sync until its session expires. Only
-// a broker itself reports its log dirs, so an answer or a refusal proves that it runs.
+// Kafka lists a broker that was killed as alive and in sync until its session expires. Only the broker itself
+// reports its log dirs, so any reply to that request, even a refusal, proves that the broker runs.
 func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	all := brokers{}
 	for _, b := range s.Brokers {
@@ -157,8 +173,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	return all
 }
 
-// nodesToStop returns the nodes that the options stop, sorted. An id that is not listed is an error
-// only if all nodes are known.
+// nodesToStop returns the nodes that the options stop, sorted. An unknown rack is an error. An unknown id is an
+// error only if knowsAllNodes is set, because it could otherwise be a node that could not be read.
 func (all brokers) nodesToStop(o Options, voters []state.Voter, knowsAllNodes bool) ([]state.BrokerID, error) {
 	chosen := slices.Clone(o.WithoutBrokers)
 	var nodes []state.BrokerID
@@ -230,8 +246,8 @@ func (c checker) missingBrokers() (found []Finding) {
 	return found
 }
 
-// quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without
-// it, no partition gets a new leader.
+// quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without a majority, no
+// partition gets a new leader.
 func (c checker) quorumFindings() []Finding {
 	var missing []state.BrokerID
 	for _, v := range c.Voters {
@@ -255,8 +271,9 @@ func (c checker) quorumFindings() []Finding {
 	}}
 }
 
-// unreadFindings names what could not be read: the parts that the verdict needs, and the others. It
-// leaves out the brokers that are reported as silent, or declared dead.
+// unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
+// others are warnings. It leaves out the parts of brokers that do not answer, since missingBrokers reports these
+// brokers or they are declared dead.
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()
@@ -268,7 +285,8 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 	return describe(lists.Filter(unread, c.needs)), describe(slices.DeleteFunc(unread, c.needs))
 }
 
-// needs reports whether a part can hide a reason to fail. A new part does, until it is listed here.
+// needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
+// until it is listed here.
 func (c checker) needs(u state.Unread) bool {
 	if u.What.ValueKind() != nil {
 		return false
@@ -277,8 +295,10 @@ func (c checker) needs(u state.Unread) bool {
 	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
 		return false
 	case state.PartTopicConfig:
-		return false // each partition whose min ISR is unknown is a reason
-	case state.PartLogDirs: // they show that the broker runs, and topics that the metadata hides
+		return false // outage already fails the check for each partition whose min ISR is unknown.
+	case state.PartLogDirs:
+		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
+		// from a broker that does not answer and is about to stop anyway.
 		id, _ := u.Broker()
 		return !c.stops(id) || c.brokers[id].noAnswer == nil
 	default:
@@ -299,14 +319,16 @@ func (c checker) notOffered() []Finding {
 	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
 	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
 	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
-	skipIf(s.Lacks(state.DescribeQuorumAPI) && (c.hosted || len(skipped) > 0), "the KRaft quorum") // alone, that means ZooKeeper
+	// A cluster that lacks only this request uses ZooKeeper, and has no quorum to check.
+	skipIf(s.Lacks(state.DescribeQuorumAPI) && (c.hosted || len(skipped) > 0), "the KRaft quorum")
 	if len(skipped) == 0 {
 		return nil
 	}
 	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
 }
 
-// notChecked warns of what this kind of check cannot see.
+// notChecked warns of the controllers that the check cannot judge: all of them with a snapshot file, and those of
+// an unknown rack if a rack stops.
 func (c checker) notChecked(o Options) []Finding {
 	if c.FromFile {
 		return []Finding{{

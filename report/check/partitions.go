@@ -10,6 +10,8 @@ import (
 	"ballast/state"
 )
 
+// This file judges the partitions: whether they serve clients now and after the stop, and who leads them then.
+
 // partitionWords describe the findings about partitions, in the order of a report.
 var partitionWords = []struct {
 	code              Code
@@ -58,7 +60,8 @@ var partitionWords = []struct {
 	},
 }
 
-// partitionFindings checks all partitions, and returns one finding for each kind of result.
+// partitionFindings checks all partitions, and returns one finding for each code. The accepted findings do not
+// fail the check.
 func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
@@ -92,7 +95,8 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	return reasons, accepted
 }
 
-// outage returns how a partition fails its clients, now or after the stop, or "".
+// outage returns the code for how a partition fails its clients, now or after the stop. It returns "" if the
+// partition keeps working.
 func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	minISR, known := t.MinISR()
 	needed := c.Snapshot.RequiredISR(p, max(1, minISR))
@@ -100,7 +104,8 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	inSyncAfter := state.Without(inSync, c.stopping)
 	others := state.Without(p.Replicas, c.stopping)
 
-	// Only the stop itself can be accepted, not a failure of another replica on top of it.
+	// A partition cannot survive if too few replicas remain even though all of them are in sync. Only that can be
+	// accepted, and not the failure of another replica in addition to the stop.
 	cannotSurvive := len(others) < needed && len(inSyncAfter) == len(others)
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	switch {
@@ -134,9 +139,10 @@ func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 	return list
 }
 
-// lags reports whether a live broker has a replica out of sync. As in Kafka's metric
-// UnderReplicatedPartitions, a replica that a move adds does not count. If the cluster does
-// not list its moves, that is any replica beyond the topic's replication factor.
+// lags reports whether a partition has a replica that is out of sync on a live broker. As in Kafka's metric
+// UnderReplicatedPartitions, a replica that a move is adding does not count. If the cluster does not list its
+// moves, factor is the topic's replication factor, and any replica beyond it is taken as being added. Otherwise
+// factor is 0.
 func (c checker) lags(p *state.Partition, factor int) bool {
 	if factor > 0 && len(c.inSync(p)) >= factor {
 		return false
@@ -145,8 +151,8 @@ func (c checker) lags(p *state.Partition, factor int) bool {
 	return slices.ContainsFunc(behind, func(id state.BrokerID) bool { return c.brokers[id].alive })
 }
 
-// leaderChanges returns the brokers that take over partitions. Kafka elects the first
-// replica of the list that is in sync.
+// leaderChanges returns the brokers that become leaders of more partitions after the stop. Kafka elects the first
+// replica of a partition's list that is in sync.
 func (c checker) leaderChanges() (changes []LeaderChange) {
 	leads := map[state.BrokerID]int{}
 	gains := map[state.BrokerID]int{}
@@ -164,7 +170,8 @@ func (c checker) leaderChanges() (changes []LeaderChange) {
 	return changes
 }
 
-// addTraffic adds what the brokers would send after the stop, if traffic is known.
+// addTraffic adds to the report how many bytes per second the brokers would send after the stop, if the traffic is
+// known.
 func (c checker) addTraffic(r *Report) {
 	after := c.Snapshot.NetworkOutWithout(c.stopping)
 	if len(c.stopping) == 0 || after == nil {

@@ -19,29 +19,40 @@ const (
 	Version = 1
 )
 
-// Report is the check document, as in docs/check.schema.json. Only Findings can be nil.
+// Report is the result of a check, as docs/check.schema.json describes it. Only the lists Findings and Unread can
+// be nil.
 type Report struct {
-	Format    string           `json:"format"`
-	Version   int              `json:"version"`
-	Tool      string           `json:"tool"`
-	ClusterID string           `json:"cluster_id"`
-	TakenAt   time.Time        `json:"taken_at"`
-	OK        bool             `json:"ok"`       // Reasons is empty
-	Without   []state.BrokerID `json:"without"`  // the nodes that would stop
-	Reasons   []Finding        `json:"reasons"`  // why the check fails
-	Warnings  []Finding        `json:"warnings"` // these do not fail it
-	// Findings are those of package findings that the reasons do not cover. They do not fail it.
+	Format    string    `json:"format"`
+	Version   int       `json:"version"`
+	Tool      string    `json:"tool"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// OK is set if Reasons is empty.
+	OK bool `json:"ok"`
+	// Without are the nodes that would stop.
+	Without []state.BrokerID `json:"without"`
+	// Reasons say why the check fails.
+	Reasons []Finding `json:"reasons"`
+	// Warnings do not fail the check.
+	Warnings []Finding `json:"warnings"`
+	// Findings are the other problems of the cluster, from package findings. They do not fail the check.
 	Findings []diag.Diagnostic `json:"findings,omitempty"`
-	Leaders  []LeaderChange    `json:"leaders"`           // the brokers that would lead more partitions
-	Busiest  *state.Peak       `json:"busiest,omitempty"` // after the stop; nil if traffic is unknown, or nothing stops
-	Unread   []state.Unread    `json:"unread,omitempty"`  // without the parts of brokers that are down; Reasons and Warnings have them in words
+	// Leaders are the brokers that would lead more partitions.
+	Leaders []LeaderChange `json:"leaders"`
+	// Busiest is the broker that would send most after the stop. It is nil if the traffic is unknown, or if
+	// nothing stops.
+	Busiest *state.Peak `json:"busiest,omitempty"`
+	// Unread are the parts that could not be read, except those of brokers that are down. Reasons and Warnings
+	// describe them in words.
+	Unread []state.Unread `json:"unread,omitempty"`
 }
 
 // Finding is one result of a check.
 type Finding struct {
-	Code       Code                   `json:"code"`
-	Summary    string                 `json:"summary"`
-	Detail     string                 `json:"detail,omitempty"` // ends with what to do
+	Code    Code   `json:"code"`
+	Summary string `json:"summary"`
+	// Detail ends with what to do.
+	Detail     string                 `json:"detail,omitempty"`
 	Brokers    []state.BrokerID       `json:"brokers,omitempty"`
 	Partitions []state.TopicPartition `json:"partitions,omitempty"`
 }
@@ -52,19 +63,19 @@ type Code string
 // The kinds of findings.
 const (
 	BrokerDown         Code = "broker_down"
-	BrokerEmpty        Code = findings.BrokerEmpty // down, and without replicas; only a warning
-	BrokerSilent       Code = "broker_silent"      // listed as alive, but it does not answer
+	BrokerEmpty        Code = findings.BrokerEmpty // The broker is down, but has no replicas. This is only a warning.
+	BrokerSilent       Code = "broker_silent"      // The broker is listed as alive, but does not answer.
 	QuorumLost         Code = "quorum_lost"
 	Unknown            Code = "unknown"
-	NotOffered         Code = "not_offered" // what the cluster never shows; a reason only if the answer depends on it
+	NotOffered         Code = "not_offered" // The cluster never shows a fact. This fails only a check that needs the fact.
 	Offline            Code = "offline"
 	UnderMinISR        Code = "under_min_isr"
 	WouldBeOffline     Code = "would_be_offline"
 	WouldBeUnderMinISR Code = "would_be_under_min_isr"
 	Lagging            Code = "lagging"
-	CannotSurvive      Code = "cannot_survive"   // not even with all replicas in sync
-	TooFewReplicas     Code = "too_few_replicas" // fewer than min.insync.replicas, before Kafka 3.7
-	Accepted           Code = "accepted"         // cannot survive, but its topic is accepted
+	CannotSurvive      Code = "cannot_survive"   // The stop causes an outage even if all replicas are in sync.
+	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than min.insync.replicas, before Kafka 3.7.
+	Accepted           Code = "accepted"         // A partition cannot survive the stop, but Options.Accept has its topic.
 )
 
 // LeaderChange is how many partitions a broker leads before and after others stop.
@@ -74,7 +85,8 @@ type LeaderChange struct {
 	Before int            `json:"before"`
 	After  int            `json:"after"`
 
-	// OutBefore and OutAfter are the bytes per second that it sends; nil if traffic is unknown.
+	// OutBefore and OutAfter are the bytes per second that the broker sends. They are nil if the traffic is
+	// unknown.
 	OutBefore *int64 `json:"network_out_before_bytes_per_second,omitempty"`
 	OutAfter  *int64 `json:"network_out_after_bytes_per_second,omitempty"`
 }

@@ -10,8 +10,9 @@ import (
 	"ballast/internal/phrase"
 )
 
-// racksOfSites returns the racks in which the named sites have brokers. It returns an error if a site
-// is not declared or has no brokers. A live broker in no site is an error too, since it may stop with any.
+// racksOfSites returns the racks in which the named sites have brokers. It returns an error if a site is not
+// declared or has no brokers. A live broker that is in no site is an error too, because it could stop with any
+// site.
 func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []string, err error) {
 	for _, name := range names {
 		if declared.Named(name) == nil {
