@@ -315,7 +315,8 @@ func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	if len(destructive) == 0 {
 		return tasks, nil
 	}
-	live, err := l.session.SnapshotOf(lists.Map(destructive, func(t *step.Task) string { return t.Topic }))
+	ofTopics := lists.Filter(destructive, func(t *step.Task) bool { return t.Topic != "" }) // A broker default has no topic.
+	live, err := l.session.SnapshotOf(lists.Map(ofTopics, func(t *step.Task) string { return t.Topic }))
 	if err != nil {
 		return nil, err
 	}

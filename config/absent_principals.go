@@ -60,8 +60,10 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 // principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {
-		l.Set.Add(diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),
-			fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place()), at.Range()))
+		warning := diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),
+			fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place()), at.Range())
+		warning.Address = Grantee{Principal: absent.Name}.Address() // Without an address, every team's review would show it.
+		l.Set.Add(warning)
 	}
 	for i := range d.Principals {
 		p := &d.Principals[i]

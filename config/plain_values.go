@@ -105,6 +105,7 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 		key, text := &kind.Keys[i], ""
 		if read(b, key.Name, &text, func(given cty.Value) (string, error) { return asValue(kind, key, given) }); text != "" {
 			v.Values[key.Name] = text
+			warnOfBareRate(b, e, key, text)
 		}
 	}
 	if kind.IsInherited() {
@@ -117,6 +118,18 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 		return blocks
 	}
 	return append(blocks, v)
+}
+
+// warnOfBareRate warns of a rate that is so low that its unit was probably forgotten. Kafka accepts such a
+// quota, which all but stops the clients.
+func warnOfBareRate(b *block, e state.Entity, key *state.ValueKey, rate string) {
+	const lowestUsual = 1000 // bytes per second
+	if n, err := strconv.Atoi(rate); err == nil && key.Unit == state.BytesPerSecond && n < lowestUsual {
+		warning := diag.WarningAt("suspicious_unit", fmt.Sprintf("Very small %s in %s", key.Name, e.Words()),
+			fmt.Sprintf(`%d bytes per second all but stop a client. Megabytes are written as "%[1]dMB/s".`, n), b.expression(key.Name).Range())
+		warning.Address = e.Address()
+		b.loader.add(warning)
+	}
 }
 
 // asValues accepts the value of the block's config attribute. It reports each invalid entry at its own line.
@@ -204,6 +217,8 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		return "", errors.New("use a number above 0 and below 9e15. For no limit, remove the line")
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
 		return "", errors.New("use 1 or more")
+	case (key.Name == "max.connections" || key.Name == "max.connection.creation.rate") && number < 1:
+		return "", errors.New("use 1 or more. To Kafka, 0 means no connections at all, not even one that could undo this. For no limit, use 2147483647")
 	case key.Type == state.TypeDouble && !math.IsInf(number, 0):
 		canonical = strconv.FormatFloat(number, 'f', -1, 64)
 	}

@@ -183,6 +183,13 @@ func TestALinkOrAttributesBreakTheirTeam(t *testing.T) {
 	}
 }
 
+func TestTheNameOfATeamsFileForgesNoLineOfAMessage(t *testing.T) {
+	l := Load(write(t, "main.hcl", twoTeams, "teams/a/x\nDone.hcl", `topic "other" {}`), Options{})
+	if text := printed(t, l); !l.Desired.Teams[0].Broken || strings.Contains(text, "\nDone") {
+		t.Error(text)
+	}
+}
+
 func TestGlobsOverlapIfATextMatchesBoth(t *testing.T) {
 	words := func(letters string, longest int) []string {
 		all := []string{""}

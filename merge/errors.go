@@ -42,6 +42,17 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 	})
 }
 
+// newWarnings returns the warnings of the head's files that the base does not have, and that a plan leaves out
+// because they are outside of its scope. A block that has no effect changes no key, so only its warning can tell
+// the author.
+func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
+	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
+	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
+	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Severity == diag.SeverityWarning && d.Address != "" && !scope.Has(plans.Address(d.Address)) && !isKnown[identify(d)]
+	})
+}
+
 // reasonOf returns an error as the Reason of a Note.
 func reasonOf(d diag.Diagnostic) string {
 	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")

@@ -46,7 +46,8 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	deferUnreadable(changes, r.head)
 	r.plan = topicByTopic(makePlan, live)(desiredFor(changes, &r.head.Desired), scopeOf(unitsOf(changes, r.head, live)))
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
-	r.plan.Diagnostics = append(ownErrors(pr.Target, pr.Head), r.plan.Diagnostics...)
+	r.plan.Diagnostics = slices.Concat(
+		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
 	r.listKeys(changes)
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
@@ -205,13 +206,25 @@ func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransitio
 	for name, text := range before.Config {
 		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
 		if _, stays := after.Config[name]; !stays && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
-			changes = append(changes, plans.ConfigChange{Name: name, AfterSource: state.SourceDefault})
+			changes = append(changes, r.reset(name))
 		}
 	}
 	for name, text := range after.Config {
 		changes = append(changes, plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic})
 	}
 	return plans.NewConfigTransition(t, changes, r.inheritance)
+}
+
+// reset returns the change that removes a topic's own value of a config. If the base declares a broker default
+// for it, the topic gets that value, although an older snapshot still shows another one.
+func (r *reviewer) reset(name string) plans.ConfigChange {
+	key, _ := topicconfig.KnownKey(name)
+	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
+		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
+			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
+		}
+	}
+	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
 }
 
 // checkConsent fails the plan for each config that deletes records without allow_data_loss.

@@ -166,6 +166,29 @@ func TestAReviewFindsTheLossOfAReset(t *testing.T) {
 	}
 }
 
+func TestAResetGetsTheDefaultOfTheBaseNotOfAnOlderSnapshot(t *testing.T) {
+	const defaults = `broker_defaults { config = { "log.retention.ms" = "1d" } }` + "\n"
+	live := cluster("")
+	live.Brokers = []state.Broker{{ID: 1, Alive: true}}
+	live.Topics[0].Config["retention.ms"] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+	live.Topics = append(live.Topics, state.Topic{Name: "b", Config: map[string]state.ConfigValue{
+		"retention.ms": {Value: "604800000", Source: state.SourceCluster},
+	}})
+	if k := review(t, defaults+withRetention(7), defaults+`topic "a" {}`, live).Review.Keys[0]; !strings.Contains(k.Loss, "1 day") {
+		t.Errorf("got %+v", k)
+	}
+}
+
+func TestOnlyTheReviewThatAddsAGrantForAnAbsentPrincipalWarnsOfIt(t *testing.T) {
+	const absent, grant = "absent_principal \"User:old\" {}\n---\n", "principal \"User:old\" { reads = [\"t1\"] }\n"
+	if p := review(t, absent, absent+grant, cluster("")); len(p.Diagnostics) != 1 || p.Diagnostics[0].Code != "principal_absent" {
+		t.Errorf("got %+v", p.Diagnostics)
+	}
+	if p := review(t, absent+grant, absent+"\n"+grant, cluster("")); len(p.Diagnostics) != 0 {
+		t.Errorf("got %+v", p.Diagnostics)
+	}
+}
+
 func TestAReviewFindsALossInATopicThatTheSnapshotLacks(t *testing.T) {
 	p := review(t, withRetention(7), withRetention(1), &state.Snapshot{})
 	expectEqual(t, "the loss", p.Review.Keys[0].Loss, "records older than 1 day")

@@ -75,6 +75,9 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	default:
 		c.compare(strconv.Quote(values[c.Item]), target)
 	}
+	if c.conflict != "" && c.goesWithBlock() { // Without a block, drift does not show the value, and -target cannot select it.
+		c.conflict += ". It stays, and is no longer managed. To overwrite it, first declare its block again, empty"
+	}
 }
 
 // judgeAbsentPrincipal lets the plan remove all that the principal has. No change by hand conflicts with that.

@@ -127,6 +127,9 @@ func TestADefaultIsCheckedAgainBeforeItIsWritten(t *testing.T) {
 	refuses(`deletes records older than 1 day in topic "b"`)
 	b.setValueByHand(defaultKey, "999999999")
 	refuses("has changed since the plan was made")
+	if out := b.ballast(exitDone, "1 value changed", "apply", "-auto-approve"); strings.Contains(out, "Cannot read") {
+		t.Errorf("the last check waits for something:\n%s", out)
+	}
 }
 
 func TestADefaultMinISRWaitsForReplicas(t *testing.T) {
@@ -173,7 +176,8 @@ func TestAnAbsentPrincipalLosesAllEvenInABrokenFolder(t *testing.T) {
 	b.checkText(b.box.Snapshot().Entities(state.Quotas), "[]")
 
 	b.ok(os.Remove(filepath.Join(b.dir, "teams/two/broken.hcl")))
-	b.merge(exitDone, "is declared absent, so it gets no access", teams+`absent_principal "User:app" {}`)
+	b.reviewOf(exitDone, "is declared absent, so it gets no access", teams+`absent_principal "User:app" {}`)
+	b.job(exitDone, "Nothing to do")
 	b.ballast(exitDone, "No drift", "drift")
 }
 

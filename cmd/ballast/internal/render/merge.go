@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/merge"
 	"ballast/plans"
 )
@@ -14,14 +15,19 @@ import (
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
 // setting, such as the retention.ms of a topic.
 
-// MergeNotes writes the changes that `apply -changed` does not apply. It never shortens the list, because each
-// conflict is reported only once.
+// MergeNotes writes the changes that `apply -changed` does not apply. It shortens only the list of changes that
+// earlier merges have left pending, so that one team cannot flood the jobs of all others. It lists every conflict,
+// because each is reported only once.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
+		earlier := lists.Filter(notes.Waiting, func(n merge.Note) bool { return !n.Own })
+		shown := t.ShownCount(len(earlier), layout.FoldTopics)
+		notes.Waiting = slices.Concat(notes.Own().Waiting, earlier[:shown])
 		lines := notes.Lines()
 		for _, line := range lines {
 			t.Line("%s", layout.OneLine(line))
 		}
+		t.Folded("", len(earlier)-shown, "pending change")
 		if len(lines) > 0 {
 			t.Blank()
 		}
