@@ -67,8 +67,8 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 	}
 }
 
-// TestCredentialsAreComplete: each mechanism has what it needs and nothing
-// else, or nobody connects.
+// TestCredentialsAreComplete checks that each mechanism must have exactly the attributes
+// that it uses.
 func TestCredentialsAreComplete(t *testing.T) {
 	const user, pass = `username = "me"`, `password = "sesame1"`
 	for text, want := range map[string]string{

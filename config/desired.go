@@ -241,7 +241,7 @@ type Topic struct {
 	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
 	Partitions        int
 	ReplicationFactor int
-	// Keyed means that the topic's records are partitioned by key, so adding partitions changes where keys go.
+	// Keyed means that all records of the topic have keys. Plans then warn that new partitions remap them.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
 	AllowDataLoss bool

@@ -21,10 +21,12 @@ import (
 
 var update = flag.Bool("update", false, "write what the diagnostics are now into testdata/diagnostics")
 
-// TestDiagnostics loads each configuration in testdata/diagnostics and compares
-// all that is printed. In an archive "args" has -cluster, -var and -var-file arguments
-// and NAME=VALUE for the environment, one a line; "want" what is printed, and
-// each diagnostic's code before it; "never-shown" words that are in none.
+// TestDiagnostics loads each configuration in testdata/diagnostics and compares everything that is
+// printed. Each archive can have these files besides the configuration:
+//
+//   - "args" has -cluster, -var and -var-file arguments, and NAME=VALUE for the environment, one per line.
+//   - "want" has the expected output, with each diagnostic's code before it.
+//   - "never-shown" has words that no diagnostic can contain.
 func TestDiagnostics(t *testing.T) {
 	paths, err := filepath.Glob("testdata/diagnostics/*.txtar")
 	if err != nil || len(paths) == 0 {
@@ -166,7 +168,7 @@ Warning: y
 	}
 }
 
-// expectation is what an acceptance case of testdata/cases wants of validate.
+// expectation is the result that a case in testdata/cases expects from validate.
 type expectation struct {
 	Exit        int
 	Errors      []mention

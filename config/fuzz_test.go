@@ -13,7 +13,7 @@ import (
 	"ballast/config/hclfile"
 )
 
-// seeds gives the fuzzers all that the other tests load.
+// seeds adds the configurations of the other tests to a fuzzer's corpus.
 func seeds(f *testing.F) {
 	f.Add([]byte(plain))
 	f.Add([]byte(policies))
@@ -39,7 +39,7 @@ func FuzzLoad(f *testing.F) {
 	seeds(f)
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, src []byte) {
-		loadFor := func(cluster string) *Loaded { // what Load does, without the disk
+		loadFor := func(cluster string) *Loaded { // It works like Load, but without the disk.
 			return newLoader(dir, Options{Cluster: cluster}).load([]*hclfile.File{hclfile.Parse("main.hcl", src)})
 		}
 		l := loadFor("")

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/zclconf/go-cty/cty"
 
@@ -238,11 +237,7 @@ func withoutUnit(unit state.Unit, text string) (string, error) {
 	case state.BytesPerSecond:
 		n, err = units.ParseRate(text)
 	case state.Milliseconds:
-		var d time.Duration
-		if d, err = units.ParseDuration(text); err == nil && d%time.Millisecond != 0 {
-			err = fmt.Errorf("%s is not a whole number of milliseconds", phrase.Quote(text))
-		}
-		n = d.Milliseconds()
+		n, err = units.ParseMilliseconds(text)
 	default:
 		return text, nil
 	}

@@ -16,13 +16,13 @@ import (
 // Neither printed diagnostics nor those in a plan document contain it.
 func TestMistakesShowNoSecret(t *testing.T) {
 	for _, line := range []string{
-		// not HCL
+		// These are not valid HCL.
 		`password: "hunter2"`, `password "hunter2"`, `"password" = "hunter2"`, `password = "hunter2`, `password = "hunter2" x`, `password = "hunter2\q"`,
 		`password = 'hunter2'`, `token = "hunter2${"`, "password = [\n  \"hunter2\"\n", `password = "%{hunter2}"`, "password = <<EOT\nhunter2\n", `password hunter2 = ""`, `password = hunter2!`,
-		// HCL, but without a value
+		// These are valid HCL, but cannot be evaluated.
 		`password = hunter2`, `password = hunter2("x")`, `password = "hunter2" + nope`, `password = format("%s%d", "hunter2", nope)`, `password = parseint("hunter2", 10)`,
 		`password = lookup({ a = "hunter2" }, "b")`, "password = join(\"\", [\n  \"hunter2\",\n  nope,\n ])", "password = <<EOT\nhunter2 ${nope}\nEOT", `password = { hunter2 = 1 }`,
-		// in the wrong place
+		// These have the password in the wrong place.
 		`passwd = "hunter2"`, `psswrd = "hunter2" + nope`, `mechanism = "hunter2"`, `username = ["hunter2"]`, `password "hunter2" {}`, "hunter {\n  two = \"hunter2\"\n}",
 	} {
 		checkHidden(t, "cluster \"a\" {\n  bootstrap = [\"a:1\"]\n  sasl {\n    mechanism = \"PLAIN\"\n    username = \"me\"\n    "+line+"\n  }\n}\n")
@@ -132,8 +132,8 @@ func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
 	}
 }
 
-// TestPullRequestsSeeNoCredentials: commands that never connect need no
-// password, and read none.
+// TestPullRequestsSeeNoCredentials checks that commands that never connect neither
+// need nor read a password.
 func TestPullRequestsSeeNoCredentials(t *testing.T) {
 	const text = `
 variable "token" { sensitive = true }

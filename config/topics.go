@@ -9,6 +9,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )
 
@@ -89,8 +90,7 @@ func (l *loader) readTopics(d *Desired) {
 func (d *Desired) sortTopics() {
 	slices.SortFunc(d.Topics, func(a, b Topic) int { return strings.Compare(a.Name, b.Name) })
 	slices.SortFunc(d.Absent, func(a, b AbsentTopic) int { return strings.Compare(a.Name, b.Name) })
-	slices.Sort(d.Broken)
-	d.Broken = slices.Compact(d.Broken)
+	d.Broken = lists.SortedUnique(d.Broken)
 }
 
 // readTopic reads the block of a topic, merges it with its defaults, and checks the result.
@@ -196,8 +196,8 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 // comparisonCost is the cost of checking the lists of a topic against each other.
 func comparisonCost(t *Topic) int {
 	bytesOf := func(lists ...[]string) int { return len(strings.Join(slices.Concat(lists...), ",")) }
-	const inherited = 100                                            // bytes of keys and racks from defaults
-	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited // This estimates the bytes of keys and racks that come from defaults.
+	const inherited = 100 // This estimates the bytes of keys and racks that come from defaults.
+	keys := bytesOf(slices.Collect(maps.Keys(t.Config))) + inherited
 	racks := bytesOf(t.Leaders.Racks, t.Leaders.Sites, slices.Collect(maps.Keys(t.Replicas.PerRack)))
 	brokers := len(t.Leaders.Brokers)
 	for _, pin := range t.Replicas.Pin {

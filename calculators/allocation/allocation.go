@@ -12,19 +12,26 @@ import (
 	"ballast/state"
 )
 
-// Request asks for a comparison.
+// Request describes the topic whose placements Make compares.
 type Request struct {
-	Tool     string
-	Desired  *config.Desired // gives the brokers, classes and defaults
+	// Tool is the name and version of the program, for the document.
+	Tool string
+	// Desired supplies what is declared about brokers, classes and sites.
+	Desired  *config.Desired
 	Snapshot *state.Snapshot
-	// Topic has the name, the number of partitions in all, the rules, and the
-	// replication factor if the topic is new.
+	// Topic has the name and the placement rules. Its Partitions is the total, including those that exist. Its
+	// ReplicationFactor counts only for a new topic.
 	Topic     config.Topic
 	Allocator Allocator
-	Start     *int  // only for classic; nil means 0, or the index of partition 0's preferred leader
-	Shift     *int  // only for classic; nil means the same as Start
-	Seed      int64 // only for striped
-	Draws     int   // number of random placements to sum up
+	// Start is the start index of the classic allocator. Nil means 0 for a new topic. For an existing one, nil
+	// means the index of partition 0's preferred leader.
+	Start *int
+	// Shift is the replica shift of the classic allocator. Nil means the same as the start index.
+	Shift *int
+	// Seed initializes the random numbers of the striped allocator.
+	Seed int64
+	// Draws is how many random placements by Kafka to summarize.
+	Draws int
 }
 
 // live returns the topic, or nil if it is new.
@@ -33,7 +40,7 @@ func (r *Request) live() *state.Topic { return r.Snapshot.Topic(r.Topic.Name) }
 // replicas has the replicas of each partition of a topic, the preferred leader first.
 type replicas [][]state.BrokerID
 
-// replicasOf returns what a topic has once its moves have ended.
+// replicasOf returns the replicas that a topic will have when its moves in flight have ended.
 func replicasOf(t *state.Topic) replicas {
 	out := make(replicas, len(t.Partitions))
 	for i := range t.Partitions {
@@ -95,20 +102,20 @@ func Make(r Request) *Document {
 	return d
 }
 
-// placeByBallast plans the topic alone and returns its replicas after that. It fills in
-// the brokers and the errors of the plan.
+// placeByBallast plans this topic alone, and returns the replicas that it has after that plan. It sets
+// d.Brokers. If the plan has errors, it adds them to d.Diagnostics and returns existing.
 func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	t := r.Topic
 	t.Config = map[string]string{}
 	if existing == nil {
-		t.Config[state.MinISRConfig] = "1" // does not matter for the placement
+		t.Config[state.MinISRConfig] = "1" // Any valid min ISR gives the same placement.
 	} else {
 		t.ReplicationFactor = 0
 		t.IgnoreConfig = []string{"*"}
 	}
 	desired := *r.Desired
 	desired.Topics = []config.Topic{t}
-	desired.Cluster.Hosted = false // the question is how ballast would place it
+	desired.Cluster.Hosted = false // The comparison shows ballast's placement even for a hosted cluster.
 	desired.Absent = nil
 	desired.Policies = nil
 	desired.Principals, desired.AbsentPrincipals, desired.Values = nil, nil, nil

@@ -43,7 +43,7 @@ func answers(t *testing.T, name string) []kafkaCase {
 	return d.Cases
 }
 
-// request asks for what Kafka's class was asked.
+// request returns the Request that matches a recorded case.
 func (h *kafkaCase) request(allocator Allocator) Request {
 	s := &state.Snapshot{}
 	for _, b := range h.Brokers {
@@ -86,7 +86,7 @@ func TestRowsAreWhatKafkasClassicAllocatorAnswered(t *testing.T) {
 	checked := 0
 	for i, h := range answers(t, "classic-allocator") {
 		if !h.sorted() {
-			continue // the class takes any order, a cluster lists its brokers by id
+			continue // Kafka's class accepts brokers in any order, but a cluster lists them by id.
 		}
 		d := Make(h.request(Classic))
 		if h.Error != "" {
@@ -202,5 +202,21 @@ func TestErrorsOfACLsDoNotPreventAPlacement(t *testing.T) {
 	r.Snapshot.Access = &state.Access{Authorizer: true, Unreadable: "not authorized"}
 	if d := Make(r); d.Ballast == nil {
 		t.Errorf("%+v", d.Diagnostics)
+	}
+}
+
+func TestAnUndeclaredTopicGetsTheNamedDefaultsThatMatchIt(t *testing.T) {
+	const text = `
+defaults { replication_factor = 3 }
+defaults "dlq" {
+  topics             = ["*.dlq"]
+  replication_factor = 2
+}`
+	d := config.Load(t.TempDir(), config.Options{Edited: map[string][]byte{"main.hcl": []byte(text)}}).Desired
+	for name, want := range map[string]int{"orders": 3, "orders.dlq": 2} {
+		topic, err := Topic(d, &state.Snapshot{}, name, 0)
+		if err != nil || topic.ReplicationFactor != want {
+			t.Errorf("topic %s has replication factor %d and error %v, want %d", name, topic.ReplicationFactor, err, want)
+		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"ballast/state"
 )
 
-// The format and version of the document.
+// Format and Version identify the JSON document.
 const (
 	Format  = "ballast-allocation"
 	Version = 1
@@ -14,92 +14,107 @@ const (
 // Allocator is one of Kafka's two allocators.
 type Allocator string
 
-// Kafka's allocators.
 const (
-	// Classic is that of clusters with ZooKeeper, in Kafka up to 4.0 also that of
-	// kafka-reassign-partitions --generate (AdminUtils.assignReplicasToBrokers).
+	// Classic is the allocator of clusters with ZooKeeper (AdminUtils.assignReplicasToBrokers). Up to Kafka
+	// 4.0, kafka-reassign-partitions --generate also uses it.
 	Classic Allocator = "classic"
-	// Striped is that of KRaft clusters (StripedReplicaPlacer).
+	// Striped is the allocator of KRaft clusters (StripedReplicaPlacer).
 	Striped Allocator = "striped"
 )
 
-// Document compares two placements of the same partitions. Lists are never null.
+// Document is the result of `ballast allocate`. It compares Kafka's and ballast's placement of the same new
+// partitions. Its lists are never null in JSON.
 type Document struct {
-	Format     string `json:"format"`  // "ballast-allocation"
-	Version    int    `json:"version"` // 1
-	Tool       string `json:"tool"`
-	ClusterID  string `json:"cluster_id,omitempty"`
-	Topic      string `json:"topic"`
-	Existing   int    `json:"partitions_before"` // 0 for a new topic
-	Partitions int    `json:"partitions"`
-	RF         int    `json:"replication_factor"` // the replication factor of the new partitions
+	Format    string `json:"format"`
+	Version   int    `json:"version"`
+	Tool      string `json:"tool"`
+	ClusterID string `json:"cluster_id,omitempty"`
+	Topic     string `json:"topic"`
+	// Existing is the present number of partitions, which is 0 for a new topic.
+	Existing   int `json:"partitions_before"`
+	Partitions int `json:"partitions"`
+	// RF is the replication factor that Kafka gives the new partitions.
+	RF int `json:"replication_factor"`
 
 	Allocator Allocator `json:"allocator"`
-	Start     *int      `json:"start_index,omitempty"` // only for classic
-	Shift     *int      `json:"shift,omitempty"`       // only for classic
-	Seed      *int64    `json:"seed,omitempty"`        // only for striped
-	Refused   string    `json:"kafka_refuses,omitempty"`
+	// Start and Shift are set for the classic allocator, and Seed for the striped one.
+	Start *int   `json:"start_index,omitempty"`
+	Shift *int   `json:"shift,omitempty"`
+	Seed  *int64 `json:"seed,omitempty"`
+	// Refused says why Kafka would refuse the request, or is "".
+	Refused string `json:"kafka_refuses,omitempty"`
 
 	Rows    []Row    `json:"assignments"`
 	Brokers []Broker `json:"brokers"`
-	Kafka   *Figures `json:"kafka,omitempty"`   // missing if Kafka refuses
-	Ballast *Figures `json:"ballast,omitempty"` // missing if no placement meets the rules
+	// Kafka is nil if Kafka would refuse the request.
+	Kafka *Figures `json:"kafka,omitempty"`
+	// Ballast is nil if no placement meets the topic's rules.
+	Ballast *Figures `json:"ballast,omitempty"`
 	Draws   *Draws   `json:"draws,omitempty"`
 	Notes   []string `json:"notes"`
-	// Diagnostics are the errors for which ballast places nothing.
+	// Diagnostics are the errors that keep ballast from placing the topic.
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 }
 
-// Row is one partition that is placed, the preferred leader first.
+// Row has both placements of one new partition. Each list begins with the preferred leader.
 type Row struct {
 	Partition int32            `json:"partition"`
 	Kafka     []state.BrokerID `json:"kafka"`
 	Ballast   []state.BrokerID `json:"ballast"`
 }
 
-// Load is what a broker holds of the topic.
+// Load counts the topic's replicas and preferred leaders on one broker.
 type Load struct {
 	Replicas int `json:"replicas"`
-	Leaders  int `json:"leaders"` // preferred leaders
+	Leaders  int `json:"leaders"`
 }
 
-// Broker is a registered broker with what it holds of the topic, partitions
-// that were there before included.
+// Broker is a registered broker with its load under each placement. The loads include the partitions that
+// already exist.
 type Broker struct {
-	ID       state.BrokerID `json:"id"`
-	Rack     string         `json:"rack,omitempty"`
-	Alive    bool           `json:"alive"`
-	Drain    bool           `json:"drain,omitempty"`
-	Eligible bool           `json:"eligible"` // ballast's rules allow the topic on this broker
-	Weight   int            `json:"weight"`
-	Kafka    Load           `json:"kafka"`
-	Ballast  Load           `json:"ballast"`
+	ID    state.BrokerID `json:"id"`
+	Rack  string         `json:"rack,omitempty"`
+	Alive bool           `json:"alive"`
+	Drain bool           `json:"drain,omitempty"`
+	// Eligible means that ballast's rules allow the topic on this broker.
+	Eligible bool `json:"eligible"`
+	Weight   int  `json:"weight"`
+	Kafka    Load `json:"kafka"`
+	Ballast  Load `json:"ballast"`
 }
 
-// Span is the least and the most of something over the eligible brokers.
+// Span is the lowest and the highest value of a count, such as the replicas per eligible broker.
 type Span struct {
 	Least int `json:"least"`
 	Most  int `json:"most"`
 }
 
-// Figures say how good a placement is. All but UnevenRacks include the existing partitions.
+// Figures say how even a placement is. All except UnevenRacks include the existing partitions.
 type Figures struct {
-	Replicas    Span    `json:"replicas_per_broker"`
-	Leaders     Span    `json:"leaders_per_broker"`
-	AboveShare  float64 `json:"replicas_above_share"` // the most that a broker has beyond its share by weight
-	Unused      int     `json:"brokers_unused"`       // eligible ones without a replica
-	UnevenRacks *int    `json:"partitions_uneven_over_racks,omitempty"`
-	Dead        int     `json:"replicas_on_dead_brokers"`
-	Draining    int     `json:"replicas_on_draining_brokers"`
-	Outside     int     `json:"replicas_outside_the_rules"` // on live brokers that are neither eligible nor draining
-	AllReplicas *Span   `json:"replicas_per_broker_all_topics,omitempty"`
-	AllLeaders  *Span   `json:"leaders_per_broker_all_topics,omitempty"`
+	Replicas Span `json:"replicas_per_broker"`
+	Leaders  Span `json:"leaders_per_broker"`
+	// AboveShare is the most replicas that any broker has beyond its share by weight.
+	AboveShare float64 `json:"replicas_above_share"`
+	// Unused counts the eligible brokers without a replica.
+	Unused int `json:"brokers_unused"`
+	// UnevenRacks counts the new partitions that are not spread evenly. It is nil if a rack is unknown.
+	UnevenRacks *int `json:"partitions_uneven_over_racks,omitempty"`
+	Dead        int  `json:"replicas_on_dead_brokers"`
+	Draining    int  `json:"replicas_on_draining_brokers"`
+	// Outside counts the replicas on live brokers that are neither eligible nor draining.
+	Outside int `json:"replicas_outside_the_rules"`
+	// AllReplicas and AllLeaders include the other topics. They are nil if there are none.
+	AllReplicas *Span `json:"replicas_per_broker_all_topics,omitempty"`
+	AllLeaders  *Span `json:"leaders_per_broker_all_topics,omitempty"`
 }
 
-// Draws sums up many random placements of Kafka's allocator.
+// Draws summarizes many random placements by Kafka's allocator.
 type Draws struct {
-	Count        int  `json:"count"`
-	MostReplicas Span `json:"most_replicas_per_broker"` // the range of the fullest broker's replicas over all draws
+	Count int `json:"count"`
+	// MostReplicas is the range, over all draws, of the replicas on the fullest broker. MostLeaders is the
+	// same for leaders.
+	MostReplicas Span `json:"most_replicas_per_broker"`
 	MostLeaders  Span `json:"most_leaders_per_broker"`
-	EvenLeaders  int  `json:"even_leaders"` // draws in which no broker leads two more than another
+	// EvenLeaders counts the draws in which the brokers' numbers of leaders differ by at most one.
+	EvenLeaders int `json:"even_leaders"`
 }

@@ -7,7 +7,9 @@ import (
 	"ballast/state"
 )
 
-// loadsOf returns what each broker holds.
+// This file measures how even a placement is.
+
+// loadsOf counts the replicas and preferred leaders of each broker.
 func loadsOf(partitions replicas) map[state.BrokerID]Load {
 	out := map[state.BrokerID]Load{}
 	for _, list := range partitions {
@@ -25,7 +27,7 @@ func loadsOf(partitions replicas) map[state.BrokerID]Load {
 
 // figures returns how even a placement of the topic is.
 func figures(r *Request, d *Document, topic replicas) *Figures {
-	f := spread(d.Brokers, loadsOf(topic))
+	f := measureBalance(d.Brokers, loadsOf(topic))
 	f.UnevenRacks = unevenRacks(d.Brokers, topic[d.Existing:], r.Desired.Sites.Of)
 	var others replicas
 	for i := range r.Snapshot.Topics {
@@ -34,15 +36,16 @@ func figures(r *Request, d *Document, topic replicas) *Figures {
 		}
 	}
 	if len(others) > 0 {
-		all := spread(d.Brokers, loadsOf(append(others, topic...)))
+		all := measureBalance(d.Brokers, loadsOf(append(others, topic...)))
 		f.AllReplicas = &all.Replicas
 		f.AllLeaders = &all.Leaders
 	}
 	return f
 }
 
-// spread returns how evenly brokers are loaded.
-func spread(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
+// measureBalance returns the Figures that follow from the brokers' loads alone. It leaves the figures about
+// racks and other topics unset.
+func measureBalance(brokers []Broker, loads map[state.BrokerID]Load) *Figures {
 	f := &Figures{}
 	weights := 0
 	sum := 0

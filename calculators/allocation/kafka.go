@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// placeByKafka returns the topic's replicas after Kafka's allocator has added partitions.
-// It fills in the start index and shift, or the seed, and sums up random placements.
+// placeByKafka returns the topic's replicas after Kafka's allocator has added partitions. It sets d.Start and
+// d.Shift, or d.Seed, and summarizes random placements in d.Draws. The error says why Kafka would refuse.
 func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) {
 	var added replicas
 	var err error
@@ -20,30 +20,30 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 		added, err = striped(r, d, r.Seed)
 		random = func(draw int) (replicas, error) { return striped(r, d, r.Seed+int64(draw)) }
 	} else {
-		d.Start = cmp.Or(r.Start, firstLeader(r))
+		d.Start = cmp.Or(r.Start, defaultStart(r))
 		d.Shift = cmp.Or(r.Shift, d.Start)
 		added, err = classic(r, d, *d.Start, *d.Shift)
-		if existing == nil { // nothing is random about an existing topic
+		if existing == nil { // The classic allocator is random only for a new topic.
 			random = func(draw int) (replicas, error) {
-				n := len(alive(r))
+				n := len(liveBrokers(r))
 				source := rand.New(rand.NewPCG(0, uint64(draw)))
 				return classic(r, d, source.IntN(n), source.IntN(n))
 			}
 		}
 	}
 	if err == nil && random != nil && r.Draws > 0 {
-		d.Draws = sumUpDraws(d.Brokers, existing, r.Draws, random)
+		d.Draws = summarizeDraws(d.Brokers, existing, r.Draws, random)
 	}
 	return slices.Concat(existing, added), err
 }
 
-// sumUpDraws says how even n random placements are.
-func sumUpDraws(brokers []Broker, existing replicas, n int, random func(draw int) (replicas, error)) *Draws {
+// summarizeDraws calls random n times, and returns how even its placements are.
+func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw int) (replicas, error)) *Draws {
 	draws := &Draws{Count: n}
 	var mostReplicas, mostLeaders []int
 	for i := range n {
-		added, _ := random(i) // no error: a placement on the same brokers has succeeded
-		f := spread(brokers, loadsOf(slices.Concat(existing, added)))
+		added, _ := random(i) // It cannot fail, because a placement on the same brokers has succeeded.
+		f := measureBalance(brokers, loadsOf(slices.Concat(existing, added)))
 		mostReplicas = append(mostReplicas, f.Replicas.Most)
 		mostLeaders = append(mostLeaders, f.Leaders.Most)
 		if f.Leaders.Most-f.Leaders.Least < 2 {
@@ -55,20 +55,21 @@ func sumUpDraws(brokers []Broker, existing replicas, n int, random func(draw int
 	return draws
 }
 
-// firstLeader returns the start index for an existing topic: that of the first broker
-// whose id is at least that of partition 0's preferred leader
-// (AdminZkClient.addPartitions). For a new topic, Kafka chooses it at random.
-func firstLeader(r *Request) *int {
+// defaultStart returns the start index of the classic allocator. For an existing topic, Kafka starts at the
+// first broker whose id is at least that of partition 0's preferred leader (AdminZkClient.addPartitions). For
+// a new topic, Kafka chooses at random, and defaultStart returns 0.
+func defaultStart(r *Request) *int {
 	at := 0
 	if live := r.live(); live != nil && len(live.Partitions[0].Replicas) > 0 {
-		at = max(0, slices.IndexFunc(alive(r), func(b state.Broker) bool { return b.ID >= live.Partitions[0].Replicas[0] }))
+		at = max(0, slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= live.Partitions[0].Replicas[0] }))
 	}
 	return &at
 }
 
-// registered returns the brokers as Kafka's controller sees them. It skips cordoned ones (KIP-1066),
-// and dead ones are fenced. A declared rack counts only if a dead broker cannot report its own.
-func registered(r *Request) (out []state.Broker) {
+// registeredBrokers returns the brokers that Kafka's controller would consider. That includes dead brokers,
+// which it calls fenced, but not cordoned ones (KIP-1066). A declared rack is used only for a dead broker
+// whose rack is unknown.
+func registeredBrokers(r *Request) (out []state.Broker) {
 	for _, b := range r.Snapshot.Brokers {
 		if !b.Alive && b.Rack == "" {
 			b.Rack = r.Desired.DeclaredBroker(b.ID).Rack
@@ -80,14 +81,14 @@ func registered(r *Request) (out []state.Broker) {
 	return out
 }
 
-// alive returns the brokers that the classic allocator uses.
-func alive(r *Request) []state.Broker {
-	return slices.DeleteFunc(registered(r), func(b state.Broker) bool { return !b.Alive })
+// liveBrokers returns the brokers that the classic allocator uses.
+func liveBrokers(r *Request) []state.Broker {
+	return slices.DeleteFunc(registeredBrokers(r), func(b state.Broker) bool { return !b.Alive })
 }
 
 func classic(r *Request, d *Document, start, shift int) (replicas, error) {
 	return kafkaplacer.Classic{
-		Brokers:    alive(r),
+		Brokers:    liveBrokers(r),
 		Partitions: d.Partitions - d.Existing,
 		RF:         d.RF,
 		Start:      start,
@@ -97,5 +98,5 @@ func classic(r *Request, d *Document, start, shift int) (replicas, error) {
 }
 
 func striped(r *Request, d *Document, seed int64) (replicas, error) {
-	return kafkaplacer.Striped{Brokers: registered(r), Partitions: d.Partitions - d.Existing, RF: d.RF, Seed: seed}.Place()
+	return kafkaplacer.Striped{Brokers: registeredBrokers(r), Partitions: d.Partitions - d.Existing, RF: d.RF, Seed: seed}.Place()
 }

@@ -8,7 +8,8 @@ import (
 	"ballast/state"
 )
 
-// notes returns what a reader needs to know about the comparison.
+// notes returns the sentences that `ballast allocate` prints with the comparison, such as the limits of the
+// simulation.
 func notes(r *Request, d *Document, existing, ballast replicas) []string {
 	out := []string{}
 	note := func(format string, args ...any) { out = append(out, fmt.Sprintf(format, args...)) }

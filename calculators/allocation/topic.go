@@ -9,8 +9,10 @@ import (
 	"ballast/state"
 )
 
-// Topic returns the declaration of a topic, or the defaults. For the name "" that is a new topic. Its
-// replication factor is the given one, or for 0 the declared one, the present one, or 3.
+// Topic returns the topic that `ballast allocate` and `ballast size` calculate with. That is its declaration,
+// or else the defaults for its name. If name is "", it makes up an unused name.
+//
+// The replication factor is the first of these that is not 0: factor, the declared one, the live one, and 3.
 func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (config.Topic, error) {
 	if name == "" {
 		name = "new-topic"
@@ -21,7 +23,7 @@ func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (co
 	if err := config.CheckTopicName(name); err != nil {
 		return config.Topic{}, diag.Fail("Invalid -topic "+strconv.Quote(name), "%v.", err)
 	}
-	t := d.Defaults
+	t, _ := d.DefaultsOf(name)
 	if declared := d.Topic(name); declared != nil {
 		t = *declared
 	}

@@ -7,9 +7,8 @@ import (
 	"ballast/state"
 )
 
-// advice returns what would improve a group, judged by its own numbers. own is its
-// assignor, or "" if the coordinator assigns; spread is how its partitions are
-// spread after the plan.
+// advice returns sentences that say what would improve a group. own is the group's assignor, or "" if ballast
+// cannot predict it. spread describes the group's assignment after the plan.
 func advice(g *state.Group, own Assignor, spread Spread) []string {
 	out := []string{}
 	if len(g.Members) < 2 {

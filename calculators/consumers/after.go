@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// After returns a snapshot with the topics, partitions and replicas that a plan leads to.
+// After returns a copy of a snapshot with the topics, partitions and replicas that it will have after a plan.
 func After(s *state.Snapshot, p *plans.Plan) *state.Snapshot {
 	out := *s
 	out.Topics = nil
@@ -29,7 +29,7 @@ func After(s *state.Snapshot, p *plans.Plan) *state.Snapshot {
 	return &out
 }
 
-// withChange returns a topic with the replicas of a change.
+// withChange returns a copy of a topic with the partitions and replicas that a change gives it.
 func withChange(t state.Topic, c plans.Change) state.Topic {
 	t.Partitions = slices.Clone(t.Partitions)
 	for c.Partitions != nil && len(t.Partitions) < c.Partitions.After {
@@ -41,7 +41,8 @@ func withChange(t state.Topic, c plans.Change) state.Topic {
 	return t
 }
 
-// Resized returns the topics whose numbers of partitions differ, by name.
+// Resized returns the topics whose number of partitions differs between two snapshots, sorted by name. That
+// includes created and deleted topics.
 func Resized(before, after *state.Snapshot) (out []Topic) {
 	names := map[string]bool{}
 	for _, s := range []*state.Snapshot{before, after} {
@@ -58,7 +59,7 @@ func Resized(before, after *state.Snapshot) (out []Topic) {
 	return out
 }
 
-// partitionCount returns 0 for a topic that does not exist.
+// partitionCount returns the number of partitions of a topic, or 0 if it does not exist.
 func partitionCount(s *state.Snapshot, topic string) int {
 	if t := s.Topic(topic); t != nil {
 		return len(t.Partitions)

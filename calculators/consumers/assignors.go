@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -11,7 +12,7 @@ import (
 // partition.assignment.strategy and in a group's protocol.
 type Assignor string
 
-// The assignors of Kafka's consumer.
+// These are the assignors that Kafka's Java consumer includes.
 const (
 	Range             Assignor = "range"
 	RoundRobin        Assignor = "roundrobin"
@@ -22,8 +23,8 @@ const (
 // Assignors lists all assignors in the order in which they are shown.
 var Assignors = []Assignor{Range, RoundRobin, Sticky, CooperativeSticky}
 
-// assign distributes partitions over members as an assignor does, and returns after how
-// many rebalances they have them.
+// assign distributes partitions over members as an assignor does. It also returns how many rebalances that
+// takes.
 func assign(a Assignor, members []member, s *state.Snapshot) (_ Assignment, rebalances int) {
 	g := newGroup(members, s)
 	var owners []int
@@ -41,8 +42,9 @@ func assign(a Assignor, members []member, s *state.Snapshot) (_ Assignment, reba
 	return g.assignment(owners), rebalances
 }
 
-// rangeAssign gives each topic's partitions to its subscribers in runs, topic
-// by topic; the first ones get one more if the numbers are uneven (RangeAssignor).
+// rangeAssign follows Kafka's RangeAssignor. For each topic, it gives every subscriber a run of consecutive
+// partitions. If the partitions do not divide evenly, the first subscribers get one more. Like the other
+// assignors, it returns the index of the owner of each partition.
 func (g *indexedGroup) rangeAssign() []int {
 	owners := g.unowned()
 	turns := g.memberOrder()
@@ -64,8 +66,8 @@ func (g *indexedGroup) rangeAssign() []int {
 	return owners
 }
 
-// roundRobin gives out all partitions in turn; a member that does not subscribe
-// to a topic is skipped (RoundRobinAssignor).
+// roundRobin follows Kafka's RoundRobinAssignor. It gives the partitions of all topics to the members in turn,
+// and skips a member that does not subscribe to the topic.
 func (g *indexedGroup) roundRobin() []int {
 	owners := g.unowned()
 	order := g.memberOrder()
@@ -80,8 +82,8 @@ func (g *indexedGroup) roundRobin() []int {
 	return owners
 }
 
-// memberOrder returns the order in which range and roundrobin take members. The sticky assignors
-// do not look at instance ids.
+// memberOrder returns the indexes of the members in the order that range and roundrobin use. The sticky
+// assignors do not use it, because they ignore instance ids.
 func (g *indexedGroup) memberOrder() []int {
 	order := make([]int, len(g.members))
 	for m := range order {
@@ -103,8 +105,8 @@ func CompareMembers(a, b state.GroupMember) int {
 	return cmp.Or(cmp.Compare(a.InstanceID, b.InstanceID), cmp.Compare(a.ID, b.ID))
 }
 
-// sticky leaves members what they have, as far as an even assignment allows
-// (KIP-54, AbstractStickyAssignor).
+// sticky follows Kafka's AbstractStickyAssignor (KIP-54). Members keep their partitions as far as an even
+// assignment allows.
 func (g *indexedGroup) sticky() []int {
 	if g.sameSubscriptions() {
 		return g.stickyEqual()
@@ -112,18 +114,18 @@ func (g *indexedGroup) sticky() []int {
 	return g.stickyMixed()
 }
 
-// sameSubscriptions reports whether all members subscribe to the same topics, even to those
-// that do not exist.
+// sameSubscriptions reports whether all members subscribe to the same topics. Topics that do not exist count,
+// too.
 func (g *indexedGroup) sameSubscriptions() bool {
-	topics := func(m member) []string { return slices.Compact(slices.Sorted(slices.Values(m.Topics))) }
+	topics := func(m member) []string { return lists.SortedUnique(m.Topics) }
 	return !slices.ContainsFunc(g.members, func(m member) bool { return !slices.Equal(topics(m), topics(g.members[0])) })
 }
 
-// maxRebalances bounds the rebalances that follow one another; two are usual.
+// maxRebalances limits how many rebalances in a row are simulated. Two are usual.
 const maxRebalances = 20
 
-// cooperative is sticky in several rebalances (KIP-429): a partition that moves is
-// handed out only after its owner has given it up, which takes another one.
+// cooperative follows Kafka's CooperativeStickyAssignor (KIP-429). It is like sticky, but a partition moves in
+// two steps. Its owner gives it up in one rebalance, and the new owner gets it in the next.
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
@@ -141,8 +143,8 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	}
 }
 
-// withhold takes the partitions that move out of an assignment. It reports whether another
-// rebalance follows, because a member loses partitions.
+// withhold sets the owner to nobody for each partition that changes its owner. It reports whether another
+// rebalance follows, which happens if any member has to give up a partition.
 func (g *indexedGroup) withhold(owners []int) (again bool) {
 	again = g.hasStaleClaims
 	sameSubscriptions := g.sameSubscriptions()

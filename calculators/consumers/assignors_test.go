@@ -14,7 +14,7 @@ import (
 	"ballast/state"
 )
 
-// list is partitions as the cases write them.
+// list is a list of partitions in the format of the recorded cases.
 type list []struct {
 	Topic      string  `json:"topic"`
 	Partitions []int32 `json:"partitions"`
@@ -29,9 +29,9 @@ func (l list) partitions() (out []state.TopicPartition) {
 	return out
 }
 
-type lists map[string]list
+type partitionLists map[string]list
 
-func (l lists) assignment() Assignment {
+func (l partitionLists) assignment() Assignment {
 	out := Assignment{}
 	for id, list := range l {
 		out[id] = list.partitions()
@@ -52,12 +52,12 @@ type kafkaCase struct {
 		Owned      list     `json:"owned"`
 		Generation int32    `json:"generation"`
 	} `json:"members"`
-	Assignment     lists `json:"assignment"`
-	Target         lists `json:"target"`
-	FirstRound     lists `json:"first_round"`
-	Revoked        lists `json:"revoked"`
-	Rounds         int   `json:"rounds"` // of cooperative-sticky
-	OrderSensitive bool  `json:"order_sensitive"`
+	Assignment     partitionLists `json:"assignment"`
+	Target         partitionLists `json:"target"`
+	FirstRound     partitionLists `json:"first_round"`
+	Revoked        partitionLists `json:"revoked"`
+	Rounds         int            `json:"rounds"` // This counts the rebalances of cooperative-sticky.
+	OrderSensitive bool           `json:"order_sensitive"`
 }
 
 func (c *kafkaCase) members() (out []member) {
@@ -102,7 +102,7 @@ func TestAssignAnswersAsKafkaDoes(t *testing.T) {
 				t.Errorf("%s: %d rebalances, with Kafka %d", c.Description, rebalances, want)
 			}
 			want := c.Assignment.assignment()
-			if c.OrderSensitive { // of a hash map: only how many each has and how many move is sure
+			if c.OrderSensitive { // Kafka's result depends on a hash map, so only the counts are compared.
 				if diff := cmp.Diff(counts(want), counts(got)); diff != "" {
 					t.Errorf("%s: %s", c.Description, diff)
 				}

@@ -4,45 +4,55 @@ import (
 	"ballast/state"
 )
 
-// The format and version of the document.
+// Format and Version identify the JSON document.
 const (
 	Format  = "ballast-consumers"
 	Version = 1
 )
 
-// Document is what the command prints as JSON. Lists are never null, and unknown values are
+// Document is the result of `ballast consumers`. In JSON, its lists are never null, and unknown values are
 // left out.
 type Document struct {
-	Format    string         `json:"format"`  // "ballast-consumers"
-	Version   int            `json:"version"` // 1
-	Tool      string         `json:"tool"`
-	ClusterID string         `json:"cluster_id"`
-	Plan      string         `json:"plan,omitempty"` // its digest, or "" without a plan
-	Topics    []Topic        `json:"topics"`         // whose number of partitions the plan changes
-	Groups    []Group        `json:"groups"`         // by name
-	Unread    []state.Unread `json:"unread"`         // brokers whose groups are missing
+	Format    string `json:"format"`
+	Version   int    `json:"version"`
+	Tool      string `json:"tool"`
+	ClusterID string `json:"cluster_id"`
+	// Plan is the digest of the plan, or "" if there is no plan.
+	Plan string `json:"plan,omitempty"`
+	// Topics has the topics whose number of partitions the plan changes.
+	Topics []Topic `json:"topics"`
+	// Groups is sorted by name.
+	Groups []Group `json:"groups"`
+	// Unread names the brokers that did not list their groups. Those groups are missing from Groups.
+	Unread []state.Unread `json:"unread"`
 }
 
-// Topic is a topic whose number of partitions changes. It is 0 if the topic does not exist.
+// Topic is a topic whose number of partitions changes. Before is 0 for a new topic, and After is 0 for a
+// deleted one.
 type Topic struct {
 	Topic  string `json:"topic"`
 	Before int    `json:"before"`
 	After  int    `json:"after"`
 }
 
-// Group is a group now, and its forecasts.
+// Group is the present state of a consumer group, with the forecasts for it.
 type Group struct {
-	Group        string                 `json:"group"`
-	Error        string                 `json:"error,omitempty"` // why it could not be read; there is nothing else then
-	Type         state.GroupType        `json:"type,omitempty"`
-	ProtocolType string                 `json:"protocol_type,omitempty"`
-	State        string                 `json:"state,omitempty"`
-	Assignor     string                 `json:"assignor,omitempty"`
-	Now          *Spread                `json:"now,omitempty"`
-	Members      []state.GroupMember    `json:"members"`
-	Unassigned   []state.TopicPartition `json:"unassigned"`     // subscribed partitions that no member has now
-	Missing      []string               `json:"missing_topics"` // subscribed topics that do not exist now
-	Forecasts    []Forecast             `json:"forecasts"`
-	Notes        []string               `json:"notes"`  // limits of the forecasts, or why they are missing
-	Advice       []string               `json:"advice"` // what would improve the group
+	Group string `json:"group"`
+	// Error says why the group could not be read. If it is set, only the group's name is known.
+	Error        string              `json:"error,omitempty"`
+	Type         state.GroupType     `json:"type,omitempty"`
+	ProtocolType string              `json:"protocol_type,omitempty"`
+	State        string              `json:"state,omitempty"`
+	Assignor     string              `json:"assignor,omitempty"`
+	Now          *Spread             `json:"now,omitempty"`
+	Members      []state.GroupMember `json:"members"`
+	// Unassigned has the partitions of subscribed topics that no member has now.
+	Unassigned []state.TopicPartition `json:"unassigned"`
+	// Missing has the subscribed topics that do not exist now.
+	Missing   []string   `json:"missing_topics"`
+	Forecasts []Forecast `json:"forecasts"`
+	// Notes explain the limits of the forecasts, or why there are none.
+	Notes []string `json:"notes"`
+	// Advice says what would improve the group.
+	Advice []string `json:"advice"`
 }

@@ -6,18 +6,22 @@ import (
 	"ballast/state"
 )
 
-// Forecast is what members get from an assignor at the next rebalance.
+// Forecast says which partitions the members of a group get from an assignor at the next rebalance.
 type Forecast struct {
 	Assignor Assignor `json:"assignor"`
-	Own      bool     `json:"own"` // it is the group's own
-	// Rebalances until the result is reached. cooperative-sticky needs a second one
-	// to move partitions.
-	Rebalances int                    `json:"rebalances"`
-	After      Spread                 `json:"after"`
-	Moved      []state.TopicPartition `json:"moved"` // these go to another member
-	Added      []state.TopicPartition `json:"added"` // no member has these now
-	Gone       []state.TopicPartition `json:"gone"`  // no member has these afterwards
-	Members    []Change               `json:"members"`
+	// Own means that the group really uses this assignor.
+	Own bool `json:"own"`
+	// Rebalances is how many rebalances it takes to reach the result. cooperative-sticky needs a second one to
+	// move partitions.
+	Rebalances int    `json:"rebalances"`
+	After      Spread `json:"after"`
+	// Moved has the partitions that go from one member to another.
+	Moved []state.TopicPartition `json:"moved"`
+	// Added has the partitions that get a member, and have none now.
+	Added []state.TopicPartition `json:"added"`
+	// Gone has the partitions that have a member now, and none afterwards.
+	Gone    []state.TopicPartition `json:"gone"`
+	Members []Change               `json:"members"`
 }
 
 // Change is how the partitions of one member change. Its lists are sorted.
@@ -25,23 +29,26 @@ type Change struct {
 	ID     string                 `json:"id"`
 	Before []state.TopicPartition `json:"before"`
 	After  []state.TopicPartition `json:"after"`
-	Gained []state.TopicPartition `json:"gained"` // After without Before
-	Lost   []state.TopicPartition `json:"lost"`   // Before without After
+	Gained []state.TopicPartition `json:"gained"`
+	Lost   []state.TopicPartition `json:"lost"`
 }
 
 // Spread is how evenly partitions are spread over members.
 type Spread struct {
-	Partitions int `json:"partitions"` // the partitions of all members together
-	Least      int `json:"least"`      // the fewest that one member has
-	Most       int `json:"most"`
-	Idle       int `json:"idle"` // members that have none
+	// Partitions counts the partitions of all members together.
+	Partitions int `json:"partitions"`
+	// Least and Most are the lowest and the highest number of partitions that one member has.
+	Least int `json:"least"`
+	Most  int `json:"most"`
+	// Idle counts the members without a partition.
+	Idle int `json:"idle"`
 }
 
-// Assignment has each member's partitions, by topic and number.
+// Assignment maps the id of each member to its partitions, sorted by topic and number.
 type Assignment map[string][]state.TopicPartition
 
-// Predict predicts the next rebalance of a group if the cluster has the topics of a
-// snapshot: all present members join again with what they have.
+// Predict returns the result of a group's next rebalance, if the cluster has the topics of a snapshot. It
+// assumes that all present members join again, and report the partitions that they have now.
 func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 	members := make([]member, len(g.Members))
 	for i, m := range g.Members {
@@ -88,7 +95,8 @@ func SpreadOf(a Assignment) Spread {
 	return s
 }
 
-// Compare returns how a group changes with an assignment, in the order of its members.
+// Compare returns what each member gains and loses if the group gets another assignment, in the order of
+// g.Members.
 func Compare(g *state.Group, after Assignment) []Change {
 	out := []Change{}
 	for i := range g.Members {

@@ -23,7 +23,7 @@ func two(topics ...string) *state.Group {
 	}}
 }
 
-// From 4 to 6 partitions range moves partition 2, by 0-2 and 3-5.
+// When a topic grows from 4 to 6 partitions, range assigns 0-2 and 3-5, so partition 2 moves.
 func TestAddedPartitionsArePredicted(t *testing.T) {
 	f := Predict(Range, two("t"), snapshotOf(map[string]int32{"t": 6}))
 	want := &Forecast{

@@ -8,30 +8,39 @@ import (
 	"ballast/state"
 )
 
-// member is a member with what it reports when it joins.
+// member is a member of a group, with what it reports when it joins a rebalance.
 type member struct {
 	state.GroupMember
-	// generation counts rebalances: it is that of the last one the member took part in.
-	// Kafka does not show it to others, so it is equal for all in a forecast. Kafka's
-	// recorded answers also have members that missed a rebalance.
+	// generation is the number of the last rebalance that the member took part in. Kafka does not show it to
+	// other clients, so a forecast uses 0 for all members. Only the tests set it, for recorded cases in which
+	// a member missed a rebalance.
 	generation int32
 }
 
 // nobody is the owner of a partition that no member has.
 const nobody = -1
 
-// indexedGroup is a consumer group in which everything is an index. Members are sorted by id, and the
-// subscribed topics that exist by name. Partitions are numbered across all topics.
+// indexedGroup is the form of a consumer group that the assignors work on. Members, topics and partitions are
+// all indexes, which the code calls m, t and p. Partitions are numbered consecutively across all topics.
 type indexedGroup struct {
-	members        []member
-	topics         []string
-	first          []int    // by topic: its first partition; one more entry at the end
-	topicOf        []int    // by partition
-	subscribes     [][]bool // by member and topic
-	subscribers    [][]int  // by topic, ascending
-	claims         [][]int  // by partition: the members that report that they own it
-	presentOwners  []int    // by partition: the member whose claim counts, or nobody
-	hasStaleClaims bool     // a member claims a partition that does not exist, or that nobody subscribes to
+	// members is sorted by id.
+	members []member
+	// topics has the subscribed topics that exist, sorted.
+	topics []string
+	// first[t] is the first partition of topic t. An extra entry at the end has the number of all partitions.
+	first []int
+	// topicOf[p] is the topic of partition p.
+	topicOf []int
+	// subscribes[m][t] is true if member m subscribes to topic t.
+	subscribes [][]bool
+	// subscribers[t] has the members that subscribe to topic t, in ascending order.
+	subscribers [][]int
+	// claims[p] has the members that report that they own partition p.
+	claims [][]int
+	// presentOwners[p] is the member whose claim to partition p counts, or nobody.
+	presentOwners []int
+	// hasStaleClaims means that a member claims a partition that does not exist, or that nobody subscribes to.
+	hasStaleClaims bool
 }
 
 func newGroup(members []member, s *state.Snapshot) *indexedGroup {
@@ -56,7 +65,7 @@ func newGroup(members []member, s *state.Snapshot) *indexedGroup {
 		g.addClaims(m)
 	}
 	for _, claims := range g.claims {
-		g.presentOwners = append(g.presentOwners, g.latest(claims))
+		g.presentOwners = append(g.presentOwners, g.latestClaim(claims))
 	}
 	return g
 }
@@ -86,9 +95,9 @@ func (g *indexedGroup) addClaims(m int) {
 
 func (g *indexedGroup) partitionCount(topic int) int { return g.first[topic+1] - g.first[topic] }
 
-// latest returns the member that joined last of those that claim a partition, or nobody if
-// two joined at the same time.
-func (g *indexedGroup) latest(claims []int) int {
+// latestClaim returns the member with the highest generation among those that claim a partition. It returns
+// nobody if there is no claim, or if two members tie.
+func (g *indexedGroup) latestClaim(claims []int) int {
 	latest := nobody
 	generation := int32(math.MinInt32)
 	for _, m := range claims {
@@ -106,10 +115,10 @@ func (g *indexedGroup) latest(claims []int) int {
 // number returns a partition's number within its topic.
 func (g *indexedGroup) number(p int) int { return p - g.first[g.topicOf[p]] }
 
-// unowned returns owners by partition that are all nobody.
+// unowned returns a list of owners, indexed by partition, in which every owner is nobody.
 func (g *indexedGroup) unowned() []int { return slices.Repeat([]int{nobody}, len(g.topicOf)) }
 
-// assignment returns what each member has.
+// assignment converts a list of owners, indexed by partition, to an Assignment.
 func (g *indexedGroup) assignment(owners []int) Assignment {
 	out := Assignment{}
 	for _, m := range g.members {

@@ -18,9 +18,9 @@ func TestAnEmptyGroupHasNothing(t *testing.T) {
 	}
 }
 
-// Whatever members subscribe to and have: each partition of a topic that
-// somebody reads has one reader, who subscribes to it; and where all subscribe
-// alike, sticky ones have floor or ceil of an even share.
+// For any group, each partition of a subscribed topic gets exactly one member, which subscribes
+// to that topic. If all members have the same subscription, the sticky assignors give each an
+// even share, rounded up or down.
 func TestEveryPartitionHasOneReaderWhoSubscribes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		topics, members := drawGroup(t)

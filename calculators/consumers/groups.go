@@ -16,15 +16,17 @@ import (
 	"ballast/state"
 )
 
-// Cluster has the consumer groups.
+// Cluster is the part of a Kafka client that reads consumer groups.
 type Cluster interface {
 	ListGroups(context.Context) ([]state.GroupListing, []state.Unread, error)
 	DescribeGroups(context.Context, []state.GroupListing) ([]state.Group, []error, error)
 }
 
-// ReadGroups adds groups to a reading: those that match globs, otherwise those that the plan
-// affects or that do not read some partitions yet, and all without a plan. It reports
-// whether a group that is named in globs could not be read.
+// ReadGroups reads consumer groups from the cluster into r. With globs, it keeps the groups that match.
+// Without globs, it keeps all groups if there is no plan. With a plan, it keeps those that the plan can
+// affect, and those with partitions that no member reads yet.
+//
+// missed reports whether a group that globs names exactly could not be read.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resized := Resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
@@ -57,8 +59,8 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	return missed, nil
 }
 
-// matchGroups returns the groups that match globs, or all without globs. It keeps names
-// that are not listed: the right to list a group can be missing.
+// matchGroups returns the listed groups that match globs, or all of them if there are no globs. It also
+// returns an exact name that is not listed, because ballast may only lack the permission to list that group.
 func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
 	if len(globs) == 0 {
 		return listed, nil
@@ -82,7 +84,7 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 	return out, nil
 }
 
-// explainUnread adds advice to the error of a group.
+// explainUnread returns the error of a group that could not be read, with advice for the common causes.
 func explainUnread(name string, err error, listed []state.GroupListing) error {
 	var answer *state.Error
 	switch {

@@ -9,18 +9,22 @@ import (
 	"ballast/state"
 )
 
-// Reading is what a document is made from.
+// Reading has everything that was read from the cluster and the plan. Make turns it into a Document.
 type Reading struct {
-	Tool          string
-	Plan          string // its digest, or ""
+	Tool string
+	// Plan is the digest of the plan, or "" if there is no plan.
+	Plan string
+	// Before is the cluster now, and After is the cluster once the plan has been applied.
 	Before, After *state.Snapshot
 	Groups        []state.Group
-	Errors        []error    // by group
-	Assignors     []Assignor // the assignors to predict; nil means each group's own
-	Unread        []state.Unread
+	// Errors[i] says why Groups[i] could not be read, or is nil.
+	Errors []error
+	// Assignors has the assignors to predict. Nil means each group's own assignor.
+	Assignors []Assignor
+	Unread    []state.Unread
 }
 
-// Make returns the document of a reading.
+// Make predicts the next rebalance of each group in a Reading, and returns the document.
 func Make(r *Reading) *Document {
 	d := &Document{
 		Format:    Format,
@@ -59,17 +63,19 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	out.ProtocolType = g.ProtocolType
 	out.State = g.State
 	out.Assignor = g.Assignor
-	// In this order static members keep their place when they restart.
+	// This order keeps a static member in the same place when it restarts and gets a new member id.
 	g.Members = slices.SortedStableFunc(slices.Values(g.Members), CompareMembers)
 	for _, m := range g.Members {
 		m.Topics = state.NotNil(m.Topics)
-		if g.Type == state.StreamsGroup { // a task can have a number that one of its topics lacks
+		// The members of a Streams group have tasks. A task can have a number for which one of its topics has
+		// no partition.
+		if g.Type == state.StreamsGroup {
 			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil })
 		}
 		m.Assigned = state.NotNil(m.Assigned)
 		out.Members = append(out.Members, m)
 	}
-	if why := obstacle(&g); why != "" {
+	if why := whyGroupIsUnpredictable(&g); why != "" {
 		out.Notes = append(out.Notes, why)
 		return
 	}
@@ -79,7 +85,8 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	r.predict(out, &g, resized)
 }
 
-// predict adds the requested forecasts, or why they are missing, and advice.
+// predict adds the requested forecasts and the advice to out. If a forecast is impossible, it adds a note that
+// says why.
 func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	own, why := ownAssignor(g)
 	assignors := r.Assignors
@@ -90,7 +97,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	}
 	spread := *out.Now
 	for _, a := range assignors {
-		if why := unpredictable(a, g, r.After); why != "" {
+		if why := whyAssignorIsUnpredictable(a, g, r.After); why != "" {
 			if !slices.Contains(out.Notes, why) {
 				out.Notes = append(out.Notes, why)
 			}
@@ -138,10 +145,10 @@ func IsAffected(g *state.Group, topics []Topic) bool {
 	return slices.ContainsFunc(topics, func(t Topic) bool { return reads(g, t.Topic) })
 }
 
-// HasUnassigned reports whether nobody reads some partitions, because members do not know
-// them yet.
+// HasUnassigned reports whether some partition of a subscribed topic has no member. That happens after
+// partitions are added, until the members notice them.
 func HasUnassigned(g *state.Group, s *state.Snapshot) bool {
-	if obstacle(g) != "" {
+	if whyGroupIsUnpredictable(g) != "" {
 		return false
 	}
 	partitions, _ := unassigned(g, s)

@@ -7,10 +7,10 @@ import (
 	"ballast/state"
 )
 
-// LooksAtRacks reports whether an assignor would consider racks (KIP-881,
-// AbstractPartitionAssignor.useRackAwareAssignment). Predict cannot predict that.
-// roundrobin never does, range looks at each topic, and the sticky assignors look at all
-// topics together.
+// LooksAtRacks reports whether an assignor would consider the racks of members and replicas (KIP-881,
+// AbstractPartitionAssignor.useRackAwareAssignment). Predict does not simulate that, so its result would be
+// wrong. roundrobin never considers racks. range decides for each topic, and the sticky assignors decide for
+// all topics together.
 func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	reportsRack := func(m state.GroupMember) bool { return m.Rack != "" }
 	if a == RoundRobin || !slices.ContainsFunc(g.Members, reportsRack) {
@@ -34,8 +34,9 @@ func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	return racksMatter(memberRacks, rackOf, s, topics...)
 }
 
-// racksMatter reports whether members are in racks with replicas of these topics, and some
-// partitions do not have replicas in all of the topics' racks.
+// racksMatter reports whether a rack-aware assignment can differ for these topics. Two things must hold for
+// that. A member must be in a rack that has one of their replicas. And some partition must lack a replica in
+// one of the racks that the topics use.
 func racksMatter(memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
 	all := map[string]bool{}
 	shared := false

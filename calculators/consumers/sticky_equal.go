@@ -5,20 +5,26 @@ import (
 	"slices"
 )
 
-// equalShares is the sticky assignment if all members subscribe to the same topics, so
-// that every member ends with floor or ceil of an even share.
+// equalShares computes the sticky assignment for members that all subscribe to the same topics. Every member
+// ends with an even share of the partitions, rounded up or down.
 type equalShares struct {
 	*indexedGroup
-	owners   []int
-	count    []int // by member
-	minQuota int   // an even share, rounded down
-	maxQuota int   // the same, rounded up
-	extras   int   // how many more members can keep one partition above minQuota
-	belowMin []int // members with less than minQuota
-	atMin    []int // members with minQuota that can get one more
+	// owners[p] is the member that gets partition p, and count[m] is how many partitions member m has so far.
+	owners []int
+	count  []int
+	// minQuota and maxQuota are the even share, rounded down and up.
+	minQuota int
+	maxQuota int
+	// extras is how many more members can keep one partition above minQuota.
+	extras int
+	// belowMin has the members with fewer than minQuota partitions.
+	belowMin []int
+	// atMin has the members with exactly minQuota partitions that can get one more.
+	atMin []int
 }
 
-// stickyEqual returns the owners by partition.
+// stickyEqual returns the owner of each partition. Members first keep what they can, and then the remaining
+// partitions are handed out.
 func (g *indexedGroup) stickyEqual() []int {
 	n := len(g.members)
 	total := len(g.topicOf)
@@ -46,7 +52,7 @@ func (g *indexedGroup) stickyEqual() []int {
 	return s.owners
 }
 
-// keep leaves a member what it has, up to its share.
+// keep lets member m keep the partitions that it owns, up to its share.
 func (s *equalShares) keep(m int, owned []int) {
 	slices.SortStableFunc(owned, func(a, b int) int { return cmp.Compare(s.number(a), s.number(b)) })
 	kept := min(len(owned), s.minQuota)
@@ -72,8 +78,8 @@ func (s *equalShares) give(p, m int) {
 	s.count[m]++
 }
 
-// fill gives out what nobody has, in turn: first to members below minQuota, then
-// to those at it.
+// fill hands out the partitions without an owner. The members below minQuota get them in turn, and then each
+// member in atMin gets one.
 func (s *equalShares) fill() {
 	turn := 0
 	for p, owner := range s.owners {

@@ -5,19 +5,23 @@ import (
 	"slices"
 )
 
-// mixedShares is the sticky assignment if members subscribe to different topics.
+// mixedShares computes the sticky assignment for members that subscribe to different topics.
 type mixedShares struct {
 	*indexedGroup
-	owners  []int
-	initial []int // the owners before any partition was moved
-	count   []int // by member: how many partitions it has
+	// owners[p] is the member that gets partition p.
+	owners []int
+	// initial is owners as it was before evenOut moved any partition.
+	initial []int
+	// count[m] is how many partitions member m has.
+	count []int
 }
 
-// stickyMixed keeps what members have, gives the rest to the least loaded, and then
-// moves partitions as long as that makes the numbers more even.
+// stickyMixed returns the owner of each partition. Members keep their partitions, and each partition without
+// an owner goes to its least loaded subscriber. Partitions then move as long as that makes the members' loads
+// more even.
 func (g *indexedGroup) stickyMixed() []int {
 	s := &mixedShares{indexedGroup: g, owners: slices.Clone(g.presentOwners), count: make([]int, len(g.members))}
-	unsubscribed := false // a member has what it does not subscribe to any more
+	unsubscribed := false // It becomes true if a member owns a partition of a topic that it no longer subscribes to.
 	for p, m := range s.owners {
 		if m != nobody && !g.subscribes[m][g.topicOf[p]] {
 			s.owners[p] = nobody
@@ -75,8 +79,9 @@ func (s *mixedShares) evenOut(list []int) {
 	}
 }
 
-// move gives a partition to another member, or instead one of the same topic that has
-// come the other way before, so that none moves for nothing.
+// move gives partition p to another member. If a partition of the same topic has earlier moved in the opposite
+// direction, it moves that one back instead. The loads end up the same, and fewer partitions change their
+// owner.
 func (s *mixedShares) move(p, to int) {
 	from := s.initial[p]
 	t := s.topicOf[p]

@@ -7,22 +7,30 @@ import (
 	"ballast/state"
 )
 
+// This file checks whether the brokers can carry the topic. It compares the replicas, network traffic and disk
+// space of each broker with their limits.
+
 const (
 	// DefaultMaxReplicas is the rule of thumb for replicas per broker in Confluent's
 	// "Apache Kafka Supports 200K Partitions Per Cluster" (2018).
 	DefaultMaxReplicas = 4000
 
-	maxInRequest   = 10_000        // partitions that a controller creates per request
-	segmentBytes   = 1 << 30       // default of segment.bytes
-	segmentSeconds = 7 * 24 * 3600 // default of segment.ms, in seconds
+	// maxInRequest is how many partitions a controller creates per request.
+	maxInRequest = 10_000
+	// segmentBytes is Kafka's default of segment.bytes.
+	segmentBytes = 1 << 30
+	// segmentSeconds is Kafka's default of segment.ms, in seconds.
+	segmentSeconds = 7 * 24 * 3600
 )
 
-// brokerLimit is a limit of each broker.
+// brokerLimit is a limit that applies to each broker, such as its free disk space.
 type brokerLimit struct {
-	code      string
-	unit      Unit
-	unchecked string // why no broker is checked, or ""
-	missing   string // why a broker without a known limit is not checked
+	code string
+	unit Unit
+	// unchecked is the reason why the limit cannot be checked at all, or "".
+	unchecked string
+	// missing is the reason to give if measure returns nil for some broker.
+	missing string
 	// measure returns what a broker would carry with its share, or nil if its limit is unknown.
 	measure func(b *Broker, s share) *Measure
 }
@@ -45,7 +53,8 @@ func brokerLimits(in *Input, r *Report) []brokerLimit {
 // workload turns a broker's share of the topic into load.
 type workload struct {
 	*Input
-	rate float64 // bytes per second that producers write to one partition
+	// rate is how many bytes per second producers write to one partition.
+	rate float64
 }
 
 func (w workload) replicas(b *Broker, s share) *Measure {
@@ -66,17 +75,17 @@ func (w workload) usableBandwidth() int64 {
 	return int64(float64(w.Network) / 100 * float64(100-w.NetworkHeadroom))
 }
 
-// disk measures the log dir with the least free space. It gets as many replicas as the others,
-// since Kafka puts a new replica into the log dir with the fewest partitions.
+// disk measures the log dir with the least free space. It assumes that all log dirs get the same number of
+// replicas, since Kafka puts a new replica into the log dir with the fewest partitions.
 func (w workload) disk(b *Broker, s share) *Measure {
 	free, dirs, known := smallestLogDir(b.LogDirs)
 	if !known {
 		return nil
 	}
-	// Kafka deletes whole segments, so up to one more than the retention stays.
+	// Kafka deletes only whole segments, so a replica can hold up to one segment beyond its retention.
 	replicaSize := w.rate*float64(w.Retention) + min(segmentBytes, w.rate*segmentSeconds)
 	needed := state.DiskNeeded(replicaSize*float64(ceilDiv(s.replicas, dirs)), w.DiskHeadroom)
-	return &Measure{Value: roundUp(needed), Limit: free + b.Held/dirs}
+	return &Measure{Value: roundUp(needed), Limit: free + b.TopicBytes/dirs}
 }
 
 // smallestLogDir returns the free space of the fullest log dir that accepts replicas, and
@@ -100,10 +109,10 @@ func smallestLogDir(list []state.LogDir) (free, dirs int64, known bool) {
 // ratePerPartition is what producers write to one partition, in bytes per second.
 func (r *Report) ratePerPartition() float64 { return float64(r.Demand) / float64(r.Partitions) }
 
-// roundUp rounds up, except for the error of binary fractions.
+// roundUp rounds up to a whole number. It ignores a tiny excess that comes from floating-point arithmetic.
 func roundUp(f float64) int64 { return int64(math.Ceil(min(f, math.MaxInt64/2) - 1e-6)) }
 
-// checks compares the report with all limits.
+// checks compares the topic in the report with all limits, and returns a Check for each.
 func checks(in *Input, r *Report) []Check {
 	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}}}
 	for _, l := range brokerLimits(in, r) {
@@ -112,7 +121,7 @@ func checks(in *Input, r *Report) []Check {
 	added := &Measure{Value: int64(r.Partitions - r.Existing), Limit: maxInRequest}
 	out = append(out, Check{Code: "request", Unit: Partitions, Alive: added})
 	if in.Consumers > 0 {
-		most := ceilDiv(int64(r.Partitions), int64(in.Consumers)) // partitions of one member
+		most := ceilDiv(int64(r.Partitions), int64(in.Consumers)) // The busiest member reads this many partitions.
 		busiest := &Measure{Value: roundUp(r.ratePerPartition() * float64(most)), Limit: in.ConsumerRate}
 		out = append(out, Check{Code: "consumers", Unit: BytesPerSecond, Alive: busiest})
 	}
@@ -129,8 +138,8 @@ func checks(in *Input, r *Report) []Check {
 	return out
 }
 
-// check compares all brokers with a limit: with all alive, and with the one dead
-// whose replicas hurt the others most.
+// check compares the brokers with a limit twice: with all of them alive, and after the failure of the broker
+// that burdens the others most.
 func (l *brokerLimit) check(in *Input, r *Report) Check {
 	c := Check{Code: l.code, Unit: l.unit, Unchecked: l.unchecked}
 	if l.unchecked != "" {
@@ -152,12 +161,12 @@ func (l *brokerLimit) check(in *Input, r *Report) Check {
 	return c
 }
 
-// worst returns the measure of the broker that is nearest to its limit, or furthest
-// above it; nil if no broker can be measured.
+// worst returns the measure of the broker that is nearest to its limit, or furthest above it. It returns nil
+// if no broker can be measured.
 func (l *brokerLimit) worst(in *Input, r *Report, brokers []Broker) *Measure {
 	rf := min(in.RF, len(brokers))
 	shares, ok := spread(brokers, evenDomains(brokers, rf), r.Partitions, rf)
-	if !in.Spread || !ok { // after a failure, a rack can have too few brokers
+	if !in.Spread || !ok { // After a failure, a rack can have too few brokers for an even spread.
 		shares, ok = spread(brokers, oneDomain(brokers, rf), r.Partitions, rf)
 	}
 	if !ok || in.RF > len(in.Brokers) {
@@ -184,8 +193,8 @@ func (m *Measure) isTighterThan(other *Measure) bool {
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 
-// afterFailure returns the brokers that are left if one is dead. They share its replicas of
-// other topics.
+// afterFailure returns the brokers that are left if the one at index dead fails. Its replicas of other topics
+// are divided among them.
 func afterFailure(brokers []Broker, dead int) []Broker {
 	left := slices.Delete(slices.Clone(brokers), dead, dead+1)
 	for i := range left {

@@ -1,18 +1,20 @@
 package sizing
 
-// countPartitions sets the number of partitions. It is the highest of what
-// producers, consumers and members need and what exists, rounded up to a multiple.
-// The rule max(t/p, t/c) is from Confluent's "How to choose the number of
-// topics/partitions in a Kafka cluster".
+// countPartitions sets r.Partitions and the fields that explain it. The number is the highest of what
+// producers need, what consumers need, the number of members and the existing partitions. It is then rounded
+// up so that leaders can be spread evenly.
+//
+// The rule for producers and consumers is from Confluent's "How to choose the number of topics/partitions in a
+// Kafka cluster".
 func (r *Report) countPartitions(in *Input) {
 	r.Needs = []Need{{Code: "producers", Rate: in.ProducerRate, Partitions: int(ceilDiv(r.Demand, in.ProducerRate))}}
 	if in.Groups > 0 {
 		r.Needs = append(r.Needs, Need{Code: "consumers", Rate: in.ConsumerRate, Partitions: int(ceilDiv(r.Demand, in.ConsumerRate))})
 	}
-	if in.Consumers > 0 { // one member reads a partition
+	if in.Consumers > 0 { // A member without a partition would be idle.
 		r.Needs = append(r.Needs, Need{Code: "members", Partitions: in.Consumers})
 	}
-	if in.Existing > 0 { // Kafka cannot remove partitions
+	if in.Existing > 0 { // Kafka cannot remove partitions.
 		r.Needs = append(r.Needs, Need{Code: "existing", Partitions: in.Existing})
 	}
 	for _, n := range r.Needs {
@@ -22,10 +24,10 @@ func (r *Report) countPartitions(in *Input) {
 	r.Partitions = int(ceilDiv(int64(r.Needed), int64(r.Multiple))) * r.Multiple
 }
 
-// multiple returns the number of which partitions are a multiple. With one per
-// broker, or per unit of weight, all brokers lead their share. If there are fewer
-// partitions than that, at least all racks do.
-func multiple(in *Input, r *Report) (int, Of) {
+// multiple returns the number that the partitions are rounded up to a multiple of, and why. A multiple of the
+// brokers, or of their total weight, lets every broker lead exactly its share. If the topic needs fewer
+// partitions than that, a multiple of the racks at least gives every rack the same number of leaders.
+func multiple(in *Input, r *Report) (int, MultipleOf) {
 	units := weightUnits(in.Brokers)
 	switch {
 	case in.Multiple > 0:
@@ -40,8 +42,8 @@ func multiple(in *Input, r *Report) (int, Of) {
 	return 1, OfNothing
 }
 
-// weightUnits returns the sum of the brokers' weights in lowest terms: their
-// number if all have the same weight.
+// weightUnits returns the sum of the brokers' weights, divided by their greatest common divisor. If all
+// brokers have the same weight, that is the number of brokers.
 func weightUnits(brokers []Broker) int {
 	sum := int64(0)
 	divisor := int64(0)
@@ -62,8 +64,8 @@ func gcd(a, b int64) int64 {
 // ceilDiv returns a/b rounded up, for a >= 0 and b > 0.
 func ceilDiv(a, b int64) int64 { return a/b + min(a%b, 1) }
 
-// consumersNeeded returns how many members a group needs, so that none gets more
-// than it can read.
+// consumersNeeded returns how many members a group needs so that no member gets more traffic than it can read.
+// demand is the topic's throughput and rate is what one member reads, both in bytes per second.
 func consumersNeeded(partitions int, demand, rate int64) int {
 	perMember := int64(float64(rate) * float64(partitions) / float64(demand))
 	return int(ceilDiv(int64(partitions), min(max(perMember, 1), int64(partitions))))

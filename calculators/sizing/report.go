@@ -8,106 +8,138 @@ import (
 	"ballast/state"
 )
 
-// The format and version of the document.
+// Format and Version identify the JSON document.
 const (
 	Format  = "ballast-size"
 	Version = 1
 )
 
-// Broker can hold replicas of the topic.
+// Broker is a broker that can hold replicas of the topic.
 type Broker struct {
-	ID       state.BrokerID
-	Rack     string // "" if it has none
-	Site     string // "" if it has none
-	Weight   int    // relative to other brokers
-	Replicas int    // the replicas of other topics
-	Held     int64  // bytes of this topic
-	LogDirs  []state.LogDir
+	ID state.BrokerID
+	// Rack and Site are "" if the broker has none.
+	Rack string
+	Site string
+	// Weight is the broker's share of the load, relative to other brokers.
+	Weight int
+	// Replicas counts the broker's replicas of other topics.
+	Replicas int
+	// TopicBytes is how much of this topic the broker already stores.
+	TopicBytes int64
+	LogDirs    []state.LogDir
 }
 
-// Input is what the topic needs and which brokers there are. Rates are in bytes per
-// second.
+// Input describes the load of a topic, and the brokers that can carry it. Rates are in bytes per second.
 type Input struct {
-	Tool         string
-	Topic        string
-	Throughput   int64   // bytes per second that producers write
-	Growth       float64 // factor by which the throughput will grow, at least 1
-	ProducerRate int64   // bytes per second that one partition accepts
-	ConsumerRate int64   // bytes per second that one consumer reads from a partition
-	Groups       int     // consumer groups that read everything
-	Consumers    int     // members of the largest group; 0 if unknown
-	RF           int
-	Retention    int64 // seconds
-	Existing     int   // present partitions
-	Multiple     int   // round up to a multiple of this; 0: of brokers or racks
+	Tool  string
+	Topic string
+	// Throughput is the rate at which producers write to the whole topic.
+	Throughput int64
+	// Growth is the factor by which the throughput will grow. It is at least 1.
+	Growth float64
+	// ProducerRate is the rate that one partition accepts.
+	ProducerRate int64
+	// ConsumerRate is the rate at which one consumer reads.
+	ConsumerRate int64
+	// Groups counts the consumer groups that read the whole topic.
+	Groups int
+	// Consumers counts the members of the largest group. It is 0 if unknown.
+	Consumers int
+	RF        int
+	// Retention is in seconds.
+	Retention int64
+	// Existing is the present number of partitions.
+	Existing int
+	// Multiple is the number that the partitions are rounded up to a multiple of. With 0, Make chooses it from
+	// the brokers or racks.
+	Multiple int
 
 	Brokers []Broker
-	Spread  bool // replicas are spread evenly over sites and racks
+	// Spread means that replicas are spread evenly over sites and racks.
+	Spread bool
 
-	MaxReplicas     int     // limit per broker
-	Network         int64   // bandwidth of a broker in each direction; 0 if unknown
-	NetworkHeadroom int     // percent of it that must stay free
-	DiskHeadroom    float64 // free space needed, as a multiple of what arrives
+	// MaxReplicas is the most replicas that one broker should have.
+	MaxReplicas int
+	// Network is the bandwidth of a broker in each direction. It is 0 if unknown.
+	Network int64
+	// NetworkHeadroom is the percentage of the bandwidth that must stay free.
+	NetworkHeadroom int
+	// DiskHeadroom is the free space that a disk needs, as a multiple of the topic's data on it.
+	DiskHeadroom float64
 }
 
-// Report is the document: the number of partitions, why, and the limits. Lists
-// are never null.
+// Report is the result of `ballast size`. It has the number of partitions, the reasons for it, and the checks
+// against the brokers' limits. Its lists are never null in JSON.
 type Report struct {
-	Format     string  `json:"format"`  // "ballast-size"
-	Version    int     `json:"version"` // 1
-	Tool       string  `json:"tool"`
-	Topic      string  `json:"topic"`
-	Demand     int64   `json:"throughput_bytes_per_second"` // growth included
-	Growth     float64 `json:"growth"`
-	RF         int     `json:"replication_factor"`
-	Brokers    int     `json:"brokers"` // the number of brokers that can have the topic
-	Racks      int     `json:"racks"`
-	Needs      []Need  `json:"needs"`
-	Needed     int     `json:"partitions_needed"`
-	Multiple   int     `json:"multiple"`
-	MultipleOf Of      `json:"multiple_of"`
-	Existing   int     `json:"partitions_before"`
-	Partitions int     `json:"partitions"`
-	Consumers  int     `json:"consumers_needed"` // members that a group needs to keep up
-	Checks     []Check `json:"checks"`
-	Broken     int     `json:"broken"` // number of checks with verdict broken
-	HCL        string  `json:"hcl"`    // the topic's block
+	Format  string `json:"format"`
+	Version int    `json:"version"`
+	Tool    string `json:"tool"`
+	Topic   string `json:"topic"`
+	// Demand is the throughput after its growth.
+	Demand int64   `json:"throughput_bytes_per_second"`
+	Growth float64 `json:"growth"`
+	RF     int     `json:"replication_factor"`
+	// Brokers counts the brokers that can hold the topic.
+	Brokers int    `json:"brokers"`
+	Racks   int    `json:"racks"`
+	Needs   []Need `json:"needs"`
+	// Needed is the highest of the Needs. Partitions is Needed, rounded up to a multiple of Multiple.
+	Needed     int        `json:"partitions_needed"`
+	Multiple   int        `json:"multiple"`
+	MultipleOf MultipleOf `json:"multiple_of"`
+	Existing   int        `json:"partitions_before"`
+	Partitions int        `json:"partitions"`
+	// Consumers is how many members a group needs to keep up.
+	Consumers int     `json:"consumers_needed"`
+	Checks    []Check `json:"checks"`
+	// Broken counts the checks with the verdict Broken.
+	Broken int `json:"broken"`
+	// HCL is a topic block that declares the result.
+	HCL string `json:"hcl"`
 }
 
 // Need is a reason for a number of partitions.
 type Need struct {
-	Code       string `json:"code"`           // producers, consumers, members, existing
-	Rate       int64  `json:"rate,omitempty"` // bytes per second of one partition
-	Partitions int    `json:"partitions"`
+	// Code is "producers", "consumers", "members" or "existing".
+	Code string `json:"code"`
+	// Rate is the bytes per second that one partition carries. It is set for producers and consumers.
+	Rate       int64 `json:"rate,omitempty"`
+	Partitions int   `json:"partitions"`
 }
 
-// Of says what the number of partitions is a multiple of.
-type Of string
+// MultipleOf says what the number of partitions is a multiple of.
+type MultipleOf string
 
-// The kinds of multiples.
 const (
-	OfBrokers Of = "brokers" // each leads the same number
-	OfWeights Of = "weights" // each leads according to its weight
-	OfRacks   Of = "racks"   // fewer partitions than brokers: each rack leads the same number
-	OfGiven   Of = "given"
-	OfNothing Of = "nothing"
+	// OfBrokers lets each broker lead the same number of partitions.
+	OfBrokers MultipleOf = "brokers"
+	// OfWeights lets each broker lead partitions in proportion to its weight.
+	OfWeights MultipleOf = "weights"
+	// OfRacks lets each rack lead the same number. It is used if there are too few partitions for the brokers.
+	OfRacks MultipleOf = "racks"
+	// OfGiven means that Input.Multiple was used.
+	OfGiven MultipleOf = "given"
+	// OfNothing means that the number was not rounded.
+	OfNothing MultipleOf = "nothing"
 )
 
-// Check compares a figure with its limit: with all brokers alive, and with one dead
-// whose replicas moved to the others.
+// Check compares a figure with its limit. Alive has the result with all brokers alive. Dead has the result
+// after one broker has failed and its replicas have moved to the others.
 type Check struct {
-	Code      string   `json:"code"` // see checks.go
-	Unit      Unit     `json:"unit"`
-	Verdict   Verdict  `json:"verdict"`
-	Alive     *Measure `json:"all_alive,omitempty"`
-	Dead      *Measure `json:"one_dead,omitempty"`
-	Unchecked string   `json:"unchecked,omitempty"` // why
+	// Code names the limit, such as "disk". checks.go has all codes.
+	Code    string   `json:"code"`
+	Unit    Unit     `json:"unit"`
+	Verdict Verdict  `json:"verdict"`
+	Alive   *Measure `json:"all_alive,omitempty"`
+	Dead    *Measure `json:"one_dead,omitempty"`
+	// Unchecked says why the check is missing or incomplete, or is "".
+	Unchecked string `json:"unchecked,omitempty"`
 }
 
 // Unit is what a check counts.
 type Unit string
 
-// The units.
+// These are the units of checks.
 const (
 	Replicas       Unit = "replicas"
 	Partitions     Unit = "partitions"
@@ -119,26 +151,30 @@ const (
 // Verdict is what a check found.
 type Verdict string
 
-// The verdicts.
+// These are the verdicts of checks.
 const (
-	OK        Verdict = "ok"
-	Broken    Verdict = "broken"
-	Unchecked Verdict = "unchecked" // the limit or the figure is unknown
+	OK Verdict = "ok"
+	// Broken means that the limit is exceeded.
+	Broken Verdict = "broken"
+	// Unchecked means that the limit or the figure is unknown.
+	Unchecked Verdict = "unchecked"
 )
 
-// Measure is the figure of the worst broker, and its limit.
+// Measure is a figure with its limit. For a limit of brokers, it is the figure of the broker that is worst
+// off.
 type Measure struct {
 	Value  int64           `json:"value"`
 	Limit  int64           `json:"limit"`
 	Broker *state.BrokerID `json:"broker,omitempty"`
-	Failed *state.BrokerID `json:"failed,omitempty"` // the dead broker
+	// Failed is the broker that is assumed to be dead. It is set only in Check.Dead.
+	Failed *state.BrokerID `json:"failed,omitempty"`
 }
 
-// Limits of an Input. Higher values are mistakes.
+// These are the highest values that an Input can have. Anything higher is a mistake.
 const (
 	MaxPartitions        = 1_000_000
 	MaxGrowth            = 1000
-	MaxHeadroom          = 99 // percent
+	MaxHeadroom          = 99 // It is a percentage.
 	MaxReplicationFactor = math.MaxInt16
 )
 

@@ -8,18 +8,25 @@ import (
 	"ballast/planner/placement"
 )
 
-// share is what a broker gets of the topic, at most.
+// This file estimates how many replicas and leaders of the topic each broker gets from an even placement. It
+// calculates the numbers without placing single partitions.
+
+// share is the most that one broker gets of the topic.
 type share struct {
-	replicas  int64
-	leaders   int64
-	followers int // the followers of each partition that it leads
+	replicas int64
+	leaders  int64
+	// followers is how many followers each partition has that the broker leads.
+	followers int
 }
 
-// domain is the whole cluster, a site or a rack.
+// domain is a failure domain: the whole cluster, a site or a rack.
 type domain struct {
-	bound   placement.Bound // how many replicas of a partition it holds
-	parts   []domain        // the sites of the cluster, or the racks of a site
-	brokers []int           // the indexes of its brokers, if it has no parts
+	// bound limits how many replicas of one partition the domain holds.
+	bound placement.Bound
+	// parts has the sites of the cluster, or the racks of a site.
+	parts []domain
+	// brokers has the indexes of the domain's brokers. It is set only if the domain has no parts.
+	brokers []int
 }
 
 // oneDomain returns a cluster in which racks do not matter.
@@ -59,11 +66,12 @@ func countRacks(brokers []Broker) int {
 	return len(racks)
 }
 
-// spread places partitions evenly: at most one replica of a partition per broker, and within the
-// bounds of each domain. It returns false if that is impossible.
+// spread returns the share of each broker in an even placement. A broker gets at most one replica of a
+// partition, and each domain stays within its bound. It returns false if that is impossible.
 //
-// The method is water-filling: it finds the lowest level, in replicas per unit of weight, at
-// which all replicas fit. A domain that reaches its maximum before that stays at a lower level.
+// The method is water-filling. A level is a number of replicas per unit of weight, and every broker is filled
+// up to it. spread finds the lowest level at which all replicas fit. A domain that reaches its maximum earlier
+// stays at a lower level.
 func spread(brokers []Broker, cluster domain, partitions, rf int) ([]share, bool) {
 	p := int64(partitions)
 	if _, fits := cluster.capacity(brokers, p*levelScale, p); !fits || len(brokers) == 0 {
@@ -104,7 +112,8 @@ func weight(b Broker) int64 { return int64(max(1, b.Weight)) }
 // weight can be far larger than the number of partitions.
 const levelScale = 1 << 16
 
-// replicasAt returns a broker's replicas at a level. It rounds to the nearest number (Sainte-Laguë).
+// replicasAt returns how many replicas a broker holds at a level. It rounds to the nearest number, as the
+// Sainte-Laguë method of apportionment does.
 func replicasAt(b Broker, level, partitions int64) int64 {
 	return min((level*weight(b)+levelScale/2)/levelScale, partitions)
 }
@@ -124,8 +133,8 @@ func (d domain) capacity(brokers []Broker, level, partitions int64) (sum int64, 
 	return min(sum, int64(d.bound.Max)*partitions), fits && sum >= int64(d.bound.Min)*partitions
 }
 
-// lowestLevel returns the lowest level that is enough. If none is, it returns one at which each
-// broker holds all partitions.
+// lowestLevel returns the lowest level for which isEnough is true. If there is none, it returns a level at
+// which every broker holds all partitions.
 func lowestLevel(partitions int64, isEnough func(level int64) bool) int64 {
 	return int64(sort.Search(int(partitions*levelScale), func(level int) bool { return isEnough(int64(level)) }))
 }

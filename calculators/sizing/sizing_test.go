@@ -11,7 +11,7 @@ import (
 	"ballast/state"
 )
 
-// brokers returns n equal brokers, in racks a, b, c in turn; 0 racks: none.
+// brokers returns n equal brokers, which take the racks a, b, c in turn. With 0 racks, they have none.
 func brokers(n, racks int) (out []Broker) {
 	for i := range n {
 		b := Broker{ID: state.BrokerID(i + 1), Weight: 1}
@@ -23,8 +23,8 @@ func brokers(n, racks int) (out []Broker) {
 	return out
 }
 
-// exampleInput returns an input on 6 brokers in 3 racks: 60 MB/s, of which a partition takes
-// 10 and gives 5, kept for an hour.
+// exampleInput returns an input on 6 brokers in 3 racks: 60 MB/s, kept for an hour.
+// One partition accepts 10 MB/s, and one consumer reads 5 MB/s.
 func exampleInput(change func(*Input)) Input {
 	in := Input{Topic: "t", Throughput: 60e6, Growth: 1, ProducerRate: 10e6, ConsumerRate: 5e6, Groups: 1, RF: 3, Retention: 3600,
 		Brokers: brokers(6, 3), Spread: true, MaxReplicas: DefaultMaxReplicas, NetworkHeadroom: 20, DiskHeadroom: 1.2}
@@ -131,7 +131,7 @@ func TestCountOnPaper(t *testing.T) {
 		what   string
 		change func(*Input)
 		want   int
-		of     Of
+		of     MultipleOf
 	}{
 		{"max(60/10, 60/5) = 12, two a broker", nil, 12, OfBrokers},
 		{"nobody consumes: 60/10", func(in *Input) { in.Groups = 0 }, 6, OfBrokers},
@@ -154,8 +154,8 @@ func TestCountOnPaper(t *testing.T) {
 	}
 }
 
-// 12 partitions of 5 MB/s, 3 replicas on 6 brokers: 6 replicas and 2 leaders
-// each. With one dead its rack has one broker, which then holds 12.
+// There are 12 partitions of 5 MB/s, with 3 replicas each. Each of the 6 brokers gets 6 replicas
+// and 2 leaders. If one fails, the other broker of its rack holds 12 replicas.
 func TestLimitsOnPaper(t *testing.T) {
 	r := mustMake(t, exampleInput(func(in *Input) { in.Network = 100e6 }))
 	for code, want := range map[string][2]int64{
@@ -179,8 +179,8 @@ func TestLimitsOnPaper(t *testing.T) {
 	}
 }
 
-// An hour of 5 MB/s is 18 GB, and the segment that goes last another 1 GiB: 6
-// replicas of it on two dirs are 3 x 19.07 GB, 1.2 times that 68.7 GB.
+// An hour of 5 MB/s is 18 GB. With one more segment of 1 GiB, a replica has 19.07 GB. Each of
+// two log dirs gets 3 of the 6 replicas, which need 68.7 GB with a headroom of 1.2.
 func TestDiskIsOfTheFullestLogDir(t *testing.T) {
 	dirs := func(free ...int64) (out []state.LogDir) {
 		for _, n := range free {

@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// ForTopic sizes a topic for the brokers that can hold it. The report's HCL declares the retention,
-// unless that is 0.
+// ForTopic is the entry point for `ballast size`. It adds the brokers that can hold the topic to the input,
+// and calls Make. The topic block in the report declares the retention, unless that is 0.
 func ForTopic(in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration) (*Report, error) {
 	addEligibleBrokers(&in, d, snap, t)
 	r, err := Make(in)
@@ -51,13 +51,14 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 	}
 }
 
-// tallyReplicas adds a partition's replicas to what brokers hold, of this topic or of others.
+// tallyReplicas adds a partition to the load of its brokers. A partition of the topic that is being sized, for
+// which own is true, adds its bytes. Any other partition adds a replica.
 func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, own bool) {
 	for _, id := range p.Target() {
 		switch b := byID[id]; {
 		case b == nil:
 		case own:
-			b.Held += p.Size.Bytes
+			b.TopicBytes += p.Size.Bytes
 		default:
 			b.Replicas++
 		}

@@ -11,10 +11,10 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Severity of a Diagnostic.
+// Severity says whether a Diagnostic is an error or a warning.
 type Severity string
 
-// The severities.
+// An error stops the work that it is about. A warning only informs.
 const (
 	SeverityError   Severity = "error"
 	SeverityWarning Severity = "warning"
@@ -23,7 +23,8 @@ const (
 // Source is a line of a configuration. It is zero for something that is not declared.
 type Source struct {
 	File string `json:"file"`
-	Line int    `json:"line"` // from 1
+	// Line counts from 1.
+	Line int `json:"line"`
 }
 
 // Place returns "FILE:LINE".
@@ -34,26 +35,33 @@ func (s Source) Range() hcl.Range {
 	return hcl.Range{Filename: s.File, Start: hcl.Pos{Line: s.Line}}
 }
 
-// Diagnostic is an error or a warning that a person can act on. Plans hold
-// them; Loaded.Print shows them with their source lines.
+// Diagnostic is an error or a warning that a person can act on. Configurations, plans and reports hold lists
+// of them. hclfile.Print shows them with their source lines.
 type Diagnostic struct {
 	Severity Severity `json:"severity"`
-	Code     string   `json:"code"`            // stable, for instance "partitions_lowered"
-	Summary  string   `json:"summary"`         // one line: what is wrong
-	Detail   string   `json:"detail"`          // why, and what to do
-	Topic    string   `json:"topic,omitempty"` // Kafka name
+	// Code is a stable name for the kind of problem, such as "partitions_lowered".
+	Code string `json:"code"`
+	// Summary says in one line what is wrong.
+	Summary string `json:"summary"`
+	// Detail says why, and what to do.
+	Detail string `json:"detail"`
+	// Topic is the name in Kafka of the topic that the diagnostic is about, or "".
+	Topic string `json:"topic,omitempty"`
 	// Address is what the diagnostic is about, such as "topic.orders" or "broker.4". It is "" for
 	// the whole configuration or cluster.
 	Address string `json:"address,omitempty"`
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
 
-	// Clusters is set if several clusters were checked, and the diagnostic is about only these.
+	// Clusters is set if several clusters were checked, and the diagnostic applies to only some. It has their
+	// labels.
 	Clusters []string `json:"-"`
 
-	At         hcl.Range        `json:"-"` // the part of the line to mark, if known
-	Expression hcl.Expression   `json:"-"` // its variables are shown with their values; can be nil
-	Ctx        *hcl.EvalContext `json:"-"` // the context in which Expression was evaluated
+	// At is the part of the line to mark, if that is known.
+	At hcl.Range `json:"-"`
+	// Expression is nil, or the expression that failed. Its variables are shown with their values in Ctx.
+	Expression hcl.Expression   `json:"-"`
+	Ctx        *hcl.EvalContext `json:"-"`
 }
 
 // HasErrors reports whether any of the diagnostics is an error.
@@ -84,7 +92,7 @@ func New(severity Severity, code, summary, detail string, at hcl.Range) Diagnost
 	}
 }
 
-// About sets the topic, by its Kafka name.
+// About returns a copy of the diagnostic with the Topic and Address of a topic. For "", the Address stays.
 func (d Diagnostic) About(topic string) Diagnostic {
 	d.Topic = topic
 	if topic != "" {
@@ -93,23 +101,24 @@ func (d Diagnostic) About(topic string) Diagnostic {
 	return d
 }
 
-// Evaluating sets the expression that failed, so that Print can show the
-// values of its variables.
+// Evaluating returns a copy of the diagnostic with the expression that failed, so that hclfile.Print can show
+// the values of its variables.
 func (d Diagnostic) Evaluating(e hcl.Expression, ctx *hcl.EvalContext) Diagnostic {
 	d.Expression = e
 	d.Ctx = ctx
 	return d
 }
 
-// IsGeneralError reports whether d is an error without an address. In the top folder it stops
-// every plan, and in a team's folder that team.
+// IsGeneralError reports whether d is an error without an address. Such an error in the top folder stops every
+// plan. In a team's folder, it stops all changes of that team.
 func IsGeneralError(d Diagnostic) bool { return d.Severity == SeverityError && d.Address == "" }
 
-// Set collects diagnostics, each once.
+// Set collects diagnostics and drops duplicates. The zero value is an empty set.
 type Set struct {
-	All             []Diagnostic
-	seen            map[string]bool
-	HasGeneralError bool // see IsGeneralError
+	All  []Diagnostic
+	seen map[string]bool
+	// HasGeneralError means that IsGeneralError is true for one of the diagnostics.
+	HasGeneralError bool
 }
 
 // Key returns a text that two diagnostics share if they say the same about the same place.

@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"unicode"
+
+	"ballast/internal/phrase"
 )
 
 // Failure is a Diagnostic that ends a command, in the form of an error.
@@ -16,12 +17,12 @@ func (e *Failure) Error() string { return strings.TrimSpace(e.Summary + "\n\n" +
 // ErrShown ends a command whose errors are already printed.
 var ErrShown = errors.New("the errors are shown above")
 
-// Fail returns a Failure. The detail is a format for the arguments, and ends with what to do.
+// Fail returns a Failure. detail is a format string for args, and should end with what to do.
 func Fail(summary, detail string, args ...any) error {
 	return FailAt(Source{}, "", summary, detail, args...)
 }
 
-// FailAt is Fail with a line of the configuration, which can be zero, and a code for JSON documents.
+// FailAt is like Fail, but adds a line of the configuration and a code for JSON documents. Both can be empty.
 func FailAt(at Source, code, summary, detail string, args ...any) error {
 	return &Failure{Diagnostic{
 		Severity: SeverityError,
@@ -33,10 +34,11 @@ func FailAt(at Source, code, summary, detail string, args ...any) error {
 	}}
 }
 
-// Interrupted is the error of a command that a signal ended before it wrote anything.
+// Interrupted returns the error for a command that was stopped by a signal before it wrote anything.
 func Interrupted() error { return Fail("Interrupted", "Nothing was written.") }
 
-// WithCode returns err as a Failure with a code, unless it has one. It returns nil for nil.
+// WithCode returns err as a Failure. It sets the code, unless err already has one. It returns nil if err is
+// nil.
 func WithCode(code string, err error) error {
 	if err == nil {
 		return nil
@@ -44,7 +46,8 @@ func WithCode(code string, err error) error {
 	return &Failure{FromError(err, code)}
 }
 
-// FromError returns an error as a diagnostic. The code is for errors that have none.
+// FromError converts an error to a diagnostic. The first line of a plain error becomes the summary, and the
+// rest becomes the detail. code is used if the error has no code of its own.
 func FromError(err error, code string) Diagnostic {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		d := f.Diagnostic
@@ -52,7 +55,5 @@ func FromError(err error, code string) Diagnostic {
 		return d
 	}
 	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	letters := []rune(summary)
-	letters[0] = unicode.ToUpper(letters[0])
-	return Diagnostic{Severity: SeverityError, Code: code, Summary: string(letters), Detail: strings.Trim(detail, "\n")}
+	return Diagnostic{Severity: SeverityError, Code: code, Summary: phrase.Capitalize(summary), Detail: strings.Trim(detail, "\n")}
 }

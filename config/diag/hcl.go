@@ -7,7 +7,7 @@ import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// HCLCodes are the codes of hcl's own errors, by their summaries.
+// HCLCodes maps the summaries of the hcl library's errors to ballast's codes.
 var HCLCodes = map[string]string{
 	"Unsupported argument":          "unknown_attribute",
 	"Unsupported block type":        "unknown_block",
@@ -22,7 +22,8 @@ var HCLCodes = map[string]string{
 	"Variables not allowed":         "unknown_variable",
 }
 
-// FromHCL converts diagnostics of hcl. Those that are not in HCLCodes get the default code.
+// FromHCL converts diagnostics of the hcl library. A diagnostic whose summary is not in HCLCodes gets
+// defaultCode.
 func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	var out []Diagnostic
 	for _, d := range diags {
@@ -38,7 +39,8 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 			at = *d.Context
 		}
 		n := New(severity, code, d.Summary, withoutStackTrace(d.Detail), at)
-		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") { // the manual calls them attributes
+		// The hcl library says "argument", but ballast's manual says "attribute".
+		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") {
 			n.Summary = strings.ReplaceAll(n.Summary, "argument", "attribute")
 			n.Detail = strings.ReplaceAll(n.Detail, "argument", "attribute")
 		}
@@ -50,8 +52,9 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	return out
 }
 
-// withoutStackTrace shortens the error of a function that panics, as log does for a negative
-// number. It searches the text, because try keeps nothing else of its arguments' errors.
+// withoutStackTrace shortens the error of a language function that panicked, as log does for a negative
+// number. It has to search the message, because the function try keeps only the text of the errors in its
+// arguments.
 func withoutStackTrace(detail string) string {
 	if call, _, panicked := strings.Cut(detail, "panic in function implementation"); panicked {
 		return call + "an argument is out of range."

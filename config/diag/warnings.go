@@ -10,7 +10,7 @@ var lossCodes = []string{
 	"unclean_election_of_offline",
 }
 
-// clientCodes are the warnings about clients that a change stops, or that lose records by it.
+// clientCodes are the warnings about clients that would stop working or lose records because of a change.
 var clientCodes = []string{
 	"batches_uncompressed", "deleted_topic_in_use", "keyless_records_refused", "max_message_bytes_lowered", "revoked_access_in_use",
 	"special_topic", "streams_input_grows", "timestamps_change", "timestamps_refused", "unread_records_deleted", "writes_refused",
@@ -18,14 +18,14 @@ var clientCodes = []string{
 
 // alwaysShown are the other warnings that a configuration cannot turn off.
 var alwaysShown = []string{
-	// Records are lost.
+	// These report lost records.
 	"partitions_lost", "unread_records_deleted",
-	// A fact could not be read.
+	// These report a fact that could not be read.
 	"acls_unknown", "balance_unknown", "config_unreadable", "cordon_unknown", "disk_unchecked", "journal_unreadable",
 	"moves_unknown", "rack_unknown", "sizes_unknown", "unread", "values_unknown",
-	// They are the health of the cluster, which decides exit codes.
+	// These report the health of the cluster, which decides exit codes.
 	"at_min_isr", "broker_down", "leader_not_preferred", "log_dir_failed", "offline", "under_min_isr", "under_replicated",
-	// The plan does less than the files declare, or cannot be applied.
+	// These report that the plan does less than the files declare, or that it cannot be applied.
 	"awaits_sync", "drain_incomplete", "partial_plan", "rack_without_site", "what_if",
 }
 
@@ -59,7 +59,8 @@ func WarningCodes() []string {
 // IsLoss reports whether a warning says which records a change deletes.
 func IsLoss(code string) bool { return slices.Contains(lossCodes, code) }
 
-// AffectsClients reports whether a warning names clients that a change stops, or that lose records by it.
+// AffectsClients reports whether a warning names clients that would stop working or lose records because of a
+// change.
 func AffectsClients(code string) bool { return slices.Contains(clientCodes, code) }
 
 // CanIgnore reports whether a configuration can turn a warning off.

@@ -5,14 +5,17 @@ import (
 	"sync"
 )
 
-// Kind is the place in which a word from another tool shows up.
+// Kind says where a user typed a word that comes from another tool.
 type Kind int
 
-// The kinds of habits.
 const (
-	Name  Kind = iota // a block's or an attribute's name
-	Value             // a duration or a size
-	Flag              // without its dashes
+	// Name is the name of a block or an attribute.
+	Name Kind = iota
+	// Value is a duration or a size in a config.
+	Value
+	// Flag is the name of a flag, without its dashes.
+	Flag
+	// Command is the name of a command.
 	Command
 )
 

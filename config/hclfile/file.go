@@ -14,18 +14,21 @@ import (
 	"ballast/internal/phrase"
 )
 
-// File is a file of the configuration, or one with variables.
+// File is a parsed HCL file: a part of the configuration, or a -var-file.
 type File struct {
-	Name  string
-	Src   []byte
-	lines []int           // the byte offset of each line
-	Body  *hclsyntax.Body // nil if there are syntax errors, and after DropBody
+	Name string
+	Src  []byte
+	// lines has the byte offset at which each line starts.
+	lines []int
+	// Body is nil if the file has syntax errors, and after DropBody.
+	Body  *hclsyntax.Body
 	Diags []diag.Diagnostic
 
 	isDropped bool
 }
 
-// Parse parses a text.
+// Parse parses the text of a file. Errors are in the result's Diags, without details that could reveal a
+// secret.
 func Parse(name string, src []byte) *File {
 	f := &File{Name: name, Src: src, lines: []int{0}}
 	for i, c := range src {
@@ -60,7 +63,7 @@ func Start(name string) hcl.Range {
 	return hcl.Range{Filename: name, Start: hcl.InitialPos, End: hcl.InitialPos}
 }
 
-// line returns a line of the source without its end.
+// line returns a line of the source without its line break. Lines count from 1.
 func (f *File) line(number int) []byte {
 	end := len(f.Src)
 	if number < len(f.lines) {
@@ -79,8 +82,9 @@ func (f *File) blockAt(line int) *hclsyntax.Block {
 	return blocks[i]
 }
 
-// context names the block around a line, for instance `, in topic "orders"`.
-func (f *File) context(line int) string {
+// describeBlockAt names the block around a line for a message, for instance `, in topic "orders"`. It returns
+// "" if there is no known block.
+func (f *File) describeBlockAt(line int) string {
 	if f == nil || f.Body == nil {
 		return ""
 	}

@@ -17,7 +17,8 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 		return nil, diags
 	}
 	out := normalizeLines(hclwrite.Format(normalizeLines(src)))
-	// Aligning a line can move the comment of the line above it.
+	// Aligning a line can move the comment of the line above it, so formatting is repeated until nothing
+	// changes.
 	for range 4 {
 		again := normalizeLines(hclwrite.Format(out))
 		if bytes.Equal(again, out) {
@@ -29,7 +30,7 @@ func Format(name string, src []byte) ([]byte, []diag.Diagnostic) {
 	return nil, []diag.Diagnostic{diag.ErrorAt("not_formattable", "Cannot format the file", detail, Start(name))}
 }
 
-// normalizeLines ends each line with \n, and the file with exactly one.
+// normalizeLines converts line breaks to \n, and removes empty lines at both ends of the file.
 func normalizeLines(src []byte) []byte {
 	src = bytes.Trim(bytes.ReplaceAll(src, []byte("\r\n"), []byte("\n")), "\n")
 	if len(src) == 0 {

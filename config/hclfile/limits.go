@@ -12,12 +12,15 @@ import (
 	"ballast/config/internal/budget"
 )
 
-// Limits of a file. hcl parses by recursion and writes numbers digit by digit:
-// without limits a small file could exhaust the stack or the memory.
+// The hcl library parses by recursion, and writes numbers digit by digit. Without these limits, a small file
+// could exhaust the stack or the memory.
 const (
+	// MaxFileBytes limits the size of a file.
 	MaxFileBytes = 4 << 20
-	maxDepth     = 1000 // limits nested brackets and operators
-	maxNameBytes = 1000 // limits an identifier, since hcl compares unknown ones with all names
+	// maxDepth limits how deeply brackets and operators are nested.
+	maxDepth = 1000
+	// maxNameBytes limits an identifier, because hcl compares an unknown one with every name that it knows.
+	maxNameBytes = 1000
 )
 
 // CheckLimits returns an error if a text is not safe to parse, or nil.
@@ -37,7 +40,7 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 		}
 	}
 	var n nesting
-	tokens, _ := hclsyntax.LexConfig(src, name, hcl.InitialPos) // the parser reports errors
+	tokens, _ := hclsyntax.LexConfig(src, name, hcl.InitialPos) // The parser reports syntax errors later.
 	for _, t := range tokens {
 		switch t.Type {
 		case hclsyntax.TokenNumberLit, hclsyntax.TokenQuotedLit, hclsyntax.TokenStringLit:
@@ -60,23 +63,25 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	return nil
 }
 
-// nesting counts how deep the parser has to go: one level for each open bracket
-// and for each operator since the last separator inside it.
+// nesting estimates from tokens how deeply the parser will recurse. Each open bracket is one level. So is each
+// operator since the last comma or line break inside that bracket.
 type nesting struct {
-	open  []bracket // around top
-	top   bracket   // the innermost one
+	// top is the innermost open bracket, and open has the brackets around it.
+	open  []bracket
+	top   bracket
 	depth int
 }
 
 type bracket struct {
-	operators       int
-	ignoresNewlines bool // as parentheses and lists do
+	operators int
+	// ignoresNewlines means that a line break does not end an expression, as within parentheses and lists.
+	ignoresNewlines bool
 }
 
 func (n *nesting) add(t hclsyntax.TokenType) {
 	switch t {
 	case hclsyntax.TokenOBrack, hclsyntax.TokenOParen, hclsyntax.TokenTemplateControl:
-		n.top.operators++ // an index or a call also nests the expression before it
+		n.top.operators++ // An index or a call also nests the expression before it.
 		n.depth++
 		n.push(bracket{ignoresNewlines: true})
 	case hclsyntax.TokenTemplateInterp:

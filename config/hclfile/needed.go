@@ -13,18 +13,23 @@ import (
 	"ballast/internal/phrase"
 )
 
-// CouldBeOneOf reports whether a word is one of some kinds of blocks, or a typo of one.
+// Some commands need only a few kinds of blocks, and must work even if other blocks have errors. This file
+// finds what such blocks depend on, and recovers them from a file with syntax errors.
+
+// CouldBeOneOf reports whether a word is one of the block types in kinds, or looks like a typo of one.
 func CouldBeOneOf(kinds []string, word string) bool {
 	return slices.Contains(kinds, word) || (schema.ByPath[word] == nil && phrase.Nearest(word, kinds) != "")
 }
 
-// NameSet has variables and locals such as "var.NAME". "var." stands for all variables.
+// NameSet is a set of variables and locals, as "var.NAME" and "local.NAME". The key "var." stands for all
+// variables, and "local." for all locals.
 type NameSet map[string]bool
 
-// Has reports whether the set has a name of the object "var" or "local".
+// Has reports whether the set includes a name. object is "var" or "local".
 func (s NameSet) Has(object, name string) bool { return s[object+"."+name] || s[object+"."] }
 
-// UsedNames returns the variables and locals that blocks of some kinds use, also through others.
+// UsedNames returns the variables and locals that the blocks of some kinds use, directly or through other
+// variables and locals.
 func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	used := NameSet{}
 	note := func(node hclsyntax.Node) hcl.Diagnostics {
@@ -35,6 +40,7 @@ func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 		}
 		return nil
 	}
+	// Repeat until a pass over all blocks finds no new name.
 	for known := -1; known < len(used); {
 		known = len(used)
 		for _, b := range blocks {
@@ -57,13 +63,14 @@ var (
 	blockLimit = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
 )
 
-// RecoverBlocks parses a file with syntax errors block by block, and leaves out the parts with
-// errors. It changes nothing if such a part could have a block of one of the kinds.
+// RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that are valid.
+// If an invalid part could contain a block of one of the kinds, it changes nothing, so that the errors are
+// still reported.
 func (f *File) RecoverBlocks(kinds []string) {
 	hasNeededBlock := func(text []byte) bool {
 		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), func(m [][]byte) bool { return CouldBeOneOf(kinds, string(m[1])) })
 	}
-	if f.Src == nil { // it cannot be read at all
+	if f.Src == nil { // The file could not be read at all.
 		return
 	}
 	body := &hclsyntax.Body{}
@@ -81,9 +88,10 @@ func (f *File) RecoverBlocks(kinds []string) {
 	f.Diags = nil
 }
 
-// blockLimits returns the offsets between the top-level blocks of a file, and its end.
+// blockLimits returns the byte offsets at which top-level blocks seem to begin or end, followed by the length
+// of the file. It ignores matches inside /* */ comments.
 func (f *File) blockLimits() (offsets []int) {
-	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // it has errors
+	tokens, _ := hclsyntax.LexConfig(f.Src, f.Name, hcl.InitialPos) // The file is known to have errors.
 	comments := slices.DeleteFunc(tokens, func(t hclsyntax.Token) bool { return !bytes.HasPrefix(t.Bytes, []byte("/*")) })
 	for _, m := range blockLimit.FindAllIndex(f.Src, -1) {
 		switch {

@@ -13,11 +13,12 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Dir is the directory of a configuration, on a disk or in a commit. Names are relative to it and
-// have slashes, and "." is the directory itself. No method follows a link at the end of a name.
-// fs.FS would refuse names that are not UTF-8, which git and most disks allow.
+// Dir is the directory of a configuration, on a disk or in a commit. Names are relative to it and have
+// slashes, and "." is the directory itself. List and Stat describe a symbolic link itself, and not its target.
+//
+// Dir is used instead of fs.FS because that refuses names that are not UTF-8, which git and most disks allow.
 type Dir interface {
-	// List returns the entries of a folder, sorted by name. They need no Size.
+	// List returns the entries of a folder, sorted by name. It does not have to set their Size.
 	List(folder string) ([]Entry, error)
 	// Stat describes a file, a link or a folder.
 	Stat(name string) (Entry, error)
@@ -29,9 +30,12 @@ type Dir interface {
 
 // Entry is a file, a link or a folder in a Dir.
 type Entry struct {
-	Name string      // without its folder
-	Type fs.FileMode // as fs.FileMode.Type returns it, or Submodule
-	Size int64       // in bytes
+	// Name does not include the folder.
+	Name string
+	// Type is a result of fs.FileMode.Type, or Submodule.
+	Type fs.FileMode
+	// Size is in bytes.
+	Size int64
 }
 
 // Submodule is the type of a folder whose files are in another repository.
@@ -66,9 +70,9 @@ func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(
 // ReadLink implements Dir.
 func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
 
-// ReadWithin reads a file within a folder of a configuration, such as "teams/a/", or within all of it
-// for "". Any other file is an error, because a configuration can come from a stranger. So is an absolute
-// path, with which a configuration could declare something else on each machine.
+// ReadWithin reads a file that must be within a folder of the configuration. folder is "teams/NAME/", or ""
+// for the whole directory. Any other file is an error, because a configuration can come from a stranger. An
+// absolute path is also an error, because the configuration could then differ from machine to machine.
 func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 	file, size, err := resolve(dir, folder, name)
 	if err != nil {
@@ -77,12 +81,14 @@ func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 	return readText(name, size, func() ([]byte, error) { return dir.ReadFile(file) })
 }
 
-// ReadConfiguration is ReadWithin for an *.hcl file. That of a team must stay within the team's folder.
+// ReadConfiguration reads an *.hcl file with ReadWithin. A team's file must not link to a file outside of the
+// team's folder.
 func ReadConfiguration(dir Dir, name string) ([]byte, error) {
 	return ReadWithin(dir, teamFolderOf(name), name)
 }
 
-// CheckFile returns an error if ReadConfiguration would refuse a name because of where it leads.
+// CheckFile returns the error that ReadConfiguration would return for the path itself, without reading the
+// file.
 func CheckFile(dir Dir, name string) error {
 	_, _, err := resolve(dir, teamFolderOf(name), name)
 	return err
@@ -100,8 +106,9 @@ func teamFolderOf(file string) string {
 // maxLinks is how many links one name can lead through. It is the limit of Linux.
 const maxLinks = 40
 
-// resolve follows the links in a name, and returns the regular file that it leads to with its size.
-// A link from a pull request could lead to any file of the machine, which messages would quote.
+// resolve follows the symbolic links in a name, and returns the regular file that it leads to with its size.
+// Every step must stay within folder. Otherwise a link in a pull request could lead to any file of the
+// machine, which error messages would then quote.
 func resolve(dir Dir, folder, name string) (file string, size int64, err error) {
 	file = path.Clean(filepath.ToSlash(name))
 	if !isVisibleWithin(folder, file) {
@@ -130,7 +137,8 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 	return "", 0, fmt.Errorf("%s leads through too many links. Replace it by a copy", phrase.Quote(name))
 }
 
-// firstLink returns the shortest part of a name that is a link. Without one, it returns the whole name.
+// firstLink returns the shortest leading part of a path that is a symbolic link, with its entry. If there is
+// no link, it returns the whole path.
 func firstLink(dir Dir, name string) (head string, entry Entry, err error) {
 	for part := range strings.SplitSeq(name, "/") {
 		head = path.Join(head, part)
@@ -150,15 +158,16 @@ func outsideError(folder, name string) error {
 		"or pass the content in a variable", phrase.Quote(name))
 }
 
-// isVisibleWithin reports whether a clean name is below a folder and not hidden: .git/config can
-// hold credentials. Names that begin with two dots are allowed, because Kubernetes mounts
-// files through them.
+// isVisibleWithin reports whether a cleaned path is inside a folder and has no hidden part. Hidden files are
+// refused because .git/config can hold credentials. A name that begins with two dots is allowed, because
+// Kubernetes mounts files through such names.
 func isVisibleWithin(folder, name string) bool {
 	isHidden := func(part string) bool { return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..") }
 	return filepath.IsLocal(name) && strings.HasPrefix(name, folder) && !slices.ContainsFunc(strings.Split(name, "/"), isHidden)
 }
 
-// Read reads any file of the machine, unless it is a pipe, a device or very large.
+// Read reads a file that the user has named, which can be anywhere on the machine. It refuses pipes, devices
+// and very large files.
 func Read(file string) ([]byte, error) {
 	info, err := os.Stat(file)
 	if err != nil {
@@ -175,7 +184,7 @@ const lfsPointer = "version https://git-lfs.github.com/spec/"
 
 // readText reads a file unless it is very large. It removes the byte order mark that some editors write.
 func readText(name string, size int64, read func() ([]byte, error)) ([]byte, error) {
-	if size > MaxFileBytes+16 { // with room for a byte order mark; CheckLimits is exact
+	if size > MaxFileBytes+16 { // The margin allows for a byte order mark. CheckLimits applies the exact limit.
 		return nil, fmt.Errorf("%s has %d bytes; the limit is %d", phrase.Quote(name), size, MaxFileBytes)
 	}
 	src, err := read()
@@ -189,8 +198,8 @@ func readText(name string, size int64, read func() ([]byte, error)) ([]byte, err
 	return []byte(text), nil
 }
 
-// List returns the names of a configuration's files, sorted. Hidden files
-// are left out: editors make them.
+// List returns the names of the *.hcl files in the top folder of a configuration, sorted. It leaves out hidden
+// files, which editors often create.
 func List(dir Dir) ([]string, error) {
 	entries, err := dir.List(".")
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {
@@ -225,10 +234,14 @@ const TeamsFolder = "teams/"
 // Subfolders lists the content of a configuration's subfolders. Paths are relative to its
 // directory, with slashes.
 type Subfolders struct {
-	Files      []string // *.hcl
-	Links      []string // symbolic links, also those at the top
-	Attributes []string // .gitattributes
-	Skipped    []string // submodules, and folders that cannot be read; each ends in a slash
+	// Files has the *.hcl files.
+	Files []string
+	// Links has the symbolic links, including those in the top folder.
+	Links []string
+	// Attributes has the .gitattributes files.
+	Attributes []string
+	// Skipped has the submodules and the folders that cannot be read. Each ends in a slash.
+	Skipped []string
 }
 
 // ListSubfolders walks the subfolders of a directory, except hidden ones. It follows no link.
@@ -244,7 +257,7 @@ func (s *Subfolders) add(dir Dir, folder string) {
 	}
 	for _, e := range entries {
 		switch name := path.Join(folder, e.Name); {
-		case strings.EqualFold(e.Name, ".gitattributes"): // some disks ignore the case
+		case strings.EqualFold(e.Name, ".gitattributes"): // Some file systems ignore case.
 			s.Attributes = append(s.Attributes, name)
 		case strings.HasPrefix(e.Name, "."):
 		case e.Type == fs.ModeSymlink:

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"strings"
 
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/mattn/go-runewidth"
 	"github.com/mitchellh/go-wordwrap"
 
@@ -18,10 +17,11 @@ import (
 // PrintOptions say how diagnostics are printed.
 type PrintOptions struct {
 	Color bool
-	Width int // columns; 0: lines are not wrapped
+	// Width is the number of columns at which lines are wrapped. With 0, they are not wrapped.
+	Width int
 }
 
-// Print writes diagnostics with the lines of some files, which it finds by Diagnostic.File.
+// Print writes diagnostics with the source lines that they point at. files is keyed by Diagnostic.File.
 func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o PrintOptions) error {
 	out := bufio.NewWriter(w)
 	parsed := maps.Clone(files)
@@ -39,14 +39,15 @@ func PrintDiagnostics(w io.Writer, diags []diag.Diagnostic, name string, src []b
 	return Print(w, diags, map[string]*File{name: Parse(name, src)}, o)
 }
 
-// printDiagnostic writes one diagnostic. hcl has a writer, too, but it scans
-// the whole file each time and marks nothing without colour.
+// printDiagnostic writes one diagnostic. f is nil if its file is unknown. The hcl library's own writer is not
+// used, because it scans the whole file each time and cannot mark a range without colour.
 func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	printHeadline(out, d, o)
 	switch {
 	case d.File != "" && d.Line > 0:
-		context := f.context(d.Line)
-		if d.Topic != "" && !strings.Contains(context, phrase.QuoteShort(d.Topic, 60)) { // for_each, or a setting of defaults
+		context := f.describeBlockAt(d.Line)
+		// The block's label is not the topic's name if the block has for_each or is a defaults block.
+		if d.Topic != "" && !strings.Contains(context, phrase.QuoteShort(d.Topic, 60)) {
 			context += ", for topic " + phrase.QuoteShort(d.Topic, 60)
 		}
 		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.Safe(d.File), d.Line, context)
@@ -67,7 +68,7 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 	fmt.Fprintln(out)
 }
 
-// The escape sequences of terminals.
+// These escape sequences style text in a terminal.
 const (
 	ansiRed       = "\x1b[31m"
 	ansiYellow    = "\x1b[33m"
@@ -130,8 +131,8 @@ func printSource(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) {
 	printValues(out, d, f)
 }
 
-// printValues writes the values of the variables in a failed expression: one
-// block can stand for many topics.
+// printValues writes the values of the variables in a failed expression. With for_each, one block declares
+// many topics, and the values show which of them failed.
 func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 	if d.Expression == nil {
 		return
@@ -139,11 +140,12 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 	written := map[string]bool{}
 	for _, t := range d.Expression.Variables() {
 		v, diags := t.TraverseAbs(d.Ctx)
-		isAll := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local") // one of them can be a password
+		// The objects var and local are never shown as a whole, because they can include a password.
+		isAll := len(t) == 1 && (t.RootName() == "var" || t.RootName() == "local")
 		if diags.HasErrors() || !v.IsWhollyKnown() || isAll {
 			continue
 		}
-		value := strings.Join(strings.Fields(string(hclwrite.TokensForValue(v).Bytes())), " ")
+		value := strings.Join(strings.Fields(ValueText(v)), " ")
 		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.Src), runewidth.Truncate(value, 60, "…"))
 		if !written[line] {
 			fmt.Fprintf(out, "         %s\n", phrase.Safe(line))

@@ -7,16 +7,16 @@ import (
 	"ballast/config/internal/schema"
 )
 
-// This file decides which source lines a message can quote: only those of a block that cannot
-// hold a secret, and none of a variable file.
+// This file decides which source lines a message can quote. A line must be inside a block that cannot hold a
+// secret. That also excludes every line of a -var-file, which has no blocks.
 
-// isPublicBlock reports whether a top-level block cannot hold passwords. One that the
-// language does not have can be a cluster block with a typo.
+// isPublicBlock reports whether a type of top-level block cannot hold passwords. An unknown type is not
+// public, because it could be a misspelled cluster block.
 func isPublicBlock(name string) bool {
 	return schema.ByPath[name] != nil && name != "cluster" && name != "variable" && name != "locals"
 }
 
-// setsPassword matches a password in a block that has no such attribute.
+// setsPassword matches a line that sets a password. Somebody can write one by mistake even in a public block.
 var setsPassword = regexp.MustCompile(`(?i)password"?\s*=[^=]`)
 
 // isPrintable reports whether the source line can be printed.
@@ -33,9 +33,9 @@ func (f *File) isPrintable(line int) bool {
 
 var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
 
-// looksPrintable is isPrintable for a file with syntax errors, whose blocks are
-// not known. It goes up to the line that begins the block, and refuses if it
-// meets a word that blocks without secrets do not have.
+// looksPrintable decides for isPrintable if the file has syntax errors, so that its blocks are unknown. It
+// scans upwards from the line until it finds the header of a public block. It returns false as soon as a line
+// begins with a word that no public block has.
 func (f *File) looksPrintable(line int) bool {
 	for ; line > 0; line-- {
 		m := firstWord.FindSubmatch(f.line(line))

@@ -6,18 +6,20 @@ import (
 	"github.com/hashicorp/hcl/v2"
 )
 
-// TopicIndex remembers which parts of files are the blocks of single topics. Versions of a file have most
-// of these in common, so a reader of a few topics in many versions parses the others only once. The zero
-// value is ready for use.
+// TopicIndex speeds up reading a few topics from many versions of a configuration. It remembers which topic
+// each piece of text declares. Versions of a file have most blocks in common, so the blocks of other topics
+// are parsed only once. The zero value is ready for use.
 type TopicIndex struct {
-	topics map[string]string // by the text of a part that parses: the topic that is all it declares, or ""
+	// topics maps each piece of text that parses to the one topic that it declares. The value is "" if the
+	// text declares anything else.
+	topics map[string]string
 }
 
 // blockStart matches the lines that can begin a top-level block in a formatted file.
 var blockStart = regexp.MustCompile(`\n[a-z_]+ ["{]`)
 
-// Filter returns the text of a file without the blocks of other topics than those to keep. It leaves blocks
-// with the attribute name, since only their evaluation shows what they declare.
+// Filter returns the text of a file without the topic blocks for which keep is false. It keeps every block
+// with the attribute name, because only evaluation shows which topic such a block declares.
 func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered []byte) {
 	for rest := src; len(rest) > 0; {
 		part := rest
@@ -25,7 +27,7 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 			part = rest[:next[0]+len("\n")]
 		}
 		topic, parses := x.topicOf(part)
-		if !parses { // the file has an error, or the part ends within a block, a comment or a heredoc
+		if !parses { // The file has an error, or the part ends inside a block, a comment or a heredoc.
 			return src
 		}
 		if topic == "" || keep(topic) {

@@ -13,34 +13,37 @@ import (
 	"ballast/state"
 )
 
-// This file writes allow and deny blocks.
+// This file writes the allow and deny blocks inside a principal block. They hold the ACLs that attributes such
+// as writes and reads cannot express.
 
-// withoutAttribute returns the ACLs that no attribute of a principal block can have.
+// withoutAttribute returns the ACLs that no attribute of a principal block can express.
 func withoutAttribute(acls []state.ACL) []state.ACL {
 	return slices.DeleteFunc(slices.Clone(acls), func(acl state.ACL) bool { return config.AttributeOf(acl) != "" })
 }
 
-// The lists of a rule. It has an ACL for each of their combinations.
+// These constants are the indexes of aclRule.lists.
 const (
 	hosts = iota
 	operations
 	resources
 )
 
-// rule is an allow or deny block.
-type rule struct {
+// aclRule is an allow or deny block. It declares one ACL for each combination of a host, an operation and a
+// resource from its lists.
+type aclRule struct {
 	deny    bool
 	pattern config.PatternType
 	lists   [3][]string
 }
 
-// writeRules adds few blocks that have exactly these ACLs.
+// writeRules adds allow and deny blocks that declare exactly these ACLs. It starts with one block per ACL, and
+// merges blocks as far as it can.
 func writeRules(body *hclwrite.Body, acls []state.ACL) {
-	var rules []rule
+	var rules []aclRule
 	for _, acl := range state.SortedACLs(acls) {
 		resource, pattern := config.SpellResource(acl.Resource)
 		lists := [3][]string{hosts: {acl.Host}, operations: {string(acl.Operation)}, resources: {resource}}
-		rules = append(rules, rule{deny: acl.Deny, pattern: pattern, lists: lists})
+		rules = append(rules, aclRule{deny: acl.Deny, pattern: pattern, lists: lists})
 	}
 	for _, r := range joinRules(joinRules(joinRules(rules, hosts), operations), resources) {
 		kind := "allow"
@@ -48,10 +51,10 @@ func writeRules(body *hclwrite.Body, acls []state.ACL) {
 			kind = "deny"
 		}
 		block := body.AppendNewBlock(kind, nil).Body()
-		block.SetAttributeValue("resources", texts(r.lists[resources]))
-		block.SetAttributeValue("operations", texts(r.lists[operations]))
+		block.SetAttributeValue("resources", stringList(r.lists[resources]))
+		block.SetAttributeValue("operations", stringList(r.lists[operations]))
 		if !slices.Equal(r.lists[hosts], []string{state.Wildcard}) {
-			block.SetAttributeValue("hosts", texts(r.lists[hosts]))
+			block.SetAttributeValue("hosts", stringList(r.lists[hosts]))
 		}
 		if r.pattern != "" {
 			block.SetAttributeValue("pattern_type", cty.StringVal(string(r.pattern)))
@@ -59,8 +62,8 @@ func writeRules(body *hclwrite.Body, acls []state.ACL) {
 	}
 }
 
-// joinRules joins the rules that differ only in one of their lists.
-func joinRules(rules []rule, list int) (joined []rule) {
+// joinRules merges the rules that are equal except for the list with the given index.
+func joinRules(rules []aclRule, list int) (joined []aclRule) {
 	index := map[string]int{}
 	for _, r := range rules {
 		rest := r
@@ -76,7 +79,8 @@ func joinRules(rules []rule, list int) (joined []rule) {
 	return joined
 }
 
-// The paths of edits of allow and deny blocks.
+// An edit with one of these paths changes allow and deny blocks instead of an attribute. The values appear in
+// warnings.
 const (
 	addedRules    = "more allow and deny blocks"
 	replacedRules = "the allow and deny blocks"
@@ -89,14 +93,15 @@ func (e edit) rulesText() string {
 	return strings.TrimSpace(string(file.Bytes()))
 }
 
-// applyRules is applyTo for allow and deny blocks. It replaces only blocks of literals without comments.
+// applyRules carries out an edit of allow and deny blocks for applyTo. It refuses to replace blocks that have
+// comments or expressions, because these would be lost.
 func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	for _, inner := range slices.Backward(block.Body.Blocks) {
 		if e.path == addedRules {
 			break
 		}
 		start, end := inner.Range().Start.Byte, inner.Range().End.Byte
-		tokens, _ := hclsyntax.LexConfig([]byte(text[start:end]), "", inner.Range().Start) // it has been parsed
+		tokens, _ := hclsyntax.LexConfig([]byte(text[start:end]), "", inner.Range().Start) // The text has already been parsed without errors.
 		hasComment := slices.ContainsFunc(tokens, func(t hclsyntax.Token) bool { return t.Type == hclsyntax.TokenComment })
 		for _, a := range inner.Body.Attributes {
 			if hasComment || !isConstant(a.Expr) {
@@ -108,7 +113,7 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 	if len(e.rules) == 0 {
 		return text, nil
 	}
-	return insert(text, bracesOf(parse(text)), e.rulesText()), nil
+	return insert(text, bracesOf(parseBlock(text)), e.rulesText()), nil
 }
 
 // isConstant reports whether an expression uses no variable and no function.

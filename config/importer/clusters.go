@@ -13,22 +13,29 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file writes the clusters attribute. A cluster shares each block that fits it, and is left out of
-// those that do not. addBlocks then writes blocks of its own for anything that is no longer declared.
+// This file writes the clusters attribute, which says in which clusters a block exists. The imported cluster
+// is added to each block that fits it, and removed from each block that does not. addBlocks then writes
+// separate blocks for whatever the cluster has that is no longer declared for it.
 
-// declaration is one instance of a block, compared with the imported cluster.
+// declaration is one thing that a block declares, together with whether the imported cluster has it. A block
+// with for_each has several.
 type declaration struct {
-	at   diag.Source // where its block is
-	keys []string    // what it declares, such as "topic orders"; unique among all kinds
+	// at is the line of the block.
+	at diag.Source
+	// keys identify what is declared, such as "topic orders". Different kinds of blocks never have the same
+	// key.
+	keys []string
 	fit  fit
 }
 
-// fit says whether a cluster can share a declaration.
+// fit says whether a declaration is true of the imported cluster.
 type fit int
 
 const (
-	unknownFit fit = iota // the options do not select it, or the snapshot cannot say
-	fits                  // the cluster has it, apart from values that an on block can override
+	// unknownFit means that the options do not select the declaration, or that the snapshot lacks the facts.
+	unknownFit fit = iota
+	// fits means that the cluster has what is declared, apart from values that an on block can override.
+	fits
 	doesNotFit
 )
 
@@ -38,8 +45,8 @@ func (im *importer) declarations(d *config.Desired) []declaration {
 	return slices.Concat(im.topicDeclarations(d), im.principalDeclarations(d), im.valueDeclarations(d))
 }
 
-// addCluster adds a cluster block. The blocks that act on brokers or delete something stay with the
-// clusters that they were written for.
+// addCluster adds a cluster block. Existing blocks that act on brokers or delete something could harm the new
+// cluster. They get a clusters attribute that limits them to the clusters they were written for.
 func (im *importer) addCluster(c config.Cluster) {
 	existing := im.loaded.Clusters
 	added := []newBlock{clusterBlock(c, im.snapshot)}
@@ -52,13 +59,13 @@ func (im *importer) addCluster(c config.Cluster) {
 		im.loaded = im.load(existing[0], true)
 	}
 	if im.loaded.Desired == nil {
-		return // the files cannot be edited, and their errors end the import
+		return // The files have errors, which Import reports.
 	}
 	edited := map[*block]string{}
 	for _, b := range im.blocks() {
 		mustStay := b.Type == "balance" || (schema.NeedsClusters(b.Type) && len(existing) == 1)
 		if len(existing) > 0 && mustStay && b.Body.Attributes["clusters"] == nil {
-			edited[b] = im.editedText(b, []edit{{path: "clusters", value: texts(existing)}})
+			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
 		}
 		if b.Type == "cluster" {
 			added[0].after = b
@@ -67,8 +74,8 @@ func (im *importer) addCluster(c config.Cluster) {
 	im.change(edited, added)
 }
 
-// shareBlocksOf adds the imported cluster to the blocks of other clusters that fit it, and that declare
-// something new for it.
+// shareBlocksOf adds the imported cluster to blocks of the other clusters. It chooses the blocks that fit the
+// cluster, and that declare something that is not yet declared for it.
 func (im *importer) shareBlocksOf(others []*config.Desired) {
 	isDeclared := map[string]bool{}
 	for _, own := range im.declarations(im.desired()) {
@@ -97,8 +104,8 @@ func (im *importer) shareBlocksOf(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// excludeBlocks takes the imported cluster out of the shared blocks that do not fit it. A new cluster also
-// leaves those that were not compared with it. Any other keeps them.
+// excludeBlocks removes the imported cluster from the shared blocks that do not fit it. If a block's fit is
+// unknown, only a cluster that is being added is removed from it.
 func (im *importer) excludeBlocks() {
 	edits := map[*block][]edit{}
 	for _, instances := range lists.GroupBy(im.declarations(im.desired()), func(d declaration) diag.Source { return d.at }) {
@@ -110,15 +117,15 @@ func (im *importer) excludeBlocks() {
 			leaves = im.isAddingCluster()
 		}
 		if b := im.blockAt(instances[0].at); leaves {
-			edits[b] = im.exclusion(b)
+			edits[b] = im.exclusionEdits(b)
 		}
 	}
 	im.edit(edits)
 }
 
-// exclusion returns the edit that takes the imported cluster out of a block. It returns none if the block is
-// for this cluster alone: it then declares something that is not applied yet.
-func (im *importer) exclusion(b *block) []edit {
+// exclusionEdits returns the edit that removes the imported cluster from a block. It returns none if the block
+// is for this cluster alone, because such a block declares something that is just not applied yet.
+func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {
 		im.warn(b.source(), "Cannot update the clusters of "+b.header(),
@@ -155,10 +162,11 @@ func (im *importer) isShared(b *block) bool {
 	return im.hasOtherClusters() && (!isKnown || len(names) > 1)
 }
 
-// setClusters returns the edit after which a block exists in some clusters. A block for all needs no list.
+// setClusters returns the edit that makes a block exist in exactly the named clusters. If these are all
+// clusters, the edit removes the attribute, unless the type of block requires it.
 func (im *importer) setClusters(b *block, names []string) edit {
 	ordered := lists.Filter(im.loaded.Clusters, func(name string) bool { return slices.Contains(names, name) })
-	e := edit{subject: b.header(), path: "clusters", value: texts(ordered), at: b.source()}
+	e := edit{subject: b.header(), path: "clusters", value: stringList(ordered), at: b.source()}
 	if len(ordered) == len(im.loaded.Clusters) && !schema.NeedsClusters(b.Type) {
 		e.value = null
 	}

@@ -17,22 +17,29 @@ import (
 	"ballast/internal/phrase"
 )
 
-// draft is a configuration with edits that are not written yet.
+// draft is a configuration with edits that are only in memory. After each change it is evaluated again, so
+// that the next step of the import sees the result.
 type draft struct {
-	dir    string
-	inputs config.Options // Edited has the files that changed
+	dir string
+	// inputs are the options for loading the draft. inputs.Edited has the texts of the files that changed.
+	inputs config.Options
 
-	loaded   *config.Loaded // the files as the imported cluster sees them, loaded with IgnoreContradictions
-	parsed   map[string][]*block
-	created  map[string]bool            // the files that are new
-	changed  map[string]map[string]bool // the labels of the blocks that were added or edited, by their kind
+	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
+	loaded *config.Loaded
+	// parsed caches the results of blocksIn until the next change.
+	parsed map[string][]*block
+	// created has the names of the new files.
+	created map[string]bool
+	// changed maps each type of block to the labels of the blocks that were added or edited.
+	changed  map[string]map[string]bool
 	warnings diag.Set
 }
 
 // block is a top-level block of a draft. It is valid until the draft changes.
 type block struct {
 	*hclsyntax.Block
-	text string // with a comment that follows its closing brace
+	// text is the block's source, including a comment that follows its closing brace.
+	text string
 }
 
 func (b *block) file() string { return b.TypeRange.Filename }
@@ -55,13 +62,15 @@ func (b *block) header() string {
 // newBlock is a block to add to a draft.
 type newBlock struct {
 	kind, label string
-	text        string // with the comments above it
-	file        string
-	after       *block // the block that it follows, instead of going to the end of file; can be nil
+	// text includes the comments above the block.
+	text string
+	file string
+	// after is nil, or the block that the new one is inserted after. file is then ignored.
+	after *block
 }
 
 func newDraft(dir string, inputs config.Options) *draft {
-	inputs.Offline = true // the other clusters are evaluated, too
+	inputs.Offline = true // The other clusters are evaluated too, and their secrets are not available.
 	inputs.Edited = map[string][]byte{}
 	d := &draft{dir: dir, inputs: inputs, created: map[string]bool{}, changed: map[string]map[string]bool{}}
 	d.reload()
@@ -78,8 +87,8 @@ func (d *draft) load(cluster string, ignoreContradictions bool) *config.Loaded {
 	return config.Load(d.dir, o)
 }
 
-// reload evaluates the draft after a change. Between two steps, the settings of a topic can contradict
-// each other, as when it has the live replication factor but not yet the live min ISR.
+// reload evaluates the draft after a change. It ignores contradictions, because they are normal between two
+// steps. For instance, a topic can have its live replication factor but not yet its live min ISR.
 func (d *draft) reload() {
 	d.loaded = d.load(d.inputs.Cluster, true)
 	d.parsed = map[string][]*block{}
@@ -95,8 +104,8 @@ func (d *draft) desired() *config.Desired {
 
 func (d *draft) hasOtherClusters() bool { return len(d.loaded.Clusters) > 1 }
 
-// otherClusters returns what the draft declares for all clusters but the imported one, or else the load of
-// the first that has errors.
+// otherClusters returns what the draft declares for each cluster except the imported one. If the files have
+// errors for one of these clusters, it returns only that load, as invalid.
 func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loaded) {
 	if !d.hasOtherClusters() {
 		return nil, nil
@@ -152,7 +161,7 @@ func (d *draft) blockAt(at diag.Source) *block {
 	return blocks[i]
 }
 
-// edit applies edits to blocks. Each that it cannot apply is a warning at its line.
+// edit applies edits to blocks. It adds a warning for each edit that it cannot apply.
 func (d *draft) edit(edits map[*block][]edit) {
 	edited := map[*block]string{}
 	for _, b := range d.blocks() {
@@ -163,7 +172,8 @@ func (d *draft) edit(edits map[*block][]edit) {
 	d.change(edited, nil)
 }
 
-// editIfValid is edit, unless the edits would cause an error that is not about one topic.
+// editIfValid tries edits on a copy of the draft, and applies them only if they cause no general error. See
+// diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
 	trial := *d
 	trial.inputs.Edited, trial.changed = maps.Clone(d.inputs.Edited), map[string]map[string]bool{}
@@ -195,14 +205,16 @@ func (d *draft) editedText(b *block, edits []edit) string {
 			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
 		}
 		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
-			e.liveValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+			e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
 	}
 	return text
 }
 
-// change gives some blocks other texts, adds others, and evaluates the draft again. With one cluster, new
-// blocks go into new files. With several, they follow the last block with the same header in their folder,
-// or else go to the end of their file.
+// change replaces the texts of the edited blocks, adds new blocks, and evaluates the draft again.
+//
+// If the configuration has one cluster, new blocks go into new files. If it has several, a new block follows
+// the last block with the same type and label in its folder. Without such a block, it goes to the end of its
+// file.
 func (d *draft) change(edited map[*block]string, added []newBlock) {
 	if len(edited)+len(added) == 0 {
 		return
@@ -213,7 +225,7 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 		d.noteChange(b.Type, b.label())
 	}
 	siblings := d.lastBlocksByHeader()
-	appended := map[string][]string{} // by file
+	appended := map[string][]string{} // The keys are file names.
 	for _, n := range added {
 		d.noteChange(n.kind, n.label)
 		if b := cmp.Or(n.after, siblings[[3]string{path.Dir(n.file), n.kind, n.label}]); b != nil {
@@ -237,11 +249,11 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 	d.reload()
 }
 
-// format formats the files that changed. That takes longer than loading them, so it is done once. It
-// moves no line.
+// format formats the files that changed. Formatting takes longer than loading, so it is done only once, at the
+// end. It moves no line, so the line numbers of warnings stay right.
 func (d *draft) format() {
 	for file, text := range d.inputs.Edited {
-		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 { // loading reports a file that is too large
+		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 { // A file that is too large to format is reported by the final load.
 			d.inputs.Edited[file] = formatted
 		}
 	}
@@ -258,7 +270,7 @@ func (d *draft) lastBlocksByHeader() map[[3]string]*block {
 	return last
 }
 
-// replaced returns the texts of the files that change if some of their blocks get other texts.
+// replaced returns the new texts of the files that have a block in replacements, keyed by file name.
 func (d *draft) replaced(replacements map[*block]string) map[string]string {
 	texts := map[string]string{}
 	for b := range replacements {
@@ -267,7 +279,7 @@ func (d *draft) replaced(replacements map[*block]string) map[string]string {
 		}
 		src := d.loaded.Text(b.file())
 		var text strings.Builder
-		copied := 0 // bytes of src that text already covers
+		copied := 0 // The builder has everything before this offset of src.
 		for _, next := range d.blocksIn(b.file()) {
 			if replacement, isReplaced := replacements[next]; isReplaced {
 				start := next.Range().Start.Byte
@@ -287,8 +299,9 @@ func (d *draft) noteChange(kind, label string) {
 	d.changed[kind][label] = true
 }
 
-// files returns the files that changed. The one with the imported cluster's block comes last: if writing
-// is interrupted, the cluster must not be declared with only a part of its differences.
+// files returns the files that changed, in the order in which to write them. With several clusters, the file
+// with the imported cluster's block comes last. If writing is interrupted, a new cluster is then not yet
+// declared, instead of being declared with only some of its differences.
 func (d *draft) files() (changed []File) {
 	var last []File
 	for _, name := range slices.Sorted(maps.Keys(d.inputs.Edited)) {

@@ -7,60 +7,66 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/hashicorp/hcl/v2/hclwrite"
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
-	"ballast/internal/lists"
+	"ballast/config/hclfile"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
-// This file edits the text of a block. hclwrite can only replace an object as a whole,
-// which loses the comments in it.
+// This file edits the source text of one block. It works on byte offsets instead of using hclwrite, which can
+// only replace an object as a whole and would lose the comments in it.
 
 // edit gives an attribute or a config of a block another value.
 type edit struct {
-	subject   string // such as `topic "orders"`
-	on        string // the label of the on block to edit, which is added if it is missing; "" for the block itself
-	path      string // as in config.Topic.Lines
-	value     cty.Value
-	rules     []state.ACL // instead of a value, for allow and deny blocks
-	inherited bool        // defaults have a value, so null must be written out
-	at        diag.Source // where the value is declared
+	// subject names the block in warnings, such as `topic "orders"`.
+	subject string
+	// on is "" to edit the block itself. Otherwise it is the label of the on block to edit, which is added if
+	// it is missing.
+	on string
+	// path names the attribute, like a key of config.Topic.Lines. It can also be addedRules or replacedRules.
+	path string
+	// value is the new value. Null removes the attribute, unless inherited is set.
+	value cty.Value
+	// rules takes the place of value for the paths addedRules and replacedRules.
+	rules []state.ACL
+	// inherited means that the defaults set the attribute, so null must be written out to undo them.
+	inherited bool
+	// at is where the present value is declared.
+	at diag.Source
 
-	isPlainValue bool // its block has no attribute min_insync_replicas
+	// isPlainValue marks the edit of a block such as broker_defaults. Unlike a topic, such a block has no
+	// attribute min_insync_replicas, so that config stays in its map.
+	isPlainValue bool
 }
 
 // equal reports whether two edits write the same value.
 func (e edit) equal(other edit) bool { return e.path == other.path && e.value.RawEquals(other.value) }
 
-// liveValue says in a sentence what the edit would write.
-func (e edit) liveValue() string {
+// describeValue returns a sentence for a warning that says what the edit would have written.
+func (e edit) describeValue() string {
 	switch {
 	case e.path == "clusters":
-		return "It should be " + hclText(e.value) + "."
+		return "It should be " + hclfile.ValueText(e.value) + "."
 	case len(e.rules) > 0:
 		return "The cluster has " + phrase.List("%s", e.rules) + "."
 	case e.value.IsNull():
 		return "It is not set in the cluster."
 	}
-	return "The cluster has " + hclText(e.value) + "."
+	return "The cluster has " + hclfile.ValueText(e.value) + "."
 }
 
-// parse returns the block that a text has.
-func parse(text string) *hclsyntax.Block {
-	file, _ := hclsyntax.ParseConfig([]byte(text), "", hcl.InitialPos) // loading the draft checks the result
+// parseBlock parses a text that consists of one block.
+func parseBlock(text string) *hclsyntax.Block {
+	file, _ := hclsyntax.ParseConfig([]byte(text), "", hcl.InitialPos) // Syntax errors are reported when the draft is loaded.
 	return file.Body.(*hclsyntax.Body).Blocks[0]
 }
 
-// hclText returns a value as HCL.
-func hclText(v cty.Value) string { return string(hclwrite.TokensForValue(v).Bytes()) }
-
-// applyTo returns the text of one block after the edit, or else the attribute that is in
-// the way.
+// applyTo returns the text of one block after the edit. If the edit is not possible, it returns the attribute
+// that prevents it, such as for_each or an attribute whose value is an expression.
 func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute) {
-	block := parse(text)
+	block := parseBlock(text)
 	attributes := block.Body.Attributes
 	group, name, _ := strings.Cut(e.path, ".")
 	switch {
@@ -79,7 +85,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	key, isConfig := strings.CutPrefix(e.path, "config.")
 	isMinISR := key == state.MinISRConfig && !e.isPlainValue
 	configs := attributes["config"]
-	entry := hclText(cty.StringVal(key)) + " = " + hclText(e.value)
+	entry := hclfile.ValueText(cty.StringVal(key)) + " = " + hclfile.ValueText(e.value)
 	switch {
 	case !isConfig:
 		return e.setAttribute(text, block, e.path)
@@ -108,8 +114,9 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	return insert(text, object.Range(), entry), nil
 }
 
-// applyToOverride is applyTo for the on block. It removes an override if the new value is null, or that of the
-// block itself. If a null is still needed then, the next edit adds it.
+// applyToOverride carries out an edit of an on block for applyTo. It removes the override if the new value is
+// null, or equals the value in the outer block. If an explicit null turns out to be needed, the next round of
+// the import adds it.
 func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
 	cluster := e.on
 	e.on, e.inherited = "", false
@@ -123,14 +130,18 @@ func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited strin
 	return e.applyWithin(text, block, "on", cluster)
 }
 
-// applyWithin is applyTo for a block inside of another. It adds that block if it is missing, and removes
-// it if the edit leaves it empty.
+// applyWithin applies the edit to an inner block, such as replicas. It adds that block if it is missing, and
+// removes it if the edit leaves it empty.
 func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labels ...string) (edited string, obstacle *hclsyntax.Attribute) {
 	existing := innerBlock(outer, kind, labels...)
 	if existing == nil {
-		header := strings.Join(append([]string{kind}, lists.Map(labels, func(label string) string { return hclText(cty.StringVal(label)) })...), " ")
-		added, _ := e.applyTo(header + " {}") // an empty block has no obstacle
-		if lines := strings.Split(added, "\n"); len(lines) == 3 && len(parse(added).Body.Blocks) == 0 {
+		header := kind
+		for _, label := range labels {
+			header += " " + hclfile.ValueText(cty.StringVal(label))
+		}
+		added, _ := e.applyTo(header + " {}") // Nothing in an empty block can prevent an edit.
+		// A new block with one attribute is written on one line.
+		if lines := strings.Split(added, "\n"); len(lines) == 3 && len(parseBlock(added).Body.Blocks) == 0 {
 			added = strings.Join(lines, " ")
 		}
 		if len(outer.Body.Attributes) > 0 && (len(outer.Body.Blocks) == 0 || outer.Body.Blocks[len(outer.Body.Blocks)-1].Type != kind) {
@@ -164,10 +175,10 @@ func innerBlock(outer *hclsyntax.Block, kind string, labels ...string) *hclsynta
 func (e edit) setAttribute(text string, block *hclsyntax.Block, name string) (edited string, obstacle *hclsyntax.Attribute) {
 	a := block.Body.Attributes[name]
 	if a == nil && name == "clusters" {
-		return insertFirst(text, block, name+" = "+hclText(e.value)), nil
+		return insertFirst(text, block, name+" = "+hclfile.ValueText(e.value)), nil
 	}
 	if a == nil {
-		return insertAttribute(text, block, name+" = "+hclText(e.value)), nil
+		return insertAttribute(text, block, name+" = "+hclfile.ValueText(e.value)), nil
 	}
 	if !isLiteral(a.Expr, text) {
 		return "", a
@@ -200,11 +211,12 @@ func isLiteral(e hclsyntax.Expression, text string) bool {
 	return false
 }
 
-// replace gives NAME = VALUE the edit's value. For a null that is not needed to undo a
-// default, it removes the assignment instead. It also removes the line if that is empty then.
+// replace rewrites the assignment NAME = VALUE, whose parts are at the ranges name and value. If the new value
+// is null and no default needs to be undone, it removes the assignment instead, and the line if nothing else
+// is on it.
 func (e edit) replace(text string, name, value hcl.Range) string {
 	if !e.value.IsNull() || e.inherited {
-		return text[:value.Start.Byte] + hclText(e.value) + text[value.End.Byte:]
+		return text[:value.Start.Byte] + hclfile.ValueText(e.value) + text[value.End.Byte:]
 	}
 	before := strings.TrimRight(text[:name.Start.Byte], " \t")
 	after := strings.TrimLeft(text[value.End.Byte:], " \t\r,")
@@ -219,7 +231,8 @@ func insertAttribute(text string, block *hclsyntax.Block, line string) string {
 	if len(block.Body.Blocks) == 0 {
 		return insert(text, bracesOf(block), line)
 	}
-	end := 0 // the end of the last attribute before the first inner block
+	// end is the offset after the last attribute that comes before the first inner block.
+	end := 0
 	for _, a := range block.Body.Attributes {
 		if a.SrcRange.End.Byte < block.Body.Blocks[0].TypeRange.Start.Byte {
 			end = max(end, a.SrcRange.End.Byte)
@@ -247,8 +260,9 @@ func insert(text string, braces hcl.Range, line string) string {
 	return head + content + "\n" + line + "\n" + tail
 }
 
-// splitAtBraces cuts a text after an opening brace with its comment, and before the closing brace. The
-// content is empty or begins on a new line, since a block on one line can have only one attribute.
+// splitAtBraces cuts a text into three parts. head ends after the opening brace and a comment on its line, and
+// tail begins with the closing brace. content is empty or begins with a line break, because a block on one
+// line can have only one attribute.
 func splitAtBraces(text string, braces hcl.Range) (head, content, tail string) {
 	start, end := braces.Start.Byte+1, braces.End.Byte-1
 	start += len(trailingComment.FindString(text[start:end]))

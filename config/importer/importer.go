@@ -3,10 +3,10 @@
 //
 // Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
 //
-//	write.go     adds blocks for what is not declared, with topics.go, principals.go and values.go
-//	update.go    gives existing blocks the live values; edit.go changes their text
-//	clusters.go  decides which blocks a cluster shares with the others
-//	rules.go     turns off the rules that a cluster does not follow
+//	add_blocks.go      adds blocks for what is not declared, with topics.go, principals.go and values.go
+//	update.go          gives existing blocks the live values; edit.go changes their text
+//	clusters.go        decides which blocks the imported cluster shares with other clusters
+//	turn_off_rules.go  turns off the placement rules and policies that the cluster does not follow
 package importer
 
 import (
@@ -24,12 +24,16 @@ import (
 
 // Options say what is imported, and how.
 type Options struct {
-	Topics   []string // globs of names; nil: all
-	Team     string   // only what belongs to this team; "": all
-	Internal bool     // also the topics that Kafka and applications manage
-	Update   bool     // write live values into existing blocks, instead of adding blocks
-	// NewCluster is a cluster block to add, with up to three addresses. It is nil if the
-	// configuration has the block, or needs none.
+	// Topics has globs of the topics to import. Nil selects all.
+	Topics []string
+	// Team limits the import to what belongs to this team. "" selects everything.
+	Team string
+	// Internal also imports the topics that Kafka and applications manage.
+	Internal bool
+	// Update writes live values into existing blocks, instead of adding blocks.
+	Update bool
+	// NewCluster is a cluster block to add. Its addresses are filled up to three from the live brokers. It is
+	// nil if the configuration already has the block, or needs none.
 	NewCluster *config.Cluster
 	// Separator splits topics into files by the part of their names before it. With "",
 	// they share one file.
@@ -38,30 +42,37 @@ type Options struct {
 
 // Result is what an import writes, and what it leaves to a person.
 type Result struct {
-	Files      []File         // in the order in which to write them; none if there is nothing to write
-	Topics     int            // blocks that were added or changed
-	Principals int            // the same
-	Values     map[string]int // the same, by the kind of plain value
+	// Files are in the order in which to write them. The list is empty if nothing changes.
+	Files []File
+	// Topics and Principals count the blocks of these types that were added or changed.
+	Topics     int
+	Principals int
+	// Values counts the blocks of plain values that were added or changed, keyed by block type.
+	Values map[string]int
 	// Matches reports whether the next plan has neither changes nor errors.
 	Matches bool
 
-	Diagnostics []diag.Diagnostic // if there is an error, there are no Files
-	Loaded      *config.Loaded    // prints the Diagnostics with the lines of the new texts
+	// If Diagnostics has an error, Files is empty.
+	Diagnostics []diag.Diagnostic
+	// Loaded can print the Diagnostics with their lines from the new texts.
+	Loaded *config.Loaded
 }
 
 // File is a file of a configuration, formatted.
 type File struct {
-	Name  string // relative to the configuration, with slashes
+	// Name is relative to the configuration's directory, with slashes.
+	Name  string
 	Text  []byte
 	IsNew bool
 }
 
-// maxChanges limits how often an import changes its draft. One change can call for another, as when a
-// topic inherits a value once its own is removed.
+// maxChanges limits how often an import changes its draft. One change can make another necessary. For
+// instance, a topic inherits a default once its own value is removed.
 const maxChanges = 30
 
-// Import returns the files that change if the configuration in a directory gets what a snapshot has.
-// The directory need not exist. inputs has the cluster to import, and the variables.
+// Import returns the files to write so that the configuration in dir describes the cluster in the snapshot. It
+// writes nothing itself, and dir does not have to exist. inputs chooses the cluster and has the values of
+// variables.
 //
 // With one cluster, it either adds files or, with Options.Update, edits existing blocks. With several,
 // the existing blocks can describe another cluster, so it always does both. It never changes what
@@ -73,7 +84,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	}
 	others, invalid := im.otherClusters()
 	if diag.HasErrors(im.loaded.Diagnostics) || invalid != nil {
-		return refused(im.loaded, invalid), nil
+		return errorResult(im.loaded, invalid), nil
 	}
 	if o.Team != "" {
 		var err error
@@ -98,21 +109,27 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	return im.result(others)
 }
 
-// importer is one import.
+// importer holds the state of one call of Import.
 type importer struct {
 	*draft
 	snapshot *state.Snapshot
 	options  Options
-	team     *config.Team // the team that Options.Team names, or nil
+	// team is the team that Options.Team names, or nil.
+	team *config.Team
 
-	managedBefore  map[config.Grantee]bool // by the principal blocks that existed before the import
-	declaredBefore map[state.Entity]bool   // by the blocks of plain values that existed before it
-	withoutRules   []string                // the topics whose rules for placement were turned off
-	notices        []diag.Diagnostic       // about edits that were made
+	// managedBefore has the grantees whose ACLs were managed by principal blocks before the import.
+	managedBefore map[config.Grantee]bool
+	// declaredBefore has the entities that had a block of plain values before the import.
+	declaredBefore map[state.Entity]bool
+	// withoutRules has the topics whose placement rules the import has turned off.
+	withoutRules []string
+	// notices report edits that were made. Unlike warnings, they are kept from one round to the next.
+	notices []diag.Diagnostic
 }
 
-// runSteps runs the steps of the import until one changes the draft, and reports whether one did. So each
-// step can rely on those before it, and the warnings of the last run have the lines of the final texts.
+// runSteps is one round of the import. It runs the steps in order until one changes the draft, and reports
+// whether one did. A step therefore runs only if the steps before it have nothing left to do. Warnings are
+// collected anew in each round, so the final ones have the line numbers of the final texts.
 func (im *importer) runSteps() (changed bool) {
 	steps := []func(){im.addBlocks}
 	switch several := im.hasOtherClusters(); {
@@ -127,7 +144,7 @@ func (im *importer) runSteps() (changed bool) {
 	before := im.loaded
 	for _, step := range steps {
 		if step(); im.loaded != before {
-			return im.loaded.Desired != nil // otherwise the files have become too large, and result reports that
+			return im.loaded.Desired != nil // Desired is nil if the files have become too large, which result reports.
 		}
 	}
 	return false
@@ -144,12 +161,13 @@ func (im *importer) selects(topic string) bool {
 	return ofTeam && (im.options.Topics == nil || wildcard.MatchAny(im.options.Topics, topic))
 }
 
-// result checks the edited configuration for all of its clusters. before is what the others declared.
+// result checks the edited configuration for all of its clusters, and returns the outcome. before is what the
+// other clusters declared before the import. It is an error if that has changed.
 func (im *importer) result(before []*config.Desired) (Result, error) {
 	loaded := im.load(im.inputs.Cluster, false)
 	others, invalid := im.otherClusters()
 	if diag.HasErrors(loaded.Diagnostics) || invalid != nil {
-		return refused(loaded, invalid), nil
+		return errorResult(loaded, invalid), nil
 	}
 	for i, after := range others {
 		if after.Digest != before[i].Digest {
@@ -176,15 +194,18 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 	for _, kind := range state.ValueKinds {
 		r.Values[kind.Block] = len(im.changed[kind.Block])
 	}
-	if len(r.Files) > 0 && loaded.Desired.Balance == nil { // the balance depends on traffic, which was not measured
+	// With a balance block, the plan depends on traffic, which an import does not measure. Matches then stays
+	// false.
+	if len(r.Files) > 0 && loaded.Desired.Balance == nil {
 		p := planner.Make(loaded.Desired, im.snapshot, planner.Options{})
 		r.Matches = p.Empty() && !p.Errored
 	}
 	return r, nil
 }
 
-// refused returns the errors of the imported cluster, or else those of another one.
-func refused(imported, other *config.Loaded) Result {
+// errorResult returns a Result with only the errors of the imported cluster. If that has none, it returns the
+// errors of the other cluster.
+func errorResult(imported, other *config.Loaded) Result {
 	l := imported
 	if !diag.HasErrors(l.Diagnostics) {
 		l = other

@@ -153,8 +153,8 @@ topic "unread" {
 	checkImported(t, s, files)
 }
 
-// checkImported loads the files: validate has nothing to say about them, and each
-// topic is declared as it is.
+// checkImported checks that the files load without diagnostics, and declare each
+// topic as it is in the cluster.
 func checkImported(t fataler, s *state.Snapshot, files []File, more ...string) {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ballast-import")
@@ -314,8 +314,8 @@ func removeConflicts(overrides map[string]string) {
 	}
 }
 
-// TestImportChangesNothing: whatever a cluster looks like, what is generated
-// leaves each topic as it is.
+// TestImportChangesNothing checks, for random clusters, that the generated files
+// leave each topic as it is.
 func TestImportChangesNothing(t *testing.T) {
 	keys := append(topicconfig.KnownKeys(), "vendor.key", "vendor.other")
 	values := []string{"", "-1", "0", "1", "2", "3", "14", "1048576", "007", "1.50", "0.5", "true", "TRUE", "compact", "delete,compact", "zstd", "${x} %{y} \"\n\u202e", "9223372036854775807"}

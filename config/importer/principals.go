@@ -15,8 +15,11 @@ import (
 	"ballast/state"
 )
 
-// selectsAccess reports whether the options ask for the ACLs on a team's resources. Globs of
-// topics select none: a block with only some of its ACLs would revoke the others.
+// This file imports ACLs as principal blocks.
+
+// selectsAccess reports whether the options ask for the ACLs on a team's resources. team is "" for the
+// resources of no team. With Options.Topics, no ACLs are imported, because a block with only some of a
+// principal's ACLs would revoke the others.
 func (im *importer) selectsAccess(team string) bool {
 	return im.options.Topics == nil && (im.team == nil || im.team.Name == team)
 }
@@ -26,7 +29,7 @@ func hasACLs(s *state.Snapshot) bool {
 	return s.Access != nil && s.Access.Unreadable == "" && s.Access.Authorizer
 }
 
-// checkACLs is hasACLs with a warning if they were refused.
+// checkACLs returns the result of hasACLs, and adds a warning if the ACLs could not be read.
 func (im *importer) checkACLs() bool {
 	if access := im.snapshot.Access; access != nil && access.Unreadable != "" {
 		im.warn(diag.Source{}, "The ACLs could not be read, and are left out", access.Unreadable)
@@ -34,13 +37,13 @@ func (im *importer) checkACLs() bool {
 	return hasACLs(im.snapshot)
 }
 
-// managedGrantees returns those whose ACLs the principal blocks manage.
+// managedGrantees returns the grantees whose ACLs the configuration manages.
 func managedGrantees(d *config.Desired, s *state.Snapshot) map[config.Grantee]bool {
 	return lists.Set(lists.Map(d.Access(s.ACLs()), func(a *config.Access) config.Grantee { return a.Grantee }))
 }
 
-// principalDeclarations is declarations for principal blocks. Blocks add up, so one fits a cluster that has
-// all of its ACLs.
+// principalDeclarations compares the principal blocks with the imported cluster. The blocks of a principal add
+// up, so a block fits if the cluster has all of its ACLs. The cluster can have more.
 func (im *importer) principalDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
 	isLive, isNeeded := lists.Set(s.ACLs()), lists.Set(config.WithoutImplied(s.ACLs(), s.ACLs()))
@@ -62,8 +65,9 @@ func (im *importer) principalDeclarations(d *config.Desired) (all []declaration)
 	return all
 }
 
-// principalBlocks returns blocks for the ACLs that no block manages yet, and for those that a shared block
-// would revoke. It lists the ACLs that it leaves alone.
+// principalBlocks returns new blocks for the live ACLs that no block manages yet. It also covers the ACLs that
+// a plan would revoke because a block that other clusters share lacks them. It warns of the ACLs that it does
+// not import.
 func (im *importer) principalBlocks() (added []newBlock) {
 	if !im.checkACLs() {
 		return nil
@@ -71,13 +75,14 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	d, s := im.desired(), im.snapshot
 	managed := managedGrantees(d, s)
 	own := s.Access.OwnPrincipals()
-	blocks := map[config.Grantee][]state.ACL{} // by the principal and the folder of the block
+	// The key of blocks is the principal, with the team whose folder gets the block.
+	blocks := map[config.Grantee][]state.ACL{}
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
 		g := d.GranteeOf(acl)
 		folder := g
 		if strings.HasSuffix(acl.Principal, ":*") {
-			folder.Team = "" // teams cannot declare it
+			folder.Team = "" // A team cannot declare a wildcard principal.
 		}
 		switch line := fmt.Sprintf("%s: %s", acl.Principal, acl); {
 		case !im.selectsAccess(folder.Team) || (im.options.Update && !im.managedBefore[g]):
@@ -108,7 +113,8 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	return added
 }
 
-// unsharedBlockOf returns a block that manages some access in no other cluster, or nil.
+// unsharedBlockOf returns a principal block that manages the access and exists only in the imported cluster.
+// It returns nil if there is none.
 func (im *importer) unsharedBlockOf(a *config.Access) *config.Principal {
 	if !im.hasOtherClusters() {
 		return a.Block
@@ -126,7 +132,7 @@ func (im *importer) unsharedBlockOf(a *config.Access) *config.Principal {
 func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 	for _, activity := range config.Activities {
 		if names := namesIn(activity, acls); names != nil {
-			body.SetAttributeValue(activity.Attribute, texts(names))
+			body.SetAttributeValue(activity.Attribute, stringList(names))
 		}
 	}
 	writeRules(body, withoutAttribute(acls))
@@ -138,7 +144,7 @@ func (im *importer) listACLs(lines []string, which string) {
 	}
 }
 
-// namesIn returns the value of an attribute in a block that grants some ACLs, or nil.
+// namesIn returns the names that an attribute such as writes must list for its share of the ACLs, or nil.
 func namesIn(activity config.Activity, acls []state.ACL) []string {
 	var names []string
 	for _, acl := range acls {
@@ -160,7 +166,9 @@ func (im *importer) updatePrincipals() {
 	for _, a := range d.Access(im.snapshot.ACLs()) {
 		if im.selectsAccess(a.Team) && !a.IsAbsent {
 			missing = append(missing, a.Missing()...)
-			a.Declared = state.ACLsWithout(a.Declared, a.Missing()) // these no longer imply others
+			// The missing ACLs are about to be removed from the blocks, so they no longer make live ACLs
+			// unnecessary.
+			a.Declared = state.ACLsWithout(a.Declared, a.Missing())
 			if added := config.WithoutImplied(a.Surplus(), a.Live); len(added) > 0 {
 				p := im.unsharedBlockOf(a)
 				surplus[p] = append(surplus[p], added...)
@@ -185,7 +193,7 @@ func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	live := append(state.ACLsWithout(inAttributes, missing), added...)
 	for _, activity := range config.Activities {
 		if names := namesIn(activity, live); !slices.Equal(names, namesIn(activity, inAttributes)) {
-			edits = append(edits, edit{subject: subject, path: activity.Attribute, value: texts(names), at: p.Source})
+			edits = append(edits, edit{subject: subject, path: activity.Attribute, value: stringList(names), at: p.Source})
 		}
 	}
 	kept := state.ACLsWithout(inRules, missing)

@@ -19,37 +19,45 @@ import (
 	"ballast/state"
 )
 
-// topic is a live topic as it can be declared.
-type topic struct {
+// This file turns live topics into the attributes of topic blocks.
+
+// importedTopic describes a topic of the cluster in the terms of a topic block.
+type importedTopic struct {
 	name       string
 	partitions int
-	factor     int               // 0 if its partitions differ
-	config     map[string]string // also min.insync.replicas
-	overrides  map[string]string // all, also those that are not in config
-	spread     config.RackSpread
-	ignored    []string // config keys that cannot be declared, or "*"
-	notes      []string // comments above the block
+	// replicationFactor is 0 if the partitions have different numbers of replicas, or if it is unknown.
+	replicationFactor int
+	// config has the overrides that can be declared, including min.insync.replicas.
+	config map[string]string
+	// overrides has all overrides, including those that cannot be declared.
+	overrides map[string]string
+	spread    config.RackSpread
+	// ignored has the config keys that cannot be declared. It is "*" if the configs could not be read.
+	ignored []string
+	// notes become comments above the block.
+	notes []string
 }
 
-func (t *topic) note(format string, args ...any) {
+func (t *importedTopic) note(format string, args ...any) {
 	t.notes = append(t.notes, fmt.Sprintf(format, args...))
 }
 
-// declarer returns the function that makes the declarations of live topics.
-func (im *importer) declarer() func(*state.Topic) *topic {
+// topicDescriber returns a function that describes the topics of the snapshot. It looks up the cluster's racks
+// only once.
+func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	cluster := &im.desired().Cluster
 	s := cluster.View(im.snapshot)
 	racks := racksOf(s, im.desired().Sites)
-	return func(live *state.Topic) *topic {
-		t := &topic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
+	return func(live *state.Topic) *importedTopic {
+		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}
 		t.overrides = live.Overrides()
 		overrides := maps.Clone(t.overrides)
 		for _, key := range s.NotOffered.ConfigResets {
 			delete(overrides, key)
 		}
 		if cluster.Hosted {
-			t.factor = s.HostedFactor(live)
-			t.readConfig(overrides, cmp.Or(t.factor, math.MaxInt))
+			t.replicationFactor = s.HostedFactor(live)
+			t.readConfig(overrides, cmp.Or(t.replicationFactor, math.MaxInt))
 		} else {
 			t.readConfig(overrides, t.readReplicas(live, racks))
 		}
@@ -57,8 +65,8 @@ func (im *importer) declarer() func(*state.Topic) *topic {
 	}
 }
 
-// topicDeclarations is declarations for topic and absent_topic blocks. An update leaves a topic declared that
-// the cluster lacks.
+// topicDeclarations compares the topic and absent_topic blocks with the imported cluster. With Options.Update,
+// a topic that the cluster lacks stays declared, because it can be waiting for an apply.
 func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 	s := im.snapshot
 	for _, t := range d.Topics {
@@ -79,17 +87,17 @@ func (im *importer) topicDeclarations(d *config.Desired) (all []declaration) {
 	return all
 }
 
-// readReplicas takes the replication factor and the spread over racks. It returns the number of
-// replicas of the smallest partition.
-func (t *topic) readReplicas(live *state.Topic, racks racks) int {
-	t.factor = live.ReplicationFactor()
-	fewest := t.factor
+// readReplicas sets the replication factor and the rack spread from the live partitions. It returns the lowest
+// number of replicas that any partition has.
+func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
+	t.replicationFactor = live.ReplicationFactor()
+	fewest := t.replicationFactor
 	for i := range live.Partitions {
 		fewest = min(fewest, len(live.Partitions[i].Target()))
 	}
-	if fewest != t.factor {
-		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, t.factor)
-		t.factor = 0
+	if fewest != t.replicationFactor {
+		t.note("Its partitions have %d to %d replicas. Set replication_factor to change that.", fewest, t.replicationFactor)
+		t.replicationFactor = 0
 	}
 	switch uneven := racks.uneven(live); {
 	case len(racks.live) == 0:
@@ -106,8 +114,9 @@ func (t *topic) readReplicas(live *state.Topic, racks racks) int {
 	return fewest
 }
 
-// readConfig takes the overrides that can be declared, and ignores the others.
-func (t *topic) readConfig(overrides map[string]string, replicas int) {
+// readConfig sorts the overrides into those that can be declared and those that must be ignored. overrides is
+// nil if the configs could not be read. replicas is the highest min ISR that can be declared.
+func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 	if overrides == nil {
 		t.ignored = []string{"*"}
 		t.note("Its configs could not be read.")
@@ -129,9 +138,12 @@ func (t *topic) readConfig(overrides map[string]string, replicas int) {
 
 // racks describes the racks of a cluster.
 type racks struct {
-	of      map[state.BrokerID]string // "": none
-	live    map[string]bool           // racks with a live broker
-	missing bool                      // a live broker has no rack
+	// of has the rack of each broker. It is "" for a broker without one.
+	of map[state.BrokerID]string
+	// live has the racks that have a live broker.
+	live map[string]bool
+	// missing means that some live broker has no rack.
+	missing bool
 	sites   config.Sites
 }
 
@@ -164,9 +176,9 @@ func (r racks) uneven(t *state.Topic) []int32 {
 
 var null = cty.NullVal(cty.DynamicPseudoType)
 
-// attributes returns what the topic's block must state so that the defaults of a configuration
-// do not change the topic. The keys are paths as in config.Topic.Lines.
-func (t *topic) attributes(d *config.Desired) map[string]cty.Value {
+// attributes returns what the topic's block must state so that the topic stays as it is, given the defaults of
+// a configuration. The keys are paths as in config.Topic.Lines.
+func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	defaults, ambiguous := d.DefaultsOf(t.name)
 	values := map[string]cty.Value{}
 	// Undo every default first. The live values then replace these nulls.
@@ -183,14 +195,16 @@ func (t *topic) attributes(d *config.Desired) map[string]cty.Value {
 		}
 	}
 	values["partitions"] = number(t.partitions)
-	setUnlessDefault("replication_factor", number(t.factor), t.factor == defaults.ReplicationFactor)
-	const inheritsKeyed = true // the cluster does not show it, and it only adds a warning
+	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
+	// The cluster does not show whether a topic is keyed. Inheriting the default is harmless, since it moves
+	// no data.
+	const inheritsKeyed = true
 	setUnlessDefault("keyed", cty.True, inheritsKeyed)
 	for key, value := range t.config {
-		setUnlessDefault("config."+key, literal(key, value), value == defaults.Config[key])
+		setUnlessDefault("config."+key, configLiteral(key, value), value == defaults.Config[key])
 	}
 	if len(t.ignored) > 0 {
-		values["ignore_config"] = texts(t.ignored)
+		values["ignore_config"] = stringList(t.ignored)
 	}
 	if t.spread != config.SpreadDefault {
 		setUnlessDefault("replicas.rack_spread", cty.StringVal(string(t.spread)), t.spread == defaults.Replicas.RackSpread)
@@ -206,7 +220,7 @@ func number(n int) cty.Value {
 	return cty.NumberIntVal(int64(n))
 }
 
-// attributeOrder is the order of the attributes and blocks of a topic.
+// attributeOrder is the order in which the attributes and inner blocks of a topic are written.
 var attributeOrder = []string{"partitions", "replication_factor", "min_insync_replicas", "keyed", "config", "ignore_config", "replicas", "leaders"}
 
 // attributeRank returns the place in attributeOrder of a path as in config.Topic.Lines.
@@ -218,7 +232,7 @@ func attributeRank(path string) int {
 	return slices.Index(attributeOrder, name)
 }
 
-// writeAttributes writes the result of attributes into a block.
+// writeAttributes writes the values that importedTopic.attributes returns into the body of a block.
 func writeAttributes(body *hclwrite.Body, values map[string]cty.Value) {
 	groups := map[string]map[string]cty.Value{"config": {}, "replicas": {}, "leaders": {}}
 	own := map[string]cty.Value{}

@@ -10,26 +10,30 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/wildcard"
 )
 
-// This file gives the blocks of topics their live partitions, replication factors and configs.
+// This file edits existing topic blocks so that they have the live partitions, replication factors and
+// configs.
 
-// updateTopics writes the values that differ. It replaces only literals.
+// updateTopics edits the topic blocks whose values differ from the cluster. It replaces only literal values,
+// and warns of expressions.
 func (im *importer) updateTopics() {
-	declarationOf := im.declarer()
+	describe := im.topicDescriber()
 	im.editTopics(func(want *config.Topic) []edit {
 		if live := im.snapshot.Topic(want.Name); live != nil && im.selects(want.Name) {
-			return im.topicEdits(want, declarationOf(live))
+			return im.topicEdits(want, describe(live))
 		}
 		return nil
 	})
 }
 
-// editTopics makes the edits that a function returns for each declared topic. If the defaults can take
-// some of them, it makes only those: the next call sees which are left.
+// editTopics applies the edits that editsOf returns for each declared topic. If some of them can go into the
+// defaults block instead, it edits only that block. The next round of the import finds the edits that are
+// left.
 func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	d := im.desired()
 	byTopic := map[string][]edit{}
@@ -50,17 +54,18 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		case agree:
 			edits[b] = im.forCluster(b, first)
 		case im.isShared(b) && allSelected && !im.options.Update:
-			edits[b] = im.exclusion(b) // each topic of the for_each then gets its own block
+			edits[b] = im.exclusionEdits(b) // The next round gives each topic of the for_each its own block.
 		default:
 			for _, t := range topics {
-				edits[b] = append(edits[b], byTopic[t.Name]...) // for_each turns them into warnings
+				edits[b] = append(edits[b], byTopic[t.Name]...) // A block with for_each cannot be edited, so these become warnings.
 			}
 		}
 	}
 	im.edit(edits)
 }
 
-// forCluster directs the edits of a block to its on block, unless the block itself is only for this cluster.
+// forCluster redirects edits to the block's on block for the imported cluster. It does so if other clusters
+// share the block, or if that on block already exists.
 func (im *importer) forCluster(b *block, edits []edit) []edit {
 	if len(edits) == 0 || (!im.isShared(b) && innerBlock(b.Block, "on", im.desired().Cluster.Name) == nil) {
 		return edits
@@ -73,8 +78,9 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 	return edits
 }
 
-// editDefaults overrides a value of the plain defaults for this cluster, if most of the topics that inherit
-// it need the same edit. A cluster with fewer brokers then needs one line, and not one per topic.
+// editDefaults overrides a value of the unnamed defaults block for this cluster, if most of the topics that
+// inherit the value need the same edit. A cluster with fewer brokers then needs one line for its replication
+// factor, instead of one per topic.
 func (im *importer) editDefaults(byTopic map[string][]edit) {
 	d := im.desired()
 	isPartial := im.options.Update || (!im.isAddingCluster() && (im.options.Topics != nil || im.team != nil))
@@ -82,16 +88,18 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 		return
 	}
 	b := im.blockAt(d.Defaults.Source)
+	// The placement rules of the defaults can be invalid for this cluster even if no topic inherits them, for
+	// instance if they name another cluster's site. Only in that case are they turned off here.
 	edits := placementEdits(&d.Defaults, config.SpreadDefault, otherReplicas)
 	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
-		edits = nil // otherwise they are wrong even if no topic inherits them, as when they name a site of another cluster
+		edits = nil
 	}
 	for _, path := range slices.Sorted(maps.Keys(d.Defaults.Lines)) {
-		heirs := lists.Filter(d.Topics, func(t config.Topic) bool { return t.Lines[path] == d.Defaults.Lines[path] })
+		inheriting := lists.Filter(d.Topics, func(t config.Topic) bool { return t.Lines[path] == d.Defaults.Lines[path] })
 		votes := map[string]int{}
-		for _, t := range heirs {
+		for _, t := range inheriting {
 			for _, e := range lists.Filter(byTopic[t.Name], func(e edit) bool { return e.path == path }) {
-				if votes[hclText(e.value)]++; votes[hclText(e.value)] == max(1, len(heirs)/2)+1 {
+				if votes[hclfile.ValueText(e.value)]++; votes[hclfile.ValueText(e.value)] == max(1, len(inheriting)/2)+1 {
 					e.subject, e.inherited = "the defaults", false
 					edits = append(edits, e)
 				}
@@ -103,9 +111,9 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	}
 }
 
-// topicEdits compares a declaration with the live topic. If a value cannot be declared, an update warns,
-// and any other import stops managing it.
-func (im *importer) topicEdits(want *config.Topic, live *topic) []edit {
+// topicEdits returns the edits that give a declared topic its live values. If a live value cannot be declared,
+// an import with Options.Update only warns. Any other import stops managing that value.
+func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 	var edits []edit
 	d := im.desired()
 	subject := fmt.Sprintf("topic %q", want.Name)
@@ -124,15 +132,15 @@ func (im *importer) topicEdits(want *config.Topic, live *topic) []edit {
 		add("partitions", number(live.partitions))
 	}
 	switch {
-	case want.ReplicationFactor == 0 || want.ReplicationFactor == live.factor:
-	case live.factor == 0 && !im.options.Update:
+	case want.ReplicationFactor == 0 || want.ReplicationFactor == live.replicationFactor:
+	case live.replicationFactor == 0 && !im.options.Update:
 		add("replication_factor", null)
-	case live.factor == 0 && d.Cluster.Hosted: // unknown
-	case live.factor == 0:
+	case live.replicationFactor == 0 && d.Cluster.Hosted: // The cluster does not show the replication factor.
+	case live.replicationFactor == 0:
 		im.warn(want.At("replication_factor"), "Cannot update replication_factor of "+subject,
 			"Its partitions have different numbers of replicas. Apply the declared one, or change it by hand.")
 	default:
-		add("replication_factor", number(live.factor))
+		add("replication_factor", number(live.replicationFactor))
 	}
 	all := maps.Clone(live.config)
 	maps.Copy(all, want.Config)
@@ -149,7 +157,7 @@ func (im *importer) topicEdits(want *config.Topic, live *topic) []edit {
 		case !isSet:
 			add("config."+key, null)
 		case !isDeclared || !topicconfig.SameValue(key, declared, value):
-			add("config."+key, literal(key, value))
+			add("config."+key, configLiteral(key, value))
 		}
 	}
 	managed := lists.Filter(live.ignored, func(glob string) bool {
@@ -162,7 +170,7 @@ func (im *importer) topicEdits(want *config.Topic, live *topic) []edit {
 		im.warn(want.Source, "Cannot update all configs of "+subject,
 			"These are unreadable, unknown or invalid: "+strings.Join(managed, ", ")+". To keep them, add them to ignore_config.")
 	default:
-		add("ignore_config", texts(lists.SortedUnique(slices.Concat(want.IgnoreConfig, managed))))
+		add("ignore_config", stringList(lists.SortedUnique(slices.Concat(want.IgnoreConfig, managed))))
 	}
 	return edits
 }

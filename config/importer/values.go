@@ -48,7 +48,7 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 	return edits
 }
 
-// valueDeclarations is declarations for the blocks of plain values.
+// valueDeclarations compares the blocks of plain values with the imported cluster.
 func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 	for i := range d.Values {
 		b := &d.Values[i]
@@ -65,7 +65,7 @@ func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
 	return all
 }
 
-// updateValues gives the blocks that no other cluster shares the live values.
+// updateValues writes the live values into the blocks that no other cluster shares.
 func (im *importer) updateValues() {
 	d := im.desired()
 	edits := map[*block][]edit{}
@@ -78,9 +78,11 @@ func (im *importer) updateValues() {
 	im.edit(edits)
 }
 
-// valueBlocks returns blocks for the entities that have none. A kind with a single entity gets its block even
-// without values, so that drift watches it, unless a service owns the brokers. An update adds only the blocks
-// that the cluster can no longer share.
+// valueBlocks returns new blocks for the live entities that have none.
+//
+// A kind with a single entity, such as broker_defaults, gets a block even if it has no values, so that drift
+// watches it. Hosted clusters are the exception, because the service owns their brokers. With Options.Update,
+// a block is added only to replace a shared block that no longer fits the cluster.
 func (im *importer) valueBlocks() (added []newBlock) {
 	if !im.selectsValues() {
 		return nil
@@ -132,18 +134,18 @@ func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) 
 	}
 }
 
-// valueLiteral is literal for a plain value.
+// valueLiteral returns a plain value as a person would write it. See configLiteral.
 func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	n, notWhole := strconv.ParseInt(value, 10, 64)
 	switch {
 	case key.Topic != "":
-		return literal(key.Topic, value)
+		return configLiteral(key.Topic, value)
 	case key.Unit == state.BytesPerSecond && notWhole == nil && n > 0 && n < math.MaxInt64:
 		return cty.StringVal(withUnit(n, math.MaxInt64, byteUnits).AsString() + "/s")
 	case key.Unit == state.Milliseconds:
-		return literal(state.RetentionMs, value)
+		return configLiteral(state.RetentionMs, value)
 	case key.Unit == state.Bytes:
-		return literal(state.RetentionBytes, value)
+		return configLiteral(state.RetentionBytes, value)
 	}
 	return literalOfType(key.Type, value)
 }

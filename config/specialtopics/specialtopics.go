@@ -8,25 +8,30 @@ import (
 
 // Kind is a kind of topic in which Kafka, or a tool around it, keeps its own state.
 type Kind struct {
-	Owner string   // such as "Kafka Connect"
-	Globs []string // match the usual names
+	// Owner names the program that keeps its state there, such as "Kafka Connect".
+	Owner string
+	// Globs match the usual names of such topics.
+	Globs []string
 
-	// What breaks, as a sentence; "" if nothing does.
-	MorePartitions string // what happens if it gets more partitions
-	LostRecords    string // what happens if it is deleted, or loses records
+	// MorePartitions and LostRecords each say in a sentence what breaks: the first if the topic gets more
+	// partitions, and the second if it is deleted or loses records. They are "" if nothing is known to break.
+	MorePartitions string
+	LostRecords    string
 
-	SinglePartition bool // it must have exactly one partition
-	Compacted       bool // its cleanup.policy must be "compact" alone
+	// SinglePartition means that the topic must have exactly one partition.
+	SinglePartition bool
+	// Compacted means that the topic's cleanup.policy must be exactly "compact".
+	Compacted bool
 }
 
-// The owners that other functions ask for.
+// IsKafkasOwn and IsOfStreams look for these owners.
 const (
 	ownerKafka   = "Kafka"
 	ownerStreams = "Kafka Streams"
 )
 
-// specialTopics are known by name. Kafka's own names are fixed, so harm to these topics is
-// an error. The others are only conventions, so harm to them is a warning.
+// specialTopics lists the kinds, which are recognized by name alone. Kafka's own names are fixed, so a change
+// that harms these topics is an error. The other names are only conventions, so such a change is a warning.
 var specialTopics = []Kind{
 	{
 		Owner: ownerKafka, Globs: []string{"__consumer_offsets"}, Compacted: true,
@@ -67,8 +72,9 @@ var specialTopics = []Kind{
 	}, {
 		Owner: ownerStreams, Globs: []string{
 			"*-repartition",
-			"*-subscription-registration-topic", "*-subscription-response-topic", // of foreign-key joins with a name
-			"*-SUBSCRIPTION-REGISTRATION-*-topic", "*-SUBSCRIPTION-RESPONSE-*-topic", // and of those without one
+			// A foreign-key join has the next two topics if it has a name, and the last two if it has none.
+			"*-subscription-registration-topic", "*-subscription-response-topic",
+			"*-SUBSCRIPTION-REGISTRATION-*-topic", "*-SUBSCRIPTION-RESPONSE-*-topic",
 		},
 		MorePartitions: streamsPartitions,
 		LostRecords:    "The Kafka Streams application loses records that it has not processed yet.",

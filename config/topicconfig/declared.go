@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/hashicorp/hcl/v2"
 
@@ -14,6 +13,9 @@ import (
 	"ballast/internal/phrase"
 	"ballast/state"
 )
+
+// This file checks a topic config as a person has written it. It converts units, and suggests corrections for
+// typos.
 
 // Check returns the problem of a declared config, or the zero Diagnostic. An unknown key
 // is only a warning, because brokers can be newer or come from a vendor.
@@ -50,12 +52,11 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 	return diag.Diagnostic{}
 }
 
-// IsClean reports whether a configuration can declare a config with a unit, without
-// an error or a warning.
+// IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// smallValues has, by config, the lowest value that is usual. Below it, the value was probably
-// meant in another unit.
+// smallValues has the lowest usual value of some configs, and the hint for a lower one. A lower number was
+// probably meant in another unit.
 var smallValues = map[string]struct {
 	usual int64
 	hint  string
@@ -103,8 +104,8 @@ func SuggestKey(key string) string {
 
 var quantityPattern = regexp.MustCompile(`^[0-9].*[A-Za-z]$`)
 
-// InKafkaUnits replaces a size or duration by the number that Kafka takes, if
-// the config counts bytes or milliseconds.
+// InKafkaUnits converts a size or a duration, such as "7d", to the number that Kafka expects. It does so only
+// for configs that count bytes or milliseconds, and returns other values unchanged.
 func InKafkaUnits(key, value string) (string, error) {
 	t := kafkaKeys[key].Type
 	isWholeNumber := t == state.TypeInt || t == state.TypeLong
@@ -116,11 +117,8 @@ func InKafkaUnits(key, value string) (string, error) {
 		n, err := units.ParseBytes(value)
 		return strconv.FormatInt(n, 10), err
 	case strings.HasSuffix(key, ".ms"):
-		d, err := units.ParseDuration(value)
-		if err == nil && d%time.Millisecond != 0 {
-			err = fmt.Errorf("%s is not a whole number of milliseconds", phrase.Quote(value))
-		}
-		return strconv.FormatInt(d.Milliseconds(), 10), err
+		n, err := units.ParseMilliseconds(value)
+		return strconv.FormatInt(n, 10), err
 	}
 	return value, nil
 }

@@ -96,13 +96,13 @@ func CheckValue(key, value string) error {
 		return err
 	}
 	if info.Type == state.TypeList {
-		text = value // as written, since checkValid splits it
+		text = value // Keep the list as written, because checkValid splits it itself.
 	}
 	return checkValid(info, text)
 }
 
-// Canonical parses a value as Kafka's ConfigDef.parseType does, and writes equal
-// values in the same way.
+// Canonical parses a value as Kafka's ConfigDef.parseType does, and returns it in a normal form. Values that
+// mean the same to Kafka have the same normal form.
 func Canonical(t state.ConfigType, value string) (string, error) {
 	text := javaTrim(value)
 	switch t {
@@ -165,7 +165,8 @@ var removedKeys = []string{"message.downconversion.enable", "message.format.vers
 // IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }
 
-// NeedsKafka3 reports whether only releases before Kafka 4.0 accept a valid config with this value.
+// NeedsKafka3 reports whether Kafka 4.0 and later refuse a config that earlier releases accept, because of its
+// key or its value.
 func NeedsKafka3(key, value string) bool {
 	valid := kafkaKeys[key].Valid
 	return IsRemovedKey(key) || (valid.MinBefore4 > 0 && float64(IntValue(value)) < valid.Min)
@@ -189,8 +190,9 @@ func IntValue(s string) int {
 	return n
 }
 
-// IsForeignKey reports whether an undeclared override stays: throttles of moves, vendors'
-// configs, and those in ignore_config.
+// IsForeignKey reports whether another tool owns a config key, so that a plan keeps an override that is not
+// declared. That is true for the lists of throttled replicas, for the configs of vendors, and for keys that
+// match the globs in ignored.
 func IsForeignKey(key string, ignored []string) bool {
 	return IsThrottleKey(key) || IsVendorKey(key) || wildcard.MatchAny(ignored, key)
 }

@@ -16,8 +16,8 @@ import (
 // sizePattern is stricter than humanize, which reads the megabits of "50Mb" as megabytes.
 var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?B|B)?\s*$`)
 
-// ParseBytes reads a size in bytes: "500GB" is decimal, "500GiB" binary, a bare
-// number is bytes.
+// ParseBytes reads a size, and returns it in bytes. "500GB" is decimal, "500GiB" is binary, and a number
+// without a unit counts bytes.
 func ParseBytes(s string) (int64, error) {
 	if sizePattern.MatchString(s) {
 		// humanize.ParseBytes would round through a float64.
@@ -54,4 +54,14 @@ func ParseDuration(s string) (time.Duration, error) {
 		return 0, fmt.Errorf(`invalid duration %s; use one such as "30m", "1h30m" or "2d"`, phrase.Quote(s))
 	}
 	return days + d, nil
+}
+
+// ParseMilliseconds reads a duration as ParseDuration does, and returns it in milliseconds, the unit of
+// Kafka's configs. A fraction of a millisecond is an error.
+func ParseMilliseconds(s string) (int64, error) {
+	d, err := ParseDuration(s)
+	if err == nil && d%time.Millisecond != 0 {
+		err = fmt.Errorf("%s is not a whole number of milliseconds", phrase.Quote(s))
+	}
+	return d.Milliseconds(), err
 }

@@ -8,7 +8,10 @@ import (
 	"ballast/state/sandbox"
 )
 
-// topicState is a topic at one moment. The zero value is one that does not exist.
+// This file checks the promise that producers keep writing: ballast must not make a partition refuse writes
+// with acks=all.
+
+// topicState is the state of a topic at one moment. The zero value stands for a topic that does not exist.
 type topicState struct {
 	topic      *state.Topic
 	partitions []sandbox.Replication
@@ -31,27 +34,30 @@ func acceptsWrites(r sandbox.Replication) bool {
 	return r.Leader != state.NoLeader && r.InSync >= r.Required
 }
 
-// acceptsWritesWithoutFaults reports whether a partition would accept writes if every replica
-// were in sync, but for those that are still being copied.
+// acceptsWritesWithoutFaults reports whether a partition would accept writes if all replicas were in sync,
+// except those that are still being copied.
 func acceptsWritesWithoutFaults(r sandbox.Replication) bool {
 	return r.Replicas-len(r.Copying) >= r.Required
 }
 
-// checkWrite compares a topic before and after one request. No fault comes in between.
-// If the topic may lack its hold, a move can prolong an outage, as docs/safety.md says.
-func checkWrite(name string, before, after topicState, mayLackHold bool) error {
+// checkWrite returns an error if one request has made a partition of a topic refuse writes. No fault can
+// happen between before and after, so the request is the cause.
+//
+// mayLackTemporaryMinISR means that a fault can have kept ballast from lowering the topic's min ISR. A move is
+// then allowed to prolong an existing outage, as docs/safety.md says.
+func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bool) error {
 	for id := range min(len(before.partitions), len(after.partitions)) {
 		tp := state.TopicPartition{Topic: name, Partition: int32(id)}
 		was := before.partitions[id]
 		now := after.partitions[id]
-		faultIsHidden := was.Shown > was.InSync // no broker shows it yet
+		faultIsHidden := was.Shown > was.InSync // A replica has failed, but no broker's metadata shows that yet.
 		if acceptsWrites(was) && !acceptsWrites(now) && !faultIsHidden {
 			return refusesWrites(tp, now)
 		}
 		if cancelled := was.InFlight && !now.InFlight; cancelled && !acceptsWrites(was) {
-			continue // it has the replicas from before its move again, and no producer was writing
+			continue // The partition has its original replicas again, and it already refused writes.
 		}
-		if repair := !was.InFlight && now.InFlight && !acceptsWrites(was); repair && mayLackHold {
+		if repair := !was.InFlight && now.InFlight && !acceptsWrites(was); repair && mayLackTemporaryMinISR {
 			continue
 		}
 		if err := checkWithoutFaults(tp, was, now); err != nil {
@@ -61,18 +67,19 @@ func checkWrite(name string, before, after topicState, mayLackHold bool) error {
 	return nil
 }
 
-// mayLackHold reports whether the plan holds a topic's min ISR, and a fault can have prevented that.
-func (r *Run) mayLackHold(v sandbox.View, topic string) bool {
-	for _, hold := range r.plan.Holds {
-		if hold.Topic == topic {
+// mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the
+// approval can have prevented that.
+func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
+	for _, temporary := range r.plan.TemporaryMinISRs {
+		if temporary.Topic == topic {
 			return !v.LastFault().Before(r.approved)
 		}
 	}
 	return false
 }
 
-// checkWithoutFaults returns an error if a partition has begun to refuse writes, and would
-// do so even if all faults healed.
+// checkWithoutFaults returns an error if a change leaves a partition unable to accept writes even after all
+// faults have healed, although it could before.
 func checkWithoutFaults(tp state.TopicPartition, was, now sandbox.Replication) error {
 	if acceptsWritesWithoutFaults(was) && !acceptsWritesWithoutFaults(now) {
 		return refusesWrites(tp, now)

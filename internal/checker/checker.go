@@ -15,7 +15,7 @@ import (
 // Promise names one of the promises in docs/safety.md.
 type Promise string
 
-// The promises.
+// These are the promises that the checker judges.
 const (
 	Writable  Promise = "producers keep writing"
 	Consent   Promise = "no loss without consent"
@@ -31,38 +31,48 @@ const (
 // Violation is a broken promise.
 type Violation struct {
 	Promise Promise
-	At      time.Time // by the cluster's clock
-	What    string
+	// At is the time on the cluster's clock.
+	At   time.Time
+	What string
 }
 
 func (v Violation) String() string {
 	return fmt.Sprintf("%s broken promise %q: %s", v.At.Format("15:04:05.00"), v.Promise, v.What)
 }
 
-// Checker watches one embedded cluster. The cluster's lock guards its fields.
+// Checker watches one embedded cluster, and reports broken promises. The cluster calls Write, Tick and Disturb
+// while it holds its lock, and that lock also guards the fields of the Checker.
 type Checker struct {
 	Sandbox *sandbox.Sandbox
 
-	report     func(Violation)
-	reported   map[Promise]bool
-	runs       []*Run                        // the runs that have begun and not ended
-	moving     map[state.TopicPartition]bool // moves in flight that a run submitted
-	unwritable map[state.TopicPartition]bool // before their last move, even with all replicas in sync
+	report   func(Violation)
+	reported map[Promise]bool
+	// runs has the runs that have begun and not ended.
+	runs []*Run
+	// moving has the partitions with a move in flight that a run submitted.
+	moving map[state.TopicPartition]bool
+	// unwritable marks the partitions that could not accept writes before their last move, even with all
+	// replicas in sync.
+	unwritable map[state.TopicPartition]bool
 	temporary  temporarySettings
 	copies     copyMeter
-	progress   time.Time // when a copy or a step last got closer to its end
+	// progress is the last time that a copy or a step made progress.
+	progress time.Time
 
-	throttledSince map[replica]time.Time // has only partitions that are not moving
+	// throttledSince says since when ballast has throttled each replica whose partition is not moving.
+	throttledSince map[replica]time.Time
 
-	livenessChanged time.Time // when a broker last stopped or started
-	runStopped      time.Time // when a run last ended partway
+	// livenessChanged is the last time that a broker stopped or started.
+	livenessChanged time.Time
+	// runStopped is the last time that a run stopped with its plan partially applied.
+	runStopped time.Time
 }
 
-// inTransit is how long an event from before a run can take to show during it.
+// inTransit is how long something that happened before a run can take to have its effect during the run.
 const inTransit = 2 * time.Second
 
-// Start starts an embedded cluster under a checker. Report gets the first violation of each
-// promise, from any goroutine, and must not call the sandbox. The caller closes the sandbox.
+// Start starts an embedded cluster under a checker. It calls report with the first violation of each promise.
+// report can be called from any goroutine, and must not call the sandbox. The caller must close the sandbox.
 func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 	c := &Checker{
 		report:     report,
@@ -85,10 +95,12 @@ func (c *Checker) verify(v sandbox.View, promise Promise, err error) {
 	}
 }
 
-// Write implements sandbox.Observer. It judges what ballast's client writes during a run.
+// Write implements sandbox.Observer. It judges each write request that ballast's client sends during a run.
+// Any other write counts as a disturbance. The cluster calls the returned function after it has handled the
+// request.
 func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) func() {
 	writes := writesOf(request)
-	run := c.writer()
+	run := c.activeRun()
 	if run == nil || !strings.HasPrefix(clientID, "ballast") {
 		for _, w := range writes {
 			c.Disturb(v, sandbox.Disturbance{Topic: w.Topic, Config: w.setting.key})
@@ -97,7 +109,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 	}
 	before := map[string]topicState{}
 	changesDefaults := slices.ContainsFunc(writes, func(w write) bool { return w.address == state.BrokerDefaults.Block })
-	if changesDefaults { // any topic can inherit them
+	if changesDefaults { // Any topic can inherit a broker default.
 		for _, name := range v.TopicNames() {
 			before[name] = readTopic(v, name)
 		}
@@ -109,7 +121,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		writes[i].previous = v.Override(w.setting.resource, w.setting.key)
 		ofStoppedRun := run.approved.IsZero() && v.Now().Sub(c.runStopped) < inTransit
 		if ofStoppedRun && isThrottle(w.setting.key) && c.temporary.isRestore(writes[i]) {
-			continue // that run did not wait for the answer to its last request
+			continue // This is the last request of the stopped run, which did not wait for the answer.
 		}
 		if r, _ := v.Replication(w.TopicPartition); w.kind == reassign && !r.InFlight {
 			c.unwritable[w.TopicPartition] = !acceptsWritesWithoutFaults(r)
@@ -123,7 +135,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 	return func() {
 		for name, was := range before {
 			now := readTopic(v, name)
-			c.verify(v, Writable, checkWrite(name, was, now, run.mayLackHold(v, name)))
+			c.verify(v, Writable, checkWrite(name, was, now, run.mayLackTemporaryMinISR(v, name)))
 			approved := run.plan.change(name)
 			if changesDefaults {
 				approved.AllowDataLoss = run.plan.allowsInheritedLoss(name)
@@ -136,7 +148,7 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		for _, w := range writes {
 			if w.kind == reassign || w.kind == moveLogDir {
 				c.moving[w.TopicPartition] = true
-				run.startedBlind = run.startedBlind || (c.copies.spaceTaken.After(run.approved) && v.Now().Sub(c.copies.spaceTaken) < readingAge)
+				run.startedUnaware = run.startedUnaware || (c.copies.spaceTaken.After(run.approved) && v.Now().Sub(c.copies.spaceTaken) < readingAge)
 			}
 			if w.kind == setConfig {
 				c.temporary.record(v, w, run.plan)
@@ -145,9 +157,9 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 	}
 }
 
-// writer returns the run that holds the lock: the one that was approved last. Without an
-// approved run it returns any, and without runs nil.
-func (c *Checker) writer() *Run {
+// activeRun returns the run that writes are attributed to. That is the run that was approved last, since it
+// holds the lock. If none is approved, it returns any run, and nil if there is none.
+func (c *Checker) activeRun() *Run {
 	var writer *Run
 	for _, r := range c.runs {
 		if writer == nil || !r.approved.Before(writer.approved) {
@@ -157,7 +169,8 @@ func (c *Checker) writer() *Run {
 	return writer
 }
 
-// Tick implements sandbox.Observer. It judges the moves of runs, also after their end.
+// Tick implements sandbox.Observer. It judges the moves that runs have started, even if those runs have ended.
+// The cluster calls the returned function after it has advanced its clock.
 func (c *Checker) Tick(v sandbox.View) func() {
 	began := v.Now()
 	before := map[state.TopicPartition]sandbox.Replication{}
@@ -194,9 +207,10 @@ func (c *Checker) Tick(v sandbox.View) func() {
 	}
 }
 
-// Disturb implements sandbox.Observer. It notes what ballast cannot answer for.
+// Disturb implements sandbox.Observer. It records a fault or another client's write, so that ballast is not
+// blamed for the effects.
 func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
-	c.progress = v.Now() // a new obstacle starts a new wait
+	c.progress = v.Now() // After a new obstacle, ballast can wait for its timeouts again.
 	if d.Liveness {
 		c.livenessChanged = v.Now()
 	}
@@ -208,7 +222,7 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	}
 	for tp := range c.moving {
 		if tp.Topic == d.Topic && d.Config == "" {
-			c.copies.overruled = true // the copy may now be another tool's
+			c.copies.overruled = true // Another tool can have replaced the move.
 		}
 	}
 	for _, r := range c.runs {

@@ -71,7 +71,7 @@ func (r *rogue) waitForFault() {
 	r.set(state.FollowerList, "0:2")
 }
 
-// throttleAndRestart lists the topic "busy", whose follower then has to catch up.
+// throttleAndRestart puts the topic "busy" on a throttle list, and makes its follower catch up.
 func (r *rogue) throttleAndRestart() {
 	r.must(nil, r.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, state.LeaderRate, new("1000")))
 	list := state.ConfigChange{Name: state.LeaderList, Value: new("0:2")}

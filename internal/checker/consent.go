@@ -10,13 +10,17 @@ import (
 	"ballast/state"
 )
 
-// protections lists, by cleanup policy, the configs whose higher values keep more records.
+// This file checks the promise that no record is lost without consent. It deliberately does not use the rules
+// of package plans.
+
+// protections lists, for each cleanup policy, the configs for which a higher value keeps more records.
 var protections = map[string][]string{
 	"delete":  {"retention.ms", "retention.bytes"},
 	"compact": {"min.compaction.lag.ms", "delete.retention.ms"},
 }
 
-// checkConsent compares a topic before and after one request. Nil is a missing topic.
+// checkConsent returns an error if one request has deleted a topic, or made its records deletable, without
+// consent in the approved change. A nil topic does not exist.
 func checkConsent(before, after *state.Topic, approved change) error {
 	if before == nil {
 		return nil
@@ -62,7 +66,8 @@ func weakenedConfig(before, after *state.Topic) string {
 	return ""
 }
 
-// protection returns the limit in effect. A policy that is off, and -1, keep everything.
+// protection returns the value of a config in protections. It returns math.MaxInt64 if the config lets Kafka
+// drop nothing, because it is -1 or its cleanup policy is off.
 func protection(t *state.Topic, policy, key string) int64 {
 	limit, err := strconv.ParseInt(t.Config[key].Value, 10, 64)
 	if err != nil || limit < 0 || !strings.Contains(t.Config["cleanup.policy"].Value, policy) {

@@ -15,21 +15,31 @@ const (
 	rateTolerance = 1.05
 	// reactionTime is how long apply can take to notice that disk space is gone.
 	reactionTime = 30 * time.Second
-	// readingAge is how old the free space can be by which apply starts a copy.
+	// readingAge is how outdated apply's reading of the free space can be when it starts a copy.
 	readingAge = 3 * time.Second
 )
 
-// copyMeter compares what brokers copy with what runs have announced.
+// copyMeter checks two promises: that brokers copy no faster than a run has announced, and that no copy fills
+// a disk.
 type copyMeter struct {
-	limit      int64              // bytes per second and broker; 0: none
-	announced  map[throttle]int64 // rates that events have named since
-	overruled  bool               // somebody else has changed a throttle or a move since
-	recent     map[throttle][]copySample
-	spaceTaken time.Time // by a fault
-	unwatched  bool      // a run has started a copy before it could know of that, and has ended before it could react
+	// limit is the throttle of the last approved run, in bytes per second per broker. 0 means no limit.
+	limit int64
+	// announced has the rates that the run's events have named since its approval.
+	announced map[throttle]int64
+	// overruled means that another client has changed a throttle or a move since the approval. Rates are then
+	// no longer checked.
+	overruled bool
+	// recent has the samples of the last rateWindow.
+	recent map[throttle][]copySample
+	// spaceTaken is the last time that a fault took disk space away.
+	spaceTaken time.Time
+	// unwatched means that a run started a copy before it could know of that fault, and ended before it could
+	// react. Disks are then no longer checked.
+	unwatched bool
 }
 
-// throttle names a rate of a broker: for copies from other brokers, or between its log dirs.
+// throttle identifies one rate limit of a broker. key is the config: the one for copies from other brokers, or
+// the one for copies between its log dirs.
 type throttle struct {
 	broker state.BrokerID
 	key    string
@@ -38,10 +48,11 @@ type throttle struct {
 // copySample is what one broker copied in one tick.
 type copySample struct {
 	from, to time.Time
-	needs    float64 // seconds that these bytes take at the announced rate
+	// needs is how many seconds the copied bytes take at the announced rate.
+	needs float64
 }
 
-// announce starts over with the limit of a new run.
+// announce resets the meter for a new run with this limit.
 func (m *copyMeter) announce(limit int64) {
 	m.limit = limit
 	m.announced = map[throttle]int64{}
@@ -50,14 +61,14 @@ func (m *copyMeter) announce(limit int64) {
 	m.recent = map[throttle][]copySample{}
 }
 
-// addCopied adds what the new replicas of a partition have gained on their leader. New
-// records do not count: every replica must fetch those anyway.
+// addCopied adds to copied the bytes by which the new replicas of a partition have reduced their lag. Newly
+// produced records do not count, because every replica must fetch those anyway.
 func addCopied(copied map[throttle]int64, was, now sandbox.Replication) {
 	add := func(key string, before, after map[state.BrokerID]int64) {
 		for id, had := range before {
 			has, stillCopying := after[id]
 			if !stillCopying {
-				continue // it has ended or failed, so its last bytes are unknown
+				continue // The copy has ended or failed, so its last bytes are unknown.
 			}
 			if gained := (was.Bytes - had) - (now.Bytes - has); gained > 0 {
 				copied[throttle{id, key}] += gained
@@ -68,7 +79,8 @@ func addCopied(copied map[throttle]int64, was, now sandbox.Replication) {
 	add(state.LogDirRate, was.Futures, now.Futures)
 }
 
-// checkRate adds the bytes of one tick, and checks the minute that ends with it.
+// checkRate records the bytes that were copied in one tick. It returns an error if a broker has copied too
+// fast during the minute that ends with this tick.
 func (m *copyMeter) checkRate(from, to time.Time, copied map[throttle]int64) error {
 	if m.limit == 0 || m.overruled {
 		return nil
@@ -93,7 +105,7 @@ func (m *copyMeter) checkRate(from, to time.Time, copied map[throttle]int64) err
 	return nil
 }
 
-// usableDisks counts the log dirs with free space, of each broker that receives a copy.
+// usableDisks returns, for each broker that receives a copy, how many of its log dirs have free space.
 func usableDisks(v sandbox.View, moving map[state.TopicPartition]sandbox.Replication) map[state.BrokerID]int {
 	disks := map[state.BrokerID]int{}
 	for _, r := range moving {

@@ -10,6 +10,6 @@
 //  7. ballast's throttle slows no partition that is not moving (speed.go).
 //  8. A run that nothing has slowed ends within 1.3 times its estimate, plus a minute (speed.go).
 //
-// It imports nothing of the planner or apply, and reads plans and events as JSON. A wrong
-// rule in those packages therefore cannot confirm itself. Read checker.go first.
+// It imports nothing of the planner or apply, and reads plans and events as JSON. A wrong rule in those
+// packages is therefore not repeated in the check. Read checker.go first.
 package checker

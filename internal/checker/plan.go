@@ -6,7 +6,8 @@ import (
 	"ballast/state"
 )
 
-// plan is the part of docs/plan.schema.json that the checker reads.
+// plan is the part of a plan document that the checker reads; docs/plan.schema.json describes the fields. The
+// checker declares its own types, so that it does not depend on package plans.
 type plan struct {
 	Targets []string
 	Changes []change
@@ -25,7 +26,7 @@ type plan struct {
 		Broker   state.BrokerID
 		From, To string
 	} `json:"log_dir_moves"`
-	Holds []struct {
+	TemporaryMinISRs []struct {
 		Topic string
 		Value int
 	} `json:"min_isr_holds"`
@@ -73,15 +74,17 @@ type step struct {
 	Kind    string
 	Address string
 	Topic   string
-	Config  []struct{ Name, After string } // After is "" for a deletion
-	ACLs    []state.ACL
-	Moves   []assignment
+	// Config has the configs that the step writes. After is "" if it deletes the override.
+	Config []struct{ Name, After string }
+	ACLs   []state.ACL
+	Moves  []assignment
 
-	Partitions        *struct{ After int32 } // instead of Moves, if the cluster places replicas
-	ReplicationFactor int16                  `json:"replication_factor"`
+	// Partitions and ReplicationFactor are set instead of Moves if the cluster places replicas itself.
+	Partitions        *struct{ After int32 }
+	ReplicationFactor int16 `json:"replication_factor"`
 }
 
-// change returns what the plan changes of a topic: nothing, if it does not name it.
+// change returns the plan's change of a topic, or the zero value if it has none.
 func (p *plan) change(topic string) change {
 	for _, c := range p.Changes {
 		if c.Topic == topic {
@@ -91,7 +94,8 @@ func (p *plan) change(topic string) change {
 	return change{}
 }
 
-// allowsInheritedLoss reports whether the plan names a topic among those that lose records to a default, with consent.
+// allowsInheritedLoss reports whether the plan shows that a topic loses records because of a new broker
+// default, and has the consent for that.
 func (p *plan) allowsInheritedLoss(topic string) bool {
 	for _, c := range p.Values {
 		for _, v := range c.Values {

@@ -10,7 +10,9 @@ import (
 	"ballast/state/sandbox"
 )
 
-// The kinds of writes. Those that a plan can ask for have the name of their step.
+// This file splits Kafka requests into single writes, which writes.go compares with the plan.
+
+// These are the kinds of writes. A kind that a plan can ask for has the same name as its step.
 const (
 	createTopic   = "create_topic"
 	setConfig     = "set_config"
@@ -31,15 +33,20 @@ type write struct {
 	kind string
 	state.TopicPartition
 	replicas []state.BrokerID
-	count    int32 // the number of partitions, if the cluster chooses their brokers
-	factor   int16 // the same for the replicas of a new topic
-	acl      state.ACL
-	logDir   string
-	address  string // of a plain value
+	// count and factor are the number of partitions and the replication factor. They are set instead of
+	// replicas if the cluster chooses the brokers.
+	count  int32
+	factor int16
+	acl    state.ACL
+	logDir string
+	// address is set for a plain value, such as a quota.
+	address string
 
-	setting  setting
-	value    string // "" deletes the override
-	previous string // the override before the request
+	setting setting
+	// value is "" if the write deletes the override.
+	value string
+	// previous is the override before the request.
+	previous string
 }
 
 // setting names one config of a topic or broker.
@@ -82,7 +89,8 @@ func (list *writeList) addConfig(kind string, resource state.ConfigResource, key
 	*list = append(*list, w)
 }
 
-// writesOf splits a request into its items. An unknown request is one write that no plan shows.
+// writesOf splits a request into its items. A request of an unknown type becomes one write that matches no
+// plan.
 func writesOf(request kmsg.Request) writeList {
 	var list writeList
 	switch r := request.(type) {

@@ -14,29 +14,40 @@ import (
 
 // RunOptions are what the command line says about a run.
 type RunOptions struct {
-	Journal  string // as messages name it: a file, or a topic in quotes
-	Throttle *int64 // bytes per second instead of the plan's; 0: none
-	OwnPace  bool   // signals or other settings can make it slower than its plan
-	Recovery bool   // the command is cancel, which has no plan
+	// Journal is the journal's name as messages show it: a file, or a topic in quotes.
+	Journal string
+	// Throttle is nil, or replaces the plan's throttle. It is in bytes per second, and 0 means no limit.
+	Throttle *int64
+	// OwnPace means that signals or other settings can make the run slower than its plan estimates.
+	OwnPace bool
+	// Recovery means that the command is `ballast cancel`, which has no plan.
+	Recovery bool
 
-	// Abort is called if the run outlasts its timeouts. Leave it nil if the run has another
-	// clock than the cluster: its timeouts are then not checked.
+	// Abort is called if the run outlasts its timeouts. Leave it nil if the run does not use the cluster's
+	// clock. Its timeouts and its speed are then not checked.
 	Abort func() `json:"-"`
 }
 
-// Run is one run of ballast, from its start to its exit.
+// Run is what the checker knows about one run of ballast, from its start to its exit.
 type Run struct {
-	checker  *Checker
-	options  RunOptions
-	plan     *plan
-	approved time.Time // zero until the plan is approved
+	checker *Checker
+	options RunOptions
+	plan    *plan
+	// approved is the time of the plan's approval. It is zero until then.
+	approved time.Time
 
-	lastWrite       *write
-	canceled        map[state.TopicPartition]bool
-	disturbed       map[string]bool // topics that others have changed meanwhile
+	lastWrite *write
+	// canceled has the partitions whose moves the run has cancelled.
+	canceled map[state.TopicPartition]bool
+	// disturbed has the topics that a fault or another client has changed during the run.
+	disturbed map[string]bool
+	// livenessChanged means that a broker stopped or started during the run, or just before it.
 	livenessChanged bool
-	startedBlind    bool // it has started a copy right after a fault took disk space
-	slowed          bool // by something that its estimate does not know
+	// startedUnaware means that the run started a copy right after a fault took disk space, too early to know
+	// of it.
+	startedUnaware bool
+	// slowed means that something has happened that the plan's estimate does not cover.
+	slowed bool
 }
 
 // Killed is the exit code of a run that did not end by itself.
@@ -57,7 +68,8 @@ func (c *Checker) Begin(o RunOptions) *Run {
 	return r
 }
 
-// Approve allows the writes of a plan document. It returns an error for invalid JSON.
+// Approve tells the checker that a plan was approved, so that the run can now make its writes. document is the
+// plan as JSON. Approve returns an error if that is invalid.
 func (r *Run) Approve(document []byte) error {
 	p := &plan{}
 	if err := json.Unmarshal(document, p); err != nil {
@@ -101,7 +113,8 @@ func (r *Run) Event(document []byte) error {
 	return nil
 }
 
-// End checks the cluster against the run's exit code.
+// End tells the checker that the run is over, and checks that its exit code is true. After exit code 1,
+// nothing must have been written. After 0, the plan must be done and all temporary settings restored.
 func (r *Run) End(exit int) {
 	c := r.checker
 	c.Sandbox.Inspect(func(v sandbox.View) {
@@ -109,7 +122,7 @@ func (r *Run) End(exit int) {
 		if exit == 1 && r.lastWrite != nil {
 			c.verify(v, ExitCode, fmt.Errorf("exit 1, but it wrote %s", r.lastWrite))
 		}
-		if r.startedBlind && v.Now().Sub(c.copies.spaceTaken) < reactionTime {
+		if r.startedUnaware && v.Now().Sub(c.copies.spaceTaken) < reactionTime {
 			c.copies.unwatched = true
 		}
 		if exit == 3 {
@@ -134,7 +147,7 @@ func (r *Run) checkDone(v sandbox.View) error {
 	}
 	for _, s := range r.plan.Steps {
 		for _, k := range s.Config {
-			isOwn := s.Kind == setValues && !r.disturbed[""] // another client's write of a value has no topic
+			isOwn := s.Kind == setValues && !r.disturbed[""] // Disturb records another client's write of a plain value under the topic "".
 			if value := v.Value(s.Address, k.Name); isOwn && value != k.After {
 				return fmt.Errorf("%s of %s is %q", k.Name, s.Address, value)
 			}
@@ -203,8 +216,8 @@ func (r *Run) checkChange(c change, t *state.Topic) error {
 	return nil
 }
 
-// cleanupTime is what a run can need beyond its timeouts: for requests without an answer,
-// and to restore temporary settings.
+// cleanupTime is how long a run can take beyond its timeouts, to wait for unanswered requests and to restore
+// temporary settings.
 const cleanupTime = 5 * time.Minute
 
 // checkTimeouts aborts a run that has gone without progress for longer than all its timeouts.

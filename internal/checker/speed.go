@@ -11,6 +11,9 @@ import (
 	"ballast/state/sandbox"
 )
 
+// This file checks two promises about speed: that ballast throttles only partitions that are moving, and that
+// a run keeps to its estimate.
+
 const (
 	// listTime is how long a throttle list can name a partition before its move begins, and after
 	// it has ended.
@@ -18,10 +21,10 @@ const (
 	// retryTime is how long apply can take to recover from a request that has failed.
 	retryTime = 45 * time.Second
 
-	// A run can take estimateFactor times its estimate, and estimateMargin more.
+	// A run is allowed to take its estimate times estimateFactor, plus estimateMargin.
 	estimateFactor = 1.3
 	estimateMargin = time.Minute
-	// harmlessDelay is the write delay below which a link slows no run.
+	// harmlessDelay is the highest write delay of a network link that does not excuse a slow run.
 	harmlessDelay = 50 * time.Millisecond
 )
 
@@ -31,13 +34,13 @@ type replica struct {
 	broker state.BrokerID
 }
 
-// checkBystanders returns an error if a list of ballast's has throttled a follower for longer than
-// listTime, although its partition is not moving. It judges the tick since began. Only a run that
-// is at work and can reach the cluster can keep its lists up to date.
+// checkBystanders returns an error if ballast has throttled a follower for longer than listTime although its
+// partition is not moving. It judges the tick that started at began. It checks nothing without an active run,
+// or shortly after a fault, because ballast cannot update its throttle lists then.
 func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []sandbox.Follower) error {
 	before := c.throttledSince
 	c.throttledSince = map[replica]time.Time{}
-	run := c.writer()
+	run := c.activeRun()
 	if run == nil || !run.isTimed() || began.Sub(v.LastFault()) < retryTime {
 		return nil
 	}
@@ -65,17 +68,18 @@ func (t temporarySettings) hasAdded(list string, r replica) bool {
 	entry := fmt.Sprintf("%d:%d", r.Partition, r.broker)
 	has := func(value string) bool {
 		atEnds := value == entry || strings.HasPrefix(value, entry+",") || strings.HasSuffix(value, ","+entry)
-		return value == "*" || atEnds || strings.Contains(value, ","+entry+",") // splitting long lists is slow
+		return value == "*" || atEnds || strings.Contains(value, ","+entry+",") // Splitting a long list would be slow.
 	}
 	value := t[setting{resource: state.ConfigResource{Type: state.TopicResource, Name: r.Topic}, key: list}]
 	return has(value.ours) && !has(value.prior)
 }
 
-// isTimed reports whether a run applies a plan by the cluster's clock.
+// isTimed reports whether the run has an approved plan, and uses the cluster's clock.
 func (r *Run) isTimed() bool { return r.options.Abort != nil && !r.approved.IsZero() }
 
-// matchesEstimate reports whether a run begins as its estimate assumes: with known sizes, at the
-// plan's throttle, with no copy under way, and with brokers that run and have no throttle of another tool.
+// matchesEstimate reports whether a run begins under the conditions that its estimate assumes. All sizes must
+// be known, the plan's throttle must apply, and no copy can be under way. All brokers must be running, without
+// a throttle from another tool.
 func (r *Run) matchesEstimate(v sandbox.View) bool {
 	for _, b := range r.plan.Brokers {
 		if !isReachable(v.Broker(b.ID)) {

@@ -10,17 +10,21 @@ import (
 	"ballast/state/sandbox"
 )
 
+// This file tracks the temporary settings that runs write, to check that a successful run has restored them
+// all.
+
 func isThrottle(key string) bool {
 	return strings.Contains(key, ".replication.throttled.") || key == state.LogDirRate
 }
 
-// temporarySettings are the throttles and min ISR holds that runs have set and not restored.
+// temporarySettings has the throttles and temporary min ISRs that runs have set and not yet restored.
 type temporarySettings map[setting]temporaryValue
 
-// temporaryValue has overrides, with "" for none.
+// temporaryValue has the override that a setting had before ballast changed it, and the one that ballast
+// wrote. "" stands for no override.
 type temporaryValue struct{ prior, ours string }
 
-// isRestore reports whether a write replaces our value by the one before it.
+// isRestore reports whether a write replaces ballast's temporary value by the prior one.
 func (t temporarySettings) isRestore(w write) bool {
 	return t[w.setting] == temporaryValue{prior: w.value, ours: w.previous}
 }
@@ -34,7 +38,7 @@ func (t temporarySettings) record(v sandbox.View, w write, p *plan) {
 	if known, ok := t[w.setting]; ok && known.ours == w.previous {
 		prior = known.prior
 	}
-	isTemporary := isThrottle(w.setting.key) || (p.hasHold(w) && !p.hasStep(w))
+	isTemporary := isThrottle(w.setting.key) || (p.hasTemporaryMinISR(w) && !p.hasStep(w))
 	if isTemporary && addsTo(prior, w.value) {
 		t[w.setting] = temporaryValue{prior, w.value}
 	} else {
@@ -53,7 +57,8 @@ func addsTo(prior, value string) bool {
 	return false
 }
 
-// dropDeclared forgets the holds whose very value a plan declares. That needs no write.
+// dropDeclared forgets each temporary value that a plan declares as the topic's permanent value. The value
+// then stays without any write, so record would not notice.
 func (t temporarySettings) dropDeclared(p *plan) {
 	for _, c := range p.Changes {
 		for _, config := range c.Config {
@@ -76,8 +81,8 @@ func movesBetweenLogDirs(v sandbox.View, id state.BrokerID, moving map[state.Top
 	return false
 }
 
-// checkRestored returns an error if a value of ours is still on a topic or a live broker.
-// After a run with targets, moves in flight keep their settings.
+// checkRestored returns an error if a temporary value is still set on a topic or a reachable broker. targeted
+// means that the run used -target. Moves that it left in flight can then keep their settings.
 func (t temporarySettings) checkRestored(v sandbox.View, targeted bool, moving map[state.TopicPartition]bool) error {
 	inUse := map[state.ConfigResource]bool{}
 	for s := range t {
@@ -111,6 +116,6 @@ func (t temporarySettings) checkRestored(v sandbox.View, targeted bool, moving m
 	return nil
 }
 
-// isReachable reports whether a broker runs and is in the metadata. After a restart it is fenced
+// isReachable reports whether a broker is running and is in the metadata. After a restart, a broker is fenced
 // for a moment, and clients do not have its address.
 func isReachable(b state.Broker) bool { return b.Alive && b.LogDirs != nil }

@@ -10,6 +10,9 @@ import (
 	"ballast/state/sandbox"
 )
 
+// This file checks the promise that ballast does only what it has shown. Every write must be a step of the
+// approved plan, a temporary setting, or part of cancelling a move.
+
 // isJournalUpkeep reports whether a write creates or uses the topic of the run's journal.
 func (r *Run) isJournalUpkeep(w write) bool {
 	isJournal := strings.Contains(r.options.Journal, strconv.Quote(w.Topic))
@@ -24,7 +27,7 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	if now, _ := v.Replication(w.TopicPartition); w.kind == reassign && now.InFlight {
 		return fmt.Errorf("%s was submitted over a move in flight", w)
 	}
-	if w.kind == moveLogDir && r.mayNameLogDir(v, w) {
+	if w.kind == moveLogDir && r.isAllowedLogDirWrite(v, w) {
 		return nil
 	}
 	if !r.plan.hasStep(w) && !r.plan.hasCordon(w) && !r.isTemporary(w) && !r.isRollback(v, w) {
@@ -70,10 +73,11 @@ func cordonOf(id state.BrokerID) setting {
 	return setting{state.ConfigResource{Type: state.BrokerResource, Name: fmt.Sprint(id)}, state.CordonConfig}
 }
 
-// hasHold reports whether a write sets min ISR to the value at which the plan holds it.
-func (p *plan) hasHold(w write) bool {
-	for _, hold := range p.Holds {
-		if hold.Topic == w.Topic && w.setting.key == state.MinISRConfig && w.value == strconv.Itoa(hold.Value) {
+// hasTemporaryMinISR reports whether a write sets a topic's min ISR to the temporary value that the plan
+// shows.
+func (p *plan) hasTemporaryMinISR(w write) bool {
+	for _, temporary := range p.TemporaryMinISRs {
+		if temporary.Topic == w.Topic && w.setting.key == state.MinISRConfig && w.value == strconv.Itoa(temporary.Value) {
 			return true
 		}
 	}
@@ -86,7 +90,7 @@ func (r *Run) isTemporary(w write) bool {
 		return false
 	}
 	isRepeated := w.value == w.previous
-	return isThrottle(w.setting.key) || r.plan.hasHold(w) || r.checker.temporary.isRestore(w) || isRepeated
+	return isThrottle(w.setting.key) || r.plan.hasTemporaryMinISR(w) || r.checker.temporary.isRestore(w) || isRepeated
 }
 
 // isRollback reports whether a write cancels a move of ballast's, or restores the order of
@@ -104,9 +108,10 @@ func (r *Run) isRollback(v sandbox.View, w write) bool {
 	return w.kind == electLeaders && mayReorder
 }
 
-// mayNameLogDir reports whether a write starts or cancels a move between log dirs, or chooses
-// the log dir of a new replica. That choice follows the free space, not the plan.
-func (r *Run) mayNameLogDir(v sandbox.View, w write) bool {
+// isAllowedLogDirWrite reports whether a write starts or cancels a move between log dirs, or chooses the log
+// dir of a new replica. Any log dir is allowed for a new replica, because apply chooses it from the free space
+// at that time.
+func (r *Run) isAllowedLogDirWrite(v sandbox.View, w write) bool {
 	for _, move := range r.plan.LogDirMoves {
 		if move.TopicPartition == w.TopicPartition && (w.logDir == move.To || w.logDir == move.From) {
 			return true

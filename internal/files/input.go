@@ -27,7 +27,7 @@ func ReadPlan(file string) (*plans.Plan, error) {
 	return p, nil
 }
 
-// ReadSnapshot reads a snapshot document and returns it with warnings.
+// ReadSnapshot reads a saved snapshot. It also returns warnings about fields that are missing or unknown.
 func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
 	f, err := Open(file, "a snapshot", "ballast snapshot -out "+phrase.ShellWord(file))
 	if err != nil {
@@ -50,7 +50,8 @@ func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
 	return snap, diags, nil
 }
 
-// Open opens a document for reading. The error says how to create it.
+// Open opens a document for reading. If the file does not exist, the error says what it should be, such as "a
+// plan", and suggests the command create.
 func Open(file, what, create string) (*os.File, error) {
 	f, err := os.Open(file)
 	if err == nil {
@@ -75,7 +76,7 @@ func HCLFiles(target string) ([]string, error) {
 	dir, names := filepath.Dir(target), []string{filepath.Base(target)}
 	if info.IsDir() {
 		dir = target
-		names, _ = hclfile.List(hclfile.Disk(dir)) // a directory that cannot be read has none
+		names, _ = hclfile.List(hclfile.Disk(dir)) // A directory that cannot be read is reported below as having no files.
 		names = append(names, hclfile.ListSubfolders(hclfile.Disk(dir)).Files...)
 	}
 	if len(names) == 0 {

@@ -18,16 +18,19 @@ import (
 	"ballast/state"
 )
 
-// Output is a kind of document that a command writes to the file of a flag. It
-// never replaces a file of another kind, and replaces files only as a whole.
+// Output is a kind of document that a command writes to the file that a flag names. It never overwrites a file
+// of another kind, and replaces files only as a whole.
 type Output struct {
-	flag   string // the flag that names the file
-	kind   string // the kind of document, with its article
-	mode   os.FileMode
-	prefix *regexp.Regexp // matches the beginning of such documents
+	// flag is the flag that names the file, such as "-out".
+	flag string
+	// kind names the document in messages, such as "a plan".
+	kind string
+	mode os.FileMode
+	// prefix matches the beginning of every document of this kind.
+	prefix *regexp.Regexp
 }
 
-// The kinds of documents.
+// These are the kinds of documents that commands write.
 var (
 	Plan = Output{
 		flag:   "-out",
@@ -58,8 +61,8 @@ var (
 // StandardOutput is the file name for standard output.
 const StandardOutput = "/dev/stdout"
 
-// Check reports, before any work is done, why the file cannot be written. The
-// empty name stands for no file.
+// Check returns an error if Write would refuse the file or could not create it. Commands call it before they
+// do any work. The name "" means that no file is wanted.
 func (o Output) Check(file string) error {
 	if file == "" || file == StandardOutput {
 		return nil
@@ -83,14 +86,14 @@ func (o Output) Check(file string) error {
 			return diag.Fail(name+" already exists and is not "+o.kind, "It was not changed. Use another name, or remove it first.")
 		}
 	}
-	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // write needs such a file, too
+	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // Write starts with a temporary file in the same directory.
 	if err != nil {
 		return o.cannotWrite(file, err)
 	}
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// MatchesFile reports whether a file is such a document.
+// MatchesFile reports whether a file has a document of this kind.
 func (o Output) MatchesFile(file string) (bool, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -175,13 +178,13 @@ func Create(file string, text []byte) error {
 	return nil
 }
 
-// UnusedName returns the name of a new file within a directory, with slashes. It adds a number to the name if
-// there already is such a file.
+// UnusedName returns a name for a new file within a directory. That is name itself, or "imported-N-" before
+// its base name if the file already exists. Names are relative to dir, with slashes.
 func UnusedName(dir, name string) string {
 	unused := name
 	for n := 1; ; n++ {
 		if _, err := os.Lstat(filepath.Join(dir, unused)); err != nil {
-			return unused // it does not exist, or writing says what is wrong
+			return unused // The file does not exist. If there is another error, writing the file will report it.
 		}
 		unused = path.Join(path.Dir(name), fmt.Sprintf("imported-%d-%s", n, path.Base(name)))
 	}

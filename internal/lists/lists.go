@@ -1,11 +1,11 @@
-// Package lists has the functions on slices that the standard library lacks.
+// Package lists has the functions on slices that the standard library lacks, and a parallel loop.
 package lists
 
 import (
 	"slices"
 )
 
-// Map applies a function to each element, and returns the results.
+// Map applies a function to each element, and returns the results. It returns nil for an empty list.
 func Map[T, U any](list []T, of func(T) U) []U {
 	var out []U
 	for _, x := range list {
@@ -14,7 +14,7 @@ func Map[T, U any](list []T, of func(T) U) []U {
 	return out
 }
 
-// Filter returns a new list of the elements for which keep is true.
+// Filter returns a new list of the elements for which keep is true. It returns nil if there are none.
 func Filter[T any](list []T, keep func(T) bool) []T {
 	var out []T
 	for _, x := range list {
@@ -34,12 +34,13 @@ func Set[T comparable](list []T) map[T]bool {
 	return out
 }
 
-// SortedUnique returns the different names of a list, sorted.
+// SortedUnique returns a sorted copy of a list, without duplicates.
 func SortedUnique(names []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(names)))
 }
 
-// GroupBy puts items with the same key together, in the order of the first of each.
+// GroupBy splits a list into groups of items with the same key. The groups are in the order in which their
+// keys first occur.
 func GroupBy[T any, K comparable](list []T, key func(T) K) (groups [][]T) {
 	index := map[K]int{}
 	for _, item := range list {

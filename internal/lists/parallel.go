@@ -1,4 +1,3 @@
-// Package parallel shares computations among all processors.
 package lists
 
 import (
@@ -7,8 +6,8 @@ import (
 	"sync/atomic"
 )
 
-// InParallel calls do with each number below n, in any order, and returns when all calls have ended.
-// Calls must not write what others use.
+// InParallel calls do with each number from 0 to n-1, on as many goroutines as there are processors. It
+// returns when all calls have ended. A call must not write data that another call uses.
 func InParallel(n int, do func(i int)) {
 	var taken atomic.Int64
 	var workers sync.WaitGroup

@@ -1,5 +1,5 @@
-// Package phrase writes numbers, sizes and lists for messages, so that they read the same
-// everywhere.
+// Package phrase formats numbers, sizes, lists, quoted names and suggestions for messages, so that they read
+// the same everywhere.
 package phrase
 
 import (
@@ -13,8 +13,8 @@ import (
 // Count returns a number with its noun, such as "1 partition" or "3 partitions".
 func Count(n int, noun string) string { return english.Plural(n, noun, "") }
 
-// List joins the first ten items of a list: "1, 2 and 5 more". The verb formats one item,
-// such as %q for names.
+// List joins the first ten items of a list, and counts the rest as Fold does. verb is the fmt verb for one
+// item, such as %q for names.
 func List[T any](verb string, items []T) string {
 	return Fold(items, 10, func(item T) string { return fmt.Sprintf(verb, item) })
 }
@@ -24,7 +24,7 @@ func Fold[T any](items []T, limit int, name func(T) string) string {
 	return fold(items, limit, name, ", ", " ")
 }
 
-// Lines is Fold with a line for each item, and one for the rest.
+// Lines is like Fold, but puts each item on its own line, and the count of the rest on the last.
 func Lines(lines []string, limit int) string {
 	return fold(lines, limit, func(line string) string { return line }, "\n", "\n")
 }
@@ -44,7 +44,7 @@ func fold[T any](items []T, limit int, name func(T) string, separator, beforeRes
 // Bytes returns a size in decimal units, such as "2.9 MB". A negative size counts as 0.
 func Bytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
 
-// NounAndList returns "broker 1" or "brokers 1, 2". The verb is that of List.
+// NounAndList returns a noun followed by a list, such as "broker 1" or "brokers 1, 2". verb is as in List.
 func NounAndList[T any](noun, verb string, items []T) string {
 	return english.PluralWord(len(items), noun, "") + " " + List(verb, items)
 }

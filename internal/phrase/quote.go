@@ -3,12 +3,14 @@ package phrase
 import (
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
-// Quote quotes a text that a person wrote, and escapes control characters.
+// Quote quotes a text that a person wrote, for a message. It escapes control characters, and shortens a very
+// long text.
 func Quote(s string) string { return QuoteShort(s, 300) }
 
-// QuoteShort is Quote for a text that is cut after some bytes.
+// QuoteShort is like Quote, but cuts the text after maxBytes bytes.
 func QuoteShort(s string, maxBytes int) string {
 	if len(s) > maxBytes {
 		s = strings.ToValidUTF8(s[:maxBytes], "") + "…"
@@ -30,14 +32,16 @@ func Safe(text string) string {
 	return b.String()
 }
 
-// Sentence turns the text of an error into a sentence.
+// Capitalize returns a text with its first letter in upper case.
+func Capitalize(text string) string {
+	_, size := utf8.DecodeRuneInString(text)
+	return strings.ToUpper(text[:size]) + text[size:]
+}
+
+// Sentence returns the text of an error with a capital first letter and a final period.
 func Sentence(err error) string {
-	s := err.Error()
-	if s == "" {
-		return ""
-	}
-	s = strings.ToUpper(s[:1]) + s[1:]
-	if !strings.ContainsAny(s[len(s)-1:], ".?") {
+	s := Capitalize(err.Error())
+	if s != "" && !strings.ContainsAny(s[len(s)-1:], ".?") {
 		s += "."
 	}
 	return s

@@ -1,4 +1,3 @@
-// Package shell quotes the words of commands that messages suggest.
 package phrase
 
 import (
@@ -9,7 +8,7 @@ import (
 // simpleWord matches words that a shell does not change.
 var simpleWord = regexp.MustCompile(`^[A-Za-z0-9_@%+=:,./-]+$`)
 
-// ShellWord quotes a word for a POSIX shell, if needed.
+// ShellWord quotes a word for a POSIX shell, if needed. Messages use it for the commands that they suggest.
 func ShellWord(text string) string {
 	if simpleWord.MatchString(text) {
 		return text

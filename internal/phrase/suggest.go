@@ -8,9 +8,10 @@ import (
 	"github.com/agext/levenshtein"
 )
 
-// Nearest returns the candidate that was probably meant, or "".
+// Nearest returns the candidate that is most similar to a mistyped word, or "" if none is similar enough. It
+// ignores case, and never returns the word itself.
 func Nearest(given string, candidates []string) string {
-	const maxLength = 100 // the work of a comparison is the product of the lengths
+	const maxLength = 100 // The work of a comparison is the product of the two lengths.
 	if len(given) > maxLength {
 		return ""
 	}
@@ -31,13 +32,14 @@ func Nearest(given string, candidates []string) string {
 	return best
 }
 
-// DidYouMean suggests the nearest candidate in a sentence, with a space before
-// it, or returns "".
+// DidYouMean returns ` Did you mean "NAME"?` for the nearest candidate, or "" if there is none. The leading
+// space lets callers append it to a sentence.
 func DidYouMean(given string, candidates []string) string {
 	return Suggestion(Nearest(given, candidates))
 }
 
-// DidYouMeanAs is DidYouMean for the start of a text, with a format for the name such as "-%s".
+// DidYouMeanAs is like DidYouMean, but for the start of a text, so the space comes last. format shows the
+// name, for instance "-%s" for a flag.
 func DidYouMeanAs(format, given string, candidates []string) string {
 	nearest := Nearest(given, candidates)
 	if nearest == "" {
@@ -46,7 +48,7 @@ func DidYouMeanAs(format, given string, candidates []string) string {
 	return fmt.Sprintf("Did you mean "+format+"? ", nearest)
 }
 
-// Suggestion is DidYouMean for a name that is already chosen, or "".
+// Suggestion returns the sentence of DidYouMean for a given name. It returns "" if the name is "".
 func Suggestion(name string) string {
 	if name == "" {
 		return ""

@@ -14,17 +14,20 @@ func MatchAny(globs []string, s string) bool {
 // characters, and a ? matches one.
 func Match(pattern, s string) bool { return match(pattern, s, literalText) }
 
-// The ways in which match reads its text.
+// These are the values of match's parameter textHasWildcards.
 const (
 	literalText  = false
 	wildcardText = true
 )
 
-// match is MatchGlob. If the text has wildcards, ? stands for any character there, too.
+// match reports whether a pattern matches the whole text. If textHasWildcards is set, a ? in the text also
+// matches any character. After a mismatch, it lets the last * match one more character, and tries again.
 func match(pattern, text string, textHasWildcards bool) bool {
 	var p, i int
-	star := -1   // the last * so far
-	starEnd := 0 // the end of the text that it matches
+	// star is the index of the last * in the pattern so far. starEnd is the end of the text that this *
+	// matches.
+	star := -1
+	starEnd := 0
 	for i < len(text) {
 		isWildcard := textHasWildcards && text[i] == '?'
 		switch {
@@ -54,7 +57,8 @@ func Overlap(a, b string) bool {
 	if !strings.Contains(b, "*") {
 		return match(a, b, wildcardText)
 	}
-	// The stars of each can stand for the middle of the other, so only the ends count.
+	// Both globs have a star, which can match the whole middle of the other glob. So only the parts before the
+	// first star and after the last one must agree.
 	head := min(strings.Index(a, "*"), strings.Index(b, "*"))
 	tail := min(len(a)-strings.LastIndex(a, "*"), len(b)-strings.LastIndex(b, "*")) - 1
 	return match(a[:head], b[:head], wildcardText) && match(a[len(a)-tail:], b[len(b)-tail:], wildcardText)

@@ -13,12 +13,18 @@ import (
 // allocator of clusters with ZooKeeper. Kafka has it up to 4.0, and many tools
 // follow it.
 type Classic struct {
-	Brokers    []state.Broker // live ones; their order matters if they have no racks
-	Partitions int            // how many to place
+	// Brokers has the live brokers. Their order matters if they have no racks.
+	Brokers []state.Broker
+	// Partitions is how many partitions to place.
+	Partitions int
 	RF         int
-	Start      int // index in the list of brokers of partition 0's leader
-	Shift      int // distance from partition 0's leader to its second replica
-	First      int // number of partitions that already exist
+	// Start is the index, in the list of brokers, of the leader of partition 0.
+	Start int
+	// Shift is how many brokers of the list are skipped between a partition's leader and its second replica.
+	// It grows by one after each pass over the brokers.
+	Shift int
+	// First is the number of partitions that already exist.
+	First int
 }
 
 // Errors for requests that Kafka refuses. Only Classic returns ErrSomeRacks.
@@ -99,7 +105,8 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 	return sorted
 }
 
-// follower returns the index of the i-th broker after the leader.
+// follower returns the index of a partition's i-th follower among n brokers. first is the index of the leader,
+// which is never returned.
 func follower(first, shift, i, n int) int {
 	return (first + 1 + (shift+i)%(n-1)) % n
 }
@@ -113,8 +120,8 @@ func placeInTurn(brokers []state.Broker, first, shift, rf int) []state.BrokerID 
 	return list
 }
 
-// placeAcrossRacks places a partition in racks that have none of it yet, and
-// once all racks have one, anywhere.
+// placeAcrossRacks places a partition on brokers with racks. It skips racks that already have a replica of the
+// partition, until all racks have one.
 func placeAcrossRacks(brokers []state.Broker, racks, first, shift, rf int) []state.BrokerID {
 	list := []state.BrokerID{brokers[first].ID}
 	used := map[string]bool{brokers[first].Rack: true}

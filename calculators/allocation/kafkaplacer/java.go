@@ -6,7 +6,9 @@ import (
 	"unicode/utf16"
 )
 
-// javaRandom is java.util.Random, the generator that its documentation defines.
+// This file reproduces the parts of Java's library that decide the results of Kafka's striped allocator.
+
+// javaRandom generates the same numbers as java.util.Random, whose documentation defines the algorithm.
 type javaRandom uint64
 
 const (
@@ -31,7 +33,8 @@ func (r *javaRandom) intN(n int) int {
 	if bound&(bound-1) == 0 {
 		return int(int64(bound) * int64(bits) >> 31)
 	}
-	for bits-bits%bound+(bound-1) < 0 { // overflow: numbers above the last multiple of n would not be even
+	// An overflow means that bits is above the last multiple of n. Using it would favor the low results.
+	for bits-bits%bound+(bound-1) < 0 {
 		bits = r.next31()
 	}
 	return int(bits % bound)

@@ -9,14 +9,15 @@ import (
 	"ballast/state"
 )
 
-// Striped places partitions like Kafka's StripedReplicaPlacer, the allocator of
-// KRaft clusters. It knows nothing of partitions that exist: new partitions of a
-// topic are placed as if the topic were new (KAFKA-14437).
+// Striped places partitions like Kafka's StripedReplicaPlacer, the allocator of KRaft clusters. It ignores
+// existing partitions: new partitions of a topic are placed as if the topic were new (KAFKA-14437).
 type Striped struct {
-	Brokers    []state.Broker // registered ones; those that are not alive are fenced
+	// Brokers has the registered brokers. Those that are not alive count as fenced, and are used last.
+	Brokers    []state.Broker
 	Partitions int
 	RF         int
-	Seed       int64 // seeds java.util.Random; nobody can read a controller's own
+	// Seed initializes java.util.Random. The seed of a real controller cannot be read.
+	Seed int64
 }
 
 // Place returns the replica lists of the partitions, leader first. It returns an
@@ -47,11 +48,16 @@ func (s Striped) Place() ([][]state.BrokerID, error) {
 // placer takes replicas from the racks in turn.
 type placer struct {
 	random javaRandom
-	hashed []*rack // the order in which racks use random numbers
-	inTurn []*rack // the order in which racks get replicas
-	alive  int     // live brokers
-	placed int     // partitions placed since the last shuffle
-	first  int     // index in inTurn of the rack that begins the next partition
+	// hashed has the racks in the order in which they draw random numbers, which is that of a Java HashMap.
+	hashed []*rack
+	// inTurn has the racks in the order in which they get replicas.
+	inTurn []*rack
+	// alive is the number of live brokers.
+	alive int
+	// placed counts the partitions since the last shuffle.
+	placed int
+	// first is the index in inTurn of the rack that the next partition starts with.
+	first int
 }
 
 // rack is the brokers of one rack.
@@ -103,7 +109,7 @@ func (p *placer) place(rf int) []state.BrokerID {
 	list := []state.BrokerID{leader}
 	for at := p.first; len(list) < rf; at = (at + 1) % len(p.inTurn) {
 		if at == leaderRack {
-			leaderRack = -1 // it has its replica of the first round
+			leaderRack = -1 // The leader is this rack's replica of the first round.
 		} else if id, ok := p.inTurn[at].next(p.placed); ok {
 			list = append(list, id)
 		}
@@ -130,8 +136,8 @@ func (p *placer) shuffle() {
 	}
 }
 
-// next returns the rack's next broker, fenced ones last; ok is false if the
-// partition already has them all.
+// next returns the rack's next broker for a partition, with fenced brokers last. ok is false if the partition
+// already has all of the rack's brokers.
 func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
 	if id, ok := r.alive.next(partition); ok {
 		return id, true
@@ -139,13 +145,16 @@ func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
 	return r.fenced.next(partition)
 }
 
-// ring gives each of its brokers once per partition, and begins with another one
-// for each partition.
+// ring is a circular list of brokers. It returns each broker at most once per partition, and starts one
+// position further for each new partition.
 type ring struct {
-	ids       []state.BrokerID
-	partition int // the one that is being placed
-	index     int // how many brokers it has got
-	offset    int // the index in ids of its first one
+	ids []state.BrokerID
+	// partition is the partition that is being placed.
+	partition int
+	// index counts the brokers that this partition has already taken.
+	index int
+	// offset is the index in ids of the first broker for this partition.
+	offset int
 }
 
 func (c *ring) start(r *javaRandom) {

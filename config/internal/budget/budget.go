@@ -8,25 +8,46 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// The unit of these costs is one element of a value.
+// These are the sizes of budgets and the costs of work. One unit is roughly the work for one element of a list
+// or map.
 const (
-	Total           = 8_000_000
-	OfTeam          = 3_000_000 // smaller, because all others wait for it
-	numberCost      = 2         // more than other elements
-	fractionCost    = 200       // per number that is not a small whole one, since cty compares its digits
-	SuggestionCost  = 40        // per byte of an unknown config key
-	maxValueCost    = 2_000_000 // the limit for a single value
-	BytesPerUnit    = 4         // the bytes of a string that cost one unit
-	ExpressionCost  = 8
-	SetElementCost  = 60
-	ConfigCost      = 8 // per config of each topic
-	ACLCost         = 20
-	TeamACLCost     = 100 // beside its bytes: every merge plans and records the ACLs that are still open
-	DiagnosticCost  = 400
-	FileCost        = 1000   // per call of file, in addition to its bytes
-	InstanceCost    = 40     // per element of a for_each
-	sourceAllowance = 4      // added per byte of a file, so that literal values always fit
-	PolicyAllowance = 10_000 // added per evaluation of a policy
+	// Total is the budget of the top folder.
+	Total = 8_000_000
+	// OfTeam is the budget of one team's folder. It is smaller, because every other team waits while the
+	// folder is evaluated.
+	OfTeam = 3_000_000
+	// numberCost is added for each number, which takes more work than other elements.
+	numberCost = 2
+	// fractionCost is added for each fraction or huge number, because cty compares such numbers digit by
+	// digit.
+	fractionCost = 200
+	// SuggestionCost is charged per byte of an unknown config key, for finding a similar key.
+	SuggestionCost = 40
+	// maxValueCost limits the size of a single value.
+	maxValueCost = 2_000_000
+	// BytesPerUnit is how many bytes of a string cost one unit.
+	BytesPerUnit = 4
+	// ExpressionCost is charged for evaluating one expression or operand.
+	ExpressionCost = 8
+	// SetElementCost is added for each element of a set, which cty must hash and sort.
+	SetElementCost = 60
+	// ConfigCost is charged per config of each topic.
+	ConfigCost = 8
+	// ACLCost is charged per ACL in the top folder.
+	ACLCost = 20
+	// TeamACLCost is charged per ACL in a team's folder, in addition to the bytes of its names. It is higher
+	// because every merge plans and records all ACLs that are still pending.
+	TeamACLCost = 100
+	// DiagnosticCost is charged per error or warning.
+	DiagnosticCost = 400
+	// FileCost is charged per call of the function file, in addition to the file's size.
+	FileCost = 1000
+	// InstanceCost is charged per element of a for_each.
+	InstanceCost = 40
+	// sourceAllowance is added to the budget per byte of source text, so that literal values always fit.
+	sourceAllowance = 4
+	// PolicyAllowance is added to the budget for each evaluation of a policy.
+	PolicyAllowance = 10_000
 )
 
 // MaxValueDepth is how deep lists and maps can be nested.
@@ -34,10 +55,15 @@ const MaxValueDepth = 100
 
 // Budget is the work that the evaluation of a configuration can still do.
 type Budget struct {
-	Left     int
-	Slack    int   // by which a single value can exceed maxValueCost
-	Err      error // why evaluation has ended; it stays, so that try and can cannot hide it
-	Reported bool  // Err is in a diagnostic
+	// Left is the number of units that can still be spent.
+	Left int
+	// Slack is how much a single value can exceed maxValueCost.
+	Slack int
+	// Err says why evaluation must stop. It is never cleared, so that the functions try and can cannot hide
+	// it.
+	Err error
+	// Reported means that a diagnostic already reports Err.
+	Reported bool
 }
 
 // Spend takes a cost from the budget, and returns an error if the budget is used up.
@@ -49,8 +75,8 @@ func (b *Budget) Spend(cost int) error {
 	return b.Err
 }
 
-// SetAside starts a new budget, and returns a function that continues the present one. An error
-// of the new one stays, unless it was reported.
+// SetAside replaces the budget by a fresh one, and returns a function that restores the original. If the fresh
+// budget ran out and that was not reported, the original inherits the error.
 func (b *Budget) SetAside() (resume func()) {
 	outer := *b
 	*b = Budget{Left: Total}
@@ -79,7 +105,7 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 	}
 	v, diags := e.Value(ctx)
 	if _, isReference := e.(*hclsyntax.ScopeTraversalExpr); !isReference && b.Err == nil {
-		b.Err = CheckText(TextOf(v)) // as for a literal: it can be converted to a number
+		b.Err = CheckText(TextOf(v)) // Any string can later be converted to a number, so it is checked like a literal.
 	}
 	if b.Spend(len(diags)*DiagnosticCost) != nil || b.SpendOn(v) != nil {
 		return cty.DynamicVal, nil
@@ -87,7 +113,7 @@ func (b *Budget) Evaluate(e hclsyntax.Expression, ctx *hcl.EvalContext) (cty.Val
 	return v, diags
 }
 
-// TextOf returns the text of an argument, "" if it is not a known text.
+// TextOf returns the text of a value, or "" if the value is not a known string.
 func TextOf(v cty.Value) string {
 	if v.IsNull() || !v.IsKnown() || v.Type() != cty.String {
 		return ""

@@ -2,5 +2,6 @@
 // request, and 100 bytes of nested loops can describe any amount of work. A Budget counts values,
 // not time, so the same files pass or fail on every machine.
 //
-// Read budget.go first. meter.go makes expressions pay, and values.go and regex.go have the costs.
+// Read budget.go first. meter.go charges expressions to a budget. values.go and regex.go estimate the costs of
+// values and of regular expressions.
 package budget

@@ -6,12 +6,14 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// meteredExpr is an expression whose evaluation is paid from a budget. To hcl it is
-// an expression in parentheses.
+// meteredExpr wraps an expression, and charges each evaluation of it to a budget. It embeds ParenthesesExpr,
+// so that the hcl library treats it as an expression in parentheses.
 type meteredExpr struct {
 	*hclsyntax.ParenthesesExpr
-	budget   *Budget
-	isBranch bool // it is a branch of a conditional, which finds one type for both
+	budget *Budget
+	// isBranch marks a branch of a conditional. That costs extra, because hcl must find one type for both
+	// branches.
+	isBranch bool
 }
 
 // Value implements hcl.Expression.
@@ -26,8 +28,9 @@ func (e meteredExpr) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 // UnwrapExpression lets hcl read the expression as a type, as in list(string).
 func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 
-// Meter makes the expressions below a node pay for their operands. hcl has no hook
-// for that, so meter wraps them in the syntax tree.
+// Meter makes every expression below root charge its operands to the budget. The hcl library has no hook for
+// that, so Meter changes the syntax tree and wraps each operand in a meteredExpr. It also raises the budget in
+// proportion to the length of the source.
 func (b *Budget) Meter(root hclsyntax.Node) {
 	b.Left += sourceAllowance * LengthOf(root)
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {
@@ -42,11 +45,11 @@ func (b *Budget) Meter(root hclsyntax.Node) {
 	})
 }
 
-// LengthOf returns the bytes of a node's source.
+// LengthOf returns the length of a node's source text, in bytes.
 func LengthOf(node hclsyntax.Node) int { return node.Range().End.Byte - node.Range().Start.Byte }
 
-// operands returns pointers to the operands that a node reads in full. Picking one element of
-// a variable costs nothing, however large the variable is.
+// operands returns pointers to the operands that a node reads in full. It leaves out a variable from which the
+// node picks one element, because that is cheap however large the variable is.
 func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	switch e := node.(type) {
 	case *hclsyntax.ForExpr:
@@ -75,6 +78,8 @@ func operands(node hclsyntax.Node) []*hclsyntax.Expression {
 	return nil
 }
 
+// unlessReference returns e as a list of one operand, or nil if e only refers to a variable or to a part of
+// one.
 func unlessReference(e *hclsyntax.Expression) []*hclsyntax.Expression {
 	switch (*e).(type) {
 	case *hclsyntax.ScopeTraversalExpr, *hclsyntax.RelativeTraversalExpr, *hclsyntax.IndexExpr:

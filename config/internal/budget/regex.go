@@ -8,13 +8,16 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// The work of a regular expression does not depend on its length, but on that of its program:
-// x{1000} has a thousand instructions. A search can run each of them for each byte of the text.
+// This file estimates the cost of the functions that take a regular expression. The work depends on the size
+// of the compiled program, and not on the length of the pattern: x{1000} has a thousand instructions. A search
+// can run every instruction for every byte of the text.
 
-// RegexCall says which arguments of a function are what.
+// RegexCall describes a function that takes a regular expression.
 type RegexCall struct {
+	// pattern and text are the indexes of these two arguments.
 	pattern, text int
-	findsAll      bool
+	// findsAll means that the function searches for every match, and not only for the first.
+	findsAll bool
 }
 
 // RegexCalls are the functions that take a regular expression, by name.
@@ -26,11 +29,16 @@ var RegexCalls = map[string]RegexCall{
 
 // Costs of regular expressions, in the unit of the budget.
 const (
-	regexCallCost    = 100
-	instructionCost  = 6       // per compiled instruction
-	unicodeClassCost = 2000    // per class such as \pL
-	foldedRangeCost  = 200_000 // per range beyond ASCII that ignores case, which is parsed letter by letter
-	stepsPerUnit     = 4       // a step is one instruction for one byte
+	regexCallCost = 100
+	// instructionCost is charged per compiled instruction.
+	instructionCost = 6
+	// unicodeClassCost is charged per class such as \pL.
+	unicodeClassCost = 2000
+	// foldedRangeCost is charged per range of non-ASCII characters in a pattern that ignores case. Go's parser
+	// goes through such a range letter by letter.
+	foldedRangeCost = 200_000
+	// stepsPerUnit is how many steps of a search cost one unit. A step runs one instruction for one byte.
+	stepsPerUnit = 4
 )
 
 var (
@@ -38,7 +46,8 @@ var (
 	wideRange   = regexp.MustCompile(`-(\\x\{|[^\x00-\x7f])`)
 )
 
-// SpendOnRegex takes the cost of a call from the budget, each part before it is done.
+// SpendOnRegex charges the cost of a call to the budget. To estimate it, SpendOnRegex itself parses the
+// pattern and searches the text. It charges for each of these stages before it runs the stage.
 func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	pattern, text := TextOf(args[call.pattern]), TextOf(args[call.text])
 	if err := b.Spend(parsingCost(pattern)); err != nil {
@@ -46,22 +55,22 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	}
 	parsed, err := syntax.Parse(pattern, syntax.Perl)
 	if err != nil {
-		return nil // the function reports it
+		return nil // The function itself reports an invalid pattern.
 	}
 	size := programSize(parsed)
-	const capturesPerStep = 8 // each step copies the positions of all groups
+	const capturesPerStep = 8 // Each step copies the positions of all groups.
 	search := 1 + size*(1+parsed.MaxCap()/capturesPerStep)*len(text)/stepsPerUnit
 	if err := b.Spend(size*instructionCost + search); err != nil || !call.findsAll {
 		return err
 	}
-	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap()) // it is found here, and again by the function
+	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap()) // Each match is searched twice: below, and by the function itself.
 	if len(args) > 2 {
 		replacement := TextOf(args[2])
 		perMatch += (len(replacement) + strings.Count(replacement, "$")*len(text)) / BytesPerUnit
 	}
 	compiled, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil // as above
+		return nil // The function itself reports an invalid pattern.
 	}
 	affordable := b.Left / perMatch
 	return b.Spend(perMatch * len(compiled.FindAllStringIndex(text, affordable+1)))
@@ -75,15 +84,15 @@ func parsingCost(pattern string) int {
 	return cost
 }
 
-// programSize estimates the instructions of a regular expression. The parser limits repetitions,
-// also nested ones, to 1000.
+// programSize estimates the number of instructions of a regular expression. The result cannot overflow,
+// because the parser limits repetitions to 1000, including nested ones.
 func programSize(re *syntax.Regexp) int {
 	size := 1
 	if re.Op == syntax.OpLiteral {
 		size = len(re.Rune)
 	}
 	if re.Op == syntax.OpCharClass {
-		const runesPerInstruction = 16 // anchored programs copy the ranges for each repetition
+		const runesPerInstruction = 16 // An anchored program copies the class's ranges for each repetition.
 		size += len(re.Rune) / runesPerInstruction
 	}
 	for _, sub := range re.Sub {

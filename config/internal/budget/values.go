@@ -13,13 +13,17 @@ import (
 
 // valueSize adds up the cost of a value.
 type valueSize struct {
-	slack      int // see budget
-	cost       int
-	conversion int // cty sorts a set to read it, and compares all pairs of a tuple to make a list
+	// slack is as in Budget.Slack.
+	slack int
+	// cost is the size of the value, which maxValueCost limits.
+	cost int
+	// conversion is the extra work that cty can have with the value. For instance, it sorts a set to read it,
+	// and compares all pairs of a tuple's elements to make a list.
+	conversion int
 }
 
-// add adds a value. It stops at a limit: parts can be shared, so a value can be far
-// larger than the memory that it takes.
+// add adds the cost of a value and of all its elements. It returns an error as soon as a limit is exceeded.
+// Values can share elements, so walking one to its end can take far longer than its memory suggests.
 func (s *valueSize) add(v cty.Value, depth int) error {
 	s.cost += 1 + len(TextOf(v))/BytesPerUnit
 	switch {
@@ -40,7 +44,7 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	case v.Type().IsSetType():
 		s.conversion += v.LengthInt() * SetElementCost
 	case v.Type().IsTupleType():
-		const comparisonsPerUnit = 400 // many, since not every tuple is converted
+		const comparisonsPerUnit = 400 // The estimate is low, because not every tuple is converted to a list.
 		s.conversion += v.LengthInt() * v.LengthInt() / comparisonsPerUnit
 	}
 	for it := v.ElementIterator(); it.Next(); {
@@ -53,10 +57,11 @@ func (s *valueSize) add(v cty.Value, depth int) error {
 	return nil
 }
 
-// CostOf returns the cost of a value that has passed the limits.
+// CostOf returns the size of a value in units. The value must have passed the limits, as every argument of a
+// function has.
 func CostOf(v cty.Value) int {
 	var size valueSize
-	_ = size.add(v, 0) // the argument has passed the limits
+	_ = size.add(v, 0)
 	return size.cost
 }
 
@@ -70,7 +75,8 @@ func checkMagnitude(number cty.Value) error {
 	return nil
 }
 
-// UnificationCost is what elements of different types add to finding one type for all.
+// UnificationCost estimates the work of finding one type for all elements of a tuple. It is 0 if they already
+// have the same type, and for any other value.
 func UnificationCost(v cty.Value) int {
 	var types []cty.Type
 	if t := v.Type(); t.IsTupleType() {

@@ -12,10 +12,11 @@ import (
 
 // BlockSchema has the names that a kind of block can contain. Any other name is an error.
 type BlockSchema struct {
-	Name     string
-	Labels   []string
-	Required []string // attributes
-	Optional []string // attributes
+	Name   string
+	Labels []string
+	// Required and Optional have the names of attributes.
+	Required []string
+	Optional []string
 	Blocks   []BlockSchema
 
 	// Named is set for a top-level block whose label names something in Kafka. It also has the
@@ -28,17 +29,18 @@ type BlockSchema struct {
 // ClustersAttribute says whether a block can be limited to some clusters.
 type ClustersAttribute int
 
-// The values of BlockSchema.Clusters.
 const (
+	// ClustersOptional is for blocks that exist in all clusters, unless they have the attribute clusters.
 	ClustersOptional ClustersAttribute = iota
 	// ClustersRequired is for blocks that would do harm in a cluster that they were not written for.
 	// They need the attribute if the configuration has several clusters.
 	ClustersRequired
+	// ClustersNotAllowed is for blocks that cannot have the attribute.
 	ClustersNotAllowed
 )
 
-// Language declares the language. Tests check that the code reads each attribute, and that
-// docs/language.md describes it. A locals block can have any attribute.
+// Language lists the top-level blocks of the language. Tests check that the code reads each attribute, and
+// that docs/language.md describes it. A locals block is a special case: it can have any attribute.
 var Language = withCommonAttributes(append([]BlockSchema{
 	{
 		Name:     "variable",
@@ -140,7 +142,7 @@ func valueBlocks() (blocks []BlockSchema) {
 	return blocks
 }
 
-// The attributes and blocks that topic and defaults share.
+// Both topic and defaults blocks have these attributes and inner blocks.
 var (
 	sharedAttributes = []string{"partitions", "replication_factor", "keyed", "ignore_config", "config", "min_insync_replicas"}
 	sharedBlocks     = []BlockSchema{
@@ -151,7 +153,8 @@ var (
 
 var topicAttributes = append([]string{"allow_data_loss"}, sharedAttributes...)
 
-// withOn returns some blocks, and an on block that can override them and some attributes.
+// withOn returns the inner blocks of a topic or defaults block, followed by its on block. The on block can
+// override the same attributes and inner blocks for one cluster.
 func withOn(attributes []string, blocks []BlockSchema) []BlockSchema {
 	return append(slices.Clone(blocks), BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks})
 }
@@ -174,10 +177,11 @@ func NeedsClusters(kind string) bool {
 	return slices.ContainsFunc(Language, func(b BlockSchema) bool { return b.Name == kind && b.Clusters == ClustersRequired })
 }
 
-// TopLevel is the schema of a file, for hcl.
+// TopLevel is the schema of a whole file, in the form that the hcl library needs.
 var TopLevel = BlockSchema{Blocks: Language}.forHCL()
 
-// ByPath has the schema of each block, for hcl, by paths such as "topic.replicas".
+// ByPath has the schema of each block in the form that the hcl library needs. Its keys are paths such as
+// "topic.replicas".
 var ByPath = schemasByPath("", Language)
 
 func schemasByPath(prefix string, blocks []BlockSchema) map[string]*hcl.BodySchema {

@@ -15,6 +15,9 @@ import (
 	"ballast/state"
 )
 
+// This file connects a run of ballast in one process with the checker of an embedded cluster in another. They
+// talk JSON-RPC over a Unix socket.
+
 // Directory is a folder in which processes find the checker of an embedded cluster. Each
 // checker has a Unix socket there, named after the cluster's id and first port.
 type Directory string
@@ -26,7 +29,7 @@ func (d Directory) socket(cluster *state.Snapshot) string {
 // Serve lets other processes run under the checker, for as long as this process lives.
 func (d Directory) Serve(c *checker.Checker) error {
 	socket := d.socket(c.Sandbox.Snapshot())
-	os.Remove(socket) // an earlier cluster on the same port can have left it
+	os.Remove(socket) // An earlier cluster on the same port can have left the socket behind.
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		return err
@@ -43,7 +46,8 @@ func (d Directory) Serve(c *checker.Checker) error {
 	return nil
 }
 
-// Run is apply.Run under the cluster's checker. Real Kafka has none, and runs without.
+// Run calls apply.Run under the checker of the cluster in o. If the cluster has no checker, as with real
+// Kafka, the run is not checked.
 func (d Directory) Run(ctx context.Context, o apply.Options) (apply.Result, error) {
 	cluster, err := o.Cluster.Metadata(ctx, []string{})
 	if err != nil {
@@ -67,7 +71,7 @@ func (r remoteRun) Approve(plan []byte) error { return r.Call("run.Approve", pla
 func (r remoteRun) Event(event []byte) error  { return r.Call("run.Event", event, nil) }
 func (r remoteRun) End(exit int)              { _ = r.Call("run.End", exit, nil) }
 
-// session serves one run. Its methods have the form that net/rpc asks for.
+// session serves one run. Its exported methods have the signatures that net/rpc requires.
 type session struct {
 	checker *checker.Checker
 	run     *checker.Run
@@ -80,7 +84,7 @@ func (s *session) serve(conn net.Conn) {
 	}
 	server.ServeCodec(jsonrpc.NewServerCodec(conn))
 	if s.run != nil {
-		s.run.End(checker.Killed) // without effect if it has ended by itself
+		s.run.End(checker.Killed) // This has no effect if the run has already reported its exit code.
 	}
 }
 

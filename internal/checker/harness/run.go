@@ -1,5 +1,5 @@
-// Package harness runs apply under a checker, in the same process or in another one. It is
-// the only link between the two, and passes nothing but JSON documents and the exit code.
+// Package harness runs apply under a checker, which can be in the same process or in another one. It is the
+// only link between apply and the checker, and passes nothing but JSON documents and the exit code.
 package harness
 
 import (
@@ -21,8 +21,8 @@ type checkedRun interface {
 	End(exit int)
 }
 
-// Run is apply.Run under a checker whose cluster has the same clock. It aborts a run that
-// outlasts its timeouts. A run whose context ends counts as killed.
+// Run calls apply.Run under a checker. The run must use the clock of the checker's cluster. A run that
+// outlasts its timeouts is aborted, and a run whose context ends counts as killed.
 func Run(ctx context.Context, c *checker.Checker, o apply.Options) (apply.Result, error) {
 	ctx, abort := context.WithCancel(ctx)
 	defer abort()
@@ -31,7 +31,7 @@ func Run(ctx context.Context, c *checker.Checker, o apply.Options) (apply.Result
 	return run(ctx, c.Begin(options), o)
 }
 
-// Cancel is apply.Cancel under a checker, which judges its writes but not its result.
+// Cancel calls apply.Cancel under a checker, which judges its writes but not its result.
 func Cancel(ctx context.Context, c *checker.Checker, env apply.Env, all bool) (apply.CancelResult, error) {
 	defer c.Begin(checker.RunOptions{Journal: env.Journal.Name(), Recovery: true}).End(checker.Killed)
 	return apply.Cancel(ctx, env, all)
@@ -41,7 +41,8 @@ func runOptions(o apply.Options) checker.RunOptions {
 	return checker.RunOptions{Journal: o.Journal.Name(), Throttle: o.Throttle, OwnPace: o.Rate != nil || o.Settings != nil}
 }
 
-func run(ctx context.Context, j checkedRun, o apply.Options) (apply.Result, error) {
+// run calls apply.Run, and passes the approved plan, the throttle events and the exit code to checked.
+func run(ctx context.Context, checked checkedRun, o apply.Options) (apply.Result, error) {
 	watched := o
 	watched.Approve = func(p *plans.Plan, live *state.Snapshot) error {
 		if o.Approve != nil {
@@ -53,12 +54,12 @@ func run(ctx context.Context, j checkedRun, o apply.Options) (apply.Result, erro
 		if o.Settings != nil {
 			approved.Apply = *o.Settings
 		}
-		return asJSON(j.Approve, &approved)
+		return asJSON(checked.Approve, &approved)
 	}
-	var unread error
+	var eventErr error
 	watched.Events = func(e event.Event) {
 		if len(e.Throttles) > 0 {
-			unread = errors.Join(unread, asJSON(j.Event, e))
+			eventErr = errors.Join(eventErr, asJSON(checked.Event, e))
 		}
 		if o.Events != nil {
 			o.Events(e)
@@ -67,14 +68,14 @@ func run(ctx context.Context, j checkedRun, o apply.Options) (apply.Result, erro
 	result, err := apply.Run(ctx, watched)
 	switch {
 	case ctx.Err() != nil:
-		j.End(checker.Killed)
+		checked.End(checker.Killed)
 	case err != nil:
-		j.End(int(apply.ExitRefused))
+		checked.End(int(apply.ExitRefused))
 	default:
-		j.End(int(result.Exit))
+		checked.End(int(result.Exit))
 	}
-	if unread != nil {
-		return result, unread
+	if eventErr != nil {
+		return result, eventErr
 	}
 	return result, err
 }

@@ -11,15 +11,17 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
 
 // This file adds blocks for what the configuration does not declare.
 
-// addBlocks adds the blocks of all kinds. Those of a team go into its folder. An update adds only the
-// blocks that the cluster can no longer share with others.
+// addBlocks adds the missing blocks of all kinds. The blocks of a team go into its folder. With
+// Options.Update, a block is added only to replace a shared block that no longer fits the cluster.
 func (im *importer) addBlocks() {
 	var added []newBlock
 	if !im.options.Update {
@@ -32,13 +34,13 @@ func (im *importer) addBlocks() {
 func (im *importer) ownBlock(file, kind, label string, comments []string, fill func(*hclwrite.Body)) newBlock {
 	return makeBlock(file, kind, label, comments, func(body *hclwrite.Body) {
 		if im.hasOtherClusters() {
-			body.SetAttributeValue("clusters", texts([]string{im.inputs.Cluster}))
+			body.SetAttributeValue("clusters", stringList([]string{im.inputs.Cluster}))
 		}
 		fill(body)
 	})
 }
 
-// sharedFile returns the file for the blocks that are about all topics.
+// sharedFile returns the name of the file for the defaults and unmanaged blocks.
 func (im *importer) sharedFile() string {
 	if im.options.Separator != "" {
 		return "defaults.hcl"
@@ -46,8 +48,8 @@ func (im *importer) sharedFile() string {
 	return "topics.hcl"
 }
 
-// addDefaults adds a defaults block with the replication factor of most topics, if that changes no topic of
-// any cluster. Configs never become defaults: each future topic would get them.
+// addDefaults adds a defaults block with the replication factor that most topics have, unless that could
+// change a topic of any cluster. Configs never become defaults, because every future topic would inherit them.
 func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 	topics, _ := im.undeclaredTopics()
 	factor := majorityFactor(topics)
@@ -60,7 +62,8 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 	return true
 }
 
-// topicBlocks returns the blocks of the undeclared topics, and an unmanaged block for those of applications.
+// topicBlocks returns new blocks for the undeclared topics. If applications manage some topics, it also
+// returns an unmanaged block that lists these as expected.
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, expected := im.undeclaredTopics()
@@ -69,11 +72,11 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	case d.Unmanaged.Source.File == "":
 		comments := []string{"Applications such as Kafka Streams and Kafka Connect manage these topics."}
 		added = append(added, im.ownBlock(im.sharedFile(), "unmanaged", "", comments, func(body *hclwrite.Body) {
-			body.SetAttributeValue("expected", texts(expected))
+			body.SetAttributeValue("expected", stringList(expected))
 		}))
 	default:
 		im.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
-			"Add them to expected, or drift names them: "+hclText(texts(expected)))
+			"Add them to expected, or drift names them: "+hclfile.ValueText(stringList(expected)))
 	}
 	for _, t := range topics {
 		file := folderOf(d.TeamOf(t.name)) + fileOf(t.name, im.options.Separator)
@@ -82,8 +85,8 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	return added
 }
 
-// warnOfLateTeams says how to start again if teams were declared after their topics were imported: the
-// top folder has their blocks, and their own folders are empty.
+// warnOfLateTeams warns if a team was declared after its topics were imported. The blocks of these topics are
+// then in the top folder, while the team's folder is empty. The warning says how to start again.
 func (im *importer) warnOfLateTeams() {
 	d := im.desired()
 	teams, files := map[string]bool{}, map[string]bool{}
@@ -111,11 +114,12 @@ func (im *importer) warnOfLateTeams() {
 			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
 }
 
-// undeclaredTopics returns the topics to import, sorted by name, and globs for those that it
-// leaves to their applications. A topic that the options name exactly is always imported.
-func (im *importer) undeclaredTopics() (topics []*topic, expected []string) {
+// undeclaredTopics returns the topics to import, sorted by name. It also returns globs for the topics that it
+// leaves to the applications that manage them. Such a topic is imported anyway if Options.Topics has its exact
+// name.
+func (im *importer) undeclaredTopics() (topics []*importedTopic, expected []string) {
 	d, s, o := im.desired(), im.snapshot, im.options
-	declarationOf := im.declarer()
+	describe := im.topicDescriber()
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -126,32 +130,33 @@ func (im *importer) undeclaredTopics() (topics []*topic, expected []string) {
 		switch {
 		case d.Mentions(t.Name) || !im.selects(t.Name):
 		case o.Internal || slices.Contains(o.Topics, t.Name):
-			topics = append(topics, declarationOf(t))
+			topics = append(topics, describe(t))
 		case d.Expects(t):
 		case glob != "":
 			expected = append(expected, glob)
 		default:
-			topics = append(topics, declarationOf(t))
+			topics = append(topics, describe(t))
 		}
 	}
-	slices.SortFunc(topics, func(a, b *topic) int { return cmp.Compare(a.name, b.name) })
-	slices.Sort(expected)
-	return topics, slices.Compact(expected)
+	slices.SortFunc(topics, func(a, b *importedTopic) int { return cmp.Compare(a.name, b.name) })
+	return topics, lists.SortedUnique(expected)
 }
 
-// hasTopicsOrDefaults reports whether a configuration has a defaults block, or a topic that a new one would change.
+// hasTopicsOrDefaults reports whether a configuration already has a defaults block, or has topics that a new
+// defaults block could change.
 func hasTopicsOrDefaults(d *config.Desired) bool {
 	hasRules := len(d.Topics)+len(d.Broken)+len(d.Patterns) > 0 || d.Unmanaged.Replicas == config.UnmanagedPlace
 	return hasRules || d.Defaults.Source.File != ""
 }
 
-// majorityFactor returns the replication factor of more than half of several topics, or 0.
-func majorityFactor(topics []*topic) int {
+// majorityFactor returns the replication factor that more than half of the topics have, and at least two. It
+// returns 0 if there is none.
+func majorityFactor(topics []*importedTopic) int {
 	counts := map[int]int{}
 	for _, t := range topics {
-		counts[t.factor]++
-		if counts[t.factor] > max(1, len(topics)/2) {
-			return t.factor
+		counts[t.replicationFactor]++
+		if counts[t.replicationFactor] > max(1, len(topics)/2) {
+			return t.replicationFactor
 		}
 	}
 	return 0
@@ -165,6 +170,7 @@ func folderOf(team string) string {
 	return (&config.Team{Name: team}).Folder()
 }
 
+// fileOf returns the name of the file for a topic's block. See Options.Separator.
 func fileOf(topic, separator string) string {
 	prefix, _, found := strings.Cut(topic, separator)
 	if separator == "" || !found || prefix == "" {

@@ -15,16 +15,20 @@ import (
 	"ballast/plans"
 )
 
-// Rules for placement and policies were written for other clusters, and can hold for the imported one or not.
-// Only the planner knows. So these steps run when all values are declared: anything that a plan still changes or
-// refuses then comes from a rule.
+// Placement rules and policies in shared blocks were written for other clusters, and the imported cluster may
+// not follow them. This file turns them off for that cluster, so that its first plan is empty.
+//
+// Only the planner can say whether a rule is followed. These steps therefore run after all live values are
+// declared. Anything that a plan still changes or refuses then comes from a rule.
 
-// turnOffPlacement turns off the rules for placement of the topics that do not follow them. A rule for
-// undeclared topics is turned off only for a new cluster.
+// turnOffPlacement turns off the placement rules of the topics that do not follow them. A rule for undeclared
+// topics is turned off only if the cluster is being added.
 func (im *importer) turnOffPlacement() {
 	d := im.desired()
-	declarationOf := im.declarer()
-	byBlock := map[diag.Source]map[string]edit{} // all topics of a for_each get the same edits
+	describe := im.topicDescriber()
+	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
+	// edits.
+	byBlock := map[diag.Source]map[string]edit{}
 	var ofUndeclared []*block
 	conflicts := im.placementConflicts()
 	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
@@ -35,7 +39,7 @@ func (im *importer) turnOffPlacement() {
 			if byBlock[want.Source] == nil {
 				byBlock[want.Source] = map[string]edit{}
 			}
-			for _, e := range placementEdits(want, declarationOf(live).spread, conflicts[name]) {
+			for _, e := range placementEdits(want, describe(live).spread, conflicts[name]) {
 				if e.value.IsNull() {
 					im.withoutRules = append(im.withoutRules, name)
 				}
@@ -62,8 +66,10 @@ func (im *importer) turnOffPlacement() {
 type conflict int
 
 const (
-	otherLeaders  conflict = iota + 1 // the replicas are on the right brokers
-	otherReplicas                     // they would move, or the rules cannot be met
+	// otherLeaders means that the replicas are on the right brokers, and only the leaders would change.
+	otherLeaders conflict = iota + 1
+	// otherReplicas means that replicas would move, or that the rules cannot be met.
+	otherReplicas
 )
 
 // placementConflicts returns the topics that a plan would move or refuse because of their own rules.
@@ -92,7 +98,8 @@ func (im *importer) placementConflicts() map[string]conflict {
 	return conflicts
 }
 
-// placementEdits returns the edits after which a topic stays where it is. spread is that of its import.
+// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it is. spread
+// is the rack_spread that a newly imported block for the topic would have.
 func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
 	add := func(path string, value cty.Value) {
 		edits = append(edits, edit{subject: fmt.Sprintf("topic %q", want.Name), path: path, value: value, inherited: true, at: want.At(path)})
@@ -122,8 +129,9 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 	return edits
 }
 
-// spareUndeclaredTopics gives the imported cluster its own copies of some defaults and unmanaged blocks,
-// without the attribute that extends them to undeclared topics.
+// spareUndeclaredTopics keeps some defaults and unmanaged blocks from changing the undeclared topics of the
+// imported cluster. It removes the cluster from each block, and gives it a copy without the attribute that
+// makes the block apply to undeclared topics.
 func (im *importer) spareUndeclaredTopics(blocks []*block) {
 	edited := map[*block]string{}
 	var copies []newBlock
@@ -132,7 +140,7 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 		if b.Type == "unmanaged" {
 			attribute = "replicas"
 		}
-		if edited[b] = im.editedText(b, im.exclusion(b)); edited[b] == b.text {
+		if edited[b] = im.editedText(b, im.exclusionEdits(b)); edited[b] == b.text {
 			delete(edited, b)
 			continue
 		}
@@ -144,8 +152,8 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 	im.change(edited, copies)
 }
 
-// turnOffPolicies takes a new cluster out of the policies that it fails. A cluster that has passed them
-// before keeps them.
+// turnOffPolicies removes a cluster that is being added from the policies that it fails. A cluster that was
+// already declared keeps its policies.
 func (im *importer) turnOffPolicies() {
 	if !im.isAddingCluster() || len(im.desired().Policies) == 0 {
 		return
@@ -156,7 +164,7 @@ func (im *importer) turnOffPolicies() {
 		if _, seen := edits[b]; seen || d.Severity != diag.SeverityError || b == nil || b.Type != "policy" {
 			continue
 		}
-		if edits[b] = im.exclusion(b); edits[b] != nil {
+		if edits[b] = im.exclusionEdits(b); edits[b] != nil {
 			im.notice(fmt.Sprintf("Cluster %q is left out of %s", im.inputs.Cluster, b.header()),
 				fmt.Sprintf("The cluster fails it: %s\nTo enforce it, remove its clusters in %s.", phrase.Safe(d.Detail), b.file()))
 		}

@@ -7,8 +7,10 @@ import (
 	"ballast/state"
 )
 
-// obstacle returns why no assignor can be predicted for a group, or "".
-func obstacle(g *state.Group) string {
+// This file explains why ballast cannot predict some groups. Each reason is a sentence for the user.
+
+// whyGroupIsUnpredictable returns why no assignor can be predicted for a group, or "".
+func whyGroupIsUnpredictable(g *state.Group) string {
 	switch {
 	case g.Type == state.ShareGroup:
 		return "This is a share group: several members can read the same partition."
@@ -32,8 +34,8 @@ func obstacle(g *state.Group) string {
 	return ""
 }
 
-// unpredictable returns why an assignor cannot be predicted for a group, or "".
-func unpredictable(a Assignor, g *state.Group, after *state.Snapshot) string {
+// whyAssignorIsUnpredictable returns why one assignor cannot be predicted for a group, or "".
+func whyAssignorIsUnpredictable(a Assignor, g *state.Group, after *state.Snapshot) string {
 	if slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return m.Pattern != "" }) {
 		return "Members subscribe with a pattern that the coordinator resolves, so their topics are unknown."
 	}

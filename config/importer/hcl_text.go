@@ -35,8 +35,8 @@ func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.
 	return newBlock{file: file, kind: kind, label: label, text: text.String()}
 }
 
-// bootstrapAddresses fills a list up to three addresses, so that one broker can be down. It
-// prefers racks that the list does not have yet.
+// bootstrapAddresses adds addresses of live brokers to the given ones until there are three, so that ballast
+// can connect while a broker is down. It prefers racks that the list does not have yet.
 func bootstrapAddresses(given []string, brokers []state.Broker) []string {
 	const wanted = 3
 	addresses := slices.Clone(given)
@@ -72,7 +72,7 @@ func clusterBlock(c config.Cluster, s *state.Snapshot) newBlock {
 
 func writeCluster(body *hclwrite.Body, c config.Cluster, s *state.Snapshot) {
 	if addresses := bootstrapAddresses(c.Bootstrap, s.Brokers); len(addresses) > 0 {
-		body.SetAttributeValue("bootstrap", texts(addresses))
+		body.SetAttributeValue("bootstrap", stringList(addresses))
 	}
 	if c.PropertiesFile != "" {
 		body.SetAttributeValue("properties_file", cty.StringVal(c.PropertiesFile))
@@ -95,9 +95,9 @@ func journalBlock() newBlock {
 	})
 }
 
-// literal returns the value of a config as a person would write it: with a unit,
-// or without quotes, if that means the same.
-func literal(key, value string) cty.Value {
+// configLiteral returns the value of a topic config as a person would write it: with a unit, or without
+// quotes, if that means the same.
+func configLiteral(key, value string) cty.Value {
 	info, _ := topicconfig.KnownKey(key)
 	n, err := strconv.ParseInt(value, 10, 64)
 	isInteger := err == nil && (info.Type == state.TypeInt || info.Type == state.TypeLong)
@@ -135,8 +135,8 @@ type unit struct {
 	size int64
 }
 
-// withUnit writes a number in the largest unit that divides it. It writes "ms" or "B" only
-// below minBare, because validate warns about such small numbers without a unit.
+// withUnit returns a number in the largest unit that divides it, such as "7d". It uses the smallest unit, "ms"
+// or "B", only below minBare, because validate warns of such small numbers if they have no unit.
 func withUnit(n, minBare int64, units []unit) cty.Value {
 	for _, u := range units {
 		fits := n >= u.size && n%u.size == 0
@@ -150,7 +150,7 @@ func withUnit(n, minBare int64, units []unit) cty.Value {
 	return cty.NumberIntVal(n)
 }
 
-func texts(list []string) cty.Value {
+func stringList(list []string) cty.Value {
 	var out []cty.Value
 	for _, s := range list {
 		out = append(out, cty.StringVal(s))
