@@ -136,7 +136,7 @@ func TestManualHasEveryCode(t *testing.T) {
 		if strings.HasSuffix(path, "_test.go") || filepath.Dir(path) == "importer" {
 			continue
 		}
-		for _, m := range regexp.MustCompile(`\b(?:ErrorAt|WarningAt|fail|report|refuse|diag\.New|duplicate|FromHCL)\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`).FindAllStringSubmatch(string(src), -1) {
+		for _, m := range regexp.MustCompile(`\b(?:ErrorAt|WarningAt|fail|report|refuse|diag\.New|duplicateError|FromHCL)\((?:[^"\n]*|"[^"]*"[^",]*, )"([a-z_0-9]+)"`).FindAllStringSubmatch(string(src), -1) {
 			found[m[1]] = true
 		}
 	}
