@@ -78,7 +78,8 @@ func TestManyMembersAreFolded(t *testing.T) {
 		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{Full: full}); err != nil {
 			t.Fatal(err)
 		}
-		if n := strings.Count(out.String(), "\n  m"); n != want+1 { // the head begins alike
+		// The header line also begins with "m".
+		if n := strings.Count(out.String(), "\n  m"); n != want+1 {
 			t.Errorf("full %v: %d lines\n%s", full, n, out.String())
 		}
 	}

@@ -25,7 +25,7 @@ func comment(t *testing.T, p *plans.Plan) string {
 	return b.String()
 }
 
-// inOrder reports the first text that does not follow the one before it.
+// inOrder fails the test unless the texts appear in the given order.
 func inOrder(t *testing.T, got string, want ...string) {
 	t.Helper()
 	rest := got
@@ -68,7 +68,7 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 	}
 }
 
-// A comment has one screen before its details, with the most severe notices.
+// The part of a comment above its details fits on one screen, and has the most severe notices.
 func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	p := grown(3000)
 	for i := range 3000 {

@@ -29,8 +29,8 @@ func pageOf(t *testing.T, p *plans.Plan) string {
 	return b.String()
 }
 
-// browsed opens a page in a browser, runs a script in it, and returns the
-// document without the data in it.
+// browsed opens a page in a browser and runs a script in it. It returns the resulting document without the
+// embedded data.
 func browsed(t *testing.T, page, script string) string {
 	t.Helper()
 	if testing.Short() {
@@ -136,8 +136,8 @@ func TestNothingInAPageIsMarkup(t *testing.T) {
 	}
 }
 
-// A replica that replaces another comes from its broker. Others are copies of the
-// leader's.
+// An added replica flows from the broker of the replica that it replaces. If it replaces none, it is a copy
+// from the leader.
 func TestFlowsSayWhereReplicasComeFrom(t *testing.T) {
 	b := func(ids ...state.BrokerID) []state.BrokerID { return ids }
 	p := &plans.Plan{Brokers: []plans.Broker{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}}, Changes: []plans.Change{{Topic: "t", Action: plans.Update, Assignments: []plans.Assignment{

@@ -148,8 +148,8 @@ func TestQuietShowsWarningsAndSummary(t *testing.T) {
 // hostile is what a pull request could use as a name, a value or a message.
 const hostile = "x`|</code></details><img src=x onerror=alert(1)>@octocat #1 [a](http://b) www.c.d **e** --></script>\n```\n# f\x1b[31m\u202e\r"
 
-// attacked returns the sample with every text replaced that a configuration or a
-// cluster chooses.
+// attacked returns the sample plan, with hostile text in every field that a configuration or a cluster
+// controls.
 func attacked() *plans.Plan {
 	p := sample()
 	p.Tool, p.Digest, p.Config.Digest = hostile, hostile, hostile
@@ -233,7 +233,7 @@ func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 	}
 }
 
-// Diagnostics that say the same of several topics are one. Others are not.
+// Diagnostics are merged only if they say the same about several topics.
 func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 	var all []diag.Diagnostic
 	for i := range 14 {
