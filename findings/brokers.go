@@ -34,7 +34,7 @@ func brokersDown(c *cluster) (found []Finding) {
 	}
 	for tp, p := range c.snapshot.Partitions {
 		for _, id := range p.Target() {
-			// In a plan, a negative id stands for a broker that the cluster has yet to choose.
+			// In a plan, a negative id stands for a broker that the cluster will choose.
 			if !c.alive.Get(id) && id >= 0 {
 				down[id] = append(down[id], tp)
 			}

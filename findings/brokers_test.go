@@ -120,7 +120,7 @@ func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To lose only these")
 }
 
-// spread is a lab with a number of partitions on each list.
+// spread returns the test cluster with a number of partitions on each replica list.
 func spread(n int, lists ...ids) *state.Snapshot {
 	return lab(topic("a", "", slices.Repeat(lists, n)...))
 }

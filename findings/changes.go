@@ -335,8 +335,8 @@ func copiesWithoutLeader(t *topicChange) {
 	}
 }
 
-// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones. Kafka
-// gives them that of partition 0, which was tried on Kafka 4.3.
+// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
+// Trials on Kafka 4.3 indicate that they must have as many replicas as partition 0.
 func otherFactorOfNewPartitions(t *topicChange) {
 	if !t.grows() {
 		return

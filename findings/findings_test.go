@@ -19,7 +19,7 @@ const (
 	day = "86400000"
 )
 
-// lab is brokers 1 to 4 in racks a, b, c, a. Each has a disk of 1 TB with 400 GB free.
+// lab returns a snapshot with brokers 1 to 4 in racks a, b, c and a. Each has a disk of 1 TB with 400 GB free.
 func lab(topics ...state.Topic) *state.Snapshot {
 	s := &state.Snapshot{Topics: topics}
 	for i, rack := range []string{"a", "b", "c", "a"} {
@@ -31,7 +31,8 @@ func lab(topics ...state.Topic) *state.Snapshot {
 
 type ids = []state.BrokerID
 
-// topic has a partition of 100 GB for each list. The configs are pairs of key and value, with spaces between all.
+// topic returns a topic with a partition of 100 GB for each list. The configs are keys and values, separated by
+// spaces.
 func topic(name, configs string, lists ...ids) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
 	for pair := range slices.Chunk(strings.Fields(configs), 2) {
@@ -58,7 +59,7 @@ func down(s *state.Snapshot, brokers ...state.BrokerID) *state.Snapshot {
 	return s
 }
 
-// holding is a topic "a" with these partitions.
+// holding returns a topic "a" with these partitions.
 func holding(configs string, partitions ...state.Partition) state.Topic {
 	t := topic("a", configs)
 	for i, p := range partitions {
@@ -72,7 +73,7 @@ func declaring(brokers ...config.Broker) *config.Desired { return &config.Desire
 
 func line(n int) diag.Source { return diag.Source{File: "main.hcl", Line: n} }
 
-// planned returns the findings that a plan for everything shows.
+// planned returns the findings of a plan whose scope is the whole configuration.
 func planned(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
 	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has})
 }
@@ -116,13 +117,13 @@ func equal[T any](t *testing.T, got, want T) {
 	}
 }
 
-// points fails unless a finding has a kind, an address and a source.
+// points fails the test unless a finding has the given kind, address and source.
 func points(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source diag.Source) {
 	t.Helper()
 	equal(t, []any{f.Kind, f.Address, f.Source}, []any{kind, at, source})
 }
 
-// shown returns the text of all findings that a plan for everything shows.
+// shown returns the text of all findings of a plan whose scope is the whole configuration.
 func shown(d *config.Desired, before, after *state.Snapshot) (text string) {
 	for _, f := range planned(d, before, after) {
 		text += f.Summary + ". " + f.Detail + "\n"

@@ -9,14 +9,14 @@ import (
 	"ballast/state"
 )
 
-// guarded is a lab with the topic "fares" and some ACLs.
+// guarded returns the test cluster with the topic "fares" and some ACLs.
 func guarded(acls ...state.ACL) *state.Snapshot {
 	s := lab(topic("fares", "", ids{1, 2, 3}))
 	s.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(acls)}
 	return s
 }
 
-// granting declares a block for each ACL, on lines from 1.
+// granting declares a principal block for each ACL. The blocks are on lines 1, 2 and so on.
 func granting(d config.Desired, acls ...state.ACL) *config.Desired {
 	for i, a := range acls {
 		d.Principals = append(d.Principals, config.Principal{Name: a.Principal, ACLs: []state.ACL{a}, Source: line(i + 1)})

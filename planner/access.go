@@ -2,6 +2,7 @@ package planner
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"ballast/config"
@@ -9,10 +10,14 @@ import (
 	"ballast/state"
 )
 
+// This file compares the declared ACLs with the live ones.
+
 // planAccess compares the principal blocks with the ACLs of the snapshot, within p.Scope, and sets p.Access.
 func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	compared := accessInScope(d, s, p.Scope)
-	if s.Access != nil && !s.Access.Authorizer { // an absent principal has no ACLs then, but can have quotas
+	// Without an authorizer, an absent principal has no ACLs to revoke. Its block must not fail the plan, because
+	// it can still remove quotas.
+	if s.Access != nil && !s.Access.Authorizer {
 		compared = slices.DeleteFunc(compared, func(a *config.Access) bool { return a.IsAbsent && len(a.Declared) == 0 })
 	}
 	if len(compared) == 0 {
@@ -66,4 +71,31 @@ func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
 		return fmt.Sprintf("revokes %s from %q", extra[0], extra[0].Principal)
 	}
 	return ""
+}
+
+// accessInScope returns the declared and the live ACLs that a plan with a scope compares, grouped by grantee.
+func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*config.Access {
+	all := slices.DeleteFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return a.Broken })
+	if !scope.ByKeys {
+		return slices.DeleteFunc(all, func(a *config.Access) bool { return !scope.Has(plans.AccessAddress(a.Grantee)) })
+	}
+	isOutside := func(acl state.ACL) bool {
+		goesWithPrincipal := !acl.Deny && scope.HasKey(plans.AbsentKey(acl.Principal)) && config.CanDeclare(acl)
+		return !scope.HasKey(plans.ACLKey(acl)) && !goesWithPrincipal
+	}
+	byGrantee := map[config.Grantee]*config.Access{}
+	for _, a := range all {
+		if declared := slices.DeleteFunc(a.Declared, isOutside); len(declared) > 0 || (a.IsAbsent && scope.Has(plans.AccessAddress(a.Grantee))) {
+			byGrantee[a.Grantee] = &config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
+		}
+	}
+	// A scope by keys can revoke an ACL whose principal no longer has a block.
+	for _, acl := range slices.DeleteFunc(slices.Clone(s.ACLs()), isOutside) {
+		g := d.GranteeOf(acl)
+		if byGrantee[g] == nil {
+			byGrantee[g] = &config.Access{Grantee: g, Block: &config.Principal{Name: g.Principal}}
+		}
+		byGrantee[g].Live = append(byGrantee[g].Live, acl)
+	}
+	return slices.SortedFunc(maps.Values(byGrantee), func(a, b *config.Access) int { return a.Compare(b.Grantee) })
 }

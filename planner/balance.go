@@ -12,9 +12,10 @@ import (
 	"ballast/state"
 )
 
-// This file has the balance block: what placement is asked for, and what the plan says about it.
+// This file translates the balance block into a goal for package placement, and summarizes what placement
+// achieved.
 
-// measure is one kind of load, with its name in each package.
+// measure is one kind of load, as package placement, the configuration and the plan document each name it.
 type measure struct {
 	placement.Measure
 	declared config.Measure
@@ -39,7 +40,8 @@ func balanceCanMove(c *clusterModel, t *topicModel) bool {
 	if c.config.Balance == nil || !t.planned() || t.want == nil {
 		return false
 	}
-	hasBlock := t.role == roleDeclared || c.config.Topic(t.name) != nil // also outside of the scope
+	// A topic outside of the scope has another role, but its block still lets the balance move it.
+	hasBlock := t.role == roleDeclared || c.config.Topic(t.name) != nil
 	return hasBlock || c.config.Unmanaged.Replicas == config.UnmanagedPlace
 }
 
@@ -55,8 +57,8 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 	return !slices.ContainsFunc(list, func(m placement.Measure) bool { return !known[m] })
 }
 
-// balanceGoal returns what the balance block asks of placement, or nil without one. It leaves out
-// measures that are unknown, and records them in shortfall.
+// balanceGoal returns what the balance block asks of placement, or nil without such a block. It leaves out a
+// measure that is unknown for too many partitions, and records the unknown loads in shortfall.
 func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balance {
 	block := c.config.Balance
 	if block == nil {
@@ -91,7 +93,7 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 	return goal
 }
 
-// unmeasuredPartitions returns the partitions whose load is unknown, and the number of all.
+// unmeasuredPartitions returns the partitions whose load is unknown, and the total number of partitions.
 func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []state.TopicPartition, all int) {
 	for name, p := range s.Partitions {
 		all++

@@ -8,15 +8,17 @@ import (
 	"ballast/state"
 )
 
-// This file has what failed log dirs and log_dir blocks mean for the choice of brokers.
+// This file works out how failed log dirs and log_dir blocks affect which replicas a broker can keep or get.
 
-// uncordon shows the broker without its cordon, which apply removes before it places replicas there.
+// uncordon makes the model look as if the broker's cordon were gone. Apply removes the cordon before it places
+// replicas there.
 func (b *brokerModel) uncordon() {
 	b.Cordoned = false
-	b.LogDirs = slices.Clone(b.LogDirs) // the snapshot keeps its own
+	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
 	for i := range b.LogDirs {
-		// A drain appends to an existing list of cordoned log dirs, and apply restores that list.
-		// Only the journal has its length, but it includes at least the first entry.
+		// A drain appends to the list of log dirs that were already cordoned, and apply restores that list
+		// afterwards. Only the journal knows how long the old list was. But if the value has several entries, the
+		// first one belonged to it.
 		b.LogDirs[i].Cordoned = strings.HasPrefix(b.Config[state.CordonConfig].Value, b.LogDirs[i].Path+",")
 	}
 }
@@ -24,7 +26,7 @@ func (b *brokerModel) uncordon() {
 // closeLogDirs keeps new replicas out of the log dirs that the blocks empty, by treating them
 // as cordoned.
 func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
-	b.LogDirs = slices.Clone(b.LogDirs) // the snapshot keeps its own
+	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
 	for _, block := range blocks {
 		dir := b.LogDir(block.Path)
 		if dir == nil || !block.Empties() {
@@ -32,8 +34,9 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 		}
 		dir.Cordoned = true
 		b.emptiedDirs = append(b.emptiedDirs, dir.Path)
-		// Until it restarts, a broker never copies a partition that it had in a failed log dir.
-		// Once these are rebuilt elsewhere, nothing shows which they were.
+		// Until it restarts, a broker never copies a partition that it had in a failed log dir. Once those
+		// partitions are rebuilt elsewhere, nothing shows which they were. So the whole broker gets no new
+		// replicas.
 		b.noNewReplicas = b.noNewReplicas || dir.Offline || !slices.ContainsFunc(b.LogDirs, state.LogDir.AcceptsReplicas)
 	}
 }
@@ -43,8 +46,9 @@ func (b *brokerModel) drainsLogDir() bool {
 	return slices.ContainsFunc(b.LogDirs, func(d state.LogDir) bool { return !d.Offline && b.logDirBlocks.At(d.Path).Drain })
 }
 
-// replacesFailed reports whether the plan rebuilds a partition's replica because its log dir has
-// failed. Kafka does not say which failed log dir had it, so all of them must be declared.
+// replacesFailed reports whether the plan rebuilds a partition's replica elsewhere because its log dir has failed.
+// If it is unknown which failed log dir held the replica, every failed log dir of the broker needs a block that
+// empties it.
 func (b *brokerModel) replacesFailed(p *state.Partition) bool {
 	if !b.Alive || !slices.Contains(p.Offline, b.ID) {
 		return false

@@ -2,36 +2,47 @@ package planner
 
 import (
 	"ballast/config"
-	"ballast/config/diag"
 	"ballast/state"
 )
 
 // brokerModel is what the snapshot and the configuration say about one broker.
 type brokerModel struct {
-	state.Broker        // as in the snapshot, with the declared rack if that has none
-	index        int16  // into Topology.Brokers
-	rackIndex    int16  // into racks; len(racks) without one
-	site         string // "" if its rack is in no site
-	drains       bool   // all replicas must leave it
-	dead         bool   // it never comes back, so it drains even undeclared topics
-	noLeaders    bool   // it leads nothing
-	cordons      *bool  // true: apply cordons it; false: apply removes its cordon
-	weight       int64
-	disk         int64       // its declared capacity in bytes, or 0
-	source       diag.Source // where its block is
+	// Broker is copied from the snapshot. If it has no rack there, it gets the declared one.
+	state.Broker
+	// index is the broker's position in topology.brokers.
+	index int16
+	// rackIndex is the position of its rack in topology.racks, or the length of that list if it has no rack.
+	rackIndex int16
+	// site is "" if the broker's rack is in no site.
+	site string
+	// drains is set if all replicas must leave the broker.
+	drains bool
+	// dead is set if the broker never comes back. Even the replicas of undeclared topics then leave it.
+	dead bool
+	// noLeaders is set if the broker must hand over all its leaders.
+	noLeaders bool
+	// cordons is true if apply cordons the broker, false if apply removes its cordon, and nil if the cordon stays
+	// as it is.
+	cordons *bool
+	weight  int64
+	// disk is the declared capacity in bytes, or 0.
+	disk int64
 
 	logDirBlocks config.LogDirs
-	emptiedDirs  []string                  // paths that blocks empty, also blocks outside of the scope
-	overflow     map[*state.Partition]bool // see findOverflow
+	// emptiedDirs are the paths of the log dirs that blocks empty, including blocks outside of the scope.
+	emptiedDirs []string
+	// overflow has the partitions that must leave the broker, because they are in a draining log dir and fit into
+	// no other.
+	overflow map[*state.Partition]bool
 
-	// A block outside of the scope takes nothing away from the broker, but still keeps new load off it.
-	noNewReplicas bool // it gets no new replicas
-	noNewLeaders  bool // it gets no new leaders
+	// A drain or leaders = false outside of the scope moves nothing away from the broker. It still keeps new
+	// replicas or leaders off it. A log_dir block can also set noNewReplicas.
+	noNewReplicas bool
+	noNewLeaders  bool
 }
 
 // declare adds what the broker's block says.
 func (b *brokerModel) declare(d *config.Broker) {
-	b.source = d.Source
 	b.dead = d.Dead && !b.Alive
 	b.drains = d.Drain || b.dead
 	b.noLeaders = d.NoLeaders
@@ -48,14 +59,16 @@ func (b *brokerModel) declare(d *config.Broker) {
 	b.logDirBlocks = d.LogDirs
 	b.closeLogDirs(d.LogDirs)
 	if b.Rack == "" {
-		b.Rack = d.Rack // metadata has no rack of a broker that is down
+		// Kafka's metadata does not have the rack of a broker that is down.
+		b.Rack = d.Rack
 	}
 }
 
 // acceptsLeaders reports whether no block, in or outside of the scope, has leaders = false for the broker.
 func (b *brokerModel) acceptsLeaders() bool { return !b.noLeaders && !b.noNewLeaders }
 
-// canLead reports whether the broker can and should lead a partition that it has, or gets.
+// canLead reports whether the broker is able and allowed to lead a partition. The broker can have the replica now,
+// or get it from the plan.
 func (b *brokerModel) canLead(p *state.Partition) bool {
 	return b.acceptsLeaders() && b.ReplicaState(p).CanLead()
 }
@@ -63,10 +76,11 @@ func (b *brokerModel) canLead(p *state.Partition) bool {
 // isDown reports whether a broker does not run, and is expected back.
 func (b *brokerModel) isDown() bool { return !b.Alive && !b.drains }
 
-// isRestarting reports whether a broker is down, and can be waited for.
+// isRestarting reports whether a broker is down, and would be eligible again once it is back.
 func (b *brokerModel) isRestarting() bool { return b.isDown() && !b.noNewReplicas && !b.Unregistered }
 
-// staysUnregistered reports whether a broker keeps its replicas although it is not registered.
+// staysUnregistered reports whether a broker keeps its replicas although it is not registered. Their partitions
+// cannot change.
 func (b *brokerModel) staysUnregistered() bool { return b.Unregistered && !b.drains }
 
 // hasUnknownRack reports whether a broker does not run, and neither Kafka nor the configuration has its rack.

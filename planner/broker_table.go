@@ -5,7 +5,7 @@ import (
 	"ballast/state"
 )
 
-// brokerTable compares the brokers before and after the plan.
+// brokerTable returns the plan's list of brokers, with the load of each before and after the plan.
 func brokerTable(topo *topology, before, after *state.Snapshot) []plans.Broker {
 	out := make([]plans.Broker, len(topo.brokers))
 	loadsBefore := brokerLoads(topo, before)

@@ -6,8 +6,8 @@ import (
 	"ballast/state"
 )
 
-// addUsage adds disk use and traffic to the broker table, whose bytes must be complete. New
-// partitions add nothing: they have no records and no clients yet.
+// addUsage adds disk use and traffic to the broker table, which must already have its bytes before, at the peak
+// and after. New partitions add nothing, since they have no records and no clients yet.
 func addUsage(d *config.Desired, topo *topology, before, after *state.Snapshot, table []plans.Broker) {
 	loadsBefore := before.Loads()
 	networkBefore := before.NetworkUsage(before)
@@ -53,8 +53,8 @@ func movesUnknownSizes(before, after *state.Snapshot) map[state.BrokerID]bool {
 	return brokers
 }
 
-// onFailedDisks returns the bytes of each live broker's offline replicas. Removing them frees
-// nothing on the disks that work.
+// onFailedDisks returns the bytes of each live broker's offline replicas. Removing these replicas frees no space
+// on the disks that still work.
 func onFailedDisks(topo *topology, s *state.Snapshot) map[state.BrokerID]int64 {
 	bytes := map[state.BrokerID]int64{}
 	for _, p := range s.Partitions {

@@ -13,7 +13,8 @@ import (
 	"ballast/state"
 )
 
-// cluster is a snapshot of n live brokers, 1 to n, over racks a, b, c (0 racks: none).
+// cluster returns a snapshot with the live brokers 1 to n, spread over racks a, b, c and so on. With 0 racks, they
+// have none.
 func cluster(n, racks int, topics ...state.Topic) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "lab", Topics: topics}
 	for i := range n {
@@ -27,7 +28,8 @@ func cluster(n, racks int, topics ...state.Topic) *state.Snapshot {
 	return s
 }
 
-// topic has a partition for each list, in sync, led by its first, of 100 bytes.
+// topic returns a topic with a partition of 100 bytes for each list. All replicas are in sync, and the first one
+// leads.
 func topic(name string, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{
 		"min.insync.replicas": {Value: "1", Source: state.SourceDefault},
@@ -42,7 +44,7 @@ func topic(name string, lists ...[]state.BrokerID) state.Topic {
 
 func on(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// with sets overrides: key, value, key, value.
+// with adds overrides to a topic. Its arguments alternate between keys and values.
 func with(t state.Topic, pairs ...string) state.Topic {
 	for i := 0; i < len(pairs); i += 2 {
 		t.Config[pairs[i]] = state.ConfigValue{Value: pairs[i+1], Source: state.SourceTopic}

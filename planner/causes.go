@@ -7,12 +7,13 @@ import (
 	"ballast/state"
 )
 
-// This file says why partitions change. Causes are addresses, for scopes. Reasons are
-// rules, for the readers of a plan.
+// This file says why partitions change, in two ways. A cause is the address of the declaration that started a
+// change, such as "broker.3". Scopes and merges use causes. A reason names the rule behind a change, such as
+// "rack", for the readers of a plan.
 
-// causesOf charges each copy of an assignment to its first cause: a broker, then the topic,
-// then the balance. An assignment without copies has one cause. The topic is not listed,
-// see plans.Assignment.
+// causesOf attributes each copy of an assignment to one cause. Brokers that must be left come first, then the
+// balance block, and the remaining copies belong to the topic itself. An assignment without copies counts as one
+// copy. The topic's own copies are usually not listed, as plans.Assignment describes.
 func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
 	var causes []plans.Address
 	for _, id := range state.Without(a.Before, a.After) {
@@ -30,7 +31,7 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	charges := max(1, a.Copies())
 	if balanced, ok := t.balanced[a.Partition]; ok {
 		if state.SameSet(a.Before, a.After) {
-			balanced.Copies = 1 // the one cause of a leader change
+			balanced.Copies = 1 // A change of the leader counts like one copy.
 		}
 		causes = append(causes, slices.Repeat([]plans.Address{plans.BalanceAddress}, balanced.Copies)...)
 	}
@@ -40,7 +41,8 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	return causes[:min(len(causes), charges)]
 }
 
-// otherCause returns the cause of a change that the topic's own declaration did not start.
+// otherCause returns the cause of a further copy, for a topic whose own declaration starts no moves. known are the
+// causes of the assignment's other copies.
 func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Address {
 	switch {
 	case len(known) > 0:
@@ -51,8 +53,8 @@ func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Add
 	return plans.TopicAddress(t.name)
 }
 
-// causeInFlight returns the address in scope that a move in flight serves, or "". The plan
-// waits only for such moves.
+// causeInFlight returns the address of the declaration in scope that asks for a move in flight, or "". Apply waits
+// only for moves that have such a cause. ours says whether ballast started the move.
 func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool) plans.Address {
 	if !t.planned() || !slices.Equal(p.Target(), t.after[p.ID]) {
 		return ""
@@ -94,7 +96,9 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	reordered := sameBrokers || (slices.Contains(after, before[0]) && after[0] != before[0])
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
 
-	// A replaced replica that nothing above explains is due to the first of these rules that applies.
+	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas. Any other one is
+	// attributed to the first rule that applies: the spread over racks and sites, required leaders, or an even
+	// topic.
 	replaced := min(len(added), len(removed))
 	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies
 	var broken domain

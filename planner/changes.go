@@ -1,15 +1,19 @@
 package planner
 
 import (
+	"encoding/json"
 	"slices"
 
+	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
 
-// planChanges compares every topic with its declaration and its placement. It returns the changes,
-// and points each topic to its own.
+// This file turns the topics and their placement into the changes of the plan document.
+
+// planChanges compares every topic with its declaration and its placement, and returns the changes. It also sets
+// each topic's change.
 func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
 	lists.InParallel(len(topics), func(i int) {
@@ -22,11 +26,11 @@ func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 			found[i] = changeOf(c, t)
 		}
 	})
-	out := make([]plans.Change, 0, len(topics)) // large enough for the pointers to stay valid
+	// Topics point into this slice, so it must never be reallocated.
+	out := make([]plans.Change, 0, len(topics))
 	for i, t := range topics {
 		change := found[i]
 		if change == nil {
-			t.configs = c.configs.after(t, nil)
 			continue
 		}
 		if at := t.source(""); at.File != "" || t.role == roleAbsent {
@@ -36,7 +40,6 @@ func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 		change.TopicID = orEmpty(t.live).ID
 		out = append(out, *change)
 		t.change = &out[len(out)-1]
-		t.configs = c.configs.after(t, change.Config)
 		markDataLoss(c, t)
 		if t.want != nil {
 			t.change.Rules = declaredPlacementRules(c.config, t.want)
@@ -98,9 +101,9 @@ func changeOf(c *clusterModel, t *topicModel) *plans.Change {
 	return out
 }
 
-// factorChange returns how the replication factor of an existing topic changes, or nil. Partitions
-// that are pinned to another number of brokers never get that factor, so they do not count. Nor
-// do those that wait for a replica.
+// factorChange returns how the replication factor of an existing topic changes, or nil. It ignores the partitions
+// that do not get the declared factor: those that are pinned to another number of brokers, and those that wait for
+// a replica to catch up.
 func factorChange(t *topicModel) *plans.BeforeAfter {
 	factor := t.want.ReplicationFactor
 	affected := *t.live
@@ -117,7 +120,8 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 	return &plans.BeforeAfter{Before: was, After: factor}
 }
 
-// newAssignment returns how a partition changes, if it does: its list, or only its leader.
+// newAssignment returns the assignment of an existing partition, and whether anything changes. That can be its
+// replica list, or only its leader.
 func newAssignment(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
 	before := p.Target()
 	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.firstAlive(after)}
@@ -157,4 +161,49 @@ func temporaryMinISRs(c *clusterModel, topics []*topicModel) (holds []plans.Temp
 		}
 	}
 	return holds
+}
+
+// declaredPlacementRules returns a topic's placement rules for the plan document, such as "replicas.racks" with
+// the value `["r1"]`. The names are the JSON names of the fields of config.Replicas and config.Leaders. Rules that
+// have their default value are left out.
+func declaredPlacementRules(d *config.Desired, want *config.Topic) map[string]string {
+	blocks := map[string]any{"replicas": want.Replicas, "leaders": want.Leaders}
+	if class := classOf(d, want); class != nil {
+		blocks["broker_class"] = config.Replicas{Brokers: class.Brokers, Racks: class.Racks}
+	}
+	rules := map[string]string{}
+	for block, fields := range blocks {
+		doc, _ := json.Marshal(fields) // Lists, maps, strings and bools always encode.
+		values := map[string]json.RawMessage{}
+		_ = json.Unmarshal(doc, &values)
+		for name, value := range values {
+			isDefault := name == "balance" && string(value) == `"keep"`
+			if !isDefault {
+				rules[block+"."+name] = string(value)
+			}
+		}
+	}
+	if len(rules) == 0 {
+		return nil
+	}
+	return rules
+}
+
+// markDataLoss records in each config change which records Kafka deletes because of it. The order of steps, the
+// views, the policies and apply's check for consent all rely on this record.
+func markDataLoss(c *clusterModel, t *topicModel) {
+	if t.change.Action != plans.Update {
+		return
+	}
+	transition := plans.NewConfigTransition(t.live, t.change.Config, c.configs.inheritance)
+	for i := range t.change.Config {
+		k := &t.change.Config[i]
+		k.SetLoss(transition.Loss(k.Name))
+		// An inherited value is the default of whichever broker answered. If the brokers' defaults differ, the old
+		// value is unknown, and the plan must say so when it asks for consent.
+		if _, known := transition.Before(k.Name); !known && k.LosesData() {
+			k.Before = nil
+		}
+	}
+	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss
 }

@@ -10,20 +10,23 @@ import (
 	"ballast/state"
 )
 
-// clusterModel is what a plan is made from: the configuration, the snapshot, and the brokers
-// with what both say about them. No stage changes it. Its methods say which brokers a topic
-// can use; the stages are functions.
+// clusterModel is the input of all stages of the planner: the configuration, the snapshot, and the brokers as both
+// describe them. Its methods say which brokers a topic can use.
 type clusterModel struct {
 	*topology
-	config    *config.Desired
-	declared  *config.Desired // config, with what is outside of the scope
-	snapshot  *state.Snapshot
-	scope     plans.Scope // config has no drains and no balance outside of it
-	configs   configResolver
-	shownKeys func() []string // the snapshot's ShownConfigKeys, computed once
+	// config is the configuration without the drains, the leaders = false and the balance block that are outside
+	// of the scope.
+	config *config.Desired
+	// declared is the whole configuration.
+	declared *config.Desired
+	snapshot *state.Snapshot
+	scope    plans.Scope
+	configs  configResolver
+	// shownKeys returns the snapshot's ShownConfigKeys, which it computes only once.
+	shownKeys func() []string
 }
 
-// newClusterModel returns the input of a plan without a limited scope.
+// newClusterModel returns the model for a plan that covers the whole configuration.
 func newClusterModel(d *config.Desired, s *state.Snapshot) *clusterModel {
 	return &clusterModel{
 		topology:  newTopology(d, s),
@@ -35,8 +38,8 @@ func newClusterModel(d *config.Desired, s *state.Snapshot) *clusterModel {
 	}
 }
 
-// allows reports whether a topic's racks, brokers and class include a broker. An undeclared
-// topic (nil) allows all.
+// allows reports whether a topic's racks, brokers and class include a broker. If want is nil, every broker is
+// allowed.
 func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
 	if want == nil {
 		return true
@@ -55,10 +58,10 @@ func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
 	return class != nil && (slices.Contains(class.Brokers, b.ID) || slices.Contains(class.Racks, b.Rack))
 }
 
-// ineligibility is why a topic cannot have new replicas on a broker. It fits after "the broker is".
+// ineligibility is why a topic cannot get new replicas on a broker. It completes the sentence "The broker is …".
 type ineligibility string
 
-// The obstacles.
+// These are the reasons for which a broker is not eligible. usable means that there is none.
 const (
 	usable         ineligibility = ""
 	notRegistered  ineligibility = "not registered"
@@ -70,7 +73,7 @@ const (
 	notAllowed     ineligibility = "outside of the topic's racks, brokers or class"
 )
 
-// whyIneligible returns why a topic cannot have new replicas on a broker, or Usable.
+// whyIneligible returns why a topic cannot get new replicas on a broker, or usable if it can.
 func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligibility {
 	switch {
 	case b.Unregistered:
@@ -96,8 +99,8 @@ func (c *clusterModel) eligible(want *config.Topic) []int16 {
 	return c.brokersWhere(func(b *brokerModel) bool { return c.whyIneligible(want, b) == usable })
 }
 
-// declaredFactor returns the replication factor in a topic's declaration, or 0. Want has it only if
-// the scope has that key.
+// declaredFactor returns the replication factor in a topic's declaration, or 0. Unlike t.want, it also has a
+// factor that is outside of the scope.
 func (c *clusterModel) declaredFactor(t *topicModel) int {
 	return cmp.Or(c.declared.Topic(t.name), t.want).ReplicationFactor
 }

@@ -14,7 +14,8 @@ import (
 // that it inherits from the brokers. A nil map of configs stands for configs that are unreadable.
 type configResolver struct {
 	inheritance *state.Inheritance
-	fixed       []string // overrides that the cluster never removes
+	// fixed are the configs that the cluster does not allow to be reset.
+	fixed []string
 }
 
 // newConfigResolver returns a resolver with the defaults that a snapshot shows.
@@ -34,8 +35,8 @@ func (r configResolver) value(configs map[string]state.ConfigValue, key string) 
 	return v.Value, known
 }
 
-// valueOrDefault is like Value, but assumes Kafka's default for a key that no topic shows. That is a
-// guess, so it must never prove that a change is safe.
+// valueOrDefault is like value, but assumes Kafka's default for a key that no topic shows. That is a guess, so it
+// must never be used to prove that a change is safe.
 func (r configResolver) valueOrDefault(configs map[string]state.ConfigValue, key string) string {
 	v, known := r.value(configs, key)
 	if !known && configs != nil {
@@ -53,8 +54,8 @@ func (r configResolver) minISR(configs map[string]state.ConfigValue) int {
 // declaredMinISR returns the min.insync.replicas that a topic has once its configs are as declared.
 func (r configResolver) declaredMinISR(t *topicModel) int { return r.minISR(r.after(t, r.changes(t))) }
 
-// changes returns the changes of a topic's overrides, sorted by name. A topic block declares all
-// overrides, so others are reset unless they belong to another tool.
+// changes returns the changes of a topic's overrides, sorted by name. A topic block declares all overrides of its
+// topic. So an override that the block lacks is reset, unless it is ignored or belongs to another tool.
 func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 	unreadable := t.live != nil && t.live.Config == nil
 	if !t.followsDeclaration() || unreadable {

@@ -13,6 +13,9 @@ import (
 	"ballast/state"
 )
 
+// This file checks that a saved plan does only what a configuration declares. The plan file can come from an
+// untrusted source.
+
 // Undeclared names the first change of a plan that a configuration does not ask for, such
 // as `deletes topic "a"`, or returns "". Which of the allowed brokers get the replicas is up
 // to the plan, since that depends on the cluster.
@@ -50,7 +53,8 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 // snapshotBefore returns the brokers and the changed partitions as the plan found them.
 func snapshotBefore(p *plans.Plan) *state.Snapshot {
 	s := &state.Snapshot{}
-	for _, b := range p.Assumptions.Brokers { // apply refuses the plan if the cluster has others
+	// These brokers can be trusted, because apply refuses the plan if the cluster has other ones.
+	for _, b := range p.Assumptions.Brokers {
 		s.Brokers = append(s.Brokers, state.Broker{ID: b.ID, Rack: b.Rack})
 	}
 	for _, change := range p.Changes {
@@ -63,7 +67,8 @@ func snapshotBefore(p *plans.Plan) *state.Snapshot {
 	return s
 }
 
-// undeclaredChange says what a change does that the configuration does not ask for, or "".
+// undeclaredChange says what a change does that the configuration does not ask for, or returns "". The caller
+// appends the topic to these words.
 func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) string {
 	if change.Hosted != c.config.Cluster.Hosted && (change.Partitions != nil || len(change.Assignments) > 0) {
 		return "ignores place_replicas for"
@@ -111,21 +116,21 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	added := state.Without(a.After, a.Before)
 	removed := state.Without(a.Before, a.After)
 	if len(added)+len(removed) == 0 {
-		return "" // only the leader changes
+		return "" // Only the leader changes.
 	}
 	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
 	switch {
-	case t.want == nil: // without rules, replicas can only leave brokers that drain
+	case t.want == nil: // Without rules, replicas can only leave brokers that are being emptied.
 		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)
 		if !canMove || len(added) != len(removed) || !slices.ContainsFunc(removed, isBeingEmptied) {
 			return "moves replicas of"
 		}
-	case t.want.Replicas.Pin[a.Partition] != nil: // a pin replaces all other rules
+	case t.want.Replicas.Pin[a.Partition] != nil: // A pin replaces all other rules.
 		if !state.SameSet(t.want.Replicas.Pin[a.Partition], a.After) {
 			return "does not follow the pins of"
 		}
 		return ""
-	case len(a.Before) == 0 && action == plans.Update: // Kafka makes an added partition follow partition 0
+	case len(a.Before) == 0 && action == plans.Update: // Kafka gives an added partition as many replicas as partition 0.
 	case len(a.After) != len(a.Before) && len(a.After) != t.want.ReplicationFactor:
 		return "changes the number of replicas of"
 	}
@@ -139,7 +144,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 	bounds := declaredRackBounds(c, t.want)
 	for _, id := range added {
 		rack := c.broker(id).rackIndex
-		// A rack can stay too full, because a drain does not repair a topic outside of its scope.
+		// A rack can keep more replicas than its bound, because a drain does not repair a topic outside of its
+		// scope.
 		if inRackAfter[rack] > bounds[rack].Including(inRackBefore[rack]).Max {
 			return fmt.Sprintf("uses broker %d for", id)
 		}

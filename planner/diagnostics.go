@@ -9,8 +9,9 @@ import (
 	"ballast/state"
 )
 
-// diagnostics collects errors and warnings. Their topic is "" if they are not about one topic, and their
-// source is the zero Source if no line causes them.
+// diagnostics collects the errors and warnings of a plan. Its methods take "" as the topic if a diagnostic is not
+// about one topic, and the zero Source if no line causes it. Warnings about a cluster or a change come from
+// package findings, through addFindings.
 type diagnostics struct{ list []diag.Diagnostic }
 
 // fail adds an error.
@@ -23,13 +24,13 @@ func (r *diagnostics) warn(code, topic string, at diag.Source, summary, detail s
 	r.list = append(r.list, newDiagnostic(diag.SeverityWarning, code, topic, at, summary, detail))
 }
 
-// failAbout is Fail for an error that a broker, a principal or the balance causes.
+// failAbout adds an error about an address other than a topic, such as a broker or a principal.
 func (r *diagnostics) failAbout(address plans.Address, code string, at diag.Source, summary, detail string) {
 	r.fail(code, "", at, summary, detail)
 	r.list[len(r.list)-1].Address = string(address)
 }
 
-// warnAbout is the same for a warning.
+// warnAbout adds a warning about an address other than a topic.
 func (r *diagnostics) warnAbout(address plans.Address, code string, at diag.Source, summary, detail string) {
 	r.warn(code, "", at, summary, detail)
 	r.list[len(r.list)-1].Address = string(address)
@@ -44,8 +45,8 @@ func newDiagnostic(severity diag.Severity, code, topic string, at diag.Source, s
 	return d
 }
 
-// supersedes reports whether a warning of package config about a config key is redundant, because
-// the report has the brokers' verdict on the same line.
+// supersedes reports whether a warning of package config about an unknown config key is redundant. That is so if
+// the planner has its own diagnostic for the same line, which is based on what the brokers know.
 func (r *diagnostics) supersedes(warning *diag.Diagnostic) bool {
 	isAboutKey := warning.Code == "unknown_config_key" || warning.Code == "vendor_config_key"
 	return isAboutKey && slices.ContainsFunc(r.list, func(d diag.Diagnostic) bool {

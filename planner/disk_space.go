@@ -8,7 +8,9 @@ import (
 	"ballast/state"
 )
 
-// placementDisk returns the disk space of a broker, or nil if it is unknown.
+// This file works out how much disk space each broker has for the copies of a plan.
+
+// placementDisk returns the disk space of a broker for package placement, or nil if it is unknown.
 func placementDisk(c *clusterModel, b *brokerModel, use diskUse) *placement.Disk {
 	space := spaceOf(c, b)
 	free, known := space.freeAfterArrivals(use)
@@ -48,11 +50,14 @@ func scheduleBrokers(c *clusterModel, topics []*topicModel) []schedule.Broker {
 	return out
 }
 
-// brokerSpace is the bytes of a broker's log dirs that accept replicas.
+// brokerSpace is the size in bytes of those log dirs of a broker that accept replicas.
 type brokerSpace struct {
-	capacity  int64      // as reported, or else as declared; 0 if unknown
-	free      state.Size // as reported
-	scattered int64      // the part of free outside of the log dir that has most
+	// capacity is what the broker reports, or else what its block declares. It is 0 if it is unknown.
+	capacity int64
+	// free is what the broker reports.
+	free state.Size
+	// scattered is the free space outside of the log dir that has the most. One large replica cannot use it.
+	scattered int64
 }
 
 // spaceOf returns the disk space of a broker.
@@ -65,8 +70,9 @@ func spaceOf(c *clusterModel, b *brokerModel) brokerSpace {
 	return brokerSpace{capacity: capacity.Bytes, free: free, scattered: free.Bytes - mostFree}
 }
 
-// sumOfLogDirs adds up a size of the log dirs that accept replicas, and also returns the largest.
-// If Kafka chooses among them, it gives each the same number of replicas, so each counts as the smallest.
+// sumOfLogDirs adds up one size of the log dirs that accept replicas, and also returns the largest of these sizes.
+// If ballast cannot choose log dirs, Kafka gives each the same number of replicas. Then every log dir counts only
+// as much as the smallest.
 func sumOfLogDirs(c *clusterModel, b *brokerModel, size func(state.LogDir) state.Size) (sum state.Size, largest int64) {
 	var sizes []int64
 	for _, dir := range b.LogDirs {
@@ -89,15 +95,16 @@ func sumOfLogDirs(c *clusterModel, b *brokerModel, size func(state.LogDir) state
 	return sum, slices.Max(sizes)
 }
 
-// freeAfterArrivals returns the free bytes once the copies in flight have arrived and all replicas
-// are in sync, negative if they do not fit. Bytes that have already arrived count once.
+// freeAfterArrivals returns the free bytes once the copies in flight are complete and all replicas are in sync.
+// The result is negative if they do not fit. Bytes that have already arrived are not subtracted again.
 func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 	if !s.free.Known {
 		return s.capacity - use.total, s.capacity > 0
 	}
 	free = s.free.Bytes - use.arriving - s.toRefill(use)
-	// If a copy's progress is not reported, used space that no other replica explains is that
-	// copy. More than the copy's size must be other data, and then nothing can be concluded.
+	// If a copy reports no progress, the used space that no other replica explains is taken as the part that has
+	// arrived. If that space exceeds the copy's size, the disk also holds other data, and nothing can be
+	// concluded.
 	unexplained := s.capacity - use.total - free
 	if s.capacity > 0 && unexplained > 0 && unexplained <= use.arrivingUnreported {
 		free += unexplained
@@ -105,8 +112,8 @@ func (s brokerSpace) freeAfterArrivals(use diskUse) (free int64, known bool) {
 	return free, true
 }
 
-// toRefill returns the bytes that replicas out of sync must still fetch. Those without a reported
-// size lack at least the bytes that the used space does not explain.
+// toRefill returns the bytes that the replicas which are out of sync must still fetch. For replicas that report no
+// size, it estimates that from how much less space is used than all replicas need.
 func (s brokerSpace) toRefill(use diskUse) int64 {
 	if !s.free.Known || s.capacity == 0 {
 		return use.behind
@@ -118,18 +125,26 @@ func (s brokerSpace) toRefill(use diskUse) int64 {
 // isRefilling reports whether a broker lacks more than a tenth of its data, as after it has lost a disk.
 func (s brokerSpace) isRefilling(use diskUse) bool { return s.toRefill(use)*10 > use.total }
 
-// diskUse is the bytes of the replicas on one broker.
+// diskUse adds up the bytes of the replicas on one broker.
 type diskUse struct {
-	total              int64 // all, once the copies in flight have arrived
-	arriving           int64 // bytes that copies in flight still lack
-	arrivingUnreported int64 // the part of arriving that is of copies without a reported progress
-	behind             int64 // bytes that replicas out of sync still lack, if they report their size
-	behindUnreported   int64 // bytes of the other replicas out of sync
-	leaving            int64 // bytes that moves in flight remove
-	deleted            int64 // bytes of topics that the plan deletes
+	// total is the size of all replicas, once the copies in flight are complete.
+	total int64
+	// arriving is what the copies in flight still lack.
+	arriving int64
+	// arrivingUnreported is the part of arriving that belongs to copies which report no progress.
+	arrivingUnreported int64
+	// behind is what the replicas out of sync still lack, as far as they report their size.
+	behind int64
+	// behindUnreported is the full size of the replicas out of sync that report no size.
+	behindUnreported int64
+	// leaving is the size of the replicas that moves in flight remove.
+	leaving int64
+	// deleted is the size of the replicas whose topics the plan deletes.
+	deleted int64
 }
 
-// diskUses returns the Use of each broker, without log dirs that accept no replicas.
+// diskUses returns the diskUse of each broker, by index. Replicas in log dirs that accept no new ones do not
+// count.
 func diskUses(topo *topology, topics []*topicModel) []diskUse {
 	uses := make([]diskUse, len(topo.brokers))
 	for _, t := range topics {

@@ -7,17 +7,20 @@
 //	topic_model.go  what the plan can do with each topic; cluster_model.go and topology.go have the brokers
 //	validate.go     errors that depend on the cluster
 //	place.go        the brokers of each partition; package placement decides, with input from
-//	                placement_input.go, racks.go, balance.go and disk_space.go
-//	access.go       which ACLs are granted and revoked
-//	changes.go      how each topic changes (leaders.go, causes.go, data_loss.go)
+//	                placement_input.go, kept_racks.go, balance.go and disk_space.go
+//	access.go       which ACLs are granted and revoked; values.go does the same for quotas and broker defaults
+//	changes.go      how each topic changes (leaders.go, causes.go)
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
+//	hosted.go       replaces the stages about brokers if the cluster places replicas itself
 //	verify.go       checks the result of the steps, which replay.go runs in memory
-//	summary.go      totals, and what the plan was based on; broker_table.go compares the brokers
-//	estimate.go     how long the moves take, and whether the disks have the space
+//	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
+//	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
 //	findings.go     the warnings; package findings decides, with input from placement_facts.go
-//	policies.go     the conditions that the configuration sets
+//	policy_input.go the policies that the configuration declares
 //
-// A broker is identified by its state.BrokerID, or by its index in the topology, an int16.
+// A broker is identified by its state.BrokerID, or by its index in topology.brokers, which is an int16.
+// A broker is eligible for a topic if it can get new replicas of it. The scope is the part of the
+// configuration that a plan may act on: -target limits it to some addresses, and a merge to single keys.
 //
 // Package plans has the plan document and the order of its steps. Before a saved plan is
 // applied, declared.go compares it with the configuration, and policies.go with its policies.

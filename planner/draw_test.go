@@ -76,9 +76,9 @@ func drawPartition(t *rapid.T, s *state.Snapshot, id int32) state.Partition {
 			p.Adding = first
 		case 1:
 			p.Removing = last
-		case 2: // one for another
+		case 2: // The move replaces one broker with another.
 			p.Adding, p.Removing = first, last
-		case 3: // the old list was submitted: what is added goes again
+		case 3: // The old list was submitted again, so the replica that is being added is also being removed.
 			p.Adding, p.Removing = last, last
 		}
 	}
@@ -175,7 +175,7 @@ func drawRare(t *rapid.T, topic *config.Topic) {
 	}
 }
 
-// shuffled is the same snapshot after it was read in another order.
+// shuffled returns the same snapshot, as if its parts had been read in another order.
 func shuffled(s *state.Snapshot, seed int64) *state.Snapshot {
 	r := rand.New(rand.NewSource(seed))
 	c := *s

@@ -7,10 +7,12 @@ import (
 
 // EligibleBroker is a broker that a topic can have replicas on.
 type EligibleBroker struct {
-	ID     state.BrokerID
-	Rack   string // "" if it has none
-	Site   string // "" if it has none
-	Weight int    // 1 is an even share
+	ID state.BrokerID
+	// Rack and Site are "" if the broker has none.
+	Rack string
+	Site string
+	// Weight is the broker's share of the load. An ordinary broker has 1.
+	Weight int
 }
 
 // Eligible returns the brokers that a topic can have new replicas on, sorted by id.

@@ -15,6 +15,8 @@ import (
 	"ballast/state"
 )
 
+// This file simulates the moves of a plan, to estimate how long they take and how full the disks get meanwhile.
+
 // move is the reassignment of an existing partition, as package schedule sees it.
 type move struct {
 	schedule.Move
@@ -24,8 +26,9 @@ type move struct {
 
 // simulation is how apply would schedule the moves of a plan if nothing went wrong.
 type simulation struct {
-	moves   []*move
-	brokers []schedule.Broker // before the first move
+	moves []*move
+	// brokers have their free space and throttles before the first move.
+	brokers []schedule.Broker
 	schedule.Simulation
 }
 
@@ -47,7 +50,8 @@ func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
 // scheduledMoves returns the moves of a plan in the order in which they start: partitions that
 // lack replicas first, then the largest.
 func scheduledMoves(topo *topology, topics []*topicModel) []*move {
-	// A large plan sorts faster if the keys are next to each other, and without a stable sort.
+	// A large plan sorts faster if the sort keys are next to each other in memory. The position keeps equal moves
+	// in order, which is cheaper than a stable sort.
 	type key struct {
 		rank     schedule.Rank
 		position int
@@ -68,6 +72,7 @@ func scheduledMoves(topo *topology, topics []*topicModel) []*move {
 	return lists.Map(keys, func(k key) *move { return k.move })
 }
 
+// movesOf returns the moves of a topic's existing partitions whose replica lists change.
 func movesOf(topo *topology, t *topicModel) []move {
 	out := make([]move, 0, len(t.assignments()))
 	for i := range t.assignments() {
@@ -132,8 +137,8 @@ func addExistingThrottles(c *clusterModel, sim *simulation) {
 	}
 }
 
-// existingThrottle returns the bytes per second to which a broker limits the move, or 0. A rate
-// applies only to the replicas in the topic's list (KIP-73).
+// existingThrottle returns the bytes per second to which a broker's present throttle limits the move, or 0 if it
+// does not. A broker's rate applies only to the replicas in the topic's list of throttled replicas (KIP-73).
 func (m *move) existingThrottle(b *brokerModel, rateKey, listKey string) int64 {
 	rate := b.Config[rateKey].Value
 	if rate == "" {
@@ -203,8 +208,8 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 	return out
 }
 
-// slowStartSeconds returns the time that apply loses on a cluster with producers. It measures their
-// write delay first, and then raises the rate step by step.
+// slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It first
+// measures their write delay for baseline seconds, and then raises the rate over at most ramp seconds.
 func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	const baseline, ramp = 1.5, 8
 	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
@@ -225,8 +230,8 @@ func (sim *simulation) slowCopies(throttle int64) (slow []state.TopicPartition) 
 	return slow
 }
 
-// mayNeverCatchUp reports whether producers write too fast for the copies of a move. A throttle
-// that apply does not replace is not raised for them.
+// mayNeverCatchUp reports whether producers write too fast for the copies of a move. Apply raises its own throttle
+// by the producers' rate, but it does not raise an existing throttle that it leaves in place.
 func (sim *simulation) mayNeverCatchUp(m *move, throttle int64) bool {
 	isTooLow := func(rate int64) bool { return rate > 0 && rate <= m.WriteRate }
 	if m.Source != schedule.None && isTooLow(sim.brokers[m.Source].Out) {
@@ -252,8 +257,8 @@ func electionSeconds(p *plans.Plan) float64 {
 	return float64(pauses) * float64(p.Apply.Elections.Every)
 }
 
-// estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They follow the
-// other moves, one at a time on each broker.
+// estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They run after the moves between
+// brokers, one at a time on each broker.
 func estimateLogDirMoves(c *clusterModel, p *plans.Plan) {
 	seconds := map[state.BrokerID]float64{}
 	longest := 0.0

@@ -14,36 +14,45 @@ import (
 	"ballast/state"
 )
 
-// Explanation has the reasons for the placement of a partition.
+// Explanation says why a partition is placed as it is. `ballast plan -explain` shows it.
 type Explanation struct {
-	Topic     string             `json:"topic"`
-	Partition int32              `json:"partition"`
-	Before    []state.BrokerID   `json:"before"` // empty for a new partition
-	After     []state.BrokerID   `json:"after"`
-	Reasons   []plans.Reason     `json:"reasons"`          // set if the partition changes
-	Serves    plans.Measure      `json:"serves,omitempty"` // if the balance block changes it: the measure that gains most
-	Rules     []string           `json:"rules"`            // in force for it, in words
-	Replicas  []ExplainedReplica `json:"replicas"`
-	Failed    []diag.Diagnostic  `json:"failed,omitempty"` // why nothing is planned for the topic
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	// Before is empty for a new partition.
+	Before []state.BrokerID `json:"before"`
+	After  []state.BrokerID `json:"after"`
+	// Reasons is empty unless the partition changes.
+	Reasons []plans.Reason `json:"reasons"`
+	// Serves is set if the balance block changes the partition. It is the measure that gains most.
+	Serves plans.Measure `json:"serves,omitempty"`
+	// Rules describe the rules that the partition must follow.
+	Rules    []string           `json:"rules"`
+	Replicas []ExplainedReplica `json:"replicas"`
+	// Failed has the errors for which nothing is planned for the topic.
+	Failed []diag.Diagnostic `json:"failed,omitempty"`
 }
 
 // ExplainedReplica is one replica and every other broker that it could be on.
 type ExplainedReplica struct {
 	Broker state.BrokerID `json:"broker"`
 	Rack   string         `json:"rack,omitempty"`
-	Kept   bool           `json:"kept"` // it was there before
-	Why    string         `json:"why"`
-	Others []Alternative  `json:"others"`
+	// Kept is set if the replica is already on the broker.
+	Kept   bool          `json:"kept"`
+	Why    string        `json:"why"`
+	Others []Alternative `json:"others"`
 }
 
 // Alternative is a broker that a replica could be on instead.
 type Alternative struct {
-	Broker  state.BrokerID `json:"broker"`
-	Rack    string         `json:"rack,omitempty"`
-	Allowed bool           `json:"allowed"` // no rule forbids it
-	Copies  int            `json:"copies"`  // more than planned; -1 for one less
-	Bytes   *int64         `json:"bytes,omitempty"`
-	Verdict string         `json:"verdict"` // the rule against it, or what it would cost
+	Broker state.BrokerID `json:"broker"`
+	Rack   string         `json:"rack,omitempty"`
+	// Allowed is set if no rule forbids the broker.
+	Allowed bool `json:"allowed"`
+	// Copies is how many more copies the alternative needs than the plan: 1, 0 or -1.
+	Copies int    `json:"copies"`
+	Bytes  *int64 `json:"bytes,omitempty"`
+	// Verdict names the rule against the broker, or else what choosing it would cost.
+	Verdict string `json:"verdict"`
 }
 
 // ParsePartition reads topic.NAME[PARTITION], as -explain takes it. Its error shows that form.
@@ -133,7 +142,7 @@ func explainPartition(c *clusterModel, topics []*topicModel, t *topicModel, part
 				continue
 			}
 			a := alternativeOn(c, t, e, id, other)
-			if a.needsNoExtraCopy() { // so the load has decided
+			if a.needsNoExtraCopy() { // The broker is allowed and needs no extra copy, so the load has decided.
 				a.Verdict += loadIfMoved(id, other.ID)
 			}
 			replica.Others = append(replica.Others, a)
@@ -277,6 +286,7 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 // loadDescriber says what load two brokers would have if a replica moved from one to the other.
 type loadDescriber func(from, to state.BrokerID) string
 
+// replicaCountsIfMoved describes the load as numbers of replicas, of one topic and of all topics.
 func replicaCountsIfMoved(topics []*topicModel, t *topicModel) loadDescriber {
 	ofTopic := replicasAfter(t)
 	ofAll := replicasAfter(topics...)
@@ -286,7 +296,7 @@ func replicaCountsIfMoved(topics []*topicModel, t *topicModel) loadDescriber {
 	}
 }
 
-// measureIfMoved describes the measure for which the balance block changes a partition.
+// measureIfMoved describes the load in the measure for which the balance block changes a partition.
 func measureIfMoved(c *clusterModel, topics []*topicModel, explained *topicModel, partition int32) loadDescriber {
 	measure := explained.balanced[partition].Serves
 	loadOn := func(id state.BrokerID, t *topicModel, partition int) int64 {

@@ -7,8 +7,8 @@ import (
 	"ballast/state"
 )
 
-// compareFailover returns what happens if any one broker, rack or site fails after the plan. It
-// is nil if fewer than two brokers are alive.
+// compareFailover returns what happens if any one broker, rack or site fails after the plan, with the figures
+// before the plan for comparison. It returns nil if fewer than two brokers are alive.
 func compareFailover(d *config.Desired, before, after *state.Snapshot) *plans.Takeover {
 	most, failed := before.MostLeaders(after)
 	if failed == state.NoLeader {

@@ -84,7 +84,8 @@ func riskCodesOf(p *plans.Plan, diagnostics []diag.Diagnostic) []string {
 	return lists.Filter(diag.WarningCodes(), func(code string) bool { return codes[code] })
 }
 
-// withAccess returns a snapshot with some changes of its ACLs. If it has none, they stay unknown.
+// withAccess returns a snapshot whose ACLs have some changes applied. If the snapshot's ACLs are unknown, they
+// stay unknown.
 func withAccess(s *state.Snapshot, changes []plans.AccessChange) *state.Snapshot {
 	if s.Access == nil || len(changes) == 0 {
 		return s

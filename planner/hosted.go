@@ -10,8 +10,8 @@ import (
 
 // This file plans for clusters that do not let ballast place replicas.
 
-// planHosted is the rest of Make for a cluster that places replicas itself. Its plans have
-// numbers of partitions and replicas, and nothing about brokers.
+// planHosted runs the remaining stages of Make for a cluster that places replicas itself. Such a plan has numbers
+// of partitions and replicas, but names no brokers.
 func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.Changes = planChanges(c, topics)
 	planValues(c.config, c.snapshot, p, o, r)
@@ -27,7 +27,8 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 	addErrorsOf(r, topics)
 }
 
-// unknownFactors returns the keys of the scope whose replication factors cannot be verified now.
+// unknownFactors returns the scope's keys for replication factors that the cluster does not show. These changes
+// stay pending.
 func unknownFactors(c *clusterModel, topics []*topicModel) (unfinished []plans.Unfinished) {
 	for _, t := range topics {
 		if t.keys != nil && len(t.keys.factor) > 0 && c.snapshot.HostedFactor(t.live) == 0 {
@@ -54,8 +55,8 @@ func hostedChangeOf(c *clusterModel, t *topicModel) *plans.Change {
 	return out
 }
 
-// checkOffered refuses the edits that need what the cluster does not offer, once for each
-// declaration that causes some.
+// checkOffered refuses the edits that need a request or a config that the cluster does not offer. It reports one
+// error for each declaration that causes such edits.
 func checkOffered(c *clusterModel, p *plans.Plan, r *diagnostics) {
 	if lacks := c.snapshot.NotOffered; len(lacks.Requests)+len(lacks.Configs) == 0 {
 		return

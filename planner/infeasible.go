@@ -14,6 +14,8 @@ import (
 	"ballast/state"
 )
 
+// This file has the errors of topics that cannot be placed, and their advice.
+
 // checkPlacement rejects a topic if Kafka would refuse its placement, or if a partition would have
 // replicas only on brokers that are down. It reports whether the placement is acceptable.
 func checkPlacement(topo *topology, t *topicModel) bool {
@@ -52,7 +54,8 @@ func checkNewPartitions(topo *topology, t *topicModel) bool {
 	return true
 }
 
-// whyFrozen says why rules cannot change the replicas of a live partition, and what to do.
+// whyFrozen says why the rules cannot change the replicas of an existing partition, and what to do. The result
+// follows the word "because".
 func whyFrozen(topo *topology, t *topicModel, partition int32) string {
 	p := &t.live.Partitions[partition]
 	isCordoned := func(id state.BrokerID) bool { return topo.broker(id).Cordoned }
@@ -113,8 +116,8 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 
 const relaxSpreadAdvice = "declare rack_spread = \"none\", change replication_factor, or add brokers"
 
-// rejectInfeasible reports the rule that a topic cannot meet, with the brokers that it
-// can use. It says which brokers to wait for, or else how to relax the rule.
+// rejectInfeasible reports the rule that a topic cannot meet, and the brokers that the topic can use. The advice
+// is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
 func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel, in *placement.Infeasible) {
 	rule := infeasibleRules[in.Rule]
 	fitsWithoutLimits := in.Rule == placement.RuleEnoughBrokers && len(c.eligible(nil)) >= in.Need
@@ -156,8 +159,8 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice))
 }
 
-// brokersThatHelp returns those of some ineligible brokers with which a topic could be placed, or nil.
-// It leaves out racks that the topic can do without.
+// brokersThatHelp returns the ineligible candidates that would make a topic's placement possible, or nil if they
+// would not. It leaves out the candidates in racks that the topic can do without.
 func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
 	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil
@@ -171,8 +174,8 @@ func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel,
 	return c.ids(candidates)
 }
 
-// isFeasibleWith reports whether a topic could be placed if some more brokers were eligible. One
-// whose rack is unknown may be in any rack that the topic needs.
+// isFeasibleWith reports whether a topic could be placed if some more brokers were eligible. If the rack of one of
+// them is unknown, it may be any rack that the topic needs, so rules about racks are ignored.
 func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, more []int16) bool {
 	if len(more) == 0 {
 		return false

@@ -8,9 +8,11 @@ import (
 	"ballast/state"
 )
 
-// withAllowedLeader moves another replica to the front of a list if a broker with
-// leaders = false would lead the partition, or if a new list begins with a replica that Kafka cannot
-// elect. A list that Kafka would refuse stays as it is.
+// This file decides which replica leads a partition, as far as package placement has not done that.
+
+// withAllowedLeader returns a replica list for a partition, reordered if its leader would be wrong. That is so if
+// a broker with leaders = false would lead, or if a new list begins with a replica that Kafka cannot elect. A list
+// that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.broker(topo.firstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
@@ -46,8 +48,8 @@ func needsElection(topo *topology, t *topicModel, p *state.Partition) bool {
 	return wanted && topo.broker(first).ReplicaState(p).CanLead() && p.Leader != first && leader != first
 }
 
-// leaderAfterMove returns who leads a partition once a move in flight has ended. That can itself
-// change the leader (KIP-455).
+// leaderAfterMove returns the leader of a partition once its move in flight has ended. Kafka changes the leader at
+// that point if the move removes it (KIP-455).
 func leaderAfterMove(topo *topology, p *state.Partition) state.BrokerID {
 	if p.InFlight() && !slices.Contains(topo.alive(p.Target()), p.Leader) {
 		return topo.firstAlive(p.Target())
@@ -55,8 +57,9 @@ func leaderAfterMove(topo *topology, p *state.Partition) state.BrokerID {
 	return p.Leader
 }
 
-// leaderRanks returns each broker's rank in a leader preference: brokers in their order, then racks in
-// theirs, then sites.
+// leaderRanks returns each broker's rank in a leader preference, where 0 is the best. The listed brokers come
+// first, then the brokers of the listed racks, and then those of the listed sites. All other brokers share the
+// last rank.
 func leaderRanks(brokers []brokerModel, l *config.Leaders) []int16 {
 	ranks := make([]int16, len(brokers))
 	for i := range brokers {

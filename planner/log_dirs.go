@@ -12,21 +12,26 @@ import (
 	"ballast/state"
 )
 
-// This file is the last stage of placement: it gives brokers with several log dirs to package
-// logdirs.
+// This file is the last stage of placement. On brokers with several log dirs, it lets package logdirs choose the
+// log dir of each replica.
 
 // layout is what the log dirs of one broker hold.
 type layout struct {
 	logdirs.Broker
-	owner    *brokerModel
-	stored   map[*logdirs.Dir]int64 // bytes of the replicas that are there now
-	stays    []state.TopicPartition // replicas in draining log dirs that cannot be moved
-	unplaced []*logdirs.Replica     // copies that fit into no log dir
+	owner *brokerModel
+	// stored has the bytes of the replicas that are in each log dir now.
+	stored map[*logdirs.Dir]int64
+	// stays are the replicas in draining log dirs that cannot be moved.
+	stays []state.TopicPartition
+	// unplaced are the copies that fit into no log dir.
+	unplaced []*logdirs.Replica
+	// inFlight are the moves between log dirs that are already running.
 	inFlight []plans.LogDirMove
 }
 
-// newLayouts returns the log dirs of some brokers, by broker index, with the replicas that
-// they have after the plan; nil for the other brokers. Nothing is placed or moved yet.
+// newLayouts returns a layout for each wanted broker, with the replicas that the broker has after the plan. The
+// result is indexed like the brokers, and has nil for the other brokers. No replica has been given a new log dir
+// yet.
 func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel) bool) []*layout {
 	chosen := c.brokersWhere(wanted)
 	if len(chosen) == 0 {
@@ -75,7 +80,7 @@ func newLayout(c *clusterModel, b *brokerModel) *layout {
 	return l
 }
 
-// usedBefore returns the bytes that are in use now in the log dir with an index.
+// usedBefore returns the bytes that are in use now in the log dir with index i.
 func (l *layout) usedBefore(i int) int64 {
 	if d := l.owner.LogDirs[i]; d.Total.Known && d.Usable.Known {
 		return d.Total.Bytes - d.Usable.Bytes
@@ -129,13 +134,14 @@ func addReplica(c *clusterModel, l *layout, t *topicModel, p *state.Partition) {
 	}
 }
 
-// staysOnBroker reports whether a replica stays on its broker, as far as that is decided.
+// staysOnBroker reports whether a replica stays on its broker. Before placement has run, only moves in flight
+// remove replicas.
 func staysOnBroker(t *topicModel, p *state.Partition, id state.BrokerID) bool {
 	return !slices.Contains(p.Removing, id) && (t.after == nil || slices.Contains(t.after[p.ID], id))
 }
 
-// addArrivals adds the new replicas of an assignment. Those of a new partition are left to
-// Kafka, unless the broker has a log dir that they must avoid.
+// addArrivals adds the new replicas of an assignment to the layouts. Kafka chooses the log dirs of a new
+// partition, unless the broker has a log dir that must be avoided.
 func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Assignment) {
 	tp := state.TopicPartition{Topic: t.name, Partition: a.Partition}
 	for _, id := range state.Without(a.After, a.Before) {
@@ -165,8 +171,9 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 	return move
 }
 
-// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the
-// others. It sets the log dirs of the plan's assignments and its moves between log dirs.
+// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets the
+// log dirs of the plan's assignments, and the plan's moves between log dirs. ours reports whether ballast started
+// such a move, and can be nil.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) []*layout {
 	layouts := newLayouts(c, topics, func(b *brokerModel) bool { return b.Alive && (len(b.LogDirs) > 1 || b.drainsLogDir()) })
 	layouts = slices.DeleteFunc(layouts, func(l *layout) bool { return l == nil })
@@ -199,8 +206,8 @@ func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours f
 	return layouts
 }
 
-// placeReplicas places the replicas of a layout, and returns those that have no place. If the cluster
-// does not let ballast choose, it returns all replicas in draining log dirs.
+// placeReplicas chooses log dirs for the replicas of a layout, and returns the replicas that fit nowhere. If the
+// cluster does not let ballast choose, it returns all replicas in draining log dirs.
 func placeReplicas(c *clusterModel, l *layout) []*logdirs.Replica {
 	if !c.snapshot.FixedLogDirs {
 		return l.Place()
@@ -258,8 +265,8 @@ func summarizeLogDirs(c *clusterModel, layouts []*layout, p *plans.Plan) {
 	}
 }
 
-// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their
-// broker.
+// findOverflow marks the replicas in draining log dirs that fit into no other log dir of their broker. It runs
+// before placement, which then moves them to other brokers.
 func findOverflow(c *clusterModel, topics []*topicModel) {
 	for _, l := range newLayouts(c, topics, (*brokerModel).drainsLogDir) {
 		if l == nil {

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// Make returns the plan that leads from a snapshot to a configuration. The snapshot must be
-// normalized, as those that are read from a file or a cluster are. If something fails, the
-// plan is errored, its diagnostics say why, and it has all changes that do not depend on that.
+// Make returns the plan that takes a cluster from a snapshot to a configuration. The snapshot must be normalized,
+// as every snapshot from a file or a cluster is. If a part of the configuration cannot be planned, the plan is
+// Errored and its diagnostics say why. It still has all changes that do not depend on that part.
 func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
@@ -58,8 +58,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		return finish(p, d, o, r)
 	}
 
-	// For a large plan, the simulation takes as long as the verification and the findings.
-	// It reads only the assignments, which no longer change.
+	// For a large plan, the simulation takes as long as the verification and the findings, so it runs alongside
+	// them. It reads only the assignments, which no longer change.
 	simulated := make(chan *simulation, 1)
 	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
@@ -93,7 +93,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	return finish(p, d, o, r)
 }
 
-// checkCompletePlan reports what a complete plan leaves out, and the policies that it fails.
+// checkCompletePlan runs the checks that need the finished plan: what -target leaves out, a default min ISR that
+// is too high, consent that nothing needs, and the policies.
 func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, o Options, r *diagnostics) {
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
@@ -103,35 +104,37 @@ func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	addPolicyFailures(c, topics, p, after, r)
 }
 
-// Options has the other input of Make.
+// Options are the inputs of Make besides the configuration and the snapshot.
 type Options struct {
-	Tool string // such as "ballast 0.1.0"
-	// Journal is the declared one. Only Errored uses it, since it has no configuration.
+	// Tool names the program and its version, such as "ballast 0.1.0".
+	Tool string
+	// Journal is the declared journal. Only Errored uses it, because that function has no configuration.
 	Journal config.Journal
 	// Scope is what the plan can change.
 	Scope plans.Scope
 	// Targets are globs of addresses. They add to a limited Scope, and replace an unlimited one.
 	Targets []string
-	// WhatIf takes declared brokers that do not exist as new and empty. Such a plan cannot be applied.
+	// WhatIf treats declared brokers that do not exist as new and empty. Such a plan cannot be applied.
 	WhatIf bool
 	// OnlyEdits leaves out steps, costs, policies and most warnings. Such a plan says what
 	// differs, and cannot be applied.
 	OnlyEdits bool
-	// ConfigDiagnostics are what loading the configuration and the snapshot
-	// found; they come first in the plan's diagnostics.
+	// ConfigDiagnostics are the errors and warnings from loading the configuration and the snapshot. They come
+	// first in the plan's diagnostics.
 	ConfigDiagnostics []diag.Diagnostic
-	// Ours reports whether ballast began a move in flight; nil: it began none.
+	// Ours reports whether ballast started a move that is in flight. If it is nil, ballast started none.
 	Ours func(topic string, partition int32) bool
-	// OursInLogDir is the same for a move between log dirs.
+	// OursInLogDir is like Ours for a move between log dirs.
 	OursInLogDir func(state.AlterLogDir) bool
-	// Refused has, by topic, why the brokers refused its change when they validated it, and what to do.
+	// Refused has an entry for each topic whose change the brokers refused in a trial. The text gives their reason
+	// and what to do.
 	Refused map[string]string
-	// RefusedValues has the same reasons for the changes of plain values, without advice.
+	// RefusedValues has the brokers' reason for each change of plain values that they refused in a trial.
 	RefusedValues map[state.Entity]string
 }
 
-// Errored returns the plan of a run that could not even begin: nothing was loaded,
-// and the diagnostics say why. Its digest is that of a plan without changes.
+// Errored returns the plan of a run that failed before it could plan anything. The diagnostics say why. Its digest
+// is that of a plan without changes.
 func Errored(o Options, diags []diag.Diagnostic) *plans.Plan {
 	return finish(newPlan(nil, nil, o), nil, o, &diagnostics{list: diags})
 }
@@ -193,8 +196,9 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 	return len(r.list) == 0
 }
 
-// checkSites reports an error for each rack that is in no site, and whether the plan can be made. A
-// plan with a limited scope can, if it places no replicas. So a new rack blocks no change of a config.
+// checkSites reports an error for each rack that is in no site, and returns whether the plan can be made. A plan
+// with a limited scope that places no replicas is not checked. That way, a new rack does not block the change of a
+// config.
 func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 	emptiesSomething := func(b config.Broker) bool { return b.Drain || b.Dead || len(b.LogDirs) > 0 }
 	followsRules := func(t *topicModel) bool { return t.startsMoves() || t.grows() }
@@ -210,7 +214,8 @@ func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 	return len(outside) == 0
 }
 
-// finish adds the diagnostics, and the digest over the changes.
+// finish completes a plan with its sorted diagnostics and its digest. desired is nil if the configuration could
+// not be read.
 func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *plans.Plan {
 	for _, d := range DiagnosticsIn(p.Scope, desired, o.ConfigDiagnostics) {
 		if !r.supersedes(&d) {

@@ -6,8 +6,7 @@ import (
 	"ballast/state"
 )
 
-// An outage must not block its own repair. If a topic's rules name a broker or rack that is
-// down, its replicas do not move, and its configs can still change.
+// This file has the rules for partitions that have replicas on failed brokers or disks.
 
 // isLost reports whether no live replica has the data of a partition, and a broker or log dir
 // that had it is dead for good. Moving such a partition would not bring the data back.
@@ -17,10 +16,10 @@ func isLost(topo *topology, p *state.Partition) bool {
 	})
 }
 
-// withoutSurplusDead removes replicas on dead brokers and disks from a list that has more than rf.
-// It starts with the site and the rack that have the most replicas. A rack rule must never keep
-// a dead replica instead of a live one: Kafka would not end such a move before the broker
-// is back.
+// withoutSurplusDead shortens a list to rf replicas, as far as it can do so by removing replicas on brokers that
+// are down or on failed disks. It starts with the site and the rack that have the most replicas. Otherwise a rack
+// rule could keep a dead replica instead of a live one, and Kafka would not end that move before the broker is
+// back.
 func withoutSurplusDead(topo *topology, p *state.Partition, list []state.BrokerID, rf int) []state.BrokerID {
 	list = slices.Clone(list)
 	for len(list) > rf {
@@ -42,8 +41,8 @@ func withoutSurplusDead(topo *topology, p *state.Partition, list []state.BrokerI
 	return list
 }
 
-// awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. It must
-// then not move: there is nothing to copy from, and the disk can come back.
+// awaitsFailedDisk reports whether a partition's data may be only in a failed log dir. Such a partition must not
+// move: there is nothing to copy from, and the disk can come back.
 func awaitsFailedDisk(topo *topology, p *state.Partition) bool {
 	if len(topo.alive(p.Offline)) == 0 {
 		return false

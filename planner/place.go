@@ -10,6 +10,8 @@ import (
 	"ballast/state"
 )
 
+// This file runs package placement, and checks its solution against the limits of Kafka.
+
 // place chooses the brokers of all partitions, and sets the topicPlacement of each topic. A topic
 // whose rules cannot be met gets an error and keeps its replicas. It also returns what the balance block
 // achieves, which is nil without such a block, and why the block does not achieve more.
@@ -25,8 +27,9 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
-	// A discarded placement changes the load that other topics counted on, so all are placed again.
-	// This ends, because each repeat rejects a topic, or adds to its LeavesCordons or AwaitsSync.
+	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
+	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to its
+	// leavesCordons or awaitsSync.
 	for {
 		placing := slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))
@@ -55,8 +58,8 @@ func countsAsLoad(t *topicModel) bool {
 	return exists && !t.isDeleted() && t.role != roleJournal
 }
 
-// unmovedReplicas returns the replicas of a topic that is not placed, by partition: those that it has
-// once all moves in flight have ended.
+// unmovedReplicas returns the replica list of each partition of a topic that placement does not change. These are
+// the lists after all moves in flight, reordered if a broker with leaders = false would lead.
 func unmovedReplicas(topo *topology, t *topicModel) (out [][]state.BrokerID) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]
@@ -68,7 +71,8 @@ func unmovedReplicas(topo *topology, t *topicModel) (out [][]state.BrokerID) {
 	return out
 }
 
-// acceptPlacement stores the solution for a topic. It returns false if it discards the solution.
+// acceptPlacement stores the solution for a topic. It returns false if it discards the solution, so that placement
+// must run again.
 func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel, s *placement.TopicSolution) bool {
 	t.balanced = s.Balanced
 	t.noSpace = s.NoSpace
@@ -96,9 +100,9 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 	return false
 }
 
-// leaveCordons finds the partitions that get other replicas, but would keep one on a broker that
-// is cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions
-// leave that broker now. It reports whether the topic must be placed again.
+// leaveCordons finds the partitions that change their brokers, but would keep a replica on a broker that is
+// cordoned for a drain outside of the scope. Kafka 4.4 refuses such lists, so these partitions must leave that
+// broker now. It reports whether the topic must be placed again.
 func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
 	isCordoned := func(id state.BrokerID) bool { return c.broker(id).noNewReplicas && c.broker(id).Cordoned }
 	if !c.scope.Limited {
@@ -118,8 +122,8 @@ func leaveCordons(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// awaitSync finds the partitions that would keep only replicas that lag, although they have one in
-// sync. They do not change for now. It reports whether the topic must be placed again.
+// awaitSync finds the partitions that have a replica in sync now, but would keep only replicas that lag. This plan
+// leaves them as they are. It reports whether the topic must be placed again.
 func awaitSync(topo *topology, t *topicModel) (again bool) {
 	for i := range t.livePartitions() {
 		p := &t.live.Partitions[i]

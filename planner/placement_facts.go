@@ -188,7 +188,8 @@ func requiredByDomain(topo *topology, topics []*topicModel) []int {
 		}
 		rules := placement.Topic{RackSpread: t.rules.RackSpread, PerRack: t.rules.PerRack}
 		if rules.RackSpread == placement.SpreadDistinct {
-			rules.RackSpread = placement.SpreadEven // the same placements, but with lower bounds
+			// An even spread allows the same placements as a distinct one, but also has a minimum for each rack.
+			rules.RackSpread = placement.SpreadEven
 		}
 		for domain, bound := range rules.Bounds(topo.domains, int16(t.factor()), t.eligibleIn) {
 			required[domain] += int(bound.Min) * (len(t.after) - len(t.want.Replicas.Pin))

@@ -52,14 +52,18 @@ func placementTopic(c *clusterModel, t *topicModel, balance *placement.Balance) 
 
 // topicInput translates the partitions of one planned topic.
 type topicInput struct {
-	cluster    *clusterModel
-	topic      *topicModel
-	want       *config.Topic // empty if the topic has no declaration
-	rules      placement.Topic
-	eligibleIn []int16 // the number of eligible brokers in each rack and site
+	cluster *clusterModel
+	topic   *topicModel
+	// want is an empty declaration if the topic has none.
+	want  *config.Topic
+	rules placement.Topic
+	// eligibleIn is the number of eligible brokers in each rack and site.
+	eligibleIn []int16
 	newFactor  int16
-	constraint rackConstraint     // nil for most topics
-	balance    *placement.Balance // nil if it cannot move the topic
+	// constraint is nil unless the topic has a vendor's placement constraint.
+	constraint rackConstraint
+	// balance is nil if the balance block cannot move the topic.
+	balance *placement.Balance
 }
 
 func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *topicInput {
@@ -84,11 +88,13 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	if in.lacksRackOfSite() {
 		in.rules.EvenReplicas = false
 	}
-	// A missing rack is an error for a topic with settings. Other topics can still leave
-	// draining brokers.
+	// If brokers lack a rack, checkRacks has already rejected a topic that follows its declaration. Any other
+	// topic gets no rack rule here, so that it can still leave draining brokers.
 	if spread, rackless := rackRule(c, in.want); len(rackless) == 0 {
 		in.rules.RackSpread = spread
-		if balanceCanMove(c, t) && in.constraint == nil { // with a constraint, the order decides which replicas are observers
+		// The balance can reorder replicas. Under a vendor's constraint, that would change which ones are
+		// observers.
+		if balanceCanMove(c, t) && in.constraint == nil {
 			in.balance = balance
 		}
 	}
@@ -103,8 +109,9 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	return in
 }
 
-// hasUnknownShares reports whether a topic's shares by weight depend on the unknown rack of a
-// broker that restarts. The restart must start no moves.
+// hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. That is so if the topic is
+// restricted to racks, brokers have different weights, and a restarting broker's rack is unknown. The topic is
+// then not evened out, because a restart must not start moves.
 func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	class := classOf(c.config, want)
 	if want.Replicas.Racks == nil && (class == nil || class.Racks == nil) {
@@ -114,9 +121,10 @@ func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 		slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.isRestarting() && b.hasUnknownRack() })
 }
 
-// lacksRackOfSite reports whether a whole rack of a site is unusable for now: it may be down, or it
-// waits for a drain outside of the scope. The other racks of that site can then hold more replicas of a
-// partition. An even spread over brokers would use that, but neither cause must start moves.
+// lacksRackOfSite reports whether the cluster has sites, and a whole rack is unusable for now. The rack may be
+// down, or wait for a drain outside of the scope. The other racks of its site could then hold more replicas of a
+// partition. An even spread over brokers would move replicas there, but such a temporary state must not start
+// moves.
 func (in *topicInput) lacksRackOfSite() bool {
 	c := in.cluster
 	return len(c.sites) > 0 && slices.ContainsFunc(c.brokers, func(b brokerModel) bool {
@@ -127,7 +135,7 @@ func (in *topicInput) lacksRackOfSite() bool {
 	})
 }
 
-// partition returns a live or new partition with its rules.
+// partition returns an existing or a new partition with its rules.
 func (in *topicInput) partition(id int) placement.Partition {
 	topo := in.cluster.topology
 	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: -1, Movable: in.balance != nil}
@@ -153,7 +161,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 		p.Movable = false
 	}
 	switch {
-	case p.Frozen && !p.Movable: // it needs no bounds
+	case p.Frozen && !p.Movable: // A partition that cannot move needs no bounds.
 	case in.constraint != nil && !in.declaresRacks():
 		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
 	case in.keepsRacks():
@@ -164,13 +172,13 @@ func (in *topicInput) partition(id int) placement.Partition {
 	return p
 }
 
-// onlyEvacuates reports whether following a pin does no more than to replace replicas that must leave
-// their brokers. Anything else needs a plan that has the topic in scope, and so validates the pin.
+// onlyEvacuates reports whether following a pin only replaces replicas that must leave their brokers. Any other
+// effect of a pin needs a plan that has the topic in its scope, because only such a plan validates the pin.
 func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID) bool {
 	before := live.Target()
 	canStay := func(id state.BrokerID) bool { return !in.mustLeave(live, id) }
 	if in.cluster.scope.ByKeys && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return in.mustLeave(live, id) }) {
-		return false // a merge then moves the other partitions of the topic
+		return false // This partition stays, so that a merge can still move the topic's other partitions.
 	}
 	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
 	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
@@ -190,7 +198,7 @@ func (in *topicInput) keepsRacks() bool {
 	return in.want.Replicas.RackSpread == config.SpreadKeep && in.want.Replicas.PerRack == nil
 }
 
-// existing returns a live partition, with what rules and balance can do with it.
+// existing returns an existing partition, and decides how far the rules and the balance block can change it.
 func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Partition {
 	c := in.cluster
 	replicas := live.Target()
@@ -208,7 +216,9 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 			p.Lost = append(p.Lost, at)
 		}
 	}
-	for _, id := range state.Without(live.Offline, replicas) { // it would be the same replica, on the same disk
+	// An offline replica that was just dropped must not be added again. It would be the same replica on the same
+	// failed disk.
+	for _, id := range state.Without(live.Offline, replicas) {
 		if slices.Contains(live.Target(), id) {
 			p.Lost = append(p.Lost, c.broker(id).index)
 		}
@@ -237,18 +247,19 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	return p
 }
 
-// blocksChanges reports whether a partition with a replica on a broker must not change. Kafka
-// refuses new lists that name a cordoned broker. And a rule about racks cannot be followed
-// without the rack of a broker that is down.
+// blocksChanges reports whether a partition with a replica on a broker must not change. There are two causes.
+// Kafka refuses new lists that name a cordoned broker. And a rule about racks cannot be followed while the rack of
+// a broker that is down is unknown.
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
-	canLeave := b.noNewReplicas && in.topic.startsMoves() // see leaveCordons
+	// leaveCordons takes such a partition off the cordoned broker.
+	canLeave := b.noNewReplicas && in.topic.startsMoves()
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
 }
 
-// mustLeave reports whether a partition of a passive topic must leave a broker.
+// mustLeave reports whether a replica must leave its broker even if the topic's own rules start no moves.
 func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
 	b := in.cluster.broker(id)
 	if in.topic.role == roleLeavesDead {
@@ -257,8 +268,8 @@ func (in *topicInput) mustLeave(live *state.Partition, id state.BrokerID) bool {
 	return b.drains || b.evicts(live)
 }
 
-// staysOn reports whether a replica stays on a broker that is not eligible, because the
-// declaration against it is outside of the scope.
+// staysOn reports whether a replica stays on a broker that is not eligible, because the declaration that would
+// move it away is outside of the scope.
 func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	if b.noNewReplicas {
 		return true
@@ -266,9 +277,9 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
 }
 
-// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present
-// replicas. So the spread can only get better, and costs no copy. A replica that must move anyway goes
-// to the site that lacks one, if the racks allow that.
+// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present replicas.
+// With them, the spread over racks cannot get worse, and no replica is copied only to improve it. A replica that
+// must move anyway goes to the site that lacks one, if the racks allow that.
 func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	topo := in.cluster.topology
 	strict := in.rules.Bounds(topo.domains, p.RF, in.eligibleIn)
@@ -283,7 +294,8 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	return bounds
 }
 
-// livePartition returns the state and the load of a partition, with its replicas on some brokers.
+// livePartition returns the state and the load of an existing partition, as if its replicas were on the brokers in
+// on.
 func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) placement.Partition {
 	out := placement.Partition{
 		RF:        int16(len(on)),
@@ -308,7 +320,8 @@ func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) plac
 			out.OutOfISR = append(out.OutOfISR, at)
 		}
 	}
-	for _, id := range p.Removing { // a plan that keeps it after all gets the same replica
+	// If placement keeps a replica that a move is removing, that replica still lags.
+	for _, id := range p.Removing {
 		if b := topo.broker(id); b.ReplicaState(p) == state.Lagging && !slices.Contains(on, id) {
 			out.OutOfISR = append(out.OutOfISR, b.index)
 		}

@@ -7,16 +7,16 @@ import (
 	"ballast/state"
 )
 
-// CheckPolicies evaluates a configuration's policies on a saved plan, which may have been made
-// with another configuration. Make already evaluates them for its own plan.
+// CheckPolicies evaluates a configuration's policies on a saved plan, which may have been made with another
+// configuration. It returns their diagnostics. Make already evaluates the policies for its own plan.
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
 	replayed := newReplay(c.snapshot, c.topology)
 	for i := range p.Steps {
-		replayed.apply(&p.Steps[i]) // a problem only means that the step is already done
+		replayed.apply(&p.Steps[i]) // A problem only means that the step is already done.
 	}
-	// Make exempts undeclared topics. A plan from elsewhere gets no exemption, since d may have
-	// nothing but policies.
+	// Make exempts undeclared topics from policies. A plan from another configuration gets no such exemption,
+	// because d may consist of nothing but policies.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
 	var topics []*topicModel
 	isChanged := map[string]bool{}

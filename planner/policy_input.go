@@ -13,8 +13,11 @@ import (
 	"ballast/state"
 )
 
-// addPolicyFailures evaluates all policies on the finished plan: for each declared or deleted topic as
-// it is after the plan, or once if a policy is about the whole plan.
+// This file evaluates policies, and builds their variables plan, topic and change.
+
+// addPolicyFailures evaluates all policies on the finished plan. A policy about topics is evaluated for each
+// declared or deleted topic, and a policy about the whole plan once. It also warns of unused policies and of an
+// allow_data_loss that nothing needs.
 func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	topics = slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool {
 		changes := t.change != nil && (t.role == roleAbsent || c.config.Topic(t.name) != nil)
@@ -44,7 +47,8 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 		}
 	}
 	for _, t := range topics {
-		var input *config.PolicyInput // costly, so it is built only if a policy applies
+		// The input is costly, so it is built only if a policy applies.
+		var input *config.PolicyInput
 		for i := range c.config.Policies {
 			policy := &c.config.Policies[i]
 			if policy.OfPlan || !policy.Applies(t.name) {
@@ -61,7 +65,7 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 			}
 			failures := policy.Evaluate(*input)
 			if len(failures) > 0 && !p.Scope.Has(plans.TopicAddress(t.name)) && alreadyFails(c, t, policy) {
-				continue // that is drift, and must not stop a drain
+				continue // The topic failed before and is outside of the scope, so it must not stop a drain.
 			}
 			for _, d := range failures {
 				if d.Code != "policy" && d.Topic != "" {
@@ -74,8 +78,8 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 	return out
 }
 
-// appliesToPlan reports whether a policy matches one of the topics, or an edit of the plan. Only a
-// policy for all topics matches the edits that belong to none, such as those of ACLs.
+// appliesToPlan reports whether a policy matches one of the topics, or an edit of the plan. Edits that belong to
+// no topic, such as those of ACLs, match only a policy for all topics.
 func appliesToPlan(policy *config.Policy, topics []*topicModel, p *plans.Plan) bool {
 	for e := range p.Edits() {
 		if slices.Contains(policy.Topics, "*") || (e.Topic() != "" && policy.Applies(e.Topic())) {
@@ -85,7 +89,7 @@ func appliesToPlan(policy *config.Policy, topics []*topicModel, p *plans.Plan) b
 	return slices.ContainsFunc(topics, func(t *topicModel) bool { return policy.Applies(t.name) })
 }
 
-// policyPlan returns the variable plan of policies.
+// policyPlan returns the value of the variable "plan" in policies.
 func policyPlan(p *plans.Plan) config.PolicyPlan {
 	return config.PolicyPlan{
 		BytesToCopy:     p.Summary.BytesToCopy + p.LogDirBytes(),
@@ -119,7 +123,8 @@ func alreadyFails(c *clusterModel, t *topicModel, policy *config.Policy) bool {
 	return len(policy.Evaluate(config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: policyChange(&unchanged)})) > 0
 }
 
-// policyTopic returns the variable topic of policies: the topic after the plan, or before its deletion.
+// policyTopic returns the value of the variable "topic" in policies. That is the topic after the plan, or before
+// its deletion.
 func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.PolicyTopic {
 	if after == nil {
 		after = orEmpty(t.live)
@@ -155,7 +160,7 @@ func policyTopic(c *clusterModel, t *topicModel, after *state.Topic) config.Poli
 	return out
 }
 
-// policyChange returns the variable change of policies.
+// policyChange returns the value of the variable "change" in policies.
 func policyChange(t *topicModel) config.PolicyChange {
 	out := config.PolicyChange{Action: "none", ConfigBefore: map[string]string{}}
 	if t.live != nil {
@@ -189,7 +194,7 @@ func policyChange(t *topicModel) config.PolicyChange {
 // warnUnusedPolicies warns of policies that match no topic, perhaps because of a typo.
 func warnUnusedPolicies(d *config.Desired, r *diagnostics) {
 	if slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Broken }) {
-		return // its topics are unknown
+		return // A policy can match the topics of the broken team, which are unknown.
 	}
 	for i := range d.Policies {
 		p := &d.Policies[i]

@@ -9,14 +9,16 @@ import (
 	"ballast/state"
 )
 
-// rackRule returns a topic's rack rule, and the brokers whose missing racks make it
-// impossible to follow.
+// This file works out how many replicas of a partition each rack and each site can hold. These limits are called
+// bounds, and racks and sites are both called domains.
+
+// rackRule returns a topic's rack rule. It also returns the brokers that lack a rack, if the rule needs theirs.
 func rackRule(c *clusterModel, want *config.Topic) (rule placement.RackSpread, rackless []state.BrokerID) {
 	if want.Replicas.PerRack != nil {
 		return placement.SpreadPerRack, nil
 	}
 	switch want.Replicas.RackSpread {
-	case config.SpreadNone, config.SpreadKeep: // see keptBounds
+	case config.SpreadNone, config.SpreadKeep: // For "keep", each partition gets its own bounds from keptBounds.
 		return placement.SpreadNone, nil
 	case config.SpreadEven:
 		return placement.SpreadEven, c.withoutRack(c.eligible(want))
@@ -36,8 +38,8 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 	return lists.Map(topo.racks, func(rack string) int16 { return int16(want.Replicas.PerRack[rack]) })
 }
 
-// boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if
-// they do not matter.
+// boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if the partition
+// has no rack rule.
 func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int) []placement.Bound {
 	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
 		return p.Bounds
@@ -58,8 +60,8 @@ func widenToInclude(bounds []placement.Bound, replicas []int16) []placement.Boun
 	return widened
 }
 
-// brokenBound returns the first site or rack in which a list has too many or too few of a partition's rf
-// replicas, and whether there is one. A shorter list never has too few, since it can still be completed.
+// brokenBound returns the first site or rack in which a list has too many or too few replicas, and whether there
+// is one. A list with fewer than rf replicas never has too few in a domain, since it can still be completed.
 func brokenBound(topo *topology, bounds []placement.Bound, list []state.BrokerID, rf int) (domain, bool) {
 	if bounds == nil {
 		return domain{}, false

@@ -17,8 +17,8 @@ import (
 // This file finds the names and configs that Kafka would refuse, so that they fail in the review
 // and not after the merge.
 
-// checkConfigKeys reports declared configs that the brokers do not have. That is an error
-// only if the snapshot has the complete list.
+// checkConfigKeys reports declared configs that the brokers do not have. That is an error if the snapshot has the
+// complete list of config keys, and otherwise at most a warning.
 func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 	complete := c.snapshot.TopicConfigKeys
 	for _, key := range slices.Sorted(maps.Keys(t.want.Config)) {
@@ -44,8 +44,8 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 	}
 }
 
-// seemsToLack reports whether a config of some releases of Kafka is probably missing in
-// this cluster. Package config has warned of the keys that no release has.
+// seemsToLack reports whether this cluster probably lacks a config that only some releases of Kafka have. Package
+// config already warns of the keys that no release has.
 func seemsToLack(c *clusterModel, key string) bool {
 	if _, current := topicconfig.KnownKey(key); current {
 		shown := c.shownKeys()
@@ -55,8 +55,8 @@ func seemsToLack(c *clusterModel, key string) bool {
 	return topicconfig.IsRemovedKey(key) && !inherited
 }
 
-// checkConfigConflicts reports changes after which a topic's configs do not fit together.
-// The states between steps need no check, since one step changes all keys that matter here.
+// checkConfigConflicts reports changes after which a topic's configs do not fit together, or do not fit the
+// cluster. The states between steps need no check, since one step changes all keys that matter here.
 func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	changes := c.configs.changes(t)
 	if len(changes) == 0 {
@@ -68,7 +68,8 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
 			conflict.Advice)
 	}
-	// Only the complete list of keys shows the release. Without it, the brokers have the last word.
+	// A cluster runs Kafka 4 if its complete list of keys has none that Kafka 4 removed. Without that list, the
+	// release is unknown, and the brokers decide.
 	keys := c.snapshot.TopicConfigKeys
 	for _, k := range changes {
 		info, exists := topicconfig.KnownKey(k.Name)
@@ -114,7 +115,8 @@ func checkCollisions(c *clusterModel, topics []*topicModel) {
 	}
 }
 
-// checkInternalTopic refuses to create, delete or grow a topic of the brokers, or to end its compaction.
+// checkInternalTopic refuses to create, delete or grow one of Kafka's own topics, such as __consumer_offsets, or
+// to end its compaction.
 func checkInternalTopic(t *topicModel) {
 	if !specialtopics.IsKafkasOwn(t.name) {
 		return

@@ -15,10 +15,11 @@ type replay struct {
 	start    *state.Snapshot
 	topology *topology
 	configs  configResolver
-	changed  map[string]*state.Topic // copies; nil for a deleted topic
+	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
+	changed map[string]*state.Topic
 }
 
-// newReplay begins with the state after all moves in flight.
+// newReplay returns a replay that begins with the state after all moves in flight.
 func newReplay(s *state.Snapshot, topo *topology) *replay {
 	r := &replay{start: s, topology: topo, configs: newConfigResolver(s), changed: map[string]*state.Topic{}}
 	for i := range s.Topics {
@@ -32,7 +33,7 @@ func newReplay(s *state.Snapshot, topo *topology) *replay {
 	return r
 }
 
-// topic returns a topic after the steps so far, or nil. Do not change it.
+// topic returns a topic after the steps so far, or nil. The caller must not modify it.
 func (r *replay) topic(name string) *state.Topic {
 	if t, ok := r.changed[name]; ok {
 		return t
@@ -93,7 +94,7 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 				p.Leader = p.Replicas[0]
 			}
 		}
-	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues: // no replica list or config changes
+	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues: // These change no topic.
 	}
 	return problem
 }
@@ -128,8 +129,8 @@ func addUnplaced(t *state.Topic, s *plans.Step) {
 	}
 }
 
-// setReplicas puts a partition on brokers. The leader stays if it can, or else is the first that
-// is alive (KIP-455).
+// setReplicas ends a move of a partition to the brokers in on. The leader stays if it can. Otherwise the first
+// online replica leads (KIP-455).
 func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Replicas = on
 	p.ISR = on

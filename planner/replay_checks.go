@@ -6,10 +6,13 @@ import (
 	"ballast/plans"
 )
 
-// violation is a failure of that check.
+// This file checks that a plan is safe between its steps. verify.go checks its end.
+
+// violation is a way in which a plan fails its own safety check.
 type violation struct{ topic, problem string }
 
-// checkSteps applies the steps, and checks the state after each one.
+// checkSteps applies the steps to a replay. It returns a violation if a step is impossible, leaves a partition
+// without a live replica, or takes it below min.insync.replicas for a while.
 func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 	fail := func(s *plans.Step, problem string) {
 		violations = append(violations, violation{topic: s.Topic, problem: fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)})
@@ -34,7 +37,8 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 			}
 		}
 	}
-	// A drop that a later step repairs means that the order is wrong. A lasting one is declared.
+	// If a later step repairs such a drop, the steps are in the wrong order. If the drop lasts, the configuration
+	// has asked for it.
 	for _, d := range belowMinISR {
 		if replayed.isrSizes(d.step.Topic).meetsMinISR(d.partition) {
 			fail(d.step, fmt.Sprintf("leaves partition %d with fewer in-sync replicas than min.insync.replicas", d.partition))
@@ -43,13 +47,15 @@ func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 	return violations
 }
 
-// isrSizes is how many replicas of a topic are alive and in sync.
+// isrSizes has the number of live in-sync replicas of each partition of a topic, and the topic's
+// min.insync.replicas.
 type isrSizes struct {
 	byPartition []int
 	minISR      int
 }
 
-// meetsMinISR is stricter than Snapshot.RequiredISR: a step must not pass by lowering Kafka's cap.
+// meetsMinISR reports whether a partition has min.insync.replicas replicas in sync. Unlike Snapshot.RequiredISR,
+// it does not cap that number at the replication factor. Otherwise a step could pass by removing replicas.
 func (s isrSizes) meetsMinISR(partition int) bool {
 	return partition < len(s.byPartition) && s.byPartition[partition] >= s.minISR
 }

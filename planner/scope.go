@@ -15,33 +15,35 @@ import (
 	"ballast/state"
 )
 
-// declarations returns what a configuration declares for each address. Two declarations are
-// equal if their JSON is. An address that is added here works with -base and -target.
-func declarations(d *config.Desired, s *state.Snapshot) map[plans.Address]any {
-	all := map[plans.Address]any{}
+// This file turns -target into a scope, and says which diagnostics matter to a scope.
+
+// declaredAddresses returns the addresses of all that a configuration declares, sorted. -target matches these
+// addresses, so a new kind of address must be added here.
+func declaredAddresses(d *config.Desired, s *state.Snapshot) (all []plans.Address) {
 	for _, t := range selectTopics(d, s) {
 		if t.want != nil || t.absent != nil || t.role == roleBroken || len(t.errors) > 0 {
-			all[plans.TopicAddress(t.name)] = []any{t.role, t.want, t.absent, classOf(d, t.want)}
+			all = append(all, plans.TopicAddress(t.name))
 		}
 	}
 	for _, b := range d.Brokers {
-		all[plans.BrokerAddress(b.ID)] = b
+		all = append(all, plans.BrokerAddress(b.ID))
 	}
 	for _, team := range d.Teams {
 		if team.Broken {
-			all[plans.Address(team.Address())] = team
+			all = append(all, plans.Address(team.Address()))
 		}
 	}
 	if d.Balance != nil {
-		all[plans.BalanceAddress] = d.Balance
+		all = append(all, plans.BalanceAddress)
 	}
 	for _, a := range d.Access(s.ACLs()) {
-		all[plans.AccessAddress(a.Grantee)] = []any{a.Declared, a.Broken, a.Block.Folder}
+		all = append(all, plans.AccessAddress(a.Grantee))
 	}
 	for _, b := range d.Values {
-		all[plans.EntityAddress(b.Entity)] = b
+		all = append(all, plans.EntityAddress(b.Entity))
 	}
-	return all
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // ScopeOf returns the scope that Make uses: o.Scope, with the addresses that o.Targets
@@ -51,7 +53,7 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 		return o.Scope, nil
 	}
 	r := &diagnostics{}
-	declared := declarations(d, s)
+	declared := declaredAddresses(d, s)
 	addresses := slices.Clone(o.Scope.Addresses)
 	for _, target := range o.Targets {
 		globs, err := d.ExpandTargets([]string{target})
@@ -70,23 +72,18 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 	return plans.Only(addresses...), r.list
 }
 
-func addressesMatching(declared map[plans.Address]any, globs []string) (matching []plans.Address) {
-	for address := range declared {
-		if wildcard.MatchAny(globs, string(address)) {
-			matching = append(matching, address)
-		}
-	}
-	return matching
+func addressesMatching(declared []plans.Address, globs []string) []plans.Address {
+	return lists.Filter(declared, func(address plans.Address) bool { return wildcard.MatchAny(globs, string(address)) })
 }
 
-// suggestTarget returns a question with a space after it, or "". It tries the target after each kind of
-// address, and then looks for a typo.
-func suggestTarget(d *config.Desired, declared map[plans.Address]any, target string) string {
+// suggestTarget returns a question such as "Did you mean topic.orders? ", or "". It first tries the target with
+// each prefix of an address, and then looks for a typo.
+func suggestTarget(d *config.Desired, declared []plans.Address, target string) string {
 	var known []string
 	for _, team := range d.Teams {
 		known = append(known, team.Address())
 	}
-	for address := range declared {
+	for _, address := range declared {
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
@@ -107,8 +104,8 @@ func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic
 	})
 }
 
-// affectedBy returns the addresses whose errors stop a plan with a limited scope: its own, their
-// teams, and the top blocks of their principals.
+// affectedBy returns the addresses whose errors stop a plan with a limited scope. These are the scope's own
+// addresses, their teams, and the blocks of their principals in the top folder.
 func affectedBy(d *config.Desired, scope plans.Scope) plans.Scope {
 	if d == nil || !scope.Limited {
 		return scope

@@ -8,18 +8,21 @@ import (
 	"ballast/plans"
 )
 
-// This file limits a plan to the keys of its scope. All other keys keep their live values, also
-// within a topic that changes.
+// This file limits a plan to the keys of its scope. A key is one setting, such as a topic's retention.ms, and a
+// merge has the keys that its commits changed. All other settings keep their live values, even in a topic that
+// changes.
 
-// topicKeys are the keys of an existing topic that are in a scope by keys.
+// topicKeys says which settings of an existing topic are in a scope by keys.
 type topicKeys struct {
-	configs           map[string]bool
-	factor            map[int32]bool // the partitions that get the declared replication factor
-	replicas, leaders bool           // the rules
+	configs map[string]bool
+	// factor has the partitions that get the declared replication factor.
+	factor map[int32]bool
+	// replicas and leaders are set if the scope has the topic's block of that name.
+	replicas, leaders bool
 }
 
-// limitToKeys takes the values that are outside of the scope out of a topic's declaration. A new
-// topic gets all of them.
+// limitToKeys removes the settings that are outside of the scope from a topic's declaration. A new topic keeps all
+// its settings.
 func limitToKeys(scope plans.Scope, t *topicModel) {
 	if !scope.ByKeys || !t.followsDeclaration() || t.live == nil {
 		return

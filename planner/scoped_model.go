@@ -8,6 +8,9 @@ import (
 	"ballast/state"
 )
 
+// This file builds the models for a plan with a scope. Declarations outside of the scope start no change, but the
+// plan still does nothing against them.
+
 // newScopedModel returns the cluster and its topics as a plan with a scope sees them.
 func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*clusterModel, []*topicModel) {
 	c := newClusterModel(withinScope(d, scope), s)
@@ -45,8 +48,8 @@ func withinScope(d *config.Desired, scope plans.Scope) *config.Desired {
 	return &within
 }
 
-// excludeFromScope keeps a topic's own declaration from starting anything. Brokers and the balance
-// can still move its replicas, within its rules.
+// excludeFromScope keeps a topic's own declaration from starting any change. Drains and the balance block can
+// still move its replicas, within its rules.
 func excludeFromScope(c *clusterModel, t *topicModel) {
 	if !t.followsDeclaration() && t.role != roleAbsent {
 		return

@@ -10,8 +10,10 @@ import (
 	"ballast/state"
 )
 
-// failDiskFull reports the first broker that lacks the disk space for its copies, in any order of
-// the moves.
+// This file has the errors of plans whose copies do not fit on the disks.
+
+// failDiskFull reports the first broker that lacks the disk space for its copies, even after all other moves have
+// freed theirs.
 func failDiskFull(c *clusterModel, topics []*topicModel, sim *simulation, r *diagnostics) {
 	full := firstFullBroker(sim, c.config.Apply.DiskHeadroom)
 	if full == schedule.None {
@@ -61,7 +63,8 @@ func describeFree(space brokerSpace, use diskUse) string {
 	return words
 }
 
-// onlyRackRulePrevents reports whether a copy could go to a broker in another rack without the rack rule.
+// onlyRackRulePrevents reports whether only the topic's rack rule keeps a copy from going to a broker in another
+// rack than the receiver's.
 func onlyRackRulePrevents(c *clusterModel, m *move, receiver *brokerModel) bool {
 	p := &m.topic.rules.Partitions[m.assignment.Partition]
 	inOtherRack := func(at int16) bool {

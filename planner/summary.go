@@ -26,13 +26,13 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 	return s
 }
 
-// optimality returns how much a plan copies, with the least that any plan needs.
+// optimality returns how many copies and leader moves a plan has, and the proven minimum of each.
 func optimality(c *clusterModel, changes []plans.Change, s *plans.Summary, solution *placement.Solution) plans.Optimality {
 	leaders := solution.LeaderMovesBound
 	for i := range changes {
 		for _, a := range changes[i].Assignments {
 			if c.broker(a.LeaderBefore).noLeaders && slices.Contains(a.After, a.LeaderBefore) {
-				leaders++ // placement counts only leaders whose replica leaves
+				leaders++ // Placement's minimum counts only the leaders whose replica leaves.
 			}
 		}
 	}
@@ -67,7 +67,8 @@ func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string
 	return out
 }
 
-// assumptionsOf notes what the plan read, so that apply can find out what has changed since.
+// assumptionsOf records the brokers and the overrides that the plan relies on, so that apply can find out whether
+// they have changed since.
 func assumptionsOf(c *clusterModel, topics []*topicModel) plans.Assumptions {
 	out := plans.Assumptions{Brokers: []plans.AssumedBroker{}, Overrides: map[string]map[string]string{}}
 	for _, b := range c.snapshot.Brokers {

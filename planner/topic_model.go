@@ -13,43 +13,58 @@ import (
 	"ballast/state"
 )
 
-// topicModel is a topic on its way through the planner.
+// topicModel is what the planner knows about one topic. selectTopics and newScopedModel set the first group of
+// fields, and later stages fill in the others.
 type topicModel struct {
-	// Set by selectTopics and newScopedModel.
-	name       string
-	role       topicRole
-	live       *state.Topic        // nil if it does not exist
-	want       *config.Topic       // its block, or the rules for undeclared topics; nil without either
-	absent     *config.AbsentTopic // nil without an absent_topic block
-	outOfScope bool                // its declaration is outside of the scope
-	unmoved    bool                // see plans.Scope.Unmoved
-	keys       *topicKeys          // nil if the scope has its whole declaration
+	name string
+	role topicRole
+	// live is nil if the topic does not exist.
+	live *state.Topic
+	// want is the topic's block, or the rules for undeclared topics. It is nil if neither applies.
+	want *config.Topic
+	// absent is nil unless the topic has an absent_topic block.
+	absent *config.AbsentTopic
+	// outOfScope is set if the topic's declaration is outside of the scope.
+	outOfScope bool
+	// unmoved is set if plans.Scope.Unmoved lists the topic, so that its replicas stay where they are.
+	unmoved bool
+	// keys is nil if the scope has the topic's whole declaration.
+	keys *topicKeys
 
-	// Set by validate. Later stages can add errors.
-	errors     []diag.Diagnostic // the plan does not change a topic with errors
-	awaitsRack bool              // its rules name a rack that may be down, so its replicas stay
+	// errors keep the plan from changing the topic. validateTopics sets them, and later stages can add more.
+	errors []diag.Diagnostic
+	// awaitsRack is set if the topic's rules name a rack that may be down. Its replicas then stay.
+	awaitsRack bool
 
-	// Set by place.
+	// place sets these fields.
 	topicPlacement
 
-	// Set by changes.
-	configs map[string]state.ConfigValue // after the plan; nil if they are unreadable
-	change  *plans.Change                // nil if nothing changes
+	// change is nil if nothing changes. planChanges sets it.
+	change *plans.Change
 }
 
 // topicRole is what a plan can do with a topic.
 type topicRole int
 
 const (
-	roleUnmanaged       topicRole = iota // undeclared or outside of the scope: it only counts as load
-	roleDeclared                         // follows its topic block
-	roleLeavesDraining                   // undeclared: only leaves draining and dead brokers
-	roleLeavesDead                       // undeclared: only leaves dead brokers and dead log dirs
-	roleFollowsDefaults                  // undeclared: follows config.Desired.UndeclaredRules
-	roleAbsent                           // must be deleted
-	roleBroken                           // its declaration has errors: it only counts as load
-	rolePassive                          // outside of the scope: drains and the balance move it, within its rules
-	roleJournal                          // ballast's journal: it does not count as load
+	// roleUnmanaged is an undeclared topic, or one outside of the scope. It only counts as load.
+	roleUnmanaged topicRole = iota
+	// roleDeclared follows its topic block.
+	roleDeclared
+	// roleLeavesDraining has no rules. It only leaves draining and dead brokers.
+	roleLeavesDraining
+	// roleLeavesDead has no rules. It only leaves dead brokers and dead log dirs.
+	roleLeavesDead
+	// roleFollowsDefaults is an undeclared topic that follows config.Desired.UndeclaredRules.
+	roleFollowsDefaults
+	// roleAbsent must be deleted.
+	roleAbsent
+	// roleBroken has errors in its declaration. It only counts as load.
+	roleBroken
+	// rolePassive is declared, but outside of the scope. Drains and the balance block move it within its rules.
+	rolePassive
+	// roleJournal is ballast's journal. It does not count as load.
+	roleJournal
 )
 
 // planned reports whether the plan places the topic's replicas.
@@ -58,15 +73,14 @@ func (t *topicModel) planned() bool {
 	return len(t.errors) == 0 && (t.followsDeclaration() || onlyLeavesBrokers || t.role == rolePassive)
 }
 
-// changeable reports whether the plan can change the topic. That includes topics whose replicas
-// stay, because their leaders must leave brokers with leaders = false.
+// changeable reports whether the plan can change the topic. That includes topics whose replicas do not move,
+// because their leaders still have to leave brokers with leaders = false.
 func (t *topicModel) changeable() bool {
 	onlyLeadersMove := t.role == roleUnmanaged || t.role == roleJournal
 	return t.planned() || (t.live != nil && onlyLeadersMove)
 }
 
-// followsDeclaration reports whether the plan brings the topic's replication factor and configs
-// in line with want.
+// followsDeclaration reports whether the plan brings the topic's replication factor and configs in line with want.
 func (t *topicModel) followsDeclaration() bool {
 	return t.role == roleDeclared || t.role == roleFollowsDefaults
 }
@@ -156,8 +170,8 @@ func (t *topicModel) assignRole(d *config.Desired) {
 	}
 }
 
-// onDeadBroker reports whether a topic has a replica on a broker that is dead for good, or
-// that has such a log dir.
+// onDeadBroker reports whether a topic has a replica on a broker that is declared dead, or on a broker with a log
+// dir that is declared dead.
 func (t *topicModel) onDeadBroker(d *config.Desired) bool {
 	return slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.HasDeadPart() && t.live.HasReplicasOn(b.ID) })
 }
@@ -221,18 +235,26 @@ func partitionName(topic string, p int32) string {
 
 // topicPlacement is the input and the result of placement for one topic.
 type topicPlacement struct {
-	rules         *placement.Topic           // nil if the topic does not count as load
-	eligibleIn    []int16                    // the number of eligible brokers in each rack and site
-	leavesCordons map[int32]bool             // by partition, see leaveCordons
-	awaitsSync    map[int32][]state.BrokerID // by partition: the lagging replicas that it waits for, see awaitSync
+	// rules is nil if the topic does not count as load.
+	rules *placement.Topic
+	// eligibleIn is the number of eligible brokers in each rack and site.
+	eligibleIn []int16
+	// leavesCordons has the partitions that leaveCordons takes off cordoned brokers.
+	leavesCordons map[int32]bool
+	// awaitsSync has the partitions that awaitSync leaves unchanged, each with the lagging replicas that it waits
+	// for.
+	awaitsSync map[int32][]state.BrokerID
 
-	after    [][]state.BrokerID           // by partition: its replicas after the plan
-	balanced map[int32]placement.Balanced // by partition: what the balance block changes
-	noSpace  []int16                      // brokers without the disk space for their share of the topic
+	// after has the replica list of each partition after the plan.
+	after [][]state.BrokerID
+	// balanced says for each partition what the balance block changes.
+	balanced map[int32]placement.Balanced
+	// noSpace are the indexes of the brokers that lack the disk space for their share of the topic.
+	noSpace []int16
 }
 
-// ignoredKeys returns the globs of undeclared overrides that stay. Kafka's own topics keep
-// all of theirs: the brokers set them when they create the topic.
+// ignoredKeys returns the globs of the undeclared overrides that the plan does not reset. Kafka's own topics keep
+// all their overrides, because the brokers set them when they create the topic.
 func (t *topicModel) ignoredKeys() []string {
 	switch {
 	case t.want == nil:
@@ -252,7 +274,8 @@ func (t *topicModel) choosesLeaders() bool {
 	return leaders.Balance == config.BalanceTopic || leaders.Places() > 0
 }
 
-// pinWaits reports whether a partition is on the brokers of its pin, and one of them is down.
+// pinWaits reports whether a partition is already on the brokers of its pin, and one of them is down. The
+// partition then stays as it is, and the pin is not an error.
 func pinWaits(topo *topology, t *topicModel, partition int32) bool {
 	live := t.livePartitions()
 	pin := t.want.Replicas.Pin[partition]

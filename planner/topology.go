@@ -17,11 +17,16 @@ import (
 // topology is the brokers, racks and sites of a cluster. Package placement knows them by their index in
 // these lists.
 type topology struct {
-	brokers     []brokerModel // sorted by id: those in the snapshot, and those that only replica lists name
-	racks       []string      // sorted
-	sites       []string      // the declared sites that have one of the racks, sorted
-	racksBySite [][]int16     // the racks of each site
-	domains     *placement.Domains
+	// brokers are those of the snapshot, and those that appear only in replica lists. They are sorted by id.
+	brokers []brokerModel
+	// racks are sorted by name.
+	racks []string
+	// sites are the declared sites that contain at least one of the racks, sorted by name.
+	sites []string
+	// racksBySite has the indexes of the racks of each site.
+	racksBySite [][]int16
+	// domains numbers the racks and the sites in one sequence.
+	domains *placement.Domains
 
 	byID state.ByBroker[*brokerModel]
 }
@@ -61,9 +66,11 @@ func (t *topology) addSites(declared config.Sites) {
 
 // domain is a rack or a site.
 type domain struct {
-	index int16  // its number in topology.domains
-	kind  string // "rack" or "site"
-	name  string
+	// index is the domain's number in topology.domains.
+	index int16
+	// kind is "rack" or "site".
+	kind string
+	name string
 }
 
 func (d domain) String() string { return fmt.Sprintf("%s %q", d.kind, d.name) }
@@ -121,7 +128,7 @@ func knownRacks(d *config.Desired, brokers []brokerModel) []string {
 	return slices.DeleteFunc(slices.Compact(racks), func(rack string) bool { return rack == "" })
 }
 
-// broker returns a broker by id. For an unknown id, that is a broker that is down and not registered.
+// broker returns a broker by id. For an unknown id, it returns a broker that is down and not registered.
 func (t *topology) broker(id state.BrokerID) *brokerModel {
 	if b := t.byID.Get(id); b != nil {
 		return b
@@ -220,7 +227,7 @@ func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.Bro
 	return slices.DeleteFunc(slices.Clone(list), func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() })
 }
 
-// countOnline returns the length of what [Topology.Online] returns.
+// countOnline counts the replicas that online would return, without allocating a list.
 func (t *topology) countOnline(p *state.Partition, list []state.BrokerID) (n int) {
 	for _, id := range list {
 		if t.broker(id).ReplicaState(p).Online() {
@@ -266,8 +273,8 @@ func listBrokers(topo *topology) string {
 	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.brokersWhere(func(b *brokerModel) bool { return !b.Unregistered }))) + "."
 }
 
-// futureBrokers returns the blocks of brokers that the cluster does not have yet. A block that
-// drains its broker or declares it dead is for one that has left.
+// futureBrokers returns the blocks of brokers that the cluster does not have yet. It skips blocks with drain =
+// true or dead = true, since those brokers have already left.
 func futureBrokers(d *config.Desired, s *state.Snapshot) []config.Broker {
 	return slices.DeleteFunc(slices.Clone(d.Brokers), func(b config.Broker) bool {
 		hasReplicas := func(t state.Topic) bool { return t.HasReplicasOn(b.ID) }

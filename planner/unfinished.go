@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// unfinishedKeys returns the keys of the scope that a later plan can take further, for instance
-// once a broker is back.
+// unfinishedKeys returns the keys of the scope that this plan cannot complete, but a later plan can, for instance
+// once a broker is back. A merge keeps these changes pending.
 func unfinishedKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unfinished []plans.Unfinished) {
 	add := func(key plans.Key, reason string) {
 		if reason != "" {
@@ -36,7 +36,8 @@ func unfinishedKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unfin
 	return unfinished
 }
 
-// whyTopicWaits says why a partition will not follow a placement key after the plan, or returns "".
+// whyTopicWaits says why a partition will not follow one of its topic's placement settings after the plan, or
+// returns "".
 func whyTopicWaits(c *clusterModel, t *topicModel, field plans.Field) string {
 	for i, p := range t.livePartitions() {
 		pin, pinned := t.want.Replicas.Pin[p.ID]
@@ -46,7 +47,8 @@ func whyTopicWaits(c *clusterModel, t *topicModel, field plans.Field) string {
 		case plans.FieldReplicationFactor:
 			waits = t.keys.factor[p.ID] && !pinned && len(t.after[i]) != t.want.ReplicationFactor
 		case plans.FieldReplicas:
-			yields := pinned && !slices.Equal(t.after[i], pin) // a replica in sync leads while the pinned leader lags
+			// The list differs from the pin if the pinned leader lags, and a replica in sync leads instead.
+			yields := pinned && !slices.Equal(t.after[i], pin)
 			waits = t.keys.replicas && (t.rules.Partitions[i].Frozen || len(down) > 0 || yields)
 		default:
 			isBehind := t.rules.Partitions[i].Frozen || len(t.rules.Partitions[i].OutOfISR) > 0
@@ -62,8 +64,8 @@ func whyTopicWaits(c *clusterModel, t *topicModel, field plans.Field) string {
 	return ""
 }
 
-// whyBrokerWaits says why a key of a broker is not met after the plan, or returns "". Undeclared
-// topics that the configuration does not let move do not count.
+// whyBrokerWaits says why a setting of a broker is not met after the plan, or returns "". It ignores undeclared
+// topics that the configuration does not allow to move.
 func whyBrokerWaits(topics []*topicModel, b *brokerModel, key plans.Key) string {
 	var staying []string
 	for _, t := range topics {
@@ -77,7 +79,7 @@ func whyBrokerWaits(topics []*topicModel, b *brokerModel, key plans.Key) string 
 				if len(replicas) > 1 && replicas[0] == b.ID {
 					return "it is still the preferred leader of " + name
 				}
-			case key.Item != "" || !b.drains: // only a live broker moves replicas between log dirs, or loses its cordon
+			case key.Item != "" || !b.drains: // Draining a log dir and removing a cordon need a live broker.
 				if !b.Alive {
 					return "the broker is down"
 				}

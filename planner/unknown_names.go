@@ -13,18 +13,22 @@ import (
 	"ballast/state"
 )
 
+// This file checks that the racks and brokers which the configuration names exist.
+
 // nameList is the racks and brokers that one rule of a topic names.
 type nameList struct {
-	rule        string // such as "replicas.racks"
-	source      diag.Source
-	racks       []string
-	brokers     []state.BrokerID
-	onlyLeaders bool // the rule does not restrict replicas
+	// rule is the attribute or block that has the names, such as "replicas.racks".
+	rule    string
+	source  diag.Source
+	racks   []string
+	brokers []state.BrokerID
+	// onlyLeaders is set if the rule does not restrict where replicas are placed.
+	onlyLeaders bool
 }
 
-// checkNames reports racks and brokers in a topic's rules that the cluster does not have. In a rule
-// for replicas that is an error, so that a typo cannot move data. It is only a warning if a broker
-// block declares the name.
+// checkNames reports the racks and brokers in a topic's rules that the cluster does not have. In a rule for
+// replicas, that is an error, so that a typo cannot move data. It is only a warning in a rule for leaders, or if a
+// broker block declares the name.
 func checkNames(c *clusterModel, t *topicModel, r *diagnostics) {
 	for _, names := range nameLists(c.config, t.want) {
 		for _, rack := range names.racks {
@@ -108,7 +112,7 @@ func listRacks(topo *topology, given string) string {
 	return out
 }
 
-// siteAdvice is for a site's name in a place for racks. For other names, it returns "".
+// siteAdvice returns advice if a name that should be a rack is the name of a site, and "" otherwise.
 func siteAdvice(d *config.Desired, given string) string {
 	if d.Sites.Named(given) == nil {
 		return ""
@@ -116,8 +120,8 @@ func siteAdvice(d *config.Desired, given string) string {
 	return fmt.Sprintf(" %q is a site: list its racks instead, or name it in leaders.sites.", given)
 }
 
-// canAwaitRack reports whether a rack that the cluster does not show can be that of a
-// broker that is down, and the topic needs no new replicas until it is back.
+// canAwaitRack reports whether a topic can wait for a rack that the cluster does not show. For that, a broker of
+// unknown rack must be down, and the topic must need no new replicas until the broker is back.
 func canAwaitRack(topo *topology, t *topicModel) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
 	needsRebuild := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) })

@@ -58,10 +58,11 @@ func isUnread(s *state.Snapshot, what state.Part, name string) bool {
 	return found
 }
 
-// rejectHidden reports a topic of which it is unknown whether it exists.
+// rejectHidden reports an error for a topic that ballast cannot describe, so that it is unknown whether the topic
+// exists.
 func rejectHidden(c *clusterModel, t *topicModel) {
 	u, _ := c.snapshot.FindUnread(state.PartTopic, t.name)
-	u.Cause = cmp.Or(u.Cause, state.CauseUnauthorized) // a snapshot that was written by hand can lack it
+	u.Cause = cmp.Or(u.Cause, state.CauseUnauthorized) // A snapshot that was written by hand can lack the cause.
 	summary := fmt.Sprintf("Cannot read topic %q", t.name)
 	if u.Cause == state.CauseUnauthorized {
 		summary = fmt.Sprintf("No permission to describe topic %q", t.name)
@@ -70,9 +71,11 @@ func rejectHidden(c *clusterModel, t *topicModel) {
 		"ballast cannot see whether the topic exists, so the plan does not change it.\n"+findings.WhyUnread(u))
 }
 
-// checkCordon reports a drain setting that cannot be compared with the broker's cordon. Its log dirs
-// show the cordon, and its configs show whether it can have one. A drain that still has replicas to
-// move only gets a warning: the broker can be failing, and the plan is not empty either way.
+// checkCordon reports a drain setting that cannot be compared with the broker's cordon, because a read has failed.
+// The broker's log dirs show whether it is cordoned, and its configs show whether it supports cordons.
+//
+// This is usually an error, so that an empty plan cannot hide a difference. A drain that still has replicas to
+// move only gets a warning: its plan is not empty anyway, and the broker may need the drain because it is failing.
 func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 	live := c.snapshot.Broker(b.ID)
 	if live == nil || !live.Alive || (!b.Drain && !b.Undrain) {
@@ -97,8 +100,8 @@ func checkCordon(c *clusterModel, b *config.Broker, r *diagnostics) {
 		fmt.Sprintf("Cannot compare the cordon of broker %d with drain = %t", b.ID, b.Drain), findings.WhyUnread(why))
 }
 
-// checkBrokers checks the broker blocks. A broker with replicas that ballast cannot see
-// must not drain: the plan would silently leave them there.
+// checkBrokers checks the broker blocks against the cluster. A broker with replicas that ballast cannot see must
+// not drain, because the plan would silently leave them there.
 func checkBrokers(c *clusterModel, r *diagnostics) {
 	for _, b := range c.config.Brokers {
 		live := c.broker(b.ID)
@@ -146,15 +149,15 @@ func checkRacks(c *clusterModel, t *topicModel) {
 // maxNewPartitions is the largest number of partitions that Kafka creates in one request.
 const maxNewPartitions = 10_000
 
-// maxNewReplicas limits the replicas of new partitions in one plan. It is as many as large
-// clusters have in all, and keeps a short configuration from exhausting the memory.
+// maxNewReplicas limits the replicas of new partitions in one plan. Large clusters have about that many in total.
+// The limit keeps a short configuration from exhausting the memory.
 const maxNewReplicas = 600_000
 
-// maxNewReplicasOfTeam is a team's share of maxNewReplicas. Topics that are merged but cannot be
-// created are placed again by every run, and all other teams wait for that.
+// maxNewReplicasOfTeam is one team's share of maxNewReplicas. Every run places the topics that are merged but
+// could not be created, and all other teams have to wait for that.
 const maxNewReplicasOfTeam = maxNewReplicas / 20
 
-// newReplicas returns the topics that get partitions, and the number of their new replicas.
+// newReplicas returns the topics that get new partitions, and the total number of their new replicas.
 func newReplicas(topics []*topicModel) (growing []*topicModel, replicas int) {
 	for _, t := range topics {
 		if added := t.partitionCount() - len(t.livePartitions()); added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
@@ -225,7 +228,8 @@ func checkPartitions(t *topicModel) {
 	}
 }
 
-// checkConfigsReadable reports configs that cannot be compared.
+// checkConfigsReadable reports a topic whose configs could not be read. That is an error if it declares configs,
+// and otherwise a warning.
 func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	if t.role == roleFollowsDefaults && len(t.want.Config) == 0 {
 		return
@@ -250,8 +254,8 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	}
 }
 
-// checkMinISR refuses fewer replicas than min.insync.replicas, with which producers
-// with acks=all fail. Kafka itself accepts that.
+// checkMinISR refuses a topic with fewer replicas than min.insync.replicas. Kafka accepts such a topic, but
+// producers with acks=all then fail.
 func checkMinISR(c *clusterModel, t *topicModel) {
 	rf := t.factor()
 	if !t.planned() || !t.followsDeclaration() || rf == 0 {
@@ -260,7 +264,8 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	minimum := c.configs.declaredMinISR(t)
 	attribute := "replication_factor"
 	_, declares := t.want.Config[state.MinISRConfig]
-	inheritsMore := !declares && t.live != nil && minimum > c.configs.minISR(t.live.Config) // its override goes
+	// The plan resets the topic's override, and the inherited value is higher.
+	inheritsMore := !declares && t.live != nil && minimum > c.configs.minISR(t.live.Config)
 	switch {
 	case c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0:
 		if inheritsMore && c.declaredFactor(t) < minimum {
@@ -272,7 +277,7 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	case declares:
 		attribute = "config." + state.MinISRConfig
 	case !inheritsMore && (t.want.ReplicationFactor == 0 || rf >= orEmpty(t.live).ReplicationFactor()):
-		return // nothing in the declaration makes it worse
+		return // Nothing in the declaration makes the topic worse.
 	}
 	if minimum > rf {
 		t.reject("rf_below_min_isr", t.source(attribute),
@@ -288,7 +293,7 @@ func checkPins(c *clusterModel, t *topicModel) {
 	}
 	at := t.source("replicas.pin")
 	n := t.partitionCount()
-	unusable := map[state.BrokerID][]string{} // partitions whose pins use the broker
+	unusable := map[state.BrokerID][]string{} // The values are the partitions that are pinned to the broker.
 	for _, p := range slices.Sorted(maps.Keys(t.want.Replicas.Pin)) {
 		if int(p) >= n {
 			t.reject("pin_no_partition", at,
@@ -315,8 +320,8 @@ func checkPins(c *clusterModel, t *topicModel) {
 	}
 }
 
-// checkPinnedMinISR is checkMinISR for pins that remove replicas. Without a declared replication
-// factor, a pin can have any length.
+// checkPinnedMinISR is like checkMinISR for pins that remove replicas. If no replication factor is declared, a pin
+// can have any length.
 func checkPinnedMinISR(c *clusterModel, t *topicModel) {
 	if !t.planned() || len(t.want.Replicas.Pin) == 0 {
 		return
@@ -368,8 +373,9 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 	}
 }
 
-// checkMinISRWithBrokersDown refuses a min.insync.replicas above the replicas of a partition that
-// cannot get more, because it waits for a broker. apply could never set that value.
+// checkMinISRWithBrokersDown refuses to raise min.insync.replicas above the replicas of a partition that cannot
+// get more while one of its brokers is down. Apply could never set that value. The check needs the result of
+// placement.
 func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 	if !t.planned() || !t.followsDeclaration() || t.live == nil {
 		return

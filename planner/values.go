@@ -13,18 +13,20 @@ import (
 	"ballast/state"
 )
 
-// This file plans plain values, such as quotas and the defaults of brokers.
+// This file plans plain values: settings that are only a key with a value, such as quotas and broker defaults.
 
-// planValues compares the blocks of plain values with the snapshot, within p.Scope, and sets p.Values. It
-// needs p.Changes.
+// planValues compares the blocks of plain values with the snapshot, within p.Scope, and sets p.Values. p.Changes
+// must be complete, because it decides which topics inherit a default.
 func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, r *diagnostics) {
-	checked := map[string]bool{} // by kind: whether its values can be planned
+	// checked says for each kind of block whether its values can be planned.
+	checked := map[string]bool{}
 	for i := range d.Values {
 		b := &d.Values[i]
 		if !p.Scope.Has(plans.EntityAddress(b.Entity)) {
 			continue
 		}
-		if _, isChecked := checked[b.Block]; !isChecked || p.Scope.ByKeys { // a merge must know which of its keys wait
+		// One error per kind is usually enough. A merge needs one per block, to know which changes stay pending.
+		if _, isChecked := checked[b.Block]; !isChecked || p.Scope.ByKeys {
 			checked[b.Block] = checkValuesOffered(b, s.Values[b.Block], r)
 		}
 		if checked[b.Block] {
@@ -66,7 +68,8 @@ func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostic
 	return set.IsKnown()
 }
 
-// addValueChange adds the differences of a block to a plan. With a cause, they are in its scope as a whole.
+// addValueChange adds the differences between a block and the cluster to a plan. If cause is not "", the change
+// belongs to that address, and all its keys count as in scope.
 func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, cause plans.Address) {
 	live, _ := s.ValuesOf(b.Entity)
 	c := plans.ValueChange{Entity: b.Entity, Source: b.Source, Cause: cause}
@@ -82,11 +85,12 @@ func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, caus
 	}
 }
 
-// removeValuesOf adds the removal of all values of an absent principal to a plan. If they are unknown, it only
-// warns, so that the principal still loses its access.
+// removeValuesOf adds the removal of all plain values of an absent principal to a plan. If those values are
+// unknown, it only warns, so that the principal still loses its access.
 func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPrincipal, p *plans.Plan, r *diagnostics) {
 	key := plans.AbsentKey(absent.Name)
-	// A merge can also have keys for some of these values, whose blocks went in the same commit.
+	// A merge can already have changes for these values, if the same commit removed their blocks. They must not be
+	// planned twice.
 	p.Values = slices.DeleteFunc(p.Values, func(c plans.ValueChange) bool { return c.Principal() == absent.Name })
 	for _, kind := range lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return k.PrincipalOf != nil }) {
 		set := s.Values[kind.Block]
@@ -102,7 +106,8 @@ func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPr
 	}
 }
 
-// checkValueRefusals reports the edits that Kafka refuses. refusal is that of a live cluster for the whole change, or "".
+// checkValueRefusals reports the edits that Kafka is known to refuse. If there are none, it reports refusal, which
+// is the answer of a live cluster to a trial of the whole change, or "".
 func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
 	reported := len(r.list)
 	for _, v := range c.Values {
@@ -125,8 +130,8 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 	}
 }
 
-// checkOverridesFirst refuses a loss in topics that declare their own value, but do not have it yet. The consent
-// of the block is for the topics that are meant to inherit.
+// checkOverridesFirst refuses a default that would delete records of topics which declare their own value, but do
+// not have it yet. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
 func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
 		key := c.Kind().Key(v.Name).Topic
@@ -147,8 +152,8 @@ func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.Valu
 	}
 }
 
-// withValues returns a snapshot after some changes of plain values. Topics get the defaults that they
-// inherit, and lose those that are reset. It does not modify its arguments.
+// withValues returns a snapshot after some changes of plain values. Topics get the new defaults that they inherit,
+// and lose the values whose defaults are reset. It does not modify its arguments.
 func withValues(s *state.Snapshot, changes []plans.ValueChange) *state.Snapshot {
 	if len(changes) == 0 {
 		return s
@@ -197,8 +202,9 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	return t
 }
 
-// checkDefaultMinISR refuses a default min ISR that a topic which inherits it can never have in sync. after is the
-// cluster once the plan is applied. A gate of apply checks the replicas that are in sync now.
+// checkDefaultMinISR refuses a default min.insync.replicas that is higher than the number of replicas of a topic
+// that inherits it. after is the cluster once the plan is applied. Apply separately checks how many replicas are
+// in sync.
 func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	for i := range p.Values {
 		c := &p.Values[i]

@@ -10,11 +10,13 @@ import (
 	"ballast/state"
 )
 
+// This file keeps plans within the placement constraints that a vendor's brokers enforce themselves.
+
 // constraintKey is the topic config with which Confluent's brokers keep replicas in racks.
 const constraintKey = "confluent.placement.constraints"
 
-// rackConstraint is how many replicas, observers included, a vendor's config requires in each
-// rack. It is empty if the config cannot be understood: then all replicas keep their racks.
+// rackConstraint is how many replicas a vendor's config requires in each rack, including observers. It is empty if
+// ballast cannot parse the config. All replicas then keep their racks.
 type rackConstraint map[string]int16
 
 // vendorConstraint returns the topic's constraint after the plan, or nil if it has none.
@@ -41,9 +43,9 @@ func vendorConstraint(t *topicModel) rackConstraint {
 	return constraint
 }
 
-// bounds returns how many replicas a partition can have in each rack: as many as now, as many as
-// the constraint requires, or a number in between. So it starts no move, and allows none against it.
-// It returns nil if rf replicas do not fit.
+// bounds returns how many replicas a partition can have in each rack: as many as now, as many as the constraint
+// requires, or any number in between. These bounds start no move, and allow no move away from the constraint. It
+// returns nil if rf replicas do not fit.
 func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int16) []placement.Bound {
 	bounds := topo.domains.Unbounded(rf)
 	var total placement.Bound
@@ -62,8 +64,8 @@ func (constraint rackConstraint) bounds(topo *topology, replicas []int16, rf int
 	return bounds
 }
 
-// checkVendorConstraint rejects a topic whose declared rules lead against its vendor's
-// constraint. It reports whether the placement is acceptable.
+// checkVendorConstraint rejects a topic whose declared rules would move replicas against its vendor's constraint.
+// It reports whether the placement is acceptable.
 func checkVendorConstraint(topo *topology, t *topicModel) bool {
 	constraint := vendorConstraint(t)
 	if constraint == nil {

@@ -34,7 +34,8 @@ func verify(c *clusterModel, topics []*topicModel, steps []plans.Step, r *diagno
 	return replayed.snapshot()
 }
 
-// remainingDifference says how a topic differs from its declaration after the plan, or "".
+// remainingDifference says how a topic differs from its declaration after the plan, or returns "". end is the
+// topic after the replay.
 func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) string {
 	switch {
 	case t.isDeleted() && end != nil:
@@ -77,8 +78,8 @@ func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) strin
 	return ""
 }
 
-// onlyElectsLagging reports whether all that a change does is to elect replicas that lagged before
-// the plan. The replay lets them catch up during a move, but a plan does not count on that.
+// onlyElectsLagging reports whether a change does nothing but elect replicas that lagged before the plan. The
+// replay assumes that they catch up during a move, but the plan cannot rely on that and so has no such election.
 func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool {
 	doesMore := func(a plans.Assignment) bool {
 		isElection := slices.Equal(a.Before, a.After) && int(a.Partition) < len(t.livePartitions())
@@ -87,8 +88,8 @@ func onlyElectsLagging(topo *topology, t *topicModel, change *plans.Change) bool
 	return len(change.Config) == 0 && !slices.ContainsFunc(change.Assignments, doesMore)
 }
 
-// whyAssignmentFails says why Kafka would refuse the list of an assignment, or could not elect its leader
-// although it could elect another one. It returns "" if neither is the case.
+// whyAssignmentFails says why an assignment cannot work, or returns "". Kafka would refuse a list with an
+// unregistered broker. And a leader that is out of sync is wrong if another replica could lead.
 func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) string {
 	if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
 		return ""
@@ -105,11 +106,11 @@ func whyAssignmentFails(topo *topology, t *topicModel, a *plans.Assignment) stri
 	return ""
 }
 
-// brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or
-// "". A wrong leader counts only if another replica could lead.
+// brokenLeaderRule says how a partition breaks leaders = false or leaders.required after the plan, or returns "".
+// A wrong leader counts only if another replica could lead.
 func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) string {
 	if topo.namesUnregistered(end.Replicas) {
-		return "" // its list cannot change
+		return "" // Kafka refuses every new list for this partition.
 	}
 	if topo.broker(end.Leader).noLeaders && len(electable(topo, t, end)) > 0 {
 		return "which has leaders = false"
@@ -131,8 +132,8 @@ func brokenLeaderRule(topo *topology, t *topicModel, end *state.Partition) strin
 	return ""
 }
 
-// electable returns the replicas that can lead a partition after the plan. The replay assumes that
-// lagging replicas catch up, but a plan need not count on that.
+// electable returns the replicas that can lead a partition after the plan. It leaves out those that lag now,
+// although the replay assumes that they catch up.
 func electable(topo *topology, t *topicModel, end *state.Partition) []state.BrokerID {
 	before := &state.Partition{}
 	if live := t.livePartitions(); int(end.ID) < len(live) {
@@ -141,8 +142,8 @@ func electable(topo *topology, t *topicModel, end *state.Partition) []state.Brok
 	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) })
 }
 
-// brokenPlacement says which rule the placement of a partition breaks, or "". Replicas can
-// wait for brokers that are down, and then racks do not count.
+// brokenPlacement says which rule the placement of a partition breaks, or returns "". A replica can stay on a
+// broker that is down or that is emptied outside of the scope. The rack rule is not checked for such a partition.
 func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	p := &t.rules.Partitions[partition]
 	list := t.after[partition]
@@ -172,8 +173,8 @@ func brokenPlacement(topo *topology, t *topicModel, partition int32) string {
 	return ""
 }
 
-// worsePlacement says how a list is further from the rules than the present one, or "". It is for
-// partitions that only the balance block can move.
+// worsePlacement says how a new list is further from the rules than the present one, or returns "". It judges
+// frozen partitions, which only the balance block can move.
 func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list []state.BrokerID) string {
 	before := topo.ids(p.Replicas)
 	if state.SameSet(before, list) {
@@ -188,7 +189,7 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 		}
 	}
 	if len(p.Stays) > 0 {
-		return "" // their racks count for the spread, too
+		return "" // The bounds ignore the racks of replicas that stay on ineligible brokers.
 	}
 	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
 		if d, isBroken := brokenBound(topo, widenToInclude(bounds, topo.countByDomain(p.Replicas)), list, len(list)); isBroken {

@@ -13,7 +13,8 @@ import (
 	"ballast/state"
 )
 
-// withFutureBrokers returns a snapshot that also has the FutureBrokers, alive and empty, and their ids.
+// withFutureBrokers returns a copy of a snapshot that also has the futureBrokers, alive and empty. It also returns
+// their ids.
 func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, []state.BrokerID) {
 	out := *s
 	out.Brokers = slices.Clone(s.Brokers)
@@ -27,7 +28,8 @@ func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, [
 	return &out, ids
 }
 
-// checkWhatIf says which brokers a plan with Options.WhatIf assumes. That there are none is an error.
+// checkWhatIf warns that a plan with Options.WhatIf assumes some brokers. If there are none to assume, it reports
+// an error.
 func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	if len(assumed) == 0 {
 		r.fail("what_if_no_brokers", "", diag.Source{}, "-what-if has no new brokers to assume",
@@ -49,7 +51,8 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	r.warn("what_if", "", diag.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
 }
 
-// newRacks returns the racks that have only assumed brokers. A typo there would change the forecast.
+// newRacks returns the racks that have only assumed brokers. The warning names them, because a typo in a rack
+// would change the forecast.
 func newRacks(c *clusterModel, assumed []state.BrokerID) []string {
 	return slices.DeleteFunc(c.usedRacks(), func(rack string) bool {
 		return slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) })

@@ -8,9 +8,11 @@ import (
 	"ballast/planner/placement"
 )
 
-// keptBounds returns a partition's bounds for rack_spread = "keep". They are those of an even spread,
-// widened just enough that no replica moves because of its rack or site. It returns nil if an
-// eligible broker has no rack.
+// This file has the rule rack_spread = "keep": new replicas are spread evenly, but no existing one moves because
+// of its rack.
+
+// keptBounds returns a partition's bounds for rack_spread = "keep". They are the bounds of an even spread, widened
+// just enough that no replica moves because of its rack or site. It returns nil if an eligible broker has no rack.
 func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []placement.Bound {
 	if len(p.Lost) > 0 {
 		eligible = slices.DeleteFunc(slices.Clone(eligible), p.IsDropped)
@@ -22,8 +24,8 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	evenest := evenestSpread(topo, p, eligible)
 	bounds := topo.domains.EvenBounds(p.RF, eligibleIn)
 
-	// A rack that is down must not raise the limit of the others, or its restart would start moves.
-	// The same holds for one whose drain is outside of the scope.
+	// A rack that is down must not raise the limit of the other racks, or a restart would start moves. The same
+	// holds for a rack whose drain is outside of the scope.
 	absent := 0
 	if len(p.Replicas) == int(p.RF) {
 		absent = len(topo.brokersWhere(func(b *brokerModel) bool { return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0 }))
@@ -42,8 +44,8 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	return widenToInclude(bounds, evenest)
 }
 
-// mustKeepRacks reports whether a partition needs no other replicas, and has one in an unknown rack.
-// A move to another rack could then put two replicas into the same one.
+// mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is unknown. Moving
+// another replica to a different rack could then put two replicas into the same rack.
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
 	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
 	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
@@ -56,8 +58,9 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 	return (isExempt || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
 }
 
-// evenestSpread returns a partition's replicas in each rack and site, if all stay that can. New replicas
-// go to the emptiest rack of the emptiest site, and surplus ones leave the fullest rack of the fullest site.
+// evenestSpread returns how many replicas of a partition each rack and site holds if every replica stays that can.
+// New replicas go to the emptiest rack of the emptiest site. Surplus replicas leave the fullest rack of the
+// fullest site.
 func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
 	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool { return !canStayOn(topo, p, eligible, at) })
 	held := topo.countByDomain(staying)
@@ -80,8 +83,8 @@ func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []i
 	return held
 }
 
-// compareReplicas orders two racks by the replicas in their sites, and then by their own. held has the
-// replicas of a partition in each domain.
+// compareReplicas orders two racks by the number of replicas in their sites, and then by the number in the racks
+// themselves. held counts the replicas of one partition in each domain.
 func (t *topology) compareReplicas(held []int16, a, b int16) int {
 	return cmp.Or(cmp.Compare(held[t.domains.SiteOf(a)], held[t.domains.SiteOf(b)]), cmp.Compare(held[a], held[b]))
 }
