@@ -15,20 +15,33 @@ import (
 	"ballast/state"
 )
 
-// Planner plans some keys of a configuration from the live cluster. It can be called many times.
+// A plan with an error cannot be applied at all, but one bad change must not block the other changes of a
+// merge. This file searches for a set of changes whose plan has no errors. It admits as many changes as it
+// can, and leaves the others pending with their error as the reason.
+
+// Planner makes a plan for the keys in a scope, from the configuration d and the live cluster. One run
+// can call it many times.
 type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 
-// unit is keys that are written together or not at all.
+// unit is a group of changes that are applied together or not at all.
 type unit struct {
-	address plans.Address // the plan's errors about it have this address
-	team    string        // the team that owns the address, or ""
+	// address is the address under which a plan reports errors about the unit.
+	address plans.Address
+	// team is the team that owns the address, or "".
+	team    string
 	changes []*change
-	keys    []plans.Key // what it adds to the scope
-	reason  string      // why it was not admitted
+	// keys lists what the unit adds to the scope of a plan.
+	keys []plans.Key
+	// reason says why the unit was not admitted. It is empty if it was.
+	reason string
 }
 
-// unitsOf groups the changes that are written. Keys of this run come first, so that old keys
-// which cannot start use up neither a policy's limit nor maxPlans.
+// unitsOf groups the changes with the verdict writes into units. All keys of a new topic are one unit. So
+// are the ACLs, the plain values or the retention configs that one merge has changed at one address. Any
+// other change is a unit of its own.
+//
+// Units with new changes come first. Old changes that keep failing then use up neither a policy's limit
+// nor maxPlans.
 func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*unit {
 	type group struct {
 		key         plans.Key
@@ -45,7 +58,8 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 		case topic != "" && live.Topic(topic) == nil:
 			g = group{key: plans.Key{Address: c.Address}}
 		case c.Field == plans.FieldACL, c.Field == plans.FieldValue, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
-			// A revocation must not go without the grant that replaces it, and values can depend on each other.
+			// A revocation must not be applied without the grant that replaces it. Plain values, and
+			// retention configs, can depend on each other too.
 			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
 		}
 		if c.Field == plans.FieldACL {
@@ -60,10 +74,15 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 	for _, u := range units {
 		u.team = u.address.Team(&head.Desired)
 	}
-	isOld := func(u *unit) bool { return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.fresh }) }
+	isOld := func(u *unit) bool {
+		return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.isFromThisRun })
+	}
 	return slices.Concat(slices.DeleteFunc(slices.Clone(units), isOld), slices.DeleteFunc(units, func(u *unit) bool { return !isOld(u) }))
 }
 
+// add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
+// partly done gets one key per remaining partition. A revocation also gets the live ACLs that its ACL
+// implies.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
 	if len(c.Closed) > 0 && len(c.partitions) > 0 {
@@ -98,8 +117,9 @@ func scopeOf(units []*unit) plans.Scope {
 	return plans.OnlyKeys(keys, addresses...)
 }
 
-// desiredFor returns the configuration to plan from. It also declares what only the open keys
-// know: which drains have been stopped, which blocks of plain values are removed, and how much the balance can still copy.
+// desiredFor returns the configuration to plan from. That is head, plus three facts that only the changes
+// show: the drains that were stopped, the blocks of plain values that were removed, and how much of its
+// limit on copied bytes the balance has left.
 func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	d := *head
 	d.Values = withRemovedBlocks(d.Values, changes)
@@ -118,41 +138,43 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	return &d
 }
 
-// maxPlans limits the search for the keys that cause an error. It is the number of failed plans per
-// team, so that one team's errors use up no other's share. Keys without a team share one limit.
+// maxPlans limits the search for the changes that cause an error. It is the number of failed plans per
+// team, so that one team's errors cannot use up the tries of another. Changes without a team share one
+// limit.
 const maxPlans = 16
 
-// admission widens a plan, unit by unit, for as long as it can be applied.
+// admission is the state of the search. It adds units to a plan as long as the plan has no errors.
 type admission struct {
 	makePlan Planner
 	desired  *config.Desired
 	live     *state.Snapshot
 
-	plan     *plans.Plan // the plan for the admitted units
+	plan     *plans.Plan // This is the plan for the admitted units.
 	admitted []*unit
 	refused  []*unit
-	failures map[string]int // by team
+	failures map[string]int // This counts the failed plans per team.
 }
 
-// admitAll returns a plan with as many units as possible, and lets the others wait. The plan is
-// errored if even one without keys is.
+// admitAll returns a plan with as many units as possible, and gives the changes of the other units the
+// verdict waits. The returned plan has errors only if a plan without any units has them too.
 func (a *admission) admitAll(units []*unit) *plans.Plan {
 	all := a.makePlan(a.desired, scopeOf(units))
-	objections := a.objections(all)
-	if len(objections) == 0 || len(units) == 0 {
+	errs := a.errorsOf(all)
+	if len(errs) == 0 || len(units) == 0 {
 		return all
 	}
 	if a.plan = a.makePlan(a.desired, scopeOf(nil)); a.plan.Errored {
 		return a.plan
 	}
 	a.failures = map[string]int{}
-	a.split(units, objections)
-	// A key can need another one of its topic, as a higher min ISR needs more replicas.
+	a.split(units, errs)
+	// Try a refused unit again if another unit of its address was admitted, because it may have needed
+	// that one. For example, a higher min ISR can need more replicas.
 	progressed := map[plans.Address]bool{}
 	for _, u := range a.admitted {
 		progressed[u.address] = true
 	}
-	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] || a.isSpent(u) }))
+	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] || a.isOutOfTries(u) }))
 	for _, u := range a.refused {
 		if u.reason == "" {
 			continue
@@ -164,15 +186,16 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	return a.plan
 }
 
-// admit adds as many candidates to the plan as it can.
+// admit adds as many candidates to the plan as it can. It tries all of them together first, and splits
+// them if that fails.
 func (a *admission) admit(candidates []*unit) {
-	a.refuse(lists.Filter(candidates, a.isSpent), map[plans.Address]string{"": "too many other changes have errors"})
-	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isSpent); len(candidates) == 0 {
+	a.refuse(lists.Filter(candidates, a.isOutOfTries), map[plans.Address]string{"": "too many other changes have errors"})
+	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isOutOfTries); len(candidates) == 0 {
 		return
 	}
 	p := a.makePlan(a.desired, scopeOf(slices.Concat(a.admitted, candidates)))
-	if objections := a.objections(p); len(objections) > 0 {
-		a.split(candidates, objections)
+	if errs := a.errorsOf(p); len(errs) > 0 {
+		a.split(candidates, errs)
 		return
 	}
 	a.plan = p
@@ -182,16 +205,21 @@ func (a *admission) admit(candidates []*unit) {
 	}
 }
 
-func (a *admission) isSpent(u *unit) bool { return a.failures[u.team] >= maxPlans }
+// isOutOfTries reports whether a unit's team has reached maxPlans.
+func (a *admission) isOutOfTries(u *unit) bool { return a.failures[u.team] >= maxPlans }
 
-// split tries parts of the candidates that have failed together.
-func (a *admission) split(candidates []*unit, objections map[plans.Address]string) {
-	var blameless, first, further []*unit
+// split handles candidates whose joint plan has failed. It uses the addresses of the errors to divide them
+// into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided
+// any further.
+func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
+	// first has the first unit of each address with an error, and further has the other units of those
+	// addresses.
+	var unaffected, first, further []*unit
 	seen := map[plans.Address]bool{}
 	for _, u := range candidates {
 		switch {
-		case objections[u.address] == "":
-			blameless = append(blameless, u)
+		case errs[u.address] == "":
+			unaffected = append(unaffected, u)
 		case seen[u.address]:
 			further = append(further, u)
 		default:
@@ -199,31 +227,32 @@ func (a *admission) split(candidates []*unit, objections map[plans.Address]strin
 		}
 		seen[u.address] = true
 	}
-	teams, blamed := teamsOf(candidates), teamsOf(first)
+	teams, failing := teamsOf(candidates), teamsOf(first)
 	if len(teams) == 1 {
-		blamed = teams
+		failing = teams
 	}
-	for _, team := range blamed {
+	for _, team := range failing {
 		a.failures[team]++
 	}
 	switch {
 	case len(candidates) == 1, len(first) == len(candidates):
-		a.refuse(candidates, objections)
-	case len(blamed) == 0: // the error names no candidate, as that of a policy about the whole plan
+		a.refuse(candidates, errs)
+	// The error names no candidate, as with a policy about the whole plan. Bisect the teams.
+	case len(failing) == 0:
 		for half := range slices.Chunk(teams, (len(teams)+1)/2) {
 			a.admit(lists.Filter(candidates, func(u *unit) bool { return slices.Contains(half, u.team) }))
 		}
 	case len(first) == 0:
-		a.admit(blameless[:len(blameless)/2])
-		a.admit(blameless[len(blameless)/2:])
+		a.admit(unaffected[:len(unaffected)/2])
+		a.admit(unaffected[len(unaffected)/2:])
 	default:
-		a.admit(blameless)
+		a.admit(unaffected)
 		a.admit(first)
 		a.admit(further)
 	}
 }
 
-// teamsOf returns the teams of some units, in the order of their first ones.
+// teamsOf returns the distinct teams of some units, in the order in which they first appear.
 func teamsOf(units []*unit) (teams []string) {
 	for _, u := range units {
 		if !slices.Contains(teams, u.team) {
@@ -233,37 +262,40 @@ func teamsOf(units []*unit) (teams []string) {
 	return teams
 }
 
-func (a *admission) refuse(units []*unit, objections map[plans.Address]string) {
-	other := objections[slices.Min(slices.Collect(maps.Keys(objections)))]
+// refuse leaves units out of the plan. The reason for each is the error at its address or, if there is
+// none, another error of the plan.
+func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
+	other := errs[slices.Min(slices.Collect(maps.Keys(errs)))]
 	for _, u := range units {
-		u.reason = cmp.Or(objections[u.address], other)
+		u.reason = cmp.Or(errs[u.address], other)
 	}
 	a.refused = append(a.refused, units...)
 }
 
-// objections returns why a plan cannot be applied, by address. Errors of the whole plan have
-// the empty address.
-func (a *admission) objections(p *plans.Plan) map[plans.Address]string {
-	objections := map[plans.Address]string{}
+// errorsOf returns the reasons why a plan cannot be applied, one per address. They include losses of
+// records without consent. An error of the whole plan has the empty address.
+func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
+	errs := map[plans.Address]string{}
 	for i := range p.Changes {
-		if why := a.objectionToLoss(&p.Changes[i]); why != "" {
-			objections[plans.TopicAddress(p.Changes[i].Topic)] = why
+		if why := a.whyLossIsRefused(&p.Changes[i]); why != "" {
+			errs[plans.TopicAddress(p.Changes[i].Topic)] = why
 		}
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
-		objections[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
+		errs[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {
 		if d.Severity == diag.SeverityError {
-			objections[plans.Address(d.Address)] = reasonOf(d)
+			errs[plans.Address(d.Address)] = reasonOf(d)
 		}
 	}
-	return objections
+	return errs
 }
 
-// objectionToLoss says why a change must not delete its records, or returns "". Consent is for
-// the topic as it is declared, so it does not cover a mix with values that were set by hand.
-func (a *admission) objectionToLoss(c *plans.Change) string {
+// whyLossIsRefused returns the reason why a topic's change must not delete records, or "" if it may or
+// deletes none. allow_data_loss consents to the topic's configs as they are declared. It does not cover
+// their combination with a retention config that somebody has set by hand.
+func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	if !c.LosesData() {
 		return ""
 	}
@@ -281,8 +313,8 @@ func (a *admission) objectionToLoss(c *plans.Change) string {
 			continue
 		}
 		key, live := plans.TopicKey(c.Topic, plans.FieldConfig, name), liveConfig(t, name)
-		if state.IsRetentionKey(name) && c.Changed(name) == nil && !same(key, live, declared) {
-			return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, show(key, live))
+		if state.IsRetentionKey(name) && c.Changed(name) == nil && !sameValue(key, live, declared) {
+			return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, formatValue(key, live))
 		}
 	}
 	return ""

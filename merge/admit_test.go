@@ -212,7 +212,7 @@ func TestTheFirstErrorOfAnAddressIsItsObjection(t *testing.T) {
 		{Severity: diag.SeverityError, Address: "topic.a", Summary: "First.", Detail: "Mend it.\n"},
 		errorAt("topic.a", "Second"),
 	}}
-	expectEqual(t, "objections", (&admission{}).objections(p), map[plans.Address]string{"topic.a": "First. Mend it"})
+	expectEqual(t, "objections", (&admission{}).errorsOf(p), map[plans.Address]string{"topic.a": "First. Mend it"})
 }
 
 func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
@@ -238,7 +238,7 @@ func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 		}
 		a := &admission{desired: load(t, `topic "a" { `+test.block+` }`), live: live}
 		loss := plans.ConfigChange{Name: state.RetentionMs, Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}
-		got := a.objections(&plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{loss}, AllowDataLoss: !test.noConsent}, {Topic: "b"}}})
+		got := a.errorsOf(&plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{loss}, AllowDataLoss: !test.noConsent}, {Topic: "b"}}})
 		want := map[plans.Address]string{}
 		if test.want != "" {
 			want["topic.a"] = test.want

@@ -13,40 +13,50 @@ import (
 
 // Merge is the input of one run of `apply -changed`.
 type Merge struct {
-	Head   *Version        // the commit to apply, without SharedErrors
-	Base   Versions        // what it is compared with; see ReadBase. There is at least one
-	Cursor journal.Cursor  // as the last run has left it
-	Read   Reader          // reads the commits of its open keys
-	Live   *state.Snapshot // with the ACLs, and without a min ISR that ballast holds
-	Now    time.Time
+	// Head is the commit to apply. It must have no SharedErrors.
+	Head *Version
+	// Base is what Head is compared with, as ReadBase returns it. It must not be empty.
+	Base Versions
+	// Cursor has the last applied commit and the pending changes, as the last run has left them.
+	Cursor journal.Cursor
+	// Read reads the commits that declare the old values of pending changes.
+	Read Reader
+	// Live is the cluster, including its ACLs. A min ISR that ballast has lowered temporarily must have
+	// its earlier value.
+	Live *state.Snapshot
+	Now  time.Time
 }
 
-// Decision is what a run does with the open keys.
+// Decision says what a run of `apply -changed` applies, and what it leaves pending.
 type Decision struct {
-	// Plan changes only open keys. It is errored if the configuration has errors that belong
-	// to no key. Nothing else is decided then.
+	// Plan applies the changes that can be written now, and nothing else. It has errors if the
+	// configuration has errors that belong to no single change. The other fields are then empty.
 	Plan *plans.Plan
-	// Cursor must be saved before the first write.
+	// Cursor is the new cursor. The caller must save it before the first write to the cluster.
 	Cursor journal.Cursor
 	Notes
-	// Throttle is a new rate in bytes per second, or nil. It also holds for moves in flight.
+	// Throttle is set if the merge changes the throttle. It is the new rate in bytes per second, which
+	// also applies to moves in progress.
 	Throttle *int64
 }
 
-// Decide opens the keys that differ from the base, judges all open keys, and plans those
-// that can be written. Its errors are those of Read.
+// Decide collects the changes between the base and the head, and those that earlier runs have left
+// pending. It judges each of them against the live cluster, and plans those that can be written. Its
+// errors are those of m.Read.
 func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	base, head := m.declarations()
-	changes, unconfirmed, err := m.open(base, head)
+	changes, unconfirmed, err := m.collectChanges(base, head)
 	if err != nil {
 		return nil, err
 	}
 	judge(changes, head, m.Live)
-	refuseUnknown(changes, m.Live)
+	closeWithoutOldValue(changes, m.Live)
 	deferUnreadable(changes, head)
 	var p *plans.Plan
+	// If a change of an ACL is not admitted, others may have to wait for it. Plan again until no more
+	// changes are deferred.
 	for deferACLs(changes) || p == nil {
-		a := &admission{makePlan: topicByTopic(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
+		a := &admission{makePlan: skippingStuckTopics(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
 		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
 			return &Decision{Plan: p}, nil
 		}
@@ -71,32 +81,35 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	return d, nil
 }
 
-// declarations returns both sides of the diff. The parts that the head cannot read are the same in both.
+// declarations returns the two sides of the diff. For the parts of the head that have errors, both sides
+// use the base, so these parts show no difference.
 func (m *Merge) declarations() (base, head *declarations) {
 	return declare(m.Base), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)))
 }
 
-// maxEarlier limits journal.Cursor.Earlier. A force push seldom drops more merges.
+// maxEarlier limits the length of journal.Cursor.Earlier. A force push seldom drops more merges than this.
 const maxEarlier = 10
 
-// nextCursor returns the cursor at the head, without open keys.
+// nextCursor returns a cursor with the head as its last applied commit. It has no pending changes yet.
 func (m *Merge) nextCursor(head *declarations) journal.Cursor {
-	c := withoutKeys(m.Cursor)
+	c := withoutPending(m.Cursor)
 	if c.Commit != m.Head.Commit && c.Commit != "" {
 		c.Earlier = slices.Concat([]string{c.Commit}, c.Earlier[:min(len(c.Earlier), maxEarlier-1)])
 	}
-	c.Commit, c.Dir, c.Cluster, c.Behind = m.Head.Commit, m.Head.Dir, head.Cluster.Name, head.behind()
+	c.Commit, c.Dir, c.Cluster, c.Behind = m.Head.Commit, m.Head.Dir, head.Cluster.Name, head.fallbackCommits()
 	return c
 }
 
-// withoutKeys returns a cursor without open keys, and without their plan.
-func withoutKeys(c journal.Cursor) journal.Cursor {
+// withoutPending returns a cursor without its pending changes, and without the plan that they refer to.
+func withoutPending(c journal.Cursor) journal.Cursor {
 	c.Pending, c.Plan = nil, ""
 	return c
 }
 
+// add adds the notes about a judged change to the decision. Unless the change is closed, it also adds it
+// to the cursor as pending.
 func (d *Decision) add(c *change, live *state.Snapshot) {
-	own := c.fresh || c.Started
+	own := c.isFromThisRun || c.Started
 	if c.conflict != "" {
 		d.Conflicts = append(d.Conflicts, Note{Key: c.Key, Reason: c.conflict, Own: own})
 	}
@@ -113,7 +126,8 @@ func (d *Decision) add(c *change, live *state.Snapshot) {
 	}
 }
 
-// shownKey returns one key for all values of a topic that does not exist yet.
+// shownKey returns the key under which a change is reported. All changes of a topic that does not exist
+// yet are reported as one, under the key of its existence.
 func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 	if topic := topicOf(key); topic != "" && live.Topic(topic) == nil {
 		return plans.TopicKey(topic, plans.FieldExists, "")
@@ -121,27 +135,32 @@ func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
 	return key
 }
 
-// Done returns a cursor once its plan is applied.
+// Done returns the cursor to save after its plan was applied completely. Only the changes that the plan
+// left out, or applied in part, stay pending.
 func Done(c journal.Cursor) journal.Cursor {
-	after := withoutKeys(c)
+	after := withoutPending(c)
 	for _, key := range c.Pending {
 		if key.Partial {
-			after.Pending = append(after.Pending, atRest(key, key.Reason))
-		} else if !key.Started { // the copies of an earlier run can still be in flight
+			after.Pending = append(after.Pending, leftPending(key, key.Reason))
+			// The change keeps its field Copying, because the copies of an earlier run can still be in
+			// progress.
+		} else if !key.Started {
 			after.Pending = append(after.Pending, key)
 		}
 	}
 	return after
 }
 
-// atRest returns a key that stays open, once no plan has it and none of its copies runs.
-func atRest(key journal.PendingChange, reason string) journal.PendingChange {
-	key = carriedOver(key)
+// leftPending returns a change that stays pending for a reason, after its plan and all of its copies have
+// ended.
+func leftPending(key journal.PendingChange, reason string) journal.PendingChange {
+	key = withoutPlanState(key)
 	key.Reason, key.Copying = reason, false
 	return key
 }
 
-// Stopped returns a cursor whose run has ended early. -resume can still close its keys.
+// Stopped returns the cursor to save after its run has ended early. The plan's unfinished changes get the
+// reason. They still refer to the plan, so that -resume can complete them.
 func Stopped(c journal.Cursor, reason string) journal.Cursor {
 	c.Pending = slices.Clone(c.Pending)
 	for i := range c.Pending {
@@ -152,25 +171,26 @@ func Stopped(c journal.Cursor, reason string) journal.Cursor {
 	return c
 }
 
-// Cancelled returns a cursor without the keys whose copies `cancel` has stopped, and those keys. The
-// next run applies the others.
+// Cancelled returns the cursor to save after `ballast cancel`. It drops the changes that were copying
+// replicas, and returns their keys. The other changes stay pending for the next run.
 func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
-	after := withoutKeys(c)
+	after := withoutPending(c)
 	var closed []plans.Key
 	for _, key := range c.Pending {
 		if isCopying(key) {
 			closed = append(closed, key.Key)
 		} else {
-			after.Pending = append(after.Pending, atRest(key, cmp.Or(key.Reason, "its run was cancelled")))
+			after.Pending = append(after.Pending, leftPending(key, cmp.Or(key.Reason, "its run was cancelled")))
 		}
 	}
 	return after, closed
 }
 
-// Pending returns the open keys that the next run would still work on or wait for, given the
-// present configuration. The others are applied, or were changed by hand.
-func Pending(open []journal.PendingChange, d *config.Desired, live *state.Snapshot, now time.Time) (pending []journal.PendingChange) {
-	if len(open) == 0 {
+// Pending filters the journal's pending changes for reports. It returns those that the next run would
+// still apply or wait for, given the configuration d. The others are already applied, or conflict with a
+// change by hand. Pending does not read git, so it infers old values from the cluster.
+func Pending(recorded []journal.PendingChange, d *config.Desired, live *state.Snapshot, now time.Time) (pending []journal.PendingChange) {
+	if len(recorded) == 0 {
 		return nil
 	}
 	latest := NewVersion("", "", &config.Loaded{Desired: d}, nil)
@@ -180,18 +200,18 @@ func Pending(open []journal.PendingChange, d *config.Desired, live *state.Snapsh
 		acls[plans.ACLKey(acl)] = acl
 	}
 	var changes []*change
-	for _, key := range open {
+	for _, key := range recorded {
 		if !latest.canReadKey(key.Key) {
 			pending = append(pending, key)
 			continue
 		}
-		c := &change{PendingChange: key, target: head.value(key.Key), doubtful: doubtfulOf(key, now)}
+		c := &change{PendingChange: key, target: head.value(key.Key), expiredRequests: expiredRequestsOf(key, now)}
 		if acl, exists := acls[key.Key]; exists {
-			c.was.acl = &acl
+			c.before.acl = &acl
 		} else if key.Field == plans.FieldACL && !c.target.isDeclared() && live.Access != nil && live.Access.Unreadable == "" {
-			continue // it is revoked
+			continue // The ACL is already revoked.
 		} else if key.Field == plans.FieldDrain {
-			c.was.text = on
+			c.before.text = on
 		}
 		changes = append(changes, c)
 	}
@@ -204,9 +224,9 @@ func Pending(open []journal.PendingChange, d *config.Desired, live *state.Snapsh
 	return pending
 }
 
-// Balances reports whether a run from base to head can balance the cluster. Only then does it
-// need to measure traffic.
-func Balances(base Versions, head *Version, open []journal.PendingChange) bool {
-	isOpen := slices.ContainsFunc(open, func(k journal.PendingChange) bool { return k.Key == plans.BalanceKey })
-	return isOpen || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
+// Balances reports whether a run from base to head may rebalance the cluster. Only such a run needs to
+// measure traffic.
+func Balances(base Versions, head *Version, recorded []journal.PendingChange) bool {
+	isPending := slices.ContainsFunc(recorded, func(k journal.PendingChange) bool { return k.Key == plans.BalanceKey })
+	return isPending || len(base) == 0 || differs(plans.BalanceKey, declare(base[:1]), declare(Versions{head}))
 }

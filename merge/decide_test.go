@@ -372,7 +372,7 @@ func TestTheNoteOfAMissingTopicIsOwnIfAnyOfItsKeysIs(t *testing.T) {
 	for _, fresh := range [][]bool{{false, false}, {true, false}, {false, true}} {
 		var d Decision
 		for i, key := range []plans.Key{segmentKey, factorKey} {
-			d.add(&change{PendingChange: journal.PendingChange{Key: key, Reason: "why"}, verdict: waits, fresh: fresh[i]}, &state.Snapshot{})
+			d.add(&change{PendingChange: journal.PendingChange{Key: key, Reason: "why"}, verdict: waits, isFromThisRun: fresh[i]}, &state.Snapshot{})
 		}
 		expectEqual(t, fmt.Sprint(fresh), d.Waiting, []Note{{Key: existsKey, Reason: "why", Own: fresh[0] || fresh[1]}})
 	}

@@ -15,27 +15,39 @@ import (
 	"ballast/state"
 )
 
-// value is what a configuration declares for a key. The zero value is undeclared.
+// This file flattens a configuration into keys and values, and compares two configurations key by key.
+
+// value is what a configuration declares for a key. The zero value means that the key is not declared.
 type value struct {
-	text    string         // in the form of a live value; that of a config or a plain value is quoted, or plans.Absent
-	context string         // other declarations that decide what the value does
-	sites   config.Sites   // the sites that a placement rule depends on; see regroups
-	acl     *state.ACL     // set if the key is an ACL's
-	block   config.Grantee // the same: its principal, and the folder that declares it
+	// text is the value in the same form as a live value. For a config or a plain value, it is a quoted
+	// string, or plans.Absent if the config must not be set.
+	text string
+	// context describes other declarations that affect what the value does. If they change, the key counts
+	// as changed.
+	context string
+	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
+	sites config.Sites
+	// acl and block are set for the key of an ACL. block names the principal, and the folder that declares
+	// the ACL.
+	acl   *state.ACL
+	block config.Grantee
 }
 
 func (v value) isDeclared() bool { return v.text != "" }
 
-// values are some keys with what is declared for them.
+// values maps keys to their declared values.
 type values map[plans.Key]value
 
-// declarations are the keys of one configuration.
+// declarations gives access to the declared value of every key of one configuration.
 type declarations struct {
 	*combination
-	values values // all but those of topics, which are too many to keep: see topicValues
+	// values has all keys except those of topics. They would be too many to keep, so topicValues computes
+	// them on demand.
+	values values
 }
 
-// declare returns the keys of a configuration.
+// declare returns the declarations of the first version, with the other versions filling in for its parts
+// with errors.
 func declare(versions Versions) *declarations {
 	d := &declarations{combination: versions.combine(), values: values{}}
 	for _, b := range d.Brokers {
@@ -43,7 +55,7 @@ func declare(versions Versions) *declarations {
 	}
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
-			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // the latest version comes first
+			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // If several versions declare the ACL, the latest one counts.
 				d.values[key] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
@@ -54,8 +66,9 @@ func declare(versions Versions) *declarations {
 	return d
 }
 
-// source returns the version that says how a key is declared, or nil if that is unknown. other is the
-// key's value in the configuration that d is compared with.
+// source returns the version whose declaration of a key counts, or nil if no version can read that part.
+// other is the key's value on the other side of the diff. It tells which block an ACL belongs to if d does
+// not declare the ACL.
 func (d *declarations) source(key plans.Key, other value) *Version {
 	v, isDeclared := d.values[key]
 	if !isDeclared {
@@ -70,11 +83,14 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 	return d.versions.latest()
 }
 
-// allowDataLoss is the item of a key of plans.FieldConsent.
+// allowDataLoss is the Item of the key for allow_data_loss, whose Field is plans.FieldConsent.
 const allowDataLoss = "allow_data_loss"
 
-// topicValues returns the keys of a topic. One without a block has those of the rules for undeclared topics.
-// Consent has no live value, but a pending change can wait for it, so a review must show it.
+// topicValues returns the keys and values of a topic. A topic without a block gets those of the rules for
+// undeclared topics. It returns nil if no version can read the topic.
+//
+// Consent, such as allow_data_loss, also has keys, although it has no value in the cluster. A pending
+// change can be waiting for it, so a review must show when it changes.
 func (d *declarations) topicValues(name string) values {
 	all := values{}
 	setIf := func(isDeclared bool, field plans.Field, item, text string) {
@@ -97,7 +113,7 @@ func (d *declarations) topicValues(name string) values {
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
 	if !source.Desired.Declares(name) {
-		t, _ = source.Desired.UndeclaredRules(name) // the plan reports their errors
+		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
 	}
 	if t == nil {
 		return all
@@ -112,12 +128,13 @@ func (d *declarations) topicValues(name string) values {
 	return all
 }
 
-// placementOf returns the values of a topic's rules. from is the configuration that declares it.
+// placementOf returns the values of a topic's rules for replicas and for leaders. from is the
+// configuration that declares the topic, with its broker classes and sites.
 func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders value) {
 	replicas, leaders := t.Replicas, t.Leaders
 	for _, balance := range []*config.Balance{&replicas.Balance, &leaders.Balance} {
 		if *balance == config.BalanceKeep {
-			*balance = "" // the same, spelled out
+			*balance = "" // Spelling out the default is not a change.
 		}
 	}
 	rules := asJSON(replicas)
@@ -136,7 +153,7 @@ func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders v
 	return ofReplicas, ofLeaders
 }
 
-// The values of keys that are switches.
+// These are the values of boolean keys.
 const (
 	on  = "true"
 	off = "false"
@@ -159,7 +176,8 @@ func (d *declarations) addBroker(b config.Broker) {
 	}
 }
 
-// addBalance adds the balance, which also depends on the share of each broker with a block.
+// addBalance adds the key of the balance block. Its context has the attributes that decide each broker's
+// share, so that changing them rebalances the cluster too.
 func (d *declarations) addBalance() {
 	if d.Balance == nil {
 		return
@@ -171,7 +189,8 @@ func (d *declarations) addBalance() {
 	d.values[plans.BalanceKey] = value{text: asJSON(d.Balance), context: context}
 }
 
-// movableTopics says which undeclared topics drains and the balance can move.
+// movableTopics describes which undeclared topics a drain or the balance can move, for the context of
+// their values.
 func (d *declarations) movableTopics() string {
 	if d.Unmanaged.Replicas == "" || d.Unmanaged.Replicas == config.UnmanagedKeep {
 		return ""
@@ -180,12 +199,12 @@ func (d *declarations) movableTopics() string {
 }
 
 func asJSON(v any) string {
-	text, _ := json.Marshal(v) // it cannot fail for lists, maps, strings and finite numbers
+	text, _ := json.Marshal(v) // Encoding cannot fail for lists, maps, strings and finite numbers.
 	return string(text)
 }
 
-// value returns what is declared for a key. A topic's block declares all of its configs: those
-// that it does not name are absent. So does the block of plain values.
+// value returns what is declared for a key. A topic's block declares all configs of the topic, so a config
+// that it does not name has the value plans.Absent. The same is true for a block of plain values.
 func (d *declarations) value(key plans.Key) value {
 	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
 		return value{text: plans.Absent}
@@ -209,11 +228,11 @@ func differs(key plans.Key, a, b *declarations) bool {
 }
 
 func valuesDiffer(key plans.Key, before, after value) bool {
-	return !same(key, before.text, after.text) || before.context != after.context || regroups(before.sites, after.sites)
+	return !sameValue(key, before.text, after.text) || before.context != after.context || regroupsRacks(before.sites, after.sites)
 }
 
-// diff returns the keys that differ between two configurations, sorted. Rules for undeclared topics count
-// for those that the cluster has.
+// diff returns the sorted keys whose values differ between two configurations. It also compares the live
+// topics that have no block, because the rules for undeclared topics apply to them.
 func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
 	for _, d := range []*declarations{base, head} {
@@ -224,7 +243,8 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	compare := func(before, after values) {
 		for _, side := range []values{before, after} {
 			for key := range side {
-				// The first test is cheap. Only the second one knows that a config without a value can be absent.
+				// valuesDiffer is a cheap first test. differs is exact, because it knows that a config
+				// which a block does not name is declared as absent.
 				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesAlone(key, base) {
 					changed[key] = true
 				}
@@ -238,9 +258,10 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
 }
 
-// leavesAlone reports whether a key of the base stays in the cluster, although it is no longer declared. That is
-// so for the DENY of an absent principal. It is also so for an ACL or a plain value that another label on the
-// same Kafka cluster still declares, since no diff of that label would set it again.
+// leavesAlone reports whether something that base declares must stay in the cluster, although d no longer
+// declares it. That applies to the DENY rules of an absent principal. It also applies to an ACL or a plain
+// value that another cluster block for the same Kafka cluster still declares. No merge for that block
+// would ever set it again.
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	if d.value(key).isDeclared() {
 		return false
@@ -251,26 +272,27 @@ func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	return key.Field == plans.FieldValue && d.Neighbors.Values[entityOf(key)]
 }
 
-// same reports whether two values of a key mean the same.
-func same(key plans.Key, a, b string) bool {
-	if isKnownValue(key) && setting(a) != nil {
-		return config.SameValue(entityOf(key).Kind().Key(key.Item), setting(a), setting(b))
+// sameValue reports whether two values of a key mean the same, such as "0.5" and "0.50".
+func sameValue(key plans.Key, a, b string) bool {
+	if isKnownValue(key) && valueOrNil(a) != nil {
+		return config.SameValue(entityOf(key).Kind().Key(key.Item), valueOrNil(a), valueOrNil(b))
 	}
 	if a == b || key.Field != plans.FieldConfig {
 		return a == b
 	}
-	first, isSet := override(a)
-	second, isAlsoSet := override(b)
+	first, isSet := unquote(a)
+	second, isAlsoSet := unquote(b)
 	return isSet && isAlsoSet && topicconfig.SameValue(key.Item, first, second)
 }
 
-// override returns the text in the value of a config, or false if the topic does not set it.
-func override(value string) (string, bool) {
+// unquote returns the text of a config's value. It returns false if the value says that the config is not
+// set.
+func unquote(value string) (string, bool) {
 	text, err := strconv.Unquote(value)
 	return text, err == nil
 }
 
-// topicOf returns the topic of a key, or "".
+// topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.
 func topicOf(key plans.Key) string {
 	if name, isTopic := key.Address.Topic(); isTopic {
 		return name
@@ -278,16 +300,17 @@ func topicOf(key plans.Key) string {
 	return ""
 }
 
-// nameOf returns the name that decides which team owns a key: that of its topic, or of its ACL's resource.
-// Other keys have "".
-func nameOf(key plans.Key) string {
+// ownedName returns the name that decides which team owns a key. That is the name of its topic, or of its
+// ACL's resource. It returns "" for other keys.
+func ownedName(key plans.Key) string {
 	if key.Field == plans.FieldACL {
 		return state.ResourceNameIn(key.Item)
 	}
 	return topicOf(key)
 }
 
-// canConflict reports whether a key has a live value. Rules, drains, consent and the balance have none.
+// canConflict reports whether a key has a value in the cluster, which somebody could change by hand.
+// Placement rules, drains, consent and the balance have none.
 func canConflict(key plans.Key) bool {
 	return slices.Contains([]plans.Field{
 		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL, plans.FieldValue,

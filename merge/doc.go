@@ -1,23 +1,27 @@
-// Package merge decides what a merge applies: its diff, and nothing else.
+// Package merge decides what `apply -changed` applies after a merge, and what `plan -base` shows for a
+// pull request. Both cover only the difference between two commits, the base and the head. Everything
+// else keeps its live value, so a merge does not undo a fix that somebody has made by hand.
 //
-// A key is one declared value, such as the retention.ms of a topic. A merge opens the keys that
-// differ between two commits. The journal keeps them until they are applied or reported. Keys
-// that are not open keep their live values, so a merge does not undo a fix by hand.
+// A key names one declared value, such as the retention.ms of a topic. A change is a key whose value
+// differs between the base and the head. The journal keeps a change as pending until it is closed, which
+// means that it was applied or was reported as a conflict. The journal's cursor holds the last applied
+// commit and the pending changes.
 //
-//	versions.go      which commit counts for a team, a topic or a principal with errors
-//	errors.go        which errors stop everybody, and which ones a commit answers for
-//	declarations.go  the keys of a configuration, with their values
-//	open.go          which keys are open, and which live values they expect
-//	judge.go         whether an open key is done, conflicts, waits or is written
-//	waiting.go       which keys wait for others, or for errors to be corrected
-//	admit.go         which keys can go into one plan
-//	work.go          which requests of that plan close a key
-//	stuck.go         which topics a drain leaves in place
-//	decide.go        all of that for `apply -changed`: read this first
-//	notes.go         what such a run reports
-//	review.go        the same for `plan -base`
+// Read decide.go first. It runs these files, roughly in this order:
 //
-// A new kind of key needs its value in declarations.go, its live value in judge.go, and its request in work.go.
+//	versions.go      finds the commit that counts for a team, a topic or a principal with errors
+//	errors.go        tells errors that block everything from those that block one part
+//	declarations.go  turns a configuration into keys and values, and compares two of them
+//	changes.go       collects the new and the pending changes, with the live values that they expect
+//	judge.go         decides whether a change is done, conflicts, waits or is written
+//	waiting.go       makes changes wait for other changes, or for errors to be corrected
+//	admit.go         finds the changes that together give a plan without errors
+//	stuck.go         lets a drain skip the topics that cannot move
+//	work.go          finds the requests of the plan that complete each change
+//	notes.go         reports what is not applied
+//
+// review.go uses the same parts for a pull request. A new kind of key needs its declared value in
+// declarations.go, its live value in judge.go, and its request in work.go.
 //
 // This package reads no files, no clock and no cluster. Package merge/git reads the repository.
 package merge

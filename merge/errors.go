@@ -10,22 +10,24 @@ import (
 	"ballast/plans"
 )
 
-// IsIsolated reports whether a diagnostic is an error of one topic, principal or team's folder.
+// IsIsolated reports whether a diagnostic is an error that affects only one topic, one principal or one
+// team's folder. The rest of the configuration can be applied in spite of it.
 func IsIsolated(d diag.Diagnostic) bool {
 	kind, _, _ := strings.Cut(d.Address, ".")
 	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, kind)
 }
 
-// SharedErrors returns the errors that keep a whole configuration from being used.
+// SharedErrors returns the errors that make a whole configuration unusable.
 func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d diag.Diagnostic) bool {
 		return d.Severity != diag.SeverityError || (IsIsolated(d) && l.Desired != nil)
 	})
 }
 
-// ownErrors returns the errors of the head that the commits since the base answer for. These are the
-// errors of what the base could read, and all those of the teams whose folders have changed: nobody can
-// see what such a change does. If the top folder of the base has errors, only the latter are known.
+// ownErrors returns the isolated errors of the head that the commits since the base are responsible for.
+// An error counts if its part of the configuration had no errors in the base. It also counts if its team's
+// folder has changed, because nobody can review a change to a folder that cannot be read. If the base is
+// unusable as a whole, the errors of a team count only in that second case.
 func ownErrors(base, head *Version) []diag.Diagnostic {
 	hadErrors := map[string]bool{}
 	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {
@@ -42,9 +44,8 @@ func ownErrors(base, head *Version) []diag.Diagnostic {
 	})
 }
 
-// newWarnings returns the warnings of the head's files that the base does not have, and that a plan leaves out
-// because they are outside of its scope. A block that has no effect changes no key, so only its warning can tell
-// the author.
+// newWarnings returns the warnings that are new in the head, but outside of the plan's scope. A block that
+// has no effect changes no key, so without these warnings its author would not notice the mistake.
 func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
 	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
 	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
@@ -53,7 +54,7 @@ func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic
 	})
 }
 
-// reasonOf returns an error as the Reason of a Note.
+// reasonOf formats an error as the Reason of a Note.
 func reasonOf(d diag.Diagnostic) string {
 	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
 }

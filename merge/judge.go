@@ -13,16 +13,21 @@ import (
 	"ballast/state"
 )
 
-// verdict is what a run does with an open key.
+// This file compares each change with the live cluster. A change is written only if the cluster still has
+// a value that it expects, usually the old declared one. Any other value means that somebody has changed
+// the cluster by hand. That is a conflict, and the merge leaves it alone.
+
+// verdict is what a run does with a change.
 type verdict int
 
 const (
-	closes verdict = iota // nothing is left to do, or it conflicts
-	waits                 // it stays open, and has a Reason
-	writes                // it goes into the plan
+	closes verdict = iota // The change is dropped, because it is done or it conflicts.
+	waits                 // The change stays pending, and has a Reason.
+	writes                // The change goes into the plan.
 )
 
-// judge gives each change its verdict. The changes are sorted by key.
+// judge sets the verdict of each change. It judges the existence of topics first, because a topic that is
+// created gets all of its declared values without further checks.
 func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	created := map[plans.Address]bool{}
 	for _, c := range changes {
@@ -35,7 +40,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 		switch {
 		case c.Field == plans.FieldExists:
 		case created[c.Address] && c.target.isDeclared() && c.Field != plans.FieldConsent:
-			c.verdict = writes // a new topic gets its whole declaration
+			c.verdict = writes
 			c.expectIfNew(plans.Absent)
 		default:
 			c.judge(head, live)
@@ -43,6 +48,8 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	}
 }
 
+// judge sets the verdict of one change. Here and in the methods that it calls, a case that sets no verdict
+// leaves the zero value, closes.
 func (c *change) judge(head *declarations, live *state.Snapshot) {
 	switch {
 	case c.Field == plans.FieldACL:
@@ -53,7 +60,8 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 		c.judgeAbsentPrincipal(live)
 	case c.stopsDrain():
 		c.verdict = writes
-	case !c.target.isDeclared(), c.Field == plans.FieldConsent: // the cluster keeps what it has
+	// A value that is no longer declared stays as it is in the cluster. Consent has nothing to write.
+	case !c.target.isDeclared(), c.Field == plans.FieldConsent:
 	case topicOf(c.Key) == "":
 		c.verdict = writes
 	default:
@@ -61,9 +69,9 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 	}
 }
 
-// stopsDrain reports whether the key is the drain of a broker that is no longer declared.
+// stopsDrain reports whether the change removes drain = true from a broker.
 func (c *change) stopsDrain() bool {
-	return c.Field == plans.FieldDrain && c.Item == "" && c.was.text == on && !c.target.isDeclared()
+	return c.Field == plans.FieldDrain && c.Item == "" && c.before.text == on && !c.target.isDeclared()
 }
 
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
@@ -88,11 +96,12 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 		c.wait("the configs of the topic cannot be read")
 	case c.Field == plans.FieldConfig:
 		c.compare(liveConfig(t, c.Item), c.target.text)
-	default: // placement rules
+	default: // Placement rules have no live value to compare with.
 		c.verdict = writes
 	}
 }
 
+// liveConfig returns a topic's override of a config in the form of value.text.
 func liveConfig(t *state.Topic, name string) string {
 	if v := t.Config[name]; v.Source == state.SourceTopic {
 		return strconv.Quote(v.Value)
@@ -111,26 +120,29 @@ func (c *change) judgeExistence(t *state.Topic) {
 	}
 }
 
-// compare judges a key that has one live value.
+// compare judges a change whose key has a single live value. The change closes if the cluster already has
+// the target, and is written if the cluster has an expected value. Otherwise it conflicts.
 func (c *change) compare(live, target string) {
 	c.expectIfNew(live)
 	switch {
-	case same(c.Key, live, target):
+	case sameValue(c.Key, live, target):
 	case !c.expects(live):
-		c.conflict = fmt.Sprintf("it is %s, not %s as expected", show(c.Key, live), c.expectedWords())
-	case len(c.doubtful) > 0:
-		c.doubt("it is " + show(c.Key, live))
+		c.conflict = fmt.Sprintf("it is %s, not %s as expected", formatValue(c.Key, live), c.expectedWords())
+	case len(c.expiredRequests) > 0:
+		c.markPossiblyReverted("it is " + formatValue(c.Key, live))
 	default:
 		c.verdict = writes
 	}
 }
 
-// doubt makes a key conflict that has its old value, although a run has sent the new one.
-func (c *change) doubt(live string) {
+// markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier
+// run has sent the new one. See repeatWithin. live describes the value in the cluster.
+func (c *change) markPossiblyReverted(live string) {
 	c.conflict = live + ", although a run that ended early has sent the new value. Somebody may have taken that back"
 }
 
-// expectIfNew makes a key that was undeclared expect its live values.
+// expectIfNew makes a change expect the current live values, if it expects no value yet. That is the
+// case for a key that was not declared before.
 func (c *change) expectIfNew(live ...string) {
 	if len(c.Expected) == 0 && canConflict(c.Key) {
 		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
@@ -140,12 +152,14 @@ func (c *change) expectIfNew(live ...string) {
 func (c *change) expectedWords() string {
 	words := make([]string, len(c.Expected))
 	for i, expected := range c.Expected {
-		words[i] = show(c.Key, expected)
+		words[i] = formatValue(c.Key, expected)
 	}
 	return strings.Join(words, " or ")
 }
 
-// judgeFactor judges and closes each partition alone. The block is nil for an undeclared topic.
+// judgeFactor judges a change of the replication factor for each partition separately. Partitions that are
+// done or that conflict go into c.Closed, and the others into c.partitions. block is nil for an undeclared
+// topic.
 func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	var factors []string
 	for i := range t.Partitions {
@@ -153,19 +167,20 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	}
 	c.expectIfNew(factors...)
 	closed := slices.Sorted(slices.Values(c.Closed))
-	var conflicting, doubted []int32
+	var conflicting, possiblyReverted []int32
 	c.Closed = nil
 	for i, factor := range factors {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
-		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // the pin has its own length
+		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // A pin decides the number of replicas by itself.
 		isDone := wasClosed || isPinned || (factor == c.target.text && !p.InFlight())
+		move := journal.MoveRequest(plans.Reassign, t.Name, p.ID)
 		switch {
 		case isDone:
 		case factor != c.target.text && !c.expects(factor):
 			conflicting = append(conflicting, p.ID)
-		case factor != c.target.text && slices.ContainsFunc(c.doubtful, func(s journal.Sent) bool { return s.Request == journal.MoveRequest(plans.Reassign, t.Name, p.ID) }):
-			doubted = append(doubted, p.ID)
+		case factor != c.target.text && slices.ContainsFunc(c.expiredRequests, func(s journal.Sent) bool { return s.Request == move }):
+			possiblyReverted = append(possiblyReverted, p.ID)
 		default:
 			c.partitions = append(c.partitions, p.ID)
 			continue
@@ -178,11 +193,11 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	live := func(ids []int32) string {
 		return fmt.Sprintf("partition %s has %s", phrase.List("%d", ids), phrase.Count(len(t.Partitions[ids[0]].Target()), "replica"))
 	}
-	if len(doubted) > 0 {
-		c.doubt(live(doubted))
+	if len(possiblyReverted) > 0 {
+		c.markPossiblyReverted(live(possiblyReverted))
 	}
 	if len(conflicting) > 0 {
-		c.conflict = fmt.Sprintf("%s, not %s as expected", live(slices.Concat(conflicting, doubted)), c.expectedWords())
+		c.conflict = fmt.Sprintf("%s, not %s as expected", live(slices.Concat(conflicting, possiblyReverted)), c.expectedWords())
 	}
 }
 
@@ -199,7 +214,7 @@ func (c *change) judgeACL(head *declarations, access *state.Access) {
 	case c.target.isDeclared():
 		c.compare(live, plans.Present)
 	case live == plans.Absent && c.expects(plans.Present) && len(c.implied(access)) > 0:
-		c.verdict = writes // what it implied is left
+		c.verdict = writes // The ACL is gone, but the ACLs that it implied still have to be revoked.
 	case !head.implies(c.acl()):
 		c.compare(live, plans.Absent)
 	default:
@@ -207,7 +222,7 @@ func (c *change) judgeACL(head *declarations, access *state.Access) {
 	}
 }
 
-// implied returns the live ACLs that the key's ACL implies. They are revoked with it, unless the
+// implied returns the live ACLs that the change's ACL implies. A revocation removes them too, unless the
 // configuration still declares or implies them.
 func (c *change) implied(access *state.Access) (implied []state.ACL) {
 	if access == nil {
@@ -234,18 +249,18 @@ func (c *change) wait(reason string) {
 	c.Reason = reason
 }
 
-// show returns a value for people.
-func show(key plans.Key, value string) string {
+// formatValue formats the value of a key for messages.
+func formatValue(key plans.Key, value string) string {
 	if bytes, err := strconv.ParseInt(value, 10, 64); err == nil && key.Field == plans.FieldConsent {
 		return phrase.Bytes(bytes)
 	}
 	if isKnownValue(key) {
-		return plans.ValueWords(entityOf(key), key.Item, setting(value))
+		return plans.ValueWords(entityOf(key), key.Item, valueOrNil(value))
 	}
 	if key.Field != plans.FieldConfig {
 		return value
 	}
-	if text, isSet := override(value); isSet {
+	if text, isSet := unquote(value); isSet {
 		return plans.ConfigWords(key.Item, text)
 	}
 	return "unset"

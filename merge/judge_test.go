@@ -128,8 +128,8 @@ func TestANewTopicDoesNotGetWhatIsNoLongerDeclared(t *testing.T) {
 }
 
 func TestAnEmptyConfigIsNotUnset(t *testing.T) {
-	expectEqual(t, "set", same(segmentKey, plans.Absent, `""`), false)
-	expectEqual(t, "reset", same(segmentKey, `""`, plans.Absent), false)
+	expectEqual(t, "set", sameValue(segmentKey, plans.Absent, `""`), false)
+	expectEqual(t, "reset", sameValue(segmentKey, `""`, plans.Absent), false)
 }
 
 func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
@@ -154,7 +154,7 @@ func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
 
 func TestAFactorIsJudgedPerPartition(t *testing.T) {
 	const conflict = `Conflict: topic "a": replication_factor: `
-	const doubt = ", although a run that ended early has sent the new value. Somebody may have taken that back."
+	const possiblyReverted = ", although a run that ended early has sent the new value. Somebody may have taken that back."
 	const pinned = "topic \"a\" {\n replication_factor = 3\n replicas { pin = { \"0\" = [1, 2, 3] } }\n}"
 	moving := clusterWithFactors(4, 3)
 	moving.Topics[0].Partitions[0].Removing = []state.BrokerID{1}
@@ -180,7 +180,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 		},
 		"one was sent long ago": {
 			live: clusterWithFactors(2, 2), key: journal.PendingChange{Sent: longAgo}, wantClosed: []int32{0},
-			want: "topic.a replication_factor 1\n" + conflict + "partition 0 has 2 replicas" + doubt,
+			want: "topic.a replication_factor 1\n" + conflict + "partition 0 has 2 replicas" + possiblyReverted,
 		},
 	} {
 		if test.head == "" {

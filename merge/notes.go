@@ -9,23 +9,33 @@ import (
 	"ballast/plans"
 )
 
-// Notes are what a run does not apply.
+// Notes lists what a run of `apply -changed` does not apply, with the reasons.
 type Notes struct {
-	Conflicts   []Note // closed without a write, because somebody has changed their live values
-	Waiting     []Note // open even if the plan succeeds
-	Unreadable  []Note // errors of the configuration; their key has only an address
-	Unconfirmed []Note // open in the journal, but git shows no change of them. They are dropped
-	Drift       []Note // differences that no merge has asked to remove
+	// Conflicts lists the changes that were dropped without a write, because somebody has changed their
+	// live values.
+	Conflicts []Note
+	// Waiting lists the changes that stay pending even if the plan succeeds.
+	Waiting []Note
+	// Unreadable lists the teams, topics and principals with errors. Their keys have only an address.
+	Unreadable []Note
+	// Unconfirmed lists the changes that the journal had as pending, but that git does not show. They are
+	// dropped.
+	Unconfirmed []Note
+	// Drift lists the differences between the cluster and the configuration that no merge has caused.
+	Drift []Note
 }
 
 // Note says why a key is not applied.
 type Note struct {
 	plans.Key
-	Reason string // without a full stop
-	Own    bool   // this run has opened the key, or works on it
+	// Reason is a sentence without a full stop.
+	Reason string
+	// Own is true if the change is new in this run, or if this run's plan includes it. Only such notes
+	// make the run fail.
+	Own bool
 }
 
-// addErrors adds the errors of single teams, topics and principals.
+// addErrors adds one note for each team, topic or principal that has errors in the head.
 func (n *Notes) addErrors(base, head *Version) {
 	added := lists.Set(lists.Map(ownErrors(base, head), func(d diag.Diagnostic) string { return d.Address }))
 	noted := map[string]bool{}
@@ -42,7 +52,8 @@ func (n *Notes) addErrors(base, head *Version) {
 	}
 }
 
-// addUnknown adds the teams, topics and principals whose errors are fixed, but that no applied commit can read.
+// addUnknown adds a conflict for each team, topic or principal whose errors the head has fixed, but that
+// no applied commit can read. There is nothing to compare its declaration with.
 func (n *Notes) addUnknown(addresses []plans.Address) {
 	for _, address := range addresses {
 		n.Conflicts = append(n.Conflicts, Note{Key: plans.Key{Address: address}, Own: true,
@@ -50,8 +61,8 @@ func (n *Notes) addUnknown(addresses []plans.Address) {
 	}
 }
 
-// AddDrift adds the ACLs that the principals of a plan have got by hand. With all, it adds every
-// difference that the plan leaves alone. drift is a plan for everything.
+// AddDrift adds notes about the differences that the plan p leaves alone. drift is a plan for the whole
+// configuration. If all is false, it adds only the undeclared ACLs of the principals that p changes.
 func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	noted := map[plans.Key]bool{}
 	for _, note := range slices.Concat(n.Conflicts, n.Waiting) {
@@ -75,7 +86,8 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 			n.Drift = append(n.Drift, note)
 		}
 	}
-	for _, d := range drift.Diagnostics { // such as more partitions than are declared
+	// Some drift shows up as an error instead of an edit, such as more partitions than are declared.
+	for _, d := range drift.Diagnostics {
 		key := plans.Key{Address: plans.Address(d.Address)}
 		isNoted := func(note Note) bool { return note.Address == key.Address }
 		if all && IsIsolated(d) && !slices.ContainsFunc(slices.Concat(n.Waiting, n.Unreadable), isNoted) {
@@ -84,7 +96,7 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	}
 }
 
-// Own returns the notes that make the run fail: those about its own changes.
+// Own returns only the notes about the run's own changes. If there are any, the run fails.
 func (n *Notes) Own() *Notes {
 	own := func(notes []Note) []Note {
 		return slices.DeleteFunc(slices.Clone(notes), func(n Note) bool { return !n.Own })

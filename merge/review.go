@@ -17,25 +17,29 @@ import (
 	"ballast/state"
 )
 
-// PullRequest is the input of a review.
+// PullRequest is the input of `plan -base`, which shows what merging a pull request would do.
 type PullRequest struct {
-	Head *Version // without SharedErrors
-	// Target is the commit that it is merged into, with any errors that it has. If its configuration
-	// cannot be found, it is empty.
+	// Head is the last commit of the pull request. It must have no SharedErrors.
+	Head *Version
+	// Target is the commit that the pull request is merged into. It can have errors. It is empty if that
+	// commit does not have the configuration.
 	Target *Version
-	Base   Versions        // see ReadBase; they begin with Target, unless that cannot be used
-	Live   *state.Snapshot // nil if there is no snapshot of the cluster yet
+	// Base is what Head is compared with, as ReadBase returns it. It begins with Target, unless Target is
+	// unusable.
+	Base Versions
+	// Live is a snapshot of the cluster, or nil if there is none yet.
+	Live *state.Snapshot
 }
 
-// Review returns the plan of a pull request: what its merge will do if the cluster is still as in
-// the snapshot. The snapshot can be older than the base, so the plan's Review lists every key that
-// differs, and conflicts are only likely.
+// Review returns the plan that merging the pull request would apply, if the cluster is still as in the
+// snapshot. The snapshot can be older than the base. So the plan's field Review lists every changed key,
+// even if the snapshot needs no step for it, and a conflict is only a prediction.
 func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	live := cmp.Or(pr.Live, &state.Snapshot{})
 	m := &Merge{Head: pr.Head, Base: pr.Base, Live: live}
 	r := &reviewer{live: live, inheritance: state.NewInheritance(live)}
 	r.base, r.head = m.declarations()
-	changes := m.opened(r.base, r.head)
+	changes := m.newChanges(r.base, r.head)
 	judge(changes, r.head, live)
 	for _, c := range changes {
 		r.planAnyway(c)
@@ -44,7 +48,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 		}
 	}
 	deferUnreadable(changes, r.head)
-	r.plan = topicByTopic(makePlan, live)(desiredFor(changes, &r.head.Desired), scopeOf(unitsOf(changes, r.head, live)))
+	r.plan = skippingStuckTopics(makePlan, live)(desiredFor(changes, &r.head.Desired), scopeOf(unitsOf(changes, r.head, live)))
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = slices.Concat(
 		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
@@ -58,18 +62,23 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	return r.plan
 }
 
-// reviewer adds to the plan of a pull request what only the base shows.
+// reviewer completes the plan of a pull request. It adds the changed keys, losses and warnings that follow
+// from comparing the head with the base instead of with the snapshot.
 type reviewer struct {
 	base, head  *declarations
 	live        *state.Snapshot
 	inheritance *state.Inheritance
 	plan        *plans.Plan
-	losses      map[plans.Address][]string // the items of the keys that listKeys has found a loss for
+	// losses has, per address, the items of the keys for which listKeys has found a loss of records.
+	losses map[plans.Address][]string
 }
 
-// planAnyway puts a key into the plan even if the snapshot shows a conflict. The merge can find the
-// expected value, so the reviewer must see the cost and the errors. But no merge deletes the records that
-// only an unexpected value keeps: lossOf then asks the base.
+// planAnyway puts a change into the review's plan even if it conflicts or waits according to the snapshot.
+// The cluster may have the expected value at the time of the merge, so the reviewer must see the cost and
+// the errors.
+//
+// The exception is a conflicting config that can delete records. No merge overwrites the unexpected value,
+// so planning from it would show a loss that cannot happen. lossOf uses the value in the base instead.
 func (r *reviewer) planAnyway(c *change) {
 	if c.conflict != "" && c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item) {
 		return
@@ -84,37 +93,41 @@ func (r *reviewer) planAnyway(c *change) {
 	}
 }
 
+// listKeys fills Review.Keys with the changes that a reviewer should see, the most dangerous first.
 func (r *reviewer) listKeys(changes []*change) {
-	whole := map[plans.Address]bool{} // topics whose block is new or removed
+	// whole marks the topics whose block is added or removed.
+	whole := map[plans.Address]bool{}
 	for _, c := range changes {
 		whole[c.Address] = whole[c.Address] || c.Field == plans.FieldExists
 	}
 	var keys []plans.KeyChange
 	r.losses = map[plans.Address][]string{}
 	for _, c := range changes {
-		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.was), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
-		if c.goesWithBlock() {
-			k.After = show(c.Key, plans.Absent)
+		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.before), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
+		if c.isRemovedWithBlock() {
+			k.After = formatValue(c.Key, plans.Absent)
 		}
 		if r.isListed(c, whole[c.Address], k.Loss != "") {
 			keys = append(keys, k)
 		}
 		if k.Loss != "" {
-			r.losses[c.Address] = append(r.losses[c.Address], c.Item) // configs are sorted before consent
+			// Configs are sorted before consent, so this is complete when isListed and allowedLoss use it.
+			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
 	}
 	slices.SortStableFunc(keys, func(a, b plans.KeyChange) int { return cmp.Compare(rank(&a), rank(&b)) })
 	r.plan.Review.Keys = keys
 }
 
-// isListed reports whether a change needs a line. isWhole says that the block of its topic is new or removed.
+// isListed reports whether a change needs its own line in the review. isWhole is true if the block of its
+// topic is added or removed, and loses is true if the change deletes records.
 func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
 		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
-		return !isImplicit || (loses && (c.since == nil || c.Item == allowDataLoss))
-	case c.since == nil && c.verdict == closes:
-		return false // it is compared with the snapshot, which has the same
+		return !isImplicit || (loses && (c.oldVersion == nil || c.Item == allowDataLoss))
+	case c.oldVersion == nil && c.verdict == closes:
+		return false // The old value is unknown, and the snapshot needs no change.
 	case isWhole && c.Field != plans.FieldExists:
 		return c.verdict == writes && !r.isNew(c) && c.target.text != "{}"
 	}
@@ -128,21 +141,23 @@ func (r *reviewer) words(key plans.Key, v value) string {
 	if !v.isDeclared() {
 		return ""
 	}
-	return show(key, v.text)
+	return formatValue(key, v.text)
 }
 
-// rank puts revocations first, then losses, then likely conflicts.
+// rank returns the position of a change in the review: revocations come first, then losses of records,
+// then likely conflicts, then the rest.
 func rank(k *plans.KeyChange) int {
 	return slices.Index([]bool{k.Revokes(), k.Loss != "", k.Conflict != "", true}, true)
 }
 
-// lossOf returns the records that a key deletes, by the snapshot or else by the base, or "".
+// lossOf describes the records that a change deletes, or returns "" if it deletes none. It takes the loss
+// from the plan if the plan has one. Otherwise it compares the declarations in the base and the head.
 func (r *reviewer) lossOf(c *change) string {
 	if _, isEntity := c.Address.Entity(); isEntity {
 		return r.inheritedLoss(c)
 	}
 	name := topicOf(c.Key)
-	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.was.isDeclared() || !r.isNew(c)) {
+	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.before.isDeclared() || !r.isNew(c)) {
 		return "all of its records"
 	}
 	if c.Field == plans.FieldConsent {
@@ -158,18 +173,19 @@ func (r *reviewer) lossOf(c *change) string {
 		}
 	}
 	before, after := r.base.Topic(name), r.head.Topic(name)
-	if before == nil || after == nil || !c.was.isDeclared() || !c.target.isDeclared() {
+	if before == nil || after == nil || !c.before.isDeclared() || !c.target.isDeclared() {
 		return ""
 	}
 	return r.transition(before, after).Loss(c.Item).String()
 }
 
-// allowedLoss returns the records that a wider consent allows to delete, or "". An earlier merge can be
-// waiting for just that.
+// allowedLoss describes the records that can be deleted because a change widens a topic's consent, or
+// returns "". Such a change deletes nothing by itself, but an earlier merge can be pending for exactly
+// this consent.
 func (r *reviewer) allowedLoss(c *change) string {
 	name := topicOf(c.Key)
 	live, want := r.live.Topic(name), r.head.Topic(name)
-	before, _ := strconv.ParseInt(c.was.text, 10, 64) // it is 0 unless it is a max_bytes
+	before, _ := strconv.ParseInt(c.before.text, 10, 64) // Only max_bytes is a number. Other consent parses as 0.
 	after, _ := strconv.ParseInt(c.target.text, 10, 64)
 	switch {
 	case !c.target.isDeclared(), after < before:
@@ -191,7 +207,8 @@ func (r *reviewer) allowedLoss(c *change) string {
 	return strings.Join(losses, ", and ")
 }
 
-// transition returns what the merge does to the configs of a topic that is as the base declares.
+// transition returns how a topic's configs change from the declaration before to the declaration after.
+// Inherited values and partitions come from the snapshot.
 func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
 	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
 	if live := r.live.Topic(before.Name); live != nil {
@@ -227,7 +244,8 @@ func (r *reviewer) reset(name string) plans.ConfigChange {
 	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
 }
 
-// checkConsent fails the plan for each config that deletes records without allow_data_loss.
+// checkConsent adds an error to the plan for each topic config that deletes records without
+// allow_data_loss.
 func (r *reviewer) checkConsent() {
 	for _, k := range r.plan.Review.Keys {
 		name := topicOf(k.Key)
@@ -235,7 +253,7 @@ func (r *reviewer) checkConsent() {
 		if k.Loss == "" || k.Field != plans.FieldConfig || (t != nil && t.AllowDataLoss) {
 			continue
 		}
-		d := about(name, "data_loss", fmt.Sprintf("Topic %q would lose %s", name, k.Loss),
+		d := topicWarning(name, "data_loss", fmt.Sprintf("Topic %q would lose %s", name, k.Loss),
 			fmt.Sprintf("The merge would not change %s. If you agree to the loss, add allow_data_loss = true to the topic's block.", k.Item))
 		d.Severity = diag.SeverityError
 		if t != nil {
@@ -246,8 +264,8 @@ func (r *reviewer) checkConsent() {
 	}
 }
 
-// about returns a warning. The topic can be "".
-func about(topic, code, summary, detail string) diag.Diagnostic {
+// topicWarning returns a warning about a topic, or about the whole plan if topic is "".
+func topicWarning(topic, code, summary, detail string) diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Detail: detail}
 	if topic != "" {
 		d.Address = string(plans.TopicAddress(topic))
@@ -256,10 +274,11 @@ func about(topic, code, summary, detail string) diag.Diagnostic {
 }
 
 func (r *reviewer) warn(topic, code, summary, detail string) {
-	r.plan.Diagnostics = append(r.plan.Diagnostics, about(topic, code, summary, detail))
+	r.plan.Diagnostics = append(r.plan.Diagnostics, topicWarning(topic, code, summary, detail))
 }
 
-// warnOfChanges names the changes that do less than a reviewer could expect.
+// warnOfChanges warns of changes that do less than a reviewer might expect, such as removing a topic's
+// block, which does not delete the topic.
 func (r *reviewer) warnOfChanges(changes []*change) {
 	for _, c := range changes {
 		switch name := topicOf(c.Key); {
@@ -273,14 +292,15 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 	}
 }
 
-// warnOfBase says what the review has compared with, if that is not the target.
+// warnOfBase warns if some part of the head was not compared with the target commit, and says what it was
+// compared with instead.
 func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	const withSnapshot = "The snapshot names no applied commit that can, so this review compares with the snapshot. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
 	var commits []string
 	for _, c := range changes {
-		if c.since != nil && c.since != pr.Target {
-			commits = append(commits, c.since.Commit)
+		if c.oldVersion != nil && c.oldVersion != pr.Target {
+			commits = append(commits, c.oldVersion.Commit)
 		}
 	}
 	switch unknown := r.base.unknownIn(pr.Head); {
@@ -298,7 +318,8 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	}
 }
 
-// Outside counts the drift and the errors that a plan leaves alone. drift is a plan for everything.
+// Outside counts the drifted addresses and the errors that the plan p leaves alone. drift is a plan for
+// the whole configuration.
 func Outside(p, drift *plans.Plan) plans.Outside {
 	drifted := map[plans.Address]bool{}
 	for e := range drift.Edits() {

@@ -10,17 +10,20 @@ import (
 	"ballast/internal/phrase"
 )
 
-// The site blocks are part of the placement rules of topics. If they group racks differently, the merge
-// follows these rules again. A new rack or site alone starts nothing, just as a new broker starts
-// nothing. Its brokers can join after the snapshot was taken, so the review could not show the copies.
+// This file handles changes of site blocks. Sites are part of the placement rules of topics, so a merge
+// that groups racks differently applies those rules again.
+//
+// Adding a rack or a site moves nothing, just as adding a broker moves nothing. Its brokers can join after
+// the snapshot was taken, so a review could not show the copies.
 
-// followsSites reports whether a topic's rules move replicas to make sites even.
+// followsSites reports whether a topic's rules spread its replicas evenly over the sites.
 func followsSites(r *config.Replicas) bool {
 	return r.PerRack == nil && r.RackSpread != config.SpreadKeep && r.RackSpread != config.SpreadNone
 }
 
-// regroups reports whether sites are introduced or removed, or a rack changes its site.
-func regroups(before, after config.Sites) bool {
+// regroupsRacks reports whether a configuration starts or stops using sites, or moves a rack to another
+// site.
+func regroupsRacks(before, after config.Sites) bool {
 	if len(before) == 0 || len(after) == 0 {
 		return len(before) != len(after)
 	}
@@ -32,8 +35,9 @@ func regroups(before, after config.Sites) bool {
 	})
 }
 
-// checkSites compares changed site blocks with the snapshot. A rack in no site fails the review even if
-// this merge places nothing, because it would stop all later ones that do.
+// checkSites adds errors and warnings to the plan if the site blocks have changed. A broker whose rack is
+// in no site is an error even if this merge places no replicas, because it would make all later placements
+// fail.
 func (r *reviewer) checkSites() {
 	before, after := r.base.Sites, r.head.Sites
 	if asJSON(before) == asJSON(after) || r.head.Cluster.Hosted {
@@ -50,7 +54,7 @@ func (r *reviewer) checkSites() {
 	for _, site := range after {
 		racks = append(racks, site.Racks...)
 	}
-	if !regroups(before, after) {
+	if !regroupsRacks(before, after) {
 		if added := lists.Filter(racks, func(rack string) bool { return before.Of(rack) == "" }); len(added) > 0 {
 			r.warn("", "racks_added", "The merge moves no replicas to "+phrase.NounAndList("rack", "%q", added),
 				"Later changes can use new racks. To spread existing topics there, run `"+phrase.ApplyCommand+"` once their brokers have joined.")

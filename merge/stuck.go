@@ -12,10 +12,10 @@ import (
 	"ballast/state"
 )
 
-// topicByTopic returns a Planner whose drains, repairs and balance leave the topics in place that they
-// cannot move. So the rules of one topic cannot keep all others on a dead broker. The plan warns of
-// each such topic, and its keys are unfinished.
-func topicByTopic(makePlan Planner, live *state.Snapshot) Planner {
+// skippingStuckTopics wraps a Planner, so that a drain, a repair or the balance skips the topics that it
+// cannot move. Otherwise the placement rules of one topic could keep all other topics on a dead broker.
+// The error of each such topic becomes a warning, and the change that wanted to move it stays pending.
+func skippingStuckTopics(makePlan Planner, live *state.Snapshot) Planner {
 	return func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		p := makePlan(d, scope)
 		stuck := map[string]diag.Diagnostic{}
@@ -33,8 +33,9 @@ func topicByTopic(makePlan Planner, live *state.Snapshot) Planner {
 	}
 }
 
-// addStuckTopics adds the topics whose errors can come from a move that only a broker or the balance
-// asks for. It reports whether there are new ones.
+// addStuckTopics adds to stuck the topics with an error that a broker's change or the balance may have
+// caused. A topic whose own changes can move replicas is not added, since the error may be its own.
+// addStuckTopics reports whether it has added any.
 func addStuckTopics(stuck map[string]diag.Diagnostic, p *plans.Plan, live *state.Snapshot) (added bool) {
 	movers := lists.Filter(p.Scope.Keys, func(key plans.Key) bool { return topicOf(key) == "" && canMove(key) })
 	for _, d := range p.Diagnostics {

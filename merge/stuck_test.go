@@ -28,7 +28,7 @@ func TestWhichTopicsADrainLeavesInPlace(t *testing.T) {
 		"the repair of another broker":    {[]plans.Key{elsewhere}, false},
 		"a config":                        {[]plans.Key{segmentKey, plans.ThrottleKey}, false},
 	} {
-		p := topicByTopic(failsUnlessUnmoved, cluster(""))(nil, plans.OnlyKeys(test.keys))
+		p := skippingStuckTopics(failsUnlessUnmoved, cluster(""))(nil, plans.OnlyKeys(test.keys))
 		expectEqual(t, name+": errored", p.Errored, !test.stays)
 		expectEqual(t, name+": warns", p.Diagnostics[0].Code == "topic_cannot_move" && p.Diagnostics[0].Detail == "Too few brokers.", test.stays)
 	}

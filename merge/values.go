@@ -14,8 +14,9 @@ import (
 	"ballast/state"
 )
 
-// This file merges plain values and absent principals. Both are declared in the top folder, so no
-// earlier version ever stands in for them.
+// This file has the merge rules for plain values, such as quotas and broker defaults, and for absent
+// principals. Both are declared in the top folder, which must have no errors. So they always come from the
+// latest version.
 
 // addValues adds the keys of plain values and absent principals.
 func (d *declarations) addValues() {
@@ -32,28 +33,30 @@ func (d *declarations) addValues() {
 	}
 }
 
-// entityOf returns the entity of a key of a plain value.
+// entityOf returns the entity, such as a user with quotas, that the key of a plain value belongs to.
 func entityOf(key plans.Key) state.Entity {
 	e, _ := key.Address.Entity()
 	return e
 }
 
-// isKnownValue reports whether a key is that of a plain value that this version of ballast has.
+// isKnownValue reports whether a key belongs to a plain value that this version of ballast knows.
 func isKnownValue(key plans.Key) bool { return key.Field == plans.FieldValue && key.IsKnown() }
 
-// declaresAbsent reports whether a key is a plain value that its block removes, because it does not name it.
+// declaresAbsent reports whether a key belongs to a plain value that is removed from the cluster if its
+// block does not name it. It returns false if there is no such block.
 func (d *declarations) declaresAbsent(key plans.Key) bool {
 	return isKnownValue(key) && d.ValueBlock(entityOf(key)) != nil && entityOf(key).Kind().Removes(key.Item)
 }
 
-// goesWithBlock reports whether the key is a plain value whose block was removed, and that does not stay.
-func (c *change) goesWithBlock() bool {
+// isRemovedWithBlock reports whether the change removes a plain value because its whole block was removed.
+// Values of a kind with a single block, such as broker defaults, stay in the cluster instead.
+func (c *change) isRemovedWithBlock() bool {
 	return isKnownValue(c.Key) && !c.target.isDeclared() && !entityOf(c.Key).Kind().IsSingle
 }
 
-// setting returns the text in the value of a config or a plain value, or nil if it is not set.
-func setting(value string) *string {
-	if text, isSet := override(value); isSet {
+// valueOrNil is like unquote, but returns nil for a value that is not set.
+func valueOrNil(value string) *string {
+	if text, isSet := unquote(value); isSet {
 		return &text
 	}
 	return nil
@@ -64,7 +67,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	target := cmp.Or(c.target.text, plans.Absent)
 	values, known := live.ValuesOf(e)
 	switch set := live.Values[e.Block]; {
-	case !c.target.isDeclared() && !c.goesWithBlock(): // the cluster keeps what it has
+	case !c.target.isDeclared() && !c.isRemovedWithBlock(): // The value is no longer declared, and stays as it is.
 	case set != nil && set.NotOffered && target == plans.Absent:
 	case set != nil && set.NotOffered:
 		c.wait("the cluster does not offer " + e.Kind().Noun)
@@ -80,7 +83,8 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	}
 }
 
-// judgeAbsentPrincipal lets the plan remove all that the principal has. No change by hand conflicts with that.
+// judgeAbsentPrincipal judges the declaration of a principal as absent. The plan then removes all of its
+// access, including what was granted by hand, so the change never conflicts.
 func (c *change) judgeAbsentPrincipal(live *state.Snapshot) {
 	switch {
 	case !c.target.isDeclared():
@@ -97,17 +101,21 @@ func (d *declarations) isOfAbsentPrincipal(key plans.Key) bool {
 	return key.Field == plans.FieldACL && d.AbsentPrincipal(g.Principal) != nil
 }
 
-// withRemovedBlocks returns the blocks of plain values, and an empty one for each that a merge has removed.
+// withRemovedBlocks returns the blocks of plain values, plus an empty block for each one that a change has
+// removed. An empty block makes the planner remove the entity's values.
 func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.ValueBlock {
-	removed := lists.Filter(changes, (*change).goesWithBlock)
+	removed := lists.Filter(changes, (*change).isRemovedWithBlock)
 	blocks = slices.Concat(blocks, lists.Map(removed, func(c *change) config.ValueBlock { return config.ValueBlock{Entity: entityOf(c.Key)} }))
 	slices.SortStableFunc(blocks, func(a, b config.ValueBlock) int { return a.Compare(b.Entity) })
 	return slices.CompactFunc(blocks, func(a, b config.ValueBlock) bool { return a.Entity == b.Entity })
 }
 
-// inheritedLoss returns the records that a key of a plain value or of its consent lets a merge delete, or "".
-// A value changes from that of the base, which the merge expects, and all values of the block change together.
-// Consent counts for all that differs from the snapshot, since an earlier merge can be waiting for it.
+// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns
+// "". c changes either a plain value or the consent in its block.
+//
+// A changed value is compared with its value in the base, since the merge expects that one. All changed
+// values of the block are evaluated together. New consent covers every other value that differs from the
+// snapshot, because an earlier merge can be pending for that consent.
 func (r *reviewer) inheritedLoss(c *change) string {
 	e := entityOf(c.Key)
 	b := r.head.ValueBlock(e)
@@ -120,10 +128,10 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	for _, k := range e.Kind().Keys {
 		key := plans.ValueKey(e, k.Name)
 		was, target := r.base.value(key), r.head.value(key)
-		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: setting(target.text)}
-		isChanged[k.Name] = (setting(was.text) != nil || v.After != nil) && differs(key, r.base, r.head)
-		if isChanged[k.Name] && setting(was.text) != nil {
-			v.Before = setting(was.text)
+		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: valueOrNil(target.text)}
+		isChanged[k.Name] = (valueOrNil(was.text) != nil || v.After != nil) && differs(key, r.base, r.head)
+		if isChanged[k.Name] && valueOrNil(was.text) != nil {
+			v.Before = valueOrNil(was.text)
 		}
 		if target.isDeclared() && (isChanged[k.Name] || c.Field == plans.FieldConsent) && !config.SameValue(&k, v.Before, v.After) {
 			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
@@ -136,7 +144,8 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	return strings.Join(lists.Map(counted, func(v plans.ValueEdit) string { return v.LossWords() }), ", and ")
 }
 
-// checkValueConsent fails the plan for each plain value that deletes records without allow_data_loss.
+// checkValueConsent adds an error to the plan for each plain value that deletes records without
+// allow_data_loss.
 func (r *reviewer) checkValueConsent() {
 	for _, k := range r.plan.Review.Keys {
 		if b := r.head.ValueBlock(entityOf(k.Key)); k.Field == plans.FieldValue && k.Loss != "" && !b.AllowDataLoss {

@@ -14,14 +14,18 @@ import (
 	"ballast/state"
 )
 
-// A team's folder, a topic or a principal with errors counts as it was in the last applied commit that
-// could read it. So its errors stop nobody else, and their fix opens only what it changes. The cursor
-// lists those commits. No other commit is ever read: it could be a draft that nobody has reviewed.
+// This file decides which commit counts for each part of a configuration. If a team's folder, a topic or a
+// principal has errors, it counts as it was in the last applied commit in which it had none. Its errors
+// therefore block nobody else, and the merge that fixes them applies only what has really changed.
+//
+// The journal's cursor lists those earlier commits. No other commit is used, because it could be a draft
+// that nobody has reviewed. A version "can read" a part if that part has no errors in it.
 
-// ErrUnusableCommit is a commit that is not an ancestor of the head, or whose configuration cannot be found or read.
+// ErrUnusableCommit is the error for a commit that is not an ancestor of the head, or whose configuration
+// cannot be found or read.
 var ErrUnusableCommit = errors.New("the commit cannot be used")
 
-// Unusable returns ErrUnusableCommit with a text that says why.
+// Unusable returns an error with the given message that wraps ErrUnusableCommit.
 func Unusable(format string, args ...any) error { return unusableError(fmt.Sprintf(format, args...)) }
 
 type unusableError string
@@ -33,15 +37,20 @@ func (e unusableError) Unwrap() error { return ErrUnusableCommit }
 type Version struct {
 	*config.Loaded
 	Commit string
-	Dir    string // its path in the repository
+	Dir    string // This is the configuration's path in the repository.
 
-	folders      map[string]string // git's id of the content of each team's folder
-	brokenTeams  config.Desired    // with only these Teams
+	// folders has git's tree id of each team's folder, which changes whenever a file in it does.
+	folders map[string]string
+	// brokenTeams is a configuration that has only the teams with errors, so that its methods answer for
+	// those teams.
+	brokenTeams  config.Desired
 	brokenTopics map[string]bool
-	brokenBlocks map[config.Grantee]bool // principals, by the folder of their blocks
+	// brokenBlocks has the principal blocks with errors, identified by principal and folder.
+	brokenBlocks map[config.Grantee]bool
 }
 
-// NewVersion returns the version of a commit. folders has git's id of each team's folder, by the team's name.
+// NewVersion returns the version for the configuration that was loaded from a commit. folders maps each
+// team's name to git's tree id of its folder.
 func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]string) *Version {
 	v := &Version{Loaded: loaded, Commit: commit, Dir: dir, folders: folders}
 	if d := loaded.Desired; d != nil {
@@ -52,11 +61,13 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	return v
 }
 
-// Reader returns a part of the configuration in a directory of a commit, with any errors that it has. It can
-// return more than that part. An error can wrap ErrUnusableCommit.
+// Reader evaluates the configuration in a directory of a commit. It must evaluate the part that only
+// selects, and can evaluate more. Errors in the configuration are returned as diagnostics of the version.
+// The error wraps ErrUnusableCommit if the commit cannot be used.
 type Reader func(commit, dir string, only config.Part) (*Version, error)
 
-// usable is a Reader that returns nil for a commit that cannot be used, or whose top folder has errors.
+// usable calls read. It returns a nil version without an error if the commit cannot be used, or if it has
+// SharedErrors.
 func (read Reader) usable(commit, dir string, only config.Part) (*Version, error) {
 	v, err := read(commit, dir, only)
 	if errors.Is(err, ErrUnusableCommit) || (err == nil && len(SharedErrors(v.Loaded)) > 0) {
@@ -69,67 +80,78 @@ func blockOf(p config.Principal) config.Grantee {
 	return config.Grantee{Principal: p.Name, Team: p.Folder}
 }
 
-// IsEmpty reports whether the commit does not have the configuration at all. Desired must not be nil.
+// IsEmpty reports whether the commit does not have the configuration at all. v.Desired must not be nil.
 func (v *Version) IsEmpty() bool { return len(v.Desired.Files) == 0 }
 
+// isComplete reports whether the version can read all of its teams, topics and principals.
 func (v *Version) isComplete() bool {
 	return len(v.brokenTeams.Teams)+len(v.brokenTopics)+len(v.brokenBlocks) == 0
 }
 
-// canReadTopic reports whether it is known how the version declares a topic, or that it does not.
+// canReadTopic reports whether the version shows how a topic is declared, or shows that it is not
+// declared.
 func (v *Version) canReadTopic(name string) bool {
 	return !v.brokenTopics[name] && (!v.brokenTeams.IsOfBrokenTeam(name) || v.Desired.Declares(name))
 }
 
-// canReadBlock is the same for the blocks that a principal has in one folder.
+// canReadBlock reports whether the version can read the blocks that a principal has in one folder.
 func (v *Version) canReadBlock(block config.Grantee) bool {
 	return !v.brokenBlocks[block] && !v.brokenTeams.IsBrokenTeam(block.Team)
 }
 
-// canReadGrant is the same for an ACL that another version declares in a block. A team's block can
-// have moved to the team that owns the resource in this version.
+// canReadGrant reports whether the version shows if an ACL is declared. block is where another version
+// declares that ACL. If it is a team's block, the team that owns the ACL's resource in this version must
+// be readable too, since the block may have moved there.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if block.Team == "" || !v.canReadBlock(block) {
 		return v.canReadBlock(block)
 	}
-	if len(v.brokenBlocks) == 0 { // a shortcut: only broken teams matter then
+	if len(v.brokenBlocks) == 0 { // This is a shortcut for the case that only whole teams have errors.
 		return v.brokenTeams.GranteeOf(acl).Team == ""
 	}
 	return v.canReadBlock(v.Desired.GranteeOf(acl))
 }
 
-// canReadTeam is the same for all that a team of another version owns.
+// canReadTeam reports whether the version can read every team that may own the same topics as a team of
+// another version.
 func (v *Version) canReadTeam(team *config.Team) bool {
 	return !slices.ContainsFunc(v.brokenTeams.Teams, func(own config.Team) bool { return isRelated(&own, team) })
 }
 
-// canReadKey is the same for a key whose declaration is not at hand.
+// canReadKey reports whether the version can read the part that would declare a key. It is for callers
+// that do not know the key's block.
 func (v *Version) canReadKey(key plans.Key) bool {
 	if g, isACL := key.Address.Grantee(); isACL {
-		return v.canReadBlock(g) && v.canReadBlock(config.Grantee{Principal: g.Principal, Team: v.Desired.TeamOf(nameOf(key))})
+		return v.canReadBlock(g) && v.canReadBlock(config.Grantee{Principal: g.Principal, Team: v.Desired.TeamOf(ownedName(key))})
 	}
 	return topicOf(key) == "" || v.canReadTopic(topicOf(key))
 }
 
-// isRelated reports whether teams of two versions can own the same topic, as after a rename or a handover.
+// isRelated reports whether two teams from different versions can own the same topic, for example after a
+// team was renamed or has handed topics to another.
 func isRelated(a, b *config.Team) bool {
 	return a.Name == b.Name || slices.ContainsFunc(a.Topics, func(glob string) bool {
 		return slices.ContainsFunc(b.Topics, func(other string) bool { return wildcard.Overlap(glob, other) })
 	})
 }
 
-// needsTeam reports whether the folder of an earlier version's team can have something that v cannot read.
+// needsTeam reports whether a team of an earlier version may declare something that v cannot read. Only
+// the folders of such teams have to be evaluated in the earlier version.
 func (v *Version) needsTeam(team *config.Team) bool {
 	hasBlock := slices.ContainsFunc(slices.Collect(maps.Keys(v.brokenBlocks)), func(g config.Grantee) bool { return g.Team == team.Name })
 	return !v.canReadTeam(team) || hasBlock || slices.ContainsFunc(v.Desired.Broken, team.OwnsTopic)
 }
 
-// Versions are a configuration, and the earlier versions that stand in for what it cannot read. The
-// latest comes first. None has SharedErrors. If there is none, nothing is known.
+// Versions is a configuration followed by the earlier versions that fill in for its parts with errors,
+// latest first. None of them has SharedErrors. If the list is empty, nothing is known about the
+// configuration.
 type Versions []*Version
 
-// ReadBase completes the version that a diff starts from. first is nil if it cannot be used at all.
-// lastApplied is as in state.Snapshot.
+// ReadBase returns the base of a diff: first, followed by the applied commits that fill in for its parts
+// with errors. lastApplied has the form of state.Snapshot.LastApplied.
+//
+// If first is nil because that commit is unusable, the last applied commit takes its place. If that one is
+// unusable too, the result is empty.
 func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
 	if first != nil {
 		base = Versions{first}
@@ -170,7 +192,7 @@ func (vs Versions) ValueKinds() (kinds []*state.ValueKind) {
 	return kinds
 }
 
-// find returns the first version that can read something, or nil if that is unknown.
+// find returns the latest version for which canRead is true, or nil if there is none.
 func (vs Versions) find(canRead func(*Version) bool) *Version {
 	if i := slices.IndexFunc(vs, canRead); i >= 0 {
 		return vs[i]
@@ -178,7 +200,7 @@ func (vs Versions) find(canRead func(*Version) bool) *Version {
 	return nil
 }
 
-// latest returns the first version, or nil.
+// latest returns the first version, or nil if the list is empty.
 func (vs Versions) latest() *Version { return vs.find(func(*Version) bool { return true }) }
 
 func (vs Versions) ofTopic(name string) *Version {
@@ -193,12 +215,16 @@ func (vs Versions) ofGrant(acl state.ACL, block config.Grantee) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadGrant(acl, block) })
 }
 
-// combination is the first of some Versions, completed from the others.
+// combination is one configuration that is assembled from Versions. Each team, topic and principal comes
+// from the latest version that can read it.
 type combination struct {
-	config.Desired // what is Broken in it is unknown in all versions
+	// Desired marks a part as Broken if no version can read it.
+	config.Desired
 
 	versions Versions
-	used     map[*Version][]string // the teams that the other versions are needed for; "" for the top folder
+	// used lists, for each earlier version, the teams that it fills in for. The name "" stands for the top
+	// folder.
+	used map[*Version][]string
 }
 
 // combine returns what the versions declare together.
@@ -215,7 +241,8 @@ func (vs Versions) combine() *combination {
 	return c
 }
 
-// use notes that a version is needed for a team's folder. It reports whether there is a version.
+// use notes that v fills in for a team's folder, unless v is the latest version. It returns false if v is
+// nil.
 func (c *combination) use(v *Version, team string) bool {
 	if v != nil && v != c.versions[0] && !slices.Contains(c.used[v], team) {
 		c.used[v] = append(c.used[v], team)
@@ -223,8 +250,9 @@ func (c *combination) use(v *Version, team string) bool {
 	return v != nil
 }
 
-// addTeams finds the versions of the broken teams. It also keeps a version that has only a part of a team, or
-// that shows that the team was new.
+// addTeams finds an earlier version for each team with errors, and clears the team's Broken if there is
+// one. It also marks a version as used if it has only a part of the team's topics, or if it shows that the
+// team did not exist yet.
 func (c *combination) addTeams() {
 	c.Teams = slices.Clone(c.Teams)
 	for i := range c.Teams {
@@ -243,6 +271,7 @@ func (c *combination) addTeams() {
 	}
 }
 
+// addTopics takes each topic from the latest version that can read it.
 func (c *combination) addTopics() {
 	c.Topics, c.Absent, c.Broken = nil, nil, nil
 	for _, v := range c.versions {
@@ -261,10 +290,13 @@ func (c *combination) addTopics() {
 	}
 	slices.SortFunc(c.Topics, func(a, b config.Topic) int { return cmp.Compare(a.Name, b.Name) })
 	slices.SortFunc(c.Absent, func(a, b config.AbsentTopic) int { return cmp.Compare(a.Name, b.Name) })
-	// A new block with errors can have rules, so those for undeclared topics must not reach its topic.
+	// A new block with errors has no earlier declaration. It stays Broken, so that the rules for
+	// undeclared topics are not applied to its topic.
 	c.Broken = lists.SortedUnique(append(c.Broken, lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })...))
 }
 
+// addPrincipals takes each ACL from the latest version that can read it. Of an absent principal, it keeps
+// only the DENY rules.
 func (c *combination) addPrincipals() {
 	c.Principals = nil
 	for _, v := range c.versions {
@@ -281,8 +313,8 @@ func (c *combination) addPrincipals() {
 	}
 }
 
-// behind returns the other versions that are still needed, for journal.Cursor.
-func (c *combination) behind() (commits []state.AppliedCommit) {
+// fallbackCommits returns the earlier versions that are still in use, for journal.Cursor.Behind.
+func (c *combination) fallbackCommits() (commits []state.AppliedCommit) {
 	for _, v := range c.versions {
 		if teams, isUsed := c.used[v]; isUsed {
 			teams = lists.Filter(lists.SortedUnique(teams), func(name string) bool { return name != "" })
@@ -292,7 +324,8 @@ func (c *combination) behind() (commits []state.AppliedCommit) {
 	return commits
 }
 
-// unknownIn returns the teams, topics and principals that the head can read, but none of the versions.
+// unknownIn returns the addresses of the teams, topics and principals that head can read, but that none of
+// the combined versions can.
 func (c *combination) unknownIn(head *Version) (addresses []plans.Address) {
 	for i := range c.Teams {
 		if team := &c.Teams[i]; team.Broken && head.canReadTeam(team) {

@@ -11,13 +11,14 @@ import (
 	"ballast/state"
 )
 
-// This file lets keys wait that could be written, because something else must come first.
+// This file overrides the verdicts of judge. A change that could be written must still wait if its
+// declaration has errors, or if another change must be applied first.
 
-// deferUnreadable lets the keys wait that depend on a declaration with errors. So no value is ever
-// written from a commit other than the head.
+// deferUnreadable makes the changes wait that depend on a declaration with errors in the head. So a value
+// is only ever written as the head declares it, never from an earlier commit.
 func deferUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
-		source := head.source(c.Key, c.was)
+		source := head.source(c.Key, c.before)
 		if source == nil || (c.verdict == writes && (source != head.versions[0] || c.awaitsRepair(head))) {
 			c.conflict = ""
 			c.wait(hasErrors)
@@ -27,9 +28,12 @@ func deferUnreadable(changes []*change, head *declarations) {
 
 const hasErrors = "its declaration, or the folder of its team, has errors"
 
-// awaitsRepair reports whether an ACL must not change, although its own block can be read. Other blocks
-// can also declare it. They count as they were, so that a broken folder does not keep a leaked principal in.
-// But an ACL is not revoked if its block may just have moved into such a folder.
+// awaitsRepair reports whether the change of an ACL must wait, because another block that can declare the
+// same ACL has errors.
+//
+// Usually such a block counts as it was before its errors, so that a broken folder cannot prevent revoking
+// the access of a leaked principal. But the change waits if no version can read that block. A revocation
+// also waits if the ACL's declaration may just have moved into the block with errors.
 func (c *change) awaitsRepair(head *declarations) bool {
 	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
 		return false
@@ -44,11 +48,12 @@ func (c *change) awaitsRepair(head *declarations) bool {
 	case !latest.canReadBlock(top):
 		return true
 	}
-	hasChanged := c.since == nil || c.since.folders[owner.Team] != latest.folders[owner.Team]
+	hasChanged := c.oldVersion == nil || c.oldVersion.folders[owner.Team] != latest.folders[owner.Team]
 	return !latest.canReadBlock(owner) && hasChanged && latest.mentions(owner)
 }
 
-// mentions reports whether the name of a principal is anywhere in the files of a team.
+// mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
+// searches the text, because the files cannot be evaluated.
 func (v *Version) mentions(g config.Grantee) bool {
 	folder := (&config.Team{Name: g.Team}).Folder()
 	return slices.ContainsFunc(v.Desired.Files, func(name string) bool {
@@ -56,11 +61,12 @@ func (v *Version) mentions(g config.Grantee) bool {
 	})
 }
 
-// refuseUnknown keeps the keys from being written whose old declaration is unknown: their live values can
-// be fixes by hand. A topic that does not exist has none.
-func refuseUnknown(changes []*change, live *state.Snapshot) {
+// closeWithoutOldValue drops the changes whose old declaration no version can read. Without the old value,
+// a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist yet
+// are kept, since there is nothing to overwrite.
+func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
-		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.since != nil || c.verdict != writes || isNewTopic {
+		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.oldVersion != nil || c.verdict != writes || isNewTopic {
 			continue
 		}
 		c.verdict = closes
@@ -70,9 +76,9 @@ func refuseUnknown(changes []*change, live *state.Snapshot) {
 	}
 }
 
-// deferACLs lets the changes of ACLs wait for the waiting ones that must come first. A new change waits
-// only for those of its own merge, so that nobody can block it in advance. It reports whether it has
-// deferred any.
+// deferACLs makes the change of an ACL wait if it needs another change that is waiting. See
+// plans.ACLChange.Needs. A new change waits only for changes of its own merge, so that nobody can block a
+// future change by leaving one pending. deferACLs reports whether it has deferred any change.
 func deferACLs(changes []*change) (deferred bool) {
 	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
 	for _, c := range changes {
@@ -81,7 +87,7 @@ func deferACLs(changes []*change) (deferred bool) {
 			continue
 		}
 		first := slices.IndexFunc(waiting, func(other *change) bool {
-			return (other.Since == c.Since || !c.fresh) && c.aclChange().Needs(other.aclChange())
+			return (other.Since == c.Since || !c.isFromThisRun) && c.aclChange().Needs(other.aclChange())
 		})
 		if first >= 0 {
 			c.wait("it waits for " + waiting[first].Words())

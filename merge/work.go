@@ -7,12 +7,19 @@ import (
 	"ballast/plans"
 )
 
-// work is what a plan does for its keys.
+// work maps the steps of a plan back to the keys that they apply. With that, the journal can close each
+// pending change as soon as its last request has succeeded.
 type work struct {
-	requests   map[plans.Key][]journal.Request // the requests that close each key. Keys of brokers close with the plan
-	balance    []journal.Copy
-	byAddress  map[plans.Address]bool // the causes of all edits
-	copying    map[plans.Address]bool // those that are charged with a copy
+	// requests has the requests that must succeed for each key. The keys of brokers have none, and close
+	// when the whole plan is done.
+	requests map[plans.Key][]journal.Request
+	// balance lists the copies that count towards the limit of the balance.
+	balance []journal.Copy
+	// byAddress marks the addresses that cause at least one edit of the plan.
+	byAddress map[plans.Address]bool
+	// copying marks the addresses that cause at least one copy.
+	copying map[plans.Address]bool
+	// unfinished has the reason for each key that the plan applies only in part.
 	unfinished map[plans.Key]string
 }
 
@@ -73,12 +80,13 @@ func (w *work) addStep(s *plans.Step) {
 	}
 }
 
-// addAbsent lets the key of an absent principal wait for a step about that principal.
+// addAbsent adds a step about a principal to the requests of the key that declares the principal absent.
 func (w *work) addAbsent(principal string, s *plans.Step) {
 	key := plans.AbsentKey(principal)
 	w.requests[key] = append(w.requests[key], journal.StepRequest(s))
 }
 
+// addBalance adds the request of an edit to w.balance, if the balance causes any of its copies.
 func (w *work) addBalance(e *plans.Edit) {
 	var bytes int64
 	for _, cause := range e.Causes[:min(e.Copies, len(e.Causes))] {
@@ -97,13 +105,13 @@ func (w *work) addBalance(e *plans.Edit) {
 	}
 }
 
-// start notes that a plan writes the key. From now on it also expects its target, since a run
-// can be killed between the write and its record.
+// start records in the change that a plan is about to apply it. The change then also expects its own
+// target, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
 	c.Partial = c.Reason != ""
 	c.Awaits = w.requests[c.Key]
-	if c.Awaits == nil { // a new topic gets all of its values at once
+	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
 	c.Started = !c.Partial || len(c.Awaits) > 0 || (topicOf(c.Key) == "" && w.byAddress[c.Address])
@@ -120,7 +128,8 @@ func (c *change) start(w *work, head *declarations) {
 	}
 }
 
-// canCopy reports whether the key can be the one for which a plan copies replicas at its address.
+// canCopy reports whether a change of this kind can be the cause of copies. Rules for leaders cause copies
+// only if they are required.
 func (c *change) canCopy(head *declarations) bool {
 	if c.Field == plans.FieldLeaders {
 		t := head.Topic(topicOf(c.Key))

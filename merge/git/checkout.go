@@ -16,16 +16,20 @@ import (
 	"ballast/merge"
 )
 
-// Checkout is a directory in the working tree of a repository.
+// Checkout is a directory in the working tree of a git repository. Its methods answer questions about the
+// repository's commits by running git.
 type Checkout struct {
-	Dir  string // its path in the repository, with slashes; "." for the top
-	Head string // the commit that was checked out when it was opened
+	// Dir is the directory's path in the repository, with slashes. It is "." for the repository's root.
+	Dir string
+	// Head is the commit that was checked out when Open was called.
+	Head string
 
 	root  string
 	blobs blobReader
 }
 
-// Open finds the repository of a directory. A caller that reads files from it must call Close.
+// Open finds the repository that contains a directory. If the caller reads files from the checkout, it
+// must call Close afterwards.
 func Open(ctx context.Context, dir string) (*Checkout, error) {
 	root, below := findRoot(dir)
 	if root == "" {
@@ -37,9 +41,11 @@ func Open(ctx context.Context, dir string) (*Checkout, error) {
 	return c, err
 }
 
-// findRoot returns the directory at or above dir that has a .git, or "", and the path of dir in it.
-// Git must not search by itself: a pull request can make dir look like a bare repository,
-// whose configuration runs commands.
+// findRoot returns the nearest directory at or above dir that contains .git, and the path of dir relative
+// to it. root is "" if there is none.
+//
+// This search is not left to git. A pull request can make dir look like a bare repository, and git would
+// then run commands from that repository's configuration.
 func findRoot(dir string) (root, below string) {
 	root, err := realPath(dir)
 	if err != nil {
@@ -65,7 +71,8 @@ func realPath(name string) (string, error) {
 	return filepath.EvalSymlinks(absolute)
 }
 
-// command returns a call of git. Paths in the arguments are literal.
+// command prepares a call of git in the repository. Its options keep git from writing to the index, from
+// following replacement refs, and from treating paths as patterns.
 func (c *Checkout) command(ctx context.Context, args ...string) *exec.Cmd {
 	options := []string{"-C", c.root, "--no-optional-locks", "--no-replace-objects", "--literal-pathspecs"}
 	return exec.CommandContext(ctx, "git", append(options, args...)...)
@@ -86,20 +93,21 @@ func (c *Checkout) run(ctx context.Context, args ...string) ([]byte, error) {
 	return out, nil
 }
 
-// text is run for an output of one line.
+// text runs git, and returns its output without surrounding whitespace.
 func (c *Checkout) text(ctx context.Context, args ...string) (string, error) {
 	out, err := c.run(ctx, args...)
 	return strings.TrimSpace(string(out)), err
 }
 
-// entries is run for an output whose entries end in NUL.
+// entries runs git, and splits its output at NUL bytes.
 func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error) {
 	out, err := c.run(ctx, args...)
 	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), err
 }
 
-// Uncommitted returns the files of the directory that differ from the head. Files that git does not track
-// count only if they are HCL and not hidden. A .gitattributes can make it fail, so nothing must depend on it.
+// Uncommitted returns the files in the directory that differ from the head. Untracked files count only if
+// they are HCL files and not hidden. A committed .gitattributes can make this call fail, so callers must
+// be able to continue without its result.
 func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
 	entries, err := c.entries(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
 	for _, entry := range entries {
@@ -146,7 +154,7 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
 }
 
-// FirstCommit returns the commit that the head's branch begins with. It identifies the repository. It is
+// FirstCommit returns the first commit of the head's branch, which identifies the repository. It returns
 // "" in a shallow checkout.
 func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
 	if c.isShallow(ctx) {
@@ -157,8 +165,9 @@ func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
 
 var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
-// CheckAncestor returns an error unless a commit is the head, or one of its ancestors. It wraps
-// merge.ErrUnusableCommit if a deeper checkout would not help. The commit can come from anybody.
+// CheckAncestor returns an error unless a commit is the head or one of its ancestors. The error wraps
+// merge.ErrUnusableCommit, unless fetching more history could help. commit can be untrusted input, such as
+// a value from the journal.
 func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	switch {
 	case commit == c.Head:
@@ -177,7 +186,7 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
 }
 
-// IsOlderThan reports whether the repository has a commit that contains the head, and is not the head.
+// IsOlderThan reports whether the head is an ancestor of a commit, and not that commit itself.
 func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
 	return commit != c.Head && commitID.MatchString(commit) && c.isAncestor(ctx, c.Head, commit)
 }

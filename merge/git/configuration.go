@@ -18,14 +18,16 @@ import (
 // History evaluates the configuration of one cluster at the commits of a checkout.
 type History struct {
 	*Checkout
-	Latest *merge.Version // the version at the head
+	Latest *merge.Version // This is the configuration at the head.
 
-	cluster string // as in config.Options
+	// cluster selects the cluster block, as config.Options.Cluster does.
+	cluster string
 	topics  hclfile.TopicIndex
 }
 
-// ReadHead evaluates the configuration at the head. onDisk is the directory as it was given to Open: the
-// cluster block can read files from there. The errors of the configuration are in Latest.
+// ReadHead evaluates the configuration at the head. onDisk is the directory that was passed to Open. The
+// cluster block can read files from there that are not committed, such as certificates. Errors in the
+// configuration are returned as diagnostics of History.Latest.
 func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options) (*History, error) {
 	files, err := c.tree(ctx, c.Head, c.Dir)
 	if err != nil {
@@ -39,12 +41,13 @@ func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options
 	return &History{Checkout: c, Latest: latest, cluster: o.Cluster}, c.Err()
 }
 
-// label returns that of the head's cluster block, or "" if it has none.
+// label returns the label of the head's cluster block, or "" if it has none.
 func (h *History) label() string { return h.Latest.Desired.Cluster.Name }
 
-// Read is a merge.Reader. It reads neither secrets nor the environment. The commit and the directory
-// can come from anybody, so the commit must be an ancestor of the head, and the directory must be the
-// head's or one that the configuration has moved from.
+// Read implements merge.Reader. It reads neither secrets nor environment variables.
+//
+// commit and dir can be untrusted input, such as values from the journal. So the commit must be an
+// ancestor of the head. The directory must be the head's, or one from which the configuration has moved.
 func (h *History) Read(ctx context.Context, commit, dir string, only config.Part) (*merge.Version, error) {
 	if commit == h.Head && dir == h.Dir {
 		return h.Latest, nil
@@ -68,7 +71,8 @@ func (h *History) Read(ctx context.Context, commit, dir string, only config.Part
 	}
 	o := config.Options{Cluster: h.cluster, EarlierThan: h.Latest.Desired, Commit: files, Offline: true, Only: only, TopicIndex: &h.topics}
 	v := merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
-	if v.Desired != nil && v.IsEmpty() { // it has other labels
+	// The commit has no cluster block with this label. The block may have been renamed since.
+	if v.Desired != nil && v.IsEmpty() {
 		if o.Cluster, err = h.EarlierLabel(ctx, commit); err == nil && o.Cluster != h.label() {
 			o.EarlierThan = nil
 			v = merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
@@ -77,13 +81,15 @@ func (h *History) Read(ctx context.Context, commit, dir string, only config.Part
 	return v, errors.Join(err, h.Err())
 }
 
-// HasMoved reports whether a directory had the head's cluster in a commit, and no longer has it in the head.
+// HasMoved reports whether a directory declared the head's cluster in a commit, and no longer declares it
+// in the head.
 func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error) {
 	removed, err := h.removedClusters(ctx, commit, dir)
 	return slices.Contains(removed, h.label()), err
 }
 
-// removedClusters returns the labels that a directory has in a commit, but not in the head.
+// removedClusters returns the labels of the cluster blocks that a directory has in a commit, but not in
+// the head.
 func (h *History) removedClusters(ctx context.Context, commit, dir string) ([]string, error) {
 	before, err := h.clusters(ctx, commit, dir)
 	if err != nil || len(before) == 0 {
@@ -93,8 +99,9 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) ([]st
 	return lists.Filter(before, func(label string) bool { return !slices.Contains(after, label) }), err
 }
 
-// EarlierLabel returns the label that the head's cluster has in the same directory of a commit. That is another
-// one if it has replaced exactly one label since.
+// EarlierLabel returns the label that the head's cluster had in a commit, in the same directory. Usually
+// that is the head's label. But if the commit lacks that label, and exactly one label was removed since,
+// the block counts as renamed from that one.
 func (h *History) EarlierLabel(ctx context.Context, commit string) (string, error) {
 	before, err := h.clusters(ctx, commit, h.Dir)
 	if err != nil || slices.Contains(before, h.label()) {
@@ -107,8 +114,9 @@ func (h *History) EarlierLabel(ctx context.Context, commit string) (string, erro
 	return removed[0], err
 }
 
-// clusters returns the labels of the cluster blocks in a directory of a commit. A configuration without such a
-// block has the label "", and a directory without a configuration has none.
+// clusters returns the labels of the cluster blocks in a directory of a commit. For a configuration
+// without a cluster block, it returns the single label "". For a directory without a configuration, it
+// returns none.
 func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, error) {
 	if !filepath.IsLocal(dir) || dir != path.Clean(dir) {
 		return nil, nil
@@ -124,9 +132,12 @@ func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, e
 	return labels, h.Err()
 }
 
-// Find returns the directory of the configuration in an ancestor of the head. lastApplied is the
-// directory of the last merge, or "". If the configuration is new, it returns the head's directory. If
-// it may have been anywhere else, the error wraps merge.ErrUnusableCommit.
+// Find returns the directory that had the head's configuration in an ancestor commit. This differs from
+// the head's directory if the configuration was moved. lastApplied is the directory of the last applied
+// commit, or "".
+//
+// If the configuration is new, Find returns the head's directory. If its earlier place is ambiguous, the
+// error wraps merge.ErrUnusableCommit.
 func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir string, err error) {
 	if err := h.CheckAncestor(ctx, commit); err != nil {
 		return "", err
@@ -153,11 +164,11 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 		switch {
 		case err != nil:
 			return "", err
-		case dir == h.Dir && len(removed) <= 1: // see EarlierLabel
+		case dir == h.Dir && len(removed) <= 1: // The block is new or was renamed in place. See EarlierLabel.
 		case slices.Contains(removed, h.label()):
 			same = append(same, dir)
 		case slices.ContainsFunc(removed, func(label string) bool { return label != "" }):
-			others = append(others, dir) // its label may have changed on the way
+			others = append(others, dir) // The block may have been moved and renamed at once.
 		}
 	}
 	switch {
@@ -172,8 +183,8 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	return h.Dir, nil
 }
 
-// otherChangedDirs returns the other directories whose *.hcl files have changed or gone since a commit,
-// without the folders of teams.
+// otherChangedDirs returns the directories in which *.hcl files were modified or deleted since a commit.
+// It leaves out the head's directory and the folders of teams.
 func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string, error) {
 	changed, err := h.entries(ctx, "diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })

@@ -19,15 +19,18 @@ import (
 // modeSubmodule is the mode of a submodule in a tree.
 const modeSubmodule = "160000"
 
-// entryTypes has the types of the modes in a tree. All others are those of regular files.
+// entryTypes maps git's modes of tree entries to file types. All other modes are regular files.
 var entryTypes = map[string]fs.FileMode{"040000": fs.ModeDir, "120000": fs.ModeSymlink, modeSubmodule: hclfile.Submodule}
 
-// tree is a directory in a commit, as an hclfile.Dir. Unlike `git archive` and `git checkout`, it
-// follows no attribute that a pull request could set, and runs no filter. It reads a file only
-// when it is asked to, since a team can commit any number of large ones.
+// tree is a directory in a commit, and implements hclfile.Dir. Unlike `git archive` and `git checkout`, it
+// ignores git attributes and runs no filters, which a pull request could control. It reads a file only on
+// demand, because a team can commit any number of large files.
 type tree struct {
-	objects map[string]object          // by name; "." is missing if the commit lacks the directory
-	folders map[string][]hclfile.Entry // by name
+	// objects has all files and folders by their path in the directory. "." is missing if the commit lacks
+	// the directory.
+	objects map[string]object
+	// folders has the sorted entries of each folder, by the folder's path.
+	folders map[string][]hclfile.Entry
 	read    func(id string) ([]byte, error)
 }
 
@@ -36,7 +39,7 @@ type object struct {
 	id string
 }
 
-// tree lists a directory of a commit, given by its path in the repository.
+// tree lists a directory of a commit recursively. dir is its path in the repository.
 func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) {
 	lines, err := c.entries(ctx, "ls-tree", "-r", "-t", "-l", "-z", commit, "--", dir)
 	if err != nil {
@@ -49,9 +52,10 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 	}
 	for _, line := range lines {
 		about, name, _ := strings.Cut(line, "\t")
-		fields := strings.Fields(about) // mode, type, id and size
+		fields := strings.Fields(about) // The fields are mode, type, id and size.
 		o := object{Entry: hclfile.Entry{Name: path.Base(name), Type: entryTypes[fields[0]]}, id: fields[2]}
-		o.Size, _ = strconv.ParseInt(fields[3], 10, 64) // folders have none, and reading reports a missing object
+		// Folders and missing objects have no size. A missing object causes an error when it is read.
+		o.Size, _ = strconv.ParseInt(fields[3], 10, 64)
 		if name == dir {
 			t.objects["."] = o
 		} else if within, isBelow := strings.CutPrefix(name, dir+"/"); isBelow || dir == "." {
@@ -59,7 +63,8 @@ func (c *Checkout) tree(ctx context.Context, commit, dir string) (*tree, error) 
 			t.folders[path.Dir(within)] = append(t.folders[path.Dir(within)], o.Entry)
 		}
 	}
-	for _, entries := range t.folders { // git sorts folders as if their names ended in a slash
+	// Sort by name, because git sorts folders as if their names ended in a slash.
+	for _, entries := range t.folders {
 		slices.SortFunc(entries, func(a, b hclfile.Entry) int { return strings.Compare(a.Name, b.Name) })
 	}
 	return t, nil
@@ -101,7 +106,7 @@ func (t *tree) isEmpty() bool {
 	return err == nil && len(names) == 0
 }
 
-// teamFolders returns the id of each folder in hclfile.TeamsFolder, by its name.
+// teamFolders returns git's tree id of each team's folder, by the team's name.
 func (t *tree) teamFolders() map[string]string {
 	ids := map[string]string{}
 	for _, e := range t.folders[path.Clean(hclfile.TeamsFolder)] {
@@ -110,13 +115,14 @@ func (t *tree) teamFolders() map[string]string {
 	return ids
 }
 
-// blobReader reads files through one `git cat-file --batch`, which it starts for the first one.
+// blobReader reads files through a single `git cat-file --batch` process, which it starts on the first
+// read.
 type blobReader struct {
 	mutex  sync.Mutex
 	input  io.Writer
 	output *bufio.Reader
-	stop   func() // nil while git does not run
-	err    error  // the first one
+	stop   func() // It ends the process, and is nil while none is running.
+	err    error  // This is the first error. All later reads return it too.
 }
 
 func (b *blobReader) read(ctx context.Context, c *Checkout, id string) (content []byte, err error) {
@@ -145,12 +151,12 @@ func (b *blobReader) start(ctx context.Context, c *Checkout) error {
 	b.stop = func() {
 		input.Close()
 		output.Close()
-		_ = cmd.Wait() // each answer has been checked
+		_ = cmd.Wait() // The exit status adds nothing, because each answer was checked.
 	}
 	return nil
 }
 
-// request asks for an object. The answer is "ID TYPE SIZE\nCONTENT\n".
+// request reads one object from the process. Git answers with "ID TYPE SIZE\nCONTENT\n".
 func (b *blobReader) request(id string) ([]byte, error) {
 	if _, err := fmt.Fprintln(b.input, id); err != nil {
 		return nil, err
@@ -168,8 +174,9 @@ func (b *blobReader) request(id string) ([]byte, error) {
 	return content[:size], err
 }
 
-// Err returns an error if git has failed to deliver a file. Nothing that was evaluated can be used
-// then: a configuration can catch the error with try, and so declare something else.
+// Err returns an error if git has failed to deliver any file. The caller must then discard every
+// configuration that it has evaluated. HCL's function try can swallow the read error, and the
+// configuration would declare something else.
 func (c *Checkout) Err() error {
 	c.blobs.mutex.Lock()
 	defer c.blobs.mutex.Unlock()

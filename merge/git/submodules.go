@@ -11,9 +11,9 @@ import (
 	"ballast/config/hclfile"
 )
 
-// Submodules returns the submodules among the folders of a directory's teams, for config.Options.
-// One that is not initialised looks like an empty folder. So if git cannot read the repository,
-// it returns all empty folders.
+// Submodules returns the team folders in a directory that are git submodules, for config.Options. A
+// submodule that is not initialized looks like an empty folder, as if its team had declared nothing. So if
+// git cannot read the repository, Submodules returns all empty folders to be safe.
 func Submodules(ctx context.Context, dir string) []string {
 	root, below := findRoot(dir)
 	if _, err := os.Stat(filepath.Join(dir, hclfile.TeamsFolder)); err != nil || root == "" {
@@ -25,7 +25,7 @@ func Submodules(ctx context.Context, dir string) []string {
 		return emptyFolders(os.DirFS(dir), path.Clean(hclfile.TeamsFolder))
 	}
 	var folders []string
-	for _, entry := range entries { // each is "MODE …\tPATH"
+	for _, entry := range entries { // Each entry has the form "MODE …\tPATH".
 		if _, name, _ := strings.Cut(entry, "\t"); strings.HasPrefix(entry, modeSubmodule) {
 			folders = append(folders, strings.TrimPrefix(name, c.Dir+"/")+"/")
 		}
@@ -34,7 +34,8 @@ func Submodules(ctx context.Context, dir string) []string {
 }
 
 func emptyFolders(files fs.FS, top string) (folders []string) {
-	_ = fs.WalkDir(files, top, func(name string, _ fs.DirEntry, _ error) error { // package config reports errors
+	// Errors are ignored here, because package config reports them when it reads the same folders.
+	_ = fs.WalkDir(files, top, func(name string, _ fs.DirEntry, _ error) error {
 		if entries, err := fs.ReadDir(files, name); err == nil && len(entries) == 0 {
 			folders = append(folders, name+"/")
 		}

@@ -92,7 +92,7 @@ func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 func TestTheLastMomentToRepeatARequest(t *testing.T) {
 	key := journal.PendingChange{Sent: []journal.Sent{{}}}
 	for after, want := range map[time.Duration]int{2 * time.Minute: 0, 2*time.Minute + time.Second: 1} {
-		if got := doubtfulOf(key, time.Time{}.Add(after)); len(got) != want {
+		if got := expiredRequestsOf(key, time.Time{}.Add(after)); len(got) != want {
 			t.Errorf("after %s: %+v", after, got)
 		}
 	}
@@ -103,7 +103,7 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	key := journal.PendingChange{Key: plans.BrokerKey(1, plans.FieldDrain, ""), Since: drain, SinceDir: "."}
 	earlier := key
 	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.Copies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
-	expectEqual(t, "carried over", carriedOver(earlier), key)
+	expectEqual(t, "carried over", withoutPlanState(earlier), key)
 
 	d := decide(t, "", "", cluster(""), refusing("", "drain"), earlier)
 	key.Reason = "No drain"
