@@ -26,7 +26,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// busyDrain moves twelve partitions from broker 3 to 4. Producers write a rate to each.
+// busyDrain sets up the move of twelve partitions from broker 3 to broker 4. Producers write to each of
+// them at writeRate.
 func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desired) {
 	before := slices.Repeat([][]state.BrokerID{list(1, 2, 3), list(2, 1, 3)}, 6)
 	after := slices.Repeat([][]state.BrokerID{list(1, 2, 4), list(2, 1, 4)}, 6)
@@ -40,7 +41,7 @@ func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desi
 	return newLab(t, orders, other), limited(ceiling, pinned("orders", after...))
 }
 
-// override returns a list of throttled replicas of a topic.
+// override returns a topic's override of a config, such as a list of throttled replicas.
 func (l *lab) override(topic, key string) (value string) {
 	l.Inspect(func(v sandbox.View) {
 		value = v.Override(state.ConfigResource{Type: state.TopicResource, Name: topic}, key)
@@ -48,7 +49,8 @@ func (l *lab) override(topic, key string) (value string) {
 	return value
 }
 
-// watchDelay returns the share of the progress events so far at which producers waited too long.
+// watchDelay starts to watch the progress events. The returned function gives the share of them in which
+// the write delay was too high.
 func (l *lab) watchDelay() (share func() float64) {
 	var slow, all float64
 	l.on = func(e event.Event) {
@@ -173,7 +175,8 @@ func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 	}
 }
 
-// listRemover removes a throttle list once, between its write and the first look at it.
+// listRemover removes a throttled replica list once, after apply has written it and before apply reads it
+// back.
 type listRemover struct {
 	*kafka.Client
 	remove func()
@@ -239,7 +242,7 @@ func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 500*mb, list(1, 2), list(1, 3), list(1, 2), list(1, 3)))
 	res := l.mustApply(limited(5*mb, pinned("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
-	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 { // broker 1 alone needs 400 s
+	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 { // Broker 1 alone would need 400 s.
 		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.story())
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // dependencies works out which tasks must wait for other tasks. A plan orders its steps in two ways. With
-// Step.WaitsFor, a task waits as long as the earlier task is active, whatever its outcome. With
+// Step.WaitsFor, a task waits as long as the earlier task is active, even if it then fails. With
 // Step.Needs, a task starts only if the earlier task has succeeded.
 type dependencies struct {
 	steps       []plans.Step

@@ -35,7 +35,7 @@ func twoDisks(o *sandbox.Options) {
 	}
 }
 
-// inDirs wants the log dirs of a topic's replicas on broker 2, sorted, with nothing left behind.
+// inDirs checks the sorted log dirs of a topic's replicas on broker 2, and that no leftover copy exists.
 func (l *lab) inDirs(topic, want string) {
 	l.Helper()
 	snap := l.Sandbox.Snapshot()
@@ -121,7 +121,7 @@ func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
 	}
 }
 
-// crowdedDisk is a copy that Kafka would put into /b, which has fewer replicas but no room.
+// crowdedDisk sets up a copy that Kafka would put into /b, which has fewer replicas but too little space.
 func crowdedDisk(t *testing.T) (*lab, *config.Desired) {
 	l := newLabOf(t, twoDisks, stored("orders", 300*mb, list(1)), stored("small", mb, list(2, 3)))
 	l.must(l.SetLogDir(2, "/b", 90*mb))
@@ -162,7 +162,7 @@ func TestIfKafkaChoosesACopyMustFitIntoEveryDisk(t *testing.T) {
 	l.inDirs("orders", "/b")
 }
 
-// newDisk is a broker whose second disk is empty, and a balance block.
+// newDisk sets up a broker whose second disk is empty, and a configuration with a balance block.
 func newDisk(t *testing.T, rate int64) (*lab, *config.Desired) {
 	lists := slices.Repeat([][]state.BrokerID{{2}}, 4)
 	d := limited(rate, pinned("orders", lists...))
@@ -226,7 +226,7 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 }
 
 func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
-	for at, killed := 3, true; killed; at++ { // after the checkpoint and the plan
+	for at, killed := 3, true; killed; at++ { // The first two records are the checkpoint and the plan.
 		l, d := newDisk(t, 50*mb)
 		ctx, die := context.WithCancel(t.Context())
 		p := &process{Log: l.log, Cluster: l.client, die: die, kill: kill{at: at, before: true}, counts: map[bool]int{}}
@@ -329,8 +329,8 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 	}
 }
 
-// Broker 2 is back with an empty disk of 1 GB, and has 800 MB to fetch. The slow move keeps the run
-// going after it has stopped waiting for that.
+// Broker 2 is back with an empty disk of 1 GB, and has 800 MB to fetch. The slow move keeps the run alive
+// after it has stopped waiting for that broker to catch up.
 func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
 	l := newLabOf(t, func(o *sandbox.Options) {
 		logs := &o.Snapshot.Topic("logs").Partitions[0]

@@ -21,8 +21,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Every kind of write meets a controller that has moved, a lost request, a lost answer, a
-// late one and a quota.
+// Each kind of write is tried with a controller that has moved, a lost request, a lost answer, a late
+// answer and an exceeded quota.
 func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics} {
@@ -45,7 +45,7 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	}
 }
 
-// So does every kind of question, in the middle of a copy.
+// Each kind of read is delayed or lost in the middle of a copy.
 func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets} {
@@ -82,14 +82,14 @@ func TestTheSourcesLeaderDies(t *testing.T) {
 	l := newLab(t, stored("orders", 100*mb, list(2, 3)))
 	p := l.plan(limited(5*mb, pinned("orders", list(2, 3, 5))))
 	l.once(copying, func() { l.must(l.KillBroker(2)) })
-	res := l.apply(p) // broker 2 takes no config, and keeps its throttle
+	res := l.apply(p) // Broker 2 accepts no config, and keeps its throttle.
 	if q := l.partition("orders", 0); q.Leader != 3 || !slices.Contains(q.ISR, 5) || res.Moves.Done != 1 {
 		t.Errorf("%+v\n%s", q, l.story())
 	}
 }
 
-// The broker that copies dies in mid-move: after stall_timeout nobody waits for it, all
-// else is done, and the throttle stays. Once it is back the same apply ends.
+// The receiving broker dies during a move. After stall_timeout, the run finishes everything else and
+// leaves the throttle in place. Once the broker is back, the same apply finishes.
 func TestTheTargetDiesAndComesBack(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1, 3)), stored("other", 1000*mb, list(2)))
@@ -120,8 +120,8 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	}
 }
 
-// A broker dies while throttles are being set: nothing is submitted to it, and all is
-// done once it is back.
+// A broker dies while throttles are being set. No move to it is submitted, and the plan finishes once it
+// is back.
 func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)
@@ -138,7 +138,7 @@ func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// What somebody changes in mid-apply fails that part alone.
+// If somebody changes the cluster during a run, only the affected part of the plan fails.
 func TestWhatSomebodyElseChanges(t *testing.T) {
 	t.Parallel()
 	topic := func(name string) state.ConfigResource {
@@ -192,8 +192,8 @@ func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 	}
 }
 
-// A broker that cannot be reached: the copy's end is seen all the same, and what cannot
-// be taken off it is said, and taken off later.
+// One broker is unreachable. The run still sees the end of the copy. It reports the throttle that it
+// cannot remove from that broker, and a later run removes it.
 func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)
@@ -210,7 +210,8 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// Neither a throttle's bursts nor the slow start after a large request is a stall.
+// Neither the pauses between a throttle's bursts nor the slow start after a large request count as a
+// stall.
 func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	t.Parallel()
 	l := newLabOf(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second }, stored("orders", 100*mb, list(1)))
@@ -219,7 +220,7 @@ func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	l.mustApply(d)
 }
 
-// Metadata shows for a while what was before a change.
+// For a while after each change, the metadata still shows the earlier state.
 func TestMetadataLagsBehind(t *testing.T) {
 	t.Parallel()
 	l := newLabOf(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond }, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)))
@@ -284,7 +285,7 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 	l := newLabOf(t, func(o *sandbox.Options) { o.MutationRate = 2 })
 	d := limited(0)
-	d.Apply.GateTimeout = 20 // shorter than the whole wait
+	d.Apply.GateTimeout = 20 // This is shorter than the whole wait.
 	for i := range 24 {
 		d.Topics = append(d.Topics, wanted(fmt.Sprintf("t%02d", i), 6, 3))
 	}

@@ -13,7 +13,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// held wants a hold of a gate that says why.
+// held checks that the result has a blocker of the given gate, with the given reason.
 func (l *lab) held(res apply.Result, gate, why string) {
 	l.Helper()
 	for _, h := range res.Blockers {
@@ -24,7 +24,7 @@ func (l *lab) held(res apply.Result, gate, why string) {
 	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Blockers, l.story())
 }
 
-// Each gate keeps a move from beginning, says why, and lets it begin once all is well.
+// Each gate keeps a move from starting, says why, and lets it start once the problem is solved.
 func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -57,7 +57,9 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 			}
 			l.on, l.events = nil, nil
 			if c.gate == "foreign_move" {
-				l.must(c.mend(l)) // a plan whose partition is moved elsewhere is refused
+				// Undo the other move first, because a plan whose partition is moving elsewhere is
+				// refused.
+				l.must(c.mend(l))
 			} else {
 				l.after(time.Minute, func() { l.must(c.mend(l)) })
 			}
@@ -69,7 +71,7 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 	}
 }
 
-// A partition that gains a live replica is never kept waiting by the trouble of others.
+// A move that gives its partition another live replica does not wait for the problems of other partitions.
 func TestTroubleDoesNotHoldWhatStrengthensAPartition(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
@@ -78,7 +80,7 @@ func TestTroubleDoesNotHoldWhatStrengthensAPartition(t *testing.T) {
 	l.done(p)
 }
 
-// The cluster must be healthy for gate_settle before more begins.
+// After a problem, the cluster must be healthy for gate_settle before more moves start.
 func TestAfterTroubleTheClusterSettlesFirst(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
@@ -127,8 +129,8 @@ func TestAReplicaThatCatchesUpIsWaitedFor(t *testing.T) {
 	}
 }
 
-// While a move keeps a dead replica it would end with fewer live copies than it began
-// with.
+// A move that keeps a dead replica does not start, because it could end with fewer live replicas than it
+// began with.
 func TestAMoveThatKeepsADeadReplicaIsLeft(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 20*mb, list(1, 2), list(2, 3)))
@@ -166,7 +168,7 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 		name   string
 		max    int64
 		change func(*lab) error
-		want   string // "" if it goes
+		want   string // It is empty if the topic is deleted.
 	}{
 		{"empty", 0, func(l *lab) error { return nil }, ""},
 		{"small enough", 1000, func(l *lab) error { return l.Fill("old", 0, 1000) }, ""},

@@ -70,10 +70,10 @@ type rivals struct {
 	estimate string
 }
 
-// moves are partitions of one topic before and after.
+// moves describes the replicas of one topic's partitions before and after a reassignment.
 type moves struct {
 	id, name string
-	bytes    int64 // of each partition
+	bytes    int64 // This is the size of each partition.
 	rate     int64
 	from, to [][]state.BrokerID
 }
@@ -97,14 +97,16 @@ func (r *rivals) create(topic string, bytes int64, lists [][]state.BrokerID) {
 	}
 }
 
-// run makes the moves of a topic of their own, prints a line, and returns the seconds.
+// run makes the moves in a new topic with one tool, prints a line of results, and returns how many seconds
+// they took.
 func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64 {
 	topic := fmt.Sprintf("bench-%s-%s", m.id, by)
 	r.create(topic, m.bytes, m.from)
 	defer r.client.DeleteTopics(context.Background(), []string{topic})
 	r.estimate = ""
 	latency := r.produce()
-	time.Sleep(12 * time.Second) // Kafka averages a throttle over 11 s: what was copied before would count
+	// Kafka averages a throttle over 11 s, so the previous copies would still count without this pause.
+	time.Sleep(12 * time.Second)
 	start := time.Now()
 	began := make(chan time.Time, 1)
 	go func() { began <- r.await(topic, r.written) }()
@@ -117,7 +119,7 @@ func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64
 	return seconds
 }
 
-// await returns when the cluster first shows something of a topic.
+// await waits until a condition holds for a topic, and returns that time.
 func (r *rivals) await(topic string, holds func(*state.Topic) bool) time.Time {
 	for r.Context().Err() == nil {
 		s, err := r.client.Metadata(r.Context(), []string{topic})
@@ -153,8 +155,8 @@ func inSync(t *state.Topic, to [][]state.BrokerID) bool {
 	return true
 }
 
-// produce sends a record every 10 ms with acks=all until it is told to stop. It then
-// returns the 99th percentile of the time that records took since a moment, and the longest.
+// produce sends a record with acks=all every 10 ms until stop is called. stop returns the 99th percentile
+// and the maximum of the records' latency since the given time.
 func (r *rivals) produce() (stop func(since time.Time) (p99, most time.Duration)) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic("latency"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
@@ -227,7 +229,7 @@ func (r *rivals) official(topic string, m moves) {
 	}
 	tool("--execute", "--throttle", strconv.FormatInt(m.rate, 10))
 	r.await(topic, func(t *state.Topic) bool { return inSync(t, m.to) })
-	tool("--verify") // takes the throttle off
+	tool("--verify") // This removes the throttle.
 }
 
 func (r *rivals) ballast(topic string, m moves) {

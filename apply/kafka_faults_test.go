@@ -26,7 +26,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// The source's leader dies in mid-copy, which continues from another replica.
+// The leader dies during a copy. The copy continues from another replica.
 func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r := newReal(t)
 	r.topic("sourced", 20*mb, list(1, 3))
@@ -43,8 +43,8 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// The target dies in mid-copy: after stall_timeout the run names it and keeps the
-// throttle. Once it is back the same apply ends.
+// The receiving broker dies during a copy. After stall_timeout, the run names it and keeps the throttle.
+// Once the broker is back, the same apply finishes.
 func TestKafkaTheTargetDies(t *testing.T) {
 	r := newReal(t)
 	r.topic("halted", 20*mb, list(1))
@@ -63,8 +63,8 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A paused broker keeps its connections and answers nothing. Once it continues, the same
-// run ends.
+// A paused broker keeps its connections open, but does not answer. Once it continues, the same run
+// finishes.
 func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r := newReal(t)
 	r.topic("silent", 20*mb, list(1))
@@ -82,8 +82,8 @@ func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A broker dies while throttles are being set: nothing is submitted to it, and all is
-// done once it is back.
+// A broker dies while throttles are being set. No move to it is submitted, and the plan finishes once it
+// is back.
 func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r := newReal(t)
 	r.topic("early", 5*mb, list(1))
@@ -106,8 +106,8 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// Without a controller nothing is answered about moves. The run continues after
-// its return, or after the election of another one.
+// Without a controller, requests about moves get no answer. The run continues once the controller is back,
+// or another one is elected.
 func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newReal(t)
 	controller := r.controller()
@@ -140,7 +140,7 @@ func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
 	return func() { r.must(restart()) }
 }
 
-// controller is the node that answers requests about moves: a broker in ZooKeeper mode.
+// controller returns the node that answers requests about moves. In ZooKeeper mode, that is a broker.
 func (r *real) controller() state.BrokerID {
 	r.Helper()
 	if !r.cluster.Options.ZooKeeper() {
@@ -154,7 +154,7 @@ func (r *real) controller() state.BrokerID {
 	return state.BrokerID(m.ControllerID)
 }
 
-// What others do to two topics fails these alone.
+// Somebody deletes one topic and adds partitions to another during a run. Only these two topics fail.
 func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 	r := newReal(t)
 	if r.cluster.Options.ZooKeeper() {
@@ -189,7 +189,7 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 	}
 }
 
-// What the process that is to be killed reads from its environment.
+// These environment variables configure the process that will be killed.
 const (
 	doomedAt        = "BALLAST_TEST_DOOMED_AT"
 	doomedPlan      = "BALLAST_TEST_DOOMED_PLAN"
@@ -202,12 +202,12 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, doomed(at))
 		os.Exit(1)
 	}
-	debug.SetGCPercent(400) // saves a tenth of the time
+	debug.SetGCPercent(400) // This makes the tests about a tenth faster.
 	os.Exit(realkafka.Main(m))
 }
 
-// doomed applies a plan in a process of its own, which ends itself with SIGKILL at one
-// record of its journal: no deferred call runs, no file is closed.
+// doomed applies a plan in a child process, which kills itself with SIGKILL at a given record of its
+// journal. No deferred call runs, and no file is closed.
 func doomed(at string) error {
 	f, err := os.Open(os.Getenv(doomedPlan))
 	if err != nil {
@@ -234,7 +234,7 @@ func doomed(at string) error {
 type doomedLog struct {
 	journal.Log
 	at string
-	op journal.Op // of the last write
+	op journal.Op // This is the operation of the last write record.
 }
 
 func (l *doomedLog) Append(ctx context.Context, record []byte) error {
@@ -263,16 +263,16 @@ func (l *doomedLog) dieAt(place string) {
 	}
 }
 
-// Killed (SIGKILL) at a record of its journal and run again by another process: moves are
-// submitted once, its own throttles are gone, and others' are as they were.
+// A run is killed with SIGKILL at a record of its journal, and another process runs it again. Each move is
+// submitted once, ballast's throttles are removed, and other throttles stay as they were.
 func TestKafkaKilledAndRunAgain(t *testing.T) {
 	for i, c := range []struct {
 		at        string
-		submitted bool // by the process that was killed
+		submitted bool // The killed process has submitted the move.
 	}{
-		{"after the reassign's record", false}, // on the disk, and not sent
-		{"before the reassign's answer", true}, // sent, and the journal has no answer
-		{"after the restore's record", true},   // all is done but the throttles
+		{"after the reassign's record", false}, // The record is written, but the request is not sent.
+		{"before the reassign's answer", true}, // The request is sent, but its answer is not recorded.
+		{"after the restore's record", true},   // Only the throttles are left to restore.
 	} {
 		t.Run(c.at, func(t *testing.T) {
 			r := newReal(t)

@@ -60,8 +60,9 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	r.expectConverged(d, "")
 }
 
-// writeNumbers writes to each partition in turn until stop, which returns the acknowledged
-// records. A write can fail while a leader changes, but never for a lack of replicas.
+// writeNumbers writes records to each partition in turn until stop is called. stop returns the
+// acknowledged records. A write may fail while a leader changes, but must never fail for a lack of
+// replicas.
 func (r *real) writeNumbers(topic string, partitions int) (stop func() map[string]bool) {
 	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
 	r.must(err)

@@ -16,7 +16,7 @@ import (
 	"ballast/state"
 )
 
-// Stories on Apache Kafka. stories_test.go has more of them, on an embedded cluster.
+// This file tests whole runs on Apache Kafka. stories_test.go has more such tests, on an embedded cluster.
 
 func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r := newReal(t)
@@ -39,7 +39,7 @@ func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r.readsWhole("raised", 0, 3, size)
 }
 
-// readsWhole reads a partition from its new leader, which has copied the data.
+// readsWhole checks that all data of a partition can be read from its new leader.
 func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, bytes int) {
 	r.Helper()
 	r.await("the copy to lead", func(s *state.Snapshot) bool { return s.Topic(topic).Partitions[partition].Leader == leader })
@@ -62,7 +62,7 @@ func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, 
 			next, read = rec.Offset+1, read+len(rec.Value)
 		})
 	}
-	if read < bytes*9/10 { // the rest is the records' own
+	if read < bytes*9/10 { // The remaining bytes are the overhead of the records.
 		r.Errorf("%d bytes were read of %d", read, bytes)
 	}
 }
@@ -85,7 +85,7 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// Another tool's move, held by a throttle of its own.
+// New partitions are added while another tool's move is slowed by that tool's throttle.
 func TestKafkaGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	r := newReal(t)
 	r.topic("grown", 10*mb, list(1, 3))
@@ -113,7 +113,8 @@ func TestKafkaLeadersByOrderAlone(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A throttle stays until the last move, and a star comes back.
+// A throttle stays until the last move has ended. A throttled replica list that was "*" before is restored
+// to "*".
 func TestKafkaAStarComesBack(t *testing.T) {
 	r := newReal(t)
 	r.topic("starred", 5*mb, list(1), list(1))
@@ -165,8 +166,8 @@ func TestKafkaInterrupted(t *testing.T) {
 	}
 }
 
-// Brokers whose default is min.insync.replicas = 2, and a topic with one replica: the
-// copies come first.
+// The brokers' default is min.insync.replicas = 2, and the topic has one replica. Its copies must come
+// before the change of its min ISR.
 func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 	r := newReal(t)
 	r.set(state.BrokerResource, "", "min.insync.replicas", "2")
@@ -180,7 +181,7 @@ func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A dead broker is drained. An old throttle on it holds up neither this run nor later ones.
+// A dead broker is drained. An old throttle on it blocks neither this run nor later ones.
 func TestKafkaABrokerThatNeverReturns(t *testing.T) {
 	r := newReal(t)
 	r.topic("lasting", 20*mb, list(1, 5), list(5, 1))
@@ -214,8 +215,8 @@ func (r *real) uncordon(d *config.Desired) {
 	r.done(r.plan(d))
 }
 
-// The only replica of one partition is on a dead broker: all else is done, and exit 3
-// names that partition alone.
+// The only replica of one partition is on a dead broker. The run does everything else, exits with 3, and
+// names only that partition.
 func TestKafkaOneLostPartition(t *testing.T) {
 	r := newReal(t)
 	r.topic("lost", mb, list(5))
@@ -234,7 +235,7 @@ func TestKafkaOneLostPartition(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A replica that is catching up is waited for, while everything else goes on.
+// The run waits for a replica that is catching up, while everything else continues.
 func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 	r := newReal(t)
 	r.topic("behind", 5*mb, list(1, 5))

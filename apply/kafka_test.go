@@ -21,20 +21,20 @@ import (
 	"ballast/state/kafka"
 )
 
-// real is Apache Kafka with six brokers in three racks, which all tests of this package
-// share. Each has topics of its own and leaves no throttle and no dead broker.
+// real is a test's access to Apache Kafka with six brokers in three racks. All tests of this package share
+// that cluster. Each test uses its own topics, and must leave no throttle and no dead broker behind.
 type real struct {
 	*testing.T
 	cluster *realkafka.Cluster
 	client  *kafka.Client
-	dir     string // of the journal
+	dir     string // This is the journal's directory.
 	events  []event.Event
-	on      func(event.Event) // called at each event, or nil
-	stop    chan struct{}     // closed to interrupt the next run, or nil
+	on      func(event.Event) // Unless it is nil, it is called for each event.
+	stop    chan struct{}     // Closing it interrupts the next run. It can be nil.
 }
 
-// everyRun are the stories that make test runs. BALLAST_TEST_STORIES=all
-// (make test-stories) runs all of them, which takes ten minutes.
+// everyRun lists the tests on real Kafka that `make test` runs. `make test-stories` sets
+// BALLAST_TEST_STORIES=all and runs all of them, which takes ten minutes.
 var everyRun = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
 
 func newReal(t *testing.T) *real {
@@ -66,7 +66,7 @@ func (r *real) all(errs []error, err error) {
 	}
 }
 
-// topic creates a topic until the test's end and fills every partition.
+// topic creates a topic, fills every partition, and deletes the topic when the test ends.
 func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
 	r.Helper()
 	wait.Until(r, "the controller knows that the last test has removed its cordon", func() bool {
@@ -108,7 +108,7 @@ func (r *real) await(what string, holds func(*state.Snapshot) bool) *state.Snaps
 	return s
 }
 
-// seen waits until the cluster takes a broker for alive or dead.
+// seen waits until the cluster shows a broker as alive or as dead.
 func (r *real) seen(id state.BrokerID, alive bool) {
 	r.Helper()
 	r.await(fmt.Sprintf("broker %d as alive: %t", id, alive), func(s *state.Snapshot) bool {
@@ -117,7 +117,8 @@ func (r *real) seen(id state.BrokerID, alive bool) {
 	})
 }
 
-// kill ends a broker until the test's end, and waits until the cluster knows.
+// kill kills a broker, and waits until the cluster shows it as dead. The broker is restarted when the test
+// ends, if not before.
 func (r *real) kill(id state.BrokerID) (restart func()) {
 	r.Helper()
 	r.must(r.cluster.Kill(id))
@@ -131,7 +132,7 @@ func (r *real) kill(id state.BrokerID) (restart func()) {
 	return restart
 }
 
-// set changes a config as somebody else would, until the test's end.
+// set changes a config as another tool would, and undoes that when the test ends.
 func (r *real) set(kind state.ResourceType, of, name, value string) {
 	r.Helper()
 	resource := state.ConfigResource{Type: kind, Name: of}
@@ -168,7 +169,7 @@ func (r *real) journal() *journal.Journal {
 	return journal.Open(log, r.client.ClusterID())
 }
 
-// apply carries a plan out, or resumes with nil.
+// apply applies a plan, or resumes the journal's plan if p is nil.
 func (r *real) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
@@ -213,7 +214,7 @@ func (r *real) says(text string) {
 	}
 }
 
-// submitted is how many requests began moves.
+// submitted returns how many requests have started moves.
 func (r *real) submitted() (n int) {
 	for _, e := range r.events {
 		if e.Kind == event.Submitted {
@@ -223,13 +224,13 @@ func (r *real) submitted() (n int) {
 	return n
 }
 
-// expectConverged wants an empty second plan, and throttles as they were.
+// expectConverged checks that a second plan is empty, and that the throttles are as given.
 func (r *real) expectConverged(d *config.Desired, throttles string) {
 	r.Helper()
 	expectConverged(r, r.plan(d), r.throttles(), throttles, r.story)
 }
 
-// throttles is what Kafka's own tool shows of replication throttles.
+// throttles returns the replication throttles as Kafka's own tool shows them.
 func (r *real) throttles() string {
 	r.Helper()
 	var out []string

@@ -14,28 +14,28 @@ import (
 	"ballast/state"
 )
 
-// process is apply in a process that can be killed: at a record of its journal or at a
-// write to the cluster, before or after that has taken effect. Once it is dead neither
-// gets anything from it.
+// process simulates a run that can be killed. It dies at a record of its journal or at a write to the
+// cluster, either before or after that has taken effect. After its death, nothing that it sends reaches
+// the journal or the cluster.
 type process struct {
 	journal.Log
 	apply.Cluster
 	die    context.CancelFunc
 	kill   kill
-	counts map[bool]int // records, writes
+	counts map[bool]int // It counts the writes under true, and the records under false.
 	dead   bool
 }
 
 // kill is the moment at which a process dies.
 type kill struct {
-	write  bool // at a write to the cluster, not at a record
-	at     int  // which one, from 1
-	before bool // it has not taken effect
+	write  bool // The process dies at a write to the cluster instead of at a record.
+	at     int  // This is the number of that write or record, from 1.
+	before bool // The process dies before it has taken effect.
 }
 
 var errDead = errors.New("killed")
 
-// step lets something take effect, and kills at the moment that is meant.
+// step carries out a write or a record by calling do, and kills the process if this is the chosen moment.
 func (p *process) step(write bool, do func() error) error {
 	if p.dead {
 		return errDead
@@ -97,7 +97,7 @@ func (p *process) DeleteTopics(ctx context.Context, x []string) ([]error, error)
 	return p.write(func() ([]error, error) { return p.Cluster.DeleteTopics(ctx, x) })
 }
 
-// everything is a cluster with work of every kind to do, and throttles of others.
+// everything sets up a cluster that needs every kind of step, and that has throttles of other tools.
 func everything(t *testing.T) (*lab, *config.Desired) {
 	l := newLab(t, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)),
 		with(stored("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
@@ -113,7 +113,7 @@ func everything(t *testing.T) (*lab, *config.Desired) {
 	return l, d
 }
 
-// killed applies in a process that is killed; it reports whether it came to that.
+// killed applies a plan in a process that dies at k. It reports whether the run got that far.
 func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
 	l.Helper()
 	l.process(k, func(ctx context.Context, e apply.Env) {
@@ -125,7 +125,7 @@ func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
 	return dead
 }
 
-// process does something in a process that is killed. Its context ends with it.
+// process calls do as a process that dies at k. The context ends when it dies.
 func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
 	ctx, die := context.WithCancel(l.Context())
 	defer die()
@@ -133,8 +133,9 @@ func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
 	l.journalIn(p, func(j *journal.Journal) { do(ctx, apply.Env{Cluster: p, Journal: j, Clock: l.clock}) })
 }
 
-// Killed at every record of its journal and at every write to the cluster, and run
-// again: the same end, nothing submitted twice, its own throttles gone, others' as before.
+// A run is killed at each record of its journal and at each write to the cluster, and is then run again.
+// The result must always be the same. No move is submitted twice, ballast's throttles are removed, and
+// other throttles stay as they were.
 func TestKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
 	for _, k := range []kill{{write: true, before: true}, {write: true}, {before: true}, {}} {
@@ -151,7 +152,7 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 	}
 }
 
-// killedAndRunAgain reports whether apply came to the moment at which it is killed.
+// killedAndRunAgain tests one moment of death. It reports whether the run got that far.
 func killedAndRunAgain(t *testing.T, k kill) bool {
 	l, d := everything(t)
 	throttles := l.throttles()

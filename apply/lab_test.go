@@ -26,9 +26,9 @@ import (
 
 const mb = 1_000_000
 
-// lab is an embedded cluster that a real client talks to over the wire. Its time passes
-// only while apply sleeps, so what a run takes does not depend on the machine. A checker
-// watches it, and fails the test if a run breaks a promise.
+// lab is an embedded cluster that a real client talks to over the network. Its time passes only while
+// apply sleeps, so the duration of a run does not depend on the machine. A checker watches the cluster,
+// and fails the test if a run breaks a promise of docs/safety.md.
 type lab struct {
 	*testing.T
 	*sandbox.Sandbox
@@ -37,13 +37,13 @@ type lab struct {
 	behaviors []sandbox.Behavior
 	clock     *clock
 	client    *kafka.Client
-	log       *memory // of the journal
+	log       *memory // It stores the journal.
 	events    []event.Event
-	on        func(event.Event)    // called at each event, or nil
-	run       func(*apply.Options) // changes the next runs, or nil
+	on        func(event.Event)    // Unless it is nil, it is called for each event.
+	run       func(*apply.Options) // Unless it is nil, it changes the options of the next runs.
 }
 
-// clock is virtual time that lets things happen at a moment.
+// clock is a simulated clock that can run actions at scheduled times.
 type clock struct {
 	sandbox.Clock
 	mu  sync.Mutex
@@ -73,7 +73,7 @@ func (c *clock) Sleep(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// after lets something happen once d has passed.
+// after schedules do to run once d has passed.
 func (l *lab) after(d time.Duration, do func()) {
 	l.clock.mu.Lock()
 	defer l.clock.mu.Unlock()
@@ -115,8 +115,8 @@ func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic
 	return l
 }
 
-// simulated sets up a lab for synctest.Test, where the client's own retries and timeouts
-// follow the cluster's time, too. Tests with lasting faults need that.
+// simulated sets up a lab for synctest.Test, so that the client's own retries and timeouts also use
+// simulated time. Tests with lasting faults need that.
 func simulated(o *sandbox.Options) {
 	o.Network = &sandbox.Network{}
 	o.Clock = apply.WallClock{}
@@ -131,7 +131,7 @@ func (l *lab) must(err error) {
 
 func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// stored is a topic whose partitions hold size bytes each.
+// stored returns a live topic whose partitions hold size bytes each.
 func stored(name string, size int64, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
 	for i, l := range lists {
@@ -146,7 +146,7 @@ func with(t state.Topic, key, value string) state.Topic {
 	return t
 }
 
-// ledBy names the leaders of a topic's first partitions.
+// ledBy sets the leaders of a topic's first partitions.
 func ledBy(t state.Topic, leaders ...state.BrokerID) state.Topic {
 	for i, b := range leaders {
 		t.Partitions[i].Leader = b
@@ -158,7 +158,7 @@ func wanted(name string, partitions, rf int) config.Topic {
 	return config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{}}
 }
 
-// pinned is a topic with a list for each partition.
+// pinned returns a declared topic with a pinned replica list for each partition.
 func pinned(name string, lists ...[]state.BrokerID) config.Topic {
 	t := wanted(name, len(lists), len(lists[0]))
 	t.Replicas.Pin = map[int32][]state.BrokerID{}
@@ -168,7 +168,7 @@ func pinned(name string, lists ...[]state.BrokerID) config.Topic {
 	return t
 }
 
-// limited is a configuration with a throttle in bytes per second, and short timeouts.
+// limited returns a configuration with a throttle in bytes per second, and with short timeouts.
 func limited(rate int64, topics ...config.Topic) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: topics, Journal: config.Journal{Backend: config.LocalJournal}}
 	d.Apply.Throttle.BytesPerSecond = rate
@@ -185,16 +185,16 @@ func (l *lab) plan(d *config.Desired) *plans.Plan {
 	return p
 }
 
-// tryPlan also returns a plan with errors.
+// tryPlan makes a plan, and does not fail the test if the plan has errors.
 func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	snap, err := l.client.Snapshot(l.Context())
 	l.must(err)
-	if len(l.behaviors) > 0 { // as the commands do
+	if len(l.behaviors) > 0 { // The commands do the same.
 		l.client.AddFixedOverrides(l.Context(), snap)
 		l.must(l.client.AddOffsets(l.Context(), snap))
 	}
-	for tp, p := range snap.Partitions { // as -traffic would measure them
+	for tp, p := range snap.Partitions { // Add the write rates that -traffic would measure.
 		if initial := l.initial.Partition(tp); initial != nil {
 			p.WriteRate = initial.WriteRate
 			p.ReadRate = initial.ReadRate
@@ -213,7 +213,7 @@ func (l *lab) recorded() (s *journal.State) {
 	return s
 }
 
-// journal opens the journal for as long as something needs it.
+// journal opens the journal, calls do, and closes the journal again.
 func (l *lab) journal(do func(*journal.Journal)) { l.journalIn(l.log, do) }
 
 func (l *lab) journalIn(log journal.Log, do func(*journal.Journal)) {
@@ -244,7 +244,7 @@ func (m *memory) Append(_ context.Context, record []byte) error {
 	return nil
 }
 
-// try applies a plan, or with nil resumes.
+// try applies a plan, or resumes the journal's plan if p is nil.
 func (l *lab) try(p *plans.Plan) (res apply.Result, err error) {
 	l.Helper()
 	l.journal(func(j *journal.Journal) {
@@ -289,8 +289,8 @@ func (l *lab) refused(p *plans.Plan, code string) string {
 	return err.Error()
 }
 
-// mustApply applies a configuration and checks that it is done, that the counts are the
-// plan's, that nothing is left to do, and that throttles are as before.
+// mustApply plans and applies a configuration. It checks that the run finishes with the plan's counts,
+// that a second plan is empty, and that the throttles are as before.
 func (l *lab) mustApply(d *config.Desired) apply.Result {
 	l.Helper()
 	before := l.throttles()
@@ -411,7 +411,7 @@ func copying(e event.Event) bool {
 
 func began(e event.Event) bool { return e.Kind == event.Started }
 
-// submitted counts how often each move came to the cluster.
+// submitted counts how often the cluster has received each move.
 func (l *lab) submitted() map[string]int {
 	out := map[string]int{}
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
@@ -424,7 +424,7 @@ func (l *lab) submitted() map[string]int {
 	return out
 }
 
-// interrupted applies a plan and interrupts it once bytes are on their way.
+// interrupted applies a plan, and interrupts the run once a copy is in progress.
 func (l *lab) interrupted(p *plans.Plan) apply.Result {
 	l.Helper()
 	stop := make(chan struct{})

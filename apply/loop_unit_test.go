@@ -139,7 +139,7 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 	Expect(t, "writes", f.Stub.Writes, 1)
 }
 
-// The observations of a case are one grace period apart.
+// In each case, one grace period passes between two observations.
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	for name, c := range map[string]struct {

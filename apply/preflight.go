@@ -29,8 +29,6 @@ type preflight struct {
 	kinds   []step.Kind
 }
 
-const planAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
-
 // check returns the first refusal. If there is none, it emits the warnings about the plan.
 func (p preflight) check() error {
 	for _, check := range []func() error{
@@ -87,7 +85,7 @@ func (p preflight) knownKinds() error {
 	known := lists.Set(lists.Map(p.kinds, func(k step.Kind) plans.Kind { return k.Info().Kind }))
 	unknown := lists.Filter(p.job.Plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
 	return session.RefuseIfAny(lists.Map(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
-		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", planAgain)
+		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", session.PlanAgain)
 }
 
 // CheckPlan returns a *Refusal if a plan deletes records without consent, or if it has errors. Errors of
@@ -173,7 +171,7 @@ func (p preflight) notStale() error {
 				"The plan does not show that", topic, needed.Before, needed.Value))
 		}
 	}
-	return session.RefuseIfAny(items, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain)
+	return session.RefuseIfStale(items)
 }
 
 // consented refuses a plan whose config changes would now delete more records than it has consent for.
@@ -182,7 +180,7 @@ func (p preflight) consented() error {
 	for i := range p.job.Plan.Changes {
 		items = append(items, plans.UnconsentedLosses(&p.job.Plan.Changes[i], p.job.Initial.Snapshot)...)
 	}
-	return session.RefuseIfAny(items, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain)
+	return session.RefuseIfLosses(items)
 }
 
 // supported refuses a plan that needs an API which the brokers do not offer.

@@ -16,8 +16,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// These tests lead apply into situations in which a promise is easy to break. Most of what
-// they claim is asserted by the lab's checker.
+// These tests put apply into situations in which it could easily break a promise of docs/safety.md. The
+// lab's checker makes most of the assertions.
 
 var allBrokers = state.ConfigResource{Type: state.BrokerResource}
 
@@ -37,7 +37,7 @@ func (l *lab) inheritMinISR(value string) {
 	l.must(l.ForeignConfig(allBrokers, state.MinISRConfig, &value))
 }
 
-// wantMinISR wants an override of min.insync.replicas, or none for "".
+// wantMinISR checks a topic's override of min.insync.replicas. "" means that it must have none.
 func (l *lab) wantMinISR(topic, want string) {
 	l.Helper()
 	if got := l.Sandbox.Snapshot().Topic(topic).Overrides()[state.MinISRConfig]; got != want {
@@ -154,8 +154,8 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 	}
 }
 
-// missingTopic leaves a topic out of the metadata answer with that number, from 0. Only
-// answers about topics count.
+// missingTopic leaves a topic out of one metadata answer. number says which one, counting the answers
+// about topics from 0.
 func missingTopic(name string, number int) sandbox.Fault {
 	return sandbox.Fault{
 		Key: kmsg.Metadata.Int16(),
@@ -248,7 +248,7 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	})
 	l.stopped(l.plan(d))
 	heal()
-	l.done(nil) // the journal has it
+	l.done(nil) // Resume the plan in the journal.
 	l.expectConverged(d, "")
 }
 
@@ -298,7 +298,8 @@ func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 	}
 }
 
-// No other topic shows the value that a reset leads to, and it needs the new replicas.
+// No other topic shows the default that the reset leads to. That default is only reachable with the new
+// replicas.
 func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, with(stored("orders", mb, list(1)), state.MinISRConfig, "1"))

@@ -14,9 +14,9 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Random plans are carried out on random clusters: whatever happens meanwhile, the second
-// plan is empty and throttles are as before. On the way no limit is exceeded, nothing is
-// submitted twice and no partition falls under its min.insync.replicas.
+// Random plans are applied to random clusters. Afterwards, a second plan must be empty and the throttles
+// must be as before. During the run, no limit is exceeded, no move is submitted twice, and no partition
+// falls below its min.insync.replicas.
 func TestRandomPlansAreCarriedOut(t *testing.T) {
 	t.Parallel()
 	n := 200
@@ -56,7 +56,7 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 					t.Errorf("exit %d: %s\n%s", res.Exit, res.Reason, l.story()) // only a throttle on the stopped broker may be left
 				}
 				l.pass(time.Minute)
-				l.done(l.plan(d)) // leaders that have changed because of that
+				l.done(l.plan(d)) // Elect the leaders that have changed because the broker was stopped.
 			default:
 				if res := l.done(p); res.Counts != p.Summary {
 					t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
@@ -98,7 +98,7 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 	return out
 }
 
-// randomWishes is a configuration for some of the topics, and a new one.
+// randomWishes returns a random configuration for some of the topics, and for one new topic.
 func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 	d := limited([]int64{0, 5 * mb, 50 * mb}[r.IntN(3)])
 	d.Apply.MaxMovesPerBroker, d.Apply.MaxBatchPartitions = 1+r.IntN(4), 1+r.IntN(12)
@@ -125,8 +125,8 @@ func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 	return d
 }
 
-// keepsLimits wants that no broker copies more partitions at a time than it may. Copies
-// that take less than a second do not count.
+// keepsLimits checks that no broker copies more partitions at a time than the limit allows. Copies that
+// take less than a second do not count.
 func (l *lab) keepsLimits(d *config.Desired) {
 	l.Helper()
 	small := d.Apply.Throttle.BytesPerSecond

@@ -61,7 +61,8 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 	return s
 }
 
-// narrowLinks leaves room for all clients on each link, but for only a part of the throttle.
+// narrowLinks limits each broker's network, so that it carries all clients but only a part of the
+// throttle.
 func (s *soak) narrowLinks() {
 	link := s.desired.Apply.Throttle.BytesPerSecond / 2
 	for _, p := range s.initial.Partitions {
@@ -82,7 +83,7 @@ func (s *soak) foresee() time.Duration {
 	return next
 }
 
-// playBusy restarts brokers during half of the runs. The others must keep to their estimate.
+// playBusy restarts brokers in half of the runs. The other runs must finish within their estimate.
 func (s *soak) playBusy() {
 	plan := s.plan(s.desired)
 	estimate := time.Duration(plan.Estimate.Seconds) * time.Second

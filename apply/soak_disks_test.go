@@ -55,8 +55,9 @@ func addRandomDisks(r *rand.Rand, snap *state.Snapshot, b *state.Broker) {
 	}
 }
 
-// playWithDisks plays the usual faults with those of disks. Or it takes the space that copies
-// need, and then keeps apply running, since nothing else watches the disks.
+// playWithDisks injects the usual faults together with faults of disks. In some runs, it instead takes
+// away space that copies need. It does not interrupt such a run, because nothing else would watch the
+// disks.
 func (s *soak) playWithDisks() {
 	if s.random.IntN(3) > 0 {
 		s.play([]fault{(*soak).diskFails, (*soak).logDirRequestsFail, (*soak).brokerDies, (*soak).requestsFail, (*soak).copyStalls, (*soak).producersWrite})
@@ -75,7 +76,7 @@ func (s *soak) playWithDisks() {
 	s.converge()
 }
 
-// diskFails is healed by declaring the disk dead.
+// diskFails makes a disk fail. The returned function heals that by declaring the disk dead.
 func (s *soak) diskFails() func() {
 	s.note("/b of broker 2 fails")
 	s.FailLogDir(2, "/b")

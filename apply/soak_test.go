@@ -54,15 +54,15 @@ func TestSoak(t *testing.T) {
 	fmt.Printf("Soak: %d runs from seed %d\n", runs, *soakSeed)
 }
 
-// soak is one random scenario. The seed decides the cluster, the plan and the faults, but not
-// which broker a client asks: a failure can take a few attempts to repeat.
+// soak is one random scenario. The seed decides the cluster, the plan and the faults. It does not decide
+// which broker a client asks, so reproducing a failure can take a few tries.
 type soak struct {
 	*lab
 	random    *rand.Rand
 	topics    []state.Topic
 	desired   *config.Desired
-	redeclare func()   // changes desired before each new plan; nil for most scenarios
-	lasting   []func() // heal the faults that do not pass by themselves
+	redeclare func()   // Unless it is nil, it changes desired before each new plan.
+	lasting   []func() // These functions heal the faults that do not end by themselves.
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -134,7 +134,7 @@ func (s *soak) play(faults []fault) {
 		s.note("cancel")
 		s.journal(func(j *journal.Journal) { harness.Cancel(s.Context(), s.checker, s.env(j), false) })
 	}
-	s.pass(time.Minute) // all faults have begun, and those that pass have passed
+	s.pass(time.Minute) // After this, all faults have begun, and the temporary ones have ended.
 	s.note("all faults heal")
 	for _, heal := range s.lasting {
 		heal()
@@ -149,8 +149,8 @@ func (s *soak) hasLostADisk() bool {
 	})
 }
 
-// converge wants exit 0 and an empty plan. That can take a second run, for instance to elect
-// the leaders of moves that were in flight.
+// converge checks that apply exits with 0 and that the next plan is empty. That can take a second run, for
+// example to elect the leaders of moves that were in progress.
 func (s *soak) converge() {
 	for range 3 {
 		if s.redeclare != nil {
@@ -172,14 +172,15 @@ func (s *soak) converge() {
 		if res, err := s.try(plan); err != nil {
 			s.note("refused: %v", err)
 			if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "moves_in_flight" {
-				s.cancel(false) // as it advises: a copy into a failed log dir never ends
+				s.cancel(false) // Follow the run's advice: a copy into a failed log dir never ends.
 			}
 		} else if res.Exit == apply.ExitDone && plan.Empty() {
 			return
 		}
 		s.clock.Advance(time.Minute)
 	}
-	// Another tool's copy can fill a disk, which never heals. The checker reports ours.
+	// Another tool's copy can fill a disk, and that never heals. If ballast's copy did so, the checker has
+	// reported it.
 	lostItsDisk := func(b state.Broker) bool { return len(b.LogDirs) == 1 && b.LogDirs[0].Offline }
 	if !slices.ContainsFunc(s.Sandbox.Snapshot().Brokers, lostItsDisk) {
 		s.Errorf("three runs without faults did not reach the declared state")
@@ -222,8 +223,8 @@ func (s *soak) attemptInterrupted(plan *plans.Plan) {
 	s.run = nil
 }
 
-// attemptOvertaken pauses a run. A second runner takes its lock and resumes, and then the
-// first one continues.
+// attemptOvertaken pauses a run. A second run takes over its lock and resumes the plan, and then the first
+// run continues.
 func (s *soak) attemptOvertaken(plan *plans.Plan) {
 	first := &expiring{Log: s.log}
 	s.after(s.moment(), func() {
@@ -247,7 +248,7 @@ func (s *soak) attemptOvertaken(plan *plans.Plan) {
 type expiring struct {
 	journal.Log
 	expired bool
-	writes  int // that the cluster had seen when the other runner ended
+	writes  int // The cluster had seen this many writes when the other run ended.
 }
 
 func (e *expiring) Held(context.Context) error {

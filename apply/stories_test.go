@@ -19,7 +19,7 @@ import (
 	"ballast/state"
 )
 
-// What apply is written for, on the embedded cluster.
+// This file tests the main use cases of apply, as whole runs on the embedded cluster.
 
 func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	t.Parallel()
@@ -184,7 +184,7 @@ func TestInterruptedAndResumed(t *testing.T) {
 	l.refused(nil, "nothing_to_resume")
 }
 
-// slow is a cluster with one copy to make, for 20 s and more.
+// slow sets up a cluster with one copy to make, which takes at least 20 s.
 func slow(t *testing.T) (*lab, *config.Desired) {
 	return newLab(t, stored("orders", 100*mb, list(1, 3))), limited(5*mb, pinned("orders", list(1, 3, 5)))
 }
@@ -222,7 +222,7 @@ func TestInterruptedAndCancelled(t *testing.T) {
 	l.mustApply(d)
 }
 
-// The replicas are back, but Kafka 4.4 refuses to put them in order.
+// The cancel restores the set of replicas, but Kafka 4.4 refuses to restore their order.
 func TestADrainIsCancelled(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
@@ -237,8 +237,8 @@ func TestADrainIsCancelled(t *testing.T) {
 	l.refused(nil, "nothing_to_resume")
 }
 
-// Of others' moves the order before is put back if the journal's plan knew it, and
-// said to be unknown if not. What would lose a partition is refused.
+// When another tool's move is cancelled, its replica order is restored if the journal's plan has it.
+// Otherwise the order is reported as unknown. A cancel that would take a partition offline is refused.
 func TestACancelOfMovesOfOthers(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("known", 1000*mb, list(1)), stored("strange", 1000*mb, list(1, 2), list(3)), stored("last", 1000*mb, list(6)))
@@ -314,7 +314,7 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 	})
 }
 
-// A rehearsal of a night of copying looks at the cluster about a hundred times.
+// The rehearsal of copies that take a whole night reads the cluster only about a hundred times.
 func TestARehearsalLooksRarelyWhileLongCopiesRun(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("long", 100_000*mb, list(1)))

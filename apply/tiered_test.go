@@ -8,8 +8,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// newTieredLab has a partition of 1 GB, of which 900 MB are in tiered storage, too. Brokers 1 to
-// skipping let new replicas skip those. Broker 2 has so many bytes free.
+// newTieredLab sets up a partition of 1 GB, of which 900 MB are also in tiered storage. The brokers from 1
+// up to skipping let new replicas skip that data. Broker 2 has free bytes of space.
 func newTieredLab(t *testing.T, skipping state.BrokerID, free int64) *lab {
 	topic := with(stored("orders", 1000*mb, list(1)), state.RemoteStorage, "true")
 	topic.Partitions[0].Skipped = 900 * mb

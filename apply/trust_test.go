@@ -19,7 +19,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Whoever can write to a journal has not approved a plan by that.
+// A plan in the journal must pass the approval again, because being able to write to the journal does not
+// approve anything.
 func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1)))
@@ -41,7 +42,7 @@ func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 	l.done(nil)
 }
 
-// A journal's plan is read as a plan file is: its steps have to follow from its changes.
+// The journal's plan is checked like a plan file: its steps must follow from its changes.
 func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1)))
@@ -97,8 +98,7 @@ func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 	}
 }
 
-// A run with a lock timeout gets the lock when the first gives it back, and says once who
-// has it.
+// A run with a lock timeout gets the lock when the first run releases it, and names the holder once.
 func TestWaitingForALock(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", mb, list(1)))
@@ -112,8 +112,8 @@ func TestWaitingForALock(t *testing.T) {
 	}
 }
 
-// A run that was taken for dead asks before it writes, and writes nothing more. The next
-// one goes on.
+// A run whose lock has expired checks the lock before its next write, and writes nothing more. The next
+// run continues the plan.
 func TestARunThatHasLostItsLockStops(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1), list(2), list(3)))

@@ -16,7 +16,8 @@ func errorAt(address, summary string) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.SeverityError, Address: address, Summary: summary}
 }
 
-// refusing returns a planner that has an error at an address if its keys have a word.
+// refusing returns a planner that reports an error at an address if the keys of that address contain a
+// word.
 func refusing(address, word string) Planner {
 	return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 		if strings.Contains(words(scope.Keys), word) {
@@ -157,9 +158,9 @@ func TestTheSearchForTheKeysThatFail(t *testing.T) {
 		return blaming(d, scope)
 	}
 	for name, test := range map[string]struct {
-		units    string // each is team/topic/config
+		units    string // Each unit is written as team/topic/config.
 		makePlan Planner
-		reasons  string // of each unit, or "-" if it is admitted
+		reasons  string // It has the reason of each unit, or "-" if the unit is admitted.
 		plans    int
 	}{
 		"none fails":                 {"/a/x /b/x", blaming, "-, -", 1},
@@ -201,7 +202,7 @@ func TestTheSearchEndsAfterSomeFailedPlans(t *testing.T) {
 	made := 0
 	p := (&admission{makePlan: counting(&made, blaming)}).admitAll(units)
 	expectEqual(t, "the keys", words(p.Scope.Keys), "topic.a config x, topic.b config x")
-	expectEqual(t, "plans", made, maxPlans+3) // one without keys, and one for each good key
+	expectEqual(t, "plans", made, maxPlans+3) // One plan has no keys, and one is made for each good key.
 	expectEqual(t, "the first reason", units[2].changes[0].Reason, "bad0")
 	expectEqual(t, "the last reason", units[len(units)-1].changes[0].Reason, "too many other changes have errors")
 }

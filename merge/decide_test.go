@@ -22,7 +22,8 @@ func load(t *testing.T, hcl string) *config.Desired {
 	return loaded.Desired
 }
 
-// cluster has the topic a with one partition of 2 replicas, and with a segment.ms unless that is "".
+// cluster returns a snapshot with the topic a, which has one partition of 2 replicas. It overrides
+// segment.ms unless segment is "".
 func cluster(segment string) *state.Snapshot {
 	a := state.Topic{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{{Replicas: []state.BrokerID{1, 2}}}}
 	if segment != "" {
@@ -42,7 +43,8 @@ func words(keys []plans.Key) string {
 // planOf is a planner that accepts every scope.
 func planOf(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }
 
-// decide runs a merge from base to head, with the keys that earlier runs have left. Commits are their own text.
+// decide runs a merge from base to head, with the pending changes of earlier runs. In these tests, the id
+// of a commit is the text of its configuration.
 func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.PendingChange) *Decision {
 	t.Helper()
 	return mustDecide(t, mergeOf(t, head, journal.Cursor{Commit: base, Pending: open}, live), makePlan)
@@ -137,7 +139,8 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 		}
 		return `topic "a" { config = { "segment.ms" = ` + value + ` } }`
 	}
-	// Each commit has a run. The runs before the last one write, but end before they close the key.
+	// There is one run per commit. All runs but the last one write their change, but end before they close
+	// it.
 	for name, test := range map[string]struct {
 		commits, live []string // live has the value at each run
 		want          string

@@ -25,7 +25,7 @@ func allows(operations ...string) string {
 	return fmt.Sprintf("principal \"User:app\" {\n allow {\n operations = [\"%s\"]\n resources = [\"topic:a\"]\n }\n}\n", strings.Join(operations, `", "`))
 }
 
-// clusterAllowing has the ACLs of allows.
+// clusterAllowing returns a snapshot with the ACLs that the function allows declares.
 func clusterAllowing(t *testing.T, operations ...string) *state.Snapshot {
 	t.Helper()
 	live := cluster("")

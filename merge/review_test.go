@@ -34,7 +34,7 @@ func versionOf(t *testing.T, text string, only config.Part) *Version {
 	return NewVersion(text, ".", config.Load(dir, config.Options{Only: only}), folders)
 }
 
-// pullRequest returns one whose snapshot has some last applied commits.
+// pullRequest returns a pull request whose snapshot names the given last applied commits.
 func pullRequest(t *testing.T, base, head string, live *state.Snapshot, lastApplied ...state.AppliedCommit) *PullRequest {
 	t.Helper()
 	pr := &PullRequest{Head: versionOf(t, head, config.Part{}), Target: versionOf(t, base, config.Part{}), Live: live}
@@ -131,7 +131,7 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 	const bothWeek = `config = { "retention.ms" = "7d", "cleanup.policy" = "delete" }`
 	for name, test := range map[string]struct {
 		base, head string
-		compacted  bool // by hand
+		compacted  bool // Somebody has turned on compaction by hand.
 		want       string
 	}{
 		"a shorter retention":                 {base: block(week), head: block(oneDay), want: day},

@@ -78,7 +78,7 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	default:
 		c.compare(strconv.Quote(values[c.Item]), target)
 	}
-	if c.conflict != "" && c.goesWithBlock() { // Without a block, drift does not show the value, and -target cannot select it.
+	if c.conflict != "" && c.isRemovedWithBlock() { // Without a block, drift does not show the value, and -target cannot select it.
 		c.conflict += ". It stays, and is no longer managed. To overwrite it, first declare its block again, empty"
 	}
 }

@@ -49,8 +49,8 @@ func commitOf(short string) string {
 	return teams + text
 }
 
-// playRuns has a successful run for each commit but the first, and returns the decision of the last. The
-// topics a, t1, t2 and u1 exist, and so do the grants on a, t1 and u1.
+// playRuns makes a successful run for each commit but the first, and returns the decision of the last run.
+// The topics a, t1, t2 and u1 exist, and so do the grants on a, t1 and u1.
 func playRuns(t *testing.T, commits []string) *Decision {
 	live := &state.Snapshot{Access: &state.Access{Authorizer: true, ACLs: load(t, commitOf("+a")+commitOf("+t1")+commitOf("+u1")).Access(nil)[0].Declared}}
 	for _, name := range []string{"a", "t1", "t2", "u1"} {
@@ -66,8 +66,8 @@ func playRuns(t *testing.T, commits []string) *Decision {
 func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 	for name, test := range map[string]struct {
 		commits []string
-		written string // by the last run
-		behind  string // the numbers of the commits that its cursor keeps, with their teams
+		written string // The last run writes these keys.
+		behind  string // Its cursor keeps the commits with these numbers, for these teams.
 	}{
 		"a folder breaks":                {[]string{"t: t1=1 +t1 u: u1=1", "t: t1=2 ! u: u1=2"}, "u1 replicas", "0[t]"},
 		"it stays broken":                {[]string{"t: t1=1 u:", "t: ! u:", "t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", "0[t]"},

@@ -11,8 +11,9 @@ import (
 	"ballast/state"
 )
 
-// decideOver has a run for each commit but the first, and none of them writes anything. The cluster has the topic
-// t1 and the ACLs of the first commit. It returns the keys that the last run plans, and those that wait.
+// decideOver makes a run for each commit but the first, without applying anything. The cluster has the
+// topic t1 and the ACLs of the first commit. It returns the keys that the last run plans, and those that
+// wait.
 func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, waiting string) {
 	t.Helper()
 	live := cluster("")
@@ -110,7 +111,7 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		base, head string
-		goes       bool // the ACL of the base's first block
+		goes       bool // The ACL of the base's first block is revoked.
 	}{
 		"everybody's grant is replaced":   {reads("*", "a"), reads("guest", "a"), false},
 		"by one on a part of its topics":  {reads("*", "a*"), reads("guest", "a1"), false},

@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-// started returns a key once a plan writes it.
+// started returns the pending change of a key after a plan has started it.
 func started(key plans.Key, p *plans.Plan) journal.PendingChange {
 	c := &change{PendingChange: journal.PendingChange{Key: key}}
 	c.start(workOf(p), declare(nil))

@@ -303,7 +303,7 @@ func (d *Disks) PlannedDirs(tp state.TopicPartition) state.ReplicaDirs {
 	return d.Assignment(tp).LogDirs
 }
 
-// AssignLogDirs tells brokers which log dirs to use for some replicas. It returns the partitions for which
+// AssignLogDirs sends the chosen log dirs of some replicas to brokers. It returns the partitions for which
 // a broker has refused that. The error is set only if the run must stop writing.
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
@@ -332,7 +332,7 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 	return failed, err
 }
 
-// AssignNewPartitions tells brokers the planned log dirs for the partitions that some tasks create. If a
+// AssignNewPartitions sends the planned log dirs for the partitions that some tasks create. If a
 // broker refuses, the tasks continue and Kafka chooses, because an empty replica cannot fill a disk.
 func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 	var choices []state.AlterLogDir

@@ -25,8 +25,8 @@ import (
 type memoryLog struct {
 	Log
 	records [][]byte
-	written int   // bytes
-	failure error // of writes, which take effect all the same
+	written int   // It counts the bytes written.
+	failure error // Writes return this error, but still take effect.
 }
 
 func (m *memoryLog) Name() string                                 { return "memory" }
@@ -80,7 +80,7 @@ func stateAfter(records ...Record) *State {
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// drawRecords returns what a run can write at once: one record, or a write and its answer.
+// drawRecords returns a random unit of what a run writes: one record, or a write and its answer.
 func drawRecords(t *rapid.T) []Record {
 	n := rapid.Int32Range(0, 2).Draw(t, "n")
 	moves := []plans.Move{{Topic: "a", Partition: n, Before: []state.BrokerID{1}, After: []state.BrokerID{2}}}
@@ -156,7 +156,7 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 	})
 }
 
-// planOf returns the record that begins a plan of some bytes.
+// planOf returns a begin record whose plan has the given size in bytes.
 func planOf(size int) Record {
 	return Record{Kind: KindBegin, Begin: &Begin{Plan: fmt.Appendf(nil, "%q", strings.Repeat("x", size)), Outline: &Outline{Digest: "d"}}}
 }
@@ -183,7 +183,8 @@ func TestALongRunKeepsItsJournalShort(t *testing.T) {
 	for range 1000 {
 		must(t, j.Append(t.Context(), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}}))
 		must(t, j.Append(t.Context(), Record{Kind: KindAnswer, Answer: &Answer{Refused: map[int]string{0: "no"}}}))
-		if len(log.records) == 2 { // a checkpoint before the answer would have lost what it is about
+		// A checkpoint between a write and its answer would lose what the answer refers to.
+		if len(log.records) == 2 {
 			t.Fatal("an answer follows a checkpoint")
 		}
 	}

@@ -10,8 +10,9 @@ import (
 	"ballast/plans"
 )
 
-// finishedJournal returns the lines of a journal that has a field "new_…" in each lasting part, a key of an
-// unknown kind, and a record of an unknown kind. Their checksums are missing.
+// finishedJournal returns the lines of a journal as a newer version could write it, without checksums. It
+// has a field "new_…" in each part that outlasts a plan, a pending change of an unknown kind, and a record
+// of an unknown kind.
 func finishedJournal(version int) []string {
 	lasting := fmt.Sprintf(`"version":%d,"cluster":"c1","new_in_checkpoint":1,`, version) +
 		`"history":[{"command":"apply","result":"done","new_in_run":1,"plan":{"digest":"old","new_in_outline":1}}],` +

@@ -34,7 +34,7 @@ func must(t testing.TB, err error) {
 
 func ptr(s string) *string { return &s }
 
-// written is a local journal of five records, closed.
+// written creates and closes a local journal of five records. It returns its directory and its text.
 func written(t testing.TB) (dir string, text []byte) {
 	t.Helper()
 	dir = t.TempDir()
@@ -96,7 +96,8 @@ func TestALockWhoseFileWasDeletedIsNotHeld(t *testing.T) {
 
 func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	begin := Record{Kind: KindBegin, Begin: &Begin{Plan: []byte("{}")}}
-	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}} // by `throttle clear`, which was killed
+	// `throttle clear` has written this record, and was then killed.
+	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}}
 	if m := stateAfter(begin, Record{Kind: KindEnd}, later); m.Unfinished() || !m.Complete() {
 		t.Error("it could be resumed")
 	}
@@ -105,8 +106,8 @@ func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	}
 }
 
-// A journal that was cut at any byte is read up to its last whole record and written on
-// from there. It is refused if not even the first is whole.
+// A journal that was cut off at any byte is read up to its last complete record, and new records follow
+// that one. It is refused if even its first record is incomplete.
 func TestAJournalCutAtAnyByte(t *testing.T) {
 	dir, text := written(t)
 	first := bytes.IndexByte(text, '\n')
@@ -167,8 +168,8 @@ func TestAnUnreadableJournalIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-// A run puts back what the journal says was there before. Whoever can write to the
-// journal must not be able to change anything but temporary settings by that.
+// A run restores the values that the journal records. Somebody who can write to the journal must not be
+// able to use that to change anything but temporary settings.
 func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 	const rate, list = "follower.replication.throttled.rate", "follower.replication.throttled.replicas"
 	for _, c := range []struct {
@@ -204,7 +205,8 @@ func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 	}
 }
 
-// withRightChecksums does what a forger would. Otherwise no changed record would be parsed.
+// withRightChecksums recomputes the checksums of a journal's lines, as a forger would. Without that, no
+// edited record would even be parsed.
 func withRightChecksums(text []byte) []byte {
 	text = bytes.Clone(text)
 	for line := range bytes.SplitSeq(text, []byte("\n")) {

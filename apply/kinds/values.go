@@ -14,7 +14,6 @@ import (
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -93,7 +92,6 @@ func (k *SetValues) Precondition() error {
 	if err != nil {
 		return err
 	}
-	const planAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
 	var unknown, losses []string
 	for i := range k.job.Plan.Values {
 		c := &k.job.Plan.Values[i]
@@ -106,9 +104,9 @@ func (k *SetValues) Precondition() error {
 		}
 	}
 	return cmp.Or(
-		session.RefuseIfAny(slices.Compact(unknown), "unsupported", "This plan changes values that cannot be read", "Nothing was written. "+planAgain),
-		session.RefuseIfAny(plans.StaleValues(k.job.Plan, live), "stale_plan", "The cluster has changed since the plan was made. Nothing was written", planAgain),
-		session.RefuseIfAny(losses, "data_loss", "This plan would now delete records without consent. Nothing was written", planAgain),
+		session.RefuseIfAny(slices.Compact(unknown), "unsupported", "This plan changes values that cannot be read", "Nothing was written. "+session.PlanAgain),
+		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
+		session.RefuseIfLosses(losses),
 	)
 }
 

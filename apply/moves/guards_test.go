@@ -90,7 +90,7 @@ func TestSpaceIsTrackedWhileAnotherToolMovesANewPartition(t *testing.T) {
 func TestOnlyALeaderConfirmsItsMinISR(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	k, m := planMove(f, "1,2", "1,3")
-	f.View.Alive[1] = false // so other brokers answer
+	f.View.Alive[1] = false // Other brokers then answer instead of the leader.
 	f.Must(k.writes.askLeaders(k.moves))
 	Expect(t, "gate", GateOf(k.writes.gate(m)), "unknown")
 }

@@ -13,7 +13,7 @@ import (
 func TestADrainingBrokerSharesTheCopiesOfThePlanWithItsSuccessor(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*move)
-		want   string // the senders
+		want   string // This lists the expected senders.
 	}{
 		"two long copies":   {func(*move) {}, "[2 1]"},
 		"one has ended":     {func(m *move) { m.Status = step.Succeeded }, "[1 1]"},

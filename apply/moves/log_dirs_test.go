@@ -298,7 +298,7 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*scene)
 		stage  step.Stage
-		gate   string // if it has not started
+		gate   string // This is the expected gate, if the move has not started.
 	}{
 		"as planned":        {func(*scene) {}, step.StageNotStarted, "open"},
 		"being reassigned":  {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},

@@ -42,7 +42,7 @@ func (p *producers) HighWatermarks(_ context.Context, _ state.BrokerID, partitio
 	return p.offsets(partitions, p.delay)
 }
 
-// pacerFixture copies orders-0 from broker 1 to broker 3, beside producers.
+// pacerFixture copies orders-0 from broker 1 to broker 3 while producers write.
 type pacerFixture struct {
 	*Fixture
 	producers *producers
@@ -152,7 +152,7 @@ func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
 	f := newPacerFixture(t)
 	f.start()
 	readings := map[state.BrokerID]delay.Reading{1: {Delay: time.Second}, 2: {Delay: 3 * time.Second}, 3: {}}
-	for range 20 { // in any order of the map
+	for range 20 { // Repeat, because the order of a map is random.
 		f.pacer.report(readings, time.Second)
 		Expect(t, "the slowest", *f.pacer.pace().WriteDelay, 3)
 	}
@@ -207,7 +207,7 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 
 func TestThePaceListsTheCopiesInFlightThatFallBehind(t *testing.T) {
 	f := NewFixture(t, "1,2", "1,2", "1,2", "1,2")
-	f.Orders.Partitions[3].Size.Bytes = 200 // so it is the first move
+	f.Orders.Partitions[3].Size.Bytes = 200 // The larger size makes it the first move.
 	k := planMoves(f, "1,3", "1,3", "1,3", "1,3")
 	for _, m := range k.moves {
 		m.Status, m.behindSince = step.Submitted, f.View.At

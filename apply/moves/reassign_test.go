@@ -114,7 +114,7 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	Expect(t, "once they show", f.Admitted(k, m.Task), 1)
 	Expect(t, "leader changes", f.LeaderChanges.Used, 1)
 
-	f.Stub.Silent = ParseBrokers("1") // so the hold is not confirmed after it has changed
+	f.Stub.Silent = ParseBrokers("1") // The changed hold is then never confirmed.
 	wanted := temporary.Wanted{}
 	k.Temporary(wanted)
 	for _, value := range []string{"2", "1"} {
@@ -138,7 +138,7 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 
 func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 	for name, c := range map[string]struct {
-		chosen     string // "" if an earlier run started it
+		chosen     string // It is empty if an earlier run has started the copy.
 		change     func(*copyFixture)
 		redirected bool
 	}{
@@ -157,7 +157,7 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		f.start()
 		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
 		c.change(f)
-		_, err := f.kind.space.findUnsafe(1) // so slow that "/a" lasts until the next reading
+		_, err := f.kind.space.findUnsafe(1) // At this rate, "/a" has enough space until the next reading.
 		f.Must(err)
 		Expect(t, name, f.Stub.Writes == 1, c.redirected)
 		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)
@@ -302,7 +302,7 @@ func TestMovesNeedTheRightsForTheirTemporarySettings(t *testing.T) {
 func TestACopyClaimsTheLogDirThatItIsIn(t *testing.T) {
 	f := newCopyFixture(t)
 	f.start()
-	clear(f.kind.meter.sizes) // so the size from the start of the run counts
+	clear(f.kind.meter.sizes) // The size from the start of the run then counts.
 	f.Disks.Logs[newReplica] = disks.ReplicaLog{Dir: f.b}
 	f.Must(f.kind.Ended(nil))
 	Expect(t, "room in /a", f.Disks.Unclaimed(f.a), 1000)

@@ -96,7 +96,7 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		live, down string
 		stalled    bool
-		want       string // leader, sources, receivers, stalled ones, followers
+		want       string // It lists the leader, sources, receivers, stalled receivers and followers.
 	}{
 		"not started":        {live: "1,2", want: "1 [1 2] [3 4] [] 1"},
 		"in flight":          {live: "1,3,4,2 isr=1,2", want: "1 [1 2] [3 4] [] 1"},

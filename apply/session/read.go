@@ -183,7 +183,7 @@ const (
 	brokersPerRead = 2
 )
 
-// SomeBrokers returns up to two live brokers, chosen anew after each call of ReadConfigs. So a single
+// SomeBrokers returns up to two live brokers, chosen again after each call of ReadConfigs. So a single
 // broker that lags can neither mislead a run nor block it for long.
 func (s *Session) SomeBrokers() []state.BrokerID {
 	live := s.View.LiveBrokers()

@@ -3,6 +3,8 @@ package session
 import (
 	"fmt"
 	"strings"
+
+	"ballast/internal/phrase"
 )
 
 // Refusal is the error of a command that refuses to start, and has written nothing. The command exits with
@@ -24,6 +26,21 @@ func (r *Refusal) Error() string {
 		fmt.Fprintf(&b, "\n%s", r.Next)
 	}
 	return b.String()
+}
+
+// PlanAgain is the advice for a plan that no longer fits the cluster.
+const PlanAgain = "Plan again, review the new plan, and apply it: " + phrase.PlanCommand
+
+// RefuseIfStale returns a *Refusal that lists how the cluster has changed since the plan was made, or
+// nil if the list is empty.
+func RefuseIfStale(changes []string) error {
+	return RefuseIfAny(changes, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", PlanAgain)
+}
+
+// RefuseIfLosses returns a *Refusal that lists the records which the plan would now delete without
+// consent, or nil if the list is empty.
+func RefuseIfLosses(losses []string) error {
+	return RefuseIfAny(losses, "data_loss", "This plan would now delete records without consent. Nothing was written", PlanAgain)
 }
 
 // RefuseIfAny returns a *Refusal that lists the items, or nil if there are no items.

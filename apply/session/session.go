@@ -258,7 +258,7 @@ func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) (
 }
 
 // WriteUnrecorded is like Write, but adds no records to the journal. Use it only if earlier records
-// already tell a later run how to undo the write.
+// are enough for a later run to undo the write.
 func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
 	if err := s.checkLock(); err != nil {
 		return nil, err

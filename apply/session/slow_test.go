@@ -19,7 +19,7 @@ func (slowLog) Checkpoint(context.Context, []byte) error  { return nil }
 func (slowLog) Records(context.Context) ([][]byte, error) { return nil, nil }
 
 func (slowLog) Append(context.Context, []byte) error {
-	time.Sleep(time.Minute) // of the fake clock
+	time.Sleep(time.Minute) // This sleeps on the simulated clock of synctest.
 	return nil
 }
 

@@ -167,7 +167,7 @@ func (s *Settings) Prior(key temporary.Key, own *string) *string {
 }
 
 // Confirm reads back the values that are not confirmed yet. A value that a task is about to start with
-// must be confirmed anew in every round. Confirm writes nothing.
+// must be confirmed again in every round. Confirm writes nothing.
 func (s *Settings) Confirm() error {
 	for _, v := range s.inUse {
 		if v.Awaited {

@@ -17,7 +17,7 @@ import (
 	"ballast/state"
 )
 
-// wanting returns one setting that brokers 1 and 2 have to show.
+// wanting returns a Wanted with one setting, which brokers 1 and 2 must confirm.
 func wanting(key temporary.Key, value string) temporary.Wanted {
 	return temporary.Wanted{key: {Value: value, Brokers: ParseBrokers("1,2")}}
 }

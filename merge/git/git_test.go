@@ -219,7 +219,7 @@ func TestOnlyTheClusterBlockReadsTheDisk(t *testing.T) {
 func TestWhereAConfigurationWas(t *testing.T) {
 	const prod, other = `cluster "prod" {}`, `cluster "other" {}`
 	for name, test := range map[string]struct {
-		before, stays files // besides kafka/main.hcl, which the head has
+		before, stays files // These are the files other than kafka/main.hcl, which the head has.
 		lastApplied   string
 		want          string // "" if that is unknown
 	}{
