@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// kafkaCase is an answer of one of Kafka's own classes.
+// kafkaCase is a recorded call of one of Kafka's own placement classes, with its input and its result.
 type kafkaCase struct {
 	Brokers []struct {
 		ID     int32
@@ -30,6 +30,7 @@ type kafkaCase struct {
 	Error      string
 }
 
+// recordedCases reads the cases from a file in kafkaplacer/testdata.
 func answers(t *testing.T, name string) []kafkaCase {
 	t.Helper()
 	text, err := os.ReadFile("kafkaplacer/testdata/" + name + ".json")
@@ -72,6 +73,7 @@ func ids(s *state.Snapshot) (out []state.BrokerID) {
 	return out
 }
 
+// sorted reports whether the case lists its brokers by ascending id.
 func (h *kafkaCase) sorted() bool {
 	return slices.IsSortedFunc(h.Brokers, func(a, b struct {
 		ID     int32
@@ -127,8 +129,8 @@ func TestRowsAreWhatKafkasStripedPlacerAnswered(t *testing.T) {
 	}
 }
 
-// On racks of 4, 4 and 2 brokers the striped placer begins at each rack as often
-// as at the others, so that two of the ten brokers lead about a third of all partitions.
+// The racks have 4, 4 and 2 brokers. The striped placer starts at each rack equally often, so the two brokers
+// of the small rack lead about a third of all partitions.
 func TestFiguresShowThatTheStripedPlacerOverloadsASmallRack(t *testing.T) {
 	s := &state.Snapshot{}
 	for id := range 10 {
@@ -170,7 +172,7 @@ func TestOnePlacementIsShownIfTheOtherFails(t *testing.T) {
 	}
 }
 
-// threeBrokers asks for six partitions with one replica on brokers without racks.
+// threeBrokers returns a request for six partitions with one replica each, on three brokers without racks.
 func threeBrokers() Request {
 	return Request{
 		Desired:   &config.Desired{Apply: config.DefaultApply()},

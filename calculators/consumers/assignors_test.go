@@ -29,6 +29,7 @@ func (l list) partitions() (out []state.TopicPartition) {
 	return out
 }
 
+// partitionLists maps the id of each member to its partitions.
 type partitionLists map[string]list
 
 func (l partitionLists) assignment() Assignment {
@@ -39,7 +40,7 @@ func (l partitionLists) assignment() Assignment {
 	return out
 }
 
-// kafkaCase is an answer of Kafka's own class.
+// kafkaCase is a recorded call of one of Kafka's own assignors, with its input and its result.
 type kafkaCase struct {
 	Assignor    Assignor         `json:"assignor"`
 	Kind        string           `json:"kind"`
@@ -52,12 +53,13 @@ type kafkaCase struct {
 		Owned      list     `json:"owned"`
 		Generation int32    `json:"generation"`
 	} `json:"members"`
-	Assignment     partitionLists `json:"assignment"`
-	Target         partitionLists `json:"target"`
-	FirstRound     partitionLists `json:"first_round"`
-	Revoked        partitionLists `json:"revoked"`
-	Rounds         int            `json:"rounds"` // This counts the rebalances of cooperative-sticky.
-	OrderSensitive bool           `json:"order_sensitive"`
+	Assignment partitionLists `json:"assignment"`
+	Target     partitionLists `json:"target"`
+	FirstRound partitionLists `json:"first_round"`
+	Revoked    partitionLists `json:"revoked"`
+	// Rounds is the number of rebalances that cooperative-sticky needs.
+	Rounds         int  `json:"rounds"`
+	OrderSensitive bool `json:"order_sensitive"`
 }
 
 func (c *kafkaCase) members() (out []member) {
@@ -67,7 +69,7 @@ func (c *kafkaCase) members() (out []member) {
 	return out
 }
 
-// snapshotOf has topics with these numbers of partitions.
+// snapshotOf returns a snapshot whose topics have the given numbers of partitions.
 func snapshotOf(topics map[string]int32) *state.Snapshot {
 	s := &state.Snapshot{}
 	for name, n := range topics {
@@ -139,6 +141,7 @@ func same(t *testing.T, what string, want, got Assignment) {
 	}
 }
 
+// counts maps a number of partitions to the number of members that have that many.
 func counts(a Assignment) map[int]int {
 	out := map[int]int{}
 	for _, list := range a {
@@ -147,6 +150,7 @@ func counts(a Assignment) map[int]int {
 	return out
 }
 
+// moves counts the partitions that the members lose in the new assignment.
 func moves(members []member, after Assignment) (n int) {
 	for _, m := range members {
 		n += len(without(sorted(m.Assigned), after[m.ID]))

@@ -16,6 +16,8 @@ func tps(topic string, numbers ...int32) []state.TopicPartition {
 	return out
 }
 
+// twoMembers returns a group whose two members subscribe to the topics. They share partitions 0 to 3 of topic
+// "t".
 func two(topics ...string) *state.Group {
 	return &state.Group{Members: []state.GroupMember{
 		{ID: "a", Topics: topics, Assigned: tps("t", 0, 1)},
@@ -38,7 +40,7 @@ func TestAddedPartitionsArePredicted(t *testing.T) {
 	}
 }
 
-// Members report what they have, and it can be wrong.
+// Members report their own partitions, so the list can name a partition that does not exist.
 func TestPartitionsThatCannotExistAreGone(t *testing.T) {
 	g := two("t")
 	g.Members[0].Assigned = tps("t", -1, 0, 1)

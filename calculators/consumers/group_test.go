@@ -31,6 +31,8 @@ func TestEveryPartitionHasOneReaderWhoSubscribes(t *testing.T) {
 	})
 }
 
+// drawGroup generates random topics with their partition counts, and random members. A member can subscribe
+// to a missing topic, and can claim partitions that do not exist or that another member claims.
 func drawGroup(t *rapid.T) (map[string]int32, []member) {
 	topics, names := map[string]int32{}, []string{"gone"}
 	for i := range rapid.IntRange(1, 4).Draw(t, "topics") {
@@ -59,6 +61,8 @@ func drawGroup(t *rapid.T) (map[string]int32, []member) {
 	return topics, members
 }
 
+// checkReaders checks that each partition of a subscribed topic is assigned to exactly one of its
+// subscribers.
 func checkReaders(t *rapid.T, a Assignor, topics map[string]int32, members []member, got Assignment) {
 	read := map[string]bool{}
 	subscribes := map[string]map[string]bool{}

@@ -10,7 +10,7 @@ import (
 	"ballast/state"
 )
 
-// cluster has a topic of some partitions, each with its one replica.
+// cluster returns a snapshot with one topic. Each given broker holds the only replica of one partition.
 func cluster(topic string, replicas ...state.BrokerID) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "c", Brokers: []state.Broker{{ID: 1, Rack: "r1"}, {ID: 2, Rack: "r2"}}, Topics: []state.Topic{{Name: topic}}}
 	for i, id := range replicas {
@@ -19,7 +19,7 @@ func cluster(topic string, replicas ...state.BrokerID) *state.Snapshot {
 	return s
 }
 
-// group has two members that read a topic of two partitions.
+// group returns a group whose two members each read one partition of topic "t", after applying change to it.
 func group(change func(*state.Group)) state.Group {
 	g := state.Group{GroupListing: state.GroupListing{Name: "g", Type: state.ClassicGroup, ProtocolType: "consumer", State: state.GroupStable}, Assignor: "range",
 		Members: []state.GroupMember{
@@ -30,6 +30,7 @@ func group(change func(*state.Group)) state.Group {
 	return g
 }
 
+// describeGroup returns the report on one group. err is the error from reading that group, if any.
 func describeGroup(g state.Group, err error, assignors ...Assignor) Group {
 	s := cluster("t", 1, 2)
 	return Make(&Reading{Before: s, After: s, Groups: []state.Group{g}, Errors: []error{err}, Assignors: assignors}).Groups[0]

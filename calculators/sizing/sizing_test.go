@@ -43,6 +43,7 @@ func mustMake(t rapid.TB, in Input) *Report {
 	return r
 }
 
+// of returns the check with the given code, or the zero Check if the report has none.
 func (r *Report) of(code string) Check {
 	for _, c := range r.Checks {
 		if c.Code == code {
@@ -159,9 +160,10 @@ func TestCountOnPaper(t *testing.T) {
 func TestLimitsOnPaper(t *testing.T) {
 	r := mustMake(t, exampleInput(func(in *Input) { in.Network = 100e6 }))
 	for code, want := range map[string][2]int64{
-		"replicas":    {6, 12},
-		"network_in":  {30e6, 60e6},
-		"network_out": {30e6, 45e6}, // 2 leaders, then 3, x 5 MB/s x (1 group + 2 followers)
+		"replicas":   {6, 12},
+		"network_in": {30e6, 60e6},
+		// A broker leads 2 partitions, or 3 after a failure. Each sends 5 MB/s to 1 group and 2 followers.
+		"network_out": {30e6, 45e6},
 	} {
 		c := r.of(code)
 		if c.Verdict != OK || c.Alive.Value != want[0] || c.Dead.Value != want[1] {

@@ -41,7 +41,7 @@ func randomACLs(r *rand.Rand, n int) []state.ACL {
 
 var principalBlock = regexp.MustCompile(`(?ms)^(principal [^\n]*\{)$.*?^\}`)
 
-// emptyPrincipals empties all principal blocks below a directory.
+// emptyPrincipals removes the contents of all principal blocks below a directory.
 func emptyPrincipals(t testing.TB, dir string) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
@@ -91,7 +91,8 @@ func TestEveryACLIsImportedAndGoesWithItsBlock(t *testing.T) {
 		run(changed, "import", "-update")
 		run(changed, "plan", "-detailed-exitcode")
 
-		// The same files create these rights elsewhere, and revoke all once they are emptied.
+		// The same files create the imported ACLs on the first cluster. With empty blocks, they revoke all
+		// ACLs.
 		run(box, "apply", "-auto-approve")
 		run(box, "plan", "-detailed-exitcode")
 		emptyPrincipals(t, dir)

@@ -14,7 +14,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// replacement is a cluster in which User:app reads "old", and must read "new" instead.
+// replacement tests a change of access: User:app can read the topic "old", and the configuration lets it read
+// "new" instead.
 type replacement struct {
 	*testing.T
 	box *sandbox.Sandbox
@@ -35,6 +36,7 @@ func newReplacement(t *testing.T) *replacement {
 	return r
 }
 
+// reads declares which topics User:app reads. topics is the contents of an HCL list.
 func (r *replacement) reads(topics string) {
 	text := `principal "User:app" { reads = [` + topics + `] }`
 	if err := os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(text), 0o644); err != nil {
@@ -42,7 +44,8 @@ func (r *replacement) reads(topics string) {
 	}
 }
 
-// apply checks the exit code, and the only topic that the application can read afterwards.
+// apply runs apply and returns its output. It checks the exit code, and that User:app can read only the given
+// topic afterwards.
 func (r *replacement) apply(wantExit int, topic string, flags ...string) string {
 	r.Helper()
 	code, out, errOut := ballast(append([]string{"apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir}, flags...)...)
@@ -58,7 +61,7 @@ func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 	t.Log(r.apply(exitPartWay, "old"))
 	heal()
 
-	// A journal cannot grant or revoke what the configuration does not.
+	// A resumed run refuses a grant or a revocation that the current configuration no longer asks for.
 	for topics, want := range map[string]string{``: "grants Read", `"new", "old"`: "revokes Read"} {
 		r.reads(topics)
 		if out := r.apply(exitError, "old", "-resume"); !strings.Contains(out, want) {

@@ -21,14 +21,17 @@ import (
 	"ballast/state/sandbox"
 )
 
-// branch is the main branch of a repository, with an embedded cluster for its directory prod.
+// branch is the harness for tests of merges. It is the main branch of a temporary git repository, together
+// with an embedded cluster. In these tests, a "job" is one run of `apply -changed`, which CI starts after a
+// merge. root is the repository, and dir is the directory of the configuration in it.
 type branch struct {
 	*testing.T
 	box  *sandbox.Sandbox
 	root string
 	dir  string
 
-	journal string // the directory of the local journal, unless it is dir
+	// journal is the directory of the local journal. If it is empty, the journal is in dir.
+	journal string
 }
 
 const (
@@ -40,19 +43,20 @@ const (
 	segment = "segment.ms"
 )
 
-// topicWith returns the block of a topic with some lines.
+// topicWith returns a topic block that contains the given lines.
 func topicWith(name string, lines ...string) string {
 	return fmt.Sprintf("topic %q {\n%s\n}\n", name, strings.Join(lines, "\n"))
 }
 
+// segmentOf returns the line of a topic block that sets segment.ms.
 func segmentOf(value string) string { return fmt.Sprintf("config = { %q = %q }", segment, value) }
 
 func readACL(principal, topic string) state.ACL {
 	return state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: topic}, Operation: state.OpRead, Host: "*"}
 }
 
-// newBranch starts 5 brokers with the topics a and b on brokers 1 and 2, and sets the cursor to
-// a first commit.
+// newBranch starts 5 brokers with the topics a and b on brokers 1 and 2. It commits hcl as main.hcl, and
+// records that commit as the last applied commit.
 func newBranch(t *testing.T, hcl string, acls ...state.ACL) *branch {
 	t.Parallel()
 	snap := sandbox.Empty(5, 1)
@@ -68,6 +72,8 @@ func newBranch(t *testing.T, hcl string, acls ...state.ACL) *branch {
 	return b
 }
 
+// startBranch starts an embedded cluster from a snapshot, and a repository whose cluster.hcl points to it.
+// Nothing is committed yet.
 func startBranch(t *testing.T, snap *state.Snapshot) *branch {
 	b := newRepository(t)
 	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
@@ -77,6 +83,7 @@ func startBranch(t *testing.T, snap *state.Snapshot) *branch {
 	return b
 }
 
+// must fails the test if err is not nil.
 func (b *branch) ok(err error) {
 	b.Helper()
 	if err != nil {
@@ -89,6 +96,7 @@ func (b *branch) git(args ...string) string {
 	return b.gitWith("", args...)
 }
 
+// gitWith runs git in the repository with the given standard input, and returns its output.
 func (b *branch) gitWith(input string, args ...string) string {
 	b.Helper()
 	options := []string{"-C", b.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.fsync=none", "-c", "maintenance.auto=false"}
@@ -118,7 +126,8 @@ func (b *branch) commit(hcl string) string {
 	return b.git("rev-parse", "HEAD")
 }
 
-// ballast runs a command on the directory. It must end with an exit code and print a text.
+// ballast runs a command on the configuration and returns its output. The command must exit with code, and
+// its output must contain says.
 func (b *branch) ballast(code int, says string, args ...string) string {
 	b.Helper()
 	if b.journal != "" {
@@ -131,18 +140,21 @@ func (b *branch) ballast(code int, says string, args ...string) string {
 	return out + errOut
 }
 
+// job runs `apply -changed`, and checks its exit code and output as the method ballast does.
 func (b *branch) job(code int, says string, flags ...string) string {
 	b.Helper()
 	return b.ballast(code, says, append([]string{"apply", "-changed"}, flags...)...)
 }
 
+// merge commits hcl as main.hcl and runs the job.
 func (b *branch) merge(code int, says, hcl string) string {
 	b.Helper()
 	b.commit(hcl)
 	return b.job(code, says)
 }
 
-// applyUntil starts apply, waits for a state of the cluster, and returns a function that sends it a signal.
+// applyUntil starts apply in its own process, and waits until the cluster meets a condition. The returned
+// function sends a signal to the process and waits for it to end.
 func (b *branch) applyUntil(holds func(*state.Snapshot) bool, flags ...string) (stop func(os.Signal)) {
 	b.Helper()
 	var out strings.Builder
@@ -163,6 +175,7 @@ func (b *branch) applyUntil(holds func(*state.Snapshot) bool, flags ...string) (
 	}
 }
 
+// aMoves reports whether partition 0 of topic "a" is being reassigned.
 func aMoves(s *state.Snapshot) bool { return s.Topic("a").Partitions[0].InFlight() }
 
 // setByHand sets a config of a topic, or deletes it if the value is "".
@@ -175,6 +188,7 @@ func (b *branch) setByHand(topic, name, value string) {
 	b.ok(b.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: topic}, name, override))
 }
 
+// moveByHand reassigns a partition as another tool would, and waits until the move has ended.
 func (b *branch) moveByHand(topic string, partition int32, replicas ...state.BrokerID) {
 	b.Helper()
 	b.ok(b.box.ForeignReassignment(topic, partition, replicas...))
@@ -188,6 +202,7 @@ func (b *branch) checkConfig(topic, name, want string) {
 	}
 }
 
+// checkText checks that fmt.Sprint formats got as want.
 func (b *branch) checkText(got any, want string) {
 	b.Helper()
 	if fmt.Sprint(got) != want {
@@ -209,6 +224,7 @@ func (b *branch) editJournal(edit func(*journal.Journal, *journal.State) error) 
 	b.ok(edit(j, recorded))
 }
 
+// onlyCursor returns the record of the last applied commit, in a journal that has only one such record.
 func onlyCursor(s *journal.State) (name string, c journal.Cursor) {
 	for name, c = range s.Cursors() {
 	}
@@ -223,13 +239,16 @@ func (b *branch) editCursor(edit func(*journal.Cursor)) {
 	})
 }
 
+// forgeKey adds a pending change to the journal, as an attacker could. The entry claims that the key has
+// changed since the given commit, at which the configuration was in dir.
 func (b *branch) forgeKey(key plans.Key, since, dir string) {
 	b.editCursor(func(c *journal.Cursor) {
 		c.Pending = append(c.Pending, journal.PendingChange{Key: key, Since: since, SinceDir: dir})
 	})
 }
 
-// letAnHourPass dates the requests in the journal back, since a change by hand takes its time.
+// letAnHourPass makes the requests in the journal an hour older. In real life, a change by hand does not
+// follow a run within milliseconds.
 func (b *branch) letAnHourPass() {
 	b.editCursor(func(c *journal.Cursor) {
 		for _, key := range c.Pending {
@@ -240,8 +259,8 @@ func (b *branch) letAnHourPass() {
 	})
 }
 
-// stopJobAt runs a job that gets a signal while the cluster has its nth write, and reports whether
-// it has come that far. If that write is lost, the cluster does not carry it out.
+// stopJobAt runs a job and sends it a signal when its nth write request reaches the cluster. If isLost is
+// true, the cluster drops that request. stopped is false if the job ended before its nth write.
 func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, out string, stopped bool) {
 	var printed strings.Builder
 	cmd := exec.Command(os.Args[0], "apply", "-changed", b.dir)
@@ -270,6 +289,7 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 	return cmd.ProcessState.ExitCode(), printed.String(), stopped
 }
 
+// onlyValidates reports whether a request is a dry run that changes nothing.
 func onlyValidates(r kmsg.Request) bool {
 	create, isCreate := r.(*kmsg.CreateTopicsRequest)
 	alter, isAlter := r.(*kmsg.IncrementalAlterConfigsRequest)
@@ -313,7 +333,8 @@ func TestAMergeKeepsWhatItDoesNotChange(t *testing.T) {
 	b.checkConfig("a", "retention.ms", "5000")
 	b.checkText(b.box.Snapshot().Topic("a").Partitions[0].Replicas, "[3 4 5]")
 
-	b.setByHand("a", segment, "") // a rollback by hand
+	// An operator rolls the change back by hand.
+	b.setByHand("a", segment, "")
 	b.job(exitDone, "Nothing to do")
 	b.checkConfig("a", segment, "")
 }
@@ -432,7 +453,8 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 		return b.box.Snapshot().Topic("c") != nil && len(cursor.Pending) == 1
 	}, "-changed")(os.Kill)
 	b.checkConfig("b", segment, anHour)
-	b.setByHand("b", segment, "") // the killed run has closed that key
+	// The killed run has completed the change of this config, so the next job must not repeat it.
+	b.setByHand("b", segment, "")
 
 	b.box.ResumeMove("a", 0)
 	b.job(exitDone, "Done")
@@ -512,7 +534,8 @@ func TestAnUnreadableTeamCountsAsItWas(t *testing.T) {
 	b.write("teams/one/main.hcl", topicWith("a", segmentOf("1h"))+grant)
 	b.merge(exitDone, "Granted", teams)
 	b.write("teams/one/main.hcl", topicWith("a", segmentOf("2h"))+grant)
-	b.commit(teams) // a draft, for which no job runs
+	// No job runs for this commit.
+	b.commit(teams)
 	b.write("teams/one/main.hcl", `topic "a" {`)
 	b.merge(exitPartWay, "Cannot be read: team.one", teams)
 	b.checkConfig("a", segment, anHour)

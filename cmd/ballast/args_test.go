@@ -11,21 +11,22 @@ import (
 func TestFlagsCanBeAnywhereAfterTheCommand(t *testing.T) {
 	app := newApp()
 	for line, want := range map[string]string{
-		"plan -json DIR":                     "plan -json -- DIR",
-		"plan DIR -json":                     "plan -json -- DIR",
-		"plan --json DIR --out=f":            "plan -json -out=f -- DIR",
-		"plan DIR -out f -json":              "plan -out=f -json -- DIR",
-		"plan -target x=[1,2] -target y=3":   "plan -target=x=[1,2] -target=y=3 --",
-		"plan -var x=[1,2] -var y=3":         "plan -var=x=[1,2] -var=y=3 --",
-		"plan -json=false":                   "plan -json=false --",
-		"plan -- -json":                      "plan -- -json",
-		"plan -":                             "plan -- -",
-		"plan help":                          "plan -- help",
-		"apply -throttle -1":                 "apply -throttle=-1 --",
-		"help plan":                          "help -- plan",
-		"plan DIR -h":                        "plan -h",
-		"-version":                           "-version",
-		"plan D -out":                        "plan -out", // which the cli library refuses
+		"plan -json DIR":                   "plan -json -- DIR",
+		"plan DIR -json":                   "plan -json -- DIR",
+		"plan --json DIR --out=f":          "plan -json -out=f -- DIR",
+		"plan DIR -out f -json":            "plan -out=f -json -- DIR",
+		"plan -target x=[1,2] -target y=3": "plan -target=x=[1,2] -target=y=3 --",
+		"plan -var x=[1,2] -var y=3":       "plan -var=x=[1,2] -var=y=3 --",
+		"plan -json=false":                 "plan -json=false --",
+		"plan -- -json":                    "plan -- -json",
+		"plan -":                           "plan -- -",
+		"plan help":                        "plan -- help",
+		"apply -throttle -1":               "apply -throttle=-1 --",
+		"help plan":                        "help -- plan",
+		"plan DIR -h":                      "plan -h",
+		"-version":                         "-version",
+		// The cli library refuses this line later, because -out has no value.
+		"plan D -out":                        "plan -out",
 		"version":                            "version --",
 		"plan -target topic.a -target=t.b D": "plan -target=topic.a -target=t.b -- D",
 	} {

@@ -8,6 +8,7 @@ import (
 	"ballast/state"
 )
 
+// checkDocument checks that the plan's errored field, its diagnostics, its changes and the exit code agree.
 func (j *caseRun) checkDocument() {
 	if j.plan.Errored != (j.exit == exitError) {
 		j.Errorf("errored is %v and the exit status %d", j.plan.Errored, j.exit)
@@ -20,6 +21,7 @@ func (j *caseRun) checkDocument() {
 	}
 }
 
+// checkChanges checks that each topic is listed once, with an action that fits the snapshot.
 func (j *caseRun) checkChanges() {
 	seen := map[string]bool{}
 	for _, c := range j.plan.Changes {
@@ -40,6 +42,8 @@ func (j *caseRun) checkChanges() {
 	}
 }
 
+// checkAssignments checks that the partitions of a change are in order, and that new ones are numbered
+// without gaps. live is nil for a new topic.
 func (j *caseRun) checkAssignments(c plans.Change, live *state.Topic) {
 	n := int32(0)
 	if live != nil {
@@ -69,6 +73,7 @@ func (j *caseRun) checkAssignments(c plans.Change, live *state.Topic) {
 	}
 }
 
+// checkAssignment checks the replicas, the leaders and the bytes of a change to an existing partition.
 func (j *caseRun) checkAssignment(topic string, a plans.Assignment, p *state.Partition) {
 	tp := show(state.TopicPartition{Topic: topic, Partition: a.Partition})
 	if unique := slices.Compact(slices.Sorted(slices.Values(a.After))); len(unique) != len(a.After) || len(unique) == 0 {
@@ -128,7 +133,7 @@ func removed(a plans.Assignment) (out brokers) {
 	return out
 }
 
-// counted computes the summary from the changes.
+// countChanges computes the summary from the changes, independently of the planner.
 func (j *caseRun) counted() plans.Summary {
 	var n plans.Summary
 	for _, c := range j.plan.Changes {
@@ -149,6 +154,7 @@ func (j *caseRun) counted() plans.Summary {
 	return n
 }
 
+// countAssignment adds the change of one partition to a summary.
 func count(n *plans.Summary, action plans.Action, a plans.Assignment) {
 	if a.Bytes != nil {
 		n.BytesToCopy += *a.Bytes
@@ -178,11 +184,14 @@ func (j *caseRun) checkSummary() {
 	}
 }
 
+// checkBrokers checks the replica counts in the plan's table of brokers.
 func (j *caseRun) checkBrokers() {
 	for _, t := range j.before.Topics {
 		for i := range t.Partitions {
 			if t.Partitions[i].InFlight() {
-				return // the table may count a move at either end
+				// The table can count a moving replica on its old or on its new broker, so there is nothing
+				// to compare.
+				return
 			}
 		}
 	}

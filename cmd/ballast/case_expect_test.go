@@ -15,7 +15,8 @@ import (
 	"ballast/state"
 )
 
-// wantedState are properties of the final state.
+// wantedState describes the cluster that a case expects after the plan is applied. A spread is the largest
+// allowed difference between the highest and the lowest count, per topic.
 type wantedState struct {
 	TopicReplicaSpread    map[string]int            `json:"topic_replica_spread"`
 	TopicLeaderSpread     map[string]int            `json:"topic_leader_spread"`
@@ -26,6 +27,7 @@ type wantedState struct {
 	DistinctRacksNotLower bool                      `json:"distinct_racks_not_lower"`
 }
 
+// checkExpected compares the plan with everything that the case's expect.json asks for.
 func (j *caseRun) checkExpected() {
 	j.checkDiagnostics()
 	j.checkNumbers()
@@ -80,7 +82,7 @@ func (w wantedDiagnostic) mentioned(text string) bool {
 	return true
 }
 
-// mentions reports whether a text has one of the alternatives "a|b", ignoring case.
+// mentions reports whether a text contains one of the alternatives, ignoring case. They are written as "a|b".
 func mentions(text, alternatives string) bool {
 	for a := range strings.SplitSeq(alternatives, "|") {
 		if strings.Contains(strings.ToLower(text), strings.ToLower(a)) {
@@ -112,6 +114,8 @@ func (j *caseRun) checkPrinted(text string) {
 	}
 }
 
+// checkNumbers checks the expected fields of the summary, and the numbers of copies, removals and leader
+// moves.
 func (j *caseRun) checkNumbers() {
 	doc, _ := json.Marshal(j.plan.Summary)
 	var summary map[string]any
@@ -154,6 +158,7 @@ func (j *caseRun) checkWantedAssignments() {
 	}
 }
 
+// mismatch describes how a replica list differs from the expected one. It returns "" if the list matches.
 func (w wantedReplicas) wrong(got brokers) string {
 	sorted := func(l brokers) brokers { return slices.Sorted(slices.Values(l)) }
 	switch {
@@ -231,6 +236,8 @@ func (j *caseRun) checkInFlight() {
 	}
 }
 
+// checkStepOrder checks, for each expected pair of steps, that all matches of the first come before all
+// matches of the second.
 func (j *caseRun) checkStepOrder() {
 	pairs := j.want.Steps
 	for _, t := range j.want.NeverSameTime {
@@ -271,6 +278,7 @@ func (j *caseRun) countPerBroker(topic string, leadersOnly bool) map[state.Broke
 	return n
 }
 
+// skew returns the difference between the highest and the lowest load among the keys in over.
 func skew[K comparable](load map[K]int, over []K) int {
 	if len(over) == 0 {
 		return 0
@@ -282,6 +290,7 @@ func skew[K comparable](load map[K]int, over []K) int {
 	return slices.Max(values) - slices.Min(values)
 }
 
+// checkAfter compares the cluster after the plan with the case's wantedState.
 func (j *caseRun) checkAfter() {
 	w := j.want.After
 	for topic, most := range w.TopicReplicaSpread {
@@ -327,6 +336,7 @@ func (j *caseRun) checkLeaderRacks() {
 	}
 }
 
+// checkPlaces checks the expectations no_replica_on, rack_even and distinct_racks_not_lower.
 func (j *caseRun) checkPlaces() {
 	w := j.want.After
 	before := layoutOf(j.before)
@@ -345,6 +355,7 @@ func (j *caseRun) checkPlaces() {
 	}
 }
 
+// racksOf counts the distinct racks of some brokers.
 func racksOf(s *state.Snapshot, list brokers) int {
 	racks := map[string]bool{}
 	for _, b := range list {

@@ -37,8 +37,8 @@ func liveBrokers(s *state.Snapshot, list brokers) brokers {
 	return out
 }
 
-// replayChanges makes the plan's changes on a copy of the snapshot. It shares
-// nothing with the planner's own Replay.
+// replayChanges applies the plan's changes to a copy of the snapshot. It shares no code with the planner's
+// own Replay, so a bug there cannot hide a wrong plan.
 func (j *caseRun) replayChanges() *state.Snapshot {
 	s := *j.before
 	topics := map[string]state.Topic{}
@@ -71,7 +71,7 @@ func (j *caseRun) afterMoves(t state.Topic) state.Topic {
 	return t
 }
 
-// setReplicas gives a partition a list of replicas. Those on live brokers are in sync.
+// setReplicas gives a partition a list of replicas, and marks the replicas on live brokers as in sync.
 func (j *caseRun) setReplicas(p *state.Partition, list brokers) {
 	p.Replicas, p.Adding, p.Removing, p.Offline = list, nil, nil, nil
 	p.ISR = slices.Clone(liveBrokers(j.before, list))
@@ -84,6 +84,7 @@ func (j *caseRun) setReplicas(p *state.Partition, list brokers) {
 	}
 }
 
+// changed returns a topic with a change applied. t is the zero Topic if the change creates it.
 func (j *caseRun) changed(t state.Topic, c plans.Change) state.Topic {
 	if t.Name == "" {
 		t = state.Topic{Name: c.Topic, Config: map[string]state.ConfigValue{}}
@@ -118,7 +119,7 @@ func configAfter(before map[string]state.ConfigValue, changes []plans.ConfigChan
 	return after
 }
 
-// minISR is a topic's min.insync.replicas in effect.
+// minISR returns the effective min.insync.replicas of a topic, or 1 if the snapshot does not have it.
 func minISR(s *state.Snapshot, topic string) int {
 	if t := s.Topic(topic); t != nil {
 		if n, ok := t.MinISR(); ok {
@@ -134,8 +135,9 @@ type stepReplay struct {
 	layout  map[state.TopicPartition]brokers
 	leaders map[state.TopicPartition]state.BrokerID
 	inSync  map[state.TopicPartition]int
-	minISR  map[string]int // min ISR as the steps have set it
-	grown   map[string]bool
+	// minISR has the min ISR of each topic for which a step has set it.
+	minISR map[string]int
+	grown  map[string]bool
 }
 
 // checkSteps checks that the steps are valid and safe, and have the same result as the changes.
@@ -160,6 +162,7 @@ func (j *caseRun) checkSteps() {
 	s.checkResult()
 }
 
+// take applies one step to the replayed state.
 func (s *stepReplay) take(step plans.Step) {
 	switch step.Kind {
 	case plans.CreateTopic, plans.AddPartitions:
@@ -244,8 +247,9 @@ func (s *stepReplay) setMinISR(step plans.Step) {
 	s.minISR[step.Topic] = n
 }
 
-// checkSafe refuses a step after which fewer replicas are in sync than min ISR, or
-// none, unless it was so before or is declared to be so.
+// checkSafe reports a step that leaves a partition with no replica in sync, or with fewer than min ISR. sync
+// and minimum are the values after the step. Too few replicas are accepted if the partition had too few
+// before, or if the plan's final state has too few.
 func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, minimum int) {
 	had := s.inSync[tp]
 	declared := len(liveBrokers(s.before, layoutOf(s.after)[tp])) < minISR(s.after, tp.Topic)
@@ -257,6 +261,7 @@ func (s *stepReplay) checkSafe(step plans.Step, tp state.TopicPartition, sync, m
 	}
 }
 
+// checkResult checks that the steps end with the same replicas and leaders as the plan's changes.
 func (s *stepReplay) checkResult() {
 	want := layoutOf(s.after)
 	for tp := range s.layout {

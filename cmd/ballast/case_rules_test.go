@@ -6,7 +6,8 @@ import (
 	"ballast/state"
 )
 
-// declared is what a case's configuration declares, in a form without HCL.
+// declared repeats the placement rules of a case's configuration in JSON, so that the test can check them
+// without package config.
 type declared struct {
 	Drain  brokers
 	Topics map[string]declaredTopic
@@ -40,6 +41,7 @@ func (j *caseRun) usableBrokers() (out brokers) {
 	return out
 }
 
+// eligible returns the usable brokers that a topic's rules allow.
 func (j *caseRun) eligible(topic string) (out brokers) {
 	rule := j.want.Rules.Topics[topic]
 	for _, b := range j.usableBrokers() {

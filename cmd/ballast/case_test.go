@@ -14,23 +14,27 @@ import (
 	"ballast/state"
 )
 
-// expectation is a case's expect.json: what the plan, or validate, must say.
+// expectation is the contents of a case's expect.json: the result that plan or validate must have.
 type expectation struct {
-	Description   string
-	Verb          string
-	Args          []string
-	Exit          *int
-	Errors        []wantedDiagnostic
-	Warnings      []wantedDiagnostic
-	Diagnostics   []wantedDiagnostic
-	NoErrors      bool           `json:"no_errors"`
-	Summary       map[string]any // fields of the plan's summary
-	Copies        *int
-	CopiesExact   *bool `json:"copies_exact"` // false: Copies is the most
-	Removed       *int
-	LeaderMoves   *int                                    `json:"leader_moves"`
-	Assignments   map[string]map[string]wantedReplicas    // topic, partition
-	Config        map[string]map[string]map[string]string // topic, key, field
+	Description string
+	Verb        string
+	Args        []string
+	Exit        *int
+	Errors      []wantedDiagnostic
+	Warnings    []wantedDiagnostic
+	Diagnostics []wantedDiagnostic
+	NoErrors    bool `json:"no_errors"`
+	// Summary has the expected values of some fields of the plan's summary.
+	Summary map[string]any
+	Copies  *int
+	// If CopiesExact is false, Copies is only an upper limit.
+	CopiesExact *bool `json:"copies_exact"`
+	Removed     *int
+	LeaderMoves *int `json:"leader_moves"`
+	// Assignments is indexed by topic, then by partition.
+	Assignments map[string]map[string]wantedReplicas
+	// Config is indexed by topic, then by config name, then by the JSON field of the config change.
+	Config        map[string]map[string]map[string]string
 	Unchanged     []string
 	Risks         map[string][]string
 	InFlight      []map[string]any `json:"in_flight"`
@@ -61,7 +65,8 @@ type wantedStep struct {
 	Topic string
 }
 
-// caseRun is one acceptance case with its result.
+// caseRun runs one acceptance case from testdata/cases, and holds its result. Its checks are in the other
+// case_*_test.go files.
 type caseRun struct {
 	*testing.T
 	dir    string
@@ -69,7 +74,8 @@ type caseRun struct {
 	before *state.Snapshot
 	plan   *plans.Plan
 	exit   int
-	after  *state.Snapshot // before, with all changes of the plan made
+	// after is the snapshot with all changes of the plan applied.
+	after *state.Snapshot
 }
 
 // TestCases runs the acceptance cases: each is a configuration, a snapshot,
@@ -118,6 +124,7 @@ func (j *caseRun) validate() {
 	j.checkPrinted(errOut)
 }
 
+// checkPlan plans from the case's snapshot and runs all checks on the result.
 func (j *caseRun) checkPlan() {
 	file := filepath.Join(j.dir, "snapshot.json")
 	before, _, err := state.ReadFile(file)
@@ -165,7 +172,7 @@ func (j *caseRun) checkExit(code int, errOut string) {
 	}
 }
 
-// checkOrder plans from the same snapshot in another order.
+// checkOrder shuffles the lists in the snapshot file and plans again. The output must equal first.
 func (j *caseRun) checkOrder(file, first string) {
 	var doc map[string]any
 	src, _ := os.ReadFile(file)
@@ -200,7 +207,7 @@ func (j *caseRun) checkOrder(file, first string) {
 	}
 }
 
-// checkSecond plans again on the final state: it must have no changes.
+// checkSecondPlan plans again on the final state, and checks that no changes are left.
 func (j *caseRun) checkSecond() {
 	file := filepath.Join(j.dir, "after.json")
 	if err := state.WriteFile(file, j.after); err != nil {

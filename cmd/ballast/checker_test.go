@@ -13,8 +13,9 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Every embedded cluster of these tests has a checker, and so has every rehearsal. The
-// processes of ballast find it in the directory that this variable names.
+// checkersVariable names the environment variable that holds the directory of the checkers. A checker
+// (internal/checker) watches one embedded cluster, and reports any broken safety promise. Every ballast
+// process that a test starts finds the checker of its cluster in that directory.
 const checkersVariable = "BALLAST_TEST_CHECKERS"
 
 func checkers() harness.Directory { return harness.Directory(os.Getenv(checkersVariable)) }
@@ -52,7 +53,8 @@ func builtProgram(t *testing.T) string {
 	return program
 }
 
-// checkedMain is the program as tests run it.
+// checkedMain replaces main in the processes that tests start. It connects every apply and every rehearsal to
+// a checker.
 func checkedMain() {
 	if checkers() == "" {
 		panic("pass " + checkersVariable + " on to the processes of a test")
@@ -68,7 +70,8 @@ func checkedMain() {
 	main()
 }
 
-// startChecked runs an embedded cluster until the test ends. A broken promise fails the test.
+// startChecked runs an embedded cluster until the test ends. The test fails if the cluster's checker sees a
+// broken safety promise.
 func startChecked(t testing.TB, o sandbox.Options) *sandbox.Sandbox {
 	t.Helper()
 	c, err := checker.Start(o, func(v checker.Violation) { t.Error(v) })

@@ -10,6 +10,7 @@ import (
 	"testing"
 )
 
+// completionScript writes the completion script for a shell to a file, and returns its path.
 func completionScript(t *testing.T, shell string) string {
 	t.Helper()
 	code, out, errOut := ballast("completion", shell)

@@ -22,7 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// authority signs certificates for loopback.
+// authority is a certificate authority that signs certificates for 127.0.0.1.
 type authority struct {
 	*testing.T
 	cert *x509.Certificate
@@ -36,7 +36,8 @@ func newAuthority(t *testing.T) *authority {
 	return a
 }
 
-// issue makes a certificate and its key, signed by the authority or by itself.
+// issue creates a certificate and its key. If ca is true, the certificate is a self-signed CA certificate.
+// Otherwise the authority signs it.
 func (a *authority) issue(ca bool) (cert *x509.Certificate, key *ecdsa.PrivateKey, certPEM, keyPEM []byte) {
 	a.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -72,7 +73,8 @@ func (a *authority) must(err error) {
 // secureServer is a cluster that requires TLS, a client certificate, and a password.
 type secureServer struct {
 	*authority
-	dir     string // of a configuration that can connect
+	// dir has a configuration that can connect to the cluster.
+	dir     string
 	address string
 }
 
@@ -114,7 +116,7 @@ func (f *secureServer) file(name, text string) {
 	f.must(os.WriteFile(filepath.Join(f.dir, name), []byte(text), 0o600))
 }
 
-// edit changes a line of the configuration while a function runs.
+// edit replaces a text in main.hcl, calls then, and restores the file.
 func (f *secureServer) edit(from, to string, then func()) {
 	f.Helper()
 	text, err := os.ReadFile(filepath.Join(f.dir, "main.hcl"))
@@ -217,7 +219,7 @@ sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule require
 	}
 }
 
-// unwrapped is a text without its line breaks and bars.
+// unwrapped undoes the wrapping of a diagnostic: it removes the line breaks and the bars in the margin.
 func unwrapped(text string) string {
 	return strings.Join(strings.Fields(strings.ReplaceAll(text, "│", "")), " ")
 }
@@ -253,7 +255,7 @@ func TestClusterBlocksWithErrorsAreNotUsed(t *testing.T) {
 	}
 }
 
-// A rehearsal is in this process: it needs no files and no password.
+// A rehearsal runs against an embedded cluster, so it needs neither the key files nor the right password.
 func TestRehearsalsNeedNoCredentials(t *testing.T) {
 	t.Parallel()
 	f := newSecureServer(t, "PLAIN")

@@ -16,7 +16,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// consentLab is a directory and an embedded cluster in which topic "t" exists.
+// consentLab is the harness for tests of changes that can lose data. It has a configuration directory, and an
+// embedded cluster in which topic "t" exists.
 type consentLab struct {
 	*testing.T
 	box *sandbox.Sandbox
@@ -33,7 +34,8 @@ func newConsentLab(t *testing.T, s *state.Snapshot) *consentLab {
 	return l
 }
 
-// run runs a command with a configuration, and returns all that it prints.
+// run writes the configuration to main.hcl, runs a command and returns its output. A command that exits with
+// exitError must not have written to the cluster.
 func (l *consentLab) run(wantExit int, configuration string, args ...string) string {
 	l.Helper()
 	if err := os.WriteFile(filepath.Join(l.dir, "main.hcl"), []byte(configuration+"\n"), 0o600); err != nil {

@@ -18,11 +18,12 @@ import (
 	"ballast/state/sandbox"
 )
 
-// groupTest is a cluster with a topic of 5 partitions, a group of two that reads it,
-// and a configuration that raises them to 8.
+// groupTest is the harness for tests of `ballast consumers`. Its cluster has a topic of 5 partitions, which a
+// group of two members reads. Its configuration raises the partitions to 8.
 type groupTest struct {
 	*testing.T
-	box *sandbox.Sandbox // nil on real Kafka
+	// box is nil if the test runs on real Kafka.
+	box *sandbox.Sandbox
 	dir string
 }
 
@@ -61,7 +62,8 @@ func (g *groupTest) ballast(command string, more ...string) (int, string) {
 	return code, out
 }
 
-// consumers returns the group from the document, once it is not rebalancing.
+// consumers runs `ballast consumers -json` until the group "billing" is not rebalancing, and returns that
+// group.
 func (g *groupTest) consumers(code int, more ...string) consumers.Group {
 	g.Helper()
 	var group consumers.Group
@@ -144,7 +146,8 @@ func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
 	t.Parallel()
 	g := newGroupTest(t, "range")
 	defer g.box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})()
-	got := g.consumers(exitDone) // it was named, so that no list is needed
+	// This command names its group, so it does not need the list of groups.
+	got := g.consumers(exitDone)
 	if len(got.Forecasts) != 1 {
 		t.Errorf("%+v", got)
 	}

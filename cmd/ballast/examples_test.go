@@ -13,8 +13,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// examples is what each example's plan must say, and what must hold of the
-// cluster afterwards.
+// examples has the expectations for each directory in examples/. The plan must contain the texts in says, and
+// holds checks the cluster after apply.
 var examples = map[string]struct {
 	says  []string
 	holds func(t *testing.T, s *state.Snapshot)
@@ -111,6 +111,7 @@ var examples = map[string]struct {
 	},
 }
 
+// checkShape checks a topic's number of partitions and of replicas, and that all replicas are in sync.
 func checkShape(t *testing.T, s *state.Snapshot, name string, partitions, copies int) {
 	t.Helper()
 	topic := s.Topic(name)

@@ -20,35 +20,43 @@ import (
 	"testing"
 )
 
-// forge stands in for GitHub and GitLab. It has a repository with a
-// configuration, its pull requests, and the files that pipelines keep.
+// forge is a fake of GitHub and GitLab, on which the tests run the CI workflows that ballast ships. It has a
+// repository with a configuration, the pull requests, and the artifacts of past runs.
 type forge struct {
 	*testing.T
-	repo     string // the repository, with main checked out
-	home     string // what a runner keeps between jobs
-	release  string // the files of ballast's release
-	kafka    string // the addresses of prod, which the configuration reads as a secret
-	staging  string // those of staging
-	server   *httptest.Server
-	mu       sync.Mutex
-	runs     []*pipelineRun
-	requests []*request // by number, from 1
+	// repo is the directory of the repository, with main checked out.
+	repo string
+	// home is the home directory of the CI runner, which lasts from job to job.
+	home string
+	// release is the directory with the files of a ballast release.
+	release string
+	// kafka and staging are the addresses of the prod and the staging cluster. Jobs get them as secrets.
+	kafka   string
+	staging string
+	server  *httptest.Server
+	mu      sync.Mutex
+	runs    []*pipelineRun
+	// requests has pull request n at index n-1.
+	requests []*request
 }
 
-// request is a pull request or a merge request.
+// request is a pull request on GitHub, or a merge request on GitLab.
 type request struct {
-	head, merged string // commits
+	// head is the last commit of the request, and merged is its merge commit once it has one.
+	head, merged string
 	comments     []string
 }
 
-// pipelineRun is one run of a workflow or a pipeline. Its artifacts are in
-// directories by name.
+// pipelineRun is one run of a GitHub workflow or a GitLab pipeline. artifacts maps the name of each artifact
+// to the directory with its files.
 type pipelineRun struct {
 	name, ref string
-	event     string // "push" or "pull_request"
-	ok        bool
-	job       string            // the one that ran
-	outputs   map[string]string // of that job
+	// event is "push" or "pull_request".
+	event string
+	ok    bool
+	// job is the name of the job that ran, and outputs has the values that it has set.
+	job       string
+	outputs   map[string]string
 	artifacts map[string]string
 }
 
@@ -101,16 +109,17 @@ func (f *forge) put(file, text string) {
 	}
 }
 
-// propose opens a request and returns its number.
+// propose opens a pull request that writes some files, and returns its number.
 func (f *forge) propose(title string, files map[string]string) int {
 	return f.open(func() { f.commit(title, files) })
 }
 
-// proposeRevert opens a request that reverts a merged one.
+// proposeRevert opens a pull request that reverts a merged one, and returns the new number.
 func (f *forge) proposeRevert(number int) int {
 	return f.open(func() { f.git("revert", "--no-edit", "--mainline", "1", f.requests[number-1].merged) })
 }
 
+// open calls commit on a new branch, opens a pull request for that branch, and returns its number.
 func (f *forge) open(commit func()) int {
 	f.Helper()
 	number := len(f.requests) + 1
@@ -132,7 +141,7 @@ func (f *forge) merge(number int) {
 	f.requests[number-1].merged = f.git("rev-parse", "HEAD")
 }
 
-// workspace returns a new checkout for a job. That of a review has the merged result.
+// workspace returns a new checkout for a job. For a review, the pull request is merged into it.
 func (f *forge) workspace(j job) string {
 	f.Helper()
 	dir := f.TempDir()
@@ -140,15 +149,16 @@ func (f *forge) workspace(j job) string {
 	if j.request > 0 {
 		f.git("-C", dir, "merge", "--quiet", "--no-ff", "--no-edit", f.requests[j.request-1].head)
 	}
-	if j.queued { // a queue that squashes has no merge commit
+	// A merge queue that squashes leaves no merge commit.
+	if j.queued {
 		f.git("-C", dir, "reset", "--quiet", "--soft", "HEAD^1")
 		f.git("-C", dir, "commit", "--quiet", "--message", "Squashed")
 	}
 	return dir
 }
 
-// shell runs lines of a workflow with the given variables and no others that
-// could hold a secret. It returns the output and the exit code.
+// shell runs a script of a workflow, and returns its output and exit code. The script does not inherit the
+// test's environment, so it sees only the secrets in env.
 func (f *forge) shell(dir, script string, env map[string]string) (string, int) {
 	return f.wait(f.command(f.Context(), dir, script, env))
 }
@@ -183,7 +193,7 @@ func (f *forge) wait(cmd *exec.Cmd) (string, int) {
 	return string(out), cmd.ProcessState.ExitCode()
 }
 
-// keep keeps a file or a directory of a run.
+// keep stores a file or a directory as an artifact of a run.
 func (f *forge) keep(run *pipelineRun, name, path string) {
 	f.Helper()
 	dir := f.TempDir()
@@ -232,7 +242,7 @@ func (f *forge) lastSuccess(name, job string) *pipelineRun {
 	return &pipelineRun{}
 }
 
-// secretOf returns the addresses that the jobs of an environment get.
+// secretOf returns the Kafka addresses that the jobs of a CI environment get as their secret.
 func (f *forge) secretOf(environment string) string {
 	return map[string]string{"prod": f.kafka, "staging": f.staging}[strings.TrimSuffix(environment, "-manual")]
 }
@@ -313,8 +323,8 @@ func (f *forge) ghAPI(w http.ResponseWriter, args []string, o map[string]string)
 	}
 }
 
-// comments lists the comments of a request, or adds one, or changes the one with
-// an id. The id of a request's first comment is 100 times its number.
+// comments responds with the comments of a pull request. Before that, it adds a comment if add is true, or
+// replaces the comment with the given id. Comment i of pull request n has the id 100*n + i.
 func (f *forge) comments(w http.ResponseWriter, r *request, add bool, id int, text string) {
 	number := slices.Index(f.requests, r) + 1
 	switch {
@@ -330,7 +340,7 @@ func (f *forge) comments(w http.ResponseWriter, r *request, add bool, id int, te
 	answer(w, list)
 }
 
-// gitlabAPI answers what the pipeline asks GitLab. All of it needs the token.
+// gitlabAPI serves the parts of GitLab's API that the pipeline uses. Every endpoint requires the token.
 func (f *forge) gitlabAPI(mux *http.ServeMux) {
 	handle := func(pattern string, serve func(w http.ResponseWriter, r *http.Request)) {
 		method, path, _ := strings.Cut(pattern, " ")

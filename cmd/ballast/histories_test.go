@@ -33,8 +33,9 @@ var (
 	historySeed  = flag.Uint64("histories.seed", 1, "the seed of the first history")
 )
 
-// TestRandomHistories plays reviews, merges, reverts, changes by hand and faults with real git. It shares no
-// code with package merge: it only compares the reviews with the journal and the cluster around each job.
+// TestRandomHistories plays random sequences of reviews, merges, reverts, changes by hand and faults, with
+// real git. It shares no code with package merge. It only compares the reviews with the journal and the
+// cluster, before and after each job.
 func TestRandomHistories(t *testing.T) {
 	t.Parallel()
 	count := *historyCount
@@ -49,36 +50,55 @@ func TestRandomHistories(t *testing.T) {
 	}
 }
 
-// values has declared or live values. A key without one is undeclared, or does not exist.
+// values maps keys to their declared or live values. A key is missing if it is not declared, or does not
+// exist in the cluster.
 type values map[plans.Key]string
 
-// draft is what a commit has.
+// draft is the contents of one commit.
 type draft struct {
-	files  values            // as written, also in folders that cannot be read
-	broken map[string]string // by team: the entry of `git fast-import` that breaks its folder, or ""
-	path   string            // of the configuration in the repository
+	// files has the declared values, including those in team folders that cannot be read.
+	files values
+	// broken maps a team to the `git fast-import` entries that make its folder unreadable.
+	broken map[string]string
+	// path is the directory of the configuration in the repository.
+	path string
 }
 
-// history is a repository and a cluster, with what a correct job can do to that cluster.
+// history is one random sequence of events on a repository and its cluster. It keeps a model of the changes
+// that a correct job must or can make, and checks each job against that model.
 type history struct {
 	*branch
 	*rand.Rand
-	draft           // of the next commit
-	consent  bool   // all topics allow data loss
-	pending  string // commits that git does not have yet, for `git fast-import`
-	commits  []draft
-	reviewed int    // into commits: the head of the last pull request
-	cursor   int    // into commits: the head of the last job
-	applied  values // as of that job, with each team as a job could last read it
-	hands    int    // counts changes by hand, so that each has a value of its own
+	// The embedded draft becomes the next commit.
+	draft
+	// consent is the value of allow_data_loss in all blocks.
+	consent bool
+	// pending is the input for `git fast-import` with the commits that git does not have yet.
+	pending string
+	commits []draft
+	// reviewed is the index in commits of the head of the last pull request.
+	reviewed int
+	// cursor is the index in commits of the commit at which the last job ran.
+	cursor int
+	// applied has the declared values at that commit. A team with a broken folder keeps the values that a job
+	// could last read.
+	applied values
+	// hands counts the changes by hand, so that each one sets a unique value.
+	hands int
 
-	beforeJob         values // of the cluster
+	// beforeJob and replicasBeforeJob describe the cluster before the last job.
+	beforeJob         values
 	replicasBeforeJob map[string][]state.BrokerID
 
-	shown   map[plans.Key]bool // by a review since the last job
-	owed    map[plans.Key]bool // a merge has changed it, and no job has applied it or reported a conflict
-	allowed map[plans.Key]bool // a job can write it, but need not: it was forged, or is the drain of a killed job
-	byHand  map[plans.Key]bool // it has a value that nobody has declared or seen before
+	// shown has the keys that a review has shown since the last job.
+	shown map[plans.Key]bool
+	// owed has the keys that a merge has changed, until a job applies them or reports a conflict.
+	owed map[plans.Key]bool
+	// allowed has the keys that a job can write but does not have to: forged keys, and the drain of a killed
+	// job.
+	allowed map[plans.Key]bool
+	// byHand has the keys that were set by hand to a unique value. A job must not overwrite those.
+	byHand map[plans.Key]bool
 }
 
 var (
@@ -89,10 +109,12 @@ var (
 	quotaKey      = plans.ValueKey(state.Entity{Block: "quota", Name: "User:app"}, "producer_byte_rate")
 	defaultKey    = plans.ValueKey(state.Entity{Block: "broker_defaults"}, "log.retention.ms")
 	absentKey     = plans.AbsentKey("User:legacy")
-	legacyACL     = readACL("User:legacy", "one.a") // no block declares it
+	// No principal block declares legacyACL.
+	legacyACL = readACL("User:legacy", "one.a")
 )
 
-// pinnedTopic is always declared. Only its pin to the broker that drains comes and goes.
+// pinnedTopic is always declared. Commits only add and remove its pin to broker 4, which is the broker that
+// is drained.
 const pinnedTopic = "one.pinned"
 
 func teamOf(topic string) string { return topic[:len("one")] }
@@ -126,6 +148,8 @@ func declareTopic(v values, name string) {
 	v[topicKey(name, plans.FieldReplicationFactor)] = "2"
 }
 
+// play runs random events, then repairs all faults and runs a final job. An event that is listed several
+// times is more likely.
 func (h *history) play() {
 	events := []func(){
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
@@ -134,7 +158,8 @@ func (h *history) play() {
 		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain, h.changeWhileBroken,
 		h.editValues, h.editValues, h.editValues, h.setValueByHand,
 	}
-	for range 4 + h.IntN(17) { // a short history is cheaper, and shows its fault more clearly
+	// A short history is cheaper, and its failure is easier to understand.
+	for range 4 + h.IntN(17) {
 		events[h.IntN(len(events))]()
 	}
 	h.startBroker()
@@ -146,7 +171,7 @@ func (h *history) play() {
 
 func (h *history) pick(choices ...string) string { return choices[h.IntN(len(choices))] }
 
-// edit merges one or two changes.
+// edit merges one or two random changes.
 func (h *history) edit() {
 	h.change(historyTopics...)
 	h.push()
@@ -202,10 +227,11 @@ func (h *history) setValueByHand() {
 	h.hands++
 	h.Logf("by hand: %s", k.Words())
 	h.branch.setValueByHand(k, strconv.Itoa(50_000_000+h.hands))
-	h.byHand[k] = h.applied[k] != "" || k == defaultKey // a new block expects whatever it finds
+	// A new quota block has no earlier value to conflict with, so a job can overwrite the live value.
+	h.byHand[k] = h.applied[k] != "" || k == defaultKey
 }
 
-// valueBlocks returns the blocks of the plain values and of the absent principal.
+// valueBlocks returns the broker_defaults, quota and absent_principal blocks.
 func (h *history) valueBlocks() string {
 	text := fmt.Sprintf("broker_defaults {\nallow_data_loss = %v\nconfig = { %q = %s }\n}\n", h.consent, defaultKey.Item, cmp.Or(h.files[defaultKey], "null"))
 	if rate := h.files[quotaKey]; rate != "" {
@@ -217,7 +243,7 @@ func (h *history) valueBlocks() string {
 	return text
 }
 
-// editWhatWasChangedByHand leads to a conflict, which chance alone seldom does.
+// editWhatWasChangedByHand provokes a conflict, which the other random events seldom do.
 func (h *history) editWhatWasChangedByHand() {
 	topic := h.pick("one.a", "two.a")
 	if h.files[topicKey(topic, plans.FieldExists)] == plans.Present && h.box.Snapshot().Topic(topic) != nil {
@@ -227,7 +253,7 @@ func (h *history) editWhatWasChangedByHand() {
 	}
 }
 
-// cutRetentionWithoutConsent leads to a key that stays open.
+// cutRetentionWithoutConsent provokes a change that stays pending.
 func (h *history) cutRetentionWithoutConsent() {
 	if topic := h.pick("one.a", "two.a"); h.files[topicKey(topic, plans.FieldExists)] == plans.Present {
 		h.consent = false
@@ -247,6 +273,7 @@ func inlineFile(mode, name, text string) string {
 	return fmt.Sprintf("M %s inline %s\ndata %d\n%s\n", mode, name, len(text), text)
 }
 
+// breakOrFix makes a random team's folder unreadable, or repairs it if it already is.
 func (h *history) breakOrFix() {
 	if team := h.pick(historyTeams...); h.broken[team] != "" {
 		delete(h.broken, team)
@@ -259,7 +286,8 @@ func (h *history) breakOrFix() {
 	h.push()
 }
 
-// changeWhileBroken leads to a fix whose review must show earlier changes, which chance alone seldom does.
+// changeWhileBroken merges a change into a broken folder, and then repairs the folder. The review of the
+// repair must show that change. The other random events seldom lead to this case.
 func (h *history) changeWhileBroken() {
 	team := h.pick(historyTeams...)
 	h.files[aclKey(team+".a")] = plans.Present
@@ -273,7 +301,8 @@ func (h *history) changeWhileBroken() {
 	h.push()
 }
 
-// rebaseDrafts merges a pull request whose first commits nobody has reviewed. Its last one can break a folder.
+// rebaseDrafts merges a pull request with several commits, of which only the final result is reviewed. The
+// last commit can break a folder.
 func (h *history) rebaseDrafts() {
 	final := maps.Clone(h.files)
 	for range 1 + h.IntN(2) {
@@ -284,8 +313,8 @@ func (h *history) rebaseDrafts() {
 	[]func(){h.edit, h.breakOrFix}[h.IntN(2)]()
 }
 
-// collide merges two pull requests of one team that each add the same local. The second one was not up to
-// date, so no review shows it, and the folder has errors.
+// collide merges two pull requests of one team that each add the same local value, which breaks the folder.
+// The second one was behind main, so no review has seen the combined result.
 func (h *history) collide() {
 	team := h.pick(historyTeams...)
 	h.change(team+".a", team+".b")
@@ -327,7 +356,8 @@ func (h *history) push() {
 	}
 }
 
-// commit adds a commit to those that are pending. Three processes per commit would cost more than the jobs do.
+// commit appends a commit to the input for `git fast-import`. Running git three times per commit would take
+// longer than the jobs do.
 func (h *history) commit() {
 	isFirst := h.pending == ""
 	h.pending += "commit refs/heads/main\ncommitter test <test@example.com> 0 +0000\ndata 0\n"
@@ -358,7 +388,7 @@ func (h *history) checkOut() {
 	}
 }
 
-// workIn lets the next commands run in a directory, and takes the journal there.
+// workIn makes the next commands run in another directory, and moves the local journal there.
 func (h *history) workIn(path string) {
 	old := h.dir
 	if h.dir = filepath.Join(h.root, path); h.dir != old {
@@ -372,6 +402,7 @@ func (h *history) commitID(n int) string {
 	return h.git("rev-parse", fmt.Sprint("main~", len(h.commits)-1-n))
 }
 
+// folderOf returns the text of main.hcl in a team's folder.
 func (h *history) folderOf(team string) (text string) {
 	if team == teamOf(pinnedTopic) && h.files[pinKey] != "" {
 		text = topicWith(pinnedTopic, `replicas { pin = { "0" = [4, 2] } }`)
@@ -456,7 +487,8 @@ func (h *history) changeByHand() {
 		h.ok(h.box.ForeignDelete(topic))
 	case choice == 1:
 		h.Logf("by hand: grow %s", topic)
-		_ = h.box.ForeignPartitions(topic, int32(len(t.Partitions)+1)) // it fails without enough brokers
+		// This fails if too few brokers are available, which does no harm.
+		_ = h.box.ForeignPartitions(topic, int32(len(t.Partitions)+1))
 	default:
 		h.setConfigByHand(topic, h.pick(segment, segment, "retention.ms"))
 	}
@@ -482,7 +514,7 @@ func (h *history) setACLByHand(topic string, exists bool) {
 	h.ok(errors.Join(append(errs, err)...))
 }
 
-// rollBackByHand takes back what the last job has written.
+// rollBackByHand undoes the changes of the last job, as an operator would.
 func (h *history) rollBackByHand() {
 	h.letAnHourPass()
 	now, _ := h.live()
@@ -503,24 +535,28 @@ func (h *history) rollBackByHand() {
 		}
 		if old := h.replicasBeforeJob[topic]; old != nil && differs(topicKey(topic, plans.FieldReplicationFactor)) && h.box.Snapshot().Broker(3).Alive {
 			h.Logf("by hand: move %s back to %v", topic, old)
-			_ = h.box.ForeignReassignment(topic, 0, old...) // it fails for a cordoned broker
+			// This fails if one of the brokers is cordoned, which does no harm.
+			_ = h.box.ForeignReassignment(topic, 0, old...)
 		}
 	}
 }
 
-// killAndRollBack leads to a write that no run has seen succeed, and that is taken back.
+// killAndRollBack kills a job before it learns whether its write succeeded, and then undoes that write by
+// hand.
 func (h *history) killAndRollBack() {
 	h.edit()
 	h.killJob()
 	h.rollBackByHand()
 }
 
+// startBroker starts broker 3 if it is down.
 func (h *history) startBroker() {
 	if !h.box.Snapshot().Broker(3).Alive {
 		h.restartBroker()
 	}
 }
 
+// toggleBroker stops broker 3 if it is running, and starts it otherwise.
 func (h *history) restartBroker() {
 	wasAlive := h.box.Snapshot().Broker(3).Alive
 	h.Logf("broker 3 is alive: %v", !wasAlive)
@@ -541,13 +577,17 @@ func (h *history) restartBroker() {
 	})
 }
 
+// loseJournal deletes the journal in half of its calls. The next job must refuse to run without -since.
 func (h *history) loseJournal() {
 	if h.IntN(2) == 0 {
 		return
 	}
-	clear(h.broken) // only the journal knows what a broken team has applied
+	// The folders are repaired first, because only the journal knows the applied state of a broken folder.
+	clear(h.broken)
 	h.push()
-	h.startBroker() // without its journal, nobody restores a throttle that an earlier job has left
+	// A job must finish with all brokers up first. Without the journal, no job could remove a leftover
+	// throttle.
+	h.startBroker()
 	h.runJob()
 	h.Log("the journal is lost")
 	h.ok(os.RemoveAll(filepath.Join(h.dir, journal.LocalDir)))
@@ -555,6 +595,7 @@ func (h *history) loseJournal() {
 	h.startAnew()
 }
 
+// startAnew records HEAD as the last applied commit, and resets the model.
 func (h *history) startAnew() {
 	h.checkJobChangesNothing(exitDone, "", "-since", "HEAD")
 	h.takeSnapshot()
@@ -573,12 +614,14 @@ func (h *history) checkJobChangesNothing(want int, says string, flags ...string)
 	}
 }
 
-// forge opens a key in the journal. That can repeat a change, if a merge since its commit has made it.
+// forge adds a pending change to the journal, as an attacker could. The job can then write that key, but only
+// if a commit since the forged one has changed it.
 func (h *history) forge() {
 	topic, since := h.pick(historyTopics...), h.IntN(h.cursor+1)
 	k := []plans.Key{aclKey(topic), topicKey(topic, plans.FieldConfig, segment)}[h.IntN(2)]
 	if h.owed[k] || h.broken[teamOf(topic)] != "" {
-		return // it would hide that change, or wait for the repair
+		// The forged entry would hide a real pending change, or would wait until the folder is repaired.
+		return
 	}
 	h.Logf("forged: %s since commit %d", k.Words(), since)
 	old, exists := h.commits[since], topicKey(topic, plans.FieldExists)
@@ -590,6 +633,7 @@ func (h *history) forge() {
 	h.runJob()
 }
 
+// runOldJob reruns the job of an earlier commit, which must fail and change nothing.
 func (h *history) runOldJob() {
 	if h.cursor > 0 {
 		h.Log("an old job runs again")
@@ -606,7 +650,8 @@ func (h *history) runJob() { h.checkJob(0) }
 
 func (h *history) killJob() { h.checkJob(1 + h.Int32N(4)) }
 
-// checkJob runs the job, which gets a signal at one of its writes, unless that number is 0.
+// checkJob runs a job and compares its effects with the model. The job gets a signal at write number stopAt,
+// or no signal if stopAt is 0.
 func (h *history) checkJob(stopAt int32) {
 	h.openKeys()
 	before, replicasBefore := h.live()
@@ -650,6 +695,7 @@ func (h *history) checkJob(stopAt int32) {
 
 func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] }
 
+// pendingInJournal returns the keys of the pending changes in the journal.
 func (h *history) openInJournal() (keys map[plans.Key]bool) {
 	h.editJournal(func(_ *journal.Journal, s *journal.State) error {
 		_, cursor := onlyCursor(s)
@@ -659,15 +705,16 @@ func (h *history) openInJournal() (keys map[plans.Key]bool) {
 	return keys
 }
 
-// checkShown checks that a review has shown a key that a merge opens. A block that is new or
-// removed stands for all keys of its topic.
+// checkShown checks that a review has shown a key that a merge changes. If a review shows that a topic's
+// block is added or removed, that covers all keys of the topic.
 func (h *history) checkShown(k plans.Key) {
 	if !h.shown[k] && !h.shown[plans.Key{Address: k.Address, Field: plans.FieldExists}] {
 		h.Fatalf("no review has shown %s, only %v", k.Words(), h.shown)
 	}
 }
 
-// checkDrain checks that a pin keeps its own topic on the broker that drains, and no other one.
+// checkDrain checks that a drain leaves the pinned topic on broker 4, and moves the other declared topics
+// away.
 func (h *history) checkDrain(before, after map[string][]state.BrokerID) {
 	if h.applied[pinKey] != "" && slices.Contains(before[pinnedTopic], 4) && !slices.Contains(after[pinnedTopic], 4) {
 		h.Fatal("the drain has moved a pinned partition")
@@ -690,7 +737,7 @@ func (h *history) isUnreadable(k plans.Key) bool {
 	})
 }
 
-// openKeys notes what has been merged since the last job.
+// recordMerges updates the model with the commits since the last job.
 func (h *history) openKeys() {
 	h.cursor = len(h.commits) - 1
 	base, head := h.applied, maps.Clone(h.files)
@@ -708,13 +755,14 @@ func (h *history) openKeys() {
 				h.owed[k] = true
 			}
 			if exists := (plans.Key{Address: k.Address, Field: plans.FieldExists}); base[exists] != plans.Present && k != defaultKey && (k != quotaKey || base[k] == "") {
-				delete(h.byHand, k) // a new block expects whatever it finds
+				// A new block has no earlier value to conflict with, so a job can overwrite the live value.
+				delete(h.byHand, k)
 			}
 		}
 	}
 }
 
-// startJob runs the job. Only one that gets a signal needs a process of its own.
+// startJob runs a job to its end. Only a job that gets a signal needs its own process.
 func (h *history) startJob(stopAt int32, flags ...string) (code int, out string, stopped bool) {
 	h.checkOut()
 	if stopAt > 0 {
@@ -728,7 +776,8 @@ func (h *history) startJob(stopAt int32, flags ...string) (code int, out string,
 	app.Reader, app.Writer, app.ErrWriter = strings.NewReader(""), &printed, &printed
 	action := app.Command("apply").Action
 	app.Command("apply").Action = func(c *cli.Context) error {
-		unlock() // the flags are read, and other tests must not wait for the run
+		// The flags are parsed by now, so other tests do not have to wait for this run.
+		unlock()
 		return action(c)
 	}
 	err := app.RunContext(h.Context(), reorderArgs(app, slices.Concat([]string{"ballast", "apply", "-changed", h.dir}, flags)))
@@ -770,11 +819,12 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 	target, isDeclared := h.target(k)
 	isApplied := !isDeclared || after[k] == target
 	if k == pinKey {
-		isApplied = true // checkDrain follows its replicas
+		// checkDrain checks the replicas of the pinned topic.
+		isApplied = true
 	} else if k == drainKey {
 		isApplied = h.applied[k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
 	}
-	// A topic that does not exist yet is named once, with a sentence instead of a field.
+	// For a topic that does not exist yet, the output has one line with a sentence instead of one per field.
 	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Pending: "+k.Address.Words()+": ") + "[A-Z]")
 	staysOpen := strings.Contains(out, "Pending: "+k.Words()+":") || wholeTopic.MatchString(out)
 	switch {

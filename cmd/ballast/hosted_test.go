@@ -14,8 +14,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// newHosted starts 4 brokers that behave in some ways, with the topic "orders". A move of its last
-// partition never ends. Nothing is imported yet.
+// newHosted starts 4 brokers with the given behaviors of hosted services, and with the topic "orders". If the
+// cluster moves replicas by itself, its move of partition 1 never ends. The repository is still empty.
 func newHosted(t *testing.T, behaviors ...sandbox.Behavior) *branch {
 	t.Parallel()
 	snap := sandbox.Empty(4, 0)
@@ -35,6 +35,7 @@ func newHosted(t *testing.T, behaviors ...sandbox.Behavior) *branch {
 	return b
 }
 
+// newRepository returns a branch with an empty git repository and no cluster.
 func newRepository(t *testing.T) *branch {
 	b := &branch{T: t, root: t.TempDir()}
 	b.dir = filepath.Join(b.root, "prod")
@@ -49,7 +50,7 @@ func (b *branch) read(name string) string {
 	return string(text)
 }
 
-// importCluster imports the embedded cluster, and reports whether that has set place_replicas = false.
+// importCluster imports the embedded cluster, and reports whether import wrote place_replicas = false.
 func (b *branch) importCluster() bool {
 	b.Helper()
 	b.ballast(exitDone, "Imported 1 topic", "import", "-bootstrap", b.box.Bootstrap()[0])
@@ -60,8 +61,8 @@ func (b *branch) leavePlacementToCluster() {
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), "{\n", "{\nplace_replicas = false\n", 1))
 }
 
-// followTheREADME does the everyday tasks after the import of a cluster with the topic "orders", which
-// has two partitions and records.
+// followTheREADME performs the everyday tasks from the README on an imported cluster. The cluster must have
+// the topic "orders", with two partitions and some records. If grants is true, the tasks include ACLs.
 func (b *branch) followTheREADME(grants bool) {
 	b.Helper()
 	applies := func(says string) {
@@ -188,7 +189,7 @@ func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 	}
 }
 
-// A snapshot has what a review needs to know of a hosted cluster.
+// A snapshot records what a hosted cluster does not offer, so a review needs no connection to know it.
 func TestReviewsSeeWhatIsNotOffered(t *testing.T) {
 	b := newHosted(t, sandbox.LackReassignments, sandbox.DenyLogDirs, sandbox.LackConfigs, sandbox.FixSegmentBytes)
 	b.importCluster()

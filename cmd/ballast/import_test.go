@@ -14,8 +14,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// irregularCluster is a cluster with a history: 200 topics of all sizes, many placed by
-// hand or by tools that know nothing of racks.
+// irregularCluster returns a cluster like one that has grown over years. It has 200 topics of all sizes, and
+// many of them are placed without regard to racks.
 func irregularCluster(brokers, racks, partitions int) *state.Snapshot {
 	s := sandbox.Empty(brokers, racks)
 	random := rand.New(rand.NewSource(int64(racks)))
@@ -56,6 +56,7 @@ func placedByHand(random *rand.Rand, s *state.Snapshot, factor, p int) []state.B
 	return list
 }
 
+// addRandomOverrides adds topic configs to configs. factor is the topic's replication factor.
 func overrides(random *rand.Rand, configs map[string]state.ConfigValue, factor int) {
 	own := func(key, value string) { configs[key] = state.ConfigValue{Value: value, Source: state.SourceTopic} }
 	if factor > 1 {
@@ -85,7 +86,7 @@ func TestAnImportHasNoChanges(t *testing.T) {
 	}
 }
 
-// TestAnImportHasNoChangesOnRealKafka is the same on Apache Kafka.
+// This test repeats TestAnImportHasNoChanges on Apache Kafka.
 func TestAnImportHasNoChangesOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	live := realkafka.Start(t, realkafka.Options{Brokers: 3, Racks: 3})
@@ -130,13 +131,16 @@ func (s *story) importsASmallSegment() {
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	for _, command := range []string{"status", "check", "drift"} {
 		cmd, out := s.command(command)
-		_ = cmd.Run() // the other topics are placed badly on purpose
+		// The exit code is ignored, because the other topics are placed badly on purpose.
+		_ = cmd.Run()
 		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "segment.bytes = 100000, which Kafka 4 does not accept") {
 			s.Errorf("%s says:\n%s", command, out)
 		}
 	}
 }
 
+// importsToNoChanges imports the 200 topics into a new directory. The files must be formatted, and their plan
+// must be empty.
 func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "prod")

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// layers lists the packages of the module with the ones that they may import.
-// docs/architecture.md has a picture of it.
+// layers maps each package of the module to the packages that it is allowed to import. docs/architecture.md
+// has a diagram of the layers.
 var layers = map[string]string{
 	"cmd/ballast":                 "cmd/ballast/internal workflow internal/files report calculators config config/importer config/hclfile config/habits plans planner apply apply/event apply/journal apply/temporary state state/sandbox",
 	"cmd/ballast/internal":        "cmd/ballast/internal report calculators config findings plans planner planner/schedule apply apply/event apply/journal apply/temporary state merge",
@@ -60,7 +60,7 @@ var layers = map[string]string{
 	"state/clustertest":           "state",
 	"state/clustertest/realkafka": "state",
 
-	// The parts of config do not import it.
+	// The following sub-packages of config do not import config itself.
 	"config/hclfile":       "config/internal",
 	"config/internal":      "state",
 	"config/habits":        "",
@@ -73,8 +73,8 @@ var layers = map[string]string{
 // everywhere lists the packages that all others may import.
 const everywhere = "internal/phrase internal/lists internal/wildcard config/diag config/units config/topicconfig config/specialtopics"
 
-// libraries lists packages and modules that only a few packages may import. A name that
-// ends in a slash stands for all packages below it. The planner gets the time and all other input as arguments.
+// libraries maps a library to the only packages that are allowed to import it. A package name that ends in a
+// slash stands for all packages below it.
 var libraries = map[string]string{
 	"github.com/segmentio/kafka-go": "state/kafka state/kafka/connection",
 	"github.com/twmb/franz-go":      "state/kafka state/kafka/connection state/sandbox state/clustertest/realkafka internal/checker",
@@ -102,7 +102,8 @@ func TestImports(t *testing.T) {
 				t.Errorf("%s imports %s", from, imported)
 			}
 			if imported == "github.com/twmb/franz-go/pkg/kerr" {
-				continue // only the names of Kafka's errors
+				// Any package can import kerr, which only names Kafka's errors.
+				continue
 			}
 			for library, users := range libraries {
 				isUser := func(user string) bool {
@@ -132,8 +133,8 @@ func layer(importPath string) string {
 	return name
 }
 
-// docs/architecture.md names only files that exist, and functions and types that are in
-// the files named with them.
+// Every path in docs/architecture.md must exist, and every function or type must be in the file named with
+// it.
 func TestArchitectureIsTrue(t *testing.T) {
 	doc, err := os.ReadFile("../../docs/architecture.md")
 	if err != nil {

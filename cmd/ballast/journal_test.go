@@ -78,7 +78,8 @@ func TestTheJournalOutlivesItsBrokersOnRealKafka(t *testing.T) {
 	journalOutlivesItsBrokers(t, live.Bootstrap(), live.Kill)
 }
 
-// journalOutlivesItsBrokers drains brokers of the journal's topic, and then loses two of its three.
+// journalOutlivesItsBrokers drains brokers that hold the journal's topic, and then stops two of the three
+// that are left. Apply must be able to repair the topic with a local journal.
 func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state.BrokerID) error) {
 	dir := t.TempDir()
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap})

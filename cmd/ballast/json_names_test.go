@@ -62,6 +62,7 @@ func namesAreSnakeCase(t *testing.T, path string, typ reflect.Type, seen map[ref
 	}
 }
 
+// hasOwnMarshaler reports whether a type encodes itself, in which case its field names do not reach the JSON.
 func writesItself(typ reflect.Type) bool {
 	return typ.Implements(reflect.TypeFor[json.Marshaler]()) || typ.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }

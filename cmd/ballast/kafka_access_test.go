@@ -29,14 +29,16 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// accessStory has a cluster that asks for a client certificate, a login and ACLs.
+// accessStory is a story on a real cluster that requires a client certificate, a login and ACLs.
 type accessStory struct {
 	*story
-	stores string      // the folder of keytool's files
-	tls    *tls.Config // for applications
+	// stores is the directory with the key stores and trust stores.
+	stores string
+	// tls is the configuration for the clients that play applications.
+	tls *tls.Config
 }
 
-// storePassword begins like realPassword, so that one search finds both.
+// storePassword starts with realPassword, so that one search for a leaked secret finds both.
 const storePassword = realPassword + "-store"
 
 // TestAccessOnRealKafka connects with the files of Kafka's own tools, and lets real clients
@@ -171,7 +173,8 @@ func (s *accessStory) createACLs(acls []state.ACL) {
 	}
 }
 
-// properties writes client.properties for a kind of store. Later lines replace earlier ones.
+// properties writes client.properties for a type of key store, and returns its path. The lines in more
+// override the standard ones.
 func (s *accessStory) properties(kind string, more ...string) string {
 	lines := []string{
 		"bootstrap.servers=" + s.kafka.SecureBootstrap()[0],
@@ -247,6 +250,7 @@ topic "all" {
 `+principals)
 }
 
+// importPlansEmpty imports the cluster into a new directory, and checks that its plan is empty.
 func (s *accessStory) importPlansEmpty() {
 	file := s.properties("JKS")
 	defer func(dir string) { s.dir = dir }(s.dir)
@@ -257,7 +261,7 @@ func (s *accessStory) importPlansEmpty() {
 	s.run(exitDone, "plan", "-detailed-exitcode")
 }
 
-// asApp returns an attempt of a new client of User:app.
+// asApp returns a function that connects a new client as User:app and calls try with it.
 func (s *accessStory) asApp(try func(context.Context, *kgo.Client) error, options ...kgo.Opt) func() error {
 	return func() error {
 		login := oauth.Auth{Token: unsignedToken("app", time.Now().Add(time.Hour))}.AsMechanism()
@@ -273,7 +277,7 @@ func (s *accessStory) asApp(try func(context.Context, *kgo.Client) error, option
 	}
 }
 
-// produces writes a record, in a transaction if there is an option for one.
+// produces returns a function that writes a record as User:app. It uses a transaction if any option is given.
 func (s *accessStory) produces(topic string, transaction ...kgo.Opt) func() error {
 	return s.asApp(func(ctx context.Context, client *kgo.Client) error {
 		record := &kgo.Record{Topic: topic, Value: []byte("x")}
@@ -290,7 +294,7 @@ func (s *accessStory) produces(topic string, transaction ...kgo.Opt) func() erro
 	}, transaction...)
 }
 
-// consumes reads records in a group, and commits their offsets.
+// consumes returns a function that reads records in a group as User:app, and commits their offsets.
 func (s *accessStory) consumes(topic, group string) func() error {
 	return s.asApp(func(ctx context.Context, client *kgo.Client) error {
 		if err := client.PollFetches(ctx).Err(); err != nil {
@@ -307,6 +311,7 @@ func (s *accessStory) creates(topic string) func() error {
 	})
 }
 
+// checkDenied checks that each attempt fails with an authorization error.
 func (s *accessStory) denied(attempts map[string]func() error) {
 	s.Helper()
 	for name, attempt := range attempts {

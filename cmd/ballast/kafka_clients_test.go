@@ -25,7 +25,8 @@ type clientStory struct {
 	admin *kadm.Client
 }
 
-// TestClientsOnRealKafka applies changes of which plans warn, and sees that the warnings come true.
+// TestClientsOnRealKafka applies changes that plans warn about, and checks that clients are affected as the
+// warnings say.
 func TestClientsOnRealKafka(t *testing.T) {
 	realkafka.Require(t)
 	s := &clientStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Racks: 1, Version: realkafka.DefaultVersion, Config: map[string]string{
@@ -68,7 +69,7 @@ func (s *clientStory) declare(blocks string) {
 	s.must(os.WriteFile(filepath.Join(s.dir, "main.hcl"), []byte(cluster+blocks), 0o644))
 }
 
-// shows runs a command, and expects some texts in its output, however its lines are wrapped.
+// shows runs a command and checks that its output contains the texts, ignoring line wraps.
 func (s *clientStory) shows(command string, texts ...string) {
 	s.Helper()
 	out := s.ballast(exitDone, strings.Fields(command)...)

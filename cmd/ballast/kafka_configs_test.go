@@ -159,7 +159,8 @@ func valuesToTry(k state.TopicConfig) []string {
 	return values
 }
 
-// refusalOffline returns why a review refuses a topic's overrides, or "".
+// refusalOffline returns the error with which a plan from a snapshot refuses a topic's overrides, or "" if it
+// accepts them.
 func refusalOffline(snap *state.Snapshot, topic state.NewTopic) string {
 	for key, value := range topic.Config {
 		if err := topicconfig.CheckValue(key, value); err != nil {

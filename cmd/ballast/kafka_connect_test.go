@@ -15,8 +15,8 @@ func unsignedToken(user string, expires time.Time) string {
 		user, time.Now().Add(-2*time.Hour).Unix(), expires.Unix())) + "."
 }
 
-// connectionErrorsSayWhatToAdd connects to the listeners of a real cluster in
-// every wrong way.
+// connectionErrorsSayWhatToAdd connects to a real cluster with wrong TLS and SASL settings, and checks that
+// each error names the fix.
 func connectionErrorsSayWhatToAdd(t *testing.T, s *story) {
 	stranger := newAuthority(t)
 	s.put("stranger.pem", string(stranger.pem))

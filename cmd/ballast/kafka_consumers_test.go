@@ -43,7 +43,8 @@ func TestConsumersOnRealKafka(t *testing.T) {
 	g.checkPrediction()
 }
 
-// assignedByTheCoordinator checks that a group of KIP-848 is shown, and predicted only with -assignor.
+// assignedByTheCoordinator checks a group that uses the KIP-848 protocol. It must be shown, but has a
+// forecast only with -assignor.
 func (g *groupTest) assignedByTheCoordinator() {
 	g.Helper()
 	for _, assignor := range []string{"", "sticky"} {

@@ -18,10 +18,12 @@ import (
 
 const megabyte = 1_000_000
 
-// diskStory is about broker 3 of three. Each has two small disks.
+// diskStory is a story on three real brokers with two small disks each. It fills and breaks the disks of
+// broker 3.
 type diskStory struct {
 	*story
-	first, second string // the log dirs of broker 3
+	// first and second are the log dirs of broker 3.
+	first, second string
 }
 
 // TestDisksOnRealKafka fills, balances and breaks disks under a producer with acks=all.
@@ -134,6 +136,7 @@ func (s *diskStory) background(args ...string) (*exec.Cmd, *bytes.Buffer) {
 	return cmd, out
 }
 
+// untilSnapshot waits for a snapshot that has the log dirs of broker 3 and meets a condition, and returns it.
 func (s *diskStory) untilSnapshot(what string, is func(*state.Snapshot) bool) (now *state.Snapshot) {
 	s.Helper()
 	wait.Until(s, what, func() bool {
@@ -144,7 +147,8 @@ func (s *diskStory) untilSnapshot(what string, is func(*state.Snapshot) bool) (n
 	return now
 }
 
-// holds waits until both disks are online with so many replicas, and nothing is left behind.
+// awaitReplicas waits until both disks are online and hold the given numbers of replicas. No move between the
+// disks and no throttle must be left.
 func (s *diskStory) holds(first, second int) {
 	s.Helper()
 	s.untilSnapshot(fmt.Sprintf("the disks have %d and %d replicas", first, second), func(now *state.Snapshot) bool {
@@ -158,7 +162,7 @@ func (s *diskStory) holds(first, second int) {
 	})
 }
 
-// leaveFree takes the space of a disk with data that is not Kafka's.
+// leaveFree writes a filler file to a disk, so that only free bytes remain.
 func (s *diskStory) leaveFree(dir string, free int64) {
 	now := s.untilSnapshot("broker 3 answers", func(*state.Snapshot) bool { return true })
 	data := make([]byte, now.Broker(3).LogDir(dir).Usable.Bytes-free)
@@ -167,6 +171,7 @@ func (s *diskStory) leaveFree(dir string, free int64) {
 	}
 }
 
+// freeAll removes the filler file of leaveFree.
 func (s *diskStory) freeAll(dir string) {
 	if err := os.Remove(filepath.Join(dir, "other.data")); err != nil {
 		s.Fatal(err)

@@ -21,14 +21,19 @@ const datedRecordBytes = 2000
 
 // datedLog is a topic of one partition whose records have timestamps in the past.
 type datedLog struct {
-	topic           string
-	config          map[string]string
-	from, to, every time.Duration // the ages of the first and the last record, and the time between two
-	isCompressed    bool          // half of each value can be compressed
-	isWrittenNow    bool          // a producer also writes 10 records per second
-	liveAge         time.Duration // of that producer's timestamps
+	topic  string
+	config map[string]string
+	// from and to are the ages of the first and the last record. every is the time between two records.
+	from, to, every time.Duration
+	// If isCompressed is true, each value is padded to twice its size with zeros, which compression removes.
+	isCompressed bool
+	// If isWrittenNow is true, a producer also writes 10 records per second during the test.
+	isWrittenNow bool
+	// liveAge is the age of that producer's timestamps.
+	liveAge time.Duration
 
-	want          float64 // records per second
+	// want is the expected rate in records per second. period and isApproximate are also expected results.
+	want          float64
 	period        time.Duration
 	isApproximate bool
 }
@@ -42,7 +47,8 @@ func (l datedLog) record(key string, age time.Duration) *kgo.Record {
 	return &kgo.Record{Topic: l.topic, Key: []byte(key), Value: value, Timestamp: time.Now().Add(-age)}
 }
 
-// write creates the topic with its history. Only the first record has a key of its own.
+// write creates the topic and writes its back-dated records. All records but the first share one key, so
+// compaction removes most of them.
 func (l datedLog) write(s *story, producer *kgo.Client) {
 	s.createTopic(state.NewTopic{Name: l.topic, Config: l.config, Assignments: [][]state.BrokerID{{1}}})
 	var batch []*kgo.Record
@@ -64,7 +70,8 @@ func (l datedLog) produce(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// readsTheLastDay writes each kind of log with back-dated records, and checks the rates of a plain snapshot.
+// readsTheLastDay writes each kind of log with back-dated records. It checks the write rates that `ballast
+// snapshot` derives from them without -traffic.
 func (s *story) readsTheLastDay() {
 	const day = state.Day
 	sixHours := map[string]string{"retention.ms": "21600000", "segment.ms": "1800000"}
@@ -89,7 +96,8 @@ func (s *story) readsTheLastDay() {
 	for _, l := range logs {
 		l.write(s, producer)
 	}
-	for i := range 1800 { // today's batch ran an hour ago
+	// The topic "batch" also gets today's batch, which ran an hour ago.
+	for i := range 1800 {
 		producer.Produce(s.Context(), logs[2].record("", time.Hour-time.Duration(i)*time.Second), nil)
 	}
 	wait.Until(s, "retention and compaction have run", func() bool {

@@ -9,8 +9,8 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// adviceForLostPartitionsWorks loses broker 2 with its disk. It has the only
-// replica of orders-1, and the only one in sync of payments-0.
+// adviceForLostPartitionsWorks destroys broker 2 with its disk, and follows the plan's advice. That broker
+// has the only replica of orders-1, and the only in-sync replica of payments-0.
 func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 	must := func(err error) {
 		t.Helper()
@@ -40,7 +40,8 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 	must(s.kafka.ReplaceDisk(2))
 	must(s.kafka.Restart(2))
 
-	// Kafka does not always elect the empty broker, and refuses to until it knows the new log dir.
+	// Kafka does not always elect the empty broker by itself. It also refuses an election until it knows the
+	// new log dir, so the test retries.
 	s.awaits("orders-1 has a leader", func(now *state.Snapshot) bool {
 		if now.Topic("orders").Partitions[1].Leader == 2 {
 			return true

@@ -52,8 +52,8 @@ func anotherMachineFinishes(t *testing.T, s *story) {
 	s.refusesCredentials()
 }
 
-// newSecureStory has three brokers that ballast reaches by their secure
-// listeners alone.
+// newSecureStory starts three real brokers with listeners for TLS and SCRAM, which ballast uses in these
+// stories.
 func newSecureStory(t *testing.T, authorizer bool) *story {
 	realkafka.RequireAll(t)
 	a := newAuthority(t)
@@ -72,7 +72,7 @@ func (s *story) put(name, text string) {
 	}
 }
 
-// declares writes a configuration with this replication factor for topic orders.
+// declareFactor writes a configuration with the given replication factor for the topic "orders".
 func (s *story) declares(copies int) {
 	s.Helper()
 	s.put("main.hcl", secureCluster(s)+fmt.Sprintf(`topic "orders" {
@@ -82,7 +82,7 @@ func (s *story) declares(copies int) {
 `, copies))
 }
 
-// secureCluster is a configuration's part about the cluster.
+// secureCluster returns the cluster, journal and apply blocks for a cluster from newSecureStory.
 func secureCluster(s *story) string {
 	return fmt.Sprintf(`cluster "secure" {
   bootstrap = ["%s"]

@@ -29,7 +29,8 @@ func brokersAreMaintained(t *testing.T, s *story) {
 	}
 	const again = "partitions = 4\nreplication_factor = 3\nreplicas { balance = \"topic\" }"
 	s.declare(again, `broker "4" { drain = true }`)
-	s.show("apply", "-auto-approve") // creates the journal, too
+	// This run also creates the journal's topic.
+	s.show("apply", "-auto-approve")
 	s.cordoned(4, true)
 	s.declare(again, `broker "4" { drain = false }`)
 	s.show("apply", "-auto-approve")
@@ -77,7 +78,8 @@ func brokersAreMaintained(t *testing.T, s *story) {
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 }
 
-// declare writes a configuration with one topic and more blocks.
+// declare writes a configuration with the topic "orders" and further blocks. inTopic is the body of the topic
+// block.
 func (s *story) declare(inTopic, blocks string) {
 	s.Helper()
 	text := fmt.Sprintf("cluster \"real\" {\n  bootstrap = [\"%s\"]\n}\njournal {\n  backend = \"kafka\"\n"+
@@ -87,13 +89,13 @@ func (s *story) declare(inTopic, blocks string) {
 	}
 }
 
-// show runs ballast and logs what it says.
+// show runs a command that must succeed, and logs its output.
 func (s *story) show(args ...string) {
 	s.Helper()
 	s.Logf("$ ballast %s\n%s", strings.Join(args, " "), s.ballast(exitDone, args...))
 }
 
-// cordoned waits until Kafka says whether a broker gets new replicas.
+// awaitCordon waits until a broker is cordoned or, if want is false, no longer cordoned.
 func (s *story) cordoned(id state.BrokerID, want bool) {
 	s.Helper()
 	wait.Until(s, fmt.Sprintf("broker %d is cordoned: %t", id, want), func() bool {
@@ -102,8 +104,8 @@ func (s *story) cordoned(id state.BrokerID, want bool) {
 	})
 }
 
-// leads checks that a broker leads at least so many partitions of orders. With 0, it must lead
-// no partition of any topic.
+// checkLeads checks that a broker leads at least the given number of partitions of "orders". If that number
+// is 0, the broker must lead no partition of any topic.
 func (s *story) leads(id state.BrokerID, least int) {
 	s.Helper()
 	now := s.metadata()
@@ -129,7 +131,7 @@ func (s *story) metadata() *state.Snapshot {
 	return now
 }
 
-// inSync waits until all live replicas are in sync.
+// awaitInSync waits until all replicas are in sync, and returns the metadata.
 func (s *story) inSync() *state.Snapshot {
 	s.Helper()
 	return s.awaits("all replicas are in sync", func(now *state.Snapshot) bool {
@@ -139,6 +141,7 @@ func (s *story) inSync() *state.Snapshot {
 	})
 }
 
+// awaitMetadata waits until the cluster's metadata meets a condition, and returns it.
 func (s *story) awaits(what string, holds func(now *state.Snapshot) bool) *state.Snapshot {
 	s.Helper()
 	var now *state.Snapshot
@@ -149,8 +152,8 @@ func (s *story) awaits(what string, holds func(now *state.Snapshot) bool) *state
 	return now
 }
 
-// produce writes to some topics with acks=all until the test calls the function that it
-// returns: the records, the longest time that one took, and the first error.
+// produce writes to the topics with acks=all until the test calls stop. stop returns the number of records,
+// the duration of the slowest write, and the first error.
 func produce(t *testing.T, bootstrap []string, topics ...string) (stop func() (n int, slowest time.Duration, err error)) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.RecordDeliveryTimeout(2*time.Minute))

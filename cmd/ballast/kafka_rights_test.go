@@ -96,8 +96,8 @@ topic "payments" {
 absent_topic "retired" {}
 `)
 
-	// says runs a command until its output has all words: brokers learn of ACLs one
-	// after another.
+	// says repeats a command until it has the given exit code and its output contains all words. One try is
+	// not enough, because the brokers learn of an ACL change at different times.
 	says := func(r documentedRight, exit int, command []string, words ...string) {
 		t.Helper()
 		var out string
@@ -139,7 +139,8 @@ absent_topic "retired" {}
 		revoke(r)
 		exit := exitError
 		if r.kind == "group" || (r.kind == "cluster" && r.operation == "DescribeConfigs") {
-			exit = exitDone // with a warning
+			// Without these rights, plan only warns.
+			exit = exitDone
 		}
 		says(r, exit, []string{"plan"}, "needs "+r.operation)
 		grant(r)
@@ -198,8 +199,9 @@ func (s *story) importsNothingWithoutRights() {
 	}
 }
 
-// waitsForTheQuota creates more partitions than controller_mutation_rate allows at once. The user
-// can create topics only through their own ACLs, so apply checks that right by a trial.
+// waitsForTheQuota creates more partitions than controller_mutation_rate allows at once, and checks that
+// apply reports the wait. The user's right to create topics comes only from ACLs on topics, so apply checks
+// it with a dry run.
 func (s *story) waitsForTheQuota(admin *kadm.Client) {
 	const topics = 6
 	quota := kadm.AlterClientQuotaEntry{

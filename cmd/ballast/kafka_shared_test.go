@@ -6,7 +6,8 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// Stories that need the same kind of cluster share one, since its start takes as long as a short story.
+// Stories that need the same kind of cluster share one, because starting a cluster takes as long as a short
+// story.
 
 func TestTLSOnRealKafka(t *testing.T) {
 	s := newSecureStory(t, false)
@@ -17,7 +18,8 @@ func TestTLSOnRealKafka(t *testing.T) {
 func TestRightsOnRealKafka(t *testing.T) {
 	s := newSecureStory(t, true)
 	s.run("none on the cluster", everydayTasksNeedNoRightOnTheCluster)
-	s.run("as documented", documentedRightsAreEnoughAndNeeded) // last, since it leaves a quota
+	// This story must be the last, because it leaves a quota behind.
+	s.run("as documented", documentedRightsAreEnoughAndNeeded)
 }
 
 func TestThreeBrokersOnRealKafka(t *testing.T) {

@@ -20,7 +20,8 @@ import (
 	"ballast/state/kafka"
 )
 
-// story has a configuration, the built program, and a real cluster.
+// story is the harness for tests on real Kafka. A test runs a sequence of commands with the built program, as
+// a user would, on the configuration in dir. client lets the test inspect and change the cluster directly.
 type story struct {
 	*testing.T
 	kafka  *realkafka.Cluster
@@ -98,6 +99,7 @@ func newStory(t *testing.T) *story { return newStoryOn(t, realkafka.Options{}) }
 
 func newStoryOn(t *testing.T, o realkafka.Options) *story { return storyOn(t, realkafka.Start(t, o)) }
 
+// storyOn returns a story with an empty directory, on a cluster that is already running.
 func storyOn(t *testing.T, cluster *realkafka.Cluster) *story {
 	s := &story{T: t, kafka: cluster, dir: t.TempDir(), binary: builtProgram(t)}
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.kafka.Bootstrap()})
@@ -109,15 +111,16 @@ func storyOn(t *testing.T, cluster *realkafka.Cluster) *story {
 	return s
 }
 
-// run plays another story on the same cluster, which saves the start of one. The story gets a directory
-// of its own, and begins with all brokers running and without topics or ACLs.
+// run plays another story as a subtest on the same cluster, which is faster than starting a new one. The
+// story gets its own directory, and begins with all brokers running and without topics or ACLs.
 func (s *story) run(name string, play func(*testing.T, *story)) {
 	s.Run(name, func(t *testing.T) {
 		if err := s.kafka.Reset(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		next := storyOn(t, s.kafka)
-		if err := os.CopyFS(next.dir, os.DirFS(s.dir)); err != nil { // such as the certificate of the cluster
+		// The new story needs the files of its parent, such as the cluster's CA certificate.
+		if err := os.CopyFS(next.dir, os.DirFS(s.dir)); err != nil {
 			t.Fatal(err)
 		}
 		play(t, next)
@@ -193,6 +196,7 @@ func (s *story) throttles() string {
 	return strings.Join(found, "\n")
 }
 
+// tool runs one of Kafka's command line tools against the cluster, and returns its output.
 func (s *story) tool(class string, args ...string) string {
 	s.Helper()
 	out, err := s.kafka.Tool(class, append([]string{"--bootstrap-server", s.kafka.Bootstrap()[0]}, args...)...)
@@ -225,6 +229,7 @@ type row struct {
 	replicas, isr []int
 }
 
+// rows returns the lines of kafka-topics --describe for a topic, by partition.
 func (s *story) rows(topic string) map[int]row {
 	s.Helper()
 	numbers := func(list string) (out []int) {
@@ -259,6 +264,7 @@ func (s *story) checkShape(topic string, partitions, copies int) {
 	}
 }
 
+// fill writes the given number of bytes to each partition of a topic.
 func (s *story) fill(topic string, partitions int32, bytes int64) {
 	s.Helper()
 	for p := range partitions {
@@ -268,8 +274,8 @@ func (s *story) fill(topic string, partitions int32, bytes int64) {
 	}
 }
 
-// raisesUnderAThrottle applies so slowly that kafka-configs can see the throttle.
-// Then it interrupts the run, and resumes it faster.
+// raisesUnderAThrottle raises a replication factor so slowly that kafka-configs can see the throttle. Then it
+// interrupts the run, and resumes it at a higher rate.
 func (s *story) raisesUnderAThrottle(c storyConfig) {
 	s.Helper()
 	s.write(c)
@@ -312,7 +318,7 @@ func (s *story) survivesAKill(c storyConfig) {
 	s.Logf("killed:\n%s\nand run again:\n%s", out, again)
 }
 
-// movesAreInFlight waits until the cluster reassigns something.
+// awaitMoves waits until the cluster has a reassignment in progress.
 func (s *story) movesAreInFlight() {
 	s.Helper()
 	wait.Until(s, "something moves", func() bool {

@@ -25,7 +25,8 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Version: realkafka.DefaultVersion, Config: realkafka.TieredStorage(t)})
 	s.createTieredTopic("local", 31*megabyte)
 	s.createTieredTopic("skipping", 31*megabyte)
-	s.createTieredTopic("young", 10*megabyte) // all of it is still on the leader's disk
+	// This topic is so small that all of it is still on the leader's disk.
+	s.createTieredTopic("young", 10*megabyte)
 
 	s.copiesAsPlanned("local", 12*megabyte, 17*megabyte)
 
@@ -57,7 +58,8 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 	s.copiesAsPlanned("young", 10*megabyte, 11*megabyte)
 }
 
-// createTieredTopic fills a partition on broker 1, and waits until local retention has done its work.
+// createTieredTopic fills a partition on broker 1, and waits until local retention has removed the old
+// segments.
 func (s *story) createTieredTopic(name string, bytes int64) {
 	s.createTopic(state.NewTopic{Name: name, Assignments: [][]state.BrokerID{{1}}, Config: map[string]string{
 		state.RemoteStorage:       "true",
@@ -68,6 +70,8 @@ func (s *story) createTieredTopic(name string, bytes int64) {
 	wait.Until(s, "old segments have left the disk", func() bool { return s.bytesOnDisk(name, 1) < 16*megabyte })
 }
 
+// bytesOnDisk returns the local size of partition 0 on a broker, or math.MaxInt64 if the broker does not
+// report it.
 func (s *story) bytesOnDisk(topic string, broker state.BrokerID) int64 {
 	answer := s.client.ReplicaSizes(s.Context(), map[state.BrokerID][]state.TopicPartition{broker: {{Topic: topic}}})
 	if replicas := answer[broker].Replicas; len(replicas) == 1 {
@@ -76,8 +80,8 @@ func (s *story) bytesOnDisk(topic string, broker state.BrokerID) int64 {
 	return math.MaxInt64
 }
 
-// copiesAsPlanned gives a topic a replica on broker 2, which must get from least to most bytes. It
-// returns those, and the output of apply.
+// copiesAsPlanned adds a replica on broker 2. The copy must have between least and most bytes, and must match
+// the plan. It returns the size of the copy and the output of apply.
 func (s *story) copiesAsPlanned(topic string, least, most int64) (copied int64, out string) {
 	const layout = `cluster "real" { bootstrap = [%q] }
 apply { throttle = "%dkB/s" }
@@ -86,14 +90,16 @@ topic %q {
   config = { "remote.storage.enable" = true, "local.retention.bytes" = "12MB", "segment.bytes" = "4MB" }
 }
 `
-	const seconds = 8 // so that apply has progress to show
+	// The copy is throttled to last about this long, so that apply has progress to show.
+	const seconds = 8
 	text := fmt.Appendf(nil, layout, s.kafka.Address(1), most/seconds/1000, topic)
 	if err := os.WriteFile(filepath.Join(s.dir, "main.hcl"), text, 0o644); err != nil {
 		s.Fatal(err)
 	}
 	var plan plans.Plan
 	cmd, planned := s.command("plan", "-json")
-	cmd.Stderr = s.Output() // warnings are no part of the document
+	// Warnings must not get mixed into the JSON document.
+	cmd.Stderr = s.Output()
 	if err := errors.Join(cmd.Run(), json.Unmarshal(planned.Bytes(), &plan)); err != nil {
 		s.Fatal(err)
 	}
@@ -111,4 +117,5 @@ topic %q {
 	return copied, out
 }
 
+// isNear reports whether shown is within 5% of copied.
 func isNear(shown, copied int64) bool { return math.Abs(float64(shown-copied)) <= 0.05*float64(copied) }

@@ -19,22 +19,25 @@ import (
 
 // workload is a topic with a producer and consumer groups.
 type workload struct {
-	topic       string
-	recordBytes int // of which half can be compressed
+	topic string
+	// recordBytes is the size of each value. Half of each value is zeros, which compress well.
+	recordBytes int
 	codec       kgo.CompressionCodec
 	config      map[string]string
 	groups      []string
 
-	mu      sync.Mutex
-	written map[time.Time]int // bytes that the brokers acknowledged, as they store them
+	mu sync.Mutex
+	// written has the bytes that the brokers acknowledged at each time, in the size that they store.
+	written map[time.Time]int
 }
 
 const (
 	workloadPartitions = 6
-	workloadInterval   = 100 * time.Millisecond // between two records of a partition
+	// workloadInterval is the time between two records of a partition.
+	workloadInterval = 100 * time.Millisecond
 )
 
-// OnProduceBatchWritten is a hook of the producer.
+// OnProduceBatchWritten counts the bytes of a batch. It implements kgo.HookProduceBatchWritten.
 func (w *workload) OnProduceBatchWritten(_ kgo.BrokerMetadata, _ string, _ int32, batch kgo.ProduceBatchMetrics) {
 	const batchHeader = 61
 	w.mu.Lock()
@@ -74,7 +77,7 @@ func (w *workload) start(s *story) {
 	}
 }
 
-// produce keeps its mean rate: after a delay, it catches up.
+// produce writes records until ctx ends. After a delay it catches up, so that the mean rate stays constant.
 func (w *workload) produce(ctx context.Context, client *kgo.Client) {
 	for due := time.Now(); ctx.Err() == nil; due = due.Add(workloadInterval) {
 		time.Sleep(time.Until(due))
@@ -137,8 +140,10 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 	return file, snap
 }
 
+// isSteady reports whether all groups keep up, and retention has begun in the topics with a size limit.
 func (s *story) isSteady(workloads []*workload) bool {
-	const mostLag = 30 // records
+	// mostLag is the number of records that a group can be behind.
+	const mostLag = 30
 	snap, err := workflow.ReadWithOffsets(s.Context(), s.client)
 	if err != nil || len(snap.Unread) > 0 {
 		return false
@@ -186,7 +191,8 @@ balance { by = ["network"] }`)
 	t.Logf("brokers receive %v B/s and send %v B/s", in, out)
 	for _, rates := range [][]int64{in, out} {
 		share := (rates[0] + rates[1] + rates[2]) / 3
-		const noise = 100_000 // balance ignores smaller differences
+		// The balance ignores differences below this many bytes per second.
+		const noise = 100_000
 		if max(slices.Max(rates)-share, share-slices.Min(rates)) > max(share/10, noise) {
 			t.Errorf("%v B/s are not within the tolerance", rates)
 		}

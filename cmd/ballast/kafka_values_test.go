@@ -67,7 +67,8 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	})
 }
 
-// producedPerSecond returns the bytes per second that a producer writes, once it has used up its first allowance.
+// producedPerSecond measures the bytes per second that a producer can write, after the initial burst that a
+// quota allows.
 func producedPerSecond(t *testing.T, bootstrap []string, topic string) float64 {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {

@@ -16,9 +16,8 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// reviewedDeployedWatched is a team's day: a snapshot, a comment in a pull
-// request, the merge that deploys exactly that, a watch that finds nothing,
-// somebody who changes the cluster by hand, and the repair.
+// reviewedDeployedWatched plays a team's day. The team reviews a plan from a snapshot, applies exactly that
+// plan, and finds no drift. Then somebody changes the cluster by hand, and the team repairs it.
 func (s *story) reviewedDeployedWatched(c storyConfig) {
 	s.Helper()
 	snapshot, plan := filepath.Join(s.dir, "prod.json"), filepath.Join(s.dir, "reviewed.plan")
@@ -85,6 +84,7 @@ func (s *story) repairedWithKafkasTool() {
 	})
 }
 
+// digest returns the digest of a saved plan.
 func (s *story) digest(file string) string {
 	s.Helper()
 	f, err := os.Open(file)
@@ -99,7 +99,7 @@ func (s *story) digest(file string) string {
 	return p.Digest
 }
 
-// planFile applies a saved plan.
+// applySavedPlan applies a saved plan and checks the exit code.
 func (s *story) planFile(wantExit int, file string, flags ...string) {
 	s.Helper()
 	cmd, out := s.command(append([]string{"apply", "-config"}, s.dir)...)
@@ -110,8 +110,8 @@ func (s *story) planFile(wantExit int, file string, flags ...string) {
 	}
 }
 
-// movedByHand puts two replicas of a partition into one rack, with Kafka's own
-// tool, which is what the declaration does not allow.
+// moveByHand uses Kafka's own tool to put two replicas of a partition into one rack, which the configuration
+// does not allow.
 func (s *story) movedByHand(topic string, partition int) {
 	s.Helper()
 	file := filepath.Join(s.T.TempDir(), "by-hand.json")

@@ -22,10 +22,14 @@ import (
 // kindCase is the smallest change that needs a kind of step: testdata/kinds/KIND.hcl on the
 // cluster in testdata/kinds/cluster.json.
 type kindCase struct {
-	key     plans.Key // of one of its edits
-	shown   string    // in the plan, in every format
-	request kmsg.Key  // that carries it out
-	base    string    // the configuration before the change, which matches the cluster
+	// key is the key of one of the plan's edits.
+	key plans.Key
+	// shown is a text that the plan must contain in every output format.
+	shown string
+	// request is the Kafka request that carries out the step.
+	request kmsg.Key
+	// base is the configuration before the change. It matches the cluster.
+	base string
 	// byHand gives the key a value that is neither the old nor the new one. It is nil if there
 	// is no third value, because the edit is between plans.Absent and plans.Present.
 	byHand func(s *state.Snapshot)
@@ -76,7 +80,8 @@ var kindCases = map[plans.Kind]kindCase{
 	},
 	plans.Revoke: {
 		key: plans.ACLKey(readACL("User:old", "orders")), shown: "User:old", request: kmsg.DeleteACLs,
-		base: `principal "User:old" { reads = ["orders"] }`, // a merge revokes only what was declared
+		// The base declares the ACL, because a merge revokes only ACLs that were declared.
+		base: `principal "User:old" { reads = ["orders"] }`,
 	},
 	plans.SetValues: {
 		key: plans.ValueKey(state.Entity{Block: "quota", Name: "User:old"}, "producer_byte_rate"), shown: "5.0 MB/s", request: kmsg.AlterClientQuotas,
@@ -92,7 +97,7 @@ func keepOnlyTheLeader(s *state.Snapshot) {
 
 const kindsDir = "testdata/kinds/"
 
-// kindTest has the configuration of a kindCase in a directory.
+// kindTest tests one kind of step. dir has the configuration of its kindCase.
 type kindTest struct {
 	*testing.T
 	kindCase
@@ -136,7 +141,7 @@ func (k *kindTest) run(want int, args ...string) string {
 	return out
 }
 
-// offline is run with the snapshot and the directory.
+// offline runs a command on the test's directory, with cluster.json as its snapshot.
 func (k *kindTest) offline(want int, args ...string) string {
 	k.Helper()
 	return k.run(want, append(args, "-snapshot", kindsDir+"cluster.json", k.dir)...)
@@ -162,7 +167,7 @@ func (k *kindTest) expect(holds bool, problem string) {
 	}
 }
 
-// A new kind of step fails here until every reader of plans knows it.
+// A new kind of step fails this test until all code that reads plans handles it.
 func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
 	planSchema, driftSchema := schemaOf(t, "plan"), schemaOf(t, "drift")
 	forEachKind(t, func(k *kindTest) {
@@ -189,7 +194,7 @@ func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
 	})
 }
 
-// checkDocument checks the readers that get only the plan.
+// checkDocument checks the functions that inspect a plan without a cluster.
 func (k *kindTest) checkDocument(p *plans.Plan) {
 	hasKey := func(e plans.Edit) bool { return e.Key == k.key && e.Before != e.After }
 	k.expect(slices.ContainsFunc(slices.Collect(p.Edits()), hasKey), "Edits lacks it")
@@ -202,7 +207,8 @@ func (k *kindTest) checkDocument(p *plans.Plan) {
 
 	declared := config.Load(k.dir, config.Options{}).Desired
 	k.expect(planner.Undeclared(declared, p) == "", "-resume refuses it")
-	copiesNothing := k.kind == plans.ElectLeaders // any replica can lead
+	// An election needs no declaration, because any replica can lead.
+	copiesNothing := k.kind == plans.ElectLeaders
 	k.expect(planner.Undeclared(&config.Desired{}, p) != "" || copiesNothing, "-resume accepts it without its declaration")
 }
 
@@ -221,7 +227,7 @@ func (k *kindTest) checkStale(p *plans.Plan) {
 	}
 }
 
-// branchAtBase returns a branch whose cursor is at the configuration before the change.
+// branchAtBase returns a branch whose last applied commit has the configuration before the change.
 func (k *kindTest) branchAtBase(snap *state.Snapshot) *branch {
 	b := startBranch(k.T, snap)
 	b.commit(k.base)
@@ -290,7 +296,8 @@ func TestTheExpectedDigestCoversTheSettingsOfApply(t *testing.T) {
 	k.put("main.hcl", read(kindsDir+"reassign.hcl"))
 	p := k.plan()
 	rehearse := []string{"apply", "-sandbox", kindsDir + "cluster.json", "-expect-digest", p.Digest}
-	k.run(exitDone, append(rehearse, "-throttle", "20MB/s", k.dir)...) // the operator's own flag
+	// A flag of the operator does not invalidate the expected digest.
+	k.run(exitDone, append(rehearse, "-throttle", "20MB/s", k.dir)...)
 
 	p.Apply.BytesPerSecond *= 100
 	p.Steps = plans.Order(p)

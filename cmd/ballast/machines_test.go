@@ -109,7 +109,8 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	plan := filepath.Join(t.TempDir(), "reviewed.plan")
 	a.ballast(exitDone, "plan", "-out", plan)
 	cmd, out := a.command("apply", "-throttle", slowThrottle, "-config", a.dir, plan)
-	cmd.Args = cmd.Args[:len(cmd.Args)-1] // a PLAN_FILE stands in DIR's place
+	// command appends the directory, but here the plan file takes its place.
+	cmd.Args = cmd.Args[:len(cmd.Args)-1]
 	cmd.Dir = t.TempDir()
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -120,7 +121,8 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	undo := a.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.CoordinatorLoadInProgress.Code})
 	b.checkContains(b.ballast(exitDone, "status"), "may still be running", "Cannot read the journal's lock")
 	undo()
-	bare, said := a.command("apply", plan) // without a configuration the plan knows its journal
+	// Even without a configuration, a saved plan knows where its journal is.
+	bare, said := a.command("apply", plan)
 	bare.Args = bare.Args[:len(bare.Args)-1]
 	bare.Dir = t.TempDir()
 	if err := bare.Run(); err == nil {
@@ -145,8 +147,8 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	}
 }
 
-// newSmallCluster has a cluster of three brokers with one topic,
-// led by another replica than the preferred one.
+// newSmallCluster returns a machine with a cluster of three brokers. Its only partition is not led by the
+// preferred leader.
 func newSmallCluster(t *testing.T) *machine {
 	t.Parallel()
 	snap := sandbox.Empty(3, 3)
@@ -173,8 +175,7 @@ func TestElectionsAreRecordedInTheCluster(t *testing.T) {
 	}
 }
 
-// A runner without a terminal is warned of a local journal, unless the
-// configuration declares it.
+// Without a terminal, apply warns about a local journal, unless the configuration declares one.
 func TestUndeclaredLocalJournalsWarn(t *testing.T) {
 	s := newSmallCluster(t)
 	s.checkContains(s.ballast(exitDone, "apply", "-auto-approve"), "The journal is a local file", "backend = \"kafka\"")

@@ -11,7 +11,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// An empty plan for 500 topics needs as many requests as one for 50, within one per broker.
+// An empty plan for 500 topics needs as many requests as one for 50, give or take one request per broker.
 func TestManyTopicsNeedNoMoreRequestsThanFew(t *testing.T) {
 	t.Parallel()
 	few, many := requestsOfEmptyPlan(t, 50), requestsOfEmptyPlan(t, 500)
@@ -25,8 +25,8 @@ const (
 	apiVersionsKey = 18
 )
 
-// requestsOfEmptyPlan plans n topics that are as declared, and counts the
-// requests besides those that open a connection.
+// requestsOfEmptyPlan plans n topics that match their declarations. It counts all requests except
+// ApiVersions, which every new connection sends.
 func requestsOfEmptyPlan(t *testing.T, n int) int {
 	t.Helper()
 	box := startChecked(t, sandbox.Options{Snapshot: manyTopics(n), Speed: 1000})
@@ -65,8 +65,8 @@ topic "all" {
 	return asked
 }
 
-// manyTopics is a cluster of six brokers in three racks with n topics of three
-// partitions, one replica per rack.
+// manyTopics returns a cluster of six brokers in three racks. It has n topics of three partitions, with one
+// replica per rack.
 func manyTopics(n int) *state.Snapshot {
 	s := sandbox.Empty(brokersOfMany, 3)
 	id := func(i int) state.BrokerID { return s.Brokers[i%len(s.Brokers)].ID }
@@ -83,7 +83,7 @@ func manyTopics(n int) *state.Snapshot {
 	return s
 }
 
-// byRack takes the next broker of each rack, from the i-th broker on.
+// byRack returns one broker of each rack, searching from the i-th broker.
 func byRack(s *state.Snapshot, i int, id func(int) state.BrokerID) []state.BrokerID {
 	var out []state.BrokerID
 	seen := map[string]bool{}

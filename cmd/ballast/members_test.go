@@ -15,7 +15,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// clientAssignors are a real client's assignors by name.
+// clientAssignors maps the name of an assignor to its implementation in franz-go.
 var clientAssignors = map[string]kgo.GroupBalancer{
 	"range": kgo.RangeBalancer(), "roundrobin": kgo.RoundRobinBalancer(),
 	"sticky": kgo.StickyBalancer(), "cooperative-sticky": kgo.CooperativeStickyBalancer(),
@@ -25,8 +25,7 @@ var clientAssignors = map[string]kgo.GroupBalancer{
 // serverSideAssignor is the assignor of groups that the coordinator assigns (KIP-848).
 const serverSideAssignor = "uniform"
 
-// joinGroup lets members i1, i2, … join a group, and waits until all that
-// they subscribe to has a reader.
+// joinGroup implements the script command `join GROUP ASSIGNOR TOPIC,… N` with joinMembers.
 func joinGroup(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 4 {
 		ts.Fatalf("usage: join GROUP ASSIGNOR TOPIC,… N")
@@ -36,7 +35,8 @@ func joinGroup(ts *testscript.TestScript, neg bool, args []string) {
 	joinMembers(ts.Value("test").(testing.TB), strings.Split(ts.Getenv("BALLAST_BOOTSTRAP"), ","), args[0], args[1], args[2], n)
 }
 
-// joinMembers lets members join a group that reads topics, and waits until it is stable.
+// joinMembers starts n consumers with the instance ids i1, i2, … and waits until their group is stable.
+// topics is a comma-separated list.
 func joinMembers(t testing.TB, bootstrap []string, group, assignor, topics string, n int) {
 	t.Helper()
 	for i := range n {

@@ -14,8 +14,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// These tests follow a repository with teams through its reviews and merges, up to the states
-// in which it seems stuck.
+// These tests follow a repository with team folders through reviews and merges. Many of them reach a state in
+// which the job refuses to run, and check that the team can recover.
 
 const (
 	twoTeams  = "team \"one\" { topics = [\"a*\"] }\nteam \"two\" { topics = [\"b*\"] }\n"
@@ -41,7 +41,7 @@ func (b *branch) takeSnapshot() {
 	b.ballast(exitDone, "Saved", "snapshot", "-out", b.snapshotFile())
 }
 
-// review reviews the last commit.
+// review runs the plan that CI shows for a pull request, with the last commit as that pull request.
 func (b *branch) review(code int, says string, flags ...string) string {
 	b.Helper()
 	return b.ballast(code, says, append([]string{"plan", "-base", "HEAD~1", "-snapshot", b.snapshotFile()}, flags...)...)
@@ -55,11 +55,13 @@ func (b *branch) moveTo(dir string) {
 	b.ok(os.Rename(old, b.dir))
 }
 
+// relabel renames the cluster block.
 func (b *branch) relabel(old, new string) {
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), fmt.Sprintf("%q", old), fmt.Sprintf("%q", new), 1))
 }
 
-// follow runs a job that must refuse, and then the one with the -since that it suggests.
+// followAdvice runs a job that must fail with the text refusal. Then it runs the job again with the -since
+// that the error suggests.
 func (b *branch) follow(refusal string, code int, says string) {
 	b.Helper()
 	named := regexp.MustCompile(`-since\s+([0-9a-f]{12})\s`).FindStringSubmatch(b.job(exitError, refusal))
@@ -121,7 +123,8 @@ func TestAMovedDirectoryKeepsItsLastAppliedCommitAndPendingChanges(t *testing.T)
 	b.moveTo("clusters/prod")
 	b.write(folderOne, topicWith("a", segmentOf("1h")))
 	b.commit(twoTeams)
-	b.review(exitDone, `Read on topic "a" is revoked`) // the new directory has no snapshot yet
+	// The new directory has no snapshot yet.
+	b.review(exitDone, `Read on topic "a" is revoked`)
 	b.job(exitDone, "Revoked")
 	b.checkConfig("a", segment, "60000")
 
@@ -186,7 +189,8 @@ func TestEachLabelOfADirectoryGetsEveryMerge(t *testing.T) {
 	b.job(exitDone, "1 topic created", "-cluster", "trial")
 }
 
-// declareLabels makes the cluster blocks of the directory, which all reach its Kafka cluster. ids has their cluster_id, if any.
+// declareLabels writes one cluster block per label. All of them point to the branch's embedded cluster. ids
+// has the cluster_id for the labels that declare one.
 func (b *branch) declareLabels(ids map[string]string, labels ...string) {
 	text := `journal { backend = "local" }` + "\n"
 	for _, label := range labels {
@@ -205,7 +209,8 @@ func TestLabelsThatShareAKafkaClusterMustSaySo(t *testing.T) {
 	const refusal = "are one Kafka cluster"
 	b.declareLabels(nil, "lab", "test")
 	b.commit("")
-	b.job(exitDone, "", "-cluster", "lab") // nothing shows yet that test is here, too
+	// Nothing shows yet that "test" is the same Kafka cluster.
+	b.job(exitDone, "", "-cluster", "lab")
 	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
 
 	b.declareLabels(map[string]string{"test": id}, "lab", "test")
@@ -220,7 +225,8 @@ func TestLabelsThatShareAKafkaClusterMustSaySo(t *testing.T) {
 	b.job(exitDone, "", "-cluster", "test", "-since", "HEAD")
 	b.ballast(exitError, "-topic GLOB", "import", "-cluster", "test")
 
-	b.declareLabels(map[string]string{"test": "elsewhere"}, "lab", "test") // its last applied commit is a leftover
+	// "test" now is another cluster, so its last applied commit in this journal is only a leftover.
+	b.declareLabels(map[string]string{"test": "elsewhere"}, "lab", "test")
 	b.commit("")
 	b.job(exitDone, "", "-cluster", "lab")
 }
@@ -259,7 +265,8 @@ func TestTheAdviceAfterAForcePushCanBeFollowed(t *testing.T) {
 	for i, forgets := range []bool{false, true} {
 		b.merge(exitDone, "Granted", twoTeams+fmt.Sprintf(`principal "User:dropped%d" { reads = ["a"] }`, i))
 		b.git("reset", "--quiet", "--hard", "HEAD~1")
-		if forgets { // as a new clone does
+		// A new clone would not have the dropped commit either.
+		if forgets {
 			b.git("reflog", "expire", "--expire=now", "--all")
 			b.git("prune")
 		}
@@ -327,7 +334,7 @@ func TestOnlyTheCommitCounts(t *testing.T) {
 	b.checkText(b.box.Snapshot().Topic("c") == nil, "true")
 }
 
-// Such attributes make `git status` fail, and no disk takes such a name.
+// The committed attributes make `git status` fail, and the file name is too long for the file system.
 func TestNothingThatATeamCommitsStopsTheOthers(t *testing.T) {
 	b := newTeams(t)
 	b.write(folderTwo, topicWith("b", segmentOf("1h")))

@@ -24,14 +24,18 @@ import (
 	"ballast/state/sandbox"
 )
 
-// day is the example repository with a forge and its cluster prod.
+// day plays a working day of the example repository: teams open and merge pull requests on a fake forge, and
+// runner runs the CI jobs. client is connected to the cluster prod.
 type day struct {
 	*forge
-	runner  runner
-	client  *kafka.Client
-	printed string // all that people saw
+	runner runner
+	client *kafka.Client
+	// printed collects all job output and comments, which the tests compare with the documentation.
+	printed string
 
-	cancel  context.CancelFunc // of the apply job that runs
+	// cancel interrupts the running apply job, and outcome receives its result. Both are nil if no job was
+	// started.
+	cancel  context.CancelFunc
 	outcome chan jobOutcome
 }
 
@@ -40,7 +44,8 @@ type jobOutcome struct {
 	code   int
 }
 
-// labCluster replaces the connections of the example. Only jobs with secrets have the addresses.
+// labCluster returns a replacement for the example's clusters.hcl. The addresses come from a variable that
+// only jobs with secrets have.
 func labCluster(throttle string) string {
 	return fmt.Sprintf(`cluster "staging" {
   bootstrap = split(",", env("KAFKA_USER"))
@@ -62,7 +67,8 @@ apply {
 `, throttle)
 }
 
-// newDay creates the topics of the example. Copies hardly advance until the throttle is raised.
+// newDay commits the example repository and creates its topics. The throttle is so low that copies hardly
+// advance until a merge raises it.
 func newDay(t *testing.T, bootstrap []string, r runner) *day {
 	files := map[string]string{}
 	err := fs.WalkDir(os.DirFS(exampleRepository), ".", func(name string, entry fs.DirEntry, err error) error {
@@ -85,7 +91,7 @@ func newDay(t *testing.T, bootstrap []string, r runner) *day {
 	return d
 }
 
-// must runs a job, by default for prod. It must end with an exit code.
+// must runs a job, checks its exit code and returns its output. The job's cluster defaults to prod.
 func (d *day) must(want int, j job) string {
 	d.Helper()
 	j.cluster = cmp.Or(j.cluster, "prod")
@@ -99,7 +105,8 @@ func (d *day) must(want int, j job) string {
 	return out
 }
 
-// review opens a pull request that writes one file of the configuration, and returns its number.
+// review opens a pull request that writes one file of the configuration, and runs its review job. It returns
+// the number of the pull request.
 func (d *day) review(want int, file, text string) int {
 	d.Helper()
 	return d.reviewRequest(want, d.propose("Change "+file, map[string]string{"kafka/" + file: text}))
@@ -112,6 +119,7 @@ func (d *day) reviewRequest(want, n int) int {
 	return n
 }
 
+// comment returns the comment on a pull request, which must have exactly one.
 func (d *day) comment(request int) string {
 	d.Helper()
 	comments := d.requests[request-1].comments
@@ -130,7 +138,8 @@ func (d *day) drainingBroker6() string {
 	return d.edited("brokers.hcl", `"6" { clusters = ["prod"] }`, "\"6\" {\n  clusters = [\"prod\"]\n  drain    = true\n}")
 }
 
-// mergeAndApply merges pull requests. Their job interrupts the one that runs.
+// mergeAndApply merges pull requests and starts their apply job in the background. It interrupts the previous
+// job first.
 func (d *day) mergeAndApply(requests ...int) {
 	for _, n := range requests {
 		d.merge(n)
@@ -239,7 +248,7 @@ func (d *day) checkContains(text string, words ...string) {
 
 const thirtyDays = "2592000000"
 
-// controls are what the story does to a cluster besides Kafka's requests.
+// controls has the operations on a cluster that differ between the embedded cluster and real Kafka.
 type controls struct {
 	fill          func(topic string, partition int32, bytes int64) error
 	stop, restart func(state.BrokerID) error
@@ -249,10 +258,12 @@ func controlsOf(box *sandbox.Sandbox) controls {
 	return controls{fill: box.Fill, stop: box.StopBroker, restart: box.RestartBroker}
 }
 
-// play is the story of docs/pull-requests.md.
+// play follows the example in docs/pull-requests.md.
 func (d *day) play(cluster controls) {
-	defer func() { d.Log(d.interrupt()) }() // a job still runs only after a failure
-	var slow int32                          // the partition that makes the drain last
+	// A job is still running here only if the test has failed.
+	defer func() { d.Log(d.interrupt()) }()
+	// slow is a partition on broker 6. It gets so much data that the drain lasts for the whole test.
+	var slow int32
 	for _, p := range d.snapshot().Topic("orders.events").Partitions {
 		if slices.Contains(p.Replicas, 6) {
 			slow = p.ID
@@ -276,13 +287,14 @@ func (d *day) play(cluster controls) {
 	faster := d.review(exitDone, "clusters.hcl", labCluster("200MB/s"))
 	d.checkContains(d.comment(faster), "### prod: change the apply block", `+  throttle = "200MB/s"`)
 	d.merge(faster)
-	d.must(exitDone, job{name: "apply"}) // a conflict fails only one run
+	// This job succeeds, because a conflict fails only the first run that meets it.
+	d.must(exitDone, job{name: "apply"})
 	d.revert(larger)
 	d.checkFinalState()
 	d.mergeDuringARestart(cluster)
 }
 
-// revert takes back a config. The latest snapshot is from before it was set.
+// revert reverts the pull request that set max.message.bytes. The latest snapshot is older than that change.
 func (d *day) revert(request int) {
 	revert := d.reviewRequest(exitDone, d.proposeRevert(request))
 	d.checkContains(d.comment(revert), "max.message.bytes: 2.0 MB -> unset")
@@ -297,7 +309,9 @@ func (d *day) revert(request int) {
 func (d *day) mergeDuringARestart(cluster controls) {
 	broker := state.BrokerID(5)
 	for offsets := d.snapshot().Topic("__consumer_offsets"); offsets != nil && broker > 1 && offsets.HasReplicasOn(broker); {
-		broker-- // the lock needs its group's coordinator, and Kafka's test cluster has only one replica of that
+		// The lock needs its group coordinator, and __consumer_offsets has only one replica in the test
+		// cluster.
+		broker--
 	}
 	onePerRack := []any{1, 3, 5}
 	onePerRack[(broker-1)/2] = broker
@@ -327,8 +341,8 @@ func (d *day) mergeDuringARestart(cluster controls) {
 	d.checkContains(d.must(exitDone, job{name: "apply", schedule: "apply"}), "1 topic created")
 }
 
-// mergeTen has the three teams merge ten pull requests, all reviewed before the first merge. It
-// returns the one that sets max.message.bytes.
+// mergeTen merges ten pull requests of three teams, all of which were reviewed before the first merge. It
+// returns the number of the one that sets max.message.bytes.
 func (d *day) mergeTen() (larger int) {
 	add := func(topic string) int {
 		team, _, _ := strings.Cut(topic, ".")
@@ -346,7 +360,8 @@ func (d *day) mergeTen() (larger int) {
 	d.mergeAndApply(refunds, longer)
 	d.awaitTopics("payments.refunds")
 	d.awaitConfig("payments.events", "retention.ms", "1209600000")
-	d.setByHand("payments.events", "retention.ms", thirtyDays) // an incident: later merges must not revert this
+	// An operator changes the retention during an incident. Later merges must not revert it.
+	d.setByHand("payments.events", "retention.ms", thirtyDays)
 	d.createByHand("search.indexer-changelog")
 
 	d.mergeAndApply(several...)
@@ -431,13 +446,15 @@ func TestADayOnRealKafka(t *testing.T) {
 func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d, _ := startDay(t, (*forge).github)
 	d.must(exitDone, job{name: "drift"})
-	run := d.begin("drift.yml", "main") // a stranger changes the workflow
+	// A stranger's pull request changes the workflow and uploads a fake snapshot, which reviews must ignore.
+	run := d.begin("drift.yml", "main")
 	run.event = "pull_request"
 	d.keep(run, "ballast-snapshot-kafka.prod", "merges_test.go")
 	d.end(run, true)
 
 	shorter := d.review(exitError, "teams/payments/events.hcl", d.edited("teams/payments/events.hcl", "7d", "1d"))
-	d.must(exitError, job{name: "review", request: shorter}) // it replaces its comment
+	// A second review replaces the comment of the first.
+	d.must(exitError, job{name: "review", request: shorter})
 	d.checkContains(d.comment(shorter), "allow_data_loss", "(artifacts/ballast-plan-kafka.prod)")
 	d.checkContains(read(d.runs[len(d.runs)-1].artifacts["ballast-plan-kafka.prod"]+"/plan.html"), "<html", "payments.events")
 	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
@@ -484,7 +501,8 @@ func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
 			staging := startChecked(t, sandbox.Options{Snapshot: empty, Speed: 1})
 			d.staging = strings.Join(staging.Bootstrap(), ",")
 			d.must(exitDone, job{name: "manual", cluster: "staging", targets: "team.search", since: "HEAD"})
-			d.must(exitChanges, job{name: "drift", cluster: "staging"}) // only one team is applied there
+			// Staging has drift, because only one team's topics are applied there.
+			d.must(exitChanges, job{name: "drift", cluster: "staging"})
 			d.must(exitDone, job{name: "drift"})
 			if metrics, _ := filepath.Glob(filepath.Join(d.home, "*.prom")); len(metrics) != 2 {
 				t.Errorf("the metrics are in %q", metrics)
@@ -504,7 +522,8 @@ func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
 
 			d.merge(both)
 			d.must(exitDone, job{name: "apply", cluster: "staging"})
-			d.merge(later) // staging has not got this commit
+			// This commit is not applied to staging, so prod must not get it yet.
+			d.merge(later)
 			d.must(exitDone, job{name: "apply"})
 			partitions := func(box *sandbox.Sandbox, name string) int {
 				return len(cmp.Or(box.Snapshot().Topic(name), &state.Topic{}).Partitions)

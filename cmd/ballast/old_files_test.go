@@ -48,6 +48,7 @@ func TestOldFilesKeepWorking(t *testing.T) {
 
 const kindsJournal = journal.LocalDir + "/kinds.journal"
 
+// start starts an embedded cluster from a snapshot in testdata/kinds.
 func (k *kindTest) start(snapshot string) (box *sandbox.Sandbox, bootstrap string) {
 	box = startChecked(k, sandbox.Options{Snapshot: k.snapshot(snapshot), Speed: 1000})
 	return box, box.Bootstrap()[0]

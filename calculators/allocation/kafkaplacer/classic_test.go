@@ -12,7 +12,7 @@ import (
 	"ballast/state"
 )
 
-// classicCase is an answer of Kafka's own class.
+// classicCase is a recorded call of Kafka's own classic allocator, with its input and its result.
 type classicCase struct {
 	Kind, Description string
 	Brokers           []struct {
@@ -28,6 +28,7 @@ type classicCase struct {
 	Error      string
 }
 
+// problem returns the input of the case.
 func (c *classicCase) problem() Classic {
 	p := Classic{Partitions: c.Partitions, RF: c.RF, Start: c.Start, Shift: c.Start, First: c.First}
 	if c.Shift != nil {

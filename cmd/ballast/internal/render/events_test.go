@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// waiting returns an event with two reasons to wait, one of them for twelve partitions.
+// waiting returns an event with two reasons to wait. One of the reasons applies to twelve partitions.
 func waiting(waited float64) event.Event {
 	var holds []event.Blocker
 	for p := range int32(12) {
@@ -56,7 +56,8 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 	}
 }
 
-// A drain of thousands of partitions fits on a screen, and always ends with its verdict.
+// The events of a drain of thousands of partitions fit on a screen, and always end with whether the broker is
+// safe to stop.
 func TestRoutineEventsAreFolded(t *testing.T) {
 	for o, want := range map[*EventOptions]int{
 		{Bar: true}:                            1,

@@ -10,7 +10,7 @@ import (
 	"ballast/state"
 )
 
-// large is a plan of 300 brokers and 200,000 partitions that all change.
+// largePlan returns a plan for 300 brokers in which all 200,000 partitions change.
 func large() *plans.Plan {
 	p := sample()
 	p.Changes = nil

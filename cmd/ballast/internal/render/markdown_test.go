@@ -16,6 +16,7 @@ import (
 
 var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
+// comment renders a plan as the Markdown comment for a pull request.
 func comment(t *testing.T, p *plans.Plan) string {
 	t.Helper()
 	var b strings.Builder
@@ -78,7 +79,8 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	for i := range 40 {
 		long := strings.Repeat("<\u202e|", maxMessageLength)
 		if i == 0 {
-			long = strings.Repeat("<\u202e|", layout.MarkdownLimit/2) // longer than a whole comment
+			// This message alone exceeds the size limit of a comment.
+			long = strings.Repeat("<\u202e|", layout.MarkdownLimit/2)
 		}
 		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
 	}

@@ -29,8 +29,8 @@ func pageOf(t *testing.T, p *plans.Plan) string {
 	return b.String()
 }
 
-// browsed opens a page in a browser and runs a script in it. It returns the resulting document without the
-// embedded data.
+// openInBrowser opens a page in a headless browser and runs a script in it. It returns the resulting document
+// without the embedded data.
 func browsed(t *testing.T, page, script string) string {
 	t.Helper()
 	if testing.Short() {
@@ -106,7 +106,7 @@ func TestABrowserSearchesByNameAndByBroker(t *testing.T) {
 	}
 }
 
-// The picture is one stop of the Tab key. Arrow keys go from broker to broker.
+// The Tab key stops only once in the picture of the cluster. The arrow keys move between its brokers.
 func TestTheClusterIsUsedByKeyboard(t *testing.T) {
 	dom := browsed(t, pageOf(t, sample()), `
 		const told = [], key = (k) => document.activeElement.dispatchEvent(new KeyboardEvent("keydown", { key: k, bubbles: true }));
@@ -170,7 +170,7 @@ func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 	}
 }
 
-// The picture of a live cluster includes the result of its moves.
+// The picture of a live cluster shows the state after the moves in progress.
 func TestStatusShowsWhereMovesLead(t *testing.T) {
 	size, done := int64(100), int64(40)
 	down := []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "Broker 2 is down"}}
@@ -207,7 +207,7 @@ func TestAPlanWithoutMovesShowsNoBrokers(t *testing.T) {
 	}
 }
 
-// drainStatus is a cluster of 90 brokers on which 1,500 topics move.
+// drainStatus returns the status of a cluster of 90 brokers on which 1,500 topics are moving.
 func drainStatus() *status.Report {
 	r := &status.Report{}
 	for id := range state.BrokerID(90) {

@@ -17,6 +17,7 @@ import (
 
 func ptr[T any](v T) *T { return &v }
 
+// draw renders a plan as text for a terminal.
 func draw(t *testing.T, p *plans.Plan, o layout.Options) string {
 	t.Helper()
 	var b strings.Builder
@@ -26,7 +27,7 @@ func draw(t *testing.T, p *plans.Plan, o layout.Options) string {
 	return b.String()
 }
 
-// sample returns a plan with one of everything.
+// sample returns a plan that creates, changes and deletes topics, with moves, data loss and warnings.
 func sample() *plans.Plan {
 	warning := func(code, message string) []plans.Risk {
 		return []plans.Risk{{Code: code, Severity: diag.SeverityWarning, Message: message}}
@@ -145,10 +146,11 @@ func TestQuietShowsWarningsAndSummary(t *testing.T) {
 	}
 }
 
-// hostile is what a pull request could use as a name, a value or a message.
+// hostile is a text that tries to inject Markdown, HTML and terminal escapes. A pull request could use it as
+// a name, a value or a message.
 const hostile = "x`|</code></details><img src=x onerror=alert(1)>@octocat #1 [a](http://b) www.c.d **e** --></script>\n```\n# f\x1b[31m\u202e\r"
 
-// attacked returns the sample plan, with hostile text in every field that a configuration or a cluster
+// hostilePlan returns the sample plan with the hostile text in every field that a configuration or a cluster
 // controls.
 func attacked() *plans.Plan {
 	p := sample()
@@ -188,7 +190,7 @@ func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
 	}
 }
 
-// grown returns a plan in which n topics get partitions, with the same risk.
+// planAddingPartitions returns a plan that adds partitions to n topics, each with the same kind of risk.
 func grown(n int) *plans.Plan {
 	p := &plans.Plan{}
 	for i := range n {
