@@ -61,7 +61,8 @@ topic "all" {
 	}
 }
 
-// The budget does not count the comparison, whose work grows with the product of the lengths.
+// Comparing two names takes time proportional to the product of their lengths, and the budget does not count
+// that work.
 func TestVeryLongNamesGetNoSuggestion(t *testing.T) {
 	long := strings.Repeat("a", 1000)
 	if phrase.Nearest("x"+long, []string{"y" + long}) != "" {

@@ -15,7 +15,7 @@ import (
 
 const devAndProd = "cluster \"dev\" {}\ncluster \"prod\" {}\n"
 
-// declaredFor loads a directory that must have no diagnostics for a cluster.
+// declaredFor loads a directory for one cluster, and fails the test on any diagnostic.
 func declaredFor(t *testing.T, dir, cluster string) *Desired {
 	t.Helper()
 	l := Load(dir, Options{Cluster: cluster})
@@ -312,6 +312,7 @@ cluster "prod" {}
 	}
 }
 
+// sharedKafka declares three cluster blocks, of which "dev" and "test" are the same Kafka cluster.
 const sharedKafka = `
 locals { ids = { dev = "lab", test = "lab", prod = "other" } }
 cluster "dev" { cluster_id = "lab" }

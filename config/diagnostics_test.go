@@ -37,6 +37,7 @@ func TestDiagnostics(t *testing.T) {
 	}
 }
 
+// checkArchive runs one case of TestDiagnostics. With -update, it rewrites the expected output instead.
 func golden(t *testing.T, path string) {
 	archive, err := txtar.ParseFile(path)
 	if err != nil {
@@ -80,6 +81,7 @@ func golden(t *testing.T, path string) {
 	}
 }
 
+// parseArguments turns the "args" file of an archive into options for Load.
 func arguments(dir, text string) Options {
 	env := map[string]string{}
 	o := Options{Env: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
@@ -100,14 +102,15 @@ func arguments(dir, text string) Options {
 	return o
 }
 
-// printedWithCodes prints each diagnostic after its code and topic, and then the state of the
+// printedWithCodes prints each diagnostic after its code and topic. Then it lists the valid and the broken
 // topics.
 func printedWithCodes(t *testing.T, l *Loaded, dir string) string {
 	t.Helper()
 	var b bytes.Buffer
 	for _, d := range l.Diagnostics {
 		b.WriteString(strings.TrimSpace(d.Code+" "+quoteUnlessEmpty(d.Topic)) + "\n")
-		d.Detail = strings.ReplaceAll(d.Detail, dir, "DIR") // before lines are wrapped
+		// The path is replaced before printing, so that its length does not affect the line wraps.
+		d.Detail = strings.ReplaceAll(d.Detail, dir, "DIR")
 		if err := l.Print(&b, []diag.Diagnostic{d}, hclfile.PrintOptions{Width: 100}); err != nil {
 			t.Fatal(err)
 		}
@@ -175,6 +178,8 @@ type expectation struct {
 	Diagnostics []mention
 }
 
+// mention describes an expected diagnostic. Its text must contain each entry of Mentions, where "a|b" accepts
+// either word.
 type mention struct {
 	File     string
 	Line     int
@@ -211,6 +216,7 @@ func TestAcceptanceCases(t *testing.T) {
 	}
 }
 
+// among reports whether one of the printed diagnostics matches.
 func (m mention) among(blocks []string) bool {
 	for _, b := range blocks {
 		if m.in(strings.ToLower(b)) {

@@ -39,7 +39,8 @@ func FuzzLoad(f *testing.F) {
 	seeds(f)
 	dir := f.TempDir()
 	f.Fuzz(func(t *testing.T, src []byte) {
-		loadFor := func(cluster string) *Loaded { // It works like Load, but without the disk.
+		// loadFor works like Load, but does not read the disk.
+		loadFor := func(cluster string) *Loaded {
 			return newLoader(dir, Options{Cluster: cluster}).load([]*hclfile.File{hclfile.Parse("main.hcl", src)})
 		}
 		l := loadFor("")

@@ -14,7 +14,8 @@ import (
 	"ballast/config/hclfile"
 )
 
-// write puts files, given as name and text in turn, into a new directory.
+// write creates a temporary directory with some files, and returns its path. The arguments alternate between
+// file name and text.
 func write(t testing.TB, files ...string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -35,7 +36,7 @@ func load(t testing.TB, text string) *Loaded {
 	return Load(write(t, "main.hcl", text), Options{})
 }
 
-// printed is what the diagnostics look like on a wide terminal.
+// printed returns the diagnostics as a wide terminal shows them.
 func printed(t testing.TB, l *Loaded) string {
 	t.Helper()
 	var b strings.Builder
@@ -214,8 +215,8 @@ func TestStarterDeclaresNoTopics(t *testing.T) {
 	}
 }
 
-// writeManyTopics writes a configuration of many topics in many files, for three
-// environments.
+// writeManyTopics writes a configuration with the topics spread over the given number of files, and returns
+// its directory.
 func writeManyTopics(t testing.TB, topics, files int) string {
 	args := []string{"main.hcl", "variable \"env\" { default = \"dev\" }\nlocals { big = var.env == \"prod\" ? 48 : 6 }\ndefaults {\n  replication_factor = 3\n  min_insync_replicas = 2\n  config = { \"compression.type\" = \"zstd\" }\n}\n"}
 	for f := range files {

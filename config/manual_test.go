@@ -26,9 +26,9 @@ func manual(t *testing.T) string {
 	return string(data)
 }
 
-// attributesOf returns "topic.partitions" and so on for everything that the code
-// reads. defaults and on have what topics have, and deny what allow has. The attributes that many
-// kinds of blocks share are described for topics.
+// attributesOf returns the path of each attribute that the manual must describe, such as "topic.partitions".
+// It leaves out defaults and on, which repeat the attributes of topic, and deny, which repeats those of
+// allow. Attributes that many kinds of blocks share are listed only for topic.
 func attributesOf() map[string]bool {
 	out := map[string]bool{}
 	for path, names := range schema.ByPath {
@@ -46,8 +46,8 @@ func attributesOf() map[string]bool {
 	return out
 }
 
-// TestManualDescribesEveryAttribute compares the tables of the manual, which
-// stand below headings such as "### topic.replicas", with the code.
+// TestManualDescribesEveryAttribute compares the schema with the tables in the manual. Each table is below a
+// heading such as "### topic.replicas".
 func TestManualDescribesEveryAttribute(t *testing.T) {
 	known, heading := attributesOf(), ""
 	for line := range strings.Lines(manual(t)) {
@@ -119,8 +119,8 @@ func TestManualHasEveryName(t *testing.T) {
 	}
 }
 
-// TestManualHasEveryCode compares the end of the manual with the codes in the
-// source. Run it with -update to write them.
+// TestManualHasEveryCode compares the list of diagnostic codes at the end of the manual with the source code.
+// Run it with -update to rewrite the list.
 func TestManualHasEveryCode(t *testing.T) {
 	found := map[string]bool{}
 	for _, code := range diag.HCLCodes {

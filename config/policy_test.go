@@ -122,7 +122,7 @@ func TestSomeWarningsCannotBeTurnedOff(t *testing.T) {
 	}
 }
 
-// For cty, contains(list, null) is neither true, false nor an error.
+// In cty, contains(list, null) returns an unknown value instead of true, false or an error.
 func TestAnUnknownValueIsAnError(t *testing.T) {
 	const prelude = `
 locals { unknown = contains([1], null) }

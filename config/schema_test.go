@@ -9,8 +9,8 @@ import (
 	"ballast/config/internal/schema"
 )
 
-// An attribute that no code reads would be accepted and do nothing. So each one gets a
-// value that cannot be evaluated, which must be reported on its line.
+// An attribute that no code reads would be accepted and do nothing. To find such attributes, the test gives
+// each one a value that cannot be evaluated, and expects an error on that line.
 func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 	var check func(opening string, depth int, b schema.BlockSchema)
 	check = func(opening string, depth int, b schema.BlockSchema) {
@@ -24,7 +24,8 @@ func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 			}
 			text += strings.Repeat("}\n", depth)
 			if !strings.HasPrefix(text, "cluster") {
-				text += `cluster "1" {}` // for the label of on
+				// The label of an on block must name a declared cluster.
+				text += `cluster "1" {}`
 			}
 			l := load(t, text)
 			if !slices.ContainsFunc(l.Diagnostics, func(d diag.Diagnostic) bool { return d.Line == depth+1 }) {

@@ -58,6 +58,7 @@ func TestMistakesShowNoSecret(t *testing.T) {
 	}
 }
 
+// checkHidden loads an invalid file, and checks that no form of its diagnostics shows the password "hunter2".
 func checkHidden(t *testing.T, text string) {
 	t.Helper()
 	l := load(t, text)
@@ -166,7 +167,7 @@ func TestConfigKeysCannotCarryMarkup(t *testing.T) {
 	}
 }
 
-// withSecrets gives a password to the cluster block in every possible way.
+// withSecrets is a configuration whose cluster block gets its password from every possible source.
 const withSecrets = `
 variable "marked" { sensitive = true }
 variable "plain" {}
@@ -186,7 +187,8 @@ cluster "a" {
 team "a" { topics = ["a.*"] }
 `
 
-// outputWith returns all that can be seen of a configuration with a password and more files.
+// outputWith loads withSecrets and further files, with the given password in every source. It returns
+// everything that a user could see: the diagnostics, and the declarations outside of the cluster block.
 func outputWith(t *testing.T, password string, files ...string) (output string, failed bool) {
 	t.Helper()
 	dir := write(t, append([]string{"main.hcl", withSecrets, "token", password, "client.properties", "ssl.key.password=" + password}, files...)...)

@@ -12,6 +12,7 @@ import (
 	"ballast/state"
 )
 
+// plain is a valid configuration without variables that uses the common blocks.
 const plain = `cluster "prod" {
   bootstrap  = ["kafka-1:9092", "[::1]:9093"]
   cluster_id = "4L6g3nShT-eMCtK--X86sw"
@@ -285,7 +286,7 @@ func TestAllMistakesInAPinAreReportedTogether(t *testing.T) {
 	}
 }
 
-// Otherwise the plan would show a reset of each config that the defaults were meant to set.
+// If the topics were planned anyway, the plan would reset each config that the defaults were meant to set.
 func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 	for _, value := range []string{`{ "retention.ms" = local.typo }`, `"7d"`} {
 		d := load(t, "defaults { config = "+value+" }\ntopic \"a\" {}").Desired

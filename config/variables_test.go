@@ -11,7 +11,7 @@ import (
 	"ballast/internal/lists"
 )
 
-// partitions loads one topic with an expression for its partitions.
+// partitions evaluates an expression as the partitions attribute of a topic, and returns the result.
 func partitions(t *testing.T, expression string) int {
 	t.Helper()
 	l := Load(write(t, "main.hcl", "topic \"a\" {\n partitions = "+expression+"\n}\n", "seven.txt", "7\n"), Options{})
@@ -136,7 +136,8 @@ func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 	for name, test := range map[string]struct {
 		top, team      string
 		given, offline bool
-		want           string // the diagnostics, the addresses and the partitions
+		// want has the diagnostics, the bootstrap addresses and the partition count of each topic.
+		want string
 	}{
 		"a default":                    {top: withDefault + topic, want: " [] [1]"},
 		"for the cluster":              {top: plain + cluster, given: true, want: " [kafka:2] []"},

@@ -32,7 +32,8 @@ const oldJournals = "testdata/journals/"
 func TestAnUpgradeKeepsCommitPendingChangesAndHistory(t *testing.T) {
 	forEachOldJournal(t, "finished", func(b *upgraded) {
 		b.checkHistory("incomplete", "done")
-		b.setByHand("orders.events", segment, anHour) // undoes a merge, which must not be applied again
+		// This undoes a merged change, which the next job must not apply again.
+		b.setByHand("orders.events", segment, anHour)
 		b.run(exitDone, "Nothing to do", "apply", "-changed")
 
 		b.edit("teams/search/main.hcl", `"2h"`, `"3h"`)
@@ -40,7 +41,8 @@ func TestAnUpgradeKeepsCommitPendingChangesAndHistory(t *testing.T) {
 		b.checkConfig("search.queries", segment, "10800000")
 		b.checkConfig("orders.events", segment, anHour)
 
-		b.edit("teams/search/main.hcl", `"1MB"`, `"1GB"`) // lets the pending deletion through
+		// The higher limit allows the pending deletion.
+		b.edit("teams/search/main.hcl", `"1MB"`, `"1GB"`)
 		b.run(exitDone, "", "apply", "-changed")
 		b.checkText(b.box.Snapshot().Topic("search.old") == nil, "true")
 		b.checkHistory("done", "done", "incomplete", "done")
@@ -66,12 +68,15 @@ func TestAnUpgradeFinishesARun(t *testing.T) {
 	}
 }
 
-// upgraded is a repository and a cluster whose journal an earlier build has written.
+// upgraded is a repository and a cluster whose journal was written by an earlier build of ballast.
 type upgraded struct {
 	*branch
-	flags []string // name the cluster and the journal
+	// flags tell each command where the cluster and the journal are.
+	flags []string
 }
 
+// forEachOldJournal runs a test for each journal version and backend in testdata/journals, at the given
+// moment.
 func forEachOldJournal(t *testing.T, moment string, test func(*upgraded)) {
 	snapshots, err := filepath.Glob(oldJournals + "*/" + moment + ".*.json")
 	if err != nil || len(snapshots) == 0 {
@@ -107,7 +112,7 @@ func (b *upgraded) useLocalJournal(text string) {
 	b.flags = append(b.flags, "-local-journal", dir)
 }
 
-// produce fills the journal's topic, in one batch per message.
+// produce writes the messages of a .topic file to the journal's topic, one batch per message.
 func (b *upgraded) produce(lines string) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.box.Bootstrap()...), kgo.DefaultProduceTopic("ballast-journal"), kgo.ProducerLinger(0))
 	b.ok(err)

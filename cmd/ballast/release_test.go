@@ -26,7 +26,8 @@ func releaseFiles(t *testing.T) (archive, checksums string) {
 	return values.Replace(settings.Archives[0].Name) + ".tar.gz", settings.Checksum.Name
 }
 
-// publishRelease serves a release of the program under test. A directory stands in for its image.
+// publishRelease serves a release of the program under test. A directory with a wrapper script stands in for
+// the container image.
 func (f *forge) publishRelease(mux *http.ServeMux) {
 	const script = "#!/bin/sh\necho $$ > \"${PID_FILE:-/dev/null}\"; BALLAST_TEST_IS_MAIN=1 BALLAST_TRAFFIC=none %s=%q exec %q \"$@\"\n"
 	image := f.home + "/image"
@@ -45,6 +46,7 @@ func (f *forge) publishRelease(mux *http.ServeMux) {
 	mux.Handle("GET "+path, http.StripPrefix(path, http.FileServer(http.Dir(f.release))))
 }
 
+// actionPath returns the absolute path of the directory with action.yml.
 func actionPath(t *testing.T) string {
 	path, err := filepath.Abs("../..")
 	if err != nil {
@@ -53,7 +55,8 @@ func actionPath(t *testing.T) string {
 	return path
 }
 
-// install runs the action's first step. It returns the output, and the program if it was installed.
+// install runs the GitHub action's first step, which installs ballast. It returns the output, and the path of
+// the program or "" if none was installed.
 func (f *forge) install(action, ref string) (out, program string) {
 	temp := f.TempDir()
 	out, code := f.shell(f.repo, readAction(f.T).Runs.Steps[0].Run, map[string]string{

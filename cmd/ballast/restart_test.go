@@ -17,8 +17,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// rollingRestart runs the loop of docs/maintenance.md, which restarts brokers 1 to 4. Each
-// check waits for the given time instead of the documented one.
+// rollingRestart runs the shell loop from docs/maintenance.md, which restarts brokers 1 to 4. The loop calls
+// restart for each broker, and its checks get wait as the value of -wait.
 func rollingRestart(t *testing.T, bootstrap []string, wait string, restart func(state.BrokerID) error) (exit int, output string) {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/maintenance.md")
@@ -55,7 +55,8 @@ func rollingRestart(t *testing.T, bootstrap []string, wait string, restart func(
 	return shell.ProcessState.ExitCode(), log.String()
 }
 
-// refusesToRestart fails unless the documented loop stops at once, and names a reason.
+// refusesToRestart checks that the documented loop stops before its first restart. The output must match the
+// regular expression reason.
 func refusesToRestart(t *testing.T, bootstrap []string, reason string) {
 	t.Helper()
 	exit, out := rollingRestart(t, bootstrap, "1s", func(id state.BrokerID) error { return fmt.Errorf("broker %d is restarted", id) })

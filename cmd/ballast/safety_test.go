@@ -30,7 +30,7 @@ func TestEveryPromiseNamesItsTest(t *testing.T) {
 	}
 }
 
-// testNames returns the module's test functions and the files of its stories.
+// testNames returns the names of all test functions and all .txtar files in the module.
 func testNames(t *testing.T) map[string]bool {
 	module := os.DirFS("../..")
 	declaration := regexp.MustCompile(`\nfunc (Test\w+)\(`)

@@ -44,7 +44,7 @@ var documentTypes = map[string]reflect.Type{
 	"topics":     reflect.TypeFor[topics.Report](),
 }
 
-// schemaExceptions has the fields in which a schema differs from its type on purpose, with the reason.
+// schemaExceptions maps each field in which a schema differs from its Go type on purpose to the reason.
 var schemaExceptions = map[string]string{
 	"history.runs[].plan.summary": "another version of ballast can have written other counts",
 	"status.site_losses[].site":   "status lists only the losses of sites, so it is always set",

@@ -12,6 +12,7 @@ import (
 	"ballast/state"
 )
 
+// schemaOf loads docs/NAME.schema.json.
 func schemaOf(t *testing.T, name string) *jsonschema.Resolved {
 	t.Helper()
 	var s jsonschema.Schema
@@ -68,8 +69,7 @@ func TestDocumentsMatchTheirSchemas(t *testing.T) {
 	}
 }
 
-// TestOutputMatchesItsSchema prints what allocate and size answer, refusals
-// and broken limits included.
+// TestOutputMatchesItsSchema validates the JSON of allocate and size, including refusals and exceeded limits.
 func TestOutputMatchesItsSchema(t *testing.T) {
 	snapshot := "../../examples/quickstart/snapshot.json"
 	for _, line := range [][]string{

@@ -21,7 +21,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	const isBallast = "BALLAST_TEST_IS_MAIN" // processes that tests start are ballast itself
+	// Tests start ballast by running the test binary again. This variable makes that process act as ballast.
+	const isBallast = "BALLAST_TEST_IS_MAIN"
 	sampleInterval = 0
 	isFuzzWorker := slices.Contains(os.Args, "-test.fuzzworker")
 	if os.Getenv(isBallast) != "" && !isFuzzWorker {
@@ -29,17 +30,21 @@ func TestMain(m *testing.M) {
 		return
 	}
 	os.Setenv(isBallast, "1")
-	debug.SetGCPercent(400)         // saves a tenth of the time
-	flag.Set("test.parallel", "12") // more than there are processors, since most tests wait
+	// Collecting garbage less often saves a tenth of the time.
+	debug.SetGCPercent(400)
+	// Most tests spend their time waiting, so more of them run at once than there are processors.
+	flag.Set("test.parallel", "12")
 	testscript.Main(withCheckers{m}, map[string]func(){"ballast": checkedMain})
 }
 
-// TestStories runs the stories in testdata: each reads as a page of the
-// manual. The command `cluster FILE` starts an embedded cluster that begins as
-// the snapshot in FILE, and sets BALLAST_BOOTSTRAP to its addresses; `join GROUP
-// ASSIGNOR TOPICS N` lets N static members of a real client join a group of it.
-// `shop` writes a large cluster and its configuration, see writeShop. `commit BASE DIR` makes DIR a
-// repository whose HEAD~1 has the files of BASE, and whose HEAD has its own. `guide` runs a page, see runGuide.
+// TestStories runs the testscript files in testdata, each of which reads like a page of the manual.
+// The scripts can use these additional commands:
+//
+//   - `cluster FILE` starts an embedded cluster from a snapshot, and sets BALLAST_BOOTSTRAP to its addresses.
+//   - `join GROUP ASSIGNOR TOPICS N` adds N real consumers to a group on that cluster.
+//   - `shop DIR…` writes a large snapshot and its configuration (see writeShop).
+//   - `commit BASE DIR` makes DIR a repository with the files of BASE at HEAD~1, and its own at HEAD.
+//   - `guide NAME` follows a page of docs/guides (see runGuide).
 func TestStories(t *testing.T) {
 	t.Parallel()
 	testscript.Run(t, testscript.Params{
@@ -67,7 +72,8 @@ func TestStories(t *testing.T) {
 	})
 }
 
-// commitOver makes dir a repository with two commits: the files of base, and then its own.
+// commitOver makes dir a repository with two commits. The first has the files of base, and the second has
+// those of dir.
 func commitOver(t *testing.T, base, dir string) {
 	b := &branch{T: t, root: dir}
 	b.git("init", "--quiet", "--template=")
@@ -86,6 +92,7 @@ func absolute(t *testing.T, path string) string {
 	return wd + "/" + path
 }
 
+// startCluster implements the script command `cluster FILE`.
 func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: cluster FILE")
@@ -98,9 +105,10 @@ func startCluster(ts *testscript.TestScript, neg bool, args []string) {
 
 var codeBlock = regexp.MustCompile("(?s)```(sh|hcl)\n(?:# (\\S+\\.hcl)\n)?(.*?)```")
 
-// runGuide is `guide NAME[#SECTION] [OLD NEW]…`. It follows a page of docs/guides, or one section of it, after
-// replacing words such as addresses. Shell commands must succeed, and need no confirmation. HCL that begins with
-// a comment such as "# kafka/teams.hcl" is written to that file. Other HCL shows a result, so some file must have it.
+// runGuide implements the script command `guide NAME[#SECTION] [OLD NEW]…`. It follows a page of docs/guides,
+// or one section of it, after replacing each OLD with its NEW. Shell blocks run without confirmation and must
+// succeed. An HCL block that begins with a comment such as "# kafka/teams.hcl" is written to that file. Any
+// other HCL block shows a result, so some file must contain it.
 func runGuide(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args)%2 != 1 {
 		ts.Fatalf("usage: guide NAME[#SECTION] [OLD NEW]…")
@@ -135,8 +143,9 @@ func runGuide(ts *testscript.TestScript, neg bool, args []string) {
 // inProcess lets one command run at a time, because urfave/cli writes to its global help flag.
 var inProcess sync.Mutex
 
-// ballast runs a command line. Most run in this process, which is much cheaper than a new one.
-// apply gets its own, because other tests would have to wait while it waits.
+// ballast runs a command line and returns its exit code and output. Most commands run in this process, which
+// is much cheaper than starting one. apply gets its own process, because it would hold inProcess for too
+// long.
 func ballast(args ...string) (code int, out, errOut string) {
 	var stdout, stderr bytes.Buffer
 	if args[0] == "apply" {

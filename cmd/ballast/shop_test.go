@@ -15,16 +15,18 @@ import (
 
 var shopTeams = []string{"orders", "payments", "search", "stock"}
 
-// writeShop writes shop.json: 400 topics of four teams on 12 brokers in three racks, with traffic,
-// groups and ACLs. A few topics have most of the bytes, and some have too few replicas. Each directory
-// that is named gets the configuration that matches it, without the blocks that its change.hcl has.
+// writeShop implements the script command `shop DIR…`. It writes the snapshot shop.json: 400 topics of four
+// teams on 12 brokers in three racks, with traffic, groups and ACLs. A few topics have most of the bytes, and
+// some have too few replicas. Each DIR gets a matching main.hcl, which leaves out the blocks in that
+// directory's change.hcl.
 func writeShop(ts *testscript.TestScript, _ bool, dirs []string) {
 	s := shopSnapshot()
 	var file bytes.Buffer
 	ts.Check(state.Encode(&file, s))
 	ts.Check(os.WriteFile(ts.MkAbs("shop.json"), file.Bytes(), 0o644))
 	for _, dir := range dirs {
-		change, _ := os.ReadFile(ts.MkAbs(dir + "/change.hcl")) // the base has none
+		// The directory of the base commit has no such file.
+		change, _ := os.ReadFile(ts.MkAbs(dir + "/change.hcl"))
 		text := "cluster \"shop\" { bootstrap = [\"kafka-1:9092\"] }\n"
 		block := func(kind, name, body string) {
 			if head := fmt.Sprintf("%s %q {", kind, name); !strings.Contains(string(change), head) {

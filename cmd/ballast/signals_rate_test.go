@@ -10,8 +10,7 @@ import (
 	"ballast/state"
 )
 
-// SIGUSR2 doubles the throttle of moves in flight, SIGUSR1 halves it; no move
-// is begun again.
+// SIGUSR2 doubles the throttle of the moves in progress, and SIGUSR1 halves it. No move is submitted again.
 func TestSignalsChangeTheThrottle(t *testing.T) {
 	s := newQuickstart(t)
 	partitions := s.box.Snapshot().Partitions

@@ -22,7 +22,7 @@ func TestAMergeFollowsSites(t *testing.T) {
 	b.commit(topic)
 	b.job(exitDone, "", "-since", "HEAD")
 
-	// Only the placement waits for the rack that is in no site.
+	// Rack r4 is in no site. That stops the placement, but not the change of the config.
 	const withConfig = "topic \"a\" {\n config = { \"segment.ms\" = \"1d\" }\n}\n"
 	b.merge(exitPartWay, `Rack "r4" is in no site`, withConfig+east+`site "west" { racks = ["r3"] }`)
 	b.checkConfig("a", "segment.ms", "86400000")

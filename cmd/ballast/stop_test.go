@@ -18,22 +18,25 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Throttles for the 1.4 GB that the quickstart copies.
+// These are throttles for the 1.4 GB that the quickstart example copies.
 const (
-	slowThrottle = "500kB/s" // its moves outlast any test
+	// At this rate, the moves outlast any test.
+	slowThrottle = "500kB/s"
 	fastThrottle = "1GB/s"
 )
 
-// machine is a machine with a configuration, from which ballast reaches an embedded cluster.
+// machine plays one computer on which ballast runs: it has a configuration directory, and reaches an embedded
+// cluster. Each command is a separate process, so tests can send it signals.
 type machine struct {
 	*testing.T
 	dir string
 	box *sandbox.Sandbox
 
-	beforeSignal func(pid int) // called before the signal, unless nil
+	// If beforeSignal is not nil, applyAndSignal calls it before sending the signal.
+	beforeSignal func(pid int)
 }
 
-// newQuickstart has the quickstart example. Its cluster runs in real time.
+// newQuickstart returns a machine with a copy of the quickstart example. Its cluster runs in real time.
 func newQuickstart(t *testing.T) *machine {
 	t.Parallel()
 	s := &machine{T: t, dir: t.TempDir()}
@@ -80,7 +83,7 @@ func (s *machine) applyAndSignal(signal os.Signal) (exit int, out string) {
 	if err := cmd.Process.Signal(signal); err != nil {
 		s.Fatal(err)
 	}
-	// A run that waited for its moves would take longer than this, and its exit code would be wrong.
+	// If the run wrongly waits for its moves, the watchdog kills it, and the caller sees a wrong exit code.
 	watchdog := time.AfterFunc(time.Minute, func() { cmd.Process.Kill() })
 	defer watchdog.Stop()
 	cmd.Wait()
@@ -92,6 +95,7 @@ func (s *machine) awaitMoves() {
 	wait.Until(s, "moves are in flight", func() bool { return s.moving() > 0 })
 }
 
+// moving counts the partitions that are being reassigned.
 func (s *machine) moving() (n int) {
 	for _, t := range s.box.Snapshot().Topics {
 		for i := range t.Partitions {
@@ -168,7 +172,8 @@ func TestSuggestedCommandsWorkWithoutAConfiguration(t *testing.T) {
 	s.ballast(exitDone, "plan", "-out", plan)
 	s.dir = t.TempDir()
 	cmd, buf := s.command("apply", "-throttle", slowThrottle, "-config", s.dir)
-	cmd.Args[len(cmd.Args)-1] = plan // in place of the DIR
+	// command appends the directory, but here the plan file takes its place.
+	cmd.Args[len(cmd.Args)-1] = plan
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -224,7 +229,8 @@ func TestStatusNamesTheRunningApply(t *testing.T) {
 	}
 }
 
-// Each run gets its interrupt a few requests later than the one before, until one writes.
+// Each run is interrupted a few requests later than the previous one, until a run gets as far as its first
+// write.
 func TestInterruptsBeforeTheFirstWriteAreNamed(t *testing.T) {
 	s := newQuickstart(t)
 	for nth := 1; len(s.box.Writes()) == 0; nth += 7 {
@@ -299,8 +305,7 @@ func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
 	}
 }
 
-// A journal's plan passes the same checks as a plan file, consent to data loss
-// among them.
+// A plan that is resumed from the journal goes through the same checks as a plan file.
 func TestResumedPlansAreChecked(t *testing.T) {
 	s := newQuickstart(t)
 	if exit, out := s.applyAndSignal(os.Interrupt); exit != exitPartWay {

@@ -16,7 +16,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// pty opens a terminal of 80 columns: what is written to it can be read from ours.
+// pty opens a pseudo-terminal of 80 columns. The program gets theirs, and the test reads its output from
+// ours.
 func pty(t *testing.T) (ours, theirs *os.File) {
 	t.Helper()
 	ours, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
@@ -102,7 +103,8 @@ func TestAnInterruptAtThePromptWritesNothing(t *testing.T) {
 	for asked := false; ; {
 		r, _, err := out.ReadRune()
 		if err != nil {
-			break // it has ended
+			// The program has ended and closed the terminal.
+			break
 		}
 		said.WriteRune(r)
 		if !asked && strings.HasSuffix(said.String(), "to continue: ") {

@@ -12,7 +12,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// writtenAt is a scene in which each partition of orders has 100 GB, and gets some bytes per second.
+// writtenAt returns a scene in which each partition of "orders" has 100 GB, and gets rate bytes per second.
+// The topic also has the config key set to value.
 func writtenAt(rate int64, key, value string) scene {
 	return scene{before: func(o *sandbox.Options) {
 		orders := &o.Snapshot.Topics[0]

@@ -21,14 +21,15 @@ import (
 	"ballast/state/sandbox"
 )
 
-// silenceCost is the most that brokers without an answer may add to the time of a command.
+// silenceCost is the longest delay that brokers which do not answer can add to a command.
 const silenceCost = 15 * time.Second
 
 // forwardedPort is the bootstrap address of a remote cluster. It leads to broker 1.
 const forwardedPort = "localhost:19092"
 
-// remote is a cluster of four brokers in a network in memory, with its configuration. Its clock and
-// that of the commands are driven, so timeouts take no time.
+// remote is the harness for tests of network faults. It has four brokers on an in-memory network, and their
+// configuration. The cluster and the commands run on the fake clock of synctest, so timeouts take no real
+// time.
 type remote struct {
 	*testing.T
 	*sandbox.Sandbox
@@ -36,11 +37,13 @@ type remote struct {
 	dir     string
 }
 
-// scene says how a remote cluster and its configuration differ from those that match.
+// scene describes the setup of a remote. In the zero scene, the cluster matches remoteConfig. before changes
+// the cluster's options before it starts, and hcl is appended to the configuration.
 type scene struct {
 	before func(*sandbox.Options)
-	after  func(*remote) // runs once the cluster has started
-	hcl    string
+	// after runs once the cluster has started.
+	after func(*remote)
+	hcl   string
 }
 
 const remoteConfig = `
@@ -54,11 +57,13 @@ topic "orders" {
 principal "User:shop" {}
 `
 
+// onRemote sets up a scene and runs a test on it.
 func onRemote(t *testing.T, s scene, test func(*remote)) {
 	dir := t.TempDir()
 	inProcess.Lock()
 	defer inProcess.Unlock()
-	_, stop := signal.NotifyContext(t.Context(), os.Interrupt) // the runtime must start its handler of signals outside of synctest
+	// The runtime must start its signal handler outside of synctest.
+	_, stop := signal.NotifyContext(t.Context(), os.Interrupt)
 	stop()
 	synctest.Test(t, func(t *testing.T) {
 		r := &remote{T: t, network: &sandbox.Network{}, dir: dir}
@@ -73,7 +78,8 @@ func onRemote(t *testing.T, s scene, test func(*remote)) {
 		var err error
 		r.Sandbox, err = sandbox.Start(o)
 		r.ok(err)
-		defer time.Sleep(time.Minute) // the timers of kafka-go must end before the test
+		// The timers of kafka-go must expire before the test ends.
+		defer time.Sleep(time.Minute)
 		defer r.Close()
 		r.network.Forward(forwardedPort, r.address(1))
 		r.ok(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(remoteConfig+s.hcl), 0o600))
@@ -85,6 +91,7 @@ func onRemote(t *testing.T, s scene, test func(*remote)) {
 	})
 }
 
+// topicOn returns a topic with one config override, and one partition per replica list.
 func topicOn(name, key, value string, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{key: {Value: value, Source: state.SourceTopic}}}
 	for i, list := range lists {
@@ -112,21 +119,24 @@ func (r *remote) setConfig(kind state.ResourceType, name, key, value string) {
 	r.ok(r.ForeignConfig(state.ConfigResource{Type: kind, Name: name}, key, &value))
 }
 
-// outcome is all that a command shows, without times and the path of its directory.
+// outcome is the result of a command. In its texts, "DIR" replaces the path of the configuration.
 type outcome struct {
 	code        int
 	out, errOut string
-	files       string // the metrics, or what import has written
-	took        time.Duration
+	// files has the metrics of drift, or the files that import has written.
+	files string
+	took  time.Duration
 }
 
 func (o outcome) String() string {
 	return fmt.Sprintf("exit %d after %s\n%s%s%s", o.code, o.took, o.out, o.errOut, o.files)
 }
 
+// varying matches the parts of the output that differ between runs: times and digests.
 var varying = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|sha256:\w+|(?m) \S+e\+08$`)
 
-// run runs a command in the configuration's directory. import gets a new one, and drift writes metrics.
+// run runs a command line in the configuration's directory. import gets an empty directory instead, and drift
+// also writes metrics.
 func (r *remote) run(line string) outcome {
 	output := filepath.Join(r.dir, ".output")
 	r.ok(os.RemoveAll(output))
@@ -164,7 +174,8 @@ func (o outcome) same(other outcome) bool {
 	return constant(o) == constant(other)
 }
 
-// expect runs a command, and checks its exit code and that it says all of some words.
+// expect runs a command. It checks the exit code, that the output contains all words, and that the command
+// takes no longer than silenceCost.
 func (r *remote) expect(code int, line string, words ...string) outcome {
 	r.Helper()
 	o := r.run(line)
@@ -176,7 +187,7 @@ func (r *remote) expect(code int, line string, words ...string) outcome {
 	return o
 }
 
-// readFailures are the ways in which a read can fail, with the words that name each.
+// readFailures lists the ways in which a read can fail. says matches the message that must name the cause.
 var readFailures = []struct {
 	name  string
 	fault sandbox.Fault
@@ -196,11 +207,12 @@ func withJournal(o *sandbox.Options) {
 
 func cordonBroker3(r *remote) { r.setConfig(state.BrokerResource, "3", state.CordonConfig, "*") }
 
-// verdicts are commands, each with a scene in which one fact decides its result.
+// verdicts lists commands, each with a scene in which one fact about the cluster decides the result.
 var verdicts = []struct {
 	name, command string
-	code          int // with full sight
-	scene         scene
+	// code is the exit code if the command can read everything.
+	code  int
+	scene scene
 }{
 	{"healthy", "check -json", exitDone, scene{}},
 	{"safe to stop", "check -without-broker 3", exitDone, scene{}},
@@ -237,16 +249,17 @@ var verdicts = []struct {
 	{"a topic grows", "plan -detailed-exitcode -json", exitChanges, scene{
 		before: func(o *sandbox.Options) {
 			payments := topicOn("payments", state.MinISRConfig, "2", []state.BrokerID{3, 4, 1})
-			payments.Partitions[0].WriteRate, payments.Partitions[0].ReadRate = state.KnownRate(1), state.KnownRate(1) // it has a group
+			// With a read rate, the embedded cluster gives the topic a consumer group.
+			payments.Partitions[0].WriteRate, payments.Partitions[0].ReadRate = state.KnownRate(1), state.KnownRate(1)
 			o.Snapshot.Topics = append(o.Snapshot.Topics, payments)
 		},
 		hcl: "topic \"payments\" {\npartitions = 2\nmin_insync_replicas = 2\n}",
 	}},
 }
 
-// TestNoVerdictWithoutItsFacts fails each kind of request that a command sends, in each way, on one
-// broker and on all. It finds the kinds in a run without faults, so it covers a new read by itself.
-// If that read can decide a verdict, add a scene in which it does.
+// TestNoVerdictWithoutItsFacts makes each kind of request that a command sends fail in each way, on one
+// broker and on all. It learns the kinds from a run without faults, so a new request is covered
+// automatically. If a new request can decide a verdict, add a scene in which it does.
 func TestNoVerdictWithoutItsFacts(t *testing.T) {
 	t.Parallel()
 	for _, v := range verdicts {
@@ -287,9 +300,11 @@ func TestNoVerdictWithoutItsFacts(t *testing.T) {
 	}
 }
 
-// judgeOutcome returns what is wrong with the outcome of a command under a fault, or "".
+// judgeOutcome returns what is wrong with the outcome of a command under a fault, or "" if nothing is. full
+// is the outcome without the fault.
 func judgeOutcome(command string, full, got outcome, fault sandbox.Fault, cause *regexp.Regexp) string {
-	isSlow := fault.Delay > 0 && fault.Key != sandbox.AnyKey // the broker answers other requests
+	// A broker that still answers other requests counts as slow, and the command can wait longer for it.
+	isSlow := fault.Delay > 0 && fault.Key != sandbox.AnyKey
 	canBeRefusal := fault.NoRequest || fault.Code != 0
 	decidesStop := fault.Key == state.ListReassignmentsAPI.Key || fault.Key == state.DescribeQuorumAPI.Key
 	isDocument := strings.HasPrefix(got.out, "{")

@@ -19,13 +19,14 @@ import (
 	"ballast/state/sandbox"
 )
 
+// liveValue returns the value of a quota or a broker default in a snapshot, or "" if it is not set.
 func liveValue(s *state.Snapshot, k plans.Key) string {
 	e, _ := k.Address.Entity()
 	values, _ := s.ValuesOf(e)
 	return values[k.Item]
 }
 
-// setValueByHand sets a plain value as another tool does.
+// setValueByHand sets a quota or a broker default, as another tool would.
 func (b *branch) setValueByHand(k plans.Key, value string) {
 	b.Helper()
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: b.box.Bootstrap()})
@@ -52,8 +53,8 @@ func quotaOf(rate string) string {
 	return fmt.Sprintf("quota \"User:app\" { producer_byte_rate = %q }\n", rate)
 }
 
-// defaultsWith returns a broker_defaults block with some configs and other lines. The embedded cluster has a
-// default min ISR, which cannot be reset.
+// defaultsWith returns a broker_defaults block with the given configs and further lines. The block always
+// declares min ISR, because the embedded cluster has a default for it that cannot be reset.
 func defaultsWith(configs string, lines ...string) string {
 	if !strings.Contains(configs, state.MinISRConfig) {
 		configs += "\n\"min.insync.replicas\" = 1"
@@ -91,21 +92,25 @@ func TestAMergedDefaultIsPendingUntilItHasConsent(t *testing.T) {
 	b.checkValue(defaultKey, aDay)
 
 	b.reviewOf(exitError, "an unknown number of records", defaultsWith(""))
-	b.merge(exitDone, "", "") // without the block, the defaults stay
+	// Removing the block leaves the defaults as they are.
+	b.merge(exitDone, "", "")
 	b.checkValue(defaultKey, aDay)
 }
 
 func TestAReviewComparesADefaultWithItsBase(t *testing.T) {
-	b := newBranch(t, defaultsWith(`"log.retention.ms" = "30d"`)) // the cluster still has 7 days
+	// This value is never applied, so the cluster keeps its retention of 7 days.
+	b := newBranch(t, defaultsWith(`"log.retention.ms" = "30d"`))
 	b.reviewOf(exitError, "would delete records older than 10 days", defaultsWith(`"log.retention.ms" = "10d"`))
 }
 
 func TestConsentToADefaultSparesTheTopicsThatDeclareTheirOwnValue(t *testing.T) {
 	keeps := topicWith("a", `config = { "retention.ms" = "7d" }`)
-	b := newBranch(t, keeps+defaultsWith("")) // the override was never applied
+	// The topic's override is declared, but was never applied.
+	b := newBranch(t, keeps+defaultsWith(""))
 	b.merge(exitPartWay, `would delete records of topic "a"`, keeps+defaultsWith(defaultOfOneDay, withConsent))
 	b.checkValue(defaultKey, "")
-	b.ballast(exitDone, "deletes data of 1 topic", "apply", "-auto-approve") // the checker sees if the default comes first
+	// The checker fails the test if apply writes the default before the override.
+	b.ballast(exitDone, "deletes data of 1 topic", "apply", "-auto-approve")
 	b.checkValue(defaultKey, aDay)
 }
 
@@ -209,7 +214,8 @@ func TestAClusterWithoutQuotasMattersOnlyIfSomeAreDeclared(t *testing.T) {
 
 func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 	b := newBranch(t, topicA+topicB+drain1)
-	b.box.HideConfig(state.CordonConfig, math.MaxInt32*time.Second, 0) // to apply, it is gone at once
+	// Apply never sees the cordon, as if something had removed it at once.
+	b.box.HideConfig(state.CordonConfig, math.MaxInt32*time.Second, 0)
 	b.ballast(exitDone, "Something has removed the cordon of broker 1", "apply", "-auto-approve")
 	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "0")
 	b.ok(b.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, state.CordonConfig, nil))

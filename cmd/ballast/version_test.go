@@ -32,7 +32,7 @@ func TestVersionLeavesOutUnknownFields(t *testing.T) {
 	}
 }
 
-// The build does not count on Go's stamp, which -buildvcs=false leaves out.
+// The Makefile passes the commit to the linker, because Go does not record it with -buildvcs=false.
 func TestMakeBuildsWithTheCommit(t *testing.T) {
 	head, err := exec.Command("git", "rev-parse", "HEAD").Output()
 	if err != nil {

@@ -26,7 +26,8 @@ func TestEventsAsLinesOfJSON(t *testing.T) {
 	last := ""
 	for line := range strings.SplitSeq(strings.TrimSpace(events.String()), "\n") {
 		if !strings.HasPrefix(line, "{") {
-			continue // the plan's warnings, before its first event
+			// The plan's warnings come before the first event, and are not JSON.
+			continue
 		}
 		var e struct {
 			At, Event string
@@ -51,11 +52,12 @@ func TestEventsAsLinesOfJSON(t *testing.T) {
 	s.ballast(exitError, "apply", "-auto-approve", "-log-format", "xml")
 }
 
-// Moves in flight are watched, with rate and time left from the second report
-// on, until an interrupt.
+// `status -watch` reports the moves in progress until it is interrupted. From the second report on, it can
+// show their rate and the time left.
 func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 	s := newQuickstart(t)
-	s.applyAndSignal(os.Interrupt) // leaves moves in flight
+	// The interrupted run leaves moves in progress.
+	s.applyAndSignal(os.Interrupt)
 	cmd := exec.Command(os.Args[0], "status", "-watch", "-every", "2s", "-json", "-bootstrap", strings.Join(s.box.Bootstrap(), ","), s.dir)
 	pipe, err := cmd.StdoutPipe()
 	if err == nil {
@@ -83,7 +85,7 @@ func TestStatusWatchesUntilAnInterrupt(t *testing.T) {
 		if len(doc.Moves) == 0 || !doc.Moves[0].Ours || !doc.Unfinished || doc.Holder != nil {
 			t.Fatalf("report %d: %s", i, line)
 		}
-		// A throttle lets bytes through in bursts: between two reads there may be none.
+		// A throttle lets data through in bursts, so not every report has a rate.
 		for _, m := range doc.Moves {
 			for _, c := range m.Copies {
 				rated = rated || (i > 0 && c.Rate != nil && c.Left != nil)

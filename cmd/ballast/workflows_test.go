@@ -30,16 +30,22 @@ const (
 	ballastAction     = "OWNER/ballast@v0.1.0"
 )
 
-// job is a job to run for one cluster.
+// job describes a CI job to run for one cluster.
 type job struct {
-	name     string // review, apply, manual or drift
-	cluster  string
-	request  int    // of a review
-	queued   bool   // the review runs in a merge queue
-	schedule string // of an apply: "" after a merge, "apply" every hour, or "balance" at night
+	// name is "review", "apply", "manual" or "drift".
+	name    string
+	cluster string
+	// request is the number of the pull request that a review job checks.
+	request int
+	// queued is true if the review runs in a merge queue.
+	queued bool
+	// schedule is the trigger of an apply job: "" for a merge, "apply" for the hourly run, or "balance" for
+	// the nightly run.
+	schedule string
 
-	targets, since string // of a manual job
-	cancel         bool   // the same
+	// targets, since and cancel are the inputs of a manual job.
+	targets, since string
+	cancel         bool
 }
 
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
@@ -59,11 +65,13 @@ type githubWorkflow struct {
 	}
 }
 
+// action is the part of action.yml that the tests read.
 type action struct {
 	Inputs map[string]struct{ Default string }
 	Runs   struct{ Steps []step }
 }
 
+// step is a step of a GitHub workflow or action.
 type step struct {
 	ID, Name, If, Uses, Run string
 	With, Env               map[string]string
@@ -136,7 +144,7 @@ func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
 	}
 }
 
-// githubJob is a job that runs on GitHub.
+// githubJob is the state of a running job in the tests' small interpreter of GitHub workflows.
 type githubJob struct {
 	*forge
 	ctx       context.Context
@@ -229,7 +237,8 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": actionPath(g.T), "GITHUB_SERVER_URL": g.server.URL,
 	})
 	ctx := g.ctx
-	if ctx.Err() != nil { // a step that runs always
+	// After a cancellation, only steps with always() get here, and they must run to their end.
+	if ctx.Err() != nil {
 		ctx = context.Background()
 	}
 	cmd := g.command(ctx, g.workspace, s.Run, env)
@@ -243,7 +252,8 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 	return code
 }
 
-// holds evaluates the condition of a step: booleans, comparisons and status functions, joined by &&.
+// holds reports whether the condition of a step is true. It supports booleans, comparisons and status
+// functions, joined by &&. code is the job's exit code so far.
 func (g *githubJob) holds(condition string, values map[string]string, code int) bool {
 	status := code == 0 && g.ctx.Err() == nil
 	for term := range strings.SplitSeq(strings.Trim(condition, "${} "), " && ") {
@@ -264,12 +274,14 @@ func (g *githubJob) holds(condition string, values map[string]string, code int) 
 	return status
 }
 
+// value evaluates a string literal, or a name such as inputs.cluster.
 func (g *githubJob) value(name string, values map[string]string) string {
 	if strings.HasPrefix(name, "'") {
 		return strings.Trim(name, "'")
 	}
 	value, ok := values[name]
-	if !ok && !strings.HasPrefix(name, "steps.") { // a step need not run
+	// A step that was skipped has no outputs, which is not an error.
+	if !ok && !strings.HasPrefix(name, "steps.") {
 		g.Errorf("the forge does not know %s", name)
 	}
 	return value
@@ -286,7 +298,7 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 	return expanded
 }
 
-// gitlabJob is the part of a job of the template that the tests read.
+// gitlabJob is the part of a job in ci/gitlab.yml that the tests read.
 type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
@@ -301,7 +313,8 @@ type gitlabJob struct {
 	} `yaml:"allow_failure"`
 }
 
-// environment returns the name of the job's environment, or else that of the job that it extends.
+// environment returns the name of the job's environment. A job without one inherits it from the job that it
+// extends.
 func (j gitlabJob) environment(extended gitlabJob) string {
 	switch e := j.Environment.(type) {
 	case nil:
@@ -312,7 +325,8 @@ func (j gitlabJob) environment(extended gitlabJob) string {
 	return fmt.Sprint(j.Environment)
 }
 
-// interpolate reads a file of GitLab CI with a header, as it is with some inputs.
+// interpolate decodes a GitLab CI file that has a spec header, after replacing each $[[ inputs.NAME ]] with
+// its value.
 func interpolate(t *testing.T, file string, inputs map[string]string, into any) {
 	t.Helper()
 	header, body, _ := strings.Cut(read(file), "\n---\n")
@@ -358,7 +372,8 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 	env := map[string]string{
 		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
 		"TMPDIR": temp, "PID_FILE": temp + "/pid", "PATH": f.home + "/image",
-		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD", // a pipeline's variables set no flags
+		// The job must ignore these variables, because a pipeline's variables must not set flags.
+		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD",
 	}
 	ref := "main"
 	if j.name == "review" {
@@ -385,7 +400,8 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 		if err != nil {
 			return cmd.Process.Kill()
 		}
-		ballast, _ := os.FindProcess(pid) // it cannot fail on Unix
+		// FindProcess cannot fail on Unix.
+		ballast, _ := os.FindProcess(pid)
 		return ballast.Signal(syscall.SIGTERM)
 	}
 	out, code := f.wait(cmd)
@@ -405,12 +421,13 @@ func parseYAML(t *testing.T, file string, into any) {
 	}
 }
 
+// read returns the text of a file without surrounding white space, or "" if the file cannot be read.
 func read(file string) string {
-	src, _ := os.ReadFile(file) // it need not exist
+	src, _ := os.ReadFile(file)
 	return strings.TrimSpace(string(src))
 }
 
-// The job has a shallow clone, and cannot write to it.
+// The cron job in docs/ci.md runs on a shallow clone, and must not write to it.
 func TestTheCronJobWatches(t *testing.T) {
 	b := newBranch(t, topicA)
 	_, manifest, _ := strings.Cut(read("../../docs/ci.md"), "```yaml\n")

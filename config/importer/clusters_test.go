@@ -20,7 +20,7 @@ import (
 	"ballast/state"
 )
 
-// directory is a configuration that several clusters are imported into.
+// directory is a configuration directory into which the tests import several clusters.
 type directory struct {
 	t    fataler
 	path string
@@ -63,7 +63,8 @@ func (d directory) importAs(label string, s *state.Snapshot, o Options) Result {
 	return r
 }
 
-// checkPlanIsEmpty also checks that the files cause no warning, apart from that of a vendor's config.
+// checkPlanIsEmpty checks that a cluster's plan has no changes, and returns the cluster's declarations. The
+// files must cause no diagnostic except the warning about a vendor's config.
 func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Desired {
 	d.t.Helper()
 	l := config.Load(d.path, config.Options{Cluster: label})
@@ -82,7 +83,8 @@ func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Des
 
 var topicNames = []string{"shop.orders", "shop.carts", "shop.stock", "audit", "clicks", "app-store-changelog"}
 
-// drawCluster draws from few names and values, so that clusters often agree, and often do not.
+// drawCluster generates a random cluster. It uses few names and values, so that two clusters often agree and
+// often differ.
 func drawCluster(t *rapid.T, label string) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: label}
 	brokers, racks := rapid.IntRange(1, 6).Draw(t, "brokers"), rapid.SampledFrom([]int{0, 1, 3}).Draw(t, "racks")
@@ -113,8 +115,9 @@ func drawCluster(t *rapid.T, label string) *state.Snapshot {
 			"retention.ms":        {"", "86400000", "604800000"},
 			"min.insync.replicas": {"", "1", "2"},
 			"cleanup.policy":      {"", "", "compact"},
-			"segment.bytes":       {"", "", "", "100000", "13"}, // Kafka 4 refuses the last two, and every release the last one
-			"confluent.x":         {"", "", "1"},
+			// Kafka 4 refuses 100000, and every release refuses 13.
+			"segment.bytes": {"", "", "", "100000", "13"},
+			"confluent.x":   {"", "", "1"},
 		}
 		for _, key := range slices.Sorted(maps.Keys(choices)) {
 			if value := rapid.SampledFrom(choices[key]).Draw(t, key); value != "" {
@@ -132,7 +135,7 @@ func drawCluster(t *rapid.T, label string) *state.Snapshot {
 	return s
 }
 
-// drawValues replaces the quotas and the broker defaults.
+// drawValues replaces the quotas and the broker defaults with random ones.
 func drawValues(t *rapid.T, s *state.Snapshot) {
 	for _, set := range s.Values {
 		set.Entities = map[string]map[string]string{}
@@ -236,7 +239,7 @@ func TestThreeClustersImportInAnyOrder(t *testing.T) {
 	})
 }
 
-// changeByHand changes retentions, partitions and ACLs.
+// changeByHand randomly changes quotas, broker defaults, retentions, partitions and ACLs.
 func changeByHand(t *rapid.T, s *state.Snapshot) {
 	drawValues(t, s)
 	for i := range s.Topics {
@@ -257,8 +260,8 @@ func changeByHand(t *rapid.T, s *state.Snapshot) {
 	}
 }
 
-// byHand has blocks that people write for the cluster "first". None of them may reach a new cluster
-// unless that already follows it.
+// handWrittenBlocks has blocks that people could write for the cluster "first". After an import, such a block
+// must apply to the new cluster only if that cluster already matches it. The numbered comments must survive.
 var byHand = []string{
 	"defaults { # 1\n  replication_factor = 3 # 2\n  min_insync_replicas = 2\n  config = { \"retention.ms\" = \"7d\" } # 3\n" +
 		"  replicas { racks = [\"r1\", \"r2\", \"r3\"] }\n  leaders { balance = \"topic\" }\n} # 4",
@@ -300,7 +303,8 @@ func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
 			dir.checkPlanIsEmpty(label, live[label])
 		}
 		after := config.Load(dir.path, config.Options{Cluster: "first"}).Desired
-		if len(before.Topics) > 0 && after.Digest != before.Digest { // without topics, it can get defaults
+		// If the first cluster has no topics, the import can add defaults for it, which changes the digest.
+		if len(before.Topics) > 0 && after.Digest != before.Digest {
 			t.Fatalf("the first cluster has other declarations\n%s", dir.text())
 		}
 		for _, comment := range regexp.MustCompile(`# \d+\n|/\* \d+ \*/`).FindAllString(text, -1) {

@@ -18,7 +18,8 @@ import (
 	"ballast/state"
 )
 
-// imported returns the files of an import into a directory that has main.hcl, unless its text is "".
+// imported runs an import and returns the files that it would write. existing is the text of main.hcl before
+// the import, or "" for an empty directory.
 func imported(t fataler, existing string, s *state.Snapshot, o Options) []File {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "ballast-import")
@@ -38,7 +39,7 @@ func imported(t fataler, existing string, s *state.Snapshot, o Options) []File {
 	return r.Files
 }
 
-// cluster is a snapshot of six brokers in three racks.
+// cluster returns a snapshot of six brokers in three racks, with the given topics.
 func cluster(topics ...state.Topic) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "lab", Topics: topics}
 	for id := state.BrokerID(1); id <= 6; id++ {
@@ -191,14 +192,15 @@ func checkImported(t fataler, s *state.Snapshot, files []File, more ...string) {
 	}
 }
 
-// fataler is what tests and properties have in common.
+// fataler has the methods that *testing.T and *rapid.T have in common, so that helpers work with both.
 type fataler interface {
 	Helper()
 	Fatalf(format string, args ...any)
 	Fatal(args ...any)
 }
 
-// difference names what a declaration would change about a live topic, or "".
+// difference names the property of a live topic that a declaration would change. It returns "" if there is
+// none.
 func difference(d *config.Topic, live *state.Topic, racks racks) string {
 	if d.Partitions != 0 && d.Partitions != len(live.Partitions) {
 		return "partitions"

@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// kafkaValues returns the rows of testdata/kafka-values.tsv: what Kafka itself
-// said of many values of each of its topic configs.
+// kafkaValues returns the rows of testdata/kafka-values.tsv, which records how Kafka treats many values of
+// each topic config. The columns are the key, the value, Kafka's verdict, and the value as Kafka writes it
+// back.
 func kafkaValues(t *testing.T) (rows [][4]string) {
 	t.Helper()
 	data, err := os.ReadFile("testdata/kafka-values.tsv")

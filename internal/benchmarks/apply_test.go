@@ -23,12 +23,14 @@ import (
 	"ballast/state/sandbox"
 )
 
-// BenchmarkClusterLoad measures what apply asks of a cluster of 300 brokers and 200,000
-// partitions, in the second to fifth minute of a drain.
+// BenchmarkClusterLoad measures the requests that apply sends to a cluster of 300 brokers and 200,000
+// partitions, from the second to the fifth minute of a drain.
 func BenchmarkClusterLoad(b *testing.B) {
 	const warmUp, end = time.Minute, 5 * time.Minute
-	const mostRequests, mostMB = 27, 1.5 // per second
-	const mostProbes = 100               // requests for the write delay: one per broker in three seconds
+	// All limits are per second.
+	const mostRequests, mostMB = 27, 1.5
+	// A probe is a request that measures the write delay. Each broker gets at most one in three seconds.
+	const mostProbes = 100
 	for b.Loop() {
 		box, options := drainOneBroker(b, Cluster{Racks: []int{100, 100, 100}, Topics: 2000, Partitions: 100, RF: 3, Striped: true})
 		ctx, kill := context.WithCancel(b.Context())
@@ -61,8 +63,8 @@ func BenchmarkClusterLoad(b *testing.B) {
 	}
 }
 
-// BenchmarkRehearsal measures the CPU time of a whole rehearsal, the embedded cluster's
-// included: 1 of 30 brokers is drained at 20,000 partitions.
+// BenchmarkRehearsal measures the CPU time of a whole rehearsal, including that of the embedded cluster. The
+// plan drains 1 of 30 brokers in a cluster of 20,000 partitions.
 func BenchmarkRehearsal(b *testing.B) {
 	const most = time.Minute
 	for b.Loop() {
@@ -88,8 +90,8 @@ func BenchmarkRehearsal(b *testing.B) {
 
 var everyRound = flag.Bool("every-round", false, "let BenchmarkTwelveHours skip no rounds, like a real run; it then takes half an hour")
 
-// BenchmarkTwelveHours rehearses a drain of 6 of 30 brokers behind narrow links, while the load doubles and
-// falls again every four hours. It counts the writes of throttles, and the bytes of the journal.
+// BenchmarkTwelveHours rehearses a drain of 6 of 30 brokers with slow network links, while the load doubles
+// and falls again every four hours. It counts the throttle changes, and the bytes written to the journal.
 func BenchmarkTwelveHours(b *testing.B) {
 	const firstMinutes, period = 5 * time.Minute, 4 * time.Hour
 	const leastHours, mostWrites, mostMB = 12, 4, 5
@@ -111,7 +113,8 @@ func BenchmarkTwelveHours(b *testing.B) {
 		writes := &throttleWrites{Cluster: options.Cluster, clock: options.Clock, from: began.Add(firstMinutes), lastMinute: map[string][]time.Time{}}
 		options.Cluster = writes
 		load := 1.0
-		var journalBytes, written int64 // a checkpoint shrinks the file, so only its growth counts
+		// A checkpoint shrinks the journal file, so written adds up only the growth of the file.
+		var journalBytes, written int64
 		options.Events = func(e event.Event) {
 			if file, err := os.Stat(options.Journal.Name()); err == nil {
 				written += max(file.Size()-journalBytes, 0)
@@ -141,13 +144,16 @@ func BenchmarkTwelveHours(b *testing.B) {
 	}
 }
 
-// throttleWrites counts the requests that set throttles of a broker, from a moment on.
+// throttleWrites wraps a cluster and counts the requests that change a broker's throttles. It ignores
+// requests before the time from.
 type throttleWrites struct {
 	apply.Cluster
-	clock      apply.Clock
-	from       time.Time
-	lastMinute map[string][]time.Time // by broker
-	all, most  int                    // most is the highest number for one broker within any minute
+	clock apply.Clock
+	from  time.Time
+	// lastMinute has the times of each broker's writes within the last minute.
+	lastMinute map[string][]time.Time
+	// all is the total count, and most is the highest count for one broker within any minute.
+	all, most int
 }
 
 func (w *throttleWrites) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {

@@ -10,7 +10,8 @@ import (
 	"testing"
 )
 
-// build makes the binary to be measured, or takes the one that BALLAST_BINARY names.
+// build compiles the program to measure and returns its path. If BALLAST_BINARY is set, it returns that path
+// instead.
 func build(tb testing.TB) string {
 	tb.Helper()
 	if testing.Short() {
@@ -55,6 +56,7 @@ func BenchmarkPromised(b *testing.B) {
 	fmt.Printf("\n%s\n", Table(runs))
 }
 
+// small returns a scenario that plans quickly, with limits that no run can meet.
 func small() Scenario {
 	return Scenario{Name: "small", Balance: "topic", Seconds: 1e-9, MiB: 1,
 		Cluster: Cluster{Racks: []int{10, 10, 10}, New: 10, Topics: 20, Partitions: 30, RF: 3, Striped: true}}
@@ -70,7 +72,7 @@ func TestClustersAreTheSameEachTime(t *testing.T) {
 	}
 }
 
-// One small run keeps the measuring itself from breaking.
+// This test runs one small scenario, so that the measuring code stays working between benchmark runs.
 func TestASmallRunIsMeasured(t *testing.T) {
 	m, err := Measure(build(t), t.TempDir(), small())
 	if err != nil {

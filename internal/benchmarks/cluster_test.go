@@ -11,16 +11,21 @@ import (
 	"ballast/state"
 )
 
-// Cluster is a generated cluster. Kafka's own allocator placed its topics, before
-// some of its brokers were added.
+// Cluster describes a generated cluster. Its topics are placed by Kafka's own algorithms, as if the new
+// brokers were added afterwards.
 type Cluster struct {
-	Racks      []int // brokers in each rack
-	New        int   // percent of each rack's brokers that hold nothing yet
-	Topics     int
-	Partitions int // in each topic
+	// Racks has the number of brokers in each rack.
+	Racks []int
+	// New is the percentage of each rack's brokers that are still empty.
+	New    int
+	Topics int
+	// Partitions is the number of partitions per topic.
+	Partitions int
 	RF         int
-	Striped    bool // placed by KRaft's allocator, not by that of ZooKeeper clusters
-	Traffic    bool // topics differ widely in their rates, readers and retention
+	// Striped selects the placement of KRaft clusters instead of that of ZooKeeper clusters.
+	Striped bool
+	// Traffic gives the topics widely different rates, readers and retentions.
+	Traffic bool
 }
 
 // brokerDisk is far more than a broker holds, so that disks never matter.
@@ -56,9 +61,8 @@ func (c Cluster) isNew(rack, position int) bool {
 	return position >= n-n*c.New/100
 }
 
-// share returns how many replicas and leaders a broker of a rack has if all brokers
-// have as many as the rack rule allows. A rack that is small compared with the others
-// holds one replica of each partition, and its brokers cannot have more than that.
+// share returns the fair number of replicas and leaders for a broker in a rack. A small rack can have fewer
+// replicas per broker, because the rack rule limits how many replicas of a partition it holds.
 func (c Cluster) share(rack int) (replicas, leaders float64) {
 	brokers := 0
 	partitions := float64(c.Topics * c.Partitions)
@@ -78,7 +82,7 @@ func (c Cluster) place(brokers []state.Broker, random *rand.Rand) ([][]state.Bro
 	return kafkaplacer.Classic{Brokers: brokers, Partitions: c.Partitions, RF: c.RF, Start: random.IntN(n), Shift: random.IntN(n)}.Place()
 }
 
-// BrokerID returns the id of a broker: 1000 times the rack, from 1, plus its position.
+// BrokerID returns the id of a broker. The first rack has the ids from 1000, the second from 2000, and so on.
 func BrokerID(rack, position int) state.BrokerID {
 	return state.BrokerID(1000*(rack+1) + position)
 }
@@ -95,7 +99,8 @@ func broker(rack, position int) state.Broker {
 // TopicName returns the name of a topic by its number.
 func TopicName(i int) string { return fmt.Sprintf("topic-%05d", i) }
 
-// topic makes a topic of these lists. Sizes are around 1 GB, and a few are far larger.
+// topic returns topic number i with the given replica lists. Partition sizes are around 1 GB, and a few are
+// far larger.
 func (c Cluster) topic(i int, lists [][]state.BrokerID, random *rand.Rand) state.Topic {
 	t := state.Topic{
 		Name: TopicName(i),

@@ -12,26 +12,31 @@ import (
 	"ballast/state"
 )
 
-// Measured is one run of `ballast plan`, and what its plan leads to.
+// Measured has the resources that one run of `ballast plan` used, and the quality of its plan.
 type Measured struct {
 	Scenario Scenario
 	Used
-	Copies, Bound int // replicas to copy, and the lower bound for that
+	// Copies is the number of replicas that the plan copies, and Bound is the proven minimum.
+	Copies, Bound int
 	// ShortReplicas and ShortLeaders say how far the worst new broker ends below its
 	// share, in percent.
 	ShortReplicas, ShortLeaders float64
-	Busiest                     float64 // bytes that the busiest receiver gets, 1 for the mean
-	Takeover                    int     // partitions that one broker leads at most after a failure
-	Uneven                      float64 // with a balance block: the largest distance from a share, in percent
-	SecondPlanChanges           int     // topics that a second plan changes
+	// Busiest is the ratio between the most bytes that one broker receives and the mean.
+	Busiest float64
+	// Takeover is the most partitions that one broker leads after a failure.
+	Takeover int
+	// Uneven is the largest distance of a broker from its share, in percent. It is 0 without a balance block.
+	Uneven float64
+	// SecondPlanChanges is the number of topics that a second plan would still change.
+	SecondPlanChanges int
 }
 
 // slowRetries is how often a run that is too slow is repeated. The fastest run counts: on a shared
 // host, the same work takes up to 1.6 times as long while other machines are busy.
 const slowRetries = 2
 
-// Measure writes a scenario into dir, runs the binary on it, and plans again from where
-// the plan leads.
+// Measure writes a scenario into dir and measures `ballast plan` on it. Then it applies the plan to the
+// snapshot, and plans a second time.
 func Measure(binary, dir string, s Scenario) (Measured, error) {
 	m := Measured{Scenario: s}
 	snapshot, err := s.Cluster.Snapshot()
@@ -86,7 +91,7 @@ func (s Scenario) plan(binary, dir string) (Used, *plans.Plan, error) {
 	return used, plan, err
 }
 
-// timeout returns when a run is given up: far beyond what is promised.
+// timeout returns the time after which a run is killed. It is far longer than the promised time.
 func (s Scenario) timeout() time.Duration {
 	return max(5*time.Minute, time.Duration(20*s.Seconds)*time.Second)
 }
@@ -125,7 +130,7 @@ func (m *Measured) read(p *plans.Plan) {
 	}
 }
 
-// applyTo changes a snapshot to what a plan for it leads to.
+// applyTo applies the replica assignments of a plan to a snapshot.
 func applyTo(s *state.Snapshot, p *plans.Plan) {
 	for _, change := range p.Changes {
 		topic := s.Topic(change.Topic)
@@ -138,7 +143,7 @@ func applyTo(s *state.Snapshot, p *plans.Plan) {
 	}
 }
 
-// BrokenPromises returns what is worse than promised, "" if nothing is.
+// BrokenPromises describes the results that are worse than promised. It returns "" if there are none.
 func (m Measured) BrokenPromises() string {
 	var over []string
 	if took := m.Seconds(); m.Scenario.Seconds > 0 && took > m.Scenario.Seconds {
@@ -147,7 +152,8 @@ func (m Measured) BrokenPromises() string {
 	if most := m.Scenario.MiB; most > 0 && m.MiB > most {
 		over = append(over, fmt.Sprintf("%d MiB, promised are %d", m.MiB, most))
 	}
-	hasBlock := m.Scenario.Balance != "topic" // topics alone promise nothing about the whole cluster
+	// Balancing each topic by itself promises nothing about the balance of the whole cluster.
+	hasBlock := m.Scenario.Balance != "topic"
 	if hasBlock && max(m.ShortReplicas, m.ShortLeaders) > 10 {
 		over = append(over, fmt.Sprintf("a new broker lacks %.1f %% of its replicas or %.1f %% of its leaders, promised are 10",
 			m.ShortReplicas, m.ShortLeaders))
@@ -167,8 +173,7 @@ func (m Measured) BrokenPromises() string {
 	return strings.Join(over, "; ")
 }
 
-// Seconds returns how long the run took. If other programs kept the processors busy,
-// the time that it worked counts instead.
+// Seconds returns the smaller of wall time and CPU time, so that waiting for a busy processor does not count.
 func (u Used) Seconds() float64 { return min(u.Wall, u.CPU).Seconds() }
 
 // Table returns the runs as a Markdown table.

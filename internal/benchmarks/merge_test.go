@@ -20,7 +20,8 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 	binary := build(b)
 	for _, size := range []struct {
 		topics, teams int
-		review, merge time.Duration // of CPU time; 0 for no limit
+		// review and merge are the limits on CPU time, or 0 for no limit.
+		review, merge time.Duration
 	}{
 		{topics: 5000, review: 2 * time.Second, merge: 4 * time.Second},
 		{topics: 20_000, teams: 200},
@@ -28,7 +29,8 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 		b.Run(fmt.Sprintf("%d topics, %d teams", size.topics, size.teams), func(b *testing.B) {
 			r := newTeamRepository(b, size.topics, size.teams)
 			r.ballast(binary, "apply", "-changed", "-since", "HEAD")
-			if size.teams > 0 { // this one has all configs and offsets, and is much larger than the generated one
+			// A real snapshot has all configs and offsets, and is much larger than the generated one.
+			if size.teams > 0 {
 				r.ballast(binary, "snapshot", "-out", SnapshotFile)
 			}
 			var review, merge Used
@@ -54,8 +56,8 @@ func BenchmarkReviewAndMerge(b *testing.B) {
 	}
 }
 
-// teamRepository has the configuration of an embedded cluster. Its teams share the topics evenly,
-// and give each a retention.
+// teamRepository is a git repository with the configuration of a large embedded cluster. If it has teams,
+// they share the topics evenly, and each topic declares a retention.
 type teamRepository struct {
 	*testing.B
 	box           *sandbox.Sandbox

@@ -13,15 +13,17 @@ import (
 	"time"
 )
 
-// Used is what a process took.
+// Used has the time and memory that a process used.
 type Used struct {
-	Wall time.Duration // from its start to its end
-	CPU  time.Duration // user and system
-	MiB  int           // peak resident memory
+	Wall time.Duration
+	// CPU is the sum of user and system time.
+	CPU time.Duration
+	// MiB is the peak resident memory.
+	MiB int
 }
 
-// launcherEnv makes the test binary run only the command in its arguments, and print what
-// that used. Its value is how long the command may take.
+// launcherEnv names the environment variable that turns the test binary into a launcher. The launcher runs
+// the command in its arguments, and prints a Used as JSON. The variable's value is the command's timeout.
 const launcherEnv = "BALLAST_BENCHMARK_LAUNCHER"
 
 func TestMain(m *testing.M) {
@@ -39,10 +41,9 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// run runs a command in a directory and returns what it used. It ends the command after
-// the timeout. On Linux a process begins with the peak memory of the one that
-// started it. This program is large by then, so it starts itself once more to start the
-// command.
+// run runs a command in a directory, kills it after the timeout, and returns the resources that it used. On
+// Linux, a process inherits the peak memory of its parent, and this process is large. So run starts a new,
+// small copy of the test binary, which launches the command.
 func run(timeout time.Duration, dir string, command ...string) (u Used, err error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -82,12 +83,13 @@ func timed(timeout string, command []string) (u Used, err error) {
 		return u, errors.New("this system does not report what a process used")
 	}
 	u.CPU = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
-	u.MiB = int(usage.Maxrss / 1024) // Linux counts kilobytes
+	// Linux reports Maxrss in KiB.
+	u.MiB = int(usage.Maxrss / 1024)
 	return u, nil
 }
 
-// A process begins with the peak memory of the one that starts it, as Linux
-// counts: what is measured must not depend on how large that one has been.
+// On Linux, a process inherits the peak memory of its parent. The measurement must not depend on how large
+// the test process is.
 func TestMemoryIsThatOfThePlanAlone(t *testing.T) {
 	large := make([]byte, 400<<20)
 	for i := range large {

@@ -9,14 +9,19 @@ import (
 	"ballast/state"
 )
 
-// Scenario is a cluster, what is declared for it, and what a plan may take.
+// Scenario describes a cluster, its configuration, and the limits on time and memory for planning it.
 type Scenario struct {
 	Name    string
 	Cluster Cluster
-	Balance string  // "topic", "counts" or "load"; "" for none
-	Drain   int     // how many brokers of each rack are drained
-	Seconds float64 // at most, for the whole process
-	MiB     int     // of peak memory, at most
+	// Balance is "topic" to balance each topic, "counts" to balance the numbers of replicas and leaders,
+	// "load" for the default balance block, or "" for no balancing.
+	Balance string
+	// Drain is the number of drained brokers in each rack.
+	Drain int
+	// Seconds is the limit on the run time of the whole process.
+	Seconds float64
+	// MiB is the limit on its peak memory.
+	MiB int
 }
 
 // Promised returns the scenarios that docs/performance.md promises a time for.
@@ -78,7 +83,7 @@ func (s Scenario) HCL() string {
 	return b.String()
 }
 
-// Files that Write makes.
+// These are the names of the files that Write creates.
 const (
 	SnapshotFile = "snapshot.json"
 	ConfigFile   = "cluster.hcl"

@@ -26,10 +26,10 @@ import (
 	"ballast/state/sandbox"
 )
 
-// BenchmarkYear plays a year on the embedded cluster, which deletes no message of the journal: 2,000
-// merges, a steered drain of 12 hours, a merge of 2,000 topics, and 20 changes that stay pending.
-// Commands must then read under 1 MB of journal. They must take at most twice the CPU time and
-// memory that they take with a new journal.
+// BenchmarkYear plays a year of use on the embedded cluster, which never compacts the journal. The year has
+// 2,000 merges, a drain of 12 hours with an adaptive throttle, a merge of 2,000 topics, and 20 changes that
+// stay pending. Afterwards, each command must read less than 1 MB of the journal. It must also need at most
+// twice the CPU time and memory that it needs with a new journal.
 func BenchmarkYear(b *testing.B) {
 	for b.Loop() {
 		snapshot, err := Cluster{Racks: []int{4, 4, 4}, Topics: 20, Partitions: 10, RF: 3, Striped: true}.Snapshot()
@@ -65,7 +65,8 @@ func BenchmarkYearOnKafka(b *testing.B) {
 			"max.message.bytes": "262144", "segment.ms": "1000", "delete.retention.ms": "1000", "min.cleanable.dirty.ratio": "0.01",
 		})
 		y.mergeOften(30)
-		y.merge("0", "drain.hcl", `broker "1" { drain = true }`) // it has a replica of the journal
+		// Broker 1 has a replica of the journal.
+		y.merge("0", "drain.hcl", `broker "1" { drain = true }`)
 		y.mergeInBulk()
 		y.leavePending(8)
 		wait.Until(b, "compaction has removed the large plan", func() bool {
@@ -90,14 +91,16 @@ const (
 	journalTopic = "ballast-journal"
 )
 
-// year is a repository with teams, and the cluster that its merges are applied to.
+// year is a repository with teams, and the cluster that its merges are applied to. It ages the journal with
+// many runs. fill writes records to a partition.
 type year struct {
 	*testing.B
 	binary, dir string
 	client      *kafka.Client
 	fill        func(topic string, partition int32, bytes int64) error
 	merges      int
-	pending     []string // the files that declare the pending changes
+	// pending has the names of the files that declare the pending changes.
+	pending []string
 }
 
 func newYear(b *testing.B, bootstrap []string, fill func(string, int32, int64) error) *year {
@@ -139,15 +142,17 @@ func (y *year) start() {
 	y.ballast("0", "apply", "-changed", "-since", "HEAD")
 }
 
-// cost is what one command has taken.
+// cost has the resources that one command used.
 type cost struct {
 	Used
-	journalBytes int // in the answers to fetches
+	// journalBytes is the size of all fetch responses, which is how much of the journal the command read.
+	journalBytes int
 }
 
 var fetchInLog = regexp.MustCompile(`api=Fetch .*bytes_read=(\d+)`)
 
-// ballast runs a command, which must end with an exit code such as "0" or "0|3".
+// ballast runs a command and returns its cost. code is a shell pattern for the accepted exit codes, such as
+// "0" or "0|3".
 func (y *year) ballast(code string, args ...string) (c cost) {
 	log := y.dir + ".log"
 	script := fmt.Sprintf(`BALLAST_LOG=debug "$@" >"$0" 2>&1; case $? in %s) ;; *) exit 1 ;; esac`, code)
@@ -178,7 +183,7 @@ func (y *year) mergeOne() cost {
 	return y.merge("0", fmt.Sprintf("teams/t%d/events.hcl", team), block)
 }
 
-// maxJournalBytes is what a command can read of the journal.
+// maxJournalBytes is the limit on how much of the journal one command reads.
 const maxJournalBytes = 1_000_000
 
 func (y *year) mergeOften(times int) {
@@ -202,8 +207,8 @@ func (y *year) mergeInBulk() {
 		y.write(fmt.Sprintf("teams/t%d/bulk.hcl", team), blocks.String())
 	}
 	y.commit()
-	// Real brokers can need minutes for that many logs. The merge then stops before they show all topics,
-	// and they show a later topic only afterwards.
+	// Real brokers can need minutes to create that many logs, so the merge can time out. A topic that is
+	// created later becomes writable only after all of them, so the test waits for such a topic.
 	y.ballast("0|3", "apply", "-changed")
 	errs, err := y.client.CreateTopics(y.Context(), []state.NewTopic{{Name: "later", Partitions: 1, ReplicationFactor: 1}})
 	must(y.B, errors.Join(errors.Join(errs...), err, y.fill("later", 0, 10_000)))
@@ -265,8 +270,8 @@ func (y *year) configureJournal(configs map[string]string) {
 	must(y.B, errors.Join(append(errs, err)...))
 }
 
-// compareWithFirstDay measures commands, and measures them again without the pending changes and with a
-// new journal. The cluster is the same, so that only the age differs.
+// compareWithFirstDay measures some commands with the old journal, and again with a new journal and no
+// pending changes. The cluster is the same, so only the age of the journal differs.
 func (y *year) compareWithFirstDay() {
 	names := []string{"a small merge", "an idle merge", "plan", "status", "drift"}
 	measure := func(planCode string) []cost {
@@ -278,7 +283,8 @@ func (y *year) compareWithFirstDay() {
 			cheapest(func() cost { return y.ballast("0", "drift") }),
 		}
 	}
-	aged := measure("1") // plan reports why the deletions are pending
+	// Plan exits with 1, because it reports why the deletions are pending.
+	aged := measure("1")
 
 	errs, err := y.client.DeleteTopics(y.Context(), []string{journalTopic})
 	must(y.B, errors.Join(append(errs, err)...))
@@ -301,8 +307,8 @@ func (y *year) compareWithFirstDay() {
 	y.ReportMetric(0, "ns/op")
 }
 
-// cheapest returns the lowest CPU time and memory of several runs, since other programs only add to them.
-// It returns the most that any has read of the journal.
+// cheapest runs a command three times. It returns the lowest CPU time and memory, since other programs can
+// only add to them, and the highest journalBytes.
 func cheapest(command func() cost) cost {
 	best := command()
 	for range 2 {

@@ -12,30 +12,37 @@ import (
 
 const recordBytes = 64_000
 
-// write is one record with acks=all.
+// write is the result of producing one record with acks=all.
 type write struct {
 	partition int32
 	due       time.Time
-	took      time.Duration // since it was due, so that a producer that stalls hides nothing
-	err       error
+	// took is measured from the time at which the write was due, so it includes any stall of the producer.
+	took time.Duration
+	err  error
 }
 
 // span is a stretch of time.
 type span struct{ from, to time.Time }
 
-// clients are producers and a consumer of the topic. They also note when its partitions move.
+// clients runs producers and a consumer on the test's topic, and records the delay of every write. It also
+// records when each partition moves.
 type clients struct {
-	stop func() // returns when every write has its answer
+	// stop ends the clients, and returns when every write has been answered.
+	stop func()
 
-	mu     sync.Mutex
-	rate   float64 // bytes per second of all producers
+	mu sync.Mutex
+	// rate is the sum of all producers, in bytes per second.
+	rate   float64
 	writes []write
-	moves  map[int32]span // when each partition was first and last seen moving
-	copy   span           // of all of them
+	// moves has the times at which each partition was first and last seen moving.
+	moves map[int32]span
+	// copy lasts from the start of the first move to the end of the last.
+	copy span
 }
 
-// startClients starts them. Kafka answers a connection in order, so one partition that stalls
-// delays the others of its producer. With as many producers as partitions, each has its own.
+// startClients starts the producers and the consumer. Kafka answers the requests of a connection in order, so
+// a stalled partition delays the other partitions of its producer. If producerCount equals the number of
+// partitions, each partition gets its own producer.
 func (c *cluster) startClients(bytesPerSecond float64, producerCount int) *clients {
 	ctx, cancel := context.WithCancel(c.Context())
 	var running sync.WaitGroup
@@ -94,6 +101,7 @@ func (cs *clients) produce(ctx context.Context, producers []*kgo.Client, partiti
 	}
 }
 
+// double doubles the rate of the producers.
 func (cs *clients) double() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
@@ -110,7 +118,8 @@ func (cs *clients) noteMoves(ctx context.Context, client *kgo.Client) {
 	}
 }
 
-// movingPartitions returns those with more replicas than their factor, or none if no broker answers.
+// movingPartitions returns the partitions that have more than factor replicas, which means that they are
+// moving. It returns nil if no broker answers.
 func movingPartitions(ctx context.Context, client *kgo.Client, factor int) (moving []int32) {
 	request := kmsg.NewPtrMetadataRequest()
 	request.Topics = []kmsg.MetadataRequestTopic{{Topic: new(topic)}}
@@ -126,7 +135,7 @@ func movingPartitions(ctx context.Context, client *kgo.Client, factor int) (movi
 	return moving
 }
 
-// untilNow extends a span to the present. An empty one begins now.
+// untilNow extends a span to the present. An empty span also begins now.
 func (s span) untilNow() span {
 	s.to = time.Now()
 	if s.from.IsZero() {
@@ -135,14 +144,15 @@ func (s span) untilNow() span {
 	return s
 }
 
-// moving returns from when to when any partition was seen moving. It is empty before the first.
+// moving returns the span from the first move to the last. It is empty until a partition moves.
 func (cs *clients) moving() span {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	return cs.copy
 }
 
-// percentile returns how long the writes took that were due in a span, or 0 if there were none.
+// percentile returns a percentile of the delays of the writes that were due in a span, or 0 if there were
+// none.
 func (cs *clients) percentile(s span, percent int) time.Duration {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()

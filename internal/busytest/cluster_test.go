@@ -25,12 +25,14 @@ const (
 	drain    = `broker "4" { drain = true }`
 )
 
-// cluster is real brokers, four by default, with one topic, and the program that changes them.
+// cluster is the harness of this package. It has real brokers, four by default, with one topic. program is
+// the path of the ballast binary that changes them.
 type cluster struct {
 	testing.TB
 	*realkafka.Cluster
-	program    string
-	dir        string // of the configuration
+	program string
+	// dir is the directory of the configuration.
+	dir        string
 	partitions int
 }
 
@@ -56,7 +58,7 @@ func (c *cluster) must(err error) {
 	}
 }
 
-// client returns a client that retries as quickly as Kafka's own.
+// client returns a client that retries as quickly as Kafka's Java client.
 func (c *cluster) client(more ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(more,
 		kgo.SeedBrokers(c.Bootstrap()...),
@@ -72,7 +74,8 @@ func (c *cluster) client(more ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// create spreads the topic evenly over the first brokers, with a partition for each size in bytes.
+// create creates and fills the topic, with one partition for each size in bytes. Its replicas are spread
+// evenly over the given number of brokers, starting at broker 1.
 func (c *cluster) create(brokers int32, sizes []int64) {
 	var lists [][]int32
 	for p := range int32(len(sizes)) {
@@ -110,8 +113,8 @@ func (c *cluster) createTopic(name string, lists [][]int32, configs map[string]s
 	c.must(c.AwaitTopics(c.Context(), name))
 }
 
-// fill writes batches of one record, like the producers. A follower fetches whole batches, so
-// larger ones would make a copy come in bursts.
+// fill writes the given number of bytes to each partition, in batches of one record like the producers. A
+// follower fetches whole batches, so larger batches would make a copy advance in bursts.
 func (c *cluster) fill(sizes []int64) {
 	writer := c.client(kgo.ProducerBatchMaxBytes(recordBytes + 1000))
 	value := make([]byte, recordBytes)
@@ -126,7 +129,7 @@ func (c *cluster) fill(sizes []int64) {
 	c.must(writer.ProduceSync(c.Context(), records...).FirstErr())
 }
 
-// declare writes the configuration: the topic as it is, and more blocks.
+// declare writes a configuration with the topic as it was created, and further blocks.
 func (c *cluster) declare(blocks ...string) {
 	c.write(fmt.Sprintf("topic %q {\npartitions = %d\nreplication_factor = %d\nmin_insync_replicas = 2\n}\n%s\n",
 		topic, c.partitions, replicas, strings.Join(blocks, "\n")))
@@ -141,10 +144,11 @@ func (c *cluster) ballast(ctx context.Context, args ...string) *exec.Cmd {
 	return c.Command(ctx, c.program, append(args, "-bootstrap", strings.Join(c.Bootstrap(), ","), c.dir)...)
 }
 
-// process is a command of the program that runs in the background.
+// process is a ballast command that runs in the background.
 type process struct {
-	done   chan struct{}
-	output []byte // once it is done
+	done chan struct{}
+	// output and err are valid once done is closed.
+	output []byte
 	err    error
 }
 
@@ -166,7 +170,7 @@ func (p *process) ended() bool {
 	}
 }
 
-// wait returns an error with the output unless the exit code is 0.
+// wait waits for the process to end. If its exit code is not 0, the error includes its output.
 func (p *process) wait() error {
 	<-p.done
 	if p.err != nil {

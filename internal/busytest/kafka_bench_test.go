@@ -28,53 +28,67 @@ var (
 )
 
 const (
-	goodput = 0.956    // the part of a link that is left without the headers of TCP, IP and Ethernet
-	load    = 3.2 * mb // with its replication and its consumer, about a third of a link of 8 MB/s
+	// goodput is the fraction of a link that carries data, after the headers of TCP, IP and Ethernet.
+	goodput = 0.956
+	// load is the producers' rate in bytes per second. With replication and the consumer, it uses about a
+	// third of a link of 8 MB/s.
+	load = 3.2 * mb
 
-	calmBefore   = 10 * time.Second
-	doubleAfter  = 20 * time.Second // from the first move
+	calmBefore = 10 * time.Second
+	// doubleAfter is the time from the first move until the producers double their rate.
+	doubleAfter  = 20 * time.Second
 	recoveryTime = 15 * time.Second
-	watchDoubled = 45 * time.Second // the links then have too little room to wait for the end
+	// watchDoubled is how long the run continues after that. The links are then too full to wait for its end.
+	watchDoubled = 45 * time.Second
 
 	mostMedian = 150 * time.Millisecond
 
 	gateOff = `max_write_delay = "none"`
 )
 
-// network is the links of the brokers, and the fetches on them.
+// network describes the brokers' network links. config has the broker settings for the size of replica
+// fetches.
 type network struct {
-	link   int64 // bytes per second
+	// link is the speed of each link in bytes per second.
+	link   int64
 	config map[string]string
 }
 
 var (
-	// smallFetches are an eighth of Kafka's defaults, which gives the timing of links of 64 MB/s.
+	// smallFetches has fetches of an eighth of Kafka's default size. Its links of 8 MB/s therefore have the
+	// timing of links of 64 MB/s with default fetches.
 	smallFetches   = network{8 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
 	defaultFetches = network{link: 20 * mb}
 	fastLinks      = network{link: 100 * mb}
 )
 
-// scenario copies a quarter of 32 partitions' replicas off broker 4, or onto it.
+// scenario describes one benchmark run. It moves a quarter of the replicas of 32 partitions off broker 4, or
+// onto it.
 type scenario struct {
 	network
 	partitionBytes int64
-	newBroker      bool   // broker 4 is empty, and gets its share. Otherwise it is drained
-	settings       string // of the apply block
+	// If newBroker is true, broker 4 starts empty and gets its share. Otherwise it is drained.
+	newBroker bool
+	// settings is the body of the apply block.
+	settings string
 
-	// during starts something beside the run, which it can kill. It can be nil.
+	// during starts a disturbance once the first partition moves, and can kill the run. It can be nil.
 	during func(c *cluster, clients *clients, kill func()) (stop func())
 }
 
-// outcome is how a scenario went.
+// outcome is the result of a scenario. p50 and p99 are percentiles of the write delay during the moves.
 type outcome struct {
 	*clients
-	seconds  float64 // from the first move to the last
-	allowed  float64 // the seconds in which the links could carry the copies
+	// seconds is the time from the first move to the last.
+	seconds float64
+	// allowed is the shortest time in which the links could carry the copies, in seconds.
+	allowed  float64
 	p50, p99 time.Duration
 }
 
-// BenchmarkKafkaBehindLinks prints what producers feel while ballast copies 360 MB over links that are
-// much slower than its default throttle. With the gate, it fails if that is beyond the limits.
+// BenchmarkKafkaBehindLinks prints the producers' write delay while ballast copies 360 MB over links
+// that are much slower than its default throttle. The "gate" runs use max_write_delay, and fail if they
+// exceed the limits. The "fixed" runs turn it off, for comparison.
 //
 //	make bench-kafka PICTURE=docs/images/write-delay.svg
 func BenchmarkKafkaBehindLinks(b *testing.B) {
@@ -136,7 +150,7 @@ func BenchmarkKafkaWithDefaultFetches(b *testing.B) {
 }
 
 // BenchmarkKafkaBesideAStutteringBroker drains 1 GB twice: with healthy brokers, and while one of the
-// receivers stands still for more than half of the time.
+// receivers is paused for more than half of the time.
 func BenchmarkKafkaBesideAStutteringBroker(b *testing.B) {
 	const mostRatio = 3
 	s := scenario{network: fastLinks, partitionBytes: 42 * mb}
@@ -185,7 +199,7 @@ func (s scenario) with(settings string) scenario {
 	return s
 }
 
-// run starts a cluster, applies the change, and reports what producers felt during the copies.
+// run starts a cluster, applies the change, and reports the write delay during the copies.
 func (s scenario) run(b *testing.B) outcome {
 	c := newCluster(b, realkafka.Options{Links: true, Config: s.config})
 	var sizes []int64
@@ -259,7 +273,7 @@ func doubleProducers(_ *cluster, clients *clients, kill func()) (stop func()) {
 	}
 }
 
-// stutter stops broker 2 for 0.4 s of every 0.7 s, from the fourth second of the copies.
+// stutter pauses broker 2 for 0.4 s of every 0.7 s, starting three seconds after the first move.
 func stutter(c *cluster, _ *clients, _ func()) (stop func()) {
 	ctx, cancel := context.WithCancel(c.Context())
 	var running sync.WaitGroup
@@ -278,8 +292,8 @@ func stutter(c *cluster, _ *clients, _ func()) (stop func()) {
 	}
 }
 
-// watchThrottles reads the rates of all brokers four times a second. Stop returns when each broker has
-// shown new ones. Their removal does not count.
+// watchThrottles reads the throttle rates of all brokers four times per second. stop returns the times at
+// which each broker showed a new rate. The removal of a throttle does not count.
 func (c *cluster) watchThrottles() (stop func() map[int32][]time.Time) {
 	ctx, cancel := context.WithCancel(c.Context())
 	client := c.client()
@@ -344,7 +358,8 @@ func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
 	}
 }
 
-// reportDoubled reports the writes from recoveryTime after the producers have doubled, and returns their median.
+// reportDoubled reports the write delay with doubled producers, and returns its median. It skips the first
+// recoveryTime after the doubling.
 func (o outcome) reportDoubled(b *testing.B) time.Duration {
 	during := o.moving()
 	during.from = during.from.Add(doubleAfter + recoveryTime)
@@ -356,7 +371,8 @@ func (o outcome) reportDoubled(b *testing.B) time.Duration {
 	return o.percentile(during, 50)
 }
 
-// medians returns the median write delay of each second in ms, from calmBefore the copy to its end.
+// medians returns the median write delay of each second in ms. It covers the copies, and calmBefore ahead of
+// them.
 func (cs *clients) medians() (out []float64) {
 	during := cs.moving()
 	for at := during.from.Add(-calmBefore); at.Before(during.to); at = at.Add(time.Second) {

@@ -10,10 +10,10 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// Producers write twice as much as the throttle, and a broker restarts while the first two
-// partitions are copied. If the throttle listed the partitions that wait for their move, their
-// replication would use it up. The drain would then stand still, and their writes would wait
-// for the restarted broker until replica.lag.time.max.ms.
+// Producers write at twice the throttle's rate, and a broker restarts while the first two partitions are
+// copied. If the throttle also listed the partitions that wait for their move, their replication would use up
+// its rate. The drain would then stall, and writes to those partitions would wait for the restarted broker
+// until replica.lag.time.max.ms.
 func TestKafkaABusyDrainEndsAndARestartDelaysNoOtherPartition(t *testing.T) {
 	const requestTimeout = 10 * time.Second
 	realkafka.RequireAll(t)
@@ -22,7 +22,7 @@ func TestKafkaABusyDrainEndsAndARestartDelaysNoOtherPartition(t *testing.T) {
 	sizes[2] = 30 * mb
 	sizes[3] = 30 * mb
 	c.create(4, sizes)
-	// The gate is off, since a busy machine delays writes, too.
+	// The limit on the write delay is off, because a busy test machine would also trigger it.
 	c.declare(drain, "apply {", `throttle = "2MB/s"`, `max_write_delay = "none"`, "max_batch_partitions = 4", "}")
 	clients := c.startClients(4*mb, len(sizes))
 

@@ -6,7 +6,7 @@ import (
 	"math"
 )
 
-// The plot's edges in pixels. Its vertical axis is logarithmic, from 10 ms to 10 s.
+// These are the edges of the plot in pixels. Its vertical axis is logarithmic, from 10 ms to 10 s.
 const left, right, top, bottom = 70.0, 700.0, 50.0, 260.0
 
 // draw returns an SVG picture of the median write delay in two runs.

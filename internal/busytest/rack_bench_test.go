@@ -23,12 +23,15 @@ import (
 
 const (
 	rackPartitions = 24
-	rackWindow     = 20 * time.Second // of each measurement
-	mostDeviation  = 0.1              // of a survivor's traffic from the prediction
+	// rackWindow is the duration of each traffic measurement.
+	rackWindow = 20 * time.Second
+	// mostDeviation is the fraction by which a surviving broker's traffic can differ from the prediction.
+	mostDeviation = 0.1
 )
 
-// BenchmarkKafkaLosesARack doubles a cluster of three racks, balances it, and stops the rack that the
-// plan calls the worst. It fails unless each survivor's network interface then sends what the plan predicted.
+// BenchmarkKafkaLosesARack balances a topic from three brokers onto six, in three racks. Then it stops the
+// rack whose loss the plan calls the worst. Each surviving broker must send about as much as the plan
+// predicted.
 func BenchmarkKafkaLosesARack(b *testing.B) {
 	c := newCluster(b, realkafka.Options{Brokers: 6, Racks: 3, Links: true, Config: map[string]string{"offsets.topic.replication.factor": "3"}})
 	var lists [][]int32
@@ -63,8 +66,8 @@ func BenchmarkKafkaLosesARack(b *testing.B) {
 	}
 }
 
-// balance measures, plans and applies. It returns the plan's worst loss of a rack, and what each
-// survivor then sends by the plan's rates and lists.
+// balance measures the traffic, plans and applies. It returns the plan's worst loss of a rack, and the bytes
+// per second that each surviving broker should send after that loss.
 func (c *cluster) balance() (*state.Peak, map[state.BrokerID]int64) {
 	snapshotFile, planFile := filepath.Join(c.TempDir(), "snapshot.json"), filepath.Join(c.TempDir(), "plan")
 	c.must(c.start(c.Context(), "snapshot", "-traffic", rackWindow.String(), "-out", snapshotFile).wait())
@@ -109,15 +112,18 @@ func (c *cluster) sentRates(brokers []state.BrokerID) []float64 {
 	return rates
 }
 
-// skewedTraffic is a producer of 1.6 MB/s whose partitions differ up to fourfold, and consumer groups.
+// skewedTraffic is a producer of 1.6 MB/s and some consumer groups. The busiest partitions get four times as
+// many records as the quietest.
 type skewedTraffic struct {
 	start time.Time
-	read  []atomic.Int64 // by group: records
+	// read counts the records that each group has read.
+	read []atomic.Int64
 }
 
 const (
-	skewedInterval = 25 * time.Millisecond // between two records
-	skewedBytes    = 40_000                // of each
+	// skewedInterval is the time between two records, and skewedBytes is the size of each.
+	skewedInterval = 25 * time.Millisecond
+	skewedBytes    = 40_000
 )
 
 func (c *cluster) startSkewedTraffic(groups ...string) *skewedTraffic {
@@ -154,8 +160,8 @@ func consume(ctx context.Context, client *kgo.Client, records *atomic.Int64) {
 	}
 }
 
-// awaitSteady waits until all groups have kept up with the producer's schedule for some seconds.
-// Clients that catch up are faster than usual, and a measurement would report that correctly.
+// awaitSteady waits until all groups have kept up with the producer's schedule for some seconds. Clients that
+// are catching up cause more traffic than usual, which would distort a measurement.
 func (t *skewedTraffic) awaitSteady(tb testing.TB) {
 	const mostBehind, steadyFor = 500 * time.Millisecond, 3 * time.Second
 	since := time.Now()

@@ -11,7 +11,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// rogue plays a run that breaks promises. Its cluster has the topic "t", with 10 GB on broker 1.
+// rogue plays a run of apply that breaks safety promises on purpose, to show that the checker notices. Its
+// cluster has the topic "t", with 10 GB on broker 1. broken collects the promises that the checker reports.
 type rogue struct {
 	*testing.T
 	*checker.Run
@@ -21,6 +22,8 @@ type rogue struct {
 	broken []checker.Promise
 }
 
+// newRogue begins a run with an approved plan. plan has the fields of the plan's JSON, without the outer
+// braces.
 func newRogue(t *testing.T, plan string) *rogue {
 	r := &rogue{T: t, clock: sandbox.NewVirtual(time.Now())}
 	cluster := sandbox.Empty(3, 1)
@@ -53,7 +56,7 @@ func (r *rogue) set(key, value string) {
 	r.must(r.client.AlterConfigs(r.Context(), []state.AlterConfigs{{Resource: topic, Changes: []state.ConfigChange{{Name: key, Value: &value}}}}))
 }
 
-// setValue returns an act that sets a plain value.
+// setValue returns a function that sets a quota or a broker default.
 func setValue(block, name, key, value string) func(*rogue) {
 	return func(r *rogue) {
 		alter := state.AlterValues{Entity: state.Entity{Block: block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}}}
@@ -61,11 +64,14 @@ func setValue(block, name, key, value string) func(*rogue) {
 	}
 }
 
+// move reassigns topic "t" to broker 2, and lets a minute pass.
 func (r *rogue) move() {
 	r.must(r.client.Reassign(r.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "t"}, Replicas: []state.BrokerID{2}}}))
 	r.clock.Advance(time.Minute)
 }
 
+// waitForFault sends a request that an injected fault delays for as long as the slow run of
+// TestEachPromiseCanFail takes.
 func (r *rogue) waitForFault() {
 	r.box.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Delay: 191 * time.Second, Times: 1})
 	r.set(state.FollowerList, "0:2")

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// Each of these tests passes from its second run on, but for TestKafkaAlways.
+// flakyTests is the source of a package whose tests fail only on their first run. The exception is
+// TestKafkaAlways, which always fails.
 const flakyTests = `package flaky
 
 import (
