@@ -33,12 +33,12 @@ func TestDiagnostics(t *testing.T) {
 		t.Fatalf("no cases: %v", err)
 	}
 	for _, path := range paths {
-		t.Run(strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) { golden(t, path) })
+		t.Run(strings.TrimSuffix(filepath.Base(path), ".txtar"), func(t *testing.T) { checkArchive(t, path) })
 	}
 }
 
 // checkArchive runs one case of TestDiagnostics. With -update, it rewrites the expected output instead.
-func golden(t *testing.T, path string) {
+func checkArchive(t *testing.T, path string) {
 	archive, err := txtar.ParseFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func golden(t *testing.T, path string) {
 			want = string(f.Data)
 			continue
 		case "args":
-			o = arguments(dir, string(f.Data))
+			o = parseArguments(dir, string(f.Data))
 		case "never-shown":
 			never = strings.Fields(string(f.Data))
 		default:
@@ -82,7 +82,7 @@ func golden(t *testing.T, path string) {
 }
 
 // parseArguments turns the "args" file of an archive into options for Load.
-func arguments(dir, text string) Options {
+func parseArguments(dir, text string) Options {
 	env := map[string]string{}
 	o := Options{Env: func(name string) (string, bool) { v, ok := env[name]; return v, ok }}
 	for line := range strings.SplitSeq(strings.TrimSpace(text), "\n") {

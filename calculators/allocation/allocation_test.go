@@ -31,7 +31,7 @@ type kafkaCase struct {
 }
 
 // recordedCases reads the cases from a file in kafkaplacer/testdata.
-func answers(t *testing.T, name string) []kafkaCase {
+func recordedCases(t *testing.T, name string) []kafkaCase {
 	t.Helper()
 	text, err := os.ReadFile("kafkaplacer/testdata/" + name + ".json")
 	if err != nil {
@@ -86,7 +86,7 @@ func (h *kafkaCase) sorted() bool {
 
 func TestRowsAreWhatKafkasClassicAllocatorAnswered(t *testing.T) {
 	checked := 0
-	for i, h := range answers(t, "classic-allocator") {
+	for i, h := range recordedCases(t, "classic-allocator") {
 		if !h.sorted() {
 			continue // Kafka's class accepts brokers in any order, but a cluster lists them by id.
 		}
@@ -115,7 +115,7 @@ func TestRowsAreWhatKafkasClassicAllocatorAnswered(t *testing.T) {
 }
 
 func TestRowsAreWhatKafkasStripedPlacerAnswered(t *testing.T) {
-	for i, h := range answers(t, "striped-placer") {
+	for i, h := range recordedCases(t, "striped-placer") {
 		var want, got [][]state.BrokerID
 		if err := json.Unmarshal(h.Assignment, &want); err != nil {
 			t.Fatal(err)

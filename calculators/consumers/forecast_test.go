@@ -18,7 +18,7 @@ func tps(topic string, numbers ...int32) []state.TopicPartition {
 
 // twoMembers returns a group whose two members subscribe to the topics. They share partitions 0 to 3 of topic
 // "t".
-func two(topics ...string) *state.Group {
+func twoMembers(topics ...string) *state.Group {
 	return &state.Group{Members: []state.GroupMember{
 		{ID: "a", Topics: topics, Assigned: tps("t", 0, 1)},
 		{ID: "b", Topics: topics, Assigned: tps("t", 2, 3)},
@@ -27,7 +27,7 @@ func two(topics ...string) *state.Group {
 
 // When a topic grows from 4 to 6 partitions, range assigns 0-2 and 3-5, so partition 2 moves.
 func TestAddedPartitionsArePredicted(t *testing.T) {
-	f := Predict(Range, two("t"), snapshotOf(map[string]int32{"t": 6}))
+	f := Predict(Range, twoMembers("t"), snapshotOf(map[string]int32{"t": 6}))
 	want := &Forecast{
 		Assignor: Range, Moved: tps("t", 2), Added: tps("t", 4, 5), Gone: tps("t"), Rebalances: 1, After: Spread{Partitions: 6, Least: 3, Most: 3},
 		Members: []Change{
@@ -42,7 +42,7 @@ func TestAddedPartitionsArePredicted(t *testing.T) {
 
 // Members report their own partitions, so the list can name a partition that does not exist.
 func TestPartitionsThatCannotExistAreGone(t *testing.T) {
-	g := two("t")
+	g := twoMembers("t")
 	g.Members[0].Assigned = tps("t", -1, 0, 1)
 	for _, a := range Assignors {
 		if f := Predict(a, g, snapshotOf(map[string]int32{"t": 4})); len(f.Gone) != 1 || f.After.Partitions != 4 {
@@ -53,7 +53,7 @@ func TestPartitionsThatCannotExistAreGone(t *testing.T) {
 
 func TestPartitionsOfADeletedTopicDoNotCountAsMoved(t *testing.T) {
 	for _, a := range Assignors {
-		f := Predict(a, two("t"), snapshotOf(nil))
+		f := Predict(a, twoMembers("t"), snapshotOf(nil))
 		if len(f.Moved) > 0 || len(f.Gone) != 4 || f.After.Idle != 2 {
 			t.Errorf("%s: %+v", a, f)
 		}
@@ -62,7 +62,7 @@ func TestPartitionsOfADeletedTopicDoNotCountAsMoved(t *testing.T) {
 
 func TestStickyAssignorsMoveNothingIfPartitionsAreAdded(t *testing.T) {
 	for _, a := range []Assignor{Sticky, CooperativeSticky} {
-		f := Predict(a, two("t"), snapshotOf(map[string]int32{"t": 6}))
+		f := Predict(a, twoMembers("t"), snapshotOf(map[string]int32{"t": 6}))
 		if len(f.Moved) > 0 || f.After.Least != 3 || f.Rebalances != 1 {
 			t.Errorf("%s: %+v", a, f)
 		}
@@ -92,7 +92,7 @@ func TestRacksCountOnlyIfTheyMakeADifference(t *testing.T) {
 		{"every partition is in every rack", Sticky, "r1", everywhere, false},
 		{"the member is in another rack", Sticky, "r9", apart, false},
 	} {
-		g := two("t", "gone")
+		g := twoMembers("t", "gone")
 		g.Members[0].Rack = c.rack
 		if got := LooksAtRacks(c.assignor, g, c.cluster); got != c.want {
 			t.Errorf("%s, %s: %v", c.what, c.assignor, got)

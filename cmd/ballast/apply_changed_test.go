@@ -79,12 +79,12 @@ func startBranch(t *testing.T, snap *state.Snapshot) *branch {
 	b.box = startChecked(t, sandbox.Options{Snapshot: snap, Speed: 1000})
 	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\njournal { backend = \"local\" }\n", b.box.Bootstrap()[0])+
 		"apply {\n gate_settle = \"0s\"\n gate_timeout = \"20s\"\n max_batch_partitions = 1\n}\n")
-	b.ok(os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
+	b.must(os.WriteFile(filepath.Join(b.root, ".gitignore"), []byte(".ballast\n"), 0o644))
 	return b
 }
 
 // must fails the test if err is not nil.
-func (b *branch) ok(err error) {
+func (b *branch) must(err error) {
 	b.Helper()
 	if err != nil {
 		b.Fatal(err)
@@ -113,8 +113,8 @@ func (b *branch) gitWith(input string, args ...string) string {
 func (b *branch) write(name, text string) {
 	b.Helper()
 	file := filepath.Join(b.dir, name)
-	b.ok(os.MkdirAll(filepath.Dir(file), 0o755))
-	b.ok(os.WriteFile(file, []byte(text), 0o644))
+	b.must(os.MkdirAll(filepath.Dir(file), 0o755))
+	b.must(os.WriteFile(file, []byte(text), 0o644))
 }
 
 // commit replaces main.hcl, and commits it with all other changes.
@@ -160,7 +160,7 @@ func (b *branch) applyUntil(holds func(*state.Snapshot) bool, flags ...string) (
 	var out strings.Builder
 	cmd := exec.CommandContext(b.Context(), os.Args[0], append([]string{"apply", b.dir}, flags...)...)
 	cmd.Stderr = &out
-	b.ok(cmd.Start())
+	b.must(cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	wait.Until(b, "apply has changed the cluster", func() bool {
@@ -170,7 +170,7 @@ func (b *branch) applyUntil(holds func(*state.Snapshot) bool, flags ...string) (
 		return holds(b.box.Snapshot())
 	})
 	return func(signal os.Signal) {
-		b.ok(cmd.Process.Signal(signal))
+		b.must(cmd.Process.Signal(signal))
 		<-ended
 	}
 }
@@ -185,13 +185,13 @@ func (b *branch) setByHand(topic, name, value string) {
 	if value == "" {
 		override = nil
 	}
-	b.ok(b.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: topic}, name, override))
+	b.must(b.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: topic}, name, override))
 }
 
 // moveByHand reassigns a partition as another tool would, and waits until the move has ended.
 func (b *branch) moveByHand(topic string, partition int32, replicas ...state.BrokerID) {
 	b.Helper()
-	b.ok(b.box.ForeignReassignment(topic, partition, replicas...))
+	b.must(b.box.ForeignReassignment(topic, partition, replicas...))
 	wait.Until(b, "the move has ended", func() bool { return !b.box.Snapshot().Topic(topic).Partitions[partition].InFlight() })
 }
 
@@ -215,13 +215,13 @@ func (b *branch) editJournal(edit func(*journal.Journal, *journal.State) error) 
 	b.Helper()
 	cluster := b.box.Snapshot().ClusterID
 	log, err := journal.OpenFile(b.dir, cluster)
-	b.ok(err)
+	b.must(err)
 	j := journal.Open(log, cluster)
 	defer j.Close()
 	wait.Until(b, "the journal is free", func() bool { return j.Lock(b.Context(), journal.Holder{}) == nil })
 	recorded, err := j.Read(b.Context())
-	b.ok(err)
-	b.ok(edit(j, recorded))
+	b.must(err)
+	b.must(edit(j, recorded))
 }
 
 // onlyCursor returns the record of the last applied commit, in a journal that has only one such record.
@@ -280,7 +280,7 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 	} {
 		defer b.box.InjectFault(sandbox.Fault{Key: request.Int16(), Only: isNth, NoRequest: isLost, Rewrite: func(kmsg.Response) { close(handled) }})()
 	}
-	b.ok(cmd.Start())
+	b.must(cmd.Start())
 	close(started)
 	_ = cmd.Wait()
 	if stopped = writes.Load() >= nth; stopped && !isLost {
@@ -327,7 +327,7 @@ func TestAMergeKeepsWhatItDoesNotChange(t *testing.T) {
 	const rules = "replicas { brokers = [1, 2] }"
 	b := newBranch(t, topicWith("a", "partitions = 1", "replication_factor = 2", rules))
 	b.setByHand("a", "retention.ms", "5000")
-	b.ok(b.box.ForeignPartitions("a", 2))
+	b.must(b.box.ForeignPartitions("a", 2))
 	b.moveByHand("a", 0, 3, 4, 5)
 	b.merge(exitDone, "1 config changed", topicWith("a", "partitions = 1", "replication_factor = 2", rules, segmentOf("1h")))
 	b.checkConfig("a", "retention.ms", "5000")
@@ -353,7 +353,7 @@ func TestAConflictIsReportedOnceAndLeftAsDrift(t *testing.T) {
 
 func TestTheReplicationFactorConflictsPerPartition(t *testing.T) {
 	b := newBranch(t, topicWith("a", "replication_factor = 2"))
-	b.ok(b.box.ForeignPartitions("a", 2))
+	b.must(b.box.ForeignPartitions("a", 2))
 	b.moveByHand("a", 0, 1)
 	b.merge(exitPartWay, "partition 0 has 1 replica", topicWith("a", "replication_factor = 3"))
 	partitions := b.box.Snapshot().Topic("a").Partitions
@@ -371,13 +371,13 @@ func TestARevertRevokesOnlyWhatWasDeclared(t *testing.T) {
 
 func TestAKeyStaysOpenWhileABrokerIsDown(t *testing.T) {
 	b := newBranch(t, topicA)
-	b.ok(b.box.StopBroker(5))
+	b.must(b.box.StopBroker(5))
 	wide := topicWith("c", "partitions = 1", "replication_factor = 5")
 	b.merge(exitPartWay, `Pending: topic "c"`, topicA+wide)
 	b.merge(exitDone, `Pending: topic "c"`, topicWith("a", segmentOf("1h"))+wide)
 	b.checkConfig("a", segment, anHour)
 	b.ballast(exitDone, `topic "c", pending for`, "drift")
-	b.ok(b.box.RestartBroker(5))
+	b.must(b.box.RestartBroker(5))
 	wait.Until(b, "the broker is back", func() bool { return b.box.Snapshot().Broker(5).Alive })
 	b.ballast(exitDone, "No drift, 1 pending change", "drift")
 	b.job(exitDone, "1 topic created")
@@ -398,7 +398,7 @@ func TestALossWaitsForConsentAndForTheDeclaredRetention(t *testing.T) {
 func TestADeletionIsBoundToTheTopicsID(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.merge(exitPartWay, "is not empty", `absent_topic "a" {}`)
-	b.ok(b.box.ForeignDelete("a"))
+	b.must(b.box.ForeignDelete("a"))
 	b.write("main.hcl", strings.Replace(topicC, `"c"`, `"a"`, 1))
 	b.ballast(exitDone, "1 topic created", "apply", "-auto-approve")
 	b.write("main.hcl", `absent_topic "a" {}`)
@@ -408,7 +408,7 @@ func TestADeletionIsBoundToTheTopicsID(t *testing.T) {
 
 func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 	b := newBranch(t, topicWith("a", "partitions = 3")+topicB)
-	b.ok(b.box.ForeignPartitions("a", 3))
+	b.must(b.box.ForeignPartitions("a", 3))
 	b.merge(exitPartWay, `Pending: topic "a": partitions`,
 		topicWith("a", "partitions = 2", "replication_factor = 3", "min_insync_replicas = 3")+topicB+topicC+drain1)
 	if s := b.box.Snapshot(); s.Topic("c") == nil || s.Topic("a").HasReplicasOn(1) || s.Topic("a").ReplicationFactor() != 3 {
@@ -579,7 +579,7 @@ func TestASubmoduleStopsOnlyItsTeam(t *testing.T) {
 	b.merge(exitDone, "Granted", team+topicB)
 
 	b.git("rm", "--quiet", "-r", "prod/teams/one")
-	b.ok(os.MkdirAll(filepath.Join(b.dir, "teams/one"), 0o755))
+	b.must(os.MkdirAll(filepath.Join(b.dir, "teams/one"), 0o755))
 	b.git("update-index", "--add", "--cacheinfo", "160000,"+b.git("rev-parse", "HEAD")+",prod/teams/one")
 	b.merge(exitPartWay, `team.one: Cannot read the folder "teams/one/". Its changes wait`, team+topicB)
 	b.merge(exitDone, "1 config changed", team+topicWith("b", segmentOf("1h")))
@@ -599,7 +599,7 @@ func TestWithoutAUsableCursorNothingIsApplied(t *testing.T) {
 	b.merge(exitError, "is not an ancestor", topicWith("a", segmentOf("2h")))
 	b.git("checkout", "--quiet", "main")
 
-	b.ok(os.RemoveAll(filepath.Join(b.dir, journal.LocalDir)))
+	b.must(os.RemoveAll(filepath.Join(b.dir, journal.LocalDir)))
 	b.job(exitError, "-since COMMIT")
 	b.job(exitError, `no commit "--all"`, "-since=--all")
 	b.job(exitDone, `Drift: topic "a": segment.ms`, "-since", "HEAD")

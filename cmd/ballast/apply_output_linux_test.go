@@ -16,10 +16,10 @@ func TestARunSurvivesTheReaderOfItsEvents(t *testing.T) {
 	r := newBranch(t, "")
 	r.write("main.hcl", topicC)
 	reader, writer, err := os.Pipe()
-	r.ok(err)
+	r.must(err)
 	defer writer.Close()
-	r.ok(reader.Close())
+	r.must(reader.Close())
 	cmd := exec.Command(os.Args[0], "apply", "-auto-approve", r.dir)
 	cmd.Stderr = writer
-	r.ok(cmd.Run())
+	r.must(cmd.Run())
 }

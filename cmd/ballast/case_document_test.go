@@ -134,7 +134,7 @@ func removed(a plans.Assignment) (out brokers) {
 }
 
 // countChanges computes the summary from the changes, independently of the planner.
-func (j *caseRun) counted() plans.Summary {
+func (j *caseRun) countChanges() plans.Summary {
 	var n plans.Summary
 	for _, c := range j.plan.Changes {
 		switch c.Action {
@@ -148,14 +148,14 @@ func (j *caseRun) counted() plans.Summary {
 			continue
 		}
 		for _, a := range c.Assignments {
-			count(&n, c.Action, a)
+			countAssignment(&n, c.Action, a)
 		}
 	}
 	return n
 }
 
 // countAssignment adds the change of one partition to a summary.
-func count(n *plans.Summary, action plans.Action, a plans.Assignment) {
+func countAssignment(n *plans.Summary, action plans.Action, a plans.Assignment) {
 	if a.Bytes != nil {
 		n.BytesToCopy += *a.Bytes
 	}
@@ -173,7 +173,7 @@ func count(n *plans.Summary, action plans.Action, a plans.Assignment) {
 }
 
 func (j *caseRun) checkSummary() {
-	want := j.counted()
+	want := j.countChanges()
 	want.TopicsUnchanged, want.TopicsUnmanaged = j.plan.Summary.TopicsUnchanged, j.plan.Summary.TopicsUnmanaged
 	if j.plan.Summary != want {
 		j.Errorf("the summary is\n%+v, the changes make\n%+v", j.plan.Summary, want)

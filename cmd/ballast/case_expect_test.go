@@ -125,7 +125,7 @@ func (j *caseRun) checkNumbers() {
 			j.Errorf("summary.%s is %v, want %v", field, summary[field], want)
 		}
 	}
-	n := j.counted()
+	n := j.countChanges()
 	copies := j.want.Copies
 	if atMost := j.want.CopiesExact != nil && !*j.want.CopiesExact; atMost && n.ReplicasAdded <= *copies {
 		copies = nil
@@ -151,7 +151,7 @@ func (j *caseRun) checkWantedAssignments() {
 		for id, w := range rows {
 			n, _ := strconv.Atoi(id)
 			tp := state.TopicPartition{Topic: topic, Partition: int32(n)}
-			if why := w.wrong(final[tp]); why != "" {
+			if why := w.mismatch(final[tp]); why != "" {
 				j.Errorf("%s ends on %v, %s", show(tp), final[tp], why)
 			}
 		}
@@ -159,7 +159,7 @@ func (j *caseRun) checkWantedAssignments() {
 }
 
 // mismatch describes how a replica list differs from the expected one. It returns "" if the list matches.
-func (w wantedReplicas) wrong(got brokers) string {
+func (w wantedReplicas) mismatch(got brokers) string {
 	sorted := func(l brokers) brokers { return slices.Sorted(slices.Values(l)) }
 	switch {
 	case w.After != nil && !slices.Equal(got, w.After):

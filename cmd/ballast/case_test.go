@@ -153,7 +153,7 @@ func (j *caseRun) checkPlan() {
 	j.checkExpected()
 	j.checkOrder(file, out)
 	if j.want.SecondEmpty {
-		j.checkSecond()
+		j.checkSecondPlan()
 	}
 }
 
@@ -208,7 +208,7 @@ func (j *caseRun) checkOrder(file, first string) {
 }
 
 // checkSecondPlan plans again on the final state, and checks that no changes are left.
-func (j *caseRun) checkSecond() {
+func (j *caseRun) checkSecondPlan() {
 	file := filepath.Join(j.dir, "after.json")
 	if err := state.WriteFile(file, j.after); err != nil {
 		j.Fatal(err)

@@ -153,7 +153,7 @@ func declareTopic(v values, name string) {
 func (h *history) play() {
 	events := []func(){
 		h.edit, h.edit, h.edit, h.edit, h.edit, h.edit, h.revert, h.breakOrFix, h.changeByHand, h.changeByHand, h.rollBackByHand,
-		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.restartBroker, h.loseJournal, h.forge, h.runOldJob,
+		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.toggleBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
 		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain, h.changeWhileBroken,
 		h.editValues, h.editValues, h.editValues, h.setValueByHand,
@@ -392,7 +392,7 @@ func (h *history) checkOut() {
 func (h *history) workIn(path string) {
 	old := h.dir
 	if h.dir = filepath.Join(h.root, path); h.dir != old {
-		h.ok(os.Rename(filepath.Join(old, journal.LocalDir), filepath.Join(h.dir, journal.LocalDir)))
+		h.must(os.Rename(filepath.Join(old, journal.LocalDir), filepath.Join(h.dir, journal.LocalDir)))
 	}
 }
 
@@ -484,7 +484,7 @@ func (h *history) changeByHand() {
 	case t == nil:
 	case choice == 0:
 		h.Logf("by hand: delete %s", topic)
-		h.ok(h.box.ForeignDelete(topic))
+		h.must(h.box.ForeignDelete(topic))
 	case choice == 1:
 		h.Logf("by hand: grow %s", topic)
 		// This fails if too few brokers are available, which does no harm.
@@ -504,14 +504,14 @@ func (h *history) setConfigByHand(topic, name string) {
 func (h *history) setACLByHand(topic string, exists bool) {
 	h.Logf("by hand: ACL on %s: %v", topic, exists)
 	client, err := kafka.Dial(h.Context(), kafka.Options{Bootstrap: h.box.Bootstrap()})
-	h.ok(err)
+	h.must(err)
 	defer client.Close()
 	write := client.DeleteACLs
 	if exists {
 		write = client.CreateACLs
 	}
 	errs, err := write(h.Context(), []state.ACL{readACL("User:app", topic)})
-	h.ok(errors.Join(append(errs, err)...))
+	h.must(errors.Join(append(errs, err)...))
 }
 
 // rollBackByHand undoes the changes of the last job, as an operator would.
@@ -552,20 +552,20 @@ func (h *history) killAndRollBack() {
 // startBroker starts broker 3 if it is down.
 func (h *history) startBroker() {
 	if !h.box.Snapshot().Broker(3).Alive {
-		h.restartBroker()
+		h.toggleBroker()
 	}
 }
 
 // toggleBroker stops broker 3 if it is running, and starts it otherwise.
-func (h *history) restartBroker() {
+func (h *history) toggleBroker() {
 	wasAlive := h.box.Snapshot().Broker(3).Alive
 	h.Logf("broker 3 is alive: %v", !wasAlive)
 	if wasAlive {
 		h.live()
-		h.ok(h.box.StopBroker(3))
+		h.must(h.box.StopBroker(3))
 		return
 	}
-	h.ok(h.box.RestartBroker(3))
+	h.must(h.box.RestartBroker(3))
 	wait.Until(h, "the broker is in sync", func() bool {
 		s := h.box.Snapshot()
 		for _, p := range s.Partitions {
@@ -590,7 +590,7 @@ func (h *history) loseJournal() {
 	h.startBroker()
 	h.runJob()
 	h.Log("the journal is lost")
-	h.ok(os.RemoveAll(filepath.Join(h.dir, journal.LocalDir)))
+	h.must(os.RemoveAll(filepath.Join(h.dir, journal.LocalDir)))
 	h.checkJobChangesNothing(exitError, "-since")
 	h.startAnew()
 }
@@ -653,18 +653,18 @@ func (h *history) killJob() { h.checkJob(1 + h.Int32N(4)) }
 // checkJob runs a job and compares its effects with the model. The job gets a signal at write number stopAt,
 // or no signal if stopAt is 0.
 func (h *history) checkJob(stopAt int32) {
-	h.openKeys()
+	h.recordMerges()
 	before, replicasBefore := h.live()
 	h.beforeJob, h.replicasBeforeJob = before, replicasBefore
 	h.checkOut()
-	wasOpen := h.openInJournal()
+	wasOpen := h.pendingInJournal()
 	code, out, stopped := h.startJob(stopAt)
 	after, replicas := h.live()
 	h.Logf("job at commit %d: exit %d, stopped: %v\n%s", h.cursor, code, stopped, out)
 	if !stopped && code != exitDone && code != exitPartWay {
 		h.Fatal("the job has failed")
 	}
-	for k := range h.openInJournal() {
+	for k := range h.pendingInJournal() {
 		if !wasOpen[k] {
 			h.checkShown(k)
 		}
@@ -696,7 +696,7 @@ func (h *history) checkJob(stopAt int32) {
 func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] }
 
 // pendingInJournal returns the keys of the pending changes in the journal.
-func (h *history) openInJournal() (keys map[plans.Key]bool) {
+func (h *history) pendingInJournal() (keys map[plans.Key]bool) {
 	h.editJournal(func(_ *journal.Journal, s *journal.State) error {
 		_, cursor := onlyCursor(s)
 		keys = lists.Set(lists.Map(cursor.Pending, func(k journal.PendingChange) plans.Key { return k.Key }))
@@ -738,7 +738,7 @@ func (h *history) isUnreadable(k plans.Key) bool {
 }
 
 // recordMerges updates the model with the commits since the last job.
-func (h *history) openKeys() {
+func (h *history) recordMerges() {
 	h.cursor = len(h.commits) - 1
 	base, head := h.applied, maps.Clone(h.files)
 	maps.DeleteFunc(head, func(k plans.Key, _ string) bool { return h.isUnreadable(k) })

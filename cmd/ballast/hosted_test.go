@@ -46,7 +46,7 @@ func newRepository(t *testing.T) *branch {
 func (b *branch) read(name string) string {
 	b.Helper()
 	text, err := os.ReadFile(filepath.Join(b.dir, name))
-	b.ok(err)
+	b.must(err)
 	return string(text)
 }
 

@@ -35,7 +35,7 @@ func irregularCluster(brokers, racks, partitions int) *state.Snapshot {
 				Size:     state.KnownSize(random.Int63n(1e9)),
 			})
 		}
-		overrides(random, t.Config, factor)
+		addRandomOverrides(random, t.Config, factor)
 		s.Topics = append(s.Topics, t)
 	}
 	return s
@@ -57,7 +57,7 @@ func placedByHand(random *rand.Rand, s *state.Snapshot, factor, p int) []state.B
 }
 
 // addRandomOverrides adds topic configs to configs. factor is the topic's replication factor.
-func overrides(random *rand.Rand, configs map[string]state.ConfigValue, factor int) {
+func addRandomOverrides(random *rand.Rand, configs map[string]state.ConfigValue, factor int) {
 	own := func(key, value string) { configs[key] = state.ConfigValue{Value: value, Source: state.SourceTopic} }
 	if factor > 1 {
 		own("min.insync.replicas", fmt.Sprint(factor-1))

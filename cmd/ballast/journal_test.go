@@ -60,7 +60,7 @@ func TestCommandsReadTheJournalOnceAndNotWhatHasEnded(t *testing.T) {
 func TestMergesContinueAfterTheJournalsTopicIsDeleted(t *testing.T) {
 	b := newBranchWithTopic(t)
 	last := b.git("rev-parse", "HEAD")
-	b.ok(b.box.ForeignDelete("runs"))
+	b.must(b.box.ForeignDelete("runs"))
 	b.merge(exitError, "-since", topicA)
 	b.job(exitDone, "", "-since", last)
 	b.checkText(b.box.Snapshot().Topic("a") != nil, "true")

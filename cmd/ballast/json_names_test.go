@@ -45,7 +45,7 @@ func namesAreSnakeCase(t *testing.T, path string, typ reflect.Type, seen map[ref
 	for typ.Kind() == reflect.Pointer || typ.Kind() == reflect.Slice || typ.Kind() == reflect.Map {
 		typ = typ.Elem()
 	}
-	if typ.Kind() != reflect.Struct || seen[typ] || writesItself(typ) {
+	if typ.Kind() != reflect.Struct || seen[typ] || hasOwnMarshaler(typ) {
 		return
 	}
 	seen[typ] = true
@@ -63,6 +63,6 @@ func namesAreSnakeCase(t *testing.T, path string, typ reflect.Type, seen map[ref
 }
 
 // hasOwnMarshaler reports whether a type encodes itself, in which case its field names do not reach the JSON.
-func writesItself(typ reflect.Type) bool {
+func hasOwnMarshaler(typ reflect.Type) bool {
 	return typ.Implements(reflect.TypeFor[json.Marshaler]()) || typ.Implements(reflect.TypeFor[encoding.TextMarshaler]())
 }

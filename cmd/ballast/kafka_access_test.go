@@ -69,7 +69,7 @@ func TestAccessOnRealKafka(t *testing.T) {
 			t.Errorf("%s is declared, but: %v", name, err)
 		}
 	}
-	s.denied(map[string]func() error{
+	s.checkDenied(map[string]func() error{
 		"write to a topic that it reads": s.produces("payments.refunds"),
 		"another transactional id":       s.produces("payments.events", kgo.TransactionalID("other")),
 		"another topic":                  s.consumes("salaries", "app"),
@@ -86,7 +86,7 @@ func TestAccessOnRealKafka(t *testing.T) {
 	s.declare(`principal "User:app" {}`)
 	s.run(exitChanges, "drift")
 	s.run(exitDone, "apply", "-auto-approve")
-	s.denied(declared)
+	s.checkDenied(declared)
 	if left, err := s.client.ACLsFrom(t.Context(), 1); !slices.Equal(left, own) {
 		t.Errorf("the ACLs are %v, want %v: %v", left, own, err)
 	}
@@ -312,7 +312,7 @@ func (s *accessStory) creates(topic string) func() error {
 }
 
 // checkDenied checks that each attempt fails with an authorization error.
-func (s *accessStory) denied(attempts map[string]func() error) {
+func (s *accessStory) checkDenied(attempts map[string]func() error) {
 	s.Helper()
 	for name, attempt := range attempts {
 		if err := attempt(); err == nil || !strings.Contains(err.Error(), "_AUTHORIZATION_FAILED") {

@@ -63,20 +63,20 @@ func (s *diskStory) aDiskThatFillsStaysOnline() {
 	s.leaveFree(s.first, 15*megabyte)
 	s.configure(onBrokers1And3)
 	cmd, out := s.background("apply", "-auto-approve", "-throttle", "300kB/s")
-	s.movesAreInFlight()
+	s.awaitMoves()
 	s.leaveFree(s.second, 8*megabyte)
 	cmd.Wait()
 	s.Log(out)
 	if cmd.ProcessState.ExitCode() != exitPartWay || !strings.Contains(out.String(), "Cancelling the move") {
 		s.Fatal("apply did not cancel its move")
 	}
-	s.holds(0, 0)
+	s.awaitReplicas(0, 0)
 	s.freeAll(s.second)
 }
 
 func (s *diskStory) copiesLandWhereThereIsRoom() {
 	s.show("apply", "-resume", "-throttle", "50MB/s")
-	s.holds(0, 4)
+	s.awaitReplicas(0, 4)
 }
 
 func (s *diskStory) anEmptyDiskGetsItsShare() {
@@ -84,11 +84,11 @@ func (s *diskStory) anEmptyDiskGetsItsShare() {
 	s.configure(onBrokers1And3 + `balance { by = ["disk"] }`)
 	s.killDuringAMove()
 	s.show("cancel", "-auto-approve")
-	s.holds(0, 4)
+	s.awaitReplicas(0, 4)
 	s.killDuringAMove()
 	s.show("status")
 	s.show("apply", "-resume", "-throttle", "20MB/s")
-	s.holds(2, 2)
+	s.awaitReplicas(2, 2)
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 }
 
@@ -116,7 +116,7 @@ func (s *diskStory) aFailedDiskIsRepaired() {
 	s.Log(s.ballast(exitChanges, "drift"))
 	s.configure(fmt.Sprintf("broker \"3\" {\n  log_dir %q { dead = true }\n}\n", s.first))
 	s.show("apply", "-auto-approve", "-throttle", "50MB/s")
-	s.inSync()
+	s.awaitInSync()
 	s.ballast(exitDone, "drift")
 }
 
@@ -149,7 +149,7 @@ func (s *diskStory) untilSnapshot(what string, is func(*state.Snapshot) bool) (n
 
 // awaitReplicas waits until both disks are online and hold the given numbers of replicas. No move between the
 // disks and no throttle must be left.
-func (s *diskStory) holds(first, second int) {
+func (s *diskStory) awaitReplicas(first, second int) {
 	s.Helper()
 	s.untilSnapshot(fmt.Sprintf("the disks have %d and %d replicas", first, second), func(now *state.Snapshot) bool {
 		replicas := map[string]int{}

@@ -24,7 +24,7 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 	s.fill("orders", 2, bytes)
 	s.fill("payments", 1, bytes)
 	must(s.kafka.Stop(3))
-	s.awaits("broker 3 is out of sync", func(now *state.Snapshot) bool { return len(now.Topic("payments").Partitions[0].ISR) == 1 })
+	s.awaitMetadata("broker 3 is out of sync", func(now *state.Snapshot) bool { return len(now.Topic("payments").Partitions[0].ISR) == 1 })
 	s.fill("payments", 1, bytes)
 	must(s.kafka.Stop(2))
 	must(s.kafka.Restart(3))
@@ -42,7 +42,7 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 
 	// Kafka does not always elect the empty broker by itself. It also refuses an election until it knows the
 	// new log dir, so the test retries.
-	s.awaits("orders-1 has a leader", func(now *state.Snapshot) bool {
+	s.awaitMetadata("orders-1 has a leader", func(now *state.Snapshot) bool {
 		if now.Topic("orders").Partitions[1].Leader == 2 {
 			return true
 		}
@@ -51,7 +51,7 @@ func adviceForLostPartitionsWorks(t *testing.T, s *story) {
 		t.Log(out)
 		return false
 	})
-	s.inSync()
+	s.awaitInSync()
 	wait.Until(t, "only the records that broker 2 alone had are lost", func() bool {
 		orders, _ := s.client.Offsets(t.Context(), "orders")
 		payments, _ := s.client.Offsets(t.Context(), "payments")

@@ -15,19 +15,19 @@ const realPassword = "s3same-open"
 // anotherMachineFinishes kills a run in a batch, over TLS and SCRAM and with the journal in the cluster.
 // A run from another directory then adopts the moves in progress, and finishes them.
 func anotherMachineFinishes(t *testing.T, s *story) {
-	s.declares(1)
+	s.declareFactor(1)
 	s.ballast(exitDone, "apply", "-auto-approve")
 	s.fill("orders", 4, 5_000_000)
 	if out := s.tool(realkafka.TopicCommand, "--describe", "--topic", "ballast-journal"); !strings.Contains(out, "cleanup.policy=compact") || !strings.Contains(out, "min.insync.replicas=2") || !strings.Contains(out, "ReplicationFactor: 3") {
 		t.Errorf("kafka-topics says of the journal's topic:\n%s", out)
 	}
 
-	s.declares(2)
+	s.declareFactor(2)
 	cmd, out := s.command("apply", "-auto-approve", "-throttle", "200kB/s")
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
-	s.movesAreInFlight()
+	s.awaitMoves()
 	cmd.Process.Kill()
 	cmd.Wait()
 	s.switchMachine()
@@ -73,7 +73,7 @@ func (s *story) put(name, text string) {
 }
 
 // declareFactor writes a configuration with the given replication factor for the topic "orders".
-func (s *story) declares(copies int) {
+func (s *story) declareFactor(copies int) {
 	s.Helper()
 	s.put("main.hcl", secureCluster(s)+fmt.Sprintf(`topic "orders" {
   partitions         = 4

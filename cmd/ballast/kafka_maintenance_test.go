@@ -31,10 +31,10 @@ func brokersAreMaintained(t *testing.T, s *story) {
 	s.declare(again, `broker "4" { drain = true }`)
 	// This run also creates the journal's topic.
 	s.show("apply", "-auto-approve")
-	s.cordoned(4, true)
+	s.awaitCordon(4, true)
 	s.declare(again, `broker "4" { drain = false }`)
 	s.show("apply", "-auto-approve")
-	s.cordoned(4, false)
+	s.awaitCordon(4, false)
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	if err := s.kafka.AwaitTopics(t.Context(), "orders", "theirs"); err != nil {
 		t.Fatal(err)
@@ -43,17 +43,17 @@ func brokersAreMaintained(t *testing.T, s *story) {
 
 	s.declare("leaders { balance = \"topic\" }", `broker "4" { leaders = false }`)
 	s.show("apply", "-auto-approve")
-	s.leads(4, 0)
+	s.checkLeads(4, 0)
 	if err := s.kafka.Stop(4); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.kafka.Restart(4); err != nil {
 		t.Fatal(err)
 	}
-	s.inSync()
+	s.awaitInSync()
 	s.declare("leaders { balance = \"topic\" }", "")
 	s.show("apply", "-auto-approve")
-	s.leads(4, 1)
+	s.checkLeads(4, 1)
 	if n, slowest, err := produced(); err != nil || n == 0 {
 		t.Errorf("%d records are produced, and then: %v", n, err)
 	} else {
@@ -63,11 +63,11 @@ func brokersAreMaintained(t *testing.T, s *story) {
 	if err := s.kafka.Kill(3); err != nil {
 		t.Fatal(err)
 	}
-	s.awaits("broker 3 is seen dead", func(now *state.Snapshot) bool { return now.Broker(3) == nil || !now.Broker(3).Alive })
+	s.awaitMetadata("broker 3 is seen dead", func(now *state.Snapshot) bool { return now.Broker(3) == nil || !now.Broker(3).Alive })
 	s.ballast(exitChanges, "check", "-without-broker", "2")
 	s.declare("", `broker "3" { dead = true }`)
 	s.show("apply", "-auto-approve")
-	now := s.inSync()
+	now := s.awaitInSync()
 	for _, topic := range now.Topics {
 		for _, p := range topic.Partitions {
 			if slices.Contains(p.Replicas, 3) || len(p.ISR) < 3 {
@@ -96,7 +96,7 @@ func (s *story) show(args ...string) {
 }
 
 // awaitCordon waits until a broker is cordoned or, if want is false, no longer cordoned.
-func (s *story) cordoned(id state.BrokerID, want bool) {
+func (s *story) awaitCordon(id state.BrokerID, want bool) {
 	s.Helper()
 	wait.Until(s, fmt.Sprintf("broker %d is cordoned: %t", id, want), func() bool {
 		now, err := s.client.Snapshot(s.Context())
@@ -106,7 +106,7 @@ func (s *story) cordoned(id state.BrokerID, want bool) {
 
 // checkLeads checks that a broker leads at least the given number of partitions of "orders". If that number
 // is 0, the broker must lead no partition of any topic.
-func (s *story) leads(id state.BrokerID, least int) {
+func (s *story) checkLeads(id state.BrokerID, least int) {
 	s.Helper()
 	now := s.metadata()
 	for _, topic := range now.Topics {
@@ -132,9 +132,9 @@ func (s *story) metadata() *state.Snapshot {
 }
 
 // awaitInSync waits until all replicas are in sync, and returns the metadata.
-func (s *story) inSync() *state.Snapshot {
+func (s *story) awaitInSync() *state.Snapshot {
 	s.Helper()
-	return s.awaits("all replicas are in sync", func(now *state.Snapshot) bool {
+	return s.awaitMetadata("all replicas are in sync", func(now *state.Snapshot) bool {
 		return !slices.ContainsFunc(now.Topics, func(t state.Topic) bool {
 			return slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.ISR) < len(p.Replicas) })
 		})
@@ -142,7 +142,7 @@ func (s *story) inSync() *state.Snapshot {
 }
 
 // awaitMetadata waits until the cluster's metadata meets a condition, and returns it.
-func (s *story) awaits(what string, holds func(now *state.Snapshot) bool) *state.Snapshot {
+func (s *story) awaitMetadata(what string, holds func(now *state.Snapshot) bool) *state.Snapshot {
 	s.Helper()
 	var now *state.Snapshot
 	wait.Until(s, what, func() bool {

@@ -284,7 +284,7 @@ func (s *story) raisesUnderAThrottle(c storyConfig) {
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}
-	s.movesAreInFlight()
+	s.awaitMoves()
 	seen := s.throttles()
 	if !strings.Contains(seen, "follower.replication.throttled.rate") || !strings.Contains(seen, "follower.replication.throttled.replicas") {
 		s.Errorf("kafka-configs shows no throttle during the move: %q", seen)
@@ -307,7 +307,7 @@ func (s *story) survivesAKill(c storyConfig) {
 	if err := cmd.Start(); err != nil {
 		s.Fatal(err)
 	}
-	s.movesAreInFlight()
+	s.awaitMoves()
 	cmd.Process.Kill()
 	cmd.Wait()
 	if left := s.throttles(); left == "" {
@@ -319,7 +319,7 @@ func (s *story) survivesAKill(c storyConfig) {
 }
 
 // awaitMoves waits until the cluster has a reassignment in progress.
-func (s *story) movesAreInFlight() {
+func (s *story) awaitMoves() {
 	s.Helper()
 	wait.Until(s, "something moves", func() bool {
 		moves, err := s.client.Reassignments(s.Context())

@@ -43,7 +43,7 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	}
 	b.merge(exitDone, "3 values changed", topic)
 	left, err := client.ValuesFrom(t.Context(), 1, state.Quotas)
-	b.ok(err)
+	b.must(err)
 	b.checkText(left, "map[]")
 
 	b.reviewOf(exitError, `would delete records older than 1 day in topic "orders"`, topic+defaultsWith(defaultOfOneDay))
@@ -60,7 +60,7 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 		Changes:  []state.ConfigChange{{Name: "message.max.bytes", Value: new("2000000")}},
 	}
 	errs, err := client.AlterConfigs(t.Context(), []state.AlterConfigs{own})
-	b.ok(errors.Join(append(errs, err)...))
+	b.must(errors.Join(append(errs, err)...))
 	b.write("main.hcl", topic+defaultsWith(defaultOfOneDay+"\n\"message.max.bytes\" = \"3MB\""))
 	wait.Until(t, "the plan names the broker's own value", func() bool {
 		return strings.Contains(b.ballast(exitDone, "", "plan"), "has no effect on broker 1")

@@ -30,12 +30,12 @@ func (s *story) reviewedDeployedWatched(c storyConfig) {
 		s.Errorf("the comment is:\n%s", comment)
 	}
 	digest := s.digest(plan)
-	s.planFile(exitError, plan, "-expect-digest", "sha256:0")
-	s.planFile(exitDone, plan, "-expect-digest", digest)
+	s.applySavedPlan(exitError, plan, "-expect-digest", "sha256:0")
+	s.applySavedPlan(exitDone, plan, "-expect-digest", digest)
 	s.ballast(exitDone, "drift")
 
 	s.tool(realkafka.ConfigCommand, "--alter", "--entity-type", "topics", "--entity-name", "payments", "--add-config", "retention.ms=60000")
-	s.movedByHand("audit", 0)
+	s.moveByHand("audit", 0)
 	var report drift.Report
 	if err := json.Unmarshal([]byte(s.ballast(exitChanges, "drift", "-json")), &report); err != nil {
 		s.Fatal(err)
@@ -58,7 +58,7 @@ func (s *story) reviewedDeployedWatched(c storyConfig) {
 		s.Errorf("apply has not repaired what was altered by hand:\n%s", out)
 	}
 
-	s.movedByHand("audit", 0)
+	s.moveByHand("audit", 0)
 	s.repairedWithKafkasTool()
 	s.checkShape("audit", 2, 3)
 }
@@ -100,7 +100,7 @@ func (s *story) digest(file string) string {
 }
 
 // applySavedPlan applies a saved plan and checks the exit code.
-func (s *story) planFile(wantExit int, file string, flags ...string) {
+func (s *story) applySavedPlan(wantExit int, file string, flags ...string) {
 	s.Helper()
 	cmd, out := s.command(append([]string{"apply", "-config"}, s.dir)...)
 	cmd.Args = append(append(cmd.Args[:len(cmd.Args)-1], flags...), file)
@@ -112,7 +112,7 @@ func (s *story) planFile(wantExit int, file string, flags ...string) {
 
 // moveByHand uses Kafka's own tool to put two replicas of a partition into one rack, which the configuration
 // does not allow.
-func (s *story) movedByHand(topic string, partition int) {
+func (s *story) moveByHand(topic string, partition int) {
 	s.Helper()
 	file := filepath.Join(s.T.TempDir(), "by-hand.json")
 	doc := fmt.Sprintf(`{"version":1,"partitions":[{"topic":%q,"partition":%d,"replicas":[1,2,3]}]}`, topic, partition)

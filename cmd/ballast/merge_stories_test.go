@@ -51,8 +51,8 @@ func (b *branch) review(code int, says string, flags ...string) string {
 func (b *branch) moveTo(dir string) {
 	old := b.dir
 	b.dir = filepath.Join(b.root, dir)
-	b.ok(os.MkdirAll(filepath.Dir(b.dir), 0o755))
-	b.ok(os.Rename(old, b.dir))
+	b.must(os.MkdirAll(filepath.Dir(b.dir), 0o755))
+	b.must(os.Rename(old, b.dir))
 }
 
 // relabel renames the cluster block.
@@ -62,7 +62,7 @@ func (b *branch) relabel(old, new string) {
 
 // followAdvice runs a job that must fail with the text refusal. Then it runs the job again with the -since
 // that the error suggests.
-func (b *branch) follow(refusal string, code int, says string) {
+func (b *branch) followAdvice(refusal string, code int, says string) {
 	b.Helper()
 	named := regexp.MustCompile(`-since\s+([0-9a-f]{12})\s`).FindStringSubmatch(b.job(exitError, refusal))
 	if named == nil {
@@ -272,7 +272,7 @@ func TestTheAdviceAfterAForcePushCanBeFollowed(t *testing.T) {
 		}
 		b.write(folderTwo, topicWith("b", segmentOf(fmt.Sprint(i+1, "h"))))
 		b.commit(twoTeams)
-		b.follow("After a force push", exitDone, "1 config changed")
+		b.followAdvice("After a force push", exitDone, "1 config changed")
 	}
 }
 
@@ -281,7 +281,7 @@ func TestALastAppliedCommitThatThisVersionCannotReadHasAWayOut(t *testing.T) {
 	b.commit("{")
 	b.commit(twoTeams + topicC)
 	b.editCursor(func(c *journal.Cursor) { c.Commit = b.git("rev-parse", "HEAD~1") })
-	b.follow("has errors", exitDone, `Drift: topic "c"`)
+	b.followAdvice("has errors", exitDone, `Drift: topic "c"`)
 }
 
 func TestADrainGoesTopicByTopic(t *testing.T) {
@@ -317,7 +317,7 @@ func TestADrainGoesTopicByTopic(t *testing.T) {
 func TestOnlyTheCommitCounts(t *testing.T) {
 	b := newTeams(t)
 	b.takeSnapshot()
-	b.ok(os.WriteFile(filepath.Join(b.root, ".git", "attributes"), []byte("*.json filter=store\n"), 0o644))
+	b.must(os.WriteFile(filepath.Join(b.root, ".git", "attributes"), []byte("*.json filter=store\n"), 0o644))
 	b.git("config", "core.attributesFile", filepath.Join(b.root, ".git", "attributes"))
 	b.git("config", "filter.store.clean", "tr b x")
 	b.write("teams/two/topics.json", `["b"]`)

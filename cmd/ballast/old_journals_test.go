@@ -90,9 +90,9 @@ func forEachOldJournal(t *testing.T, moment string, test func(*upgraded)) {
 			b.gitWith(read(oldJournals+"repository.fast-import")+"\n", "fast-import", "--quiet")
 			b.git("reset", "--hard", moment)
 			snap, _, err := state.Decode(strings.NewReader(read(snapshot)), snapshot)
-			b.ok(err)
+			b.must(err)
 			b.box, err = sandbox.Start(sandbox.Options{Snapshot: snap, Speed: 1000})
-			b.ok(err)
+			b.must(err)
 			t.Cleanup(func() { b.box.Close() })
 			b.flags = []string{"-bootstrap", b.box.Bootstrap()[0]}
 			if filepath.Ext(file) == ".topic" {
@@ -107,15 +107,15 @@ func forEachOldJournal(t *testing.T, moment string, test func(*upgraded)) {
 
 func (b *upgraded) useLocalJournal(text string) {
 	dir := b.TempDir()
-	b.ok(os.Mkdir(filepath.Join(dir, journal.LocalDir), 0o755))
-	b.ok(os.WriteFile(filepath.Join(dir, journal.LocalDir, "prod.journal"), []byte(text), 0o600))
+	b.must(os.Mkdir(filepath.Join(dir, journal.LocalDir), 0o755))
+	b.must(os.WriteFile(filepath.Join(dir, journal.LocalDir, "prod.journal"), []byte(text), 0o600))
 	b.flags = append(b.flags, "-local-journal", dir)
 }
 
 // produce writes the messages of a .topic file to the journal's topic, one batch per message.
 func (b *upgraded) produce(lines string) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.box.Bootstrap()...), kgo.DefaultProduceTopic("ballast-journal"), kgo.ProducerLinger(0))
-	b.ok(err)
+	b.must(err)
 	defer client.Close()
 	for line := range strings.Lines(lines) {
 		var m struct {
@@ -123,7 +123,7 @@ func (b *upgraded) produce(lines string) {
 			Value   *string
 			Headers map[string]string
 		}
-		b.ok(json.Unmarshal([]byte(line), &m))
+		b.must(json.Unmarshal([]byte(line), &m))
 		record := &kgo.Record{Key: []byte(m.Key)}
 		if m.Value != nil {
 			record.Value = []byte(*m.Value)
@@ -131,7 +131,7 @@ func (b *upgraded) produce(lines string) {
 		for name, value := range m.Headers {
 			record.Headers = append(record.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
 		}
-		b.ok(client.ProduceSync(b.Context(), record).FirstErr())
+		b.must(client.ProduceSync(b.Context(), record).FirstErr())
 	}
 }
 
@@ -150,6 +150,6 @@ func (b *upgraded) edit(name, old, new string) {
 func (b *upgraded) checkHistory(want ...journal.Result) {
 	b.Helper()
 	var history struct{ Runs []journal.Run }
-	b.ok(json.Unmarshal([]byte(b.run(exitDone, "", "history", "-json")), &history))
+	b.must(json.Unmarshal([]byte(b.run(exitDone, "", "history", "-json")), &history))
 	b.checkText(lists.Map(history.Runs, func(r journal.Run) journal.Result { return r.Result }), fmt.Sprint(want))
 }

@@ -49,9 +49,9 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 func TestTheEmbeddedClusterRemembersItsDay(t *testing.T) {
 	t.Parallel()
 	onRemote(t, writtenAt(0, state.CleanupPolicy, "delete"), func(r *remote) {
-		r.ok(r.Traffic("orders", 0, 2.4e6))
+		r.must(r.Traffic("orders", 0, 2.4e6))
 		time.Sleep(time.Hour)
-		r.ok(r.Traffic("orders", 0, 0))
+		r.must(r.Traffic("orders", 0, 0))
 		time.Sleep(22 * time.Hour)
 		r.expect(exitDone, "topics", " 100 kB/s")
 		r.expect(exitDone, "topics -idle", "0 topics")

@@ -77,12 +77,12 @@ func onRemote(t *testing.T, s scene, test func(*remote)) {
 		}
 		var err error
 		r.Sandbox, err = sandbox.Start(o)
-		r.ok(err)
+		r.must(err)
 		// The timers of kafka-go must expire before the test ends.
 		defer time.Sleep(time.Minute)
 		defer r.Close()
 		r.network.Forward(forwardedPort, r.address(1))
-		r.ok(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(remoteConfig+s.hcl), 0o600))
+		r.must(os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(remoteConfig+s.hcl), 0o600))
 		if s.after != nil {
 			s.after(r)
 			r.ForgetRequests()
@@ -100,7 +100,7 @@ func topicOn(name, key, value string, lists ...[]state.BrokerID) state.Topic {
 	return t
 }
 
-func (r *remote) ok(err error) {
+func (r *remote) must(err error) {
 	r.Helper()
 	if err != nil {
 		r.Fatal(err)
@@ -116,7 +116,7 @@ func (r *remote) fail(o sandbox.Outage, brokers ...state.BrokerID) {
 }
 
 func (r *remote) setConfig(kind state.ResourceType, name, key, value string) {
-	r.ok(r.ForeignConfig(state.ConfigResource{Type: kind, Name: name}, key, &value))
+	r.must(r.ForeignConfig(state.ConfigResource{Type: kind, Name: name}, key, &value))
 }
 
 // outcome is the result of a command. In its texts, "DIR" replaces the path of the configuration.
@@ -139,8 +139,8 @@ var varying = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z|sha256:\w+|(?m) \S+e\
 // also writes metrics.
 func (r *remote) run(line string) outcome {
 	output := filepath.Join(r.dir, ".output")
-	r.ok(os.RemoveAll(output))
-	r.ok(os.Mkdir(output, 0o700))
+	r.must(os.RemoveAll(output))
+	r.must(os.Mkdir(output, 0o700))
 	args := append([]string{"ballast"}, strings.Fields(line)...)
 	switch args[1] {
 	case "import":
@@ -238,7 +238,7 @@ var verdicts = []struct {
 	{"a default differs", "drift -json", exitChanges, scene{hcl: "broker_defaults {}", after: func(r *remote) {
 		r.setConfig(state.BrokerResource, "", "log.retention.ms", anHour)
 	}}},
-	{"a log dir has failed", "drift -json", exitChanges, scene{after: func(r *remote) { r.ok(r.FailLogDir(3, "")) }}},
+	{"a log dir has failed", "drift -json", exitChanges, scene{after: func(r *remote) { r.must(r.FailLogDir(3, "")) }}},
 	{"a throttle is left over", "drift -json", exitChanges, scene{
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") },
 	}},
@@ -380,11 +380,11 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 		return sandbox.Fault{Key: key, Brokers: brokers, Delay: time.Hour}
 	}
 	logDirs, moves, configs := state.DescribeLogDirsAPI.Key, state.ListReassignmentsAPI.Key, kmsg.DescribeConfigs.Int16()
-	failedDir := scene{after: func(r *remote) { r.ok(r.FailLogDir(3, "")) }}
+	failedDir := scene{after: func(r *remote) { r.must(r.FailLogDir(3, "")) }}
 	throttled := scene{after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.LeaderList, "0:1") }}
 	moving := scene{after: func(r *remote) {
 		r.StallMove("orders", 0)
-		r.ok(r.ForeignReassignment("orders", 0, 1, 2, 4))
+		r.must(r.ForeignReassignment("orders", 0, 1, 2, 4))
 	}}
 	drained := scene{hcl: `broker "5" { drain = true }`, before: func(o *sandbox.Options) { o.Snapshot.Brokers = sandbox.Empty(5, 0).Brokers }}
 	newTopic := scene{hcl: "topic \"new\" {\npartitions = 1\nreplication_factor = 3\n}"}
@@ -419,7 +419,7 @@ func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 	for api, says := range map[state.API]string{state.ListReassignmentsAPI: "the moves in progress", state.DescribeQuorumAPI: "the KRaft quorum"} {
 		onRemote(t, scene{}, func(r *remote) {
 			hosted := strings.Replace(remoteConfig, `{ bootstrap = ["`+forwardedPort+`"] }`, "{\nbootstrap = [\""+forwardedPort+"\"]\nplace_replicas = false\n}", 1)
-			r.ok(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(hosted), 0o600))
+			r.must(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(hosted), 0o600))
 			remove := r.InjectFault(sandbox.Fault{Key: api.Key, NoRequest: true})
 			r.expect(exitDone, "check -without-broker 3", "the cluster does not offer it")
 			remove()
@@ -475,9 +475,9 @@ func TestImportSetsPlaceReplicasOnlyOnTheWordOfTheBrokers(t *testing.T) {
 		o := r.expect(exitDone, "import", "The new cluster block has place_replicas = false", "--operation Describe --cluster")
 		before, _, _ := strings.Cut(o.files, "place_replicas")
 		line := fmt.Sprintf("place_replicas = false (main.hcl:%d)", strings.Count(before, "\n")+1)
-		r.ok(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(o.files+`broker "3" { drain = true }`), 0o600))
+		r.must(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(o.files+`broker "3" { drain = true }`), 0o600))
 		r.expect(exitError, "plan", line)
-		r.ok(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(regexp.MustCompile(`(factor += )3`).ReplaceAllString(o.files, "${1}4")), 0o600))
+		r.must(os.WriteFile(filepath.Join(r.dir, "main.hcl"), []byte(regexp.MustCompile(`(factor += )3`).ReplaceAllString(o.files, "${1}4")), 0o600))
 		r.expect(exitError, "plan", line, "remove that line")
 	})
 }

@@ -30,11 +30,11 @@ func liveValue(s *state.Snapshot, k plans.Key) string {
 func (b *branch) setValueByHand(k plans.Key, value string) {
 	b.Helper()
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: b.box.Bootstrap()})
-	b.ok(err)
+	b.must(err)
 	defer client.Close()
 	e, _ := k.Address.Entity()
 	errs, err := client.AlterValues(b.Context(), []state.AlterValues{{Entity: e, Changes: []state.ConfigChange{{Name: k.Item, Value: &value}}}})
-	b.ok(errors.Join(append(errs, err)...))
+	b.must(errors.Join(append(errs, err)...))
 }
 
 func (b *branch) checkValue(k plans.Key, want string) {
@@ -143,11 +143,11 @@ func TestADefaultMinISRWaitsForReplicas(t *testing.T) {
 	b.ballast(exitError, `above the replicas of topics "a", "b"`, "plan")
 	b.write("main.hcl", defaultsWith(`"min.insync.replicas" = 2`))
 	b.write("cluster.hcl", strings.Replace(read(filepath.Join(b.dir, "cluster.hcl")), `"20s"`, `"1s"`, 1))
-	b.ok(b.box.StopBroker(2))
+	b.must(b.box.StopBroker(2))
 	wait.Until(t, "the broker is out of sync", func() bool { return len(b.box.Snapshot().Topic("a").Partitions[0].ISR) == 1 })
 	b.ballast(exitPartWay, "fewer than the new min.insync.replicas = 2", "apply", "-auto-approve")
 	b.checkValue(minISR, "1")
-	b.ok(b.box.RestartBroker(2))
+	b.must(b.box.RestartBroker(2))
 	wait.Until(t, "the broker is in sync", func() bool {
 		s := b.box.Snapshot()
 		return len(s.Topic("a").Partitions[0].ISR)+len(s.Topic("b").Partitions[0].ISR) == 4
@@ -180,7 +180,7 @@ func TestAnAbsentPrincipalLosesAllEvenInABrokenFolder(t *testing.T) {
 	b.checkText(b.box.Snapshot().ACLs(), `[DENY Read on topic "secret"]`)
 	b.checkText(b.box.Snapshot().Entities(state.Quotas), "[]")
 
-	b.ok(os.Remove(filepath.Join(b.dir, "teams/two/broken.hcl")))
+	b.must(os.Remove(filepath.Join(b.dir, "teams/two/broken.hcl")))
 	b.reviewOf(exitDone, "is declared absent, so it gets no access", teams+`absent_principal "User:app" {}`)
 	b.job(exitDone, "Nothing to do")
 	b.ballast(exitDone, "No drift", "drift")
@@ -218,7 +218,7 @@ func TestADrainEndsIfAnOperatorRemovesItsCordon(t *testing.T) {
 	b.box.HideConfig(state.CordonConfig, math.MaxInt32*time.Second, 0)
 	b.ballast(exitDone, "Something has removed the cordon of broker 1", "apply", "-auto-approve")
 	b.checkText(b.box.Snapshot().Loads()[1].Replicas, "0")
-	b.ok(b.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, state.CordonConfig, nil))
+	b.must(b.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, state.CordonConfig, nil))
 	b.ballast(exitDone, "No drift, 1 temporary difference", "drift")
 }
 

@@ -446,7 +446,7 @@ func TestTheCronJobWatches(t *testing.T) {
 			} `yaml:"jobTemplate"`
 		}
 	}
-	b.ok(yaml.Unmarshal([]byte(manifest[:strings.Index(manifest, "```")]), &cron))
+	b.must(yaml.Unmarshal([]byte(manifest[:strings.Index(manifest, "```")]), &cron))
 	pod, volume := cron.Spec.JobTemplate.Spec.Template.Spec, t.TempDir()
 	inPod := func(args []string) []string {
 		return lists.Map(args, strings.NewReplacer("REPOSITORY_URL", "file://"+b.root, "/repo", volume).Replace)

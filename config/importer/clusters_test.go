@@ -262,7 +262,7 @@ func changeByHand(t *rapid.T, s *state.Snapshot) {
 
 // handWrittenBlocks has blocks that people could write for the cluster "first". After an import, such a block
 // must apply to the new cluster only if that cluster already matches it. The numbered comments must survive.
-var byHand = []string{
+var handWrittenBlocks = []string{
 	"defaults { # 1\n  replication_factor = 3 # 2\n  min_insync_replicas = 2\n  config = { \"retention.ms\" = \"7d\" } # 3\n" +
 		"  replicas { racks = [\"r1\", \"r2\", \"r3\"] }\n  leaders { balance = \"topic\" }\n} # 4",
 	"# 5\ntopic \"audit\" {\n  partitions = 1 + 1\n  config = merge({ \"confluent.x\" = \"2\" }, {})\n  replicas { brokers = [4, 5, 6] } /* 6 */\n}",
@@ -288,7 +288,7 @@ func TestClustersJoinFilesThatPeopleWrote(t *testing.T) {
 		if rapid.IntRange(0, 3).Draw(t, "sites") == 3 {
 			text += "site \"east\" { racks = [\"r1\"] }\ndefaults {\n  leaders { sites = [\"east\"] }\n}\n"
 		}
-		for _, block := range byHand {
+		for _, block := range handWrittenBlocks {
 			if rapid.Bool().Draw(t, "has") && !(strings.HasPrefix(block, "defaults {") && strings.Contains(text, "defaults {")) {
 				text += block + "\n"
 			}

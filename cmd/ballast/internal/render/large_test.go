@@ -11,7 +11,7 @@ import (
 )
 
 // largePlan returns a plan for 300 brokers in which all 200,000 partitions change.
-func large() *plans.Plan {
+func largePlan() *plans.Plan {
 	p := sample()
 	p.Changes = nil
 	size := int64(1_000_000_000)
@@ -32,7 +32,7 @@ func large() *plans.Plan {
 }
 
 func BenchmarkLargePlans(b *testing.B) {
-	p := large()
+	p := largePlan()
 	for name, draw := range map[string]func() error{
 		"text":      func() error { return Text(io.Discard, p, layout.Options{}) },
 		"full text": func() error { return Text(io.Discard, p, layout.Options{Full: true, Color: true}) },

@@ -46,7 +46,7 @@ func TestACommentShowsDataLossThenWarningsThenChanges(t *testing.T) {
 }
 
 func TestNothingInACommentIsMarkup(t *testing.T) {
-	got := comment(t, attacked())
+	got := comment(t, hostilePlan())
 	fence := regexp.MustCompile("(?m)^`{3,}")
 	marks := fence.FindAllString(got, -1)
 	if len(marks) != 2 || marks[0] != marks[1] || len(marks[0]) < 4 {
@@ -71,7 +71,7 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 
 // The part of a comment above its details fits on one screen, and has the most severe notices.
 func TestACommentStaysShortWhateverThePlan(t *testing.T) {
-	p := grown(3000)
+	p := planAddingPartitions(3000)
 	for i := range 3000 {
 		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete, Risks: []plans.Risk{{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records (0 B)."}}})
 		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))

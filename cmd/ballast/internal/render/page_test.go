@@ -31,7 +31,7 @@ func pageOf(t *testing.T, p *plans.Plan) string {
 
 // openInBrowser opens a page in a headless browser and runs a script in it. It returns the resulting document
 // without the embedded data.
-func browsed(t *testing.T, page, script string) string {
+func openInBrowser(t *testing.T, page, script string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("starts a browser, which -short leaves out")
@@ -76,7 +76,7 @@ func TestAPageShowsWhatMattersWithoutItsScript(t *testing.T) {
 }
 
 func TestABrowserDrawsTheClusterAndTheTopics(t *testing.T) {
-	dom := browsed(t, pageOf(t, sample()), `document.querySelectorAll("details").forEach((d) => { d.open = true; });`)
+	dom := openInBrowser(t, pageOf(t, sample()), `document.querySelectorAll("details").forEach((d) => { d.open = true; });`)
 	for _, want := range []string{
 		"4 of 4 topics", `<span class="sign">−</span><strong>old</strong>`, `<p class="loss">Deletes records older than 7 days.</p>`,
 		`<td class="left list">1 2 <span class="added">+5</span></td>`, `<td class="left list">1 2 <span class="removed">−3</span></td>`,
@@ -90,7 +90,7 @@ func TestABrowserDrawsTheClusterAndTheTopics(t *testing.T) {
 }
 
 func TestABrowserSearchesByNameAndByBroker(t *testing.T) {
-	dom := browsed(t, pageOf(t, sample()), `
+	dom := openInBrowser(t, pageOf(t, sample()), `
 		const told = [], search = document.getElementById("search");
 		const hits = document.querySelectorAll(".hit");
 		for (const text of ["ORD", "broker 5"]) {
@@ -108,7 +108,7 @@ func TestABrowserSearchesByNameAndByBroker(t *testing.T) {
 
 // The Tab key stops only once in the picture of the cluster. The arrow keys move between its brokers.
 func TestTheClusterIsUsedByKeyboard(t *testing.T) {
-	dom := browsed(t, pageOf(t, sample()), `
+	dom := openInBrowser(t, pageOf(t, sample()), `
 		const told = [], key = (k) => document.activeElement.dispatchEvent(new KeyboardEvent("keydown", { key: k, bubbles: true }));
 		document.querySelector(".hit[tabindex='0']").focus();
 		for (const k of ["ArrowDown", "ArrowDown", "ArrowDown", "ArrowUp"]) {
@@ -123,11 +123,11 @@ func TestTheClusterIsUsedByKeyboard(t *testing.T) {
 }
 
 func TestNothingInAPageIsMarkup(t *testing.T) {
-	page := pageOf(t, attacked())
+	page := pageOf(t, hostilePlan())
 	if strings.Contains(page, "<img") || strings.ContainsAny(page, "\x1b\u202e") {
 		t.Error("a value is written as it is")
 	}
-	dom := browsed(t, page, `document.querySelectorAll("details").forEach((d) => { d.open = true; }); document.querySelector(".hit").focus();`)
+	dom := openInBrowser(t, page, `document.querySelectorAll("details").forEach((d) => { d.open = true; }); document.querySelector(".hit").focus();`)
 	if strings.Contains(dom, "<img") {
 		t.Error("a value became markup in the browser")
 	}
@@ -160,8 +160,8 @@ func TestABrowserOpensTwoHundredThousandPartitions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	page := pageOf(t, large())
-	dom := browsed(t, page, `const d = document.querySelector("#list details"); d.open = true; d.dispatchEvent(new Event("toggle"));`)
+	page := pageOf(t, largePlan())
+	dom := openInBrowser(t, page, `const d = document.querySelector("#list details"); d.open = true; d.dispatchEvent(new Event("toggle"));`)
 	if !strings.Contains(dom, "2,000 of 2,000 topics, the first 10 shown") {
 		t.Error("the topics are not listed")
 	}
@@ -238,7 +238,7 @@ func TestTheStatusOfALargeClusterFitsAPhone(t *testing.T) {
 	if err := StatusHTML(&b, "ballast", drainStatus()); err != nil {
 		t.Fatal(err)
 	}
-	dom := browsed(t, b.String(), `
+	dom := openInBrowser(t, b.String(), `
 		document.body.style.width = "390px";
 		document.querySelector("#measure [value=bytes]").click();
 		const ids = [...document.querySelectorAll("#map text")].filter((e) => e.textContent.startsWith("#"));

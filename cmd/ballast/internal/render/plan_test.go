@@ -152,7 +152,7 @@ const hostile = "x`|</code></details><img src=x onerror=alert(1)>@octocat #1 [a]
 
 // hostilePlan returns the sample plan with the hostile text in every field that a configuration or a cluster
 // controls.
-func attacked() *plans.Plan {
+func hostilePlan() *plans.Plan {
 	p := sample()
 	p.Tool, p.Digest, p.Config.Digest = hostile, hostile, hostile
 	p.Cluster = plans.Cluster{ID: hostile, Name: hostile, TakenAt: hostile}
@@ -179,7 +179,7 @@ func attacked() *plans.Plan {
 }
 
 func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
-	got := draw(t, attacked(), layout.Options{Full: true})
+	got := draw(t, hostilePlan(), layout.Options{Full: true})
 	for _, r := range got {
 		if r != '\n' && (r < ' ' || r == '\u202e') {
 			t.Fatalf("%U is written", r)
@@ -191,7 +191,7 @@ func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
 }
 
 // planAddingPartitions returns a plan that adds partitions to n topics, each with the same kind of risk.
-func grown(n int) *plans.Plan {
+func planAddingPartitions(n int) *plans.Plan {
 	p := &plans.Plan{}
 	for i := range n {
 		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12},
@@ -205,7 +205,7 @@ func grown(n int) *plans.Plan {
 }
 
 func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
-	p := grown(1500)
+	p := planAddingPartitions(1500)
 	p.Changes[700].Risks[0].Severity = diag.SeverityError
 	p.Changes[900] = plans.Change{Topic: "topic-0900", Action: plans.Delete}
 	got := strings.Join(strings.Fields(draw(t, p, layout.Options{})), " ")
