@@ -37,7 +37,7 @@ func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bo
 	if err != nil || len(chosen) == 0 {
 		return nil, err
 	}
-	// Choosing can take a person minutes, so the moves are read again.
+	// The user can take minutes to choose, and a move can start in that time. So read the cluster again.
 	live, err := s.SnapshotOf(nil)
 	if err != nil {
 		return nil, err

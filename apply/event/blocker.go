@@ -36,7 +36,7 @@ type Blocker struct {
 // NoBroker marks a blocker that concerns no particular broker.
 const NoBroker state.BrokerID = -1
 
-// Advice that several gates give.
+// Several gates give this advice.
 const (
 	CheckReplica   = "Start the broker, or check why the replica does not catch up."
 	WaitForReplica = "Wait, or check why it does not catch up."

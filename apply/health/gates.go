@@ -37,8 +37,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	if addsLiveReplicas {
 		return nil
 	}
-	// Before Kafka 4.3, a move that keeps a replica out of sync hangs. From 4.3, it can end
-	// with fewer live copies than it began with.
+	// The replicas that stay must be in sync. Otherwise the move hangs before Kafka 4.3, and from 4.3 on
+	// it can end with fewer live replicas than it began with.
 	kept := state.Without(m.After, added)
 	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
 		return event.PartitionBlocker("in_sync", tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).

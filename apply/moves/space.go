@@ -254,9 +254,9 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	return g.disks.WhyUnsafe(c.Dir)
 }
 
-// redirect moves copies that are not in their chosen log dir to that log dir. This happens after a
-// restart, because a broker then forgets the choice. A copy that an earlier run has started stays where it
-// is, unless that log dir is closed or too full.
+// redirect moves each copy that is in the wrong log dir to the chosen one. A copy can end up in the
+// wrong log dir because a broker forgets the choice when it restarts. A copy that an earlier run has
+// started stays where it is, unless that log dir is closed or too full.
 func (g *spaceGuard) redirect(copies []disks.Replica) error {
 	var choices []state.AlterLogDir
 	for _, r := range copies {

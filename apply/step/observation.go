@@ -28,7 +28,7 @@ const (
 	StageConflict                // Somebody else has changed what the task is about.
 )
 
-// Observations that need no details.
+// These observations are the same for every task.
 var (
 	NotStarted   = Observation{Stage: StageNotStarted}
 	Completed    = Observation{Stage: StageCompleted}
