@@ -13,6 +13,7 @@ import (
 
 // inheritedRules are the changeRules about clients that a config alone can affect.
 var inheritedRules = []func(t *topicChange){
+	lowerMinISR,
 	lowerBatchLimit,
 	unreadRecords,
 	keylessRecords,
