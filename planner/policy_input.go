@@ -41,6 +41,13 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
 	totals.Risks = riskCodesOf(p, warnings)
+	// A topic that only inherits a new default has no change that could hold its risks, so they are among the warnings.
+	warningCodes := map[string][]string{} // by topic
+	for _, d := range warnings {
+		if slices.Contains(totals.Risks, d.Code) {
+			warningCodes[d.Topic] = append(warningCodes[d.Topic], d.Code)
+		}
+	}
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
 			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)
@@ -61,6 +68,7 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 					change := &input.Change
 					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || inherited.LosesData()
 					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
+					change.Risks = lists.SortedUnique(append(change.Risks, warningCodes[t.name]...))
 				}
 			}
 			failures := policy.Evaluate(*input)
