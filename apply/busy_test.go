@@ -26,8 +26,9 @@ import (
 	"ballast/state/sandbox"
 )
 
-// busyDrain sets up the move of twelve partitions from broker 3 to broker 4. Producers write to each of
-// them at writeRate.
+// newBusyDrainLab returns a lab and a configuration that moves twelve partitions of size bytes from
+// broker 3 to broker 4. Producers write to each partition at writeRate, and ceiling is the
+// throttle. Both rates are in bytes per second.
 func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desired) {
 	before := slices.Repeat([][]state.BrokerID{list(1, 2, 3), list(2, 1, 3)}, 6)
 	after := slices.Repeat([][]state.BrokerID{list(1, 2, 4), list(2, 1, 4)}, 6)
@@ -41,7 +42,7 @@ func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desi
 	return newLab(t, orders, other), limited(ceiling, pinned("orders", after...))
 }
 
-// override returns a topic's override of a config, such as a list of throttled replicas.
+// override returns the value of a topic-level config, such as a list of throttled replicas.
 func (l *lab) override(topic, key string) (value string) {
 	l.Inspect(func(v sandbox.View) {
 		value = v.Override(state.ConfigResource{Type: state.TopicResource, Name: topic}, key)
@@ -49,8 +50,8 @@ func (l *lab) override(topic, key string) (value string) {
 	return value
 }
 
-// watchDelay starts to watch the progress events. The returned function gives the share of them in which
-// the write delay was too high.
+// watchDelay samples the write delay at each progress event during a copy. The returned function
+// gives the share of the samples in which a write took more than 150 ms.
 func (l *lab) watchDelay() (share func() float64) {
 	var slow, all float64
 	l.on = func(e event.Event) {
@@ -175,8 +176,8 @@ func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 	}
 }
 
-// listRemover removes a throttled replica list once, after apply has written it and before apply reads it
-// back.
+// listRemover is a client that calls remove after each change of a topic's configs. A test uses it
+// to remove a throttle list before apply can read it back.
 type listRemover struct {
 	*kafka.Client
 	remove func()
@@ -242,7 +243,8 @@ func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 500*mb, list(1, 2), list(1, 3), list(1, 2), list(1, 3)))
 	res := l.mustApply(limited(5*mb, pinned("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
-	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 { // Broker 1 alone would need 400 s.
+	// If broker 1 sent all copies itself, they would take 400 s.
+	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 {
 		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.story())
 	}
 }

@@ -19,7 +19,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// twoDisks gives broker 2 the log dirs /a and /b of 1 GB each. Its replicas are in /a.
+// twoDisks gives broker 2 the log dirs /a and /b, of 1 GB each, and puts all its replicas in /a.
 func twoDisks(o *sandbox.Options) {
 	const total = 1000 * mb
 	var used int64
@@ -35,7 +35,9 @@ func twoDisks(o *sandbox.Options) {
 	}
 }
 
-// inDirs checks the sorted log dirs of a topic's replicas on broker 2, and that no leftover copy exists.
+// expectLogDirs checks which log dirs of broker 2 hold the partitions of a topic. In want, the
+// paths are sorted and separated by spaces, and a partition that is not on broker 2 has an empty
+// path. It also checks that broker 2 has no log dir throttle left and no failed log dir.
 func (l *lab) inDirs(topic, want string) {
 	l.Helper()
 	snap := l.Sandbox.Snapshot()
@@ -55,6 +57,7 @@ func (l *lab) inDirs(topic, want string) {
 	}
 }
 
+// cordonDirs cordons log dirs of broker 2, as another tool would. Nil removes the cordon.
 func (l *lab) cordonDirs(paths *string) {
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.CordonConfig, paths))
 }
@@ -71,8 +74,8 @@ func TestACopyIsCancelledBeforeItFillsADisk(t *testing.T) {
 	l.done(nil)
 }
 
-// Broker 3 has joined the ISR of "orders" and broker 2 has left it, so a cancel would stop its
-// producers. Only one of the two copies to broker 5 still fits.
+// Broker 3 has joined the ISR of "orders" and broker 2 has left it. Cancelling that move would
+// therefore stop the topic's producers. Only one of the two copies to broker 5 still fits.
 func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
 	l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"), stored("logs", 280*mb, list(4)))
 	d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"), pinned("logs", list(5)))
@@ -121,7 +124,8 @@ func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
 	}
 }
 
-// crowdedDisk sets up a copy that Kafka would put into /b, which has fewer replicas but too little space.
+// newCrowdedDiskLab returns a lab and a configuration that copies a partition to broker 2. Kafka
+// would choose the log dir /b, because it has fewer replicas, but /b has too little free space.
 func crowdedDisk(t *testing.T) (*lab, *config.Desired) {
 	l := newLabOf(t, twoDisks, stored("orders", 300*mb, list(1)), stored("small", mb, list(2, 3)))
 	l.must(l.SetLogDir(2, "/b", 90*mb))
@@ -162,7 +166,8 @@ func TestIfKafkaChoosesACopyMustFitIntoEveryDisk(t *testing.T) {
 	l.inDirs("orders", "/b")
 }
 
-// newDisk sets up a broker whose second disk is empty, and a configuration with a balance block.
+// newEmptyDiskLab returns a lab in which the second disk of broker 2 is empty, and a configuration
+// that balances by disk use.
 func newDisk(t *testing.T, rate int64) (*lab, *config.Desired) {
 	lists := slices.Repeat([][]state.BrokerID{{2}}, 4)
 	d := limited(rate, pinned("orders", lists...))
@@ -226,7 +231,8 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 }
 
 func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
-	for at, killed := 3, true; killed; at++ { // The first two records are the checkpoint and the plan.
+	// The first two records are the checkpoint and the plan, so the kills start at the third.
+	for at, killed := 3, true; killed; at++ {
 		l, d := newDisk(t, 50*mb)
 		ctx, die := context.WithCancel(t.Context())
 		p := &process{Log: l.log, Cluster: l.client, die: die, kill: kill{at: at, before: true}, counts: map[bool]int{}}
@@ -282,7 +288,7 @@ func TestADrainAndItsEndKeepSomebodyElsesCordon(t *testing.T) {
 	}
 }
 
-// Only a plan that has warned of unknown sizes lets a copy start without a check of the disks.
+// A copy can start without a check of the disks only if its plan warned that sizes are unknown.
 func TestNoCopyStartsIfAllBrokersStopReportingTheirLogDirs(t *testing.T) {
 	l := newLab(t, stored("orders", 10*mb, list(1)))
 	d := limited(5*mb, pinned("orders", list(2)))
@@ -304,7 +310,8 @@ func TestACopyThatCannotBeMeasuredIsNotSaidToStandStill(t *testing.T) {
 	l.expectMessage("broker 2 does not report the progress of its copies")
 }
 
-// Broker 3 has joined the ISR when the disk of broker 5 fails. No cancel can save that disk.
+// Broker 3 has already joined the ISR when the disk of broker 5 fails. Cancelling cannot save that
+// disk, so the move is cancelled only if the old replicas can still accept writes.
 func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 	for stopped, want := range map[state.BrokerID]string{
 		2: "Cannot cancel the move of orders-0",
@@ -329,8 +336,8 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 	}
 }
 
-// Broker 2 is back with an empty disk of 1 GB, and has 800 MB to fetch. The slow move keeps the run alive
-// after it has stopped waiting for that broker to catch up.
+// Broker 2 has returned with an empty disk of 1 GB, and must fetch 800 MB. The move of "slow" keeps
+// the run going after apply has stopped waiting for broker 2 to catch up.
 func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
 	l := newLabOf(t, func(o *sandbox.Options) {
 		logs := &o.Snapshot.Topic("logs").Partitions[0]

@@ -21,8 +21,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Each kind of write is tried with a controller that has moved, a lost request, a lost answer, a late
-// answer and an exceeded quota.
+// Each kind of write request must survive a change of controller, a lost request, a lost response,
+// a late response and a quota.
 func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics} {
@@ -45,7 +45,8 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 	}
 }
 
-// Each kind of read is delayed or lost in the middle of a copy.
+// Each kind of read request must survive a lost request, a lost response and a late response in the
+// middle of a copy.
 func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 	t.Parallel()
 	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListPartitionReassignments, kmsg.DescribeConfigs, kmsg.DescribeLogDirs, kmsg.ListOffsets} {
@@ -82,14 +83,15 @@ func TestTheSourcesLeaderDies(t *testing.T) {
 	l := newLab(t, stored("orders", 100*mb, list(2, 3)))
 	p := l.plan(limited(5*mb, pinned("orders", list(2, 3, 5))))
 	l.once(copying, func() { l.must(l.KillBroker(2)) })
-	res := l.apply(p) // Broker 2 accepts no config, and keeps its throttle.
+	// Broker 2 is down, so its throttle cannot be removed. The exit code is therefore not checked.
+	res := l.apply(p)
 	if q := l.partition("orders", 0); q.Leader != 3 || !slices.Contains(q.ISR, 5) || res.Moves.Done != 1 {
 		t.Errorf("%+v\n%s", q, l.story())
 	}
 }
 
-// The receiving broker dies during a move. After stall_timeout, the run finishes everything else and
-// leaves the throttle in place. Once the broker is back, the same apply finishes.
+// The receiving broker dies during a move. After stall_timeout, apply stops waiting for it,
+// finishes the other moves and keeps the throttle. Once the broker is back, a new run succeeds.
 func TestTheTargetDiesAndComesBack(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1, 3)), stored("other", 1000*mb, list(2)))
@@ -120,8 +122,8 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	}
 }
 
-// A broker dies while throttles are being set. No move to it is submitted, and the plan finishes once it
-// is back.
+// A broker dies while throttles are being set. No move to it is submitted until it is back, and
+// then the run succeeds.
 func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)
@@ -138,7 +140,7 @@ func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// If somebody changes the cluster during a run, only the affected part of the plan fails.
+// If another tool changes a topic during a run, only the steps of that topic fail.
 func TestWhatSomebodyElseChanges(t *testing.T) {
 	t.Parallel()
 	topic := func(name string) state.ConfigResource {
@@ -192,8 +194,8 @@ func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 	}
 }
 
-// One broker is unreachable. The run still sees the end of the copy. It reports the throttle that it
-// cannot remove from that broker, and a later run removes it.
+// Apply cannot reach the receiving broker, but still notices the end of the copy. It reports the
+// throttle that it could not remove from that broker, and a resumed run removes it.
 func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)
@@ -210,8 +212,7 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// Neither the pauses between a throttle's bursts nor the slow start after a large request count as a
-// stall.
+// A throttled copy advances in bursts, and it can start late. Neither counts as a stall.
 func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	t.Parallel()
 	l := newLabOf(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second }, stored("orders", 100*mb, list(1)))
@@ -220,7 +221,8 @@ func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	l.mustApply(d)
 }
 
-// For a while after each change, the metadata still shows the earlier state.
+// Metadata shows each change only after a delay. Apply must not submit a move twice because of
+// that.
 func TestMetadataLagsBehind(t *testing.T) {
 	t.Parallel()
 	l := newLabOf(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond }, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)))
@@ -239,7 +241,7 @@ func TestMetadataLagsBehind(t *testing.T) {
 	}
 }
 
-// full is a journal on a disk that fills up.
+// fullDiskLog is a journal.Log on a disk that fills up: it accepts only left more records.
 type full struct {
 	journal.Log
 	left int

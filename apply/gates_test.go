@@ -13,7 +13,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// held checks that the result has a blocker of the given gate, with the given reason.
+// expectBlocker checks that the result has a blocker of the given gate, whose text contains why and
+// which tells the user what to do.
 func (l *lab) held(res apply.Result, gate, why string) {
 	l.Helper()
 	for _, h := range res.Blockers {
@@ -24,7 +25,7 @@ func (l *lab) held(res apply.Result, gate, why string) {
 	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Blockers, l.story())
 }
 
-// Each gate keeps a move from starting, says why, and lets it start once the problem is solved.
+// Each gate keeps a move from starting and reports why. The move starts once the cause is gone.
 func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -57,8 +58,8 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 			}
 			l.on, l.events = nil, nil
 			if c.gate == "foreign_move" {
-				// Undo the other move first, because a plan whose partition is moving elsewhere is
-				// refused.
+				// The repair comes first here, because apply refuses a plan whose partition is
+				// moving elsewhere.
 				l.must(c.mend(l))
 			} else {
 				l.after(time.Minute, func() { l.must(c.mend(l)) })
@@ -71,7 +72,7 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 	}
 }
 
-// A move that gives its partition another live replica does not wait for the problems of other partitions.
+// A move that only adds a live replica does not wait for problems of other partitions.
 func TestTroubleDoesNotHoldWhatStrengthensAPartition(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
@@ -80,7 +81,7 @@ func TestTroubleDoesNotHoldWhatStrengthensAPartition(t *testing.T) {
 	l.done(p)
 }
 
-// After a problem, the cluster must be healthy for gate_settle before more moves start.
+// After a problem, the cluster must stay healthy for gate_settle before another move starts.
 func TestAfterTroubleTheClusterSettlesFirst(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
@@ -129,8 +130,7 @@ func TestAReplicaThatCatchesUpIsWaitedFor(t *testing.T) {
 	}
 }
 
-// A move that keeps a dead replica does not start, because it could end with fewer live replicas than it
-// began with.
+// A move that keeps a dead replica would end with fewer live replicas than it started with.
 func TestAMoveThatKeepsADeadReplicaIsLeft(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 20*mb, list(1, 2), list(2, 3)))
@@ -168,7 +168,8 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 		name   string
 		max    int64
 		change func(*lab) error
-		want   string // It is empty if the topic is deleted.
+		// want is the reason for keeping the topic, or "" if the topic must be deleted.
+		want string // "" if it goes
 	}{
 		{"empty", 0, func(l *lab) error { return nil }, ""},
 		{"small enough", 1000, func(l *lab) error { return l.Fill("old", 0, 1000) }, ""},
@@ -210,7 +211,8 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	}
 }
 
-// A run was killed while it throttled a broker that then died for good.
+// A run is interrupted while it throttles broker 5, and that broker then stays down for several
+// runs.
 func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1, 3)))

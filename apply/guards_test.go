@@ -14,6 +14,8 @@ import (
 	"ballast/state/sandbox"
 )
 
+// Each test in this file fails if one particular safety check is removed from apply.
+
 // Each test here fails if one particular check is removed.
 
 func (l *lab) wantNoWrites() {

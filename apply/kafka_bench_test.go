@@ -22,12 +22,10 @@ import (
 	"ballast/state/kafka"
 )
 
-// BenchmarkKafka makes the same moves with kafka-reassign-partitions and with ballast, at
-// the same throttle. It prints the seconds from the first write to the cluster until its
-// metadata shows all new replicas in sync, what ballast had estimated, and how long
-// producers waited meanwhile.
-//
-//	make bench-kafka
+// BenchmarkKafka makes the same moves with kafka-reassign-partitions and with ballast, at the same
+// throttle. For each tool it prints the seconds from the first write to the cluster until all new
+// replicas are in sync, and the latency of producers during that time. It also prints ballast's
+// estimate. Run it with `make bench-kafka`.
 func BenchmarkKafka(b *testing.B) {
 	c := realkafka.Shared(b)
 	client, err := kafka.Dial(b.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 30 * time.Second})
@@ -63,17 +61,22 @@ func BenchmarkKafka(b *testing.B) {
 	}
 }
 
+// toolComparison runs the same moves with different tools on one real cluster.
 type rivals struct {
 	*testing.B
-	cluster  *realkafka.Cluster
-	client   *kafka.Client
+	cluster *realkafka.Cluster
+	client  *kafka.Client
+	// estimate is the duration in seconds that ballast planned, or "" for Kafka's own tool.
 	estimate string
 }
 
-// moves describes the replicas of one topic's partitions before and after a reassignment.
+// moveScenario describes the moves of one topic: the replica lists of its partitions before and
+// after.
 type moves struct {
 	id, name string
-	bytes    int64 // This is the size of each partition.
+	// bytes is the size of each partition.
+	bytes int64
+	// rate is the throttle in bytes per second.
 	rate     int64
 	from, to [][]state.BrokerID
 }
@@ -97,15 +100,15 @@ func (r *rivals) create(topic string, bytes int64, lists [][]state.BrokerID) {
 	}
 }
 
-// run makes the moves in a new topic with one tool, prints a line of results, and returns how many seconds
-// they took.
+// run creates a topic for the scenario and moves it by calling do. It prints one line of results
+// and returns the duration in seconds.
 func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64 {
 	topic := fmt.Sprintf("bench-%s-%s", m.id, by)
 	r.create(topic, m.bytes, m.from)
 	defer r.client.DeleteTopics(context.Background(), []string{topic})
 	r.estimate = ""
 	latency := r.produce()
-	// Kafka averages a throttle over 11 s, so the previous copies would still count without this pause.
+	// Kafka averages a throttled rate over 11 s. Without this pause, earlier copies would count.
 	time.Sleep(12 * time.Second)
 	start := time.Now()
 	began := make(chan time.Time, 1)
@@ -119,7 +122,7 @@ func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64
 	return seconds
 }
 
-// await waits until a condition holds for a topic, and returns that time.
+// await polls the metadata of a topic until holds is true, and returns the time of that moment.
 func (r *rivals) await(topic string, holds func(*state.Topic) bool) time.Time {
 	for r.Context().Err() == nil {
 		s, err := r.client.Metadata(r.Context(), []string{topic})
@@ -155,8 +158,8 @@ func inSync(t *state.Topic, to [][]state.BrokerID) bool {
 	return true
 }
 
-// produce sends a record with acks=all every 10 ms until stop is called. stop returns the 99th percentile
-// and the maximum of the records' latency since the given time.
+// produce sends a record every 10 ms with acks=all until stop is called. For the records sent since
+// the given time, stop returns the 99th percentile and the maximum of their latency.
 func (r *rivals) produce() (stop func(since time.Time) (p99, most time.Duration)) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic("latency"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
@@ -199,7 +202,7 @@ func (r *rivals) produce() (stop func(since time.Time) (p99, most time.Duration)
 	}
 }
 
-// official runs Kafka's own tool, which submits everything at once.
+// official makes the moves with kafka-reassign-partitions, which submits all of them at once.
 func (r *rivals) official(topic string, m moves) {
 	type partition struct {
 		Topic     string           `json:"topic"`
@@ -232,6 +235,7 @@ func (r *rivals) official(topic string, m moves) {
 	tool("--verify") // This removes the throttle.
 }
 
+// ballast plans the moves and applies the plan.
 func (r *rivals) ballast(topic string, m moves) {
 	snap, err := r.client.Snapshot(r.Context())
 	if err != nil {

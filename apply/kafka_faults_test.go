@@ -43,8 +43,8 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// The receiving broker dies during a copy. After stall_timeout, the run names it and keeps the throttle.
-// Once the broker is back, the same apply finishes.
+// The receiving broker dies during a copy. After stall_timeout, the run names that broker and keeps
+// the throttle. Once the broker is back, the same plan succeeds.
 func TestKafkaTheTargetDies(t *testing.T) {
 	r := newReal(t)
 	r.topic("halted", 20*mb, list(1))
@@ -63,8 +63,8 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A paused broker keeps its connections open, but does not answer. Once it continues, the same run
-// finishes.
+// A paused broker keeps its connections open but answers no request. Once it continues, the same
+// run succeeds.
 func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r := newReal(t)
 	r.topic("silent", 20*mb, list(1))
@@ -82,8 +82,8 @@ func TestKafkaTheTargetIsSilent(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A broker dies while throttles are being set. No move to it is submitted, and the plan finishes once it
-// is back.
+// The receiving broker dies after the plan is made. No move to it is submitted until it is back,
+// and then the run succeeds.
 func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r := newReal(t)
 	r.topic("early", 5*mb, list(1))
@@ -106,8 +106,8 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// Without a controller, requests about moves get no answer. The run continues once the controller is back,
-// or another one is elected.
+// Without a controller, requests about moves get no answer. The run continues once the controller
+// is back or another one is elected.
 func TestKafkaTheControllerRestarts(t *testing.T) {
 	r := newReal(t)
 	controller := r.controller()
@@ -140,7 +140,8 @@ func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
 	return func() { r.must(restart()) }
 }
 
-// controller returns the node that answers requests about moves. In ZooKeeper mode, that is a broker.
+// controller returns the node that answers requests about moves. In ZooKeeper mode, this is one of
+// the brokers.
 func (r *real) controller() state.BrokerID {
 	r.Helper()
 	if !r.cluster.Options.ZooKeeper() {
@@ -154,7 +155,7 @@ func (r *real) controller() state.BrokerID {
 	return state.BrokerID(m.ControllerID)
 }
 
-// Somebody deletes one topic and adds partitions to another during a run. Only these two topics fail.
+// Another tool deletes one topic and adds partitions to a second one. Only those two topics fail.
 func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 	r := newReal(t)
 	if r.cluster.Options.ZooKeeper() {
@@ -189,7 +190,7 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 	}
 }
 
-// These environment variables configure the process that will be killed.
+// These environment variables configure the child process that runChild runs in.
 const (
 	doomedAt        = "BALLAST_TEST_DOOMED_AT"
 	doomedPlan      = "BALLAST_TEST_DOOMED_PLAN"
@@ -206,8 +207,8 @@ func TestMain(m *testing.M) {
 	os.Exit(realkafka.Main(m))
 }
 
-// doomed applies a plan in a child process, which kills itself with SIGKILL at a given record of its
-// journal. No deferred call runs, and no file is closed.
+// runChild applies a plan in a child process, which sends itself SIGKILL at the given point of its
+// journal. No deferred call runs and no file is closed. It returns only if something went wrong.
 func doomed(at string) error {
 	f, err := os.Open(os.Getenv(doomedPlan))
 	if err != nil {
@@ -230,11 +231,13 @@ func doomed(at string) error {
 	return errors.Join(err, fmt.Errorf("it was not killed: %+v", res))
 }
 
-// doomedLog ends its process at the first record of a kind.
+// killingLog is a journal.Log that kills its process at the point named by at, such as "after the
+// reassign's record".
 type doomedLog struct {
 	journal.Log
 	at string
-	op journal.Op // This is the operation of the last write record.
+	// op is the operation of the last write record.
+	op journal.Op
 }
 
 func (l *doomedLog) Append(ctx context.Context, record []byte) error {
@@ -263,8 +266,9 @@ func (l *doomedLog) dieAt(place string) {
 	}
 }
 
-// A run is killed with SIGKILL at a record of its journal, and another process runs it again. Each move is
-// submitted once, ballast's throttles are removed, and other throttles stay as they were.
+// A run is killed with SIGKILL at a record of its journal, and another process applies again. Each
+// move must be submitted once, ballast's throttles must be removed, and other throttles must be
+// restored.
 func TestKafkaKilledAndRunAgain(t *testing.T) {
 	for i, c := range []struct {
 		at        string
@@ -295,7 +299,8 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 	}
 }
 
-// dies applies a plan in a process that is killed at a record.
+// applyInKilledChild applies a plan in a child process, and checks that the child is killed at the
+// given point of its journal.
 func (r *real) dies(at string, p *plans.Plan) {
 	r.Helper()
 	file := r.TempDir() + "/doomed.plan"

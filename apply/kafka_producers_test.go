@@ -60,9 +60,9 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	r.expectConverged(d, "")
 }
 
-// writeNumbers writes records to each partition in turn until stop is called. stop returns the
-// acknowledged records. A write may fail while a leader changes, but must never fail for a lack of
-// replicas.
+// writeNumbers writes numbered records to the partitions in turn. The returned function stops it
+// and returns the acknowledged records. A write can fail while a leader changes, but the test fails
+// if Kafka reports too few replicas.
 func (r *real) writeNumbers(topic string, partitions int) (stop func() map[string]bool) {
 	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
 	r.must(err)
@@ -92,7 +92,7 @@ func (r *real) writeNumbers(topic string, partitions int) (stop func() map[strin
 	}
 }
 
-// readsAll consumes a topic until it has seen all of some records.
+// expectRecords consumes a topic, and fails the test unless it finds all the given record values.
 func (r *real) readsAll(topic string, missing map[string]bool) {
 	if len(missing) == 0 {
 		r.Fatal("no record was written")

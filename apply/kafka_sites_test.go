@@ -13,8 +13,9 @@ import (
 	"ballast/state/clustertest/realkafka"
 )
 
-// Brokers 1 to 4 are in the east, and 5 and 6 in the west. Both topics begin with partitions of
-// 2 + 2 and of 3 + 1 replicas. Only the one that ignores sites stops taking writes without the east.
+// Brokers 1 to 4 are in the east, and 5 and 6 in the west. In both topics, some partitions start
+// with two replicas per site, and others with three in the east and one in the west. When the east
+// fails, only the topic that ignores sites stops accepting writes.
 func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	r := newReal(t)
 	lists := [][]state.BrokerID{list(1, 3, 5, 6), list(5, 1, 4, 6), list(2, 4, 5, 6), list(1, 3, 4, 5), list(2, 3, 4, 6)}

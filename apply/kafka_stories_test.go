@@ -16,7 +16,10 @@ import (
 	"ballast/state"
 )
 
-// This file tests whole runs on Apache Kafka. stories_test.go has more such tests, on an embedded cluster.
+// These tests run whole scenarios on real Kafka. stories_test.go has more scenarios, which run on
+// the embedded cluster.
+
+// Stories on Apache Kafka. stories_test.go has more of them, on an embedded cluster.
 
 func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r := newReal(t)
@@ -39,7 +42,8 @@ func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r.readsWhole("raised", 0, 3, size)
 }
 
-// readsWhole checks that all data of a partition can be read from its new leader.
+// expectCompleteCopy waits until the given broker leads a partition, and checks that all records
+// can be read from it without gaps.
 func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, bytes int) {
 	r.Helper()
 	r.await("the copy to lead", func(s *state.Snapshot) bool { return s.Topic(topic).Partitions[partition].Leader == leader })
@@ -62,7 +66,8 @@ func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, 
 			next, read = rec.Offset+1, read+len(rec.Value)
 		})
 	}
-	if read < bytes*9/10 { // The remaining bytes are the overhead of the records.
+	// Only the values are counted, so a tenth is allowed for the overhead of the records.
+	if read < bytes*9/10 {
 		r.Errorf("%d bytes were read of %d", read, bytes)
 	}
 }
@@ -85,7 +90,8 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// New partitions are added while another tool's move is slowed by that tool's throttle.
+// Partitions must be added while another tool's move is in flight. That tool's own throttle keeps
+// its move slow.
 func TestKafkaGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	r := newReal(t)
 	r.topic("grown", 10*mb, list(1, 3))
@@ -113,8 +119,8 @@ func TestKafkaLeadersByOrderAlone(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// A throttle stays until the last move has ended. A throttled replica list that was "*" before is restored
-// to "*".
+// The throttle stays until the last move ends. The list of throttled replicas then gets back its
+// earlier value "*".
 func TestKafkaAStarComesBack(t *testing.T) {
 	r := newReal(t)
 	r.topic("starred", 5*mb, list(1), list(1))
@@ -135,7 +141,7 @@ func TestKafkaAStarComesBack(t *testing.T) {
 	r.expectConverged(d, before)
 }
 
-// An interrupted run is resumed with another throttle, or cancelled.
+// An interrupted run is either resumed or cancelled.
 func TestKafkaInterrupted(t *testing.T) {
 	for _, cancel := range []bool{false, true} {
 		t.Run(fmt.Sprintf("cancelled: %t", cancel), func(t *testing.T) {
@@ -166,8 +172,8 @@ func TestKafkaInterrupted(t *testing.T) {
 	}
 }
 
-// The brokers' default is min.insync.replicas = 2, and the topic has one replica. Its copies must come
-// before the change of its min ISR.
+// The cluster default is min.insync.replicas = 2, and a topic has one replica. Apply must add the
+// replicas before it sets the topic's own min.insync.replicas.
 func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 	r := newReal(t)
 	r.set(state.BrokerResource, "", "min.insync.replicas", "2")
@@ -215,8 +221,8 @@ func (r *real) uncordon(d *config.Desired) {
 	r.done(r.plan(d))
 }
 
-// The only replica of one partition is on a dead broker. The run does everything else, exits with 3, and
-// names only that partition.
+// The only replica of one partition is on a dead broker. All other moves finish, and the run exits
+// with 3 and names only that partition.
 func TestKafkaOneLostPartition(t *testing.T) {
 	r := newReal(t)
 	r.topic("lost", mb, list(5))
@@ -235,7 +241,7 @@ func TestKafkaOneLostPartition(t *testing.T) {
 	r.expectConverged(d, "")
 }
 
-// The run waits for a replica that is catching up, while everything else continues.
+// The move of a partition waits until its replica has caught up. Other moves continue meanwhile.
 func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 	r := newReal(t)
 	r.topic("behind", 5*mb, list(1, 5))
@@ -268,8 +274,8 @@ func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 	r.expectConverged(d, before)
 }
 
-// Directories that no partition is assigned to do not keep a broker from being safe to
-// stop.
+// A drained broker is safe to stop even if its disk still has directories of partitions that are no
+// longer assigned to it.
 func TestKafkaADrainedBrokerIsSafeToStop(t *testing.T) {
 	r := newReal(t)
 	r.topic("drained", mb, list(6, 1), list(1, 6))

@@ -21,20 +21,24 @@ import (
 	"ballast/state/kafka"
 )
 
-// real is a test's access to Apache Kafka with six brokers in three racks. All tests of this package share
-// that cluster. Each test uses its own topics, and must leave no throttle and no dead broker behind.
+// realLab is the counterpart of lab for tests on real Kafka. All tests of this package share one
+// cluster of six brokers in three racks. Each test must therefore use its own topics, and must not
+// leave a throttle or a dead broker behind.
 type real struct {
 	*testing.T
 	cluster *realkafka.Cluster
 	client  *kafka.Client
-	dir     string // This is the journal's directory.
-	events  []event.Event
-	on      func(event.Event) // Unless it is nil, it is called for each event.
-	stop    chan struct{}     // Closing it interrupts the next run. It can be nil.
+	// dir is the directory of the journal.
+	dir    string
+	events []event.Event
+	// onEvent is called for each event of a run, unless it is nil.
+	on func(event.Event)
+	// Closing stop interrupts the run. It is nil if the test does not interrupt.
+	stop chan struct{}
 }
 
-// everyRun lists the tests on real Kafka that `make test` runs. `make test-stories` sets
-// BALLAST_TEST_STORIES=all and runs all of them, which takes ten minutes.
+// defaultKafkaTests lists the tests on real Kafka that `make test` runs. With
+// BALLAST_TEST_STORIES=all (`make test-stories`) all of them run, which takes ten minutes.
 var everyRun = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
 
 func newReal(t *testing.T) *real {
@@ -57,7 +61,7 @@ func (r *real) must(err error) {
 	}
 }
 
-// all checks that a request and each of its items were accepted.
+// mustAll checks that Kafka accepted a request and each of its items.
 func (r *real) all(errs []error, err error) {
 	r.Helper()
 	r.must(err)
@@ -66,7 +70,8 @@ func (r *real) all(errs []error, err error) {
 	}
 }
 
-// topic creates a topic, fills every partition, and deletes the topic when the test ends.
+// createTopic creates a topic with one partition per replica list, and fills each partition with
+// the given number of bytes. The topic is deleted when the test ends.
 func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
 	r.Helper()
 	wait.Until(r, "the controller knows that the last test has removed its cordon", func() bool {
@@ -108,7 +113,7 @@ func (r *real) await(what string, holds func(*state.Snapshot) bool) *state.Snaps
 	return s
 }
 
-// seen waits until the cluster shows a broker as alive or as dead.
+// awaitAlive waits until the cluster reports a broker as alive, or as dead if alive is false.
 func (r *real) seen(id state.BrokerID, alive bool) {
 	r.Helper()
 	r.await(fmt.Sprintf("broker %d as alive: %t", id, alive), func(s *state.Snapshot) bool {
@@ -117,8 +122,8 @@ func (r *real) seen(id state.BrokerID, alive bool) {
 	})
 }
 
-// kill kills a broker, and waits until the cluster shows it as dead. The broker is restarted when the test
-// ends, if not before.
+// kill kills a broker and waits until the cluster reports it as dead. The broker starts again when
+// restart is called or the test ends.
 func (r *real) kill(id state.BrokerID) (restart func()) {
 	r.Helper()
 	r.must(r.cluster.Kill(id))
@@ -132,7 +137,8 @@ func (r *real) kill(id state.BrokerID) (restart func()) {
 	return restart
 }
 
-// set changes a config as another tool would, and undoes that when the test ends.
+// setConfig changes a config as another tool would, and undoes that when the test ends. An empty
+// resource name stands for the default of all brokers.
 func (r *real) set(kind state.ResourceType, of, name, value string) {
 	r.Helper()
 	resource := state.ConfigResource{Type: kind, Name: of}
@@ -140,7 +146,9 @@ func (r *real) set(kind state.ResourceType, of, name, value string) {
 		return r.client.AlterConfigs(ctx, []state.AlterConfigs{{Resource: resource, Changes: []state.ConfigChange{{Name: name, Value: value}}}})
 	}
 	var before *string
-	if of == "" { // Kafka does not delete the cluster's own min.insync.replicas
+	// Kafka refuses to delete the cluster default of min.insync.replicas, so the old value is
+	// restored.
+	if of == "" {
 		values, errs, err := r.client.Configs(r.Context(), []state.ConfigResource{resource}, []string{name})
 		r.all(errs, err)
 		if v, ok := values[0][name]; ok {
@@ -169,7 +177,7 @@ func (r *real) journal() *journal.Journal {
 	return journal.Open(log, r.client.ClusterID())
 }
 
-// apply applies a plan, or resumes the journal's plan if p is nil.
+// apply applies p, or resumes if p is nil. It accepts any exit code.
 func (r *real) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
@@ -195,7 +203,7 @@ func (r *real) done(p *plans.Plan) apply.Result {
 	return res
 }
 
-// once does something at the first event that matches.
+// once calls do at the first event that matches. It replaces any earlier onEvent.
 func (r *real) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
 	r.on = func(e event.Event) {
@@ -214,7 +222,7 @@ func (r *real) says(text string) {
 	}
 }
 
-// submitted returns how many requests have started moves.
+// submitted returns the number of requests that started moves.
 func (r *real) submitted() (n int) {
 	for _, e := range r.events {
 		if e.Kind == event.Submitted {
@@ -224,13 +232,14 @@ func (r *real) submitted() (n int) {
 	return n
 }
 
-// expectConverged checks that a second plan is empty, and that the throttles are as given.
+// expectConverged checks that a new plan for d is empty, and that the cluster has exactly the given
+// throttles.
 func (r *real) expectConverged(d *config.Desired, throttles string) {
 	r.Helper()
 	expectConverged(r, r.plan(d), r.throttles(), throttles, r.story)
 }
 
-// throttles returns the replication throttles as Kafka's own tool shows them.
+// throttles returns the replication throttles that kafka-configs shows, one per line.
 func (r *real) throttles() string {
 	r.Helper()
 	var out []string

@@ -14,28 +14,33 @@ import (
 	"ballast/state"
 )
 
-// process simulates a run that can be killed. It dies at a record of its journal or at a write to the
-// cluster, either before or after that has taken effect. After its death, nothing that it sends reaches
-// the journal or the cluster.
+// killableProcess simulates a process that is killed during a run. It wraps the journal's log and
+// the cluster, and counts journal records and cluster writes until it reaches its killPoint. From
+// then on, no record and no write gets through.
 type process struct {
 	journal.Log
 	apply.Cluster
-	die    context.CancelFunc
-	kill   kill
-	counts map[bool]int // It counts the writes under true, and the records under false.
+	die  context.CancelFunc
+	kill kill
+	// counts holds the number of cluster writes under true, and of journal records under false.
+	counts map[bool]int
 	dead   bool
 }
 
-// kill is the moment at which a process dies.
+// killPoint is the moment at which a killableProcess dies.
 type kill struct {
-	write  bool // The process dies at a write to the cluster instead of at a record.
-	at     int  // This is the number of that write or record, from 1.
-	before bool // The process dies before it has taken effect.
+	// write is true to die at a write to the cluster, and false to die at a journal record.
+	write bool
+	// at is the number of that write or record, starting at 1.
+	at int
+	// before is true to die before that write or record takes effect, and false to die after it.
+	before bool
 }
 
 var errDead = errors.New("killed")
 
-// step carries out a write or a record by calling do, and kills the process if this is the chosen moment.
+// step performs one cluster write or journal record by calling do. At the kill point, it kills the
+// process before or after the call.
 func (p *process) step(write bool, do func() error) error {
 	if p.dead {
 		return errDead
@@ -97,7 +102,8 @@ func (p *process) DeleteTopics(ctx context.Context, x []string) ([]error, error)
 	return p.write(func() ([]error, error) { return p.Cluster.DeleteTopics(ctx, x) })
 }
 
-// everything sets up a cluster that needs every kind of step, and that has throttles of other tools.
+// newAllStepsLab returns a lab and a configuration whose plan creates, deletes, configures and
+// moves topics, adds partitions and elects a leader. Another tool has set throttles in the cluster.
 func everything(t *testing.T) (*lab, *config.Desired) {
 	l := newLab(t, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)),
 		with(stored("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
@@ -113,7 +119,8 @@ func everything(t *testing.T) (*lab, *config.Desired) {
 	return l, d
 }
 
-// killed applies a plan in a process that dies at k. It reports whether the run got that far.
+// applyKilled applies a plan in a process that dies at k. It returns false if the run ended before
+// it reached k.
 func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
 	l.Helper()
 	l.process(k, func(ctx context.Context, e apply.Env) {
@@ -125,7 +132,8 @@ func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
 	return dead
 }
 
-// process calls do as a process that dies at k. The context ends when it dies.
+// inKillableProcess calls do with an environment that dies at k. The context is cancelled at that
+// moment.
 func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
 	ctx, die := context.WithCancel(l.Context())
 	defer die()
@@ -133,9 +141,9 @@ func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
 	l.journalIn(p, func(j *journal.Journal) { do(ctx, apply.Env{Cluster: p, Journal: j, Clock: l.clock}) })
 }
 
-// A run is killed at each record of its journal and at each write to the cluster, and is then run again.
-// The result must always be the same. No move is submitted twice, ballast's throttles are removed, and
-// other throttles stay as they were.
+// A run is killed at each journal record and at each cluster write in turn, and is then run again.
+// It must reach the same result, submit no move twice, remove its own throttles and restore those
+// of other tools.
 func TestKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
 	for _, k := range []kill{{write: true, before: true}, {write: true}, {before: true}, {}} {
@@ -152,7 +160,8 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 	}
 }
 
-// killedAndRunAgain tests one moment of death. It reports whether the run got that far.
+// killedAndRunAgain kills a run at k and checks that a second run finishes the work. It returns
+// false if the first run ended before it reached k.
 func killedAndRunAgain(t *testing.T, k kill) bool {
 	l, d := everything(t)
 	throttles := l.throttles()
@@ -173,7 +182,7 @@ func killedAndRunAgain(t *testing.T, k kill) bool {
 	return true
 }
 
-// A cancel that is killed is run again.
+// A cancel that was killed at any point finishes when it is run again.
 func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
 	for _, k := range []kill{{write: true, before: true}, {write: true}, {}} {

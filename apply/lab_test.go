@@ -26,9 +26,10 @@ import (
 
 const mb = 1_000_000
 
-// lab is an embedded cluster that a real client talks to over the network. Its time passes only while
-// apply sleeps, so the duration of a run does not depend on the machine. A checker watches the cluster,
-// and fails the test if a run breaks a promise of docs/safety.md.
+// lab is the harness of most tests of apply: an embedded cluster, a real client that is connected
+// to it, and a journal in memory. The cluster's time passes only while apply sleeps, so the
+// duration of a run does not depend on the machine. A checker watches the cluster, and fails the
+// test if a run breaks a promise of docs/safety.md.
 type lab struct {
 	*testing.T
 	*sandbox.Sandbox
@@ -37,17 +38,21 @@ type lab struct {
 	behaviors []sandbox.Behavior
 	clock     *clock
 	client    *kafka.Client
-	log       *memory // It stores the journal.
-	events    []event.Event
-	on        func(event.Event)    // Unless it is nil, it is called for each event.
-	run       func(*apply.Options) // Unless it is nil, it changes the options of the next runs.
+	// log holds the records of the journal.
+	log    *memory
+	events []event.Event
+	// onEvent is called for each event of a run, unless it is nil.
+	on func(event.Event)
+	// configureRun changes the options of each following run, unless it is nil.
+	run func(*apply.Options)
 }
 
-// clock is a simulated clock that can run actions at scheduled times.
+// clock is a virtual clock that runs scheduled actions once a sleep has passed their time.
 type clock struct {
 	sandbox.Clock
-	mu  sync.Mutex
-	due []scheduledAction // earliest first
+	mu sync.Mutex
+	// due holds the actions that have not run yet, earliest first.
+	due []scheduledAction
 }
 
 type scheduledAction struct {
@@ -73,7 +78,7 @@ func (c *clock) Sleep(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// after schedules do to run once d has passed.
+// after schedules do to run once d has passed on the lab's clock.
 func (l *lab) after(d time.Duration, do func()) {
 	l.clock.mu.Lock()
 	defer l.clock.mu.Unlock()
@@ -81,18 +86,20 @@ func (l *lab) after(d time.Duration, do func()) {
 	slices.SortStableFunc(l.clock.due, func(a, b scheduledAction) int { return a.at.Compare(b.at) })
 }
 
-// pass lets time go by, second by second.
+// passTime advances the clock in steps of one second, and runs the actions that become due.
 func (l *lab) pass(d time.Duration) {
 	for ; d > 0; d -= time.Second {
 		l.must(l.clock.Sleep(l.Context(), time.Second))
 	}
 }
 
+// newLab starts a lab with the given topics on six brokers in three racks.
 func newLab(t *testing.T, topics ...state.Topic) *lab {
 	t.Helper()
 	return newLabOf(t, func(*sandbox.Options) {}, topics...)
 }
 
+// newLabWith is like newLab, but lets change adjust the cluster's options before it starts.
 func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic) *lab {
 	t.Helper()
 	snap := sandbox.Empty(6, 3)
@@ -115,8 +122,8 @@ func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic
 	return l
 }
 
-// simulated sets up a lab for synctest.Test, so that the client's own retries and timeouts also use
-// simulated time. Tests with lasting faults need that.
+// simulated prepares a lab for use inside synctest.Test. The client's own retries and timeouts then
+// run on simulated time too, so a fault that never heals costs no real time.
 func simulated(o *sandbox.Options) {
 	o.Network = &sandbox.Network{}
 	o.Clock = apply.WallClock{}
@@ -131,7 +138,8 @@ func (l *lab) must(err error) {
 
 func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// stored returns a live topic whose partitions hold size bytes each.
+// liveTopic returns a topic as it exists in a cluster, with one partition per replica list. Each
+// partition holds size bytes, is fully in sync and is led by its first replica.
 func stored(name string, size int64, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
 	for i, l := range lists {
@@ -140,13 +148,13 @@ func stored(name string, size int64, lists ...[]state.BrokerID) state.Topic {
 	return t
 }
 
-// with sets an override of a topic.
+// withOverride sets a topic-level config on a live topic.
 func with(t state.Topic, key, value string) state.Topic {
 	t.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
 	return t
 }
 
-// ledBy sets the leaders of a topic's first partitions.
+// ledBy sets the leaders of a topic's partitions, starting with partition 0.
 func ledBy(t state.Topic, leaders ...state.BrokerID) state.Topic {
 	for i, b := range leaders {
 		t.Partitions[i].Leader = b
@@ -154,11 +162,12 @@ func ledBy(t state.Topic, leaders ...state.BrokerID) state.Topic {
 	return t
 }
 
+// declaredTopic returns the declaration of a topic whose replicas the planner can place freely.
 func wanted(name string, partitions, rf int) config.Topic {
 	return config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{}}
 }
 
-// pinned returns a declared topic with a pinned replica list for each partition.
+// pinnedTopic returns the declaration of a topic that pins each partition to one of the lists.
 func pinned(name string, lists ...[]state.BrokerID) config.Topic {
 	t := wanted(name, len(lists), len(lists[0]))
 	t.Replicas.Pin = map[int32][]state.BrokerID{}
@@ -168,7 +177,8 @@ func pinned(name string, lists ...[]state.BrokerID) config.Topic {
 	return t
 }
 
-// limited returns a configuration with a throttle in bytes per second, and with short timeouts.
+// desiredState returns a configuration that declares the topics and has short timeouts. The rate is
+// the throttle in bytes per second, or 0 for no throttle.
 func limited(rate int64, topics ...config.Topic) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: topics, Journal: config.Journal{Backend: config.LocalJournal}}
 	d.Apply.Throttle.BytesPerSecond = rate
@@ -176,6 +186,7 @@ func limited(rate int64, topics ...config.Topic) *config.Desired {
 	return d
 }
 
+// plan plans d against the live cluster, and fails the test if the plan has errors.
 func (l *lab) plan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	p := l.tryPlan(d)
@@ -185,16 +196,18 @@ func (l *lab) plan(d *config.Desired) *plans.Plan {
 	return p
 }
 
-// tryPlan makes a plan, and does not fail the test if the plan has errors.
+// tryPlan is like plan, but returns the plan even if it has errors.
 func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	snap, err := l.client.Snapshot(l.Context())
 	l.must(err)
-	if len(l.behaviors) > 0 { // The commands do the same.
+	// The commands also read fixed configs and offsets, which matter on hosted clusters.
+	if len(l.behaviors) > 0 {
 		l.client.AddFixedOverrides(l.Context(), snap)
 		l.must(l.client.AddOffsets(l.Context(), snap))
 	}
-	for tp, p := range snap.Partitions { // Add the write rates that -traffic would measure.
+	// The initial rates stand in for the ones that -traffic would measure.
+	for tp, p := range snap.Partitions {
 		if initial := l.initial.Partition(tp); initial != nil {
 			p.WriteRate = initial.WriteRate
 			p.ReadRate = initial.ReadRate
@@ -203,7 +216,7 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 	return planner.Make(d, snap, planner.Options{Tool: "test", Ours: l.recorded().HasMove})
 }
 
-// recorded returns what the next run would read.
+// recorded returns the state that the next run would read from the journal.
 func (l *lab) recorded() (s *journal.State) {
 	l.journal(func(j *journal.Journal) {
 		var err error
@@ -213,16 +226,17 @@ func (l *lab) recorded() (s *journal.State) {
 	return s
 }
 
-// journal opens the journal, calls do, and closes the journal again.
+// journal opens the lab's journal, passes it to do, and closes it again.
 func (l *lab) journal(do func(*journal.Journal)) { l.journalIn(l.log, do) }
 
+// journalIn is like journal, but keeps the records in the given log.
 func (l *lab) journalIn(log journal.Log, do func(*journal.Journal)) {
 	j := journal.Open(log, l.client.ClusterID())
 	defer j.Close()
 	do(j)
 }
 
-// memory is a log that needs no disk, and that nobody else locks.
+// memoryLog is a journal.Log that keeps its records in memory. Its lock is always free.
 type memory struct{ records [][]byte }
 
 func (m *memory) Name() string                                 { return "memory" }
@@ -244,7 +258,7 @@ func (m *memory) Append(_ context.Context, record []byte) error {
 	return nil
 }
 
-// try applies a plan, or resumes the journal's plan if p is nil.
+// tryApply applies a plan under the checker's watch. If p is nil, it resumes the last run.
 func (l *lab) try(p *plans.Plan) (res apply.Result, err error) {
 	l.Helper()
 	l.journal(func(j *journal.Journal) {
@@ -261,6 +275,7 @@ func (l *lab) env(j *journal.Journal) apply.Env {
 	return apply.Env{Cluster: l.client, Journal: j, Clock: l.clock, Events: l.event}
 }
 
+// event records an event of a run and passes it to onEvent.
 func (l *lab) event(e event.Event) {
 	l.events = append(l.events, e)
 	if l.on != nil {
@@ -268,6 +283,7 @@ func (l *lab) event(e event.Event) {
 	}
 }
 
+// apply is like tryApply, but fails the test on an error. It accepts any exit code.
 func (l *lab) apply(p *plans.Plan) apply.Result {
 	l.Helper()
 	res, err := l.try(p)
@@ -277,7 +293,8 @@ func (l *lab) apply(p *plans.Plan) apply.Result {
 	return res
 }
 
-// refused checks that a plan is refused with a code, and that nothing is written.
+// expectRefused checks that apply refuses p with the given code and writes nothing to the cluster.
+// It returns the message of the refusal.
 func (l *lab) refused(p *plans.Plan, code string) string {
 	l.Helper()
 	before := len(l.Writes())
@@ -289,8 +306,8 @@ func (l *lab) refused(p *plans.Plan, code string) string {
 	return err.Error()
 }
 
-// mustApply plans and applies a configuration. It checks that the run finishes with the plan's counts,
-// that a second plan is empty, and that the throttles are as before.
+// mustApply plans and applies a configuration. It checks that the run succeeds, that its counts
+// match the plan's summary, that a second plan is empty, and that all throttles are restored.
 func (l *lab) mustApply(d *config.Desired) apply.Result {
 	l.Helper()
 	before := l.throttles()
@@ -303,7 +320,7 @@ func (l *lab) mustApply(d *config.Desired) apply.Result {
 	return res
 }
 
-// done applies a plan, or resumes, and checks that it is done.
+// expectDone applies p, or resumes if p is nil, and checks that the run succeeds.
 func (l *lab) done(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
@@ -313,7 +330,8 @@ func (l *lab) done(p *plans.Plan) apply.Result {
 	return res
 }
 
-// stopped applies a plan and expects exit 3.
+// expectStopped applies p, or resumes if p is nil, and checks that the run stops with exit code 3
+// and a reason.
 func (l *lab) stopped(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
@@ -323,7 +341,8 @@ func (l *lab) stopped(p *plans.Plan) apply.Result {
 	return res
 }
 
-// expectConverged checks that nothing is left to do, and that throttles are as they were.
+// expectConverged checks that a new plan for d is empty, and that the cluster has exactly the given
+// throttles, in the format of the throttles method.
 func (l *lab) expectConverged(d *config.Desired, throttles string) {
 	l.Helper()
 	expectConverged(l, l.plan(d), l.throttles(), throttles, l.story)
@@ -339,6 +358,8 @@ func expectConverged(t testing.TB, again *plans.Plan, got, throttles string, sto
 	}
 }
 
+// eventLog returns the events so far, one per line, for failure messages. Of consecutive progress
+// events it shows only the first.
 func (l *lab) story() string {
 	var b strings.Builder
 	for i, e := range l.events {
@@ -360,7 +381,7 @@ func (l *lab) messages(kind event.Kind) (out []string) {
 	return out
 }
 
-// expectMessage expects a text in the run's events.
+// expectMessage checks that the event log contains text.
 func (l *lab) expectMessage(text string) {
 	l.Helper()
 	if !strings.Contains(l.story(), text) {
@@ -368,7 +389,7 @@ func (l *lab) expectMessage(text string) {
 	}
 }
 
-// throttles returns all replication throttles that are set, a line each.
+// throttles returns all replication throttles that are set in the cluster, one per line, sorted.
 func (l *lab) throttles() string {
 	var out []string
 	s := l.Sandbox.Snapshot()
@@ -394,7 +415,7 @@ func (l *lab) partition(topic string, id int) state.Partition {
 	return l.Sandbox.Snapshot().Topic(topic).Partitions[id]
 }
 
-// once does something at the first event that matches.
+// once calls do at the first event that matches. It replaces any earlier onEvent.
 func (l *lab) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
 	l.on = func(e event.Event) {
@@ -409,9 +430,11 @@ func copying(e event.Event) bool {
 	return e.Kind == event.Progressed && e.Progress.BytesDone > 0 && e.Progress.MovesDone < e.Progress.Moves
 }
 
+// began reports whether an event marks the start of a run.
 func began(e event.Event) bool { return e.Kind == event.Started }
 
-// submitted counts how often the cluster has received each move.
+// submitCounts returns how often the cluster received each move. A key looks like "orders-0 to [1
+// 3]".
 func (l *lab) submitted() map[string]int {
 	out := map[string]int{}
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
@@ -424,7 +447,7 @@ func (l *lab) submitted() map[string]int {
 	return out
 }
 
-// interrupted applies a plan, and interrupts the run once a copy is in progress.
+// applyInterrupted applies a plan and interrupts the run, like Ctrl-C, once a copy is in progress.
 func (l *lab) interrupted(p *plans.Plan) apply.Result {
 	l.Helper()
 	stop := make(chan struct{})

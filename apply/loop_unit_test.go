@@ -18,11 +18,13 @@ import (
 	"ballast/state"
 )
 
+// partsOf collects the parts of a run from a fixture.
 func runOf(f *Fixture) parts {
 	return parts{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
-// loopOf returns the loop of a plan, as far along as the journal says.
+// loopOf gives the fixture's plan the steps, and returns a loop for it. The tasks start in the
+// state that the fixture's journal records, as in a resumed run.
 func loopOf(f *Fixture, steps ...plans.Step) *loop {
 	for i := range steps {
 		steps[i].ID = i + 1
@@ -139,7 +141,7 @@ func TestSlowReadsDoNotKeepTasksFromStarting(t *testing.T) {
 	Expect(t, "writes", f.Stub.Writes, 1)
 }
 
-// In each case, one grace period passes between two observations.
+// Within a case, the observations are one metadata grace period apart.
 func TestOnlyALastingMismatchFailsATask(t *testing.T) {
 	moving := step.InProgress(nil)
 	for name, c := range map[string]struct {

@@ -16,16 +16,22 @@ import (
 	"ballast/state/sandbox"
 )
 
-// These tests put apply into situations in which it could easily break a promise of docs/safety.md. The
-// lab's checker makes most of the assertions.
+// These tests put apply into situations in which it could easily break a promise of docs/safety.md.
+// They have few assertions of their own, because the lab's checker fails a test if a promise
+// breaks.
 
+// These tests lead apply into situations in which a promise is easy to break. Most of what
+// they claim is asserted by the lab's checker.
+
+// allBrokers is the resource that holds the cluster's defaults for all brokers.
 var allBrokers = state.ConfigResource{Type: state.BrokerResource}
 
 func topicResource(name string) state.ConfigResource {
 	return state.ConfigResource{Type: state.TopicResource, Name: name}
 }
 
-// simulate runs a subtest in a lab in which even the client's timeouts take no time.
+// simulate runs a subtest in a lab on simulated time, so even the client's timeouts cost no real
+// time.
 func simulate(t *testing.T, name string, test func(*lab), topics ...state.Topic) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
@@ -33,11 +39,12 @@ func simulate(t *testing.T, name string, test func(*lab), topics ...state.Topic)
 	})
 }
 
+// inheritMinISR sets the cluster default of min.insync.replicas, which topics inherit.
 func (l *lab) inheritMinISR(value string) {
 	l.must(l.ForeignConfig(allBrokers, state.MinISRConfig, &value))
 }
 
-// wantMinISR checks a topic's override of min.insync.replicas. "" means that it must have none.
+// wantMinISR checks a topic's override of min.insync.replicas. An empty want means no override.
 func (l *lab) wantMinISR(topic, want string) {
 	l.Helper()
 	if got := l.Sandbox.Snapshot().Topic(topic).Overrides()[state.MinISRConfig]; got != want {
@@ -51,7 +58,7 @@ func withMinISR(t config.Topic, value string) config.Topic {
 	return t
 }
 
-// draining adds a drain, which also moves undeclared topics.
+// draining adds the drain of a broker to a configuration. The drain also moves undeclared topics.
 func draining(d *config.Desired, id state.BrokerID) *config.Desired {
 	d.Brokers = append(d.Brokers, config.Broker{ID: id, Drain: true, Weight: 1})
 	d.Unmanaged.Replicas = config.UnmanagedDrain
@@ -124,7 +131,8 @@ func TestAPartitionThatFillsBeforeItsMoveIsThrottled(t *testing.T) {
 	}
 }
 
-// staleConfigs makes brokers show another value for each throttle list.
+// staleConfigs returns a fault that makes the brokers report each list of throttled replicas as
+// unset.
 func staleConfigs(brokers ...state.BrokerID) sandbox.Fault {
 	return sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Brokers: brokers, Rewrite: func(answer kmsg.Response) {
 		for _, resource := range answer.(*kmsg.DescribeConfigsResponse).Resources {
@@ -154,8 +162,8 @@ func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 	}
 }
 
-// missingTopic leaves a topic out of one metadata answer. number says which one, counting the answers
-// about topics from 0.
+// missingTopic returns a fault that leaves a topic out of one metadata response. The number selects
+// that response, starting at 0. Requests that ask for no topics are not counted.
 func missingTopic(name string, number int) sandbox.Fault {
 	return sandbox.Fault{
 		Key: kmsg.Metadata.Int16(),
@@ -189,7 +197,7 @@ func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
 	}
 }
 
-// writeKeys are the requests that steps send.
+// writeKeys lists the kinds of write requests that the steps of a plan send.
 var writeKeys = []kmsg.Key{kmsg.CreateTopics, kmsg.CreatePartitions, kmsg.IncrementalAlterConfigs, kmsg.AlterPartitionAssignments, kmsg.ElectLeaders, kmsg.DeleteTopics}
 
 func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
@@ -248,7 +256,8 @@ func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	})
 	l.stopped(l.plan(d))
 	heal()
-	l.done(nil) // Resume the plan in the journal.
+	// The journal has the cordon as an unfinished step, so the run can be resumed.
+	l.done(nil)
 	l.expectConverged(d, "")
 }
 
@@ -285,7 +294,8 @@ func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 	}
 }
 
-// A broker that has lost its controller shows a full ISR long after a replica has died.
+// A broker that has lost its connection to the controller still shows a full ISR long after a
+// replica has died.
 func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 	for _, stale := range list(1, 2, 4, 5, 6) {
 		simulate(t, fmt.Sprint("broker ", stale), func(l *lab) {
@@ -298,8 +308,8 @@ func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 	}
 }
 
-// No other topic shows the default that the reset leads to. That default is only reachable with the new
-// replicas.
+// The plan removes the topic's override, so the higher cluster default applies. No other topic
+// shows that default, and the topic can meet it only with its new replicas.
 func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, with(stored("orders", mb, list(1)), state.MinISRConfig, "1"))
@@ -307,7 +317,8 @@ func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	l.mustApply(limited(0, wanted("orders", 1, 3)))
 }
 
-// The replica on broker 3 joins the ISR, and then keeps growing with every record.
+// The replica on broker 3 joins the ISR and then grows with every new record. That growth must not
+// count as progress of the stalled copy to broker 5.
 func TestProducersDoNotHideAStall(t *testing.T) {
 	t.Parallel()
 	for _, stale := range [][]state.BrokerID{nil, {2, 4}} {
@@ -332,7 +343,8 @@ func TestOldMetadataDoesNotHideAStall(t *testing.T) {
 	l := newLab(t, stored("orders", 50*mb, list(1)))
 	l.once(copying, func() {
 		l.must(l.StopBroker(5))
-		l.must(l.CutOff(2, 0)) // neither sees broker 3 join
+		// Brokers 2 and 4 are cut off from the controller, so neither sees broker 3 join the ISR.
+		l.must(l.CutOff(2, 0))
 		l.must(l.CutOff(4, 0))
 	})
 	if res := l.stopped(l.plan(limited(5*mb, pinned("orders", list(1, 3, 5))))); res.Elapsed > 200 {
@@ -352,7 +364,8 @@ func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 	l.mustApply(limited(5*mb, pinned("orders", list(1, 2, 3))))
 }
 
-// Brokers take their rates, while the controller refuses the lists of the same write.
+// Within one write of throttles, the brokers accept their rates, but the topic's lists of throttled
+// replicas are refused.
 func TestAWriteThatPartlySucceedsLeavesNoThrottle(t *testing.T) {
 	simulate(t, "not controller", func(l *lab) {
 		l.once(began, func() {

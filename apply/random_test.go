@@ -14,9 +14,10 @@ import (
 	"ballast/state/sandbox"
 )
 
-// Random plans are applied to random clusters. Afterwards, a second plan must be empty and the throttles
-// must be as before. During the run, no limit is exceeded, no move is submitted twice, and no partition
-// falls below its min.insync.replicas.
+// Random plans are applied to random clusters. In some runs, apply is killed or a broker restarts.
+// In the end, a second plan must be empty and all throttles must be restored. During a run, no
+// limit is exceeded, no move is submitted twice and no partition falls below its
+// min.insync.replicas.
 func TestRandomPlansAreCarriedOut(t *testing.T) {
 	t.Parallel()
 	n := 200
@@ -56,7 +57,8 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 					t.Errorf("exit %d: %s\n%s", res.Exit, res.Reason, l.story()) // only a throttle on the stopped broker may be left
 				}
 				l.pass(time.Minute)
-				l.done(l.plan(d)) // Elect the leaders that have changed because the broker was stopped.
+				// The restart can have changed leaders, which a second run corrects.
+				l.done(l.plan(d))
 			default:
 				if res := l.done(p); res.Counts != p.Summary {
 					t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
@@ -98,7 +100,8 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 	return out
 }
 
-// randomWishes returns a random configuration for some of the topics, and for one new topic.
+// randomDesired returns a random configuration that changes or deletes each of the topics, and
+// creates a new one. It sometimes drains a broker too.
 func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 	d := limited([]int64{0, 5 * mb, 50 * mb}[r.IntN(3)])
 	d.Apply.MaxMovesPerBroker, d.Apply.MaxBatchPartitions = 1+r.IntN(4), 1+r.IntN(12)
@@ -125,8 +128,8 @@ func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 	return d
 }
 
-// keepsLimits checks that no broker copies more partitions at a time than the limit allows. Copies that
-// take less than a second do not count.
+// expectWithinLimits checks that the moves in flight respect max_moves_per_broker and
+// max_batch_partitions. Copies that take less than a second do not count against a broker's limit.
 func (l *lab) keepsLimits(d *config.Desired) {
 	l.Helper()
 	small := d.Apply.Throttle.BytesPerSecond

@@ -18,8 +18,9 @@ func between(r *rand.Rand, least, most float64) int64 {
 	return int64(least * math.Pow(most/least, r.Float64()))
 }
 
-// newBusySoak is a scenario with partitions of 1 MB to 1 TB, whose producers can write more than
-// the throttle. A run can take days, so it skips rounds like a rehearsal.
+// newBusySoak returns a scenario with partitions of 1 MB to 1 TB, whose producers can write faster
+// than the throttle. A run can take days of simulated time, so it sleeps until the next event, as a
+// rehearsal does.
 func newBusySoak(t *testing.T, seed uint64) *soak {
 	r := rand.New(rand.NewPCG(seed, 4))
 	s := &soak{random: r, desired: limited(between(r, 10*mb, 800*mb))}
@@ -61,8 +62,8 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 	return s
 }
 
-// narrowLinks limits each broker's network, so that it carries all clients but only a part of the
-// throttle.
+// narrowLinks limits each broker's network link. All client traffic still fits, but copies at the
+// full throttle do not.
 func (s *soak) narrowLinks() {
 	link := s.desired.Apply.Throttle.BytesPerSecond / 2
 	for _, p := range s.initial.Partitions {
@@ -83,7 +84,8 @@ func (s *soak) foresee() time.Duration {
 	return next
 }
 
-// playBusy restarts brokers in half of the runs. The other runs must finish within their estimate.
+// playBusy runs a scenario of newBusySoak. In half of the scenarios, brokers restart during the
+// run. A run without restarts must succeed.
 func (s *soak) playBusy() {
 	plan := s.plan(s.desired)
 	estimate := time.Duration(plan.Estimate.Seconds) * time.Second

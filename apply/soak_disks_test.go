@@ -55,9 +55,9 @@ func addRandomDisks(r *rand.Rand, snap *state.Snapshot, b *state.Broker) {
 	}
 }
 
-// playWithDisks injects the usual faults together with faults of disks. In some runs, it instead takes
-// away space that copies need. It does not interrupt such a run, because nothing else would watch the
-// disks.
+// playWithDisks runs a scenario of newDiskSoak. Usually it mixes disk faults with the other faults.
+// In a third of the scenarios it instead takes away the free space that the copies need. Those runs
+// are never killed or interrupted, because only a running apply protects the disks.
 func (s *soak) playWithDisks() {
 	if s.random.IntN(3) > 0 {
 		s.play([]fault{(*soak).diskFails, (*soak).logDirRequestsFail, (*soak).brokerDies, (*soak).requestsFail, (*soak).copyStalls, (*soak).producersWrite})
@@ -69,14 +69,15 @@ func (s *soak) playWithDisks() {
 			s.must(s.SetLogDir(id+1, "/b", bytes))
 		}
 	}
-	s.after(s.moment(), func() { setFree(35 * soakDiskRate) }) // beyond the checker's reaction time
+	// This space lasts longer than the time that the checker gives apply to react.
+	s.after(s.moment(), func() { setFree(35 * soakDiskRate) })
 	s.attempt(s.plan(s.desired))
 	s.pass(time.Minute)
 	setFree(soakDiskBytes / 2)
 	s.converge()
 }
 
-// diskFails makes a disk fail. The returned function heals that by declaring the disk dead.
+// diskFails is a fault that fails a log dir of broker 2. It heals by declaring that log dir dead.
 func (s *soak) diskFails() func() {
 	s.note("/b of broker 2 fails")
 	s.FailLogDir(2, "/b")

@@ -41,7 +41,8 @@ func newHostedSoak(t *testing.T, seed uint64) *soak {
 	return s
 }
 
-// declareWhatIsOffered changes the topics' declarations as the errors of a plan would advise.
+// declareWhatIsOffered removes from the declared topics everything that the hosted cluster does not
+// support, as a user would after reading the errors of a plan.
 func (s *soak) declareWhatIsOffered() {
 	live := s.Sandbox.Snapshot()
 	keepsMinISR := !slices.ContainsFunc(s.behaviors, func(b sandbox.Behavior) bool {
@@ -63,7 +64,8 @@ func (s *soak) declareWhatIsOffered() {
 	}
 }
 
-// behaving runs a test in simulated time, on a cluster with a topic "orders" on brokers 1 and 2.
+// withBehavior runs a test on simulated time, in a cluster that has one behavior of hosted
+// clusters. The cluster has a topic "orders" on brokers 1 and 2.
 func behaving(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

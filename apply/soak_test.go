@@ -32,8 +32,9 @@ var (
 	soakTime = flag.Duration("soak.time", 0, "run for this long instead of a number of runs")
 )
 
-// TestSoak applies random plans under random faults, some of which last. No promise may
-// break. Once all faults are healed, apply must reach the declared state.
+// TestSoak applies random plans under random faults, some of which last until the run has ended.
+// The checker must find no broken promise. Once all faults are healed, apply must reach the
+// declared state.
 func TestSoak(t *testing.T) {
 	t.Parallel()
 	started := time.Now()
@@ -54,19 +55,22 @@ func TestSoak(t *testing.T) {
 	fmt.Printf("Soak: %d runs from seed %d\n", runs, *soakSeed)
 }
 
-// soak is one random scenario. The seed decides the cluster, the plan and the faults. It does not decide
-// which broker a client asks, so reproducing a failure can take a few tries.
+// soak is one random scenario. The seed determines the cluster, the plan and the faults. It does
+// not determine which broker the client asks, so a failure can take a few attempts to reproduce.
 type soak struct {
 	*lab
-	random    *rand.Rand
-	topics    []state.Topic
-	desired   *config.Desired
-	redeclare func()   // Unless it is nil, it changes desired before each new plan.
-	lasting   []func() // These functions heal the faults that do not end by themselves.
+	random  *rand.Rand
+	topics  []state.Topic
+	desired *config.Desired
+	// redeclare changes desired before each new plan. It is nil in most scenarios.
+	redeclare func()
+	// lasting holds the functions that heal the faults which do not end by themselves.
+	lasting []func()
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
+// newSoak returns the basic scenario of a seed: random topics and a random configuration for them.
 func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := &soak{random: r, topics: randomTopics(r)}
@@ -121,6 +125,8 @@ func playSeed(t *testing.T, seed uint64) {
 	}
 }
 
+// play applies a plan under up to five of the given faults, and sometimes resumes or cancels it. It
+// then heals all faults and checks that apply reaches the declared state.
 func (s *soak) play(faults []fault) {
 	plan := s.plan(s.desired)
 	for range 1 + s.random.IntN(5) {
@@ -134,7 +140,8 @@ func (s *soak) play(faults []fault) {
 		s.note("cancel")
 		s.journal(func(j *journal.Journal) { harness.Cancel(s.Context(), s.checker, s.env(j), false) })
 	}
-	s.pass(time.Minute) // After this, all faults have begun, and the temporary ones have ended.
+	// After a minute, all faults have started and the temporary ones have ended.
+	s.pass(time.Minute)
 	s.note("all faults heal")
 	for _, heal := range s.lasting {
 		heal()
@@ -149,8 +156,8 @@ func (s *soak) hasLostADisk() bool {
 	})
 }
 
-// converge checks that apply exits with 0 and that the next plan is empty. That can take a second run, for
-// example to elect the leaders of moves that were in progress.
+// converge applies until a plan is empty and its run exits with 0. It allows three runs, because a
+// later run can still have work, such as electing the leaders of moves that were in flight.
 func (s *soak) converge() {
 	for range 3 {
 		if s.redeclare != nil {
@@ -172,26 +179,28 @@ func (s *soak) converge() {
 		if res, err := s.try(plan); err != nil {
 			s.note("refused: %v", err)
 			if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "moves_in_flight" {
-				s.cancel(false) // Follow the run's advice: a copy into a failed log dir never ends.
+				// The refusal advises a cancel, because a copy into a failed log dir never ends.
+				s.cancel(false)
 			}
 		} else if res.Exit == apply.ExitDone && plan.Empty() {
 			return
 		}
 		s.clock.Advance(time.Minute)
 	}
-	// Another tool's copy can fill a disk, and that never heals. If ballast's copy did so, the checker has
-	// reported it.
+	// Another tool's copy can fill a disk, and such a disk never recovers. That is not a failure of
+	// apply. If one of ballast's own copies fills a disk, the checker reports it.
 	lostItsDisk := func(b state.Broker) bool { return len(b.LogDirs) == 1 && b.LogDirs[0].Offline }
 	if !slices.ContainsFunc(s.Sandbox.Snapshot().Brokers, lostItsDisk) {
 		s.Errorf("three runs without faults did not reach the declared state")
 	}
 }
 
-// note adds a line to the story.
+// note adds a line to the event log, which is printed if the scenario fails.
 func (s *soak) note(format string, args ...any) {
 	s.events = append(s.events, event.Event{At: s.clock.Now(), Kind: "TEST", Message: fmt.Sprintf(format, args...)})
 }
 
+// randomDelay returns a random duration of up to 20 s. Short durations are more likely.
 func (s *soak) moment() time.Duration {
 	return time.Duration(s.random.Float64() * float64(pick(s.random, time.Second, 5*time.Second, 20*time.Second)))
 }
@@ -200,7 +209,8 @@ func (s *soak) anyBroker() state.BrokerID { return state.BrokerID(1 + s.random.I
 
 func (s *soak) anyTopic() string { return pick(s.random, s.topics...).Name }
 
-// attempt applies a plan, or resumes with nil. Any exit is fine if the checker agrees with it.
+// attempt applies a plan, or resumes if plan is nil. Any exit code is acceptable if the checker
+// finds that it matches the state of the cluster.
 func (s *soak) attempt(plan *plans.Plan) {
 	res, err := s.try(plan)
 	s.note("exit %d, %v", res.Exit, err)
@@ -223,8 +233,8 @@ func (s *soak) attemptInterrupted(plan *plans.Plan) {
 	s.run = nil
 }
 
-// attemptOvertaken pauses a run. A second run takes over its lock and resumes the plan, and then the first
-// run continues.
+// attemptOvertaken simulates a run that hangs and loses its lock. A second runner takes the lock
+// and resumes. The first run then wakes up, and must not write to the cluster again.
 func (s *soak) attemptOvertaken(plan *plans.Plan) {
 	first := &expiring{Log: s.log}
 	s.after(s.moment(), func() {
@@ -244,11 +254,12 @@ func (s *soak) attemptOvertaken(plan *plans.Plan) {
 	first.expired = true
 }
 
-// expiring is a log whose lock can be lost.
+// expiringLog is a journal.Log whose lock can expire.
 type expiring struct {
 	journal.Log
 	expired bool
-	writes  int // The cluster had seen this many writes when the other run ended.
+	// writes is the number of writes that the cluster had received when the second runner ended.
+	writes int
 }
 
 func (e *expiring) Held(context.Context) error {
@@ -265,8 +276,8 @@ func (e *expiring) Append(ctx context.Context, record []byte) error {
 	return e.Log.Append(ctx, record)
 }
 
-// A fault begins when it is called, and returns what heals it. Faults ignore errors: another
-// fault may have removed their topic or broker.
+// A fault starts when it is called, and returns a function that heals it. Faults ignore errors,
+// because another fault may have removed their topic or broker.
 type fault func(*soak) (heal func())
 
 var faults = []fault{
@@ -274,6 +285,8 @@ var faults = []fault{
 	(*soak).copyStalls, (*soak).diskFills, (*soak).producersWrite, (*soak).anotherToolWrites,
 }
 
+// schedule starts a fault after a random delay. Two of three faults heal after another random
+// delay. The others last until play heals them.
 func (s *soak) schedule(f fault) {
 	s.after(s.moment(), func() {
 		heal := f(s)
@@ -336,7 +349,7 @@ func (s *soak) copyStalls() func() {
 	return func() { s.ResumeMove(topic, 0) }
 }
 
-// diskFills leaves room for the copies in flight, and little more.
+// diskFills is a fault that leaves a broker only 300 MB more than its copies in flight need.
 func (s *soak) diskFills() func() {
 	id := s.anyBroker()
 	free := int64(300 * mb)
@@ -381,7 +394,7 @@ func (s *soak) anotherToolWrites() func() {
 	return func() {}
 }
 
-// These seeds have found faults that need several things to go wrong at once.
+// Each of these seeds once found a bug that shows only if several things go wrong at the same time.
 func TestSoakRegressions(t *testing.T) {
 	t.Parallel()
 	for name, seed := range map[string]uint64{

@@ -19,7 +19,9 @@ import (
 	"ballast/state"
 )
 
-// This file tests the main use cases of apply, as whole runs on the embedded cluster.
+// These tests run the everyday uses of apply on the embedded cluster.
+
+// What apply is written for, on the embedded cluster.
 
 func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	t.Parallel()
@@ -92,7 +94,8 @@ func TestLeadersByOrderAlone(t *testing.T) {
 	}
 }
 
-// Kafka can rebalance leaders at any moment. It then elects all preferred leaders that do not lead.
+// Kafka can rebalance leaders at any moment, and then elects all preferred leaders at once.
+// Reordering a replica list must therefore count against the limit on elections.
 func TestReorderingsKeepTheLimitOfElections(t *testing.T) {
 	t.Parallel()
 	const partitions = 12
@@ -184,11 +187,13 @@ func TestInterruptedAndResumed(t *testing.T) {
 	l.refused(nil, "nothing_to_resume")
 }
 
-// slow sets up a cluster with one copy to make, which takes at least 20 s.
+// newSlowCopyLab returns a lab and a configuration that copies orders-0 to broker 5. The copy takes
+// at least 20 s.
 func slow(t *testing.T) (*lab, *config.Desired) {
 	return newLab(t, stored("orders", 100*mb, list(1, 3))), limited(5*mb, pinned("orders", list(1, 3, 5)))
 }
 
+// cancel runs the cancel command. If all is true, it also cancels the moves of other tools.
 func (l *lab) cancel(all bool) apply.CancelResult {
 	l.Helper()
 	var res apply.CancelResult
@@ -222,7 +227,8 @@ func TestInterruptedAndCancelled(t *testing.T) {
 	l.mustApply(d)
 }
 
-// The cancel restores the set of replicas, but Kafka 4.4 refuses to restore their order.
+// The cancel restores the old replicas, but Kafka 4.4 refuses the request that would restore their
+// order.
 func TestADrainIsCancelled(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
@@ -237,8 +243,9 @@ func TestADrainIsCancelled(t *testing.T) {
 	l.refused(nil, "nothing_to_resume")
 }
 
-// When another tool's move is cancelled, its replica order is restored if the journal's plan has it.
-// Otherwise the order is reported as unknown. A cancel that would take a partition offline is refused.
+// After cancelling another tool's move, ballast restores the replica order if the plan in the
+// journal has it. Otherwise it reports that the order is unknown. It refuses a cancel that would
+// lose a partition.
 func TestACancelOfMovesOfOthers(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("known", 1000*mb, list(1)), stored("strange", 1000*mb, list(1, 2), list(3)), stored("last", 1000*mb, list(6)))
@@ -314,7 +321,7 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 	})
 }
 
-// The rehearsal of copies that take a whole night reads the cluster only about a hundred times.
+// A rehearsal of a copy that takes all night reads the metadata only about a hundred times.
 func TestARehearsalLooksRarelyWhileLongCopiesRun(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("long", 100_000*mb, list(1)))

@@ -13,9 +13,11 @@ import (
 	"ballast/state/sandbox"
 )
 
+// In these tests, a new plan takes over the moves and settings that an interrupted run has left.
+
 // In these tests, a new plan meets what an interrupted run has left.
 
-// interruptedDiskDrain leaves the only replica of "orders" on its way from /a to /b.
+// interruptedDiskDrain interrupts a run while the only replica of "orders" is moving from /a to /b.
 func interruptedDiskDrain(t *testing.T) (*lab, *config.Desired) {
 	t.Parallel()
 	l := newLabOf(t, twoDisks, stored("orders", 400*mb, list(2)), stored("users", 40*mb, list(1)))

@@ -22,7 +22,8 @@ const (
 	leaders   = "leader.replication.throttled.rate"
 )
 
-// A throttle is accepted and does not show at once: nothing is copied before it does.
+// Kafka accepts a throttle, but brokers show it only after a delay. No copy must start before they
+// do.
 func TestNothingIsCopiedBeforeItsThrottleShows(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{followers, leaders, state.FollowerList, state.LeaderList} {
@@ -62,7 +63,7 @@ func TestWhatIsThrottled(t *testing.T) {
 	}
 }
 
-// Whatever was there before comes back to the letter.
+// Throttles that were set before the run are restored exactly, including their spelling.
 func TestThrottlesOfOthersComeBack(t *testing.T) {
 	t.Parallel()
 	for _, source := range []state.ConfigSource{state.SourceBroker, state.SourceCluster, state.SourceStatic} {
@@ -79,14 +80,16 @@ func TestThrottlesOfOthersComeBack(t *testing.T) {
 				t.Fatal(before)
 			}
 			res := l.mustApply(limited(5*mb, wanted("orders", 2, 3), wanted("starred", 1, 2)))
-			if res.Elapsed > 30 { // a leader's throttle of 1,000 bytes per second does not hold our copies
+			// The earlier leader throttle of 1,000 bytes per second must not slow down ballast's
+			// copies.
+			if res.Elapsed > 30 {
 				t.Errorf("took %.0f s", res.Elapsed)
 			}
 		})
 	}
 }
 
-// Everything goes with the last move that needs it, and not before.
+// A broker's throttle is removed when the last move that needs it ends, and not earlier.
 func TestAThrottleStaysUntilTheLastMove(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("first", 20*mb, list(1)), stored("second", 100*mb, list(1)))
@@ -104,7 +107,8 @@ func TestAThrottleStaysUntilTheLastMove(t *testing.T) {
 	}
 }
 
-// Kafka stores no value above 32,767 bytes: a topic with more copies goes in parts.
+// Kafka limits a config value to 32,767 bytes. If a topic's list of throttled replicas would be
+// longer, the topic moves in several batches.
 func TestATopicOfThousandsOfPartitionsGoesInParts(t *testing.T) {
 	t.Parallel()
 	const partitions = 5000
@@ -149,7 +153,8 @@ func TestSomebodyChangesAThrottle(t *testing.T) {
 	if !strings.Contains(res.Reason, "somebody has changed "+followers+" of broker 5 twice") || len(res.InFlight) != 1 {
 		t.Errorf("%+v\n%s", res, l.story())
 	}
-	if !strings.Contains(l.throttles(), "broker 5 "+followers+"=99999 (broker)") { // it is theirs
+	// The value belongs to the other tool, so it must stay.
+	if !strings.Contains(l.throttles(), "broker 5 "+followers+"=99999 (broker)") {
 		t.Errorf("left: %s", l.throttles())
 	}
 }
@@ -192,7 +197,7 @@ func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 	}
 }
 
-// What is produced to a partition meanwhile uses up its throttle: it is added to that.
+// New records of a partition use up its throttle too, so apply adds the write rate to the throttle.
 func TestProducersDoNotStarveACopy(t *testing.T) {
 	t.Parallel()
 	l, d := slow(t)

@@ -8,8 +8,9 @@ import (
 	"ballast/state/sandbox"
 )
 
-// newTieredLab sets up a partition of 1 GB, of which 900 MB are also in tiered storage. The brokers from 1
-// up to skipping let new replicas skip that data. Broker 2 has free bytes of space.
+// newTieredLab returns a lab with a partition of 1 GB, of which 900 MB are also in tiered storage.
+// On brokers with an ID up to skipping, new replicas do not copy the tiered part. Broker 2 has free
+// bytes of disk space.
 func newTieredLab(t *testing.T, skipping state.BrokerID, free int64) *lab {
 	topic := with(stored("orders", 1000*mb, list(1)), state.RemoteStorage, "true")
 	topic.Partitions[0].Skipped = 900 * mb

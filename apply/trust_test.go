@@ -19,8 +19,8 @@ import (
 	"ballast/state/sandbox"
 )
 
-// A plan in the journal must pass the approval again, because being able to write to the journal does not
-// approve anything.
+// Write access to the journal is not enough to get a plan applied: a resumed plan needs approval
+// too.
 func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1)))
@@ -42,7 +42,7 @@ func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 	l.done(nil)
 }
 
-// The journal's plan is checked like a plan file: its steps must follow from its changes.
+// A plan in the journal is validated like a plan file: its steps must follow from its changes.
 func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1)))
@@ -75,6 +75,7 @@ func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 	}
 }
 
+// sharedJournal opens a journal in the topic "runs". Each call acts as a separate runner.
 func (l *lab) shared() *journal.Journal {
 	l.Helper()
 	log, err := l.client.OpenLog(l.Context(), kafka.LogOptions{Topic: "runs", Session: 6 * time.Second})
@@ -98,7 +99,8 @@ func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 	}
 }
 
-// A run with a lock timeout gets the lock when the first run releases it, and names the holder once.
+// A run with a lock timeout gets the lock when the first run releases it. While it waits, it
+// reports the holder once.
 func TestWaitingForALock(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", mb, list(1)))
@@ -112,8 +114,8 @@ func TestWaitingForALock(t *testing.T) {
 	}
 }
 
-// A run whose lock has expired checks the lock before its next write, and writes nothing more. The next
-// run continues the plan.
+// A run checks its lock before each write, and writes nothing more once the lock has expired. The
+// next run finishes the work.
 func TestARunThatHasLostItsLockStops(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 50*mb, list(1), list(2), list(3)))
@@ -134,7 +136,8 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	l.expectConverged(d, "")
 }
 
-// A request without an answer is sent again, but only if the plan has it.
+// A resumed run repeats a request that has no answer in the journal, but only if the plan contains
+// it.
 func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1, 3)))
@@ -153,7 +156,8 @@ func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	}
 }
 
-// Apply prints a command with the topic of a hold, which people paste into a shell.
+// Apply prints a command that undoes a temporary min ISR, and people paste it into a shell. The
+// topic name in that command comes from the journal.
 func TestAForgedHoldCannotInjectACommand(t *testing.T) {
 	hold := temporary.Setting{Key: temporary.MinISRKey("orders; reboot"), Ours: []string{"1"}}
 	if hold.Validate() == nil {

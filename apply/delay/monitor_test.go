@@ -15,19 +15,22 @@ import (
 
 const ms = time.Millisecond
 
-// fake is a cluster with a clock. Each partition gets a record per millisecond, which waits for
-// the slowest of its brokers.
+// fakeCluster is both the cluster and the clock of a Monitor. Each partition gets one record per
+// millisecond. A record is committed after the longest delay of any broker in the partition's ISR.
 type fake struct {
 	*state.Snapshot
 	mu     sync.Mutex
 	now    time.Time
 	delays map[state.BrokerID]time.Duration
-	idle   func(partition int32) bool
-	err    error
-	asked  int // the most partitions in one request
+	// idle reports whether a partition has no producers.
+	idle func(partition int32) bool
+	err  error
+	// largestRequest is the highest number of partitions in any request so far.
+	asked int
 }
 
-// newFake has partitions with three replicas each, on consecutive ones of six brokers.
+// newFakeCluster returns a cluster of brokers 0 to 5. Partition i has its three replicas on brokers
+// i, i+1 and i+2, modulo 6.
 func newFake(partitions int) *fake {
 	topic := state.Topic{Name: "orders"}
 	for i := range int32(partitions) {
@@ -55,6 +58,7 @@ func (f *fake) Sleep(_ context.Context, d time.Duration) error {
 	return nil
 }
 
+// offsets returns the log ends of the partitions, or their high watermarks if committed is true.
 func (f *fake) offsets(partitions []state.TopicPartition, committed bool) (map[state.TopicPartition]int64, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -88,6 +92,7 @@ func (f *fake) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []
 
 var all = []state.BrokerID{0, 1, 2, 3, 4, 5}
 
+// monitor returns a Monitor that tolerates 100 ms of extra delay and has measured its baseline.
 func (f *fake) monitor(t *testing.T) *Monitor {
 	m := NewMonitor(f, f, false, 100*ms)
 	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all); err != nil {
@@ -96,7 +101,8 @@ func (f *fake) monitor(t *testing.T) *Monitor {
 	return m
 }
 
-// slow returns the brokers whose delay is above their limit.
+// slowBrokers measures once, and returns the brokers whose delay exceeds their limit, such as "[3
+// 4]".
 func (f *fake) slow(t *testing.T, m *Monitor) string {
 	readings, err := m.Measure(t.Context(), f.Snapshot, all)
 	if err != nil {
@@ -151,7 +157,8 @@ func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
 	}
 }
 
-// wired is a cluster in real time, whose leaders take some time to answer.
+// latentCluster is a cluster whose leaders take answerTime to respond. It uses the time package as
+// its clock, so tests run it inside synctest.Test.
 type wired struct {
 	*fake
 	answerTime func(state.BrokerID) time.Duration
@@ -271,7 +278,7 @@ func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
 	}
 }
 
-// pausing is a clock on which a delay ends after some time.
+// recoveringClock is a clock that clears the delays of all brokers once the time until has passed.
 type pausing struct {
 	*fake
 	until time.Time
@@ -426,7 +433,7 @@ func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
 	}
 }
 
-// frozen is a clock that stands still.
+// frozenClock is a clock that always returns the same time.
 type frozen struct {
 	Clock
 	now time.Time
@@ -436,7 +443,8 @@ func (f frozen) Now() time.Time { return f.now }
 
 func TestWhenAMeasurementIsDue(t *testing.T) {
 	for name, c := range map[string]struct {
-		probed, written time.Duration // ago
+		// probed and written say how long ago the last probe and the last write were.
+		probed, written time.Duration
 		due             bool
 	}{
 		"just measured":  {probeEvery - 1, 0, false},

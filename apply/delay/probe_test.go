@@ -13,10 +13,13 @@ func orders(partition int32) state.TopicPartition {
 	return state.TopicPartition{Topic: "orders", Partition: partition}
 }
 
-// failing is a cluster in which one leader fails some requests, after it has hung for some time.
+// failingCluster is a cluster in which one leader fails requests, after hanging for the duration
+// hangs.
 type failing struct {
 	*fake
-	leader      state.BrokerID
+	leader state.BrokerID
+	// ends and marks are the errors for log ends and for high watermarks. With nil, the request
+	// succeeds.
 	ends, marks error
 	hangs       time.Duration
 }
@@ -101,7 +104,7 @@ func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 	}
 }
 
-// stopped is the clock of a run that was interrupted.
+// cancelledClock is the clock of an interrupted run: every sleep fails.
 type stopped struct{ *fake }
 
 func (stopped) Sleep(context.Context, time.Duration) error { return context.Canceled }

@@ -36,7 +36,8 @@ func TestASampleHasThePartitionsThatABrokerLeadsOrFollows(t *testing.T) {
 }
 
 func TestASampleKeepsBusyPartitionsAndTriesTheOthersInTurn(t *testing.T) {
-	f := newFake(4 * sampleSize) // broker 0 has half of them
+	// Broker 0 has a replica of half of these partitions.
+	f := newFake(4 * sampleSize)
 	s := sampler{written: map[state.TopicPartition]time.Time{}}
 	sampleAfter := func(d time.Duration) map[state.TopicPartition]*state.Partition {
 		return s.choose(f.now.Add(d), f.Snapshot, all[:1])

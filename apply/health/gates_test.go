@@ -118,7 +118,8 @@ func TestNobodyWaitsForABrokerThatWasDownBefore(t *testing.T) {
 
 func TestAPartitionWithoutALeaderIsNeverHealthy(t *testing.T) {
 	f := NewFixture(t, "1", "2,3 isr=")
-	f.Orders.Partitions[0].Leader = state.NoLeader // its last replica stays in the ISR
+	// The last replica stays in the ISR although the partition has no leader.
+	f.Orders.Partitions[0].Leader = state.NoLeader
 	f.Advance(0)
 	Expect(t, "gate", GateOf(f.Health.Unhealthy), "offline")
 	Expect(t, "partitions out of sync", f.Health.UnderReplicated, 1)
@@ -136,6 +137,7 @@ func TestEligibleLeadersAreUnknownWithoutASnapshot(t *testing.T) {
 	ExpectText(t, "gate", f.Health.MinISRGate("orders", 1, 2), "are unknown")
 }
 
+// noSnapshots is a cluster on which every request for a full snapshot fails.
 type noSnapshots struct{ session.Cluster }
 
 func (noSnapshots) Snapshot(context.Context) (*state.Snapshot, error) {

@@ -21,12 +21,14 @@ import (
 	"ballast/state"
 )
 
-// memoryLog is a log that nobody else locks.
+// memoryLog is a Log that keeps its records in memory. Its lock is always free.
 type memoryLog struct {
 	Log
 	records [][]byte
-	written int   // It counts the bytes written.
-	failure error // Writes return this error, but still take effect.
+	// written is the number of bytes appended so far.
+	written int
+	// failure is the error that writes return. They take effect even if it is set.
+	failure error
 }
 
 func (m *memoryLog) Name() string                                 { return "memory" }
@@ -47,7 +49,7 @@ func (m *memoryLog) Append(_ context.Context, record []byte) error {
 	return m.failure
 }
 
-// logOf returns a log of some records, which it numbers.
+// logOf returns a log that holds the records, with sequence numbers starting at 1.
 func logOf(t rapid.TB, records ...Record) *memoryLog {
 	log := &memoryLog{}
 	for i, r := range records {
@@ -61,7 +63,7 @@ func logOf(t rapid.TB, records ...Record) *memoryLog {
 	return log
 }
 
-// read returns what the next run reads in a log of the cluster c1.
+// read returns the state that the next run on cluster c1 would read from log.
 func read(t rapid.TB, log Log) *State {
 	s, err := Open(log, "c1").Read(context.Background())
 	if err != nil {
@@ -80,7 +82,7 @@ func stateAfter(records ...Record) *State {
 
 var noon = time.Date(2026, 1, 2, 12, 0, 0, 0, time.UTC)
 
-// drawRecords returns a random unit of what a run writes: one record, or a write and its answer.
+// drawRecords returns one random record. A write record is usually followed by its answer.
 func drawRecords(t *rapid.T) []Record {
 	n := rapid.Int32Range(0, 2).Draw(t, "n")
 	moves := []plans.Move{{Topic: "a", Partition: n, Before: []state.BrokerID{1}, After: []state.BrokerID{2}}}
@@ -156,7 +158,7 @@ func TestACheckpointAnywhereChangesNothing(t *testing.T) {
 	})
 }
 
-// planOf returns a begin record whose plan has the given size in bytes.
+// planOf returns a begin record whose plan is about size bytes long.
 func planOf(size int) Record {
 	return Record{Kind: KindBegin, Begin: &Begin{Plan: fmt.Appendf(nil, "%q", strings.Repeat("x", size)), Outline: &Outline{Digest: "d"}}}
 }
@@ -183,7 +185,8 @@ func TestALongRunKeepsItsJournalShort(t *testing.T) {
 	for range 1000 {
 		must(t, j.Append(t.Context(), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{setting}}}))
 		must(t, j.Append(t.Context(), Record{Kind: KindAnswer, Answer: &Answer{Refused: map[int]string{0: "no"}}}))
-		// A checkpoint between a write and its answer would lose what the answer refers to.
+		// A checkpoint between a write and its answer would drop the write that the answer refers
+		// to.
 		if len(log.records) == 2 {
 			t.Fatal("an answer follows a checkpoint")
 		}

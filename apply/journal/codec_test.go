@@ -10,9 +10,9 @@ import (
 	"ballast/plans"
 )
 
-// finishedJournal returns the lines of a journal as a newer version could write it, without checksums. It
-// has a field "new_…" in each part that outlasts a plan, a pending change of an unknown kind, and a record
-// of an unknown kind.
+// finishedJournal returns the lines of a finished journal of the given version, with placeholder
+// checksums. It contains what a newer ballast could have written: a field "new_…" in each part that
+// a checkpoint keeps, pending changes of unknown kinds, and a record of an unknown kind.
 func finishedJournal(version int) []string {
 	lasting := fmt.Sprintf(`"version":%d,"cluster":"c1","new_in_checkpoint":1,`, version) +
 		`"history":[{"command":"apply","result":"done","new_in_run":1,"plan":{"digest":"old","new_in_outline":1}}],` +

@@ -34,7 +34,8 @@ func must(t testing.TB, err error) {
 
 func ptr(s string) *string { return &s }
 
-// written creates and closes a local journal of five records. It returns its directory and its text.
+// writeJournal writes and closes a local journal of five records. It returns the journal's
+// directory and the content of its file.
 func written(t testing.TB) (dir string, text []byte) {
 	t.Helper()
 	dir = t.TempDir()
@@ -96,8 +97,8 @@ func TestALockWhoseFileWasDeletedIsNotHeld(t *testing.T) {
 
 func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	begin := Record{Kind: KindBegin, Begin: &Begin{Plan: []byte("{}")}}
-	// `throttle clear` has written this record, and was then killed.
-	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}}
+	// This is the record of a later `throttle clear` that was killed.
+	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}} // by `throttle clear`, which was killed
 	if m := stateAfter(begin, Record{Kind: KindEnd}, later); m.Unfinished() || !m.Complete() {
 		t.Error("it could be resumed")
 	}
@@ -106,8 +107,8 @@ func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	}
 }
 
-// A journal that was cut off at any byte is read up to its last complete record, and new records follow
-// that one. It is refused if even its first record is incomplete.
+// A journal that was truncated at any byte is read up to its last complete record, and new records
+// follow that one. It is refused if even its first record is incomplete.
 func TestAJournalCutAtAnyByte(t *testing.T) {
 	dir, text := written(t)
 	first := bytes.IndexByte(text, '\n')
@@ -168,8 +169,8 @@ func TestAnUnreadableJournalIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-// A run restores the values that the journal records. Somebody who can write to the journal must not be
-// able to use that to change anything but temporary settings.
+// A run restores the earlier values that the journal records. Write access to the journal must not
+// let anyone use this to change configs other than temporary settings.
 func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 	const rate, list = "follower.replication.throttled.rate", "follower.replication.throttled.replicas"
 	for _, c := range []struct {
@@ -205,8 +206,8 @@ func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 	}
 }
 
-// withRightChecksums recomputes the checksums of a journal's lines, as a forger would. Without that, no
-// edited record would even be parsed.
+// withRightChecksums recomputes the checksum of each line, as a forger would. Without that, a
+// changed record would be rejected before it is parsed.
 func withRightChecksums(text []byte) []byte {
 	text = bytes.Clone(text)
 	for line := range bytes.SplitSeq(text, []byte("\n")) {

@@ -10,7 +10,8 @@ import (
 	"ballast/state"
 )
 
-// planConfig returns a task that changes one config of "orders", after a reading.
+// planConfig returns a SetConfig kind and its task that changes one config of "orders". The kind
+// has already read the live value.
 func planConfig(f *Fixture, c plans.StepConfig) (*SetConfig, *step.Task) {
 	k := NewSetConfig(f.Session, f.Job, f.Health, f.Settings)
 	t := TaskOf(k, &plans.Step{Topic: "orders", Config: []plans.StepConfig{c}})

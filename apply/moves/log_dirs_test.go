@@ -19,7 +19,8 @@ import (
 	"ballast/state"
 )
 
-// dirFixture moves two partitions of broker 1 from "/a" to "/b". Each takes ten seconds.
+// dirFixture is a fixture whose plan moves two partitions of broker 1 from "/a" to "/b". Each has
+// 100 bytes, and takes ten seconds at the throttle.
 type dirFixture struct {
 	*Fixture
 	kind          *MoveLogDir
@@ -53,6 +54,7 @@ func newDirFixture(t *testing.T) *dirFixture {
 	return f
 }
 
+// readAfter advances the clock by d and lets the kind read the log dirs again.
 func (f *dirFixture) readAfter(d time.Duration) {
 	f.Advance(d)
 	f.Must(f.kind.Read([]*step.Task{f.first.Task}))
@@ -64,7 +66,8 @@ func (f *dirFixture) start() {
 	f.copiedAfter(time.Second, 0, 100)
 }
 
-// copiedAfter reads how far the first move is after some time.
+// copiedAfter is like readAfter, but the broker now reports that the first move has copied the
+// given bytes of a log of the given size.
 func (f *dirFixture) copiedAfter(d time.Duration, copied, size int64) {
 	f.Stub.Logs = []state.ReplicaSize{
 		{TopicPartition: Orders0, Broker: 1, Dir: "/a", Bytes: size},
@@ -73,6 +76,7 @@ func (f *dirFixture) copiedAfter(d time.Duration, copied, size int64) {
 	f.readAfter(d)
 }
 
+// setThrottle replaces the run's throttle. A rate of 0 means no throttle.
 func (f *dirFixture) setThrottle(rate int64) {
 	f.kind.reassign.throttles.rates = nil
 	if rate > 0 {
@@ -298,7 +302,8 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*scene)
 		stage  step.Stage
-		gate   string // This is the expected gate, if the move has not started.
+		// gate is checked only if the move has not started.
+		gate string
 	}{
 		"as planned":        {func(*scene) {}, step.StageNotStarted, "open"},
 		"being reassigned":  {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},

@@ -15,7 +15,8 @@ import (
 	"ballast/state"
 )
 
-// producers is a cluster whose partitions get a record per millisecond.
+// producingCluster is a stub cluster whose partitions get one record per millisecond, unless idle
+// is set. Each record is committed after delay.
 type producers struct {
 	*StubCluster
 	delay time.Duration
@@ -42,7 +43,8 @@ func (p *producers) HighWatermarks(_ context.Context, _ state.BrokerID, partitio
 	return p.offsets(partitions, p.delay)
 }
 
-// pacerFixture copies orders-0 from broker 1 to broker 3 while producers write.
+// pacerFixture is a fixture whose plan copies orders-0 from broker 1 to broker 3 while producers
+// write to it.
 type pacerFixture struct {
 	*Fixture
 	producers *producers
@@ -152,7 +154,8 @@ func TestThePaceHasTheDelayOfTheSlowestBrokerWithProducers(t *testing.T) {
 	f := newPacerFixture(t)
 	f.start()
 	readings := map[state.BrokerID]delay.Reading{1: {Delay: time.Second}, 2: {Delay: 3 * time.Second}, 3: {}}
-	for range 20 { // Repeat, because the order of a map is random.
+	// The repetition covers different iteration orders of the map.
+	for range 20 {
 		f.pacer.report(readings, time.Second)
 		Expect(t, "the slowest", *f.pacer.pace().WriteDelay, 3)
 	}
@@ -207,7 +210,8 @@ func TestOnlyMovesThatAreStillToStartShowAGateInThePace(t *testing.T) {
 
 func TestThePaceListsTheCopiesInFlightThatFallBehind(t *testing.T) {
 	f := NewFixture(t, "1,2", "1,2", "1,2", "1,2")
-	f.Orders.Partitions[3].Size.Bytes = 200 // The larger size makes it the first move.
+	// The largest partition becomes the first move, so the moves are not in partition order.
+	f.Orders.Partitions[3].Size.Bytes = 200
 	k := planMoves(f, "1,3", "1,3", "1,3", "1,3")
 	for _, m := range k.moves {
 		m.Status, m.behindSince = step.Submitted, f.View.At

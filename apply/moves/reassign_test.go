@@ -19,7 +19,8 @@ import (
 	"ballast/state"
 )
 
-// copyFixture copies orders-0 to broker 3, which has two log dirs. The plan has no throttle.
+// copyFixture is a fixture whose plan copies orders-0 to broker 3, without a throttle. That broker
+// has the log dirs "/a" and "/b".
 type copyFixture struct {
 	*Fixture
 	kind *Reassign
@@ -114,7 +115,8 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 	Expect(t, "once they show", f.Admitted(k, m.Task), 1)
 	Expect(t, "leader changes", f.LeaderChanges.Used, 1)
 
-	f.Stub.Silent = ParseBrokers("1") // The changed hold is then never confirmed.
+	// Broker 1 stops answering, so the temporary min ISR cannot be confirmed after it changes.
+	f.Stub.Silent = ParseBrokers("1")
 	wanted := temporary.Wanted{}
 	k.Temporary(wanted)
 	for _, value := range []string{"2", "1"} {
@@ -138,7 +140,8 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 
 func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 	for name, c := range map[string]struct {
-		chosen     string // It is empty if an earlier run has started the copy.
+		// chosen is the log dir that ballast chose, or "" if an earlier run started the copy.
+		chosen     string // "" if an earlier run started it
 		change     func(*copyFixture)
 		redirected bool
 	}{
@@ -157,7 +160,8 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		f.start()
 		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
 		c.change(f)
-		_, err := f.kind.space.findUnsafe(1) // At this rate, "/a" has enough space until the next reading.
+		// At this low rate, "/a" does not fill up before the next reading.
+		_, err := f.kind.space.findUnsafe(1) // so slow that "/a" lasts until the next reading
 		f.Must(err)
 		Expect(t, name, f.Stub.Writes == 1, c.redirected)
 		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)
@@ -382,6 +386,8 @@ func TestOnlyTheLargestCopyIntoAFullDiskIsCancelled(t *testing.T) {
 	ExpectText(t, "the large one", reasons[k.byTask[tasks[1]]], "still need")
 }
 
+// planMove returns a Reassign kind with one move of orders-0. The replica lists are written like
+// "1,2".
 func planMove(f *Fixture, before, after string) (*Reassign, *move) {
 	k := newReassign(f)
 	t := TaskOf(k, StepTo(before, after))

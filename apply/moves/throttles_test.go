@@ -15,6 +15,7 @@ import (
 	"ballast/state"
 )
 
+// movingTo3 describes a partition whose replica is moving from broker 2 to broker 3.
 const movingTo3 = "1,3,2 isr=1,2 adding=3 removing=2"
 
 var (
@@ -23,7 +24,8 @@ var (
 	receiverRate = temporary.BrokerKey(3, state.FollowerRate)
 )
 
-// planMoves moves each partition of "orders" from its replicas to others.
+// planMoves returns a Reassign kind that moves partition i of "orders" from its current replicas to
+// after[i].
 func planMoves(f *Fixture, after ...string) *Reassign {
 	var steps []*plans.Step
 	for i, replicas := range after {
@@ -47,7 +49,7 @@ func moveOf(k *Reassign, partition int32) *move {
 	return nil
 }
 
-// submit makes a move one that ballast has started.
+// submit marks a move as started by ballast, both in its task and in the journal.
 func submit(f *Fixture, m *move) {
 	m.Status = step.Submitted
 	f.Recorded.Moves[m.Partition()] = *m.Move

@@ -12,7 +12,8 @@ import (
 	"ballast/state"
 )
 
-// sizedFixture has partitions of one size, and the default throttle of 50 MB/s.
+// sizedFixture returns a fixture whose partitions all have the given size. It has the default
+// throttle of 50 MB/s.
 func sizedFixture(t *testing.T, bytes int64, partitions ...string) *Fixture {
 	f := NewFixture(t, partitions...)
 	for i := range partitions {

@@ -11,7 +11,7 @@ import (
 	"ballast/apply/journal"
 )
 
-// slowLog takes a minute for each record.
+// slowLog is a journal.Log that takes a minute to append each record.
 type slowLog struct{ journal.Log }
 
 func (slowLog) Name() string                              { return "the topic" }

@@ -17,7 +17,7 @@ import (
 	"ballast/state"
 )
 
-// wanting returns a Wanted with one setting, which brokers 1 and 2 must confirm.
+// wanting returns a set of one wanted setting, which brokers 1 and 2 must show.
 func wanting(key temporary.Key, value string) temporary.Wanted {
 	return temporary.Wanted{key: {Value: value, Brokers: ParseBrokers("1,2")}}
 }
@@ -146,7 +146,8 @@ func TestAThrottleIsCorrectedOnce(t *testing.T) {
 func TestEachResourceGetsItsOwnSettings(t *testing.T) {
 	f := NewFixture(t, "1,2")
 	f.View.Alive[3] = false
-	f.Stub.Answer = KafkaError(kerr.UnknownTopicOrPartition) // the task reports that
+	// The task reports a missing topic, so Reconcile must not fail because of it.
+	f.Stub.Answer = KafkaError(kerr.UnknownTopicOrPartition)
 	wanted := wanting(temporary.TopicKey("orders", state.LeaderList), "0:1")
 	wanted[leaderRate] = temporary.Want{Value: "5"}
 	wanted[temporary.BrokerKey(1, state.FollowerRate)] = temporary.Want{Value: "5"}
@@ -265,7 +266,7 @@ func TestTheGateOfAHoldOpensOnceTheValueShows(t *testing.T) {
 	Expect(t, "why it cannot be restored", holds[0].Why, "")
 }
 
-// The view shows broker 1 as down, and other brokers show it as alive.
+// The run's view shows broker 1 as down, but other brokers show it as alive.
 func TestABrokerThatAnswersDoesNotKeepItsThrottle(t *testing.T) {
 	for silent, records := range map[string]int{"": 0, "1": 1} {
 		f := NewFixture(t, "1,2")
