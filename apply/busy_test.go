@@ -29,17 +29,17 @@ import (
 // newBusyDrainLab returns a lab and a configuration that moves twelve partitions of size bytes from
 // broker 3 to broker 4. Producers write to each partition at writeRate, and ceiling is the
 // throttle. Both rates are in bytes per second.
-func busyDrain(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desired) {
+func newBusyDrainLab(t *testing.T, size, writeRate, ceiling int64) (*lab, *config.Desired) {
 	before := slices.Repeat([][]state.BrokerID{list(1, 2, 3), list(2, 1, 3)}, 6)
 	after := slices.Repeat([][]state.BrokerID{list(1, 2, 4), list(2, 1, 4)}, 6)
-	orders := stored("orders", size, before...)
-	other := stored("other", size, list(4, 5, 6))
+	orders := liveTopic("orders", size, before...)
+	other := liveTopic("other", size, list(4, 5, 6))
 	for _, topic := range []state.Topic{orders, other} {
 		for i := range topic.Partitions {
 			topic.Partitions[i].WriteRate = state.KnownRate(writeRate)
 		}
 	}
-	return newLab(t, orders, other), limited(ceiling, pinned("orders", after...))
+	return newLab(t, orders, other), desiredState(ceiling, pinnedTopic("orders", after...))
 }
 
 // override returns the value of a topic-level config, such as a list of throttled replicas.
@@ -54,7 +54,7 @@ func (l *lab) override(topic, key string) (value string) {
 // gives the share of the samples in which a write took more than 150 ms.
 func (l *lab) watchDelay() (share func() float64) {
 	var slow, all float64
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if copying(e) {
 			all++
 			l.Inspect(func(v sandbox.View) {
@@ -69,15 +69,15 @@ func (l *lab) watchDelay() (share func() float64) {
 
 func TestADrainRunsAtTheThrottleAlthoughProducersWriteMore(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 100*mb, 2*mb, 5*mb)
+	l, d := newBusyDrainLab(t, 100*mb, 2*mb, 5*mb)
 	mostListed := 0
-	l.on = func(event.Event) {
+	l.onEvent = func(event.Event) {
 		mostListed = max(mostListed, strings.Count(l.override("orders", state.FollowerList), ":"))
 	}
 	res := l.mustApply(d)
 	const atTheThrottle = 12 * 100 / 5
 	if res.Elapsed < 0.9*atTheThrottle || res.Elapsed > 1.25*atTheThrottle || mostListed > 3 {
-		t.Errorf("took %.0f s, with up to %d copies listed\n%s", res.Elapsed, mostListed, l.story())
+		t.Errorf("took %.0f s, with up to %d copies listed\n%s", res.Elapsed, mostListed, l.eventLog())
 	}
 	if ratio := float64(res.Plan.Estimate.Seconds) / res.Elapsed; ratio < 0.8 || ratio > 1.25 {
 		t.Errorf("took %.0f s, and the plan said %d", res.Elapsed, res.Plan.Estimate.Seconds)
@@ -86,13 +86,13 @@ func TestADrainRunsAtTheThrottleAlthoughProducersWriteMore(t *testing.T) {
 
 func TestANewReplicaLeavesTheListOnceItIsInSync(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
 	l.SetLink(mb, 3)
 	var lists []string
-	l.on = func(event.Event) {
+	l.onEvent = func(event.Event) {
 		lists = append(lists, l.override("orders", state.LeaderList)+"/"+l.override("orders", state.FollowerList))
 	}
-	l.mustApply(limited(10*mb, pinned("orders", list(1, 2, 3))))
+	l.mustApply(desiredState(10*mb, pinnedTopic("orders", list(1, 2, 3))))
 	if got := fmt.Sprint(slices.Compact(lists)); got != "[/ 0:1/0:2,0:3 0:1/0:3 /]" {
 		t.Error(got)
 	}
@@ -101,16 +101,16 @@ func TestANewReplicaLeavesTheListOnceItIsInSync(t *testing.T) {
 func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 	t.Parallel()
 	const link, size = 50 * mb, 1000 * mb
-	l, d := busyDrain(t, size, mb, 500*mb)
+	l, d := newBusyDrainLab(t, size, mb, 500*mb)
 	l.SetLink(link)
 	slow := l.watchDelay()
 	l.after(150*time.Second, func() { l.ScaleTraffic(2) })
 	res := l.mustApply(d)
 	const least = 150 + (12.0*size-150*(link-13*mb))/(link-26*mb)
 	if slow() > 0.05 || res.Elapsed > 2*least {
-		t.Errorf("took %.0f s, at least %.0f; writes were slow for %.0f %% of it\n%s", res.Elapsed, least, 100*slow(), l.story())
+		t.Errorf("took %.0f s, at least %.0f; writes were slow for %.0f %% of it\n%s", res.Elapsed, least, 100*slow(), l.eventLog())
 	}
-	if lists := strings.Count(l.story(), "per broker, for orders"); lists > 3*12 {
+	if lists := strings.Count(l.eventLog(), "per broker, for orders"); lists > 3*12 {
 		t.Errorf("the lists of 12 moves were written %d times", lists)
 	}
 	l.expectMessage("slowed for the producers of")
@@ -122,7 +122,7 @@ func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
 	t.Parallel()
 	for name, warning := range map[string]string{"turned off": "", "denied": "The write delay cannot be measured"} {
-		l, d := busyDrain(t, 200*mb, mb, 500*mb)
+		l, d := newBusyDrainLab(t, 200*mb, mb, 500*mb)
 		l.SetLink(50 * mb)
 		if warning == "" {
 			d.Apply.MaxWriteDelay = 0
@@ -132,20 +132,20 @@ func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
 		slow := l.watchDelay()
 		res := l.mustApply(d)
 		if warnings := strings.Join(l.messages(event.Warning), ""); !strings.Contains(warnings, warning) || slow() < 0.8 || res.WriteDelay != nil {
-			t.Errorf("%s: slow for %.0f %%, report %+v\n%s", name, 100*slow(), res.WriteDelay, l.story())
+			t.Errorf("%s: slow for %.0f %%, report %+v\n%s", name, 100*slow(), res.WriteDelay, l.eventLog())
 		}
 	}
 }
 
 func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 20_000*mb, mb, 500*mb)
+	l, d := newBusyDrainLab(t, 20_000*mb, mb, 500*mb)
 	l.SetLink(50 * mb)
 	stop := make(chan struct{})
-	l.run = func(o *apply.Options) { o.Stop = stop }
+	l.configureRun = func(o *apply.Options) { o.Stop = stop }
 	l.after(2*time.Minute, func() { close(stop) })
-	l.stopped(l.plan(d))
-	l.pass(time.Minute)
+	l.expectStopped(l.plan(d))
+	l.passTime(time.Minute)
 	l.Inspect(func(v sandbox.View) {
 		if delay := v.WorstWriteDelay(); delay > 150*time.Millisecond || delay < 20*time.Millisecond {
 			t.Errorf("writes now wait %s", delay)
@@ -155,7 +155,7 @@ func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
 
 func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 50*mb, 0, 5*mb)
+	l, d := newBusyDrainLab(t, 50*mb, 0, 5*mb)
 	remove := func() {
 		for _, key := range []string{state.FollowerList, state.LeaderList} {
 			l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, key, nil))
@@ -165,7 +165,7 @@ func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 		l.after(time.Duration(i+1)*7*time.Second, remove)
 	}
 	l.SetLink(10 * mb)
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if e.Kind == event.Submitted && !strings.Contains(l.override("orders", state.FollowerList), fmt.Sprintf("%d:4", e.Partitions[0].Partition)) {
 			t.Errorf("%s started without its list", e.Partitions[0])
 		}
@@ -193,20 +193,20 @@ func (r listRemover) AlterConfigs(ctx context.Context, alters []state.AlterConfi
 
 func TestAListThatIsRemovedOnceBeforeItShowsWasNotDropped(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 50*mb, 0, 5*mb)
+	l, d := newBusyDrainLab(t, 50*mb, 0, 5*mb)
 	remove := sync.OnceFunc(func() {
 		l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, state.FollowerList, nil))
 	})
-	l.run = func(o *apply.Options) { o.Cluster = listRemover{Client: l.client, remove: remove} }
+	l.configureRun = func(o *apply.Options) { o.Cluster = listRemover{Client: l.client, remove: remove} }
 	l.mustApply(d)
 }
 
 func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {
 	t.Parallel()
 	for _, refused := range []bool{false, true} {
-		l, d := slow(t)
+		l, d := newSlowCopyLab(t)
 		stop := make(chan struct{})
-		l.run = func(o *apply.Options) { o.Stop = stop }
+		l.configureRun = func(o *apply.Options) { o.Stop = stop }
 		l.once(copying, func() {
 			l.must(l.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "orders"}, state.FollowerList, nil))
 			if refused {
@@ -214,7 +214,7 @@ func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {
 			}
 			close(stop)
 		})
-		res := l.stopped(l.plan(d))
+		res := l.expectStopped(l.plan(d))
 		isSaid := strings.HasPrefix(res.Reason, "copies in progress are not throttled")
 		if isListed := l.override("orders", state.FollowerList) != ""; isSaid != refused || isListed == refused {
 			t.Errorf("refused: %v, listed: %v, reason: %s", refused, isListed, res.Reason)
@@ -224,7 +224,7 @@ func TestARunThatLeavesACopyUnthrottledSaysSoFirst(t *testing.T) {
 
 func TestACopyThatFallsBehindIsReportedWithinAMinute(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	l.must(l.Traffic("orders", 0, 3*mb))
 	l.SetLink(2*mb, 5)
 	var pace *throttle.Pace
@@ -233,7 +233,7 @@ func TestACopyThatFallsBehindIsReportedWithinAMinute(t *testing.T) {
 		pace = l.recorded().Pace
 		l.SetLink(100*mb, 5)
 	})
-	l.done(l.plan(d))
+	l.expectDone(l.plan(d))
 	if pace == nil || fmt.Sprint(pace.Behind) != "[orders-0]" {
 		t.Errorf("the journal has %+v for status", pace)
 	}
@@ -241,20 +241,20 @@ func TestACopyThatFallsBehindIsReportedWithinAMinute(t *testing.T) {
 
 func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 500*mb, list(1, 2), list(1, 3), list(1, 2), list(1, 3)))
-	res := l.mustApply(limited(5*mb, pinned("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
+	l := newLab(t, liveTopic("orders", 500*mb, list(1, 2), list(1, 3), list(1, 2), list(1, 3)))
+	res := l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
 	// If broker 1 sent all copies itself, they would take 400 s.
 	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 {
-		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.story())
+		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.eventLog())
 	}
 }
 
 func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 1000*mb, mb, 500*mb)
+	l, d := newBusyDrainLab(t, 1000*mb, mb, 500*mb)
 	l.SetLink(50 * mb)
-	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "4"}, followers, new("7000000")))
-	if !l.killed(l.plan(d), kill{write: true, at: 12}) {
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "4"}, followerRate, new("7000000")))
+	if !l.applyKilled(l.plan(d), killPoint{write: true, at: 12}) {
 		t.Fatal("the run has ended before it was killed")
 	}
 	var recorded []string
@@ -264,30 +264,30 @@ func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
 		r, err := journal.Decode(line)
 		l.must(err)
 		for _, s := range cmp.Or(r.Write, &journal.Write{}).Settings {
-			if s.Key == temporary.BrokerKey(4, followers) {
+			if s.Key == temporary.BrokerKey(4, followerRate) {
 				recorded = append(recorded, *s.Latest())
 			}
 		}
 	}
-	if live := l.Sandbox.Snapshot().Broker(4).Config[followers].Value; len(recorded) != 1 || recorded[0] == live {
+	if live := l.Sandbox.Snapshot().Broker(4).Config[followerRate].Value; len(recorded) != 1 || recorded[0] == live {
 		t.Errorf("the journal has %v, and the broker %s", recorded, live)
 	}
 
-	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, leaders, new("9000000")))
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, leaderRate, new("9000000")))
 	l.cancel(false)
-	if want := "broker 1 " + leaders + "=9000000 (broker)\nbroker 4 " + followers + "=7000000 (broker)"; l.throttles() != want {
-		t.Errorf("left: %s\n%s", l.throttles(), l.story())
+	if want := "broker 1 " + leaderRate + "=9000000 (broker)\nbroker 4 " + followerRate + "=7000000 (broker)"; l.throttles() != want {
+		t.Errorf("left: %s\n%s", l.throttles(), l.eventLog())
 	}
 }
 
 func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 	t.Parallel()
-	l, d := busyDrain(t, 20_000*mb, mb, 500*mb)
+	l, d := newBusyDrainLab(t, 20_000*mb, mb, 500*mb)
 	stop := make(chan struct{})
-	l.run = func(o *apply.Options) { o.Stop, o.Foresee = stop, func() time.Duration { return 10 * time.Second } }
+	l.configureRun = func(o *apply.Options) { o.Stop, o.Foresee = stop, func() time.Duration { return 10 * time.Second } }
 	l.after(10*time.Second, func() { l.SetLink(mb/2, 4) })
 	l.after(4*time.Minute, func() {
-		if l.ForgetRequests(); strings.Contains(l.story(), "lowest rate") {
+		if l.ForgetRequests(); strings.Contains(l.eventLog(), "lowest rate") {
 			t.Error("it warns too early")
 		}
 	})
@@ -297,19 +297,19 @@ func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 		}
 		close(stop)
 	})
-	l.stopped(l.plan(d))
+	l.expectStopped(l.plan(d))
 	warnings := lists.Filter(l.messages(event.Warning), func(w string) bool { return strings.Contains(w, "lowest rate") })
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "Broker 4 ") || !strings.Contains(warnings[0], "max_write_delay (now 100ms)") {
-		t.Errorf("%q\n%s", warnings, l.story())
+		t.Errorf("%q\n%s", warnings, l.eventLog())
 	}
 }
 
 func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
 	t.Parallel()
-	orders := stored("orders", 200*mb, list(2, 1), list(2, 1))
+	orders := liveTopic("orders", 200*mb, list(2, 1), list(2, 1))
 	orders.Partitions[0].WriteRate = state.KnownRate(mb / 10)
-	l := newLabOf(t, twoDisks, orders)
-	d := limited(10*mb, pinned("orders", list(2, 1), list(2, 1)))
+	l := newLabWith(t, twoDisks, orders)
+	d := desiredState(10*mb, pinnedTopic("orders", list(2, 1), list(2, 1)))
 	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
 	var rates []int
 	noteRate := func() {
@@ -323,22 +323,22 @@ func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
 		noteRate()
 		l.SetLink(1000*mb, 2)
 	})
-	res := l.done(l.plan(d))
+	res := l.expectDone(l.plan(d))
 	if len(rates) != 2 || rates[0] < 2*mb || rates[1] > mb/2 || res.Elapsed > 120 || res.WriteDelay == nil {
-		t.Errorf("the rates were %v, and it took %.0f s\n%s", rates, res.Elapsed, l.story())
+		t.Errorf("the rates were %v, and it took %.0f s\n%s", rates, res.Elapsed, l.eventLog())
 	}
 	l.expectMessage("slowed for the producers of broker 2")
-	l.inDirs("orders", "/b /b")
+	l.expectLogDirs("orders", "/b /b")
 }
 
 func TestProgressBlamesTheThrottleOnlyAtTheCeiling(t *testing.T) {
 	t.Parallel()
 	for link, want := range map[int64]bool{2 * mb: false, 100 * mb: true} {
-		l := newLab(t, stored("orders", 100*mb, list(1)))
+		l := newLab(t, liveTopic("orders", 100*mb, list(1)))
 		l.SetLink(link)
 		blamed := false
-		l.on = func(e event.Event) { blamed = blamed || strings.Contains(e.Message, "limited by the throttle") }
-		if l.mustApply(limited(5*mb, pinned("orders", list(2)))); blamed != want {
+		l.onEvent = func(e event.Event) { blamed = blamed || strings.Contains(e.Message, "limited by the throttle") }
+		if l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(2)))); blamed != want {
 			t.Errorf("with links of %d MB/s: %t", link/mb, blamed)
 		}
 	}
@@ -346,18 +346,18 @@ func TestProgressBlamesTheThrottleOnlyAtTheCeiling(t *testing.T) {
 
 func TestTheProgressOfAResumedRunCountsTheWholePlan(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1), list(1), list(1)))
-	d := limited(5*mb, pinned("orders", list(2), list(2), list(2)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1), list(1), list(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(2), list(2), list(2)))
 	d.Apply.MaxMovesPerBroker = 1
 	stop := make(chan struct{})
-	l.run = func(o *apply.Options) { o.Stop = stop }
+	l.configureRun = func(o *apply.Options) { o.Stop = stop }
 	l.once(func(e event.Event) bool { return copying(e) && e.Progress.MovesDone == 2 }, func() { close(stop) })
-	l.stopped(l.plan(d))
-	l.run = nil
-	l.on = func(e event.Event) {
+	l.expectStopped(l.plan(d))
+	l.configureRun = nil
+	l.onEvent = func(e event.Event) {
 		if p := e.Progress; p != nil && (p.Bytes != 150*mb || p.BytesDone < 100*mb || p.Rate > 10*mb) {
 			t.Errorf("%+v", p)
 		}
 	}
-	l.done(nil)
+	l.expectDone(nil)
 }

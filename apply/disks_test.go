@@ -38,7 +38,7 @@ func twoDisks(o *sandbox.Options) {
 // expectLogDirs checks which log dirs of broker 2 hold the partitions of a topic. In want, the
 // paths are sorted and separated by spaces, and a partition that is not on broker 2 has an empty
 // path. It also checks that broker 2 has no log dir throttle left and no failed log dir.
-func (l *lab) inDirs(topic, want string) {
+func (l *lab) expectLogDirs(topic, want string) {
 	l.Helper()
 	snap := l.Sandbox.Snapshot()
 	var got []string
@@ -47,13 +47,13 @@ func (l *lab) inDirs(topic, want string) {
 	}
 	slices.Sort(got)
 	if strings.Join(got, " ") != want {
-		l.Errorf("%s is in %q, want %q\n%s", topic, got, want, l.story())
+		l.Errorf("%s is in %q, want %q\n%s", topic, got, want, l.eventLog())
 	}
 	if rate, set := snap.Broker(2).Config[state.LogDirRate]; set {
-		l.Errorf("the throttle %v is left\n%s", rate, l.story())
+		l.Errorf("the throttle %v is left\n%s", rate, l.eventLog())
 	}
 	if slices.ContainsFunc(snap.Broker(2).LogDirs, func(d state.LogDir) bool { return d.Offline }) {
-		l.Errorf("a log dir has failed\n%s", l.story())
+		l.Errorf("a log dir has failed\n%s", l.eventLog())
 	}
 }
 
@@ -63,22 +63,22 @@ func (l *lab) cordonDirs(paths *string) {
 }
 
 func TestACopyIsCancelledBeforeItFillsADisk(t *testing.T) {
-	l := newLab(t, stored("orders", 300*mb, list(1), list(3)))
+	l := newLab(t, liveTopic("orders", 300*mb, list(1), list(3)))
 	l.once(copying, func() { l.must(l.SetDisk(2, 100*mb)) })
-	res := l.stopped(l.plan(limited(5*mb, pinned("orders", list(2), list(4)))))
+	res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2), list(4)))))
 	if len(res.Failed) != 1 || !strings.Contains(res.Failed[0].Why, `log dir "/var/lib/kafka/broker-2" of broker 2 has only`) || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
-	l.inDirs("orders", " ")
+	l.expectLogDirs("orders", " ")
 	l.must(l.SetDisk(2, 1000*mb))
-	l.done(nil)
+	l.expectDone(nil)
 }
 
 // Broker 3 has joined the ISR of "orders" and broker 2 has left it. Cancelling that move would
 // therefore stop the topic's producers. Only one of the two copies to broker 5 still fits.
 func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
-	l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"), stored("logs", 280*mb, list(4)))
-	d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"), pinned("logs", list(5)))
+	l := newLab(t, withOverride(liveTopic("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"), liveTopic("logs", 280*mb, list(4)))
+	d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"), pinnedTopic("logs", list(5)))
 	d.Apply.StallTimeout = 0
 	l.once(func(e event.Event) bool { return copying(e) && e.Progress.InFlight == 2 }, func() {
 		l.must(l.StopBroker(5))
@@ -88,154 +88,154 @@ func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
 			l.must(l.SetDisk(5, 400*mb))
 		})
 	})
-	res := l.stopped(l.plan(d))
+	res := l.expectStopped(l.plan(d))
 	if len(res.Failed) != 1 || res.Failed[0].Topic != "logs" {
-		t.Errorf("%+v\n%s", res.Failed, l.story())
+		t.Errorf("%+v\n%s", res.Failed, l.eventLog())
 	}
 }
 
 func TestACopyLeavesRoomForThatOfAnotherTool(t *testing.T) {
-	l := newLab(t, stored("orders", 300*mb, list(1)), stored("theirs", 300*mb, list(3)))
+	l := newLab(t, liveTopic("orders", 300*mb, list(1)), liveTopic("theirs", 300*mb, list(3)))
 	l.must(l.SetDisk(2, 500*mb))
 	l.once(copying, func() {
 		l.StallMove("theirs", 0)
 		l.must(l.ForeignReassignment("theirs", 0, 2))
 	})
-	l.stopped(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.expectMessage("Cancelling the move of orders-0")
 }
 
 func TestNoCopyStartsWhileTheFreeSpaceIsUnknown(t *testing.T) {
-	l := newLab(t, stored("orders", 10*mb, list(1)))
+	l := newLab(t, liveTopic("orders", 10*mb, list(1)))
 	l.once(began, func() {
 		l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	})
-	l.stopped(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.expectMessage("broker 2 does not report its free space")
 }
 
 func TestNoCopyStartsIfOneOfItsBrokersNeverReportsItsLogDirs(t *testing.T) {
 	for silent, why := range map[state.BrokerID]string{1: "its size", 2: "its free space"} {
-		l := newLab(t, stored("orders", 10*mb, list(1)))
+		l := newLab(t, liveTopic("orders", 10*mb, list(1)))
 		heal := l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(silent), Code: kerr.KafkaStorageError.Code})
 		l.after(time.Minute, heal)
-		l.done(l.plan(limited(5*mb, pinned("orders", list(2)))))
+		l.expectDone(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 		l.expectMessage("does not report " + why)
 	}
 }
 
 // newCrowdedDiskLab returns a lab and a configuration that copies a partition to broker 2. Kafka
 // would choose the log dir /b, because it has fewer replicas, but /b has too little free space.
-func crowdedDisk(t *testing.T) (*lab, *config.Desired) {
-	l := newLabOf(t, twoDisks, stored("orders", 300*mb, list(1)), stored("small", mb, list(2, 3)))
+func newCrowdedDiskLab(t *testing.T) (*lab, *config.Desired) {
+	l := newLabWith(t, twoDisks, liveTopic("orders", 300*mb, list(1)), liveTopic("small", mb, list(2, 3)))
 	l.must(l.SetLogDir(2, "/b", 90*mb))
-	return l, limited(5*mb, pinned("orders", list(2)))
+	return l, desiredState(5*mb, pinnedTopic("orders", list(2)))
 }
 
 func TestNewReplicasGoToTheDiskWithRoom(t *testing.T) {
-	l, d := crowdedDisk(t)
-	d.Topics = append(d.Topics, pinned("fresh", list(2)))
+	l, d := newCrowdedDiskLab(t)
+	d.Topics = append(d.Topics, pinnedTopic("fresh", list(2)))
 	l.mustApply(d)
-	l.inDirs("orders", "/a")
-	l.inDirs("fresh", "/a")
+	l.expectLogDirs("orders", "/a")
+	l.expectLogDirs("fresh", "/a")
 }
 
 func TestApplyChoosesAgainIfThePlannedDiskHasFilled(t *testing.T) {
-	l, d := crowdedDisk(t)
+	l, d := newCrowdedDiskLab(t)
 	p := l.plan(d)
 	l.must(l.SetLogDir(2, "/a", 90*mb))
 	l.must(l.SetLogDir(2, "/b", 900*mb))
-	l.done(p)
-	l.inDirs("orders", "/b")
+	l.expectDone(p)
+	l.expectLogDirs("orders", "/b")
 }
 
 func TestAForgottenChoiceIsCorrected(t *testing.T) {
-	l, d := crowdedDisk(t)
+	l, d := newCrowdedDiskLab(t)
 	l.InjectFault(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.ReplicaNotAvailable.Code, Times: 1})
 	l.mustApply(d)
 	l.expectMessage(`Moving it to "/a"`)
-	l.inDirs("orders", "/a")
+	l.expectLogDirs("orders", "/a")
 }
 
 func TestIfKafkaChoosesACopyMustFitIntoEveryDisk(t *testing.T) {
-	l, d := crowdedDisk(t)
+	l, d := newCrowdedDiskLab(t)
 	l.InjectFault(sandbox.Fault{Key: kmsg.AlterReplicaLogDirs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.after(time.Minute, func() { l.must(l.SetLogDir(2, "/b", 500*mb)) })
 	l.mustApply(d)
 	l.expectMessage("does not let ballast choose log dirs")
-	l.inDirs("orders", "/b")
+	l.expectLogDirs("orders", "/b")
 }
 
 // newEmptyDiskLab returns a lab in which the second disk of broker 2 is empty, and a configuration
 // that balances by disk use.
-func newDisk(t *testing.T, rate int64) (*lab, *config.Desired) {
+func newEmptyDiskLab(t *testing.T, rate int64) (*lab, *config.Desired) {
 	lists := slices.Repeat([][]state.BrokerID{{2}}, 4)
-	d := limited(rate, pinned("orders", lists...))
+	d := desiredState(rate, pinnedTopic("orders", lists...))
 	d.Balance = &config.ClusterBalance{By: []config.Measure{config.ByDisk}, Tolerance: config.DefaultTolerance}
-	return newLabOf(t, twoDisks, stored("orders", 100*mb, lists...)), d
+	return newLabWith(t, twoDisks, liveTopic("orders", 100*mb, lists...)), d
 }
 
 func TestANewDiskGetsItsShareAtTheThrottle(t *testing.T) {
-	l, d := newDisk(t, 2*mb)
+	l, d := newEmptyDiskLab(t, 2*mb)
 	estimate := float64(l.plan(d).Estimate.Seconds)
 	if res := l.mustApply(d); res.Elapsed < 100 || res.Elapsed > estimate {
 		t.Errorf("200 MB at 2 MB/s took %.0f s, estimated %.0f s", res.Elapsed, estimate)
 	}
-	l.inDirs("orders", "/a /a /b /b")
+	l.expectLogDirs("orders", "/a /a /b /b")
 }
 
 func TestMaxCopyLimitsMovesBetweenDisks(t *testing.T) {
-	l, d := newDisk(t, 20*mb)
+	l, d := newEmptyDiskLab(t, 20*mb)
 	d.Balance.MaxCopy = new(int64(150 * mb))
-	l.done(l.plan(d))
-	l.inDirs("orders", "/a /a /a /b")
+	l.expectDone(l.plan(d))
+	l.expectLogDirs("orders", "/a /a /a /b")
 }
 
 func TestAMoveBetweenDisksOutrunsItsProducers(t *testing.T) {
-	l, d := newDisk(t, mb)
+	l, d := newEmptyDiskLab(t, mb)
 	d.Balance.MaxCopy = new(int64(100 * mb))
 	p := l.plan(d)
 	l.must(l.Traffic("orders", p.LogDirMoves[0].Partition, 2*mb))
-	l.done(p)
-	l.inDirs("orders", "/a /a /a /b")
+	l.expectDone(p)
+	l.expectLogDirs("orders", "/a /a /a /b")
 }
 
 func TestAMoveBetweenDisksIsCancelledBeforeItFillsOne(t *testing.T) {
 	for _, path := range []string{"/a", "/b"} {
-		l, d := newDisk(t, mb)
+		l, d := newEmptyDiskLab(t, mb)
 		d.Balance.MaxCopy = new(int64(100 * mb))
 		p := l.plan(d)
 		l.must(l.Traffic("orders", p.LogDirMoves[0].Partition, mb))
 		l.once(copying, func() { l.must(l.SetLogDir(2, path, 50*mb)) })
-		l.stopped(p)
+		l.expectStopped(p)
 		l.expectMessage(`log dir "` + path + `" of broker 2 has only`)
-		l.inDirs("orders", "/a /a /a /a")
+		l.expectLogDirs("orders", "/a /a /a /a")
 	}
 }
 
 func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
-	l, d := newDisk(t, mb)
+	l, d := newEmptyDiskLab(t, mb)
 	l.once(copying, func() {
 		l.cordonDirs(new("/a"))
 		l.must(l.SetLogDir(2, "/b", 50*mb))
 	})
 	d.Balance.MaxCopy = new(int64(100 * mb))
-	l.stopped(l.plan(d))
+	l.expectStopped(l.plan(d))
 	l.expectMessage("cannot cancel a move out of a cordoned log dir")
-	l.pass(5 * time.Minute)
+	l.passTime(5 * time.Minute)
 	l.cordonDirs(nil)
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
 		t.Errorf("%+v", res)
 	}
-	l.inDirs("orders", "/a /a /a /a")
+	l.expectLogDirs("orders", "/a /a /a /a")
 }
 
 func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
 	// The first two records are the checkpoint and the plan, so the kills start at the third.
 	for at, killed := 3, true; killed; at++ {
-		l, d := newDisk(t, 50*mb)
+		l, d := newEmptyDiskLab(t, 50*mb)
 		ctx, die := context.WithCancel(t.Context())
-		p := &process{Log: l.log, Cluster: l.client, die: die, kill: kill{at: at, before: true}, counts: map[bool]int{}}
+		p := &killableProcess{Log: l.log, Cluster: l.client, die: die, kill: killPoint{at: at, before: true}, counts: map[bool]int{}}
 		l.journalIn(p, func(j *journal.Journal) {
 			o := apply.Options{Plan: l.plan(d), Env: l.env(j)}
 			o.Cluster = p
@@ -243,18 +243,18 @@ func TestMovesBetweenDisksSurviveAKillAtAnyRecord(t *testing.T) {
 		})
 		killed = p.dead
 		if killed && at%2 == 0 {
-			l.done(nil)
+			l.expectDone(nil)
 		} else {
-			l.done(l.plan(d))
+			l.expectDone(l.plan(d))
 		}
-		l.inDirs("orders", "/a /a /b /b")
+		l.expectLogDirs("orders", "/a /a /b /b")
 	}
 }
 
 func TestAFailedDiskIsRepairedWithOneBlock(t *testing.T) {
-	l := newLabOf(t, twoDisks, stored("orders", 10*mb, list(2, 3, 5), list(4, 2, 6)), stored("theirs", 10*mb, list(2, 4, 6)))
+	l := newLabWith(t, twoDisks, liveTopic("orders", 10*mb, list(2, 3, 5), list(4, 2, 6)), liveTopic("theirs", 10*mb, list(2, 4, 6)))
 	l.must(l.FailLogDir(2, "/a"))
-	d := limited(5*mb, wanted("orders", 2, 3))
+	d := desiredState(5*mb, declaredTopic("orders", 2, 3))
 	d.Balance = &config.ClusterBalance{Tolerance: config.DefaultTolerance}
 	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Dead: true}}}}
 	l.mustApply(d)
@@ -266,20 +266,20 @@ func TestAFailedDiskIsRepairedWithOneBlock(t *testing.T) {
 }
 
 func TestADrainedDiskSendsAwayOnlyWhatDoesNotFit(t *testing.T) {
-	l := newLabOf(t, twoDisks, stored("orders", 100*mb, list(2), list(2)), stored("theirs", 10*mb, list(2)))
+	l := newLabWith(t, twoDisks, liveTopic("orders", 100*mb, list(2), list(2)), liveTopic("theirs", 10*mb, list(2)))
 	l.must(l.SetLogDir(2, "/b", 180*mb))
-	d := limited(20*mb, wanted("orders", 2, 1))
+	d := desiredState(20*mb, declaredTopic("orders", 2, 1))
 	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
 	l.mustApply(d)
-	l.inDirs("orders", " /b")
-	l.inDirs("theirs", "/b")
+	l.expectLogDirs("orders", " /b")
+	l.expectLogDirs("theirs", "/b")
 }
 
 func TestADrainAndItsEndKeepSomebodyElsesCordon(t *testing.T) {
-	l := newLabOf(t, twoDisks)
+	l := newLabWith(t, twoDisks)
 	l.cordonDirs(new("/b"))
 	for _, block := range []config.Broker{{ID: 2, Drain: true}, {ID: 2, Undrain: true}} {
-		d := limited(mb)
+		d := desiredState(mb)
 		d.Brokers = []config.Broker{block}
 		l.mustApply(d)
 		if dirs := l.Sandbox.Snapshot().Broker(2).LogDirs; dirs[0].Cordoned != block.Drain || !dirs[1].Cordoned {
@@ -290,23 +290,23 @@ func TestADrainAndItsEndKeepSomebodyElsesCordon(t *testing.T) {
 
 // A copy can start without a check of the disks only if its plan warned that sizes are unknown.
 func TestNoCopyStartsIfAllBrokersStopReportingTheirLogDirs(t *testing.T) {
-	l := newLab(t, stored("orders", 10*mb, list(1)))
-	d := limited(5*mb, pinned("orders", list(2)))
+	l := newLab(t, liveTopic("orders", 10*mb, list(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(2)))
 	withSizes := l.plan(d)
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-	l.stopped(withSizes)
+	l.expectStopped(withSizes)
 	l.expectMessage("broker 2 does not report its free space")
-	l.done(l.plan(d))
+	l.expectDone(l.plan(d))
 }
 
 func TestACopyThatCannotBeMeasuredIsNotSaidToStandStill(t *testing.T) {
-	l := newLab(t, stored("orders", 900*mb, list(1)))
-	d := limited(5*mb, pinned("orders", list(2)))
+	l := newLab(t, liveTopic("orders", 900*mb, list(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(2)))
 	d.Apply.StallTimeout = 30
 	l.once(copying, func() {
 		l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Code: kerr.KafkaStorageError.Code})
 	})
-	l.stopped(l.plan(d))
+	l.expectStopped(l.plan(d))
 	l.expectMessage("broker 2 does not report the progress of its copies")
 }
 
@@ -317,8 +317,8 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 		2: "Cannot cancel the move of orders-0",
 		6: "Cancelled 1 move: orders-0",
 	} {
-		l := newLab(t, with(stored("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"))
-		d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"))
+		l := newLab(t, withOverride(liveTopic("orders", 300*mb, list(1, 2)), state.MinISRConfig, "2"))
+		d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))
 		d.Apply.StallTimeout = 600
 		l.once(copying, func() {
 			l.must(l.StopBroker(5))
@@ -328,10 +328,10 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 				l.must(l.FailLogDir(5, "/var/lib/kafka/broker-5"))
 			})
 		})
-		l.stopped(l.plan(d))
+		l.expectStopped(l.plan(d))
 		l.expectMessage("of broker 5 has failed")
-		if n := strings.Count(l.story(), want); n != 1 {
-			t.Errorf("%q is said %d times\n%s", want, n, l.story())
+		if n := strings.Count(l.eventLog(), want); n != 1 {
+			t.Errorf("%q is said %d times\n%s", want, n, l.eventLog())
 		}
 	}
 }
@@ -339,16 +339,16 @@ func TestAMoveToAFailedDiskIsCancelledUnlessProducersNeedIt(t *testing.T) {
 // Broker 2 has returned with an empty disk of 1 GB, and must fetch 800 MB. The move of "slow" keeps
 // the run going after apply has stopped waiting for broker 2 to catch up.
 func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
-	l := newLabOf(t, func(o *sandbox.Options) {
+	l := newLabWith(t, func(o *sandbox.Options) {
 		logs := &o.Snapshot.Topic("logs").Partitions[0]
 		logs.ISR = list(1)
 		logs.Copied = map[state.BrokerID]int64{2: 0}
 		o.Stalled = []state.TopicPartition{{Topic: "logs"}}
-	}, stored("logs", 800*mb, list(1, 2)), stored("orders", 300*mb, list(3)), stored("slow", 1500*mb, list(4)))
-	p := l.plan(limited(5*mb, pinned("orders", list(2)), pinned("slow", list(5))))
+	}, liveTopic("logs", 800*mb, list(1, 2)), liveTopic("orders", 300*mb, list(3)), liveTopic("slow", 1500*mb, list(4)))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)), pinnedTopic("slow", list(5))))
 	l.must(l.SetDisk(2, 1000*mb))
-	res := l.stopped(p)
+	res := l.expectStopped(p)
 	if len(res.Deferred) != 1 || !strings.Contains(res.Deferred[0].Why, "once it has fetched 800 MB for replicas out of sync") {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 }

@@ -37,7 +37,7 @@ func TestAnswersToWritesAreLateLostOrNotController(t *testing.T) {
 		} {
 			t.Run(kmsg.NameForKey(int16(key))+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				l, d := everything(t)
+				l, d := newAllStepsLab(t)
 				order(l)
 				l.mustApply(d)
 			})
@@ -57,8 +57,8 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 		} {
 			t.Run(kmsg.NameForKey(int16(key))+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				l := newLab(t, stored("old", 0, list(1)), stored("orders", 20*mb, list(1), list(3)))
-				d := limited(5*mb, wanted("orders", 3, 2))
+				l := newLab(t, liveTopic("old", 0, list(1)), liveTopic("orders", 20*mb, list(1), list(3)))
+				d := desiredState(5*mb, declaredTopic("orders", 3, 2))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				l.once(copying, func() { order(l) })
 				l.mustApply(d)
@@ -70,9 +70,9 @@ func TestAnswersToQuestionsAreLateOrLost(t *testing.T) {
 // Before Kafka 4.0, a plan cannot see that a broker which is down was also unregistered.
 func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1, 2)))
+	l := newLab(t, liveTopic("orders", mb, list(1, 2)))
 	l.must(l.KillBroker(2))
-	p := l.plan(limited(5*mb, pinned("orders", list(1, 2, 3))))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 2, 3))))
 	l.InjectFault(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
 	l.apply(p)
 	l.expectMessage("Broker 2 is down. If it was unregistered, declare dead = true for it")
@@ -80,13 +80,13 @@ func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 
 func TestTheSourcesLeaderDies(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(2, 3)))
-	p := l.plan(limited(5*mb, pinned("orders", list(2, 3, 5))))
+	l := newLab(t, liveTopic("orders", 100*mb, list(2, 3)))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(2, 3, 5))))
 	l.once(copying, func() { l.must(l.KillBroker(2)) })
 	// Broker 2 is down, so its throttle cannot be removed. The exit code is therefore not checked.
 	res := l.apply(p)
 	if q := l.partition("orders", 0); q.Leader != 3 || !slices.Contains(q.ISR, 5) || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", q, l.story())
+		t.Errorf("%+v\n%s", q, l.eventLog())
 	}
 }
 
@@ -94,31 +94,31 @@ func TestTheSourcesLeaderDies(t *testing.T) {
 // finishes the other moves and keeps the throttle. Once the broker is back, a new run succeeds.
 func TestTheTargetDiesAndComesBack(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)), stored("other", 1000*mb, list(2)))
-	d := limited(5*mb, pinned("orders", list(1, 3, 5)), pinned("other", list(2, 4)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)), liveTopic("other", 1000*mb, list(2)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)), pinnedTopic("other", list(2, 4)))
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
-	res := l.stopped(p)
-	l.held(res, "stall", "broker 5 is down, but should get replicas")
+	res := l.expectStopped(p)
+	l.expectBlocker(res, "stall", "broker 5 is down, but should get replicas")
 	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 	l.must(l.RestartBroker(5))
 	l.clock.Advance(time.Second)
-	l.on = nil
-	l.done(l.plan(d))
+	l.onEvent = nil
+	l.expectDone(l.plan(d))
 	l.expectConverged(d, "")
 }
 
 func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
-	d := limited(5*mb, pinned("orders", list(1, 3, 5)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
-	if res := l.stopped(p); len(res.InFlight) != 0 || len(l.messages(event.Canceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
-		t.Errorf("%+v\n%s", res, l.story())
+	if res := l.expectStopped(p); len(res.InFlight) != 0 || len(l.messages(event.Canceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 }
 
@@ -126,15 +126,15 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 // then the run succeeds.
 func TestNothingIsSubmittedToABrokerThatHasDied(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	p := l.plan(d)
 	l.once(func(e event.Event) bool { return e.Kind == event.ThrottleSet }, func() { l.must(l.StopBroker(5)) })
 	back := time.Time{}
 	l.after(time.Minute, func() { l.must(l.RestartBroker(5)); back = l.clock.Now() })
-	l.done(p)
+	l.expectDone(p)
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
 		if r.At.Before(back) {
-			t.Errorf("submitted while the broker was dead\n%s", l.story())
+			t.Errorf("submitted while the broker was dead\n%s", l.eventLog())
 		}
 	}
 	l.expectConverged(d, "")
@@ -160,12 +160,12 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 	} {
 		t.Run(c.why, func(t *testing.T) {
 			t.Parallel()
-			l, d := everything(t)
+			l, d := newAllStepsLab(t)
 			p := l.plan(d)
 			l.once(began, func() { l.must(c.change(l)) })
-			res := l.stopped(p)
+			res := l.expectStopped(p)
 			if len(res.Failed) == 0 || res.Failed[0].Topic != c.topic || !strings.Contains(res.Failed[0].Why, strings.TrimPrefix(c.why, "it already exists, but ")) {
-				t.Errorf("want %q: %+v\n%s", c.why, res.Failed, l.story())
+				t.Errorf("want %q: %+v\n%s", c.why, res.Failed, l.eventLog())
 			}
 			if !res.Outdated {
 				t.Error("the result does not ask for a new plan")
@@ -184,13 +184,13 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 
 func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1), list(2)))
-	d := limited(5*mb, pinned("orders", list(1, 3), list(2, 4)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1), list(2)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3), list(2, 4)))
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.ForeignReassignment("orders", 0)) })
-	res := l.stopped(p)
+	res := l.expectStopped(p)
 	if len(res.Failed) != 1 || fmt.Sprint(res.Failed[0].Partitions) != "[0]" || !strings.Contains(res.Failed[0].Why, "cancelled its move") || res.Moves.Done != 1 || l.throttles() != "" {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 }
 
@@ -198,25 +198,25 @@ func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 // throttle that it could not remove from that broker, and a resumed run removes it.
 func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	p := l.plan(d)
 	heal := func() {}
 	l.once(copying, func() { heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
-	res := l.stopped(p)
+	res := l.expectStopped(p)
 	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || !res.CanResume || len(l.partition("orders", 0).ISR) != 3 {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 	heal()
-	l.on = nil
-	l.done(nil)
+	l.onEvent = nil
+	l.expectDone(nil)
 	l.expectConverged(d, "")
 }
 
 // A throttled copy advances in bursts, and it can start late. Neither counts as a stall.
 func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 	t.Parallel()
-	l := newLabOf(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second }, stored("orders", 100*mb, list(1)))
-	d := limited(5*mb, pinned("orders", list(1, 3)))
+	l := newLabWith(t, func(o *sandbox.Options) { o.SizeStep, o.CopyDelay = 50*mb, 25*time.Second }, liveTopic("orders", 100*mb, list(1)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3)))
 	d.Apply.StallTimeout = 20
 	l.mustApply(d)
 }
@@ -225,29 +225,29 @@ func TestBurstsAndASlowStartAreNoStall(t *testing.T) {
 // that.
 func TestMetadataLagsBehind(t *testing.T) {
 	t.Parallel()
-	l := newLabOf(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond }, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)))
-	led := pinned("led", list(1, 3))
+	l := newLabWith(t, func(o *sandbox.Options) { o.MetadataLag = 1500 * time.Millisecond }, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", 5*mb, list(1), list(3)))
+	led := pinnedTopic("led", list(1, 3))
 	led.Leaders.Balance = config.BalanceTopic
-	d := limited(5*mb, led, wanted("new", 2, 1), wanted("orders", 4, 2))
+	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), declaredTopic("orders", 4, 2))
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
 	p := l.plan(d)
-	l.done(p)
+	l.expectDone(p)
 	l.clock.Advance(2 * time.Second)
 	l.expectConverged(d, "")
-	for what, times := range l.submitted() {
+	for what, times := range l.submitCounts() {
 		if times > 1 {
-			t.Errorf("%s was submitted %d times\n%s", what, times, l.story())
+			t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
 		}
 	}
 }
 
 // fullDiskLog is a journal.Log on a disk that fills up: it accepts only left more records.
-type full struct {
+type fullDiskLog struct {
 	journal.Log
 	left int
 }
 
-func (f *full) Append(ctx context.Context, record []byte) error {
+func (f *fullDiskLog) Append(ctx context.Context, record []byte) error {
 	if f.left--; f.left < 0 {
 		return errors.New("no space left on device")
 	}
@@ -256,40 +256,40 @@ func (f *full) Append(ctx context.Context, record []byte) error {
 
 func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 	t.Parallel()
-	l, d := everything(t)
+	l, d := newAllStepsLab(t)
 	p := l.plan(d)
-	l.journalIn(&full{l.log, 6}, func(j *journal.Journal) {
+	l.journalIn(&fullDiskLog{l.log, 6}, func(j *journal.Journal) {
 		res, err := harness.Run(t.Context(), l.checker, apply.Options{Plan: p, Env: l.env(j)})
 		if err != nil || res.Exit != apply.ExitStopped || !strings.Contains(res.Reason, "no space left on device. Nothing more was written") {
 			t.Errorf("%+v, %v", res, err)
 		}
 	})
-	l.done(nil)
-	l.expectConverged(d, "broker 1 "+followers+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
+	l.expectDone(nil)
+	l.expectConverged(d, "broker 1 "+followerRate+"=7777777 (cluster)\n"+l.throttles()[strings.Index(l.throttles(), "\n")+1:])
 }
 
 // Before Kafka 4.3, a move hangs if it keeps a dead replica. Its new replica is in sync, so
 // old metadata after the cancel looks as if the move had ended.
 func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 	t.Parallel()
-	l := newLabOf(t, func(o *sandbox.Options) {
+	l := newLabWith(t, func(o *sandbox.Options) {
 		o.Before43 = true
 		o.MetadataLag = 1500 * time.Millisecond
-	}, stored("orders", 50*mb, list(1, 3)))
-	d := limited(5*mb, pinned("orders", list(1, 3, 5)))
+	}, liveTopic("orders", 50*mb, list(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() { l.must(l.StopBroker(3)) })
-	if res := l.stopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(event.Canceled)) != 1 {
-		t.Errorf("%+v\n%s", res, l.story())
+	if res := l.expectStopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(event.Canceled)) != 1 {
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 }
 
 func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
-	l := newLabOf(t, func(o *sandbox.Options) { o.MutationRate = 2 })
-	d := limited(0)
-	d.Apply.GateTimeout = 20 // This is shorter than the whole wait.
+	l := newLabWith(t, func(o *sandbox.Options) { o.MutationRate = 2 })
+	d := desiredState(0)
+	d.Apply.GateTimeout = 20 // shorter than the whole wait
 	for i := range 24 {
-		d.Topics = append(d.Topics, wanted(fmt.Sprintf("t%02d", i), 6, 3))
+		d.Topics = append(d.Topics, declaredTopic(fmt.Sprintf("t%02d", i), 6, 3))
 	}
 	began := l.clock.Now()
 	l.mustApply(d)
@@ -301,8 +301,8 @@ func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 
 func TestARunEndsIfTheQuotaLetsNothingThrough(t *testing.T) {
 	l := newLab(t)
-	p := l.plan(limited(0, wanted("t", 1, 3)))
+	p := l.plan(desiredState(0, declaredTopic("t", 1, 3)))
 	l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.ThrottlingQuotaExceeded.Code})
-	l.stopped(p)
+	l.expectStopped(p)
 	l.expectMessage("Raise that quota, or gate_timeout")
 }

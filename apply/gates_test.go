@@ -15,14 +15,14 @@ import (
 
 // expectBlocker checks that the result has a blocker of the given gate, whose text contains why and
 // which tells the user what to do.
-func (l *lab) held(res apply.Result, gate, why string) {
+func (l *lab) expectBlocker(res apply.Result, gate, why string) {
 	l.Helper()
 	for _, h := range res.Blockers {
 		if h.Gate == gate && strings.Contains(h.String(), why) && h.Do != "" {
 			return
 		}
 	}
-	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Blockers, l.story())
+	l.Errorf("no hold of gate %s that says %q: %+v\n%s", gate, why, res.Blockers, l.eventLog())
 }
 
 // Each gate keeps a move from starting and reports why. The move starts once the cause is gone.
@@ -46,17 +46,17 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 	} {
 		t.Run(c.gate, func(t *testing.T) {
 			t.Parallel()
-			orders := stored("orders", 50*mb, list(1))
-			l := newLab(t, orders, stored("single", mb, list(4)), with(stored("other", mb, list(3, 5)), "min.insync.replicas", "2"))
-			d := limited(50*mb, pinned("orders", list(2)))
+			orders := liveTopic("orders", 50*mb, list(1))
+			l := newLab(t, orders, liveTopic("single", mb, list(4)), withOverride(liveTopic("other", mb, list(3, 5)), "min.insync.replicas", "2"))
+			d := desiredState(50*mb, pinnedTopic("orders", list(2)))
 			p := l.plan(d)
 			l.once(began, func() { l.must(c.break_(l)) })
-			res := l.stopped(p)
-			l.held(res, c.gate, c.why)
-			if len(l.submitted()) > 1 || res.Elapsed < 180 || res.Elapsed > 200 || len(res.Deferred) != 1 {
-				t.Errorf("%+v\n%s", res, l.story())
+			res := l.expectStopped(p)
+			l.expectBlocker(res, c.gate, c.why)
+			if len(l.submitCounts()) > 1 || res.Elapsed < 180 || res.Elapsed > 200 || len(res.Deferred) != 1 {
+				t.Errorf("%+v\n%s", res, l.eventLog())
 			}
-			l.on, l.events = nil, nil
+			l.onEvent, l.events = nil, nil
 			if c.gate == "foreign_move" {
 				// The repair comes first here, because apply refuses a plan whose partition is
 				// moving elsewhere.
@@ -64,8 +64,8 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 			} else {
 				l.after(time.Minute, func() { l.must(c.mend(l)) })
 			}
-			if res := l.done(nil); res.Elapsed < 60 {
-				t.Errorf("%+v\n%s", res, l.story())
+			if res := l.expectDone(nil); res.Elapsed < 60 {
+				t.Errorf("%+v\n%s", res, l.eventLog())
 			}
 			l.expectConverged(d, "")
 		})
@@ -75,34 +75,34 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 // A move that only adds a live replica does not wait for problems of other partitions.
 func TestTroubleDoesNotHoldWhatStrengthensAPartition(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
-	p := l.plan(limited(50*mb, pinned("orders", list(1, 2))))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1)), liveTopic("single", mb, list(4)))
+	p := l.plan(desiredState(50*mb, pinnedTopic("orders", list(1, 2))))
 	l.once(began, func() { l.must(l.StopBroker(4)) })
-	l.done(p)
+	l.expectDone(p)
 }
 
 // After a problem, the cluster must stay healthy for gate_settle before another move starts.
 func TestAfterTroubleTheClusterSettlesFirst(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1)), stored("single", mb, list(4)))
-	d := limited(50*mb, pinned("orders", list(2)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1)), liveTopic("single", mb, list(4)))
+	d := desiredState(50*mb, pinnedTopic("orders", list(2)))
 	d.Apply.GateSettle = 30
 	l.once(began, func() { l.must(l.StopBroker(4)) })
 	l.after(time.Minute, func() { l.must(l.RestartBroker(4)) })
-	if res := l.done(l.plan(d)); res.Elapsed < 90 || res.Elapsed > 95 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectDone(l.plan(d)); res.Elapsed < 90 || res.Elapsed > 95 {
+		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
 func TestOneLostPartitionStopsNothingElse(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("lost", mb, list(1), list(6)), stored("orders", 10*mb, list(1), list(3)))
+	l := newLab(t, liveTopic("lost", mb, list(1), list(6)), liveTopic("orders", 10*mb, list(1), list(3)))
 	l.must(l.StopBroker(6))
-	d := limited(5*mb, wanted("lost", 4, 2), wanted("orders", 4, 2))
+	d := desiredState(5*mb, declaredTopic("lost", 4, 2), declaredTopic("orders", 4, 2))
 	d.Brokers = []config.Broker{{ID: 6, Drain: true}}
-	res := l.stopped(l.plan(d))
+	res := l.expectStopped(l.plan(d))
 	if len(res.Deferred) != 1 || res.Deferred[0].Topic != "lost" || fmt.Sprint(res.Deferred[0].Partitions) != "[1]" || len(res.Failed)+len(res.Left) != 0 || res.Elapsed > 30 {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 	if again := l.plan(d); len(again.Changes) != 1 || len(again.Changes[0].Assignments) != 1 {
 		t.Errorf("left to do: %+v", again.Changes)
@@ -111,54 +111,54 @@ func TestOneLostPartitionStopsNothingElse(t *testing.T) {
 
 func TestAReplicaThatCatchesUpIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	orders := stored("orders", 10*mb, list(1, 2), list(3, 4))
+	orders := liveTopic("orders", 10*mb, list(1, 2), list(3, 4))
 	orders.Partitions[0].ISR = list(1)
-	l := newLabOf(t, func(o *sandbox.Options) { o.Stalled = []state.TopicPartition{{Topic: "orders"}} }, orders)
+	l := newLabWith(t, func(o *sandbox.Options) { o.Stalled = []state.TopicPartition{{Topic: "orders"}} }, orders)
 	l.after(time.Minute, func() { l.ResumeMove("orders", 0) })
-	p := l.plan(limited(50*mb, pinned("orders", list(2, 5), list(4, 5))))
+	p := l.plan(desiredState(50*mb, pinnedTopic("orders", list(2, 5), list(4, 5))))
 	start, submitted := l.clock.Now(), map[int32]time.Duration{}
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		for _, tp := range e.Partitions {
 			if e.Kind == event.Submitted {
 				submitted[tp.Partition] = l.clock.Now().Sub(start)
 			}
 		}
 	}
-	l.done(p)
+	l.expectDone(p)
 	if submitted[0] < time.Minute || submitted[1] > 10*time.Second {
-		t.Errorf("submitted after %v\n%s", submitted, l.story())
+		t.Errorf("submitted after %v\n%s", submitted, l.eventLog())
 	}
 }
 
 // A move that keeps a dead replica would end with fewer live replicas than it started with.
 func TestAMoveThatKeepsADeadReplicaIsLeft(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 20*mb, list(1, 2), list(2, 3)))
-	d := limited(50*mb, pinned("orders", list(1, 4), list(2, 4)))
+	l := newLab(t, liveTopic("orders", 20*mb, list(1, 2), list(2, 3)))
+	d := desiredState(50*mb, pinnedTopic("orders", list(1, 4), list(2, 4)))
 	p := l.plan(d)
 	l.once(began, func() { l.must(l.StopBroker(1)) })
-	res := l.stopped(p)
+	res := l.expectStopped(p)
 	if len(res.Deferred) != 1 || fmt.Sprint(res.Deferred[0].Partitions) != "[0]" || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
-	l.held(res, "in_sync", "orders-0: its replica on broker 1 is out of sync")
+	l.expectBlocker(res, "in_sync", "orders-0: its replica on broker 1 is out of sync")
 }
 
 func TestMinISRIsNotRaisedAboveWhatIsInSync(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1, 2)))
-	topic := pinned("orders", list(1, 2))
+	l := newLab(t, liveTopic("orders", mb, list(1, 2)))
+	topic := pinnedTopic("orders", list(1, 2))
 	topic.Config["min.insync.replicas"] = "2"
-	d := limited(mb, topic)
+	d := desiredState(mb, topic)
 	p := l.plan(d)
 	l.once(began, func() { l.must(l.StopBroker(2)) })
-	l.held(l.stopped(p), "min_isr_change", "orders-0: it has 1 replica in sync, fewer than the new min.insync.replicas = 2")
+	l.expectBlocker(l.expectStopped(p), "min_isr_change", "orders-0: it has 1 replica in sync, fewer than the new min.insync.replicas = 2")
 	if len(l.Writes()) != 0 {
 		t.Errorf("%+v", l.Writes())
 	}
 	l.must(l.RestartBroker(2))
 	l.clock.Advance(time.Second)
-	l.done(nil)
+	l.expectDone(nil)
 	l.expectConverged(d, "")
 }
 
@@ -181,15 +181,15 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			l := newLab(t, stored("old", 0, list(1)), stored("orders", mb, list(3)))
-			d := limited(mb, pinned("orders", list(3, 5)))
+			l := newLab(t, liveTopic("old", 0, list(1)), liveTopic("orders", mb, list(3)))
+			d := desiredState(mb, pinnedTopic("orders", list(3, 5)))
 			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: c.max}}
 			p := l.plan(d)
 			l.once(began, func() { l.must(c.change(l)) })
 			res := l.apply(p)
 			gone := l.Sandbox.Snapshot().Topic("old") == nil
 			if gone != (c.want == "") || (res.Exit == apply.ExitDone) != gone || len(l.partition("orders", 0).Replicas) != 2 {
-				t.Fatalf("exit %d, gone %t\n%s", res.Exit, gone, l.story())
+				t.Fatalf("exit %d, gone %t\n%s", res.Exit, gone, l.eventLog())
 			}
 			if c.want != "" && (len(res.Failed) != 1 || !strings.Contains(res.Failed[0].Why, c.want)) {
 				t.Errorf("want %q: %+v", c.want, res.Failed)
@@ -200,14 +200,14 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 
 func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	t.Parallel()
-	l := newLabOf(t, func(o *sandbox.Options) { o.Voters = list(1, 3, 5) }, stored("orders", 20*mb, list(1, 3), list(3, 2)))
-	d := limited(50*mb, wanted("orders", 2, 2))
+	l := newLabWith(t, func(o *sandbox.Options) { o.Voters = list(1, 3, 5) }, liveTopic("orders", 20*mb, list(1, 3), list(3, 2)))
+	d := desiredState(50*mb, declaredTopic("orders", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true}}
 	l.mustApply(d)
 	l.expectMessage("Broker 3 is safe to stop: its log dirs are empty")
 	l.expectMessage("Broker 3 votes in the metadata quorum, with [1 5]")
 	if n := len(l.messages(event.Drained)); n != 1 {
-		t.Errorf("%d brokers are called drained\n%s", n, l.story())
+		t.Errorf("%d brokers are called drained\n%s", n, l.eventLog())
 	}
 }
 
@@ -215,23 +215,23 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 // runs.
 func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
-	d := limited(5*mb, pinned("orders", list(1, 5)))
-	l.interrupted(l.plan(d))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(1, 5)))
+	l.applyInterrupted(l.plan(d))
 	l.must(l.KillBroker(5))
 	l.clock.Advance(20 * time.Second)
 	l.cancel(false)
-	d = limited(5*mb, wanted("orders", 1, 2))
+	d = desiredState(5*mb, declaredTopic("orders", 1, 2))
 	d.Brokers = []config.Broker{{ID: 5, Drain: true}}
 	for range 3 {
 		l.events = nil
-		l.done(l.plan(d))
+		l.expectDone(l.plan(d))
 		if said := l.messages(event.Skipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
-			t.Errorf("%s", l.story())
+			t.Errorf("%s", l.eventLog())
 		}
 	}
 	l.must(l.RestartBroker(5))
 	l.clock.Advance(time.Second)
-	l.done(l.plan(d))
+	l.expectDone(l.plan(d))
 	l.expectConverged(d, "")
 }

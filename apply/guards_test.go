@@ -21,42 +21,42 @@ import (
 func (l *lab) wantNoWrites() {
 	l.Helper()
 	if writes := l.Writes(); len(writes) > 0 {
-		l.Errorf("it wrote %+v\n%s", writes[0].Message, l.story())
+		l.Errorf("it wrote %+v\n%s", writes[0].Message, l.eventLog())
 	}
 }
 
 func TestNoCopyStartsOnABrokerWhoseReplicaCatchesUp(t *testing.T) {
 	t.Parallel()
-	behind := stored("behind", mb, list(3, 2))
+	behind := liveTopic("behind", mb, list(3, 2))
 	behind.Partitions[0].ISR = list(3)
 	stall := func(o *sandbox.Options) { o.Stalled = []state.TopicPartition{{Topic: "behind"}} }
-	l := newLabOf(t, stall, behind, stored("orders", mb, list(1)))
+	l := newLabWith(t, stall, behind, liveTopic("orders", mb, list(1)))
 	l.after(time.Minute, func() {
 		l.wantNoWrites()
 		l.ResumeMove("behind", 0)
 	})
-	l.done(l.plan(limited(0, pinned("orders", list(2)))))
+	l.expectDone(l.plan(desiredState(0, pinnedTopic("orders", list(2)))))
 	l.expectMessage("behind-0: its replica on broker 2 is catching up")
 }
 
 func TestNoPartitionIsCreatedOnADeadBroker(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1, 3)))
-	p := l.plan(limited(0, pinned("new", list(1, 5)), pinned("orders", list(1, 3), list(1, 5))))
+	l := newLab(t, liveTopic("orders", mb, list(1, 3)))
+	p := l.plan(desiredState(0, pinnedTopic("new", list(1, 5)), pinnedTopic("orders", list(1, 3), list(1, 5))))
 	l.must(l.StopBroker(5))
-	l.held(l.stopped(p), "targets_alive", "broker 5 is down")
+	l.expectBlocker(l.expectStopped(p), "targets_alive", "broker 5 is down")
 	l.wantNoWrites()
 }
 
 func TestMinISRStaysWhileAPartitionDependsOnEligibleLeaders(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, with(stored("orders", mb, list(3, 5)), state.MinISRConfig, "2"))
-	p := l.plan(limited(0, withMinISR(pinned("orders", list(3, 5)), "1")))
+	l := newLab(t, withOverride(liveTopic("orders", mb, list(3, 5)), state.MinISRConfig, "2"))
+	p := l.plan(desiredState(0, withMinISR(pinnedTopic("orders", list(3, 5)), "1")))
 	l.must(l.StopBroker(3))
 	l.must(l.StopBroker(5))
-	l.held(l.stopped(p), "min_isr_change", "would rule out brokers [3 5]")
+	l.expectBlocker(l.expectStopped(p), "min_isr_change", "would rule out brokers [3 5]")
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeTopicPartitions.Int16(), Code: kerr.UnknownServerError.Code})
-	l.held(l.stopped(p), "min_isr_change", "eligible leader replicas are unknown")
+	l.expectBlocker(l.expectStopped(p), "min_isr_change", "eligible leader replicas are unknown")
 	l.wantNoWrites()
 }
 
@@ -75,37 +75,37 @@ func TestATopicIsNotDeletedUnlessItIsKnownToBeSmall(t *testing.T) {
 		"may use tiered storage":  {2 * mb, sandbox.Fault{Key: kmsg.DescribeConfigs.Int16(), Code: kerr.TopicAuthorizationFailed.Code}},
 	} {
 		simulate(t, why, func(l *lab) {
-			d := limited(0)
+			d := desiredState(0)
 			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: c.maxBytes}}
 			l.once(began, func() {
 				l.must(l.Fill("old", 0, mb))
 				l.InjectFault(c.fault)
 			})
-			l.stopped(l.plan(d))
+			l.expectStopped(l.plan(d))
 			l.expectMessage(why)
 			l.wantNoWrites()
-		}, stored("old", 0, list(1)))
+		}, liveTopic("old", 0, list(1)))
 	}
 }
 
 func TestANewerThrottleOfAnotherToolIsNotRestored(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
-	l.interrupted(l.plan(d))
-	l.pass(time.Minute) // the copy ends
+	l, d := newSlowCopyLab(t)
+	l.applyInterrupted(l.plan(d))
+	l.passTime(time.Minute) // the copy ends
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, state.FollowerRate, new("777")))
-	l.done(nil)
+	l.expectDone(nil)
 	if !strings.HasSuffix(l.throttles(), "=777 (broker)") || len(l.messages(event.ThrottleLeft)) != 1 {
-		t.Errorf("throttles: %s\n%s", l.throttles(), l.story())
+		t.Errorf("throttles: %s\n%s", l.throttles(), l.eventLog())
 	}
 }
 
 func TestAPlanIsStaleIfItsConfigsCannotBeRead(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1)))
-	orders := wanted("orders", 1, 1)
+	l := newLab(t, liveTopic("orders", mb, list(1)))
+	orders := declaredTopic("orders", 1, 1)
 	orders.Config["max.message.bytes"] = "2000000"
-	p := l.plan(limited(0, orders))
+	p := l.plan(desiredState(0, orders))
 	l.DenyConfigs("orders")
-	l.refused(p, "stale_plan")
+	l.expectRefused(p, "stale_plan")
 }

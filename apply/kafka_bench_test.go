@@ -33,7 +33,7 @@ func BenchmarkKafka(b *testing.B) {
 		b.Fatal(err)
 	}
 	defer client.Close()
-	r := &rivals{B: b, cluster: c, client: client}
+	r := &toolComparison{B: b, cluster: c, client: client}
 	r.create("latency", 0, [][]state.BrokerID{list(1, 3, 5), list(2, 4, 6), list(3, 5, 1), list(4, 6, 2), list(5, 1, 3), list(6, 2, 4)})
 	var small, smallTo, large, largeTo [][]state.BrokerID
 	for i := range 200 {
@@ -43,10 +43,10 @@ func BenchmarkKafka(b *testing.B) {
 	for i := range 20 {
 		large, largeTo = append(large, list(state.BrokerID(i%4+1))), append(largeTo, list(state.BrokerID(i%2+5)))
 	}
-	warm := moves{"warm-up", "first run, which is slow", 0, 20 * mb, small, smallTo}
+	warm := moveScenario{"warm-up", "first run, which is slow", 0, 20 * mb, small, smallTo}
 	r.run(warm, "kafka-reassign-partitions", r.official)
 	fmt.Printf("%-42s %-26s %8s %9s %8s %8s\n", "moves", "by", "seconds", "estimate", "p99", "max")
-	for _, m := range []moves{
+	for _, m := range []moveScenario{
 		{"small", "200 partitions without data, RF 1 to 3", 0, 20 * mb, small, smallTo},
 		{"large", "1 GB to 2 new brokers at 20 MB/s", 50 * mb, 20 * mb, large, largeTo},
 		{"slow", "1 GB to 2 new brokers at 8 MB/s", 50 * mb, 8 * mb, large, largeTo},
@@ -62,7 +62,7 @@ func BenchmarkKafka(b *testing.B) {
 }
 
 // toolComparison runs the same moves with different tools on one real cluster.
-type rivals struct {
+type toolComparison struct {
 	*testing.B
 	cluster *realkafka.Cluster
 	client  *kafka.Client
@@ -72,7 +72,7 @@ type rivals struct {
 
 // moveScenario describes the moves of one topic: the replica lists of its partitions before and
 // after.
-type moves struct {
+type moveScenario struct {
 	id, name string
 	// bytes is the size of each partition.
 	bytes int64
@@ -81,7 +81,7 @@ type moves struct {
 	from, to [][]state.BrokerID
 }
 
-func (r *rivals) create(topic string, bytes int64, lists [][]state.BrokerID) {
+func (r *toolComparison) create(topic string, bytes int64, lists [][]state.BrokerID) {
 	r.Helper()
 	errs, err := r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: topic, Assignments: lists}})
 	if err != nil || errs[0] != nil {
@@ -102,7 +102,7 @@ func (r *rivals) create(topic string, bytes int64, lists [][]state.BrokerID) {
 
 // run creates a topic for the scenario and moves it by calling do. It prints one line of results
 // and returns the duration in seconds.
-func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64 {
+func (r *toolComparison) run(m moveScenario, by string, do func(topic string, m moveScenario)) float64 {
 	topic := fmt.Sprintf("bench-%s-%s", m.id, by)
 	r.create(topic, m.bytes, m.from)
 	defer r.client.DeleteTopics(context.Background(), []string{topic})
@@ -123,7 +123,7 @@ func (r *rivals) run(m moves, by string, do func(topic string, m moves)) float64
 }
 
 // await polls the metadata of a topic until holds is true, and returns the time of that moment.
-func (r *rivals) await(topic string, holds func(*state.Topic) bool) time.Time {
+func (r *toolComparison) await(topic string, holds func(*state.Topic) bool) time.Time {
 	for r.Context().Err() == nil {
 		s, err := r.client.Metadata(r.Context(), []string{topic})
 		if err == nil && s.Topic(topic) != nil && holds(s.Topic(topic)) {
@@ -135,7 +135,7 @@ func (r *rivals) await(topic string, holds func(*state.Topic) bool) time.Time {
 }
 
 // written reports whether a tool has written anything: a throttle, or a move.
-func (r *rivals) written(t *state.Topic) bool {
+func (r *toolComparison) written(t *state.Topic) bool {
 	if slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return p.InFlight() || len(p.Replicas) > 1 }) {
 		return true
 	}
@@ -160,7 +160,7 @@ func inSync(t *state.Topic, to [][]state.BrokerID) bool {
 
 // produce sends a record every 10 ms with acks=all until stop is called. For the records sent since
 // the given time, stop returns the 99th percentile and the maximum of their latency.
-func (r *rivals) produce() (stop func(since time.Time) (p99, most time.Duration)) {
+func (r *toolComparison) produce() (stop func(since time.Time) (p99, most time.Duration)) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.cluster.Bootstrap()...), kgo.DefaultProduceTopic("latency"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 	if err != nil {
 		r.Fatal(err)
@@ -203,7 +203,7 @@ func (r *rivals) produce() (stop func(since time.Time) (p99, most time.Duration)
 }
 
 // official makes the moves with kafka-reassign-partitions, which submits all of them at once.
-func (r *rivals) official(topic string, m moves) {
+func (r *toolComparison) official(topic string, m moveScenario) {
 	type partition struct {
 		Topic     string           `json:"topic"`
 		Partition int              `json:"partition"`
@@ -236,12 +236,12 @@ func (r *rivals) official(topic string, m moves) {
 }
 
 // ballast plans the moves and applies the plan.
-func (r *rivals) ballast(topic string, m moves) {
+func (r *toolComparison) ballast(topic string, m moveScenario) {
 	snap, err := r.client.Snapshot(r.Context())
 	if err != nil {
 		r.Fatal(err)
 	}
-	p := planner.Make(limited(m.rate, pinned(topic, m.to...)), snap, planner.Options{Tool: "bench"})
+	p := planner.Make(desiredState(m.rate, pinnedTopic(topic, m.to...)), snap, planner.Options{Tool: "bench"})
 	r.estimate = fmt.Sprint(p.Estimate.Seconds)
 	log, err := journal.OpenFile(r.TempDir(), r.client.ClusterID())
 	if err != nil {

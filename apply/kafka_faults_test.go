@@ -28,56 +28,56 @@ import (
 
 // The leader dies during a copy. The copy continues from another replica.
 func TestKafkaTheSourcesLeaderDies(t *testing.T) {
-	r := newReal(t)
-	r.topic("sourced", 20*mb, list(1, 3))
-	d := limited(mb, pinned("sourced", list(1, 3, 5)))
+	r := newRealLab(t)
+	r.createTopic("sourced", 20*mb, list(1, 3))
+	d := desiredState(mb, pinnedTopic("sourced", list(1, 3, 5)))
 	r.once(copying, func() { r.must(r.cluster.Kill(1)) })
 	res := r.apply(r.plan(d))
 	r.must(r.cluster.Restart(1))
 	if res.Moves.Done != 1 || r.submitted() != 1 {
-		t.Errorf("%+v\n%s", res, r.story())
+		t.Errorf("%+v\n%s", res, r.eventLog())
 	}
-	r.seen(1, true)
-	r.on = nil
-	r.done(r.plan(d)) // takes the throttle off broker 1
+	r.awaitAlive(1, true)
+	r.onEvent = nil
+	r.expectDone(r.plan(d)) // takes the throttle off broker 1
 	r.expectConverged(d, "")
 }
 
 // The receiving broker dies during a copy. After stall_timeout, the run names that broker and keeps
 // the throttle. Once the broker is back, the same plan succeeds.
 func TestKafkaTheTargetDies(t *testing.T) {
-	r := newReal(t)
-	r.topic("halted", 20*mb, list(1))
-	d := limited(mb, pinned("halted", list(1, 5)))
+	r := newRealLab(t)
+	r.createTopic("halted", 20*mb, list(1))
+	d := desiredState(mb, pinnedTopic("halted", list(1, 5)))
 	d.Apply.StallTimeout = 20
 	p := r.plan(d)
 	r.once(copying, func() { r.must(r.cluster.Kill(5)) })
 	res := r.apply(p)
 	if res.Exit != apply.ExitStopped || len(res.Blockers) != 1 || res.Blockers[0].Broker != 5 || len(res.Throttles) == 0 {
-		t.Errorf("%+v\n%s", res, r.story())
+		t.Errorf("%+v\n%s", res, r.eventLog())
 	}
 	r.must(r.cluster.Restart(5))
-	r.seen(5, true)
-	r.on = nil
-	r.done(p)
+	r.awaitAlive(5, true)
+	r.onEvent = nil
+	r.expectDone(p)
 	r.expectConverged(d, "")
 }
 
 // A paused broker keeps its connections open but answers no request. Once it continues, the same
 // run succeeds.
 func TestKafkaTheTargetIsSilent(t *testing.T) {
-	r := newReal(t)
-	r.topic("silent", 20*mb, list(1))
-	d := limited(mb, pinned("silent", list(1, 5)))
+	r := newRealLab(t)
+	r.createTopic("silent", 20*mb, list(1))
+	d := desiredState(mb, pinnedTopic("silent", list(1, 5)))
 	var wait sync.WaitGroup
 	r.once(copying, func() {
 		r.must(r.cluster.Pause(5))
 		wait.Go(func() {
-			r.seen(5, false)
+			r.awaitAlive(5, false)
 			r.must(r.cluster.Resume(5))
 		})
 	})
-	r.done(r.plan(d))
+	r.expectDone(r.plan(d))
 	wait.Wait()
 	r.expectConverged(d, "")
 }
@@ -85,23 +85,23 @@ func TestKafkaTheTargetIsSilent(t *testing.T) {
 // The receiving broker dies after the plan is made. No move to it is submitted until it is back,
 // and then the run succeeds.
 func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
-	r := newReal(t)
-	r.topic("early", 5*mb, list(1))
-	d := limited(5*mb, pinned("early", list(1, 5)))
+	r := newRealLab(t)
+	r.createTopic("early", 5*mb, list(1))
+	d := desiredState(5*mb, pinnedTopic("early", list(1, 5)))
 	p := r.plan(d)
 	r.must(r.cluster.Kill(5))
 	inFlight := false
-	r.on = func(e event.Event) {
+	r.onEvent = func(e event.Event) {
 		if e.Kind == event.Submitted {
 			s, err := r.client.Snapshot(t.Context())
 			inFlight = err == nil && !s.Broker(5).Alive
 		}
 	}
 	restarted := r.restartOnceMissed(5)
-	r.done(p)
+	r.expectDone(p)
 	restarted()
 	if inFlight {
-		t.Errorf("submitted to a dead broker\n%s", r.story())
+		t.Errorf("submitted to a dead broker\n%s", r.eventLog())
 	}
 	r.expectConverged(d, "")
 }
@@ -109,28 +109,28 @@ func TestKafkaDeadBeforeTheSubmit(t *testing.T) {
 // Without a controller, requests about moves get no answer. The run continues once the controller
 // is back or another one is elected.
 func TestKafkaTheControllerRestarts(t *testing.T) {
-	r := newReal(t)
+	r := newRealLab(t)
 	controller := r.controller()
 	b := slices.DeleteFunc(r.cluster.Brokers(), func(id state.BrokerID) bool { return id == controller })
-	r.topic("steered", 10*mb, list(b[0]), list(b[2]))
-	d := limited(2*mb, pinned("steered", list(b[0], b[2]), list(b[2], b[0])))
+	r.createTopic("steered", 10*mb, list(b[0]), list(b[2]))
+	d := desiredState(2*mb, pinnedTopic("steered", list(b[0], b[2]), list(b[2], b[0])))
 	d.Apply.MaxBatchPartitions = 1
-	restarted := func() { t.Fatalf("no copy was seen in progress\n%s", r.story()) }
+	restarted := func() { t.Fatalf("no copy was seen in progress\n%s", r.eventLog()) }
 	r.once(copying, func() {
 		r.must(r.cluster.Kill(controller))
 		restarted = r.restartOnceMissed(controller)
 	})
-	r.done(r.plan(d))
+	r.expectDone(r.plan(d))
 	restarted()
 	r.expectConverged(d, "")
 }
 
 // restartOnceMissed restarts a killed node in the background, once the run reports that it is
 // waiting. The returned function waits for that restart, or does it if the run never waited.
-func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
+func (r *realLab) restartOnceMissed(id state.BrokerID) (restarted func()) {
 	restart := sync.OnceValue(func() error { return r.cluster.Restart(id) })
-	handler := r.on
-	r.on = func(e event.Event) {
+	handler := r.onEvent
+	r.onEvent = func(e event.Event) {
 		handler(e)
 		if e.Kind == event.GateWaiting || e.Kind == event.Retry {
 			go restart()
@@ -142,7 +142,7 @@ func (r *real) restartOnceMissed(id state.BrokerID) (restarted func()) {
 
 // controller returns the node that answers requests about moves. In ZooKeeper mode, this is one of
 // the brokers.
-func (r *real) controller() state.BrokerID {
+func (r *realLab) controller() state.BrokerID {
 	r.Helper()
 	if !r.cluster.Options.ZooKeeper() {
 		return realkafka.ControllerID
@@ -157,21 +157,21 @@ func (r *real) controller() state.BrokerID {
 
 // Another tool deletes one topic and adds partitions to a second one. Only those two topics fail.
 func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
-	r := newReal(t)
+	r := newRealLab(t)
 	if r.cluster.Options.ZooKeeper() {
 		t.Skip("with ZooKeeper, Kafka adds no partitions to a topic that moves")
 	}
 	for _, name := range []string{"vanishing", "outgrown", "staying"} {
-		r.topic(name, 15*mb, list(1))
+		r.createTopic(name, 15*mb, list(1))
 	}
-	outgrown := wanted("outgrown", 3, 2)
-	p := r.plan(limited(2*mb, wanted("vanishing", 1, 2), outgrown, wanted("staying", 1, 2)))
+	outgrown := declaredTopic("outgrown", 3, 2)
+	p := r.plan(desiredState(2*mb, declaredTopic("vanishing", 1, 2), outgrown, declaredTopic("staying", 1, 2)))
 	r.once(copying, func() {
-		r.all(r.client.DeleteTopics(t.Context(), []string{"vanishing"}))
+		r.mustAll(r.client.DeleteTopics(t.Context(), []string{"vanishing"}))
 		s, err := r.client.Snapshot(t.Context())
 		r.must(err)
 		list := []state.BrokerID{2, 4}[:len(s.Topic("outgrown").Partitions[0].Replicas)]
-		r.all(r.client.AddPartitions(t.Context(), []state.NewPartitions{{Topic: "outgrown", Count: 2, Assignments: [][]state.BrokerID{list}}}))
+		r.mustAll(r.client.AddPartitions(t.Context(), []state.NewPartitions{{Topic: "outgrown", Count: 2, Assignments: [][]state.BrokerID{list}}}))
 	})
 	res := r.apply(p)
 	failed := map[string]bool{}
@@ -179,7 +179,7 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 		failed[l.Topic] = true
 	}
 	if res.Exit != apply.ExitStopped || len(failed) != 2 || !failed["vanishing"] || !failed["outgrown"] {
-		t.Errorf("exit %d: %s, failed %v\n%s", res.Exit, res.Reason, res.Failed, r.story())
+		t.Errorf("exit %d: %s, failed %v\n%s", res.Exit, res.Reason, res.Failed, r.eventLog())
 	}
 	r.await("the other topic to be raised", func(s *state.Snapshot) bool {
 		q := s.Topic("staying").Partitions[0]
@@ -192,15 +192,15 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 
 // These environment variables configure the child process that runChild runs in.
 const (
-	doomedAt        = "BALLAST_TEST_DOOMED_AT"
-	doomedPlan      = "BALLAST_TEST_DOOMED_PLAN"
-	doomedDir       = "BALLAST_TEST_DOOMED_DIR"
-	doomedBootstrap = "BALLAST_TEST_DOOMED_BOOTSTRAP"
+	envKillAt     = "BALLAST_TEST_DOOMED_AT"
+	envPlan       = "BALLAST_TEST_DOOMED_PLAN"
+	envJournalDir = "BALLAST_TEST_DOOMED_DIR"
+	envBootstrap  = "BALLAST_TEST_DOOMED_BOOTSTRAP"
 )
 
 func TestMain(m *testing.M) {
-	if at := os.Getenv(doomedAt); at != "" {
-		fmt.Fprintln(os.Stderr, doomed(at))
+	if at := os.Getenv(envKillAt); at != "" {
+		fmt.Fprintln(os.Stderr, runChild(at))
 		os.Exit(1)
 	}
 	debug.SetGCPercent(400) // This makes the tests about a tenth faster.
@@ -209,8 +209,8 @@ func TestMain(m *testing.M) {
 
 // runChild applies a plan in a child process, which sends itself SIGKILL at the given point of its
 // journal. No deferred call runs and no file is closed. It returns only if something went wrong.
-func doomed(at string) error {
-	f, err := os.Open(os.Getenv(doomedPlan))
+func runChild(at string) error {
+	f, err := os.Open(os.Getenv(envPlan))
 	if err != nil {
 		return err
 	}
@@ -218,29 +218,29 @@ func doomed(at string) error {
 	if err != nil {
 		return err
 	}
-	client, err := kafka.Dial(context.Background(), kafka.Options{Bootstrap: strings.Split(os.Getenv(doomedBootstrap), ","), Timeout: 10 * time.Second})
+	client, err := kafka.Dial(context.Background(), kafka.Options{Bootstrap: strings.Split(os.Getenv(envBootstrap), ","), Timeout: 10 * time.Second})
 	if err != nil {
 		return err
 	}
-	log, err := journal.OpenFile(os.Getenv(doomedDir), client.ClusterID())
+	log, err := journal.OpenFile(os.Getenv(envJournalDir), client.ClusterID())
 	if err != nil {
 		return err
 	}
-	j := journal.Open(&doomedLog{Log: log, at: at}, client.ClusterID())
+	j := journal.Open(&killingLog{Log: log, at: at}, client.ClusterID())
 	res, err := apply.Run(context.Background(), apply.Options{Plan: p, Env: apply.Env{Cluster: client, Journal: j}})
 	return errors.Join(err, fmt.Errorf("it was not killed: %+v", res))
 }
 
 // killingLog is a journal.Log that kills its process at the point named by at, such as "after the
 // reassign's record".
-type doomedLog struct {
+type killingLog struct {
 	journal.Log
 	at string
 	// op is the operation of the last write record.
 	op journal.Op
 }
 
-func (l *doomedLog) Append(ctx context.Context, record []byte) error {
+func (l *killingLog) Append(ctx context.Context, record []byte) error {
 	r, err := journal.Decode(record)
 	if err != nil {
 		return err
@@ -259,7 +259,7 @@ func (l *doomedLog) Append(ctx context.Context, record []byte) error {
 	return err
 }
 
-func (l *doomedLog) dieAt(place string) {
+func (l *killingLog) dieAt(place string) {
 	if place == l.at {
 		_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)
 		select {}
@@ -279,20 +279,20 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 		{"after the restore's record", true},   // Only the throttles are left to restore.
 	} {
 		t.Run(c.at, func(t *testing.T) {
-			r := newReal(t)
+			r := newRealLab(t)
 			name := fmt.Sprintf("doomed-%d", i)
-			r.topic(name, 10*mb, list(2))
-			r.set(state.BrokerResource, "6", followers, "7777777")
-			r.set(state.TopicResource, name, "leader.replication.throttled.replicas", "0:9")
+			r.createTopic(name, 10*mb, list(2))
+			r.setConfig(state.BrokerResource, "6", followerRate, "7777777")
+			r.setConfig(state.TopicResource, name, "leader.replication.throttled.replicas", "0:9")
 			before := r.throttles()
-			d := limited(5*mb, pinned(name, list(2, 6)))
-			r.dies(c.at, r.plan(d))
+			d := desiredState(5*mb, pinnedTopic(name, list(2, 6)))
+			r.applyInKilledChild(c.at, r.plan(d))
 			if r.throttles() == before {
 				t.Error("the process that was killed has left no throttle")
 			}
-			r.done(r.plan(d))
+			r.expectDone(r.plan(d))
 			if again := r.submitted() > 0; again == c.submitted {
-				t.Errorf("submitted again: %t, and by the killed process: %t\n%s", again, c.submitted, r.story())
+				t.Errorf("submitted again: %t, and by the killed process: %t\n%s", again, c.submitted, r.eventLog())
 			}
 			r.expectConverged(d, before)
 		})
@@ -301,14 +301,14 @@ func TestKafkaKilledAndRunAgain(t *testing.T) {
 
 // applyInKilledChild applies a plan in a child process, and checks that the child is killed at the
 // given point of its journal.
-func (r *real) dies(at string, p *plans.Plan) {
+func (r *realLab) applyInKilledChild(at string, p *plans.Plan) {
 	r.Helper()
 	file := r.TempDir() + "/doomed.plan"
 	f, err := os.Create(file)
 	r.must(err)
 	r.must(errors.Join(plans.Encode(f, p), f.Close()))
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), doomedAt+"="+at, doomedPlan+"="+file, doomedDir+"="+r.dir, doomedBootstrap+"="+strings.Join(r.cluster.Bootstrap(), ","))
+	cmd.Env = append(os.Environ(), envKillAt+"="+at, envPlan+"="+file, envJournalDir+"="+r.dir, envBootstrap+"="+strings.Join(r.cluster.Bootstrap(), ","))
 	out, err := cmd.CombinedOutput()
 	var exit *exec.ExitError
 	if !errors.As(err, &exit) {

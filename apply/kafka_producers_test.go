@@ -20,8 +20,8 @@ import (
 // producer writes numbered records to them with acks=all.
 func TestKafkaProducersKeepWriting(t *testing.T) {
 	for name, declare := range map[string]func(topic string) *config.Desired{
-		"live-raise": func(topic string) *config.Desired { return limited(2*mb, wanted(topic, 2, 3)) },
-		"live-drain": func(string) *config.Desired { return draining(limited(2*mb), 6) },
+		"live-raise": func(topic string) *config.Desired { return desiredState(2*mb, declaredTopic(topic, 2, 3)) },
+		"live-drain": func(string) *config.Desired { return draining(desiredState(2*mb), 6) },
 	} {
 		t.Run(name, func(t *testing.T) { producersKeepWriting(t, name, declare(name), false) })
 		killed := name + "-and-killed"
@@ -30,12 +30,12 @@ func TestKafkaProducersKeepWriting(t *testing.T) {
 }
 
 func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bool) {
-	r := newReal(t)
+	r := newRealLab(t)
 	if r.cluster.Options.Version < "3.7" {
 		t.Skip("before Kafka 3.7, such a partition refuses acks=all anyway")
 	}
-	r.topic(topic, 4*mb, list(6), list(6))
-	r.set(state.BrokerResource, "", state.MinISRConfig, "2")
+	r.createTopic(topic, 4*mb, list(6), list(6))
+	r.setConfig(state.BrokerResource, "", state.MinISRConfig, "2")
 	if len(d.Brokers) > 0 {
 		defer r.uncordon(d)
 	}
@@ -48,14 +48,14 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 	plan := r.plan(d)
 	stop := r.writeNumbers(topic, 2)
 	if kill {
-		r.dies("after the reassign's answer", plan)
+		r.applyInKilledChild("after the reassign's answer", plan)
 		plan = nil // resumes
 	}
-	r.done(plan)
+	r.expectDone(plan)
 	acknowledged := stop()
 
 	r.Logf("%d records were acknowledged", len(acknowledged))
-	r.readsAll(topic, acknowledged)
+	r.expectRecords(topic, acknowledged)
 	r.await("the hold to be gone", inherits)
 	r.expectConverged(d, "")
 }
@@ -63,7 +63,7 @@ func producersKeepWriting(t *testing.T, topic string, d *config.Desired, kill bo
 // writeNumbers writes numbered records to the partitions in turn. The returned function stops it
 // and returns the acknowledged records. A write can fail while a leader changes, but the test fails
 // if Kafka reports too few replicas.
-func (r *real) writeNumbers(topic string, partitions int) (stop func() map[string]bool) {
+func (r *realLab) writeNumbers(topic string, partitions int) (stop func() map[string]bool) {
 	producer, err := realkafka.NewProducer(r.cluster.Bootstrap())
 	r.must(err)
 	ctx, cancel := context.WithCancel(r.Context())
@@ -93,7 +93,7 @@ func (r *real) writeNumbers(topic string, partitions int) (stop func() map[strin
 }
 
 // expectRecords consumes a topic, and fails the test unless it finds all the given record values.
-func (r *real) readsAll(topic string, missing map[string]bool) {
+func (r *realLab) expectRecords(topic string, missing map[string]bool) {
 	if len(missing) == 0 {
 		r.Fatal("no record was written")
 	}

@@ -17,21 +17,21 @@ import (
 // with two replicas per site, and others with three in the east and one in the west. When the east
 // fails, only the topic that ignores sites stops accepting writes.
 func TestKafkaASiteStopsAfterADrain(t *testing.T) {
-	r := newReal(t)
+	r := newRealLab(t)
 	lists := [][]state.BrokerID{list(1, 3, 5, 6), list(5, 1, 4, 6), list(2, 4, 5, 6), list(1, 3, 4, 5), list(2, 3, 4, 6)}
-	stretched, ignoring := wanted("stretched", len(lists), 4), wanted("ignoring", len(lists), 4)
+	stretched, ignoring := declaredTopic("stretched", len(lists), 4), declaredTopic("ignoring", len(lists), 4)
 	ignoring.Replicas.RackSpread = config.SpreadNone
 	for _, topic := range []config.Topic{stretched, ignoring} {
 		topic.Config[state.MinISRConfig] = "2"
-		r.topic(topic.Name, mb, lists...)
+		r.createTopic(topic.Name, mb, lists...)
 	}
-	d := draining(limited(20*mb, ignoring, stretched), 1)
+	d := draining(desiredState(20*mb, ignoring, stretched), 1)
 	d.Sites = config.Sites{{Name: "east", Racks: []string{"r1", "r2"}}, {Name: "west", Racks: []string{"r3"}}}
 	defer r.uncordon(d)
 
 	stop := r.writeNumbers("stretched", len(lists))
 	p := r.plan(d)
-	r.done(p)
+	r.expectDone(p)
 	if loss := p.Takeover.SiteLoss; loss.Site != "east" || loss.Offline > 0 || loss.BelowMinISR == 0 {
 		t.Errorf("the plan predicts %+v", loss)
 	}
@@ -67,5 +67,5 @@ func TestKafkaASiteStopsAfterADrain(t *testing.T) {
 	if refusing != p.Takeover.SiteLoss.BelowMinISR {
 		t.Errorf("%d partitions refuse acks=all, but the plan predicted %+v", refusing, p.Takeover.SiteLoss)
 	}
-	r.readsAll("stretched", stop())
+	r.expectRecords("stretched", stop())
 }

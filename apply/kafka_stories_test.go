@@ -22,14 +22,14 @@ import (
 // Stories on Apache Kafka. stories_test.go has more of them, on an embedded cluster.
 
 func TestKafkaCopiesUnderAThrottle(t *testing.T) {
-	r := newReal(t)
+	r := newRealLab(t)
 	const size = 20 * mb
-	r.topic("raised", size, list(1), list(3))
-	d := limited(5*mb, pinned("raised", list(3, 1), list(3, 5)))
+	r.createTopic("raised", size, list(1), list(3))
+	d := desiredState(5*mb, pinnedTopic("raised", list(3, 1), list(3, 5)))
 	p := r.plan(d)
 	during := ""
 	r.once(copying, func() { during = r.throttles() })
-	res := r.done(p)
+	res := r.expectDone(p)
 	for _, want := range []string{"follower.replication.throttled.replicas=0:3,1:5", "leader.replication.throttled.replicas=0:1,1:3", "leader.replication.throttled.rate=5000000"} {
 		if !strings.Contains(during, want) {
 			t.Errorf("no %s during the move:\n%s", want, during)
@@ -39,12 +39,12 @@ func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 		t.Errorf("counts %+v in %.1f s\nsummary %+v", res.Counts, res.Elapsed, p.Summary)
 	}
 	r.expectConverged(d, "")
-	r.readsWhole("raised", 0, 3, size)
+	r.expectCompleteCopy("raised", 0, 3, size)
 }
 
 // expectCompleteCopy waits until the given broker leads a partition, and checks that all records
 // can be read from it without gaps.
-func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, bytes int) {
+func (r *realLab) expectCompleteCopy(topic string, partition int32, leader state.BrokerID, bytes int) {
 	r.Helper()
 	r.await("the copy to lead", func(s *state.Snapshot) bool { return s.Topic(topic).Partitions[partition].Leader == leader })
 	offsets, err := r.client.Offsets(r.Context(), topic)
@@ -73,12 +73,12 @@ func (r *real) readsWhole(topic string, partition int32, leader state.BrokerID, 
 }
 
 func TestKafkaCopiesThenPartitions(t *testing.T) {
-	r := newReal(t)
-	r.topic("deep", 5*mb, list(1, 3), list(3, 5), list(5, 1))
-	d := limited(2*mb, wanted("deep", 10, 3))
+	r := newRealLab(t)
+	r.createTopic("deep", 5*mb, list(1, 3), list(3, 5), list(5, 1))
+	d := desiredState(2*mb, declaredTopic("deep", 10, 3))
 	d.Topics[0].Config["retention.ms"], d.Topics[0].AllowDataLoss = "3600000", true
 	p := r.plan(d)
-	if res := r.done(p); res.Counts != p.Summary {
+	if res := r.expectDone(p); res.Counts != p.Summary {
 		t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 	}
 	s := r.await("ten partitions", func(s *state.Snapshot) bool { return len(s.Topic("deep").Partitions) == 10 })
@@ -93,27 +93,27 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 // Partitions must be added while another tool's move is in flight. That tool's own throttle keeps
 // its move slow.
 func TestKafkaGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
-	r := newReal(t)
-	r.topic("grown", 10*mb, list(1, 3))
-	r.set(state.BrokerResource, "6", followers, "1000000")
-	r.set(state.TopicResource, "grown", "follower.replication.throttled.replicas", "0:6")
+	r := newRealLab(t)
+	r.createTopic("grown", 10*mb, list(1, 3))
+	r.setConfig(state.BrokerResource, "6", followerRate, "1000000")
+	r.setConfig(state.TopicResource, "grown", "follower.replication.throttled.replicas", "0:6")
 	before := r.throttles()
-	r.all(r.client.Reassign(t.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "grown"}, Replicas: list(1, 3, 6)}}))
-	d := limited(50*mb, wanted("grown", 4, 3))
-	if res := r.done(r.plan(d)); res.Counts.PartitionsAdded != 3 || r.submitted() > 0 {
-		t.Errorf("%+v\n%s", res.Counts, r.story())
+	r.mustAll(r.client.Reassign(t.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "grown"}, Replicas: list(1, 3, 6)}}))
+	d := desiredState(50*mb, declaredTopic("grown", 4, 3))
+	if res := r.expectDone(r.plan(d)); res.Counts.PartitionsAdded != 3 || r.submitted() > 0 {
+		t.Errorf("%+v\n%s", res.Counts, r.eventLog())
 	}
 	r.expectConverged(d, before)
 }
 
 func TestKafkaLeadersByOrderAlone(t *testing.T) {
-	r := newReal(t)
-	r.topic("led", mb, list(1, 3), list(1, 5), list(1, 3))
-	topic := wanted("led", 3, 2)
+	r := newRealLab(t)
+	r.createTopic("led", mb, list(1, 3), list(1, 5), list(1, 3))
+	topic := declaredTopic("led", 3, 2)
 	topic.Leaders.Balance = config.BalanceTopic
-	d := limited(mb, topic)
+	d := desiredState(mb, topic)
 	p := r.plan(d)
-	if res := r.done(p); res.Counts != p.Summary || res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved == 0 {
+	if res := r.expectDone(p); res.Counts != p.Summary || res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved == 0 {
 		t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 	}
 	r.expectConverged(d, "")
@@ -122,19 +122,19 @@ func TestKafkaLeadersByOrderAlone(t *testing.T) {
 // The throttle stays until the last move ends. The list of throttled replicas then gets back its
 // earlier value "*".
 func TestKafkaAStarComesBack(t *testing.T) {
-	r := newReal(t)
-	r.topic("starred", 5*mb, list(1), list(1))
-	r.set(state.TopicResource, "starred", "follower.replication.throttled.replicas", "*")
+	r := newRealLab(t)
+	r.createTopic("starred", 5*mb, list(1), list(1))
+	r.setConfig(state.TopicResource, "starred", "follower.replication.throttled.replicas", "*")
 	before := r.throttles()
-	d := limited(4*mb, pinned("starred", list(1, 4), list(1, 4)))
+	d := desiredState(4*mb, pinnedTopic("starred", list(1, 4), list(1, 4)))
 	d.Apply.MaxBatchPartitions = 1
 	var between []string
-	r.on = func(e event.Event) {
+	r.onEvent = func(e event.Event) {
 		if e.Kind == event.StepDone {
 			between = append(between, r.throttles())
 		}
 	}
-	r.done(r.plan(d))
+	r.expectDone(r.plan(d))
 	if len(between) != 2 || !strings.Contains(between[0], "follower.replication.throttled.rate=") {
 		t.Errorf("after each move:\n%s", strings.Join(between, "\n--\n"))
 	}
@@ -145,18 +145,18 @@ func TestKafkaAStarComesBack(t *testing.T) {
 func TestKafkaInterrupted(t *testing.T) {
 	for _, cancel := range []bool{false, true} {
 		t.Run(fmt.Sprintf("cancelled: %t", cancel), func(t *testing.T) {
-			r := newReal(t)
+			r := newRealLab(t)
 			name := fmt.Sprintf("interrupted-%t", cancel)
-			r.topic(name, 30*mb, list(1))
-			d := limited(2*mb, pinned(name, list(1, 4)))
+			r.createTopic(name, 30*mb, list(1))
+			d := desiredState(2*mb, pinnedTopic(name, list(1, 4)))
 			r.stop = make(chan struct{})
 			r.once(copying, func() { close(r.stop) })
 			if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume {
-				t.Fatalf("%+v\n%s", res, r.story())
+				t.Fatalf("%+v\n%s", res, r.eventLog())
 			}
-			r.stop, r.on = nil, nil
+			r.stop, r.onEvent = nil, nil
 			if !cancel {
-				r.done(nil)
+				r.expectDone(nil)
 				r.expectConverged(d, "")
 				return
 			}
@@ -175,87 +175,87 @@ func TestKafkaInterrupted(t *testing.T) {
 // The cluster default is min.insync.replicas = 2, and a topic has one replica. Apply must add the
 // replicas before it sets the topic's own min.insync.replicas.
 func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
-	r := newReal(t)
-	r.set(state.BrokerResource, "", "min.insync.replicas", "2")
-	r.topic("single", 5*mb, list(1), list(3))
-	topic := wanted("single", 2, 3)
+	r := newRealLab(t)
+	r.setConfig(state.BrokerResource, "", "min.insync.replicas", "2")
+	r.createTopic("single", 5*mb, list(1), list(3))
+	topic := declaredTopic("single", 2, 3)
 	topic.Config["min.insync.replicas"] = "2"
-	d := limited(10*mb, topic)
-	if res := r.done(r.plan(d)); res.Elapsed > 60 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, r.story())
+	d := desiredState(10*mb, topic)
+	if res := r.expectDone(r.plan(d)); res.Elapsed > 60 {
+		t.Errorf("took %.0f s\n%s", res.Elapsed, r.eventLog())
 	}
 	r.expectConverged(d, "")
 }
 
 // A dead broker is drained. An old throttle on it blocks neither this run nor later ones.
 func TestKafkaABrokerThatNeverReturns(t *testing.T) {
-	r := newReal(t)
-	r.topic("lasting", 20*mb, list(1, 5), list(5, 1))
-	stop := limited(2*mb, pinned("lasting", list(1, 3), list(3, 1)))
+	r := newRealLab(t)
+	r.createTopic("lasting", 20*mb, list(1, 5), list(5, 1))
+	stop := desiredState(2*mb, pinnedTopic("lasting", list(1, 3), list(3, 1)))
 	r.stop = make(chan struct{})
 	r.once(copying, func() { close(r.stop) })
 	r.apply(r.plan(stop)) // leaves a throttle on broker 3
-	r.stop, r.on = nil, nil
+	r.stop, r.onEvent = nil, nil
 	restart := r.kill(3)
-	d := limited(20*mb, wanted("lasting", 2, 2))
+	d := desiredState(20*mb, declaredTopic("lasting", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true, Rack: "r2", Weight: 1}}
 	j := r.journal()
 	_, err := apply.Cancel(t.Context(), apply.Env{Cluster: r.client, Journal: j}, false)
 	r.must(err)
 	r.must(j.Close())
-	r.done(r.plan(d))
-	r.done(r.plan(d))
-	r.says("Broker 3 is down and keeps its throttle")
+	r.expectDone(r.plan(d))
+	r.expectDone(r.plan(d))
+	r.expectMessage("Broker 3 is down and keeps its throttle")
 	restart()
-	r.seen(3, true)
-	r.done(r.plan(d))
+	r.awaitAlive(3, true)
+	r.expectDone(r.plan(d))
 	r.expectConverged(d, "")
 	r.uncordon(d)
 }
 
 // uncordon lets later tests use the brokers that a configuration drained.
-func (r *real) uncordon(d *config.Desired) {
+func (r *realLab) uncordon(d *config.Desired) {
 	for i := range d.Brokers {
 		d.Brokers[i].Drain, d.Brokers[i].Undrain = false, true
 	}
-	r.done(r.plan(d))
+	r.expectDone(r.plan(d))
 }
 
 // The only replica of one partition is on a dead broker. All other moves finish, and the run exits
 // with 3 and names only that partition.
 func TestKafkaOneLostPartition(t *testing.T) {
-	r := newReal(t)
-	r.topic("lost", mb, list(5))
-	r.topic("others", 5*mb, list(1), list(3))
-	d := limited(20*mb, pinned("lost", list(1)), pinned("others", list(1, 3), list(3, 1)))
+	r := newRealLab(t)
+	r.createTopic("lost", mb, list(5))
+	r.createTopic("others", 5*mb, list(1), list(3))
+	d := desiredState(20*mb, pinnedTopic("lost", list(1)), pinnedTopic("others", list(1, 3), list(3, 1)))
 	restart := r.kill(5)
 	r.await("lost-0 to lose its leader", func(s *state.Snapshot) bool { return s.Topic("lost").Partitions[0].Leader == state.NoLeader })
 	p := r.plan(d)
 	res := r.apply(p)
 	if res.Exit != apply.ExitStopped || res.Moves.Done != 2 || len(res.Blockers) != 1 || res.Blockers[0].Topic != "lost" {
-		t.Errorf("%+v\n%s", res, r.story())
+		t.Errorf("%+v\n%s", res, r.eventLog())
 	}
 	restart()
-	r.seen(5, true)
-	r.done(r.plan(d))
+	r.awaitAlive(5, true)
+	r.expectDone(r.plan(d))
 	r.expectConverged(d, "")
 }
 
 // The move of a partition waits until its replica has caught up. Other moves continue meanwhile.
 func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
-	r := newReal(t)
-	r.topic("behind", 5*mb, list(1, 5))
-	r.topic("beside", mb, list(2))
+	r := newRealLab(t)
+	r.createTopic("behind", 5*mb, list(1, 5))
+	r.createTopic("beside", mb, list(2))
 	restart := r.kill(5)
 	r.must(r.cluster.Fill(t.Context(), "behind", 0, 20*mb))
-	r.set(state.BrokerResource, "1", "leader.replication.throttled.rate", "1000000")
-	r.set(state.TopicResource, "behind", "leader.replication.throttled.replicas", "0:1")
+	r.setConfig(state.BrokerResource, "1", "leader.replication.throttled.rate", "1000000")
+	r.setConfig(state.TopicResource, "behind", "leader.replication.throttled.replicas", "0:1")
 	before := r.throttles()
 	restart()
-	r.seen(5, true)
-	d := limited(20*mb, pinned("behind", list(3, 5)), pinned("beside", list(4)))
+	r.awaitAlive(5, true)
+	d := desiredState(20*mb, pinnedTopic("behind", list(3, 5)), pinnedTopic("beside", list(4)))
 	var order []string
-	r.on = func(e event.Event) {
+	r.onEvent = func(e event.Event) {
 		for _, tp := range e.Partitions {
 			if e.Kind != event.Submitted {
 				continue
@@ -264,12 +264,12 @@ func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 			s, err := r.client.Metadata(t.Context(), []string{"behind"})
 			r.must(err)
 			if tp.Topic == "behind" && !slices.Contains(s.Topic("behind").Partitions[0].ISR, 5) {
-				t.Errorf("behind-0 moved before its replica on broker 5 was in sync\n%s", r.story())
+				t.Errorf("behind-0 moved before its replica on broker 5 was in sync\n%s", r.eventLog())
 			}
 		}
 	}
-	if res := r.done(r.plan(d)); !slices.Equal(order, []string{"beside", "behind"}) {
-		t.Errorf("moved %v: %+v\n%s", order, res, r.story())
+	if res := r.expectDone(r.plan(d)); !slices.Equal(order, []string{"beside", "behind"}) {
+		t.Errorf("moved %v: %+v\n%s", order, res, r.eventLog())
 	}
 	r.expectConverged(d, before)
 }
@@ -277,13 +277,13 @@ func TestKafkaAReplicaThatCatchesUp(t *testing.T) {
 // A drained broker is safe to stop even if its disk still has directories of partitions that are no
 // longer assigned to it.
 func TestKafkaADrainedBrokerIsSafeToStop(t *testing.T) {
-	r := newReal(t)
-	r.topic("drained", mb, list(6, 1), list(1, 6))
-	d := limited(20*mb, wanted("drained", 2, 2))
+	r := newRealLab(t)
+	r.createTopic("drained", mb, list(6, 1), list(1, 6))
+	d := desiredState(20*mb, declaredTopic("drained", 2, 2))
 	d.Brokers = []config.Broker{{ID: 6, Drain: true, Weight: 1}}
 	d.Unmanaged.Replicas = config.UnmanagedDrain
-	r.done(r.plan(d))
-	r.says("Broker 6 is safe to stop")
+	r.expectDone(r.plan(d))
+	r.expectMessage("Broker 6 is safe to stop")
 	r.expectConverged(d, "")
 	r.uncordon(d)
 }

@@ -24,7 +24,7 @@ import (
 // realLab is the counterpart of lab for tests on real Kafka. All tests of this package share one
 // cluster of six brokers in three racks. Each test must therefore use its own topics, and must not
 // leave a throttle or a dead broker behind.
-type real struct {
+type realLab struct {
 	*testing.T
 	cluster *realkafka.Cluster
 	client  *kafka.Client
@@ -32,29 +32,29 @@ type real struct {
 	dir    string
 	events []event.Event
 	// onEvent is called for each event of a run, unless it is nil.
-	on func(event.Event)
+	onEvent func(event.Event)
 	// Closing stop interrupts the run. It is nil if the test does not interrupt.
 	stop chan struct{}
 }
 
 // defaultKafkaTests lists the tests on real Kafka that `make test` runs. With
 // BALLAST_TEST_STORIES=all (`make test-stories`) all of them run, which takes ten minutes.
-var everyRun = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
+var defaultKafkaTests = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
 
-func newReal(t *testing.T) *real {
+func newRealLab(t *testing.T) *realLab {
 	name, _, _ := strings.Cut(t.Name(), "/")
-	if !slices.Contains(everyRun, name) {
+	if !slices.Contains(defaultKafkaTests, name) {
 		realkafka.RequireAll(t)
 	}
 	c := realkafka.Shared(t)
 	client, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.Bootstrap(), Timeout: 10 * time.Second})
-	r := &real{T: t, cluster: c, client: client, dir: t.TempDir()}
+	r := &realLab{T: t, cluster: c, client: client, dir: t.TempDir()}
 	r.must(err)
 	t.Cleanup(func() { client.Close() })
 	return r
 }
 
-func (r *real) must(err error) {
+func (r *realLab) must(err error) {
 	r.Helper()
 	if err != nil {
 		r.Fatal(err)
@@ -62,7 +62,7 @@ func (r *real) must(err error) {
 }
 
 // mustAll checks that Kafka accepted a request and each of its items.
-func (r *real) all(errs []error, err error) {
+func (r *realLab) mustAll(errs []error, err error) {
 	r.Helper()
 	r.must(err)
 	for _, e := range errs {
@@ -72,14 +72,14 @@ func (r *real) all(errs []error, err error) {
 
 // createTopic creates a topic with one partition per replica list, and fills each partition with
 // the given number of bytes. The topic is deleted when the test ends.
-func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
+func (r *realLab) createTopic(name string, bytes int64, lists ...[]state.BrokerID) {
 	r.Helper()
 	wait.Until(r, "the controller knows that the last test has removed its cordon", func() bool {
 		errs, err := r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: name, Assignments: lists}})
 		if err == nil && state.IsCordonRefusal(errs[0]) {
 			return false
 		}
-		r.all(errs, err)
+		r.mustAll(errs, err)
 		return true
 	})
 	r.Cleanup(func() { r.client.DeleteTopics(context.Background(), []string{name}) })
@@ -100,13 +100,13 @@ func (r *real) topic(name string, bytes int64, lists ...[]state.BrokerID) {
 }
 
 // await waits for a condition on the cluster.
-func (r *real) await(what string, holds func(*state.Snapshot) bool) *state.Snapshot {
+func (r *realLab) await(what string, holds func(*state.Snapshot) bool) *state.Snapshot {
 	r.Helper()
 	var s *state.Snapshot
 	wait.UntilNil(r, "the cluster shows "+what, func() (err error) {
 		s, err = r.client.Snapshot(r.Context())
 		if err == nil && !holds(s) {
-			return fmt.Errorf("it does not\n%s", r.story())
+			return fmt.Errorf("it does not\n%s", r.eventLog())
 		}
 		return err
 	})
@@ -114,7 +114,7 @@ func (r *real) await(what string, holds func(*state.Snapshot) bool) *state.Snaps
 }
 
 // awaitAlive waits until the cluster reports a broker as alive, or as dead if alive is false.
-func (r *real) seen(id state.BrokerID, alive bool) {
+func (r *realLab) awaitAlive(id state.BrokerID, alive bool) {
 	r.Helper()
 	r.await(fmt.Sprintf("broker %d as alive: %t", id, alive), func(s *state.Snapshot) bool {
 		b := s.Broker(id)
@@ -124,7 +124,7 @@ func (r *real) seen(id state.BrokerID, alive bool) {
 
 // kill kills a broker and waits until the cluster reports it as dead. The broker starts again when
 // restart is called or the test ends.
-func (r *real) kill(id state.BrokerID) (restart func()) {
+func (r *realLab) kill(id state.BrokerID) (restart func()) {
 	r.Helper()
 	r.must(r.cluster.Kill(id))
 	restart = sync.OnceFunc(func() {
@@ -133,13 +133,13 @@ func (r *real) kill(id state.BrokerID) (restart func()) {
 		}
 	})
 	r.Cleanup(restart)
-	r.seen(id, false)
+	r.awaitAlive(id, false)
 	return restart
 }
 
 // setConfig changes a config as another tool would, and undoes that when the test ends. An empty
 // resource name stands for the default of all brokers.
-func (r *real) set(kind state.ResourceType, of, name, value string) {
+func (r *realLab) setConfig(kind state.ResourceType, of, name, value string) {
 	r.Helper()
 	resource := state.ConfigResource{Type: kind, Name: of}
 	alter := func(ctx context.Context, value *string) ([]error, error) {
@@ -150,16 +150,16 @@ func (r *real) set(kind state.ResourceType, of, name, value string) {
 	// restored.
 	if of == "" {
 		values, errs, err := r.client.Configs(r.Context(), []state.ConfigResource{resource}, []string{name})
-		r.all(errs, err)
+		r.mustAll(errs, err)
 		if v, ok := values[0][name]; ok {
 			before = &v.Value
 		}
 	}
-	r.all(alter(r.Context(), &value))
+	r.mustAll(alter(r.Context(), &value))
 	r.Cleanup(func() { alter(context.Background(), before) })
 }
 
-func (r *real) plan(d *config.Desired) *plans.Plan {
+func (r *realLab) plan(d *config.Desired) *plans.Plan {
 	r.Helper()
 	snap, err := r.client.Snapshot(r.Context())
 	r.must(err)
@@ -170,7 +170,7 @@ func (r *real) plan(d *config.Desired) *plans.Plan {
 	return p
 }
 
-func (r *real) journal() *journal.Journal {
+func (r *realLab) journal() *journal.Journal {
 	r.Helper()
 	log, err := journal.OpenFile(r.dir, r.client.ClusterID())
 	r.must(err)
@@ -178,52 +178,52 @@ func (r *real) journal() *journal.Journal {
 }
 
 // apply applies p, or resumes if p is nil. It accepts any exit code.
-func (r *real) apply(p *plans.Plan) apply.Result {
+func (r *realLab) apply(p *plans.Plan) apply.Result {
 	r.Helper()
 	j := r.journal()
 	defer j.Close()
 	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Resume: p == nil, Env: apply.Env{Cluster: r.client, Journal: j, Stop: r.stop, Events: func(e event.Event) {
 		r.events = append(r.events, e)
-		if r.on != nil {
-			r.on(e)
+		if r.onEvent != nil {
+			r.onEvent(e)
 		}
 	}}})
 	if err != nil {
-		r.Fatalf("%v\n%s", err, r.story())
+		r.Fatalf("%v\n%s", err, r.eventLog())
 	}
 	return res
 }
 
-func (r *real) done(p *plans.Plan) apply.Result {
+func (r *realLab) expectDone(p *plans.Plan) apply.Result {
 	r.Helper()
 	res := r.apply(p)
 	if res.Exit != apply.ExitDone {
-		r.Fatalf("exit %d: %s\n%s", res.Exit, res.Reason, r.story())
+		r.Fatalf("exit %d: %s\n%s", res.Exit, res.Reason, r.eventLog())
 	}
 	return res
 }
 
 // once calls do at the first event that matches. It replaces any earlier onEvent.
-func (r *real) once(match func(event.Event) bool, do func()) {
+func (r *realLab) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
-	r.on = func(e event.Event) {
+	r.onEvent = func(e event.Event) {
 		if match(e) {
 			o.Do(do)
 		}
 	}
 }
 
-func (r *real) story() string { return (&lab{events: r.events}).story() }
+func (r *realLab) eventLog() string { return (&lab{events: r.events}).eventLog() }
 
-func (r *real) says(text string) {
+func (r *realLab) expectMessage(text string) {
 	r.Helper()
-	if !strings.Contains(r.story(), text) {
-		r.Errorf("not said: %q\n%s", text, r.story())
+	if !strings.Contains(r.eventLog(), text) {
+		r.Errorf("not said: %q\n%s", text, r.eventLog())
 	}
 }
 
 // submitted returns the number of requests that started moves.
-func (r *real) submitted() (n int) {
+func (r *realLab) submitted() (n int) {
 	for _, e := range r.events {
 		if e.Kind == event.Submitted {
 			n++
@@ -234,13 +234,13 @@ func (r *real) submitted() (n int) {
 
 // expectConverged checks that a new plan for d is empty, and that the cluster has exactly the given
 // throttles.
-func (r *real) expectConverged(d *config.Desired, throttles string) {
+func (r *realLab) expectConverged(d *config.Desired, throttles string) {
 	r.Helper()
-	expectConverged(r, r.plan(d), r.throttles(), throttles, r.story)
+	expectConverged(r, r.plan(d), r.throttles(), throttles, r.eventLog)
 }
 
 // throttles returns the replication throttles that kafka-configs shows, one per line.
-func (r *real) throttles() string {
+func (r *realLab) throttles() string {
 	r.Helper()
 	var out []string
 	for _, kind := range []string{"brokers", "topics"} {

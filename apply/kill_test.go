@@ -17,18 +17,18 @@ import (
 // killableProcess simulates a process that is killed during a run. It wraps the journal's log and
 // the cluster, and counts journal records and cluster writes until it reaches its killPoint. From
 // then on, no record and no write gets through.
-type process struct {
+type killableProcess struct {
 	journal.Log
 	apply.Cluster
 	die  context.CancelFunc
-	kill kill
+	kill killPoint
 	// counts holds the number of cluster writes under true, and of journal records under false.
 	counts map[bool]int
 	dead   bool
 }
 
 // killPoint is the moment at which a killableProcess dies.
-type kill struct {
+type killPoint struct {
 	// write is true to die at a write to the cluster, and false to die at a journal record.
 	write bool
 	// at is the number of that write or record, starting at 1.
@@ -41,7 +41,7 @@ var errDead = errors.New("killed")
 
 // step performs one cluster write or journal record by calling do. At the kill point, it kills the
 // process before or after the call.
-func (p *process) step(write bool, do func() error) error {
+func (p *killableProcess) step(write bool, do func() error) error {
 	if p.dead {
 		return errDead
 	}
@@ -61,69 +61,69 @@ func (p *process) step(write bool, do func() error) error {
 	return err
 }
 
-func (p *process) Checkpoint(ctx context.Context, record []byte) error {
+func (p *killableProcess) Checkpoint(ctx context.Context, record []byte) error {
 	return p.step(false, func() error { return p.Log.Checkpoint(ctx, record) })
 }
 
-func (p *process) Append(ctx context.Context, record []byte) error {
+func (p *killableProcess) Append(ctx context.Context, record []byte) error {
 	return p.step(false, func() error { return p.Log.Append(ctx, record) })
 }
 
-func (p *process) write(do func() ([]error, error)) (errs []error, err error) {
+func (p *killableProcess) write(do func() ([]error, error)) (errs []error, err error) {
 	err = p.step(true, func() error { errs, err = do(); return err })
 	return errs, err
 }
 
-func (p *process) CreateTopics(ctx context.Context, x []state.NewTopic) ([]error, error) {
+func (p *killableProcess) CreateTopics(ctx context.Context, x []state.NewTopic) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.CreateTopics(ctx, x) })
 }
 
-func (p *process) AddPartitions(ctx context.Context, x []state.NewPartitions) ([]error, error) {
+func (p *killableProcess) AddPartitions(ctx context.Context, x []state.NewPartitions) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.AddPartitions(ctx, x) })
 }
 
-func (p *process) AlterConfigs(ctx context.Context, x []state.AlterConfigs) ([]error, error) {
+func (p *killableProcess) AlterConfigs(ctx context.Context, x []state.AlterConfigs) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.AlterConfigs(ctx, x) })
 }
 
-func (p *process) Reassign(ctx context.Context, x []state.Reassignment) ([]error, error) {
+func (p *killableProcess) Reassign(ctx context.Context, x []state.Reassignment) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.Reassign(ctx, x) })
 }
 
-func (p *process) AlterLogDirs(ctx context.Context, x []state.AlterLogDir) ([]error, error) {
+func (p *killableProcess) AlterLogDirs(ctx context.Context, x []state.AlterLogDir) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.AlterLogDirs(ctx, x) })
 }
 
-func (p *process) ElectPreferred(ctx context.Context, x []state.TopicPartition) ([]error, error) {
+func (p *killableProcess) ElectPreferred(ctx context.Context, x []state.TopicPartition) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.ElectPreferred(ctx, x) })
 }
 
-func (p *process) DeleteTopics(ctx context.Context, x []string) ([]error, error) {
+func (p *killableProcess) DeleteTopics(ctx context.Context, x []string) ([]error, error) {
 	return p.write(func() ([]error, error) { return p.Cluster.DeleteTopics(ctx, x) })
 }
 
 // newAllStepsLab returns a lab and a configuration whose plan creates, deletes, configures and
 // moves topics, adds partitions and elects a leader. Another tool has set throttles in the cluster.
-func everything(t *testing.T) (*lab, *config.Desired) {
-	l := newLab(t, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", 5*mb, list(1), list(3)),
-		with(stored("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
+func newAllStepsLab(t *testing.T) (*lab, *config.Desired) {
+	l := newLab(t, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", 5*mb, list(1), list(3)),
+		withOverride(liveTopic("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
 	for _, of := range []string{"2", ""} {
-		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followers, ptr("7777777")))
+		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followerRate, ptr("7777777")))
 	}
-	led := pinned("led", list(1, 3))
+	led := pinnedTopic("led", list(1, 3))
 	led.Leaders.Balance = config.BalanceTopic
-	orders := pinned("orders", list(1, 4), list(3, 2), list(5, 2))
+	orders := pinnedTopic("orders", list(1, 4), list(3, 2), list(5, 2))
 	orders.Config["retention.ms"], orders.Config["min.insync.replicas"], orders.AllowDataLoss = "3600000", "2", true
-	d := limited(5*mb, led, wanted("new", 2, 1), orders, pinned("starred", list(5, 1)))
+	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), orders, pinnedTopic("starred", list(5, 1)))
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
 	return l, d
 }
 
 // applyKilled applies a plan in a process that dies at k. It returns false if the run ended before
 // it reached k.
-func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
+func (l *lab) applyKilled(p *plans.Plan, k killPoint) (dead bool) {
 	l.Helper()
-	l.process(k, func(ctx context.Context, e apply.Env) {
+	l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
 		res, err := harness.Run(ctx, l.checker, apply.Options{Plan: p, Env: e})
 		if dead = ctx.Err() != nil; dead && err == nil && res.Exit == apply.ExitDone {
 			l.Errorf("killed at %+v, and it says that all is done", k)
@@ -134,10 +134,10 @@ func (l *lab) killed(p *plans.Plan, k kill) (dead bool) {
 
 // inKillableProcess calls do with an environment that dies at k. The context is cancelled at that
 // moment.
-func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
+func (l *lab) inKillableProcess(k killPoint, do func(context.Context, apply.Env)) {
 	ctx, die := context.WithCancel(l.Context())
 	defer die()
-	p := &process{Log: l.log, Cluster: l.client, die: die, kill: k, counts: map[bool]int{}}
+	p := &killableProcess{Log: l.log, Cluster: l.client, die: die, kill: k, counts: map[bool]int{}}
 	l.journalIn(p, func(j *journal.Journal) { do(ctx, apply.Env{Cluster: p, Journal: j, Clock: l.clock}) })
 }
 
@@ -146,7 +146,7 @@ func (l *lab) process(k kill, do func(context.Context, apply.Env)) {
 // of other tools.
 func TestKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
-	for _, k := range []kill{{write: true, before: true}, {write: true}, {before: true}, {}} {
+	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {before: true}, {}} {
 		t.Run(fmt.Sprintf("write=%t,before=%t", k.write, k.before), func(t *testing.T) {
 			t.Parallel()
 			for more := true; more; {
@@ -162,21 +162,21 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 
 // killedAndRunAgain kills a run at k and checks that a second run finishes the work. It returns
 // false if the first run ended before it reached k.
-func killedAndRunAgain(t *testing.T, k kill) bool {
-	l, d := everything(t)
+func killedAndRunAgain(t *testing.T, k killPoint) bool {
+	l, d := newAllStepsLab(t)
 	throttles := l.throttles()
-	if !l.killed(l.plan(d), k) {
+	if !l.applyKilled(l.plan(d), k) {
 		return false
 	}
 	plan := l.plan(d)
 	if k.at%2 == 0 && l.recorded().Unfinished() {
 		plan = nil // resumes
 	}
-	l.done(plan)
+	l.expectDone(plan)
 	l.expectConverged(d, throttles)
-	for what, times := range l.submitted() {
+	for what, times := range l.submitCounts() {
 		if times > 1 {
-			t.Errorf("%s was submitted %d times\n%s", what, times, l.story())
+			t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
 		}
 	}
 	return true
@@ -185,18 +185,18 @@ func killedAndRunAgain(t *testing.T, k kill) bool {
 // A cancel that was killed at any point finishes when it is run again.
 func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
-	for _, k := range []kill{{write: true, before: true}, {write: true}, {}} {
+	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
 		for more := true; more; {
 			k.at++
-			l := newLab(t, stored("orders", 100*mb, list(1, 3)))
-			l.interrupted(l.plan(limited(5*mb, pinned("orders", list(5, 3)))))
-			l.process(k, func(ctx context.Context, e apply.Env) {
+			l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+			l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
+			l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
 				_, _ = harness.Cancel(ctx, l.checker, e, false)
 				more = ctx.Err() != nil
 			})
 			l.cancel(false)
 			if p := l.partition("orders", 0); fmt.Sprint(p.Replicas) != "[1 3]" || l.throttles() != "" {
-				t.Errorf("killed at %+v: %+v, throttles %s\n%s", k, p, l.throttles(), l.story())
+				t.Errorf("killed at %+v: %+v, throttles %s\n%s", k, p, l.throttles(), l.eventLog())
 			}
 		}
 	}

@@ -39,12 +39,12 @@ type lab struct {
 	clock     *clock
 	client    *kafka.Client
 	// log holds the records of the journal.
-	log    *memory
+	log    *memoryLog
 	events []event.Event
 	// onEvent is called for each event of a run, unless it is nil.
-	on func(event.Event)
+	onEvent func(event.Event)
 	// configureRun changes the options of each following run, unless it is nil.
-	run func(*apply.Options)
+	configureRun func(*apply.Options)
 }
 
 // clock is a virtual clock that runs scheduled actions once a sleep has passed their time.
@@ -87,7 +87,7 @@ func (l *lab) after(d time.Duration, do func()) {
 }
 
 // passTime advances the clock in steps of one second, and runs the actions that become due.
-func (l *lab) pass(d time.Duration) {
+func (l *lab) passTime(d time.Duration) {
 	for ; d > 0; d -= time.Second {
 		l.must(l.clock.Sleep(l.Context(), time.Second))
 	}
@@ -96,17 +96,17 @@ func (l *lab) pass(d time.Duration) {
 // newLab starts a lab with the given topics on six brokers in three racks.
 func newLab(t *testing.T, topics ...state.Topic) *lab {
 	t.Helper()
-	return newLabOf(t, func(*sandbox.Options) {}, topics...)
+	return newLabWith(t, func(*sandbox.Options) {}, topics...)
 }
 
 // newLabWith is like newLab, but lets change adjust the cluster's options before it starts.
-func newLabOf(t *testing.T, change func(*sandbox.Options), topics ...state.Topic) *lab {
+func newLabWith(t *testing.T, change func(*sandbox.Options), topics ...state.Topic) *lab {
 	t.Helper()
 	snap := sandbox.Empty(6, 3)
 	snap.Topics = topics
 	o := sandbox.Options{Snapshot: snap, Clock: sandbox.NewVirtual(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))}
 	change(&o)
-	l := &lab{T: t, initial: o.Snapshot, behaviors: o.Behaviors, clock: &clock{Clock: o.Clock}, log: &memory{}}
+	l := &lab{T: t, initial: o.Snapshot, behaviors: o.Behaviors, clock: &clock{Clock: o.Clock}, log: &memoryLog{}}
 	var err error
 	l.checker, err = checker.Start(o, func(v checker.Violation) { t.Error(v) })
 	l.must(err)
@@ -140,7 +140,7 @@ func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 
 // liveTopic returns a topic as it exists in a cluster, with one partition per replica list. Each
 // partition holds size bytes, is fully in sync and is led by its first replica.
-func stored(name string, size int64, lists ...[]state.BrokerID) state.Topic {
+func liveTopic(name string, size int64, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
 	for i, l := range lists {
 		t.Partitions = append(t.Partitions, state.Partition{ID: int32(i), Replicas: l, ISR: l, Leader: l[0], Size: state.KnownSize(size)})
@@ -149,7 +149,7 @@ func stored(name string, size int64, lists ...[]state.BrokerID) state.Topic {
 }
 
 // withOverride sets a topic-level config on a live topic.
-func with(t state.Topic, key, value string) state.Topic {
+func withOverride(t state.Topic, key, value string) state.Topic {
 	t.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
 	return t
 }
@@ -163,13 +163,13 @@ func ledBy(t state.Topic, leaders ...state.BrokerID) state.Topic {
 }
 
 // declaredTopic returns the declaration of a topic whose replicas the planner can place freely.
-func wanted(name string, partitions, rf int) config.Topic {
+func declaredTopic(name string, partitions, rf int) config.Topic {
 	return config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{}}
 }
 
 // pinnedTopic returns the declaration of a topic that pins each partition to one of the lists.
-func pinned(name string, lists ...[]state.BrokerID) config.Topic {
-	t := wanted(name, len(lists), len(lists[0]))
+func pinnedTopic(name string, lists ...[]state.BrokerID) config.Topic {
+	t := declaredTopic(name, len(lists), len(lists[0]))
 	t.Replicas.Pin = map[int32][]state.BrokerID{}
 	for i, l := range lists {
 		t.Replicas.Pin[int32(i)] = l
@@ -179,7 +179,7 @@ func pinned(name string, lists ...[]state.BrokerID) config.Topic {
 
 // desiredState returns a configuration that declares the topics and has short timeouts. The rate is
 // the throttle in bytes per second, or 0 for no throttle.
-func limited(rate int64, topics ...config.Topic) *config.Desired {
+func desiredState(rate int64, topics ...config.Topic) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply(), Topics: topics, Journal: config.Journal{Backend: config.LocalJournal}}
 	d.Apply.Throttle.BytesPerSecond = rate
 	d.Apply.GateTimeout, d.Apply.StallTimeout = 180, 120
@@ -237,34 +237,34 @@ func (l *lab) journalIn(log journal.Log, do func(*journal.Journal)) {
 }
 
 // memoryLog is a journal.Log that keeps its records in memory. Its lock is always free.
-type memory struct{ records [][]byte }
+type memoryLog struct{ records [][]byte }
 
-func (m *memory) Name() string                                 { return "memory" }
-func (m *memory) Topic() string                                { return "" }
-func (m *memory) Session() time.Duration                       { return 0 }
-func (m *memory) Lock(context.Context, []byte) error           { return nil }
-func (m *memory) Held(context.Context) error                   { return nil }
-func (m *memory) Holder(context.Context) ([]byte, bool, error) { return nil, false, nil }
-func (m *memory) Records(context.Context) ([][]byte, error)    { return m.records, nil }
-func (m *memory) Close() error                                 { return nil }
+func (m *memoryLog) Name() string                                 { return "memory" }
+func (m *memoryLog) Topic() string                                { return "" }
+func (m *memoryLog) Session() time.Duration                       { return 0 }
+func (m *memoryLog) Lock(context.Context, []byte) error           { return nil }
+func (m *memoryLog) Held(context.Context) error                   { return nil }
+func (m *memoryLog) Holder(context.Context) ([]byte, bool, error) { return nil, false, nil }
+func (m *memoryLog) Records(context.Context) ([][]byte, error)    { return m.records, nil }
+func (m *memoryLog) Close() error                                 { return nil }
 
-func (m *memory) Checkpoint(_ context.Context, record []byte) error {
+func (m *memoryLog) Checkpoint(_ context.Context, record []byte) error {
 	m.records = [][]byte{record}
 	return nil
 }
 
-func (m *memory) Append(_ context.Context, record []byte) error {
+func (m *memoryLog) Append(_ context.Context, record []byte) error {
 	m.records = append(m.records, record)
 	return nil
 }
 
 // tryApply applies a plan under the checker's watch. If p is nil, it resumes the last run.
-func (l *lab) try(p *plans.Plan) (res apply.Result, err error) {
+func (l *lab) tryApply(p *plans.Plan) (res apply.Result, err error) {
 	l.Helper()
 	l.journal(func(j *journal.Journal) {
 		o := apply.Options{Plan: p, Resume: p == nil, Env: l.env(j)}
-		if l.run != nil {
-			l.run(&o)
+		if l.configureRun != nil {
+			l.configureRun(&o)
 		}
 		res, err = harness.Run(l.Context(), l.checker, o)
 	})
@@ -278,30 +278,30 @@ func (l *lab) env(j *journal.Journal) apply.Env {
 // event records an event of a run and passes it to onEvent.
 func (l *lab) event(e event.Event) {
 	l.events = append(l.events, e)
-	if l.on != nil {
-		l.on(e)
+	if l.onEvent != nil {
+		l.onEvent(e)
 	}
 }
 
 // apply is like tryApply, but fails the test on an error. It accepts any exit code.
 func (l *lab) apply(p *plans.Plan) apply.Result {
 	l.Helper()
-	res, err := l.try(p)
+	res, err := l.tryApply(p)
 	if err != nil {
-		l.Fatalf("%v\n%s", err, l.story())
+		l.Fatalf("%v\n%s", err, l.eventLog())
 	}
 	return res
 }
 
 // expectRefused checks that apply refuses p with the given code and writes nothing to the cluster.
 // It returns the message of the refusal.
-func (l *lab) refused(p *plans.Plan, code string) string {
+func (l *lab) expectRefused(p *plans.Plan, code string) string {
 	l.Helper()
 	before := len(l.Writes())
-	res, err := l.try(p)
+	res, err := l.tryApply(p)
 	refusal, ok := err.(*apply.Refusal)
 	if !ok || refusal.Code != code || res.Exit != apply.ExitRefused || len(l.Writes()) != before {
-		l.Fatalf("exit %d, %v, %d writes\n%s", res.Exit, err, len(l.Writes())-before, l.story())
+		l.Fatalf("exit %d, %v, %d writes\n%s", res.Exit, err, len(l.Writes())-before, l.eventLog())
 	}
 	return err.Error()
 }
@@ -312,7 +312,7 @@ func (l *lab) mustApply(d *config.Desired) apply.Result {
 	l.Helper()
 	before := l.throttles()
 	p := l.plan(d)
-	res := l.done(p)
+	res := l.expectDone(p)
 	if res.Counts != p.Summary {
 		l.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 	}
@@ -321,22 +321,22 @@ func (l *lab) mustApply(d *config.Desired) apply.Result {
 }
 
 // expectDone applies p, or resumes if p is nil, and checks that the run succeeds.
-func (l *lab) done(p *plans.Plan) apply.Result {
+func (l *lab) expectDone(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
 	if res.Exit != apply.ExitDone {
-		l.Fatalf("exit %d: %s\n%+v\n%s", res.Exit, res.Reason, res, l.story())
+		l.Fatalf("exit %d: %s\n%+v\n%s", res.Exit, res.Reason, res, l.eventLog())
 	}
 	return res
 }
 
 // expectStopped applies p, or resumes if p is nil, and checks that the run stops with exit code 3
 // and a reason.
-func (l *lab) stopped(p *plans.Plan) apply.Result {
+func (l *lab) expectStopped(p *plans.Plan) apply.Result {
 	l.Helper()
 	res := l.apply(p)
 	if res.Exit != apply.ExitStopped || res.Reason == "" {
-		l.Fatalf("exit %d: %+v\n%s", res.Exit, res, l.story())
+		l.Fatalf("exit %d: %+v\n%s", res.Exit, res, l.eventLog())
 	}
 	return res
 }
@@ -345,7 +345,7 @@ func (l *lab) stopped(p *plans.Plan) apply.Result {
 // throttles, in the format of the throttles method.
 func (l *lab) expectConverged(d *config.Desired, throttles string) {
 	l.Helper()
-	expectConverged(l, l.plan(d), l.throttles(), throttles, l.story)
+	expectConverged(l, l.plan(d), l.throttles(), throttles, l.eventLog)
 }
 
 func expectConverged(t testing.TB, again *plans.Plan, got, throttles string, story func() string) {
@@ -360,7 +360,7 @@ func expectConverged(t testing.TB, again *plans.Plan, got, throttles string, sto
 
 // eventLog returns the events so far, one per line, for failure messages. Of consecutive progress
 // events it shows only the first.
-func (l *lab) story() string {
+func (l *lab) eventLog() string {
 	var b strings.Builder
 	for i, e := range l.events {
 		if i > 0 && e.Kind == event.Progressed && l.events[i-1].Kind == e.Kind {
@@ -384,8 +384,8 @@ func (l *lab) messages(kind event.Kind) (out []string) {
 // expectMessage checks that the event log contains text.
 func (l *lab) expectMessage(text string) {
 	l.Helper()
-	if !strings.Contains(l.story(), text) {
-		l.Errorf("not said: %q\n%s", text, l.story())
+	if !strings.Contains(l.eventLog(), text) {
+		l.Errorf("not said: %q\n%s", text, l.eventLog())
 	}
 }
 
@@ -418,7 +418,7 @@ func (l *lab) partition(topic string, id int) state.Partition {
 // once calls do at the first event that matches. It replaces any earlier onEvent.
 func (l *lab) once(match func(event.Event) bool, do func()) {
 	var o sync.Once
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if match(e) {
 			o.Do(do)
 		}
@@ -435,7 +435,7 @@ func began(e event.Event) bool { return e.Kind == event.Started }
 
 // submitCounts returns how often the cluster received each move. A key looks like "orders-0 to [1
 // 3]".
-func (l *lab) submitted() map[string]int {
+func (l *lab) submitCounts() map[string]int {
 	out := map[string]int{}
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
 		for _, t := range r.Message.(*kmsg.AlterPartitionAssignmentsRequest).Topics {
@@ -448,11 +448,11 @@ func (l *lab) submitted() map[string]int {
 }
 
 // applyInterrupted applies a plan and interrupts the run, like Ctrl-C, once a copy is in progress.
-func (l *lab) interrupted(p *plans.Plan) apply.Result {
+func (l *lab) applyInterrupted(p *plans.Plan) apply.Result {
 	l.Helper()
 	stop := make(chan struct{})
-	l.run = func(o *apply.Options) { o.Stop = stop }
+	l.configureRun = func(o *apply.Options) { o.Stop = stop }
 	l.once(copying, func() { close(stop) })
-	defer func() { l.run, l.on = nil, nil }()
-	return l.stopped(p)
+	defer func() { l.configureRun, l.onEvent = nil, nil }()
+	return l.expectStopped(p)
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // partsOf collects the parts of a run from a fixture.
-func runOf(f *Fixture) parts {
+func partsOf(f *Fixture) parts {
 	return parts{f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges}
 }
 
@@ -30,7 +30,7 @@ func loopOf(f *Fixture, steps ...plans.Step) *loop {
 		steps[i].ID = i + 1
 	}
 	f.Plan.Steps = steps
-	return newLoop(runOf(f), newKinds(runOf(f), nil), f.Recorded.Outcomes)
+	return newLoop(partsOf(f), newKinds(partsOf(f), nil), f.Recorded.Outcomes)
 }
 
 func TestWhatAnAnswerMeansForATaskAndForAResume(t *testing.T) {

@@ -57,7 +57,7 @@ func TestPreflight(t *testing.T) {
 		f.Plan.Assumptions.Brokers = lists.Map(f.View.Brokers, func(b state.Broker) plans.AssumedBroker { return plans.AssumedBroker{ID: b.ID} })
 		c.change(f)
 		code := ""
-		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}).check(); err != nil {
+		if err := (preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}).check(); err != nil {
 			code = err.(*Refusal).Code
 		}
 		Expect(t, name, code, c.refusal)
@@ -85,7 +85,7 @@ func TestPreflightAsksOnlyForWhatIsStillNeeded(t *testing.T) {
 	f.Stub.Old = true
 	f.Stub.Missing = []state.Right{{Operation: state.OpAlter}}
 	f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Value: 2, Before: 3} // already in effect
-	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(runOf(f), nil)}
+	p := preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}
 	f.Must(p.check())
 	p.options.Approve = func(*plans.Plan, *state.Snapshot) error { return errors.New("a policy fails") }
 	ExpectText(t, "the caller's check", p.check(), "a policy fails")

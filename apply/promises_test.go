@@ -35,7 +35,7 @@ func topicResource(name string) state.ConfigResource {
 func simulate(t *testing.T, name string, test func(*lab), topics ...state.Topic) {
 	t.Run(name, func(t *testing.T) {
 		t.Parallel()
-		synctest.Test(t, func(t *testing.T) { test(newLabOf(t, simulated, topics...)) })
+		synctest.Test(t, func(t *testing.T) { test(newLabWith(t, simulated, topics...)) })
 	})
 }
 
@@ -48,7 +48,7 @@ func (l *lab) inheritMinISR(value string) {
 func (l *lab) wantMinISR(topic, want string) {
 	l.Helper()
 	if got := l.Sandbox.Snapshot().Topic(topic).Overrides()[state.MinISRConfig]; got != want {
-		l.Errorf("topic %s has min ISR %q, want %q\n%s", topic, got, want, l.story())
+		l.Errorf("topic %s has min ISR %q, want %q\n%s", topic, got, want, l.eventLog())
 	}
 }
 
@@ -67,32 +67,32 @@ func draining(d *config.Desired, id state.BrokerID) *config.Desired {
 
 func TestASingleReplicaStaysWritableWhileItIsCopied(t *testing.T) {
 	for name, d := range map[string]*config.Desired{
-		"more replicas":      limited(5*mb, wanted("orders", 2, 3)),
-		"without a throttle": limited(0, wanted("orders", 2, 3)),
-		"min ISR declared":   limited(5*mb, withMinISR(wanted("orders", 2, 3), "2")),
-		"undeclared, drain":  draining(limited(5*mb), 1),
+		"more replicas":      desiredState(5*mb, declaredTopic("orders", 2, 3)),
+		"without a throttle": desiredState(0, declaredTopic("orders", 2, 3)),
+		"min ISR declared":   desiredState(5*mb, withMinISR(declaredTopic("orders", 2, 3), "2")),
+		"undeclared, drain":  draining(desiredState(5*mb), 1),
 	} {
-		orders := stored("orders", 500*mb, list(1), list(3))
+		orders := liveTopic("orders", 500*mb, list(1), list(3))
 		simulate(t, name, func(l *lab) {
 			l.inheritMinISR("2")
 			l.mustApply(d)
 		}, orders)
 		simulate(t, name+", resumed", func(l *lab) {
 			l.inheritMinISR("2")
-			l.interrupted(l.plan(d))
+			l.applyInterrupted(l.plan(d))
 			l.wantMinISR("orders", "1")
-			l.done(nil)
+			l.expectDone(nil)
 			l.expectConverged(d, "")
 		}, orders)
 		simulate(t, name+", planned again", func(l *lab) {
 			l.inheritMinISR("2")
-			l.interrupted(l.plan(d))
-			l.done(l.plan(d))
+			l.applyInterrupted(l.plan(d))
+			l.expectDone(l.plan(d))
 			l.expectConverged(d, "")
 		}, orders)
 		simulate(t, name+", cancelled", func(l *lab) {
 			l.inheritMinISR("2")
-			l.interrupted(l.plan(d))
+			l.applyInterrupted(l.plan(d))
 			l.cancel(false)
 			l.wantMinISR("orders", "")
 		}, orders)
@@ -106,28 +106,28 @@ func TestMinISRIsRaisedOnlyAfterTheMovesSucceed(t *testing.T) {
 		"the copy stalls":  {func(l *lab) { l.StallMove("orders", 0) }, func(l *lab) { l.ResumeMove("orders", 0) }},
 	} {
 		simulate(t, name, func(l *lab) {
-			d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"))
+			d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))
 			l.once(began, func() { fault.cause(l) })
-			l.stopped(l.plan(d))
+			l.expectStopped(l.plan(d))
 			l.wantMinISR("orders", "")
 			fault.heal(l)
-			l.pass(time.Second)
-			l.done(nil)
+			l.passTime(time.Second)
+			l.expectDone(nil)
 			l.wantMinISR("orders", "2")
-		}, stored("orders", 100*mb, list(1)))
+		}, liveTopic("orders", 100*mb, list(1)))
 	}
 }
 
 func TestAPartitionThatFillsBeforeItsMoveIsThrottled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("late", 0, list(1)), stored("single", mb, list(4)))
+	l := newLab(t, liveTopic("late", 0, list(1)), liveTopic("single", mb, list(4)))
 	l.once(began, func() { l.must(l.StopBroker(4)) }) // keeps the move waiting
 	l.after(time.Minute, func() {
 		l.must(l.Fill("late", 0, 2000*mb))
 		l.must(l.RestartBroker(4))
 	})
-	if res := l.done(l.plan(limited(10*mb, pinned("late", list(2))))); res.Elapsed < 250 {
-		t.Errorf("2 GB took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectDone(l.plan(desiredState(10*mb, pinnedTopic("late", list(2))))); res.Elapsed < 250 {
+		t.Errorf("2 GB took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
@@ -149,16 +149,16 @@ func staleConfigs(brokers ...state.BrokerID) sandbox.Fault {
 func TestThrottlesAreRestoredWhileABrokerShowsOtherValues(t *testing.T) {
 	for id := range state.BrokerID(6) {
 		simulate(t, fmt.Sprint("broker ", id+1), func(l *lab) {
-			d := limited(5*mb, pinned("orders", list(1, 3)))
+			d := desiredState(5*mb, pinnedTopic("orders", list(1, 3)))
 			var heal func()
 			l.once(copying, func() { heal = l.InjectFault(staleConfigs(id + 1)) })
 			res := l.apply(l.plan(d))
 			heal()
 			if res.Exit != apply.ExitDone {
-				l.done(nil)
+				l.expectDone(nil)
 			}
 			l.expectConverged(d, "")
-		}, stored("orders", 50*mb, list(1)))
+		}, liveTopic("orders", 50*mb, list(1)))
 	}
 }
 
@@ -185,14 +185,14 @@ func TestATopicThatOneAnswerLacksIsNotTakenForDeleted(t *testing.T) {
 	for _, topic := range []string{"led", "old", "orders"} {
 		for number := range 12 {
 			simulate(t, fmt.Sprint(topic, " in answer ", number), func(l *lab) {
-				led := pinned("led", list(1, 3))
+				led := pinnedTopic("led", list(1, 3))
 				led.Leaders.Balance = config.BalanceTopic
-				d := limited(5*mb, led, pinned("orders", list(2, 1)))
+				d := desiredState(5*mb, led, pinnedTopic("orders", list(2, 1)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				p := l.plan(d)
 				l.InjectFault(missingTopic(topic, number))
-				l.done(p)
-			}, ledBy(stored("led", mb, list(1, 3)), 3), stored("old", 0, list(1)), stored("orders", mb, list(1)))
+				l.expectDone(p)
+			}, ledBy(liveTopic("led", mb, list(1, 3)), 3), liveTopic("old", 0, list(1)), liveTopic("orders", mb, list(1)))
 		}
 	}
 }
@@ -208,22 +208,22 @@ func TestARunEndsIfAWriteNeverSucceeds(t *testing.T) {
 			"lost":           {Key: key.Int16(), NoRequest: true},
 		} {
 			simulate(t, key.Name()+", "+name, func(l *lab) {
-				d := limited(5*mb, wanted("new", 1, 1), pinned("orders", list(2, 1), list(3, 4)))
+				d := desiredState(5*mb, declaredTopic("new", 1, 1), pinnedTopic("orders", list(2, 1), list(3, 4)))
 				d.Absent = []config.AbsentTopic{{Name: "old"}}
 				heal := func() {}
 				l.once(began, func() { heal = l.InjectFault(fault) })
-				l.stopped(l.plan(d))
+				l.expectStopped(l.plan(d))
 				heal()
-				l.done(nil)
-			}, stored("old", 0, list(1)), stored("orders", 20*mb, list(1)))
+				l.expectDone(nil)
+			}, liveTopic("old", 0, list(1)), liveTopic("orders", 20*mb, list(1)))
 		}
 	}
 }
 
 func TestMaxDurationAlsoLimitsElectionsGatesAndRetries(t *testing.T) {
-	elections := limited(0, pinned("orders", list(3, 1), list(3, 1), list(3, 1)))
+	elections := desiredState(0, pinnedTopic("orders", list(3, 1), list(3, 1), list(3, 1)))
 	elections.Apply.Elections = config.Elections{Count: 1, Every: 60}
-	move := limited(0, pinned("orders", list(1, 5), list(1, 3), list(1, 3)))
+	move := desiredState(0, pinnedTopic("orders", list(1, 5), list(1, 3), list(1, 3)))
 	notController := sandbox.Fault{Key: kmsg.AlterPartitionAssignments.Int16(), Code: kerr.NotController.Code}
 	for name, c := range map[string]struct {
 		desired *config.Desired
@@ -234,56 +234,56 @@ func TestMaxDurationAlsoLimitsElectionsGatesAndRetries(t *testing.T) {
 		"not controller": {move, func(l *lab) { l.InjectFault(notController) }},
 	} {
 		simulate(t, name, func(l *lab) {
-			l.run = func(o *apply.Options) {
+			l.configureRun = func(o *apply.Options) {
 				o.Clock = apply.WallClock{}
 				o.MaxDuration = 5 * time.Second
 			}
 			l.once(began, func() { c.fault(l) })
-			if res := l.stopped(l.plan(c.desired)); res.Elapsed > 20 {
-				l.Errorf("it took %.0f s\n%s", res.Elapsed, l.story())
+			if res := l.expectStopped(l.plan(c.desired)); res.Elapsed > 20 {
+				l.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
 			}
-		}, stored("orders", mb, list(1, 3), list(1, 3), list(1, 3)))
+		}, liveTopic("orders", mb, list(1, 3), list(1, 3), list(1, 3)))
 	}
 }
 
 func TestACordonIsAStepLikeAnyOther(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1)))
-	d := draining(limited(0), 6)
+	l := newLab(t, liveTopic("orders", mb, list(1)))
+	d := draining(desiredState(0), 6)
 	heal := func() {}
 	l.once(began, func() {
 		heal = l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	})
-	l.stopped(l.plan(d))
+	l.expectStopped(l.plan(d))
 	heal()
 	// The journal has the cordon as an unfinished step, so the run can be resumed.
-	l.done(nil)
+	l.expectDone(nil)
 	l.expectConverged(d, "")
 }
 
 func TestAThrottleOnADeadBrokerThatKeepsAReplicaFailsNoRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)), stored("undeclared", mb, list(1, 5)))
-	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(1, 5)))))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)), liveTopic("undeclared", mb, list(1, 5)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 5)))))
 	l.must(l.StopBroker(5))
 	l.cancel(false)
-	d := limited(5*mb, wanted("orders", 1, 2))
+	d := desiredState(5*mb, declaredTopic("orders", 1, 2))
 	d.Brokers = []config.Broker{{ID: 5, Drain: true}}
 	for range 2 {
-		l.done(l.plan(d))
+		l.expectDone(l.plan(d))
 	}
 }
 
 func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, with(stored("orders", 50*mb, list(1, 2)), state.MinISRConfig, "2"))
-	d := limited(5*mb, withMinISR(pinned("orders", list(1, 3, 5)), "2"))
+	l := newLab(t, withOverride(liveTopic("orders", 50*mb, list(1, 2)), state.MinISRConfig, "2"))
+	d := desiredState(5*mb, withMinISR(pinnedTopic("orders", list(1, 3, 5)), "2"))
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() {
 		l.must(l.StopBroker(2))
 		l.must(l.StopBroker(5))
 	})
-	l.stopped(l.plan(d))
+	l.expectStopped(l.plan(d))
 	l.expectMessage("lower the topic's min.insync.replicas to 1")
 	if res := l.cancel(false); len(res.Refused) != 1 || res.Exit != apply.ExitStopped {
 		t.Errorf("%+v", res)
@@ -303,8 +303,8 @@ func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 				l.must(l.CutOff(stale, 0))
 				l.must(l.StopBroker(3))
 			})
-			l.stopped(l.plan(limited(0, withMinISR(pinned("orders", list(1, 3)), "2"))))
-		}, stored("orders", mb, list(1, 3)))
+			l.expectStopped(l.plan(desiredState(0, withMinISR(pinnedTopic("orders", list(1, 3)), "2"))))
+		}, liveTopic("orders", mb, list(1, 3)))
 	}
 }
 
@@ -312,9 +312,9 @@ func TestOldMetadataDoesNotRaiseTheMinISR(t *testing.T) {
 // shows that default, and the topic can meet it only with its new replicas.
 func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, with(stored("orders", mb, list(1)), state.MinISRConfig, "1"))
+	l := newLab(t, withOverride(liveTopic("orders", mb, list(1)), state.MinISRConfig, "1"))
 	l.inheritMinISR("2")
-	l.mustApply(limited(0, wanted("orders", 1, 3)))
+	l.mustApply(desiredState(0, declaredTopic("orders", 1, 3)))
 }
 
 // The replica on broker 3 joins the ISR and then grows with every new record. That growth must not
@@ -322,7 +322,7 @@ func TestAResetMinISRComesAfterTheMovesIfTheDefaultIsHigher(t *testing.T) {
 func TestProducersDoNotHideAStall(t *testing.T) {
 	t.Parallel()
 	for _, stale := range [][]state.BrokerID{nil, {2, 4}} {
-		l := newLab(t, stored("orders", 50*mb, list(1)))
+		l := newLab(t, liveTopic("orders", 50*mb, list(1)))
 		l.must(l.Traffic("orders", 0, 10_000))
 		l.once(copying, func() {
 			l.must(l.StopBroker(5))
@@ -330,38 +330,38 @@ func TestProducersDoNotHideAStall(t *testing.T) {
 				l.must(l.CutOff(id, 0))
 			}
 		})
-		d := limited(5*mb, pinned("orders", list(1, 3, 5)))
+		d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
 		d.Apply.StallTimeout = 25
-		if res := l.stopped(l.plan(d)); res.Elapsed > 90 {
-			t.Errorf("with old metadata on %v, the run ended after %.0f s\n%s", stale, res.Elapsed, l.story())
+		if res := l.expectStopped(l.plan(d)); res.Elapsed > 90 {
+			t.Errorf("with old metadata on %v, the run ended after %.0f s\n%s", stale, res.Elapsed, l.eventLog())
 		}
 	}
 }
 
 func TestOldMetadataDoesNotHideAStall(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1)))
 	l.once(copying, func() {
 		l.must(l.StopBroker(5))
 		// Brokers 2 and 4 are cut off from the controller, so neither sees broker 3 join the ISR.
 		l.must(l.CutOff(2, 0))
 		l.must(l.CutOff(4, 0))
 	})
-	if res := l.stopped(l.plan(limited(5*mb, pinned("orders", list(1, 3, 5))))); res.Elapsed > 200 {
-		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5))))); res.Elapsed > 200 {
+		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
 func TestAReplicaThatReturnsDuringACopyMakesItsPartitionWritable(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 2)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 2)))
 	l.inheritMinISR("3")
 	l.once(began, func() { l.must(l.StopBroker(2)) })
 	l.after(5*time.Second, func() {
 		l.wantMinISR("orders", "2")
 		l.must(l.RestartBroker(2))
 	})
-	l.mustApply(limited(5*mb, pinned("orders", list(1, 2, 3))))
+	l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(1, 2, 3))))
 }
 
 // Within one write of throttles, the brokers accept their rates, but the topic's lists of throttled
@@ -372,6 +372,6 @@ func TestAWriteThatPartlySucceedsLeavesNoThrottle(t *testing.T) {
 			heal := l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Brokers: list(1), Code: kerr.NotController.Code})
 			l.after(time.Second, heal)
 		})
-		l.mustApply(limited(5*mb, pinned("orders", list(3, 5))))
-	}, stored("orders", mb, list(3)))
+		l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(3, 5))))
+	}, liveTopic("orders", mb, list(3)))
 }

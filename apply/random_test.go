@@ -29,45 +29,45 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 			t.Parallel()
 			r := rand.New(rand.NewPCG(uint64(seed), 1))
 			topics := randomTopics(r)
-			l := newLabOf(t, func(o *sandbox.Options) { o.Before43 = r.IntN(2) == 0 }, topics...)
-			d := randomWishes(r, topics)
+			l := newLabWith(t, func(o *sandbox.Options) { o.Before43 = r.IntN(2) == 0 }, topics...)
+			d := randomDesired(r, topics)
 			throttles, p := l.throttles(), l.plan(d)
 			if len(p.Steps) == 0 {
 				return
 			}
-			l.on = func(e event.Event) {
+			l.onEvent = func(e event.Event) {
 				if e.Kind == event.Submitted || e.Kind == event.Progressed {
-					l.keepsLimits(d)
+					l.expectWithinLimits(d)
 				}
 			}
 			switch r.IntN(4) {
 			case 0:
-				if !l.killed(p, kill{write: r.IntN(2) == 0, at: 1 + r.IntN(12), before: r.IntN(2) == 0}) {
+				if !l.applyKilled(p, killPoint{write: r.IntN(2) == 0, at: 1 + r.IntN(12), before: r.IntN(2) == 0}) {
 					break
 				}
 				if p = l.plan(d); l.recorded().Unfinished() && r.IntN(2) == 0 {
 					p = nil
 				}
-				l.done(p)
+				l.expectDone(p)
 			case 1:
 				id := state.BrokerID(1 + r.IntN(6))
 				l.after(time.Duration(r.IntN(20))*time.Second, func() { l.must(l.StopBroker(id)) })
 				l.after(time.Duration(20+r.IntN(20))*time.Second, func() { l.must(l.RestartBroker(id)) })
 				if res := l.apply(p); res.Exit != apply.ExitDone && (len(res.Throttles) == 0 || len(res.Left)+len(res.Failed)+len(res.Deferred) > 0) {
-					t.Errorf("exit %d: %s\n%s", res.Exit, res.Reason, l.story()) // only a throttle on the stopped broker may be left
+					t.Errorf("exit %d: %s\n%s", res.Exit, res.Reason, l.eventLog()) // only a throttle on the stopped broker may be left
 				}
-				l.pass(time.Minute)
+				l.passTime(time.Minute)
 				// The restart can have changed leaders, which a second run corrects.
-				l.done(l.plan(d))
+				l.expectDone(l.plan(d))
 			default:
-				if res := l.done(p); res.Counts != p.Summary {
+				if res := l.expectDone(p); res.Counts != p.Summary {
 					t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)
 				}
 			}
 			l.expectConverged(d, throttles)
-			for what, times := range l.submitted() {
+			for what, times := range l.submitCounts() {
 				if times > 1 {
-					t.Errorf("%s was submitted %d times\n%s", what, times, l.story())
+					t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
 				}
 			}
 		})
@@ -88,12 +88,12 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 		for range 1 + r.IntN(6) {
 			lists = append(lists, randomList(r, rf))
 		}
-		t := stored(fmt.Sprintf("t%d", i), size, lists...)
+		t := liveTopic(fmt.Sprintf("t%d", i), size, lists...)
 		if r.IntN(3) == 0 {
 			t = ledBy(t, lists[0][rf-1])
 		}
 		if r.IntN(3) == 0 {
-			t = with(t, "min.insync.replicas", fmt.Sprint(1+r.IntN(rf)))
+			t = withOverride(t, "min.insync.replicas", fmt.Sprint(1+r.IntN(rf)))
 		}
 		out = append(out, t)
 	}
@@ -102,8 +102,8 @@ func randomTopics(r *rand.Rand) (out []state.Topic) {
 
 // randomDesired returns a random configuration that changes or deletes each of the topics, and
 // creates a new one. It sometimes drains a broker too.
-func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
-	d := limited([]int64{0, 5 * mb, 50 * mb}[r.IntN(3)])
+func randomDesired(r *rand.Rand, topics []state.Topic) *config.Desired {
+	d := desiredState([]int64{0, 5 * mb, 50 * mb}[r.IntN(3)])
 	d.Apply.MaxMovesPerBroker, d.Apply.MaxBatchPartitions = 1+r.IntN(4), 1+r.IntN(12)
 	d.Apply.ReclaimFirst = r.IntN(4) == 0
 	d.Apply.Elections.Count, d.Apply.Elections.Every = 1+r.IntN(10), 1
@@ -112,7 +112,7 @@ func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 			d.Absent = append(d.Absent, config.AbsentTopic{Name: t.Name, MaxBytes: 1 << 40})
 			continue
 		}
-		w := wanted(t.Name, len(t.Partitions)+r.IntN(3)+1, 1+r.IntN(4))
+		w := declaredTopic(t.Name, len(t.Partitions)+r.IntN(3)+1, 1+r.IntN(4))
 		w.AllowDataLoss = true
 		w.Config["min.insync.replicas"] = fmt.Sprint(1 + r.IntN(w.ReplicationFactor))
 		if r.IntN(2) == 0 {
@@ -130,7 +130,7 @@ func randomWishes(r *rand.Rand, topics []state.Topic) *config.Desired {
 
 // expectWithinLimits checks that the moves in flight respect max_moves_per_broker and
 // max_batch_partitions. Copies that take less than a second do not count against a broker's limit.
-func (l *lab) keepsLimits(d *config.Desired) {
+func (l *lab) expectWithinLimits(d *config.Desired) {
 	l.Helper()
 	small := d.Apply.Throttle.BytesPerSecond
 	if small == 0 {
@@ -151,10 +151,10 @@ func (l *lab) keepsLimits(d *config.Desired) {
 	}
 	for b, n := range copies {
 		if n > d.Apply.MaxMovesPerBroker {
-			l.Errorf("broker %d gets %d copies at a time\n%s", b, n, l.story())
+			l.Errorf("broker %d gets %d copies at a time\n%s", b, n, l.eventLog())
 		}
 	}
 	if inFlight > d.Apply.MaxBatchPartitions {
-		l.Errorf("%d partitions move at a time\n%s", inFlight, l.story())
+		l.Errorf("%d partitions move at a time\n%s", inFlight, l.eventLog())
 	}
 }

@@ -23,7 +23,7 @@ func between(r *rand.Rand, least, most float64) int64 {
 // rehearsal does.
 func newBusySoak(t *testing.T, seed uint64) *soak {
 	r := rand.New(rand.NewPCG(seed, 4))
-	s := &soak{random: r, desired: limited(between(r, 10*mb, 800*mb))}
+	s := &soak{random: r, desired: desiredState(between(r, 10*mb, 800*mb))}
 	largest := pick(r, 1e9, 1e10, 1e12)
 	for i := range 1 + r.IntN(4) {
 		rf := 1 + r.IntN(3)
@@ -31,7 +31,7 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 		for range 1 + r.IntN(6) {
 			lists = append(lists, randomList(r, rf))
 		}
-		topic := stored(fmt.Sprintf("t%d", i), 0, lists...)
+		topic := liveTopic(fmt.Sprintf("t%d", i), 0, lists...)
 		for p := range topic.Partitions {
 			rate := state.KnownRate(pick(r, 0, between(r, 1000, 50*mb), between(r, mb, 50*mb)))
 			topic.Partitions[p].Size = state.KnownSize(between(r, mb, largest))
@@ -39,11 +39,11 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 			topic.Partitions[p].ReadRate = rate
 		}
 		s.topics = append(s.topics, topic)
-		w := wanted(topic.Name, len(lists), pick(r, rf, rf, 3))
+		w := declaredTopic(topic.Name, len(lists), pick(r, rf, rf, 3))
 		w.Replicas.Balance = pick(r, config.BalanceKeep, config.BalanceTopic)
 		s.desired.Topics = append(s.desired.Topics, w)
 	}
-	s.lab = newLabOf(t, func(o *sandbox.Options) {
+	s.lab = newLabWith(t, func(o *sandbox.Options) {
 		simulated(o)
 		for _, b := range o.Snapshot.Brokers {
 			b.LogDirs[0].Total = state.KnownSize(1e14)
@@ -51,7 +51,7 @@ func newBusySoak(t *testing.T, seed uint64) *soak {
 		}
 	}, s.topics...)
 	s.SetLink(s.WideLink(5 * s.desired.Apply.Throttle.BytesPerSecond))
-	s.run = func(o *apply.Options) { o.Foresee = s.foresee }
+	s.configureRun = func(o *apply.Options) { o.Foresee = s.foresee }
 	s.desired.Brokers = []config.Broker{{ID: s.anyBroker(), Drain: true, Weight: 1}}
 	s.desired.Apply.StallTimeout = config.DefaultApply().StallTimeout
 	s.desired.Apply.MaxMovesPerBroker = pick(r, 1, 2, 5, 5)
@@ -100,7 +100,7 @@ func (s *soak) playBusy() {
 		s.Errorf("exit %d without a fault: %s", res.Exit, res.Reason)
 	}
 	s.clock.Advance(estimate)
-	s.pass(time.Minute) // all restarts have begun and ended
+	s.passTime(time.Minute) // all restarts have begun and ended
 	s.clock.Advance(time.Hour)
 	s.converge()
 }

@@ -23,13 +23,13 @@ const (
 // broker 3, and can also balance.
 func newDiskSoak(t *testing.T, seed uint64) *soak {
 	r := rand.New(rand.NewPCG(seed, 3))
-	s := &soak{random: r, desired: limited(soakDiskRate)}
+	s := &soak{random: r, desired: desiredState(soakDiskRate)}
 	for _, name := range []string{"t0", "t1", "t2"} {
 		onePerRack := list(pick(r, list(1, 2)...), pick(r, list(3, 4)...), pick(r, list(5, 6, 6)...))
-		s.topics = append(s.topics, stored(name, pick[int64](r, 0, 60*mb, 250*mb), onePerRack))
-		s.desired.Topics = append(s.desired.Topics, wanted(name, 1+r.IntN(2), 3))
+		s.topics = append(s.topics, liveTopic(name, pick[int64](r, 0, 60*mb, 250*mb), onePerRack))
+		s.desired.Topics = append(s.desired.Topics, declaredTopic(name, 1+r.IntN(2), 3))
 	}
-	s.lab = newLabOf(t, func(o *sandbox.Options) {
+	s.lab = newLabWith(t, func(o *sandbox.Options) {
 		simulated(o)
 		for i := range o.Snapshot.Brokers {
 			addRandomDisks(r, o.Snapshot, &o.Snapshot.Brokers[i])
@@ -70,9 +70,9 @@ func (s *soak) playWithDisks() {
 		}
 	}
 	// This space lasts longer than the time that the checker gives apply to react.
-	s.after(s.moment(), func() { setFree(35 * soakDiskRate) })
+	s.after(s.randomDelay(), func() { setFree(35 * soakDiskRate) })
 	s.attempt(s.plan(s.desired))
-	s.pass(time.Minute)
+	s.passTime(time.Minute)
 	setFree(soakDiskBytes / 2)
 	s.converge()
 }

@@ -66,33 +66,33 @@ func (s *soak) declareWhatIsOffered() {
 
 // withBehavior runs a test on simulated time, in a cluster that has one behavior of hosted
 // clusters. The cluster has a topic "orders" on brokers 1 and 2.
-func behaving(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
+func withBehavior(t *testing.T, behavior sandbox.Behavior, test func(l *lab)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		test(newLabOf(t, func(o *sandbox.Options) {
+		test(newLabWith(t, func(o *sandbox.Options) {
 			simulated(o)
 			o.Behaviors = []sandbox.Behavior{behavior}
-		}, stored("orders", 400*mb, list(1, 2))))
+		}, liveTopic("orders", 400*mb, list(1, 2))))
 	})
 }
 
 func TestDroppedThrottlesAreNotWaitedFor(t *testing.T) {
-	behaving(t, sandbox.DropConfigs, func(l *lab) {
-		res := l.stopped(l.plan(limited(5*mb, pinned("orders", list(1, 3)))))
+	withBehavior(t, sandbox.DropConfigs, func(l *lab) {
+		res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3)))))
 		l.expectMessage("has dropped it")
-		if took := time.Duration(res.Elapsed) * time.Second; took > time.Minute || len(l.submitted()) > 0 {
-			l.Errorf("it took %s, and submitted %v", took, l.submitted())
+		if took := time.Duration(res.Elapsed) * time.Second; took > time.Minute || len(l.submitCounts()) > 0 {
+			l.Errorf("it took %s, and submitted %v", took, l.submitCounts())
 		}
 	})
 }
 
 func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
-	behaving(t, sandbox.DropConfigs, func(l *lab) {
+	withBehavior(t, sandbox.DropConfigs, func(l *lab) {
 		for _, name := range []string{"orders", "new"} {
-			topic := wanted(name, 1, 2)
+			topic := declaredTopic(name, 1, 2)
 			topic.Config[state.MinISRConfig] = "2"
 			l.events = nil
-			if res := l.stopped(l.plan(limited(0, topic))); !res.Outdated {
+			if res := l.expectStopped(l.plan(desiredState(0, topic))); !res.Outdated {
 				l.Error("the advice is to resume, which fails again")
 			}
 			l.expectMessage("the cluster has dropped it")
@@ -101,40 +101,40 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 }
 
 func TestThrottlesThatAreRemovedEveryTwoMinutesArePutBack(t *testing.T) {
-	behaving(t, sandbox.RemoveThrottles, func(l *lab) {
-		d := limited(mb/2, pinned("orders", list(1, 3)))
+	withBehavior(t, sandbox.RemoveThrottles, func(l *lab) {
+		d := desiredState(mb/2, pinnedTopic("orders", list(1, 3)))
 		l.mustApply(d)
 		l.expectMessage("puts it back every time")
 	})
 }
 
 func TestMovesWithoutLogDirsSayOnceWhatIsNotChecked(t *testing.T) {
-	behaving(t, sandbox.LackLogDirs, func(l *lab) {
-		l.mustApply(limited(50*mb, pinned("orders", list(1, 3))))
-		if n := strings.Count(l.story(), "does not offer DescribeLogDirs"); n != 1 {
-			l.Errorf("said %d times:\n%s", n, l.story())
+	withBehavior(t, sandbox.LackLogDirs, func(l *lab) {
+		l.mustApply(desiredState(50*mb, pinnedTopic("orders", list(1, 3))))
+		if n := strings.Count(l.eventLog(), "does not offer DescribeLogDirs"); n != 1 {
+			l.Errorf("said %d times:\n%s", n, l.eventLog())
 		}
 	})
 }
 
 func TestWithoutSizesATopicMustStillBeEmptyAtItsDeletion(t *testing.T) {
-	behaving(t, sandbox.DenyLogDirs, func(l *lab) {
-		d := limited(0, wanted("new", 1, 2))
+	withBehavior(t, sandbox.DenyLogDirs, func(l *lab) {
+		d := desiredState(0, declaredTopic("new", 1, 2))
 		d.Cluster.Hosted = true
 		l.mustApply(d)
 
 		d.Topics, d.Absent = nil, []config.AbsentTopic{{Name: "new", MaxBytes: 1 << 40}}
 		p := l.plan(d)
 		l.must(l.Fill("new", 0, mb))
-		l.stopped(p)
+		l.expectStopped(p)
 		l.expectMessage("has records 0 to")
 	})
 }
 
 func TestCancelEndsARunInAClusterWithoutMoves(t *testing.T) {
-	behaving(t, sandbox.LackReassignments, func(l *lab) {
+	withBehavior(t, sandbox.LackReassignments, func(l *lab) {
 		l.InjectFault(sandbox.Fault{Key: kmsg.CreateTopics.Int16(), Code: kerr.PolicyViolation.Code})
-		l.stopped(l.plan(limited(0, wanted("new", 1, 2))))
+		l.expectStopped(l.plan(desiredState(0, declaredTopic("new", 1, 2))))
 		l.expectMessage("place_replicas = false")
 		if l.cancel(false); l.recorded().Unfinished() {
 			l.Error("the run is still unfinished")

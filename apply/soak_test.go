@@ -74,7 +74,7 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := &soak{random: r, topics: randomTopics(r)}
-	s.lab = newLabOf(t, func(o *sandbox.Options) {
+	s.lab = newLabWith(t, func(o *sandbox.Options) {
 		simulated(o)
 		o.Behaviors = behaviors
 		o.Before43 = r.IntN(2) == 0
@@ -82,7 +82,7 @@ func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 		o.MetadataLag = pick(r, 0, 0, 300*time.Millisecond)
 	}, s.topics...)
 	s.inheritMinISR(pick(r, "1", "2", "2", "3"))
-	s.desired = randomWishes(r, s.topics)
+	s.desired = randomDesired(r, s.topics)
 	s.desired.Apply.Throttle.BytesPerSecond = pick[int64](r, 0, 20*mb, 100*mb, 200*mb)
 	s.desired.Apply.GateTimeout = 30
 	s.desired.Apply.StallTimeout = 30
@@ -106,7 +106,7 @@ func playSeed(t *testing.T, seed uint64) {
 	var s *soak
 	defer func() {
 		if t.Failed() && s != nil {
-			t.Log("\n" + s.story())
+			t.Log("\n" + s.eventLog())
 		}
 	}()
 	switch {
@@ -141,7 +141,7 @@ func (s *soak) play(faults []fault) {
 		s.journal(func(j *journal.Journal) { harness.Cancel(s.Context(), s.checker, s.env(j), false) })
 	}
 	// After a minute, all faults have started and the temporary ones have ended.
-	s.pass(time.Minute)
+	s.passTime(time.Minute)
 	s.note("all faults heal")
 	for _, heal := range s.lasting {
 		heal()
@@ -176,7 +176,7 @@ func (s *soak) converge() {
 		}
 		steps, _ := json.Marshal(plan.Steps)
 		s.note("plan: %s", steps)
-		if res, err := s.try(plan); err != nil {
+		if res, err := s.tryApply(plan); err != nil {
 			s.note("refused: %v", err)
 			if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "moves_in_flight" {
 				// The refusal advises a cancel, because a copy into a failed log dir never ends.
@@ -201,7 +201,7 @@ func (s *soak) note(format string, args ...any) {
 }
 
 // randomDelay returns a random duration of up to 20 s. Short durations are more likely.
-func (s *soak) moment() time.Duration {
+func (s *soak) randomDelay() time.Duration {
 	return time.Duration(s.random.Float64() * float64(pick(s.random, time.Second, 5*time.Second, 20*time.Second)))
 }
 
@@ -212,13 +212,13 @@ func (s *soak) anyTopic() string { return pick(s.random, s.topics...).Name }
 // attempt applies a plan, or resumes if plan is nil. Any exit code is acceptable if the checker
 // finds that it matches the state of the cluster.
 func (s *soak) attempt(plan *plans.Plan) {
-	res, err := s.try(plan)
+	res, err := s.tryApply(plan)
 	s.note("exit %d, %v", res.Exit, err)
 }
 
 func (s *soak) attemptKilled(plan *plans.Plan) {
-	k := kill{write: s.random.IntN(2) == 0, at: 1 + s.random.IntN(20), before: s.random.IntN(2) == 0}
-	s.process(k, func(ctx context.Context, env apply.Env) {
+	k := killPoint{write: s.random.IntN(2) == 0, at: 1 + s.random.IntN(20), before: s.random.IntN(2) == 0}
+	s.inKillableProcess(k, func(ctx context.Context, env apply.Env) {
 		env.Events = s.event
 		harness.Run(ctx, s.checker, apply.Options{Plan: plan, Env: env})
 	})
@@ -227,17 +227,17 @@ func (s *soak) attemptKilled(plan *plans.Plan) {
 
 func (s *soak) attemptInterrupted(plan *plans.Plan) {
 	stop := make(chan struct{})
-	defer time.AfterFunc(s.moment(), func() { close(stop) }).Stop()
-	s.run = func(o *apply.Options) { o.Stop = stop }
+	defer time.AfterFunc(s.randomDelay(), func() { close(stop) }).Stop()
+	s.configureRun = func(o *apply.Options) { o.Stop = stop }
 	s.attempt(plan)
-	s.run = nil
+	s.configureRun = nil
 }
 
 // attemptOvertaken simulates a run that hangs and loses its lock. A second runner takes the lock
 // and resumes. The first run then wakes up, and must not write to the cluster again.
 func (s *soak) attemptOvertaken(plan *plans.Plan) {
-	first := &expiring{Log: s.log}
-	s.after(s.moment(), func() {
+	first := &expiringLog{Log: s.log}
+	s.after(s.randomDelay(), func() {
 		if !first.expired {
 			first.expired = true
 			s.note("a second runner takes the lock")
@@ -255,21 +255,21 @@ func (s *soak) attemptOvertaken(plan *plans.Plan) {
 }
 
 // expiringLog is a journal.Log whose lock can expire.
-type expiring struct {
+type expiringLog struct {
 	journal.Log
 	expired bool
 	// writes is the number of writes that the cluster had received when the second runner ended.
 	writes int
 }
 
-func (e *expiring) Held(context.Context) error {
+func (e *expiringLog) Held(context.Context) error {
 	if e.expired {
 		return errors.New("the lock has expired")
 	}
 	return nil
 }
 
-func (e *expiring) Append(ctx context.Context, record []byte) error {
+func (e *expiringLog) Append(ctx context.Context, record []byte) error {
 	if err := e.Held(ctx); err != nil {
 		return err
 	}
@@ -288,13 +288,13 @@ var faults = []fault{
 // schedule starts a fault after a random delay. Two of three faults heal after another random
 // delay. The others last until play heals them.
 func (s *soak) schedule(f fault) {
-	s.after(s.moment(), func() {
+	s.after(s.randomDelay(), func() {
 		heal := f(s)
 		if s.random.IntN(3) == 0 {
 			s.lasting = append(s.lasting, heal)
 			return
 		}
-		s.after(s.moment(), func() {
+		s.after(s.randomDelay(), func() {
 			s.note("a fault heals")
 			heal()
 		})

@@ -25,8 +25,8 @@ import (
 
 func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, with(stored("orders", 50*mb, list(1, 3), list(3, 5), list(5, 1)), "follower.replication.throttled.replicas", "*"), stored("old", 0, list(1)))
-	d := limited(5*mb, wanted("new", 3, 2), wanted("orders", 10, 3))
+	l := newLab(t, withOverride(liveTopic("orders", 50*mb, list(1, 3), list(3, 5), list(5, 1)), "follower.replication.throttled.replicas", "*"), liveTopic("old", 0, list(1)))
+	d := desiredState(5*mb, declaredTopic("new", 3, 2), declaredTopic("orders", 10, 3))
 	d.Topics[1].Config["retention.ms"] = "1000"
 	d.Topics[1].AllowDataLoss = true
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
@@ -45,12 +45,12 @@ func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 
 func TestCopiesAndMinISRAreRaisedTogether(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 10*mb, list(1)))
+	l := newLab(t, liveTopic("orders", 10*mb, list(1)))
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, "min.insync.replicas", ptr("2")))
-	topic := wanted("orders", 1, 3)
+	topic := declaredTopic("orders", 1, 3)
 	topic.Config["min.insync.replicas"] = "2"
-	if res := l.mustApply(limited(10*mb, topic)); res.Elapsed > 10 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.mustApply(desiredState(10*mb, topic)); res.Elapsed > 10 {
+		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
@@ -58,17 +58,17 @@ func ptr[T any](v T) *T { return &v }
 
 func TestALowerPartitionCountWritesNothing(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1), list(3), list(5)))
+	l := newLab(t, liveTopic("orders", mb, list(1), list(3), list(5)))
 	snap, err := l.client.Snapshot(t.Context())
 	l.must(err)
-	l.refused(planner.Make(limited(mb, wanted("orders", 2, 2)), snap, planner.Options{}), "errored_plan")
+	l.expectRefused(planner.Make(desiredState(mb, declaredTopic("orders", 2, 2)), snap, planner.Options{}), "errored_plan")
 }
 
 func TestGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 600*mb, list(1, 3)))
+	l := newLab(t, liveTopic("orders", 600*mb, list(1, 3)))
 	l.must(l.ForeignReassignment("orders", 0, 1, 3, 5))
-	l.mustApply(limited(50*mb, wanted("orders", 4, 3)))
+	l.mustApply(desiredState(50*mb, declaredTopic("orders", 4, 3)))
 	l.expectMessage("already moving as planned: orders-0")
 	for id := range 4 {
 		if q := l.partition("orders", id); len(q.Replicas) != 3 {
@@ -79,10 +79,10 @@ func TestGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 
 func TestLeadersByOrderAlone(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1, 3), list(1, 5), list(1, 3)))
-	topic := wanted("orders", 3, 2)
+	l := newLab(t, liveTopic("orders", 50*mb, list(1, 3), list(1, 5), list(1, 3)))
+	topic := declaredTopic("orders", 3, 2)
 	topic.Leaders.Balance = config.BalanceTopic
-	if res := l.mustApply(limited(mb, topic)); res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved != 2 {
+	if res := l.mustApply(desiredState(mb, topic)); res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved != 2 {
 		t.Errorf("%+v", res.Counts)
 	}
 	leaders := map[state.BrokerID]bool{}
@@ -99,21 +99,21 @@ func TestLeadersByOrderAlone(t *testing.T) {
 func TestReorderingsKeepTheLimitOfElections(t *testing.T) {
 	t.Parallel()
 	const partitions = 12
-	l := newLab(t, stored("orders", mb, slices.Repeat([][]state.BrokerID{list(1, 2)}, partitions)...))
-	d := limited(0, pinned("orders", slices.Repeat([][]state.BrokerID{list(2, 1)}, partitions)...))
+	l := newLab(t, liveTopic("orders", mb, slices.Repeat([][]state.BrokerID{list(1, 2)}, partitions)...))
+	d := desiredState(0, pinnedTopic("orders", slices.Repeat([][]state.BrokerID{list(2, 1)}, partitions)...))
 	d.Apply.Elections = config.Elections{Count: 4, Every: 5}
 	var batches []time.Time
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if e.Kind != event.Submitted {
 			return
 		}
 		if len(e.Partitions) > 4 || (len(batches) > 0 && e.At.Sub(batches[len(batches)-1]) < 5*time.Second) {
-			t.Errorf("too many lists are reordered:\n%s", l.story())
+			t.Errorf("too many lists are reordered:\n%s", l.eventLog())
 		}
 		batches = append(batches, e.At)
 	}
 	if res := l.mustApply(d); len(batches) != 3 || res.Elapsed > 15 {
-		t.Errorf("%d batches in %.0f s: an election must not count again\n%s", len(batches), res.Elapsed, l.story())
+		t.Errorf("%d batches in %.0f s: an election must not count again\n%s", len(batches), res.Elapsed, l.eventLog())
 	}
 }
 
@@ -123,74 +123,74 @@ func TestLeaderChangesAreSpacedOut(t *testing.T) {
 	for range 6 {
 		lists = append(lists, list(1, 3))
 	}
-	l := newLab(t, ledBy(stored("led", 0, lists...), 3, 3, 3, 3, 3, 3), stored("moved", 0, list(1), list(1), list(1)))
-	led := wanted("led", 6, 2)
+	l := newLab(t, ledBy(liveTopic("led", 0, lists...), 3, 3, 3, 3, 3, 3), liveTopic("moved", 0, list(1), list(1), list(1)))
+	led := declaredTopic("led", 6, 2)
 	led.Leaders.Brokers = list(1)
-	d := limited(mb, led, pinned("moved", list(5), list(5), list(5)))
+	d := desiredState(mb, led, pinnedTopic("moved", list(5), list(5), list(5)))
 	d.Apply.Elections = config.Elections{Count: 2, Every: 10}
 	p := l.plan(d)
-	if res := l.done(p); res.Elapsed < 40 || res.Elapsed > 45 || float64(p.Estimate.Seconds) != 40 {
-		t.Errorf("nine leaders changed in %.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.story())
+	if res := l.expectDone(p); res.Elapsed < 40 || res.Elapsed > 45 || float64(p.Estimate.Seconds) != 40 {
+		t.Errorf("nine leaders changed in %.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.eventLog())
 	}
 }
 
 func TestWithoutAThrottleAllSourcesAreBusyAsEstimated(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 10_000*mb, list(1, 2), list(3, 4)))
-	p := l.plan(limited(0, pinned("orders", list(5, 6), list(6, 5))))
-	if res := l.done(p); res.Elapsed > 1.1*float64(p.Estimate.Seconds) {
-		t.Errorf("%.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.story())
+	l := newLab(t, liveTopic("orders", 10_000*mb, list(1, 2), list(3, 4)))
+	p := l.plan(desiredState(0, pinnedTopic("orders", list(5, 6), list(6, 5))))
+	if res := l.expectDone(p); res.Elapsed > 1.1*float64(p.Estimate.Seconds) {
+		t.Errorf("%.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.eventLog())
 	}
 }
 
 func TestTheSamePlanAgainAndAClusterThatMovedOn(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1), list(3)))
-	p := l.plan(limited(50*mb, wanted("orders", 2, 2)))
-	first := l.done(p)
+	l := newLab(t, liveTopic("orders", mb, list(1), list(3)))
+	p := l.plan(desiredState(50*mb, declaredTopic("orders", 2, 2)))
+	first := l.expectDone(p)
 	written := len(l.Writes())
-	if res := l.done(p); res.Already.ReplicasAdded != first.Counts.ReplicasAdded || len(l.Writes()) != written {
+	if res := l.expectDone(p); res.Already.ReplicasAdded != first.Counts.ReplicasAdded || len(l.Writes()) != written {
 		t.Errorf("%+v, %d writes more", res, len(l.Writes())-written)
 	}
 	l.must(l.ForeignReassignment("orders", 1, 2, 5))
 	l.clock.Advance(time.Minute)
-	if said := l.refused(p, "stale_plan"); !strings.Contains(said, "[2 5]") || !strings.Contains(said, "ballast plan") {
+	if said := l.expectRefused(p, "stale_plan"); !strings.Contains(said, "[2 5]") || !strings.Contains(said, "ballast plan") {
 		t.Error(said)
 	}
 }
 
 func TestAPlanOfAnotherClusterIsRefused(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1)))
-	p := l.plan(limited(mb, wanted("orders", 1, 2)))
+	l := newLab(t, liveTopic("orders", mb, list(1)))
+	p := l.plan(desiredState(mb, declaredTopic("orders", 1, 2)))
 	p.Cluster.ID = "another"
-	l.refused(p, "other_cluster")
+	l.expectRefused(p, "other_cluster")
 }
 
 func TestAStepOfAnUnknownKindIsRefused(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	p := l.plan(d)
 	p.Steps[0].Kind = "rename_topic"
-	l.refused(p, "unknown_step")
+	l.expectRefused(p, "unknown_step")
 }
 
 func TestInterruptedAndResumed(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
-	res := l.interrupted(l.plan(d))
+	l, d := newSlowCopyLab(t)
+	res := l.applyInterrupted(l.plan(d))
 	if len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Elapsed > 30 {
 		t.Errorf("%+v", res)
 	}
-	l.done(nil)
+	l.expectDone(nil)
 	l.expectConverged(d, "")
-	l.refused(nil, "nothing_to_resume")
+	l.expectRefused(nil, "nothing_to_resume")
 }
 
 // newSlowCopyLab returns a lab and a configuration that copies orders-0 to broker 5. The copy takes
 // at least 20 s.
-func slow(t *testing.T) (*lab, *config.Desired) {
-	return newLab(t, stored("orders", 100*mb, list(1, 3))), limited(5*mb, pinned("orders", list(1, 3, 5)))
+func newSlowCopyLab(t *testing.T) (*lab, *config.Desired) {
+	return newLab(t, liveTopic("orders", 100*mb, list(1, 3))), desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
 }
 
 // cancel runs the cancel command. If all is true, it also cancels the moves of other tools.
@@ -207,11 +207,11 @@ func (l *lab) cancel(all bool) apply.CancelResult {
 
 func TestInterruptedAndCancelled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
-	d := limited(5*mb, pinned("orders", list(5, 3)))
-	l.interrupted(l.plan(d))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	d := desiredState(5*mb, pinnedTopic("orders", list(5, 3)))
+	l.applyInterrupted(l.plan(d))
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 || len(res.Restored) == 0 {
-		t.Fatalf("%+v\n%s", res, l.story())
+		t.Fatalf("%+v\n%s", res, l.eventLog())
 	}
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[1 3]" || q.Leader != 1 || q.InFlight() || l.throttles() != "" {
 		t.Errorf("%+v, throttles %s", q, l.throttles())
@@ -223,7 +223,7 @@ func TestInterruptedAndCancelled(t *testing.T) {
 			}
 		}
 	}
-	l.refused(nil, "nothing_to_resume")
+	l.expectRefused(nil, "nothing_to_resume")
 	l.mustApply(d)
 }
 
@@ -231,16 +231,16 @@ func TestInterruptedAndCancelled(t *testing.T) {
 // order.
 func TestADrainIsCancelled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1, 3)))
-	l.interrupted(l.plan(draining(limited(5*mb), 1)))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+	l.applyInterrupted(l.plan(draining(desiredState(5*mb), 1)))
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
-		t.Fatalf("%+v\n%s", res, l.story())
+		t.Fatalf("%+v\n%s", res, l.eventLog())
 	}
 	l.expectMessage("The preferred leader of orders-0 can differ")
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[3 1]" || l.throttles() != "" {
 		t.Errorf("%+v, throttles %s", q, l.throttles())
 	}
-	l.refused(nil, "nothing_to_resume")
+	l.expectRefused(nil, "nothing_to_resume")
 }
 
 // After cancelling another tool's move, ballast restores the replica order if the plan in the
@@ -248,8 +248,8 @@ func TestADrainIsCancelled(t *testing.T) {
 // lose a partition.
 func TestACancelOfMovesOfOthers(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("known", 1000*mb, list(1)), stored("strange", 1000*mb, list(1, 2), list(3)), stored("last", 1000*mb, list(6)))
-	l.mustApply(limited(1000*mb, pinned("known", list(3, 1))))
+	l := newLab(t, liveTopic("known", 1000*mb, list(1)), liveTopic("strange", 1000*mb, list(1, 2), list(3)), liveTopic("last", 1000*mb, list(6)))
+	l.mustApply(desiredState(1000*mb, pinnedTopic("known", list(3, 1))))
 	l.must(l.ForeignReassignment("known", 0, 1, 4, 3))
 	l.must(l.ForeignReassignment("strange", 0, 2, 4))
 	l.must(l.ForeignReassignment("strange", 1, 4))
@@ -260,7 +260,7 @@ func TestACancelOfMovesOfOthers(t *testing.T) {
 	l.must(l.StopBroker(6))
 	res := l.cancel(true)
 	if res.Exit != apply.ExitStopped || fmt.Sprint(res.Canceled) != "[known-0 strange-0 strange-1]" || fmt.Sprint(res.Unordered) != "[strange-0]" || len(res.Refused) != 1 || res.Refused[0].Topic != "last" {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 	if got := l.partition("known", 0).Replicas; fmt.Sprint(got) != "[3 1]" {
 		t.Errorf("known-0 is on %v", got)
@@ -269,40 +269,40 @@ func TestACancelOfMovesOfOthers(t *testing.T) {
 
 func TestElectMakesPreferredLeadersLead(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, ledBy(stored("orders", mb, list(1, 2), list(2, 3), list(3, 1), list(4, 1)), 2, 3), ledBy(stored("other", mb, list(1, 2)), 2))
+	l := newLab(t, ledBy(liveTopic("orders", mb, list(1, 2), list(2, 3), list(3, 1), list(4, 1)), 2, 3), ledBy(liveTopic("other", mb, list(1, 2)), 2))
 	l.must(l.StopBroker(4))
 	start := l.clock.Now()
 	l.journal(func(j *journal.Journal) {
 		res, err := apply.Elect(t.Context(), l.env(j), func(topic string) bool { return topic == "orders" }, config.Elections{Count: 1, Every: 60})
 		if err != nil || res.Exit != apply.ExitStopped || fmt.Sprint(res.Elected) != "[orders-0 orders-1]" || len(res.Left) != 1 || !strings.Contains(res.Left[0].Why, "broker 4") {
-			t.Errorf("%+v, %v\n%s", res, err, l.story())
+			t.Errorf("%+v, %v\n%s", res, err, l.eventLog())
 		}
 	})
 	if took := l.clock.Now().Sub(start); took < time.Minute || l.partition("other", 0).Leader != 2 {
-		t.Errorf("took %s\n%s", took, l.story())
+		t.Errorf("took %s\n%s", took, l.eventLog())
 	}
 }
 
 func TestNoMoveBeginsThatCannotEndInTime(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 500*mb, list(1), list(1), list(1)))
-	d := limited(10*mb, pinned("orders", list(1, 3), list(1, 3), list(1, 3)))
+	l := newLab(t, liveTopic("orders", 500*mb, list(1), list(1), list(1)))
+	d := desiredState(10*mb, pinnedTopic("orders", list(1, 3), list(1, 3), list(1, 3)))
 	d.Apply.MaxMovesPerBroker = 1
-	l.run = func(o *apply.Options) { o.MaxDuration = 150 * time.Second }
-	res := l.stopped(l.plan(d))
+	l.configureRun = func(o *apply.Options) { o.MaxDuration = 150 * time.Second }
+	res := l.expectStopped(l.plan(d))
 	if len(res.InFlight) != 0 || len(res.Throttles) != 0 || res.Moves.Done != 2 || !strings.Contains(res.Reason, "-max-duration") {
-		t.Errorf("%+v\n%s", res, l.story())
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
-	l.run = nil
-	l.done(nil)
+	l.configureRun = nil
+	l.expectDone(nil)
 	l.expectConverged(d, "")
 }
 
 func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, "leader.replication.throttled.rate", ptr("5")))
-	l.interrupted(l.plan(d))
+	l.applyInterrupted(l.plan(d))
 	l.journal(func(j *journal.Journal) {
 		from := status.Source{Cluster: l.client, Journal: j, Now: l.clock.Now}
 		first, err := status.Read(t.Context(), from, nil)
@@ -324,10 +324,10 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 // A rehearsal of a copy that takes all night reads the metadata only about a hundred times.
 func TestARehearsalLooksRarelyWhileLongCopiesRun(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("long", 100_000*mb, list(1)))
-	l.run = func(o *apply.Options) { o.Foresee = l.UntilNextEvent }
+	l := newLab(t, liveTopic("long", 100_000*mb, list(1)))
+	l.configureRun = func(o *apply.Options) { o.Foresee = l.UntilNextEvent }
 	began := l.clock.Now()
-	d := limited(5*mb, pinned("long", list(1, 4)))
+	d := desiredState(5*mb, pinnedTopic("long", list(1, 4)))
 	d.Apply.StallTimeout = 15 * 60
 	l.mustApply(d)
 	if took, looks := l.clock.Now().Sub(began), len(l.Requests(int16(kmsg.Metadata))); took < 5*time.Hour || looks > 200 {

@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	followers = "follower.replication.throttled.rate"
-	leaders   = "leader.replication.throttled.rate"
+	followerRate = "follower.replication.throttled.rate"
+	leaderRate   = "leader.replication.throttled.rate"
 )
 
 // Kafka accepts a throttle, but brokers show it only after a delay. No copy must start before they
 // do.
 func TestNothingIsCopiedBeforeItsThrottleShows(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{followers, leaders, state.FollowerList, state.LeaderList} {
+	for _, key := range []string{followerRate, leaderRate, state.FollowerList, state.LeaderList} {
 		t.Run(key, func(t *testing.T) { nothingIsCopiedBefore(t, key) })
 	}
 }
 
 func nothingIsCopiedBefore(t *testing.T, key string) {
-	l := newLab(t, stored("orders", 50*mb, list(1), list(3)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1), list(3)))
 	l.HideConfig(key, 20*time.Second, 3)
-	l.mustApply(limited(50*mb, wanted("orders", 2, 2)))
+	l.mustApply(desiredState(50*mb, declaredTopic("orders", 2, 2)))
 	set := time.Time{}
 	for _, r := range l.Requests() {
 		if r.Key == int16(kmsg.IncrementalAlterConfigs) && set.IsZero() {
@@ -49,11 +49,11 @@ func nothingIsCopiedBefore(t *testing.T, key string) {
 // Copies are throttled on both sides while they run.
 func TestWhatIsThrottled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1)))
 	var during string
 	l.once(copying, func() { during = l.throttles() })
-	l.mustApply(limited(5*mb, pinned("orders", list(1, 3))))
-	want := []string{"broker 1 " + leaders + "=5000000 (broker)", "broker 3 " + followers + "=5000000 (broker)",
+	l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(1, 3))))
+	want := []string{"broker 1 " + leaderRate + "=5000000 (broker)", "broker 3 " + followerRate + "=5000000 (broker)",
 		"topic orders follower.replication.throttled.replicas=0:3", "topic orders leader.replication.throttled.replicas=0:1"}
 	if during != strings.Join(want, "\n") {
 		t.Errorf("during the copy:\n%s", during)
@@ -69,17 +69,17 @@ func TestThrottlesOfOthersComeBack(t *testing.T) {
 	for _, source := range []state.ConfigSource{state.SourceBroker, state.SourceCluster, state.SourceStatic} {
 		t.Run(string(source), func(t *testing.T) {
 			t.Parallel()
-			orders := with(stored("orders", 20*mb, list(1, 3), list(5, 3)), "leader.replication.throttled.replicas", "0:1, 7:9")
-			l := newLabOf(t, func(o *sandbox.Options) {
+			orders := withOverride(liveTopic("orders", 20*mb, list(1, 3), list(5, 3)), "leader.replication.throttled.replicas", "0:1, 7:9")
+			l := newLabWith(t, func(o *sandbox.Options) {
 				for i := range o.Snapshot.Brokers {
-					o.Snapshot.Brokers[i].Config = map[string]state.ConfigValue{followers: {Value: "007000000", Source: source}, leaders: {Value: "1000", Source: source}}
+					o.Snapshot.Brokers[i].Config = map[string]state.ConfigValue{followerRate: {Value: "007000000", Source: source}, leaderRate: {Value: "1000", Source: source}}
 				}
-			}, with(orders, "follower.replication.throttled.replicas", "7:9"), with(stored("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
+			}, withOverride(orders, "follower.replication.throttled.replicas", "7:9"), withOverride(liveTopic("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
 			before := l.throttles()
 			if !strings.Contains(before, "007000000 ("+string(source)) {
 				t.Fatal(before)
 			}
-			res := l.mustApply(limited(5*mb, wanted("orders", 2, 3), wanted("starred", 1, 2)))
+			res := l.mustApply(desiredState(5*mb, declaredTopic("orders", 2, 3), declaredTopic("starred", 1, 2)))
 			// The earlier leader throttle of 1,000 bytes per second must not slow down ballast's
 			// copies.
 			if res.Elapsed > 30 {
@@ -92,18 +92,18 @@ func TestThrottlesOfOthersComeBack(t *testing.T) {
 // A broker's throttle is removed when the last move that needs it ends, and not earlier.
 func TestAThrottleStaysUntilTheLastMove(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("first", 20*mb, list(1)), stored("second", 100*mb, list(1)))
-	d := limited(5*mb, pinned("first", list(1, 4)), pinned("second", list(1, 4)))
+	l := newLab(t, liveTopic("first", 20*mb, list(1)), liveTopic("second", 100*mb, list(1)))
+	d := desiredState(5*mb, pinnedTopic("first", list(1, 4)), pinnedTopic("second", list(1, 4)))
 	d.Apply.MaxMovesPerBroker = 1
 	var after []string
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if e.Kind == event.StepDone {
 			after = append(after, l.throttles())
 		}
 	}
 	l.mustApply(d)
-	if len(after) != 2 || !strings.Contains(after[0], "broker 4 "+followers+"=5000000") || l.throttles() != "" {
-		t.Errorf("%q\n%s", after, l.story())
+	if len(after) != 2 || !strings.Contains(after[0], "broker 4 "+followerRate+"=5000000") || l.throttles() != "" {
+		t.Errorf("%q\n%s", after, l.eventLog())
 	}
 }
 
@@ -117,8 +117,8 @@ func TestATopicOfThousandsOfPartitionsGoesInParts(t *testing.T) {
 		from, to := state.BrokerID(i%3+1), state.BrokerID(i%3+4)
 		lists[i], goal[i] = list(from), list(from, to)
 	}
-	l := newLab(t, stored("orders", 1000, lists...))
-	d := limited(500*mb, pinned("orders", goal...))
+	l := newLab(t, liveTopic("orders", 1000, lists...))
+	d := desiredState(500*mb, pinnedTopic("orders", goal...))
 	d.Apply.MaxBatchPartitions = partitions
 	l.mustApply(d)
 	longest, written := 0, 0
@@ -141,43 +141,43 @@ func TestATopicOfThousandsOfPartitionsGoesInParts(t *testing.T) {
 
 func TestSomebodyChangesAThrottle(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	rate := state.ConfigResource{Type: state.BrokerResource, Name: "5"}
 	p := l.plan(d)
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if copying(e) {
-			l.must(l.ForeignConfig(rate, followers, ptr("99999")))
+			l.must(l.ForeignConfig(rate, followerRate, ptr("99999")))
 		}
 	}
-	res := l.stopped(p)
-	if !strings.Contains(res.Reason, "somebody has changed "+followers+" of broker 5 twice") || len(res.InFlight) != 1 {
-		t.Errorf("%+v\n%s", res, l.story())
+	res := l.expectStopped(p)
+	if !strings.Contains(res.Reason, "somebody has changed "+followerRate+" of broker 5 twice") || len(res.InFlight) != 1 {
+		t.Errorf("%+v\n%s", res, l.eventLog())
 	}
 	// The value belongs to the other tool, so it must stay.
-	if !strings.Contains(l.throttles(), "broker 5 "+followers+"=99999 (broker)") {
+	if !strings.Contains(l.throttles(), "broker 5 "+followerRate+"=99999 (broker)") {
 		t.Errorf("left: %s", l.throttles())
 	}
 }
 
 func TestAThrottleThatOthersSetMeanwhileComesBack(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
-	l.interrupted(l.plan(d))
-	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, followers, ptr("777777")))
-	l.done(nil)
-	if got := l.throttles(); got != "broker 5 "+followers+"=777777 (broker)" {
-		t.Errorf("left: %s\n%s", got, l.story())
+	l, d := newSlowCopyLab(t)
+	l.applyInterrupted(l.plan(d))
+	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "5"}, followerRate, ptr("777777")))
+	l.expectDone(nil)
+	if got := l.throttles(); got != "broker 5 "+followerRate+"=777777 (broker)" {
+		t.Errorf("left: %s\n%s", got, l.eventLog())
 	}
 }
 
 func TestTheRateOfARunAtWorkIsChanged(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	rate := make(chan float64, 1)
-	l.run = func(o *apply.Options) { o.Rate = rate }
+	l.configureRun = func(o *apply.Options) { o.Rate = rate }
 	l.once(copying, func() { rate <- 4 })
-	if res := l.done(l.plan(d)); res.Elapsed > 15 || len(l.submitted()) != 1 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectDone(l.plan(d)); res.Elapsed > 15 || len(l.submitCounts()) != 1 {
+		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 	l.expectConverged(d, "")
 }
@@ -185,13 +185,13 @@ func TestTheRateOfARunAtWorkIsChanged(t *testing.T) {
 func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 	t.Parallel()
 	for rate, want := range map[int64]string{20 * mb: "=20000000", 0: ""} {
-		l, d := slow(t)
-		l.interrupted(l.plan(d))
-		l.run = func(o *apply.Options) { o.Throttle = &rate }
+		l, d := newSlowCopyLab(t)
+		l.applyInterrupted(l.plan(d))
+		l.configureRun = func(o *apply.Options) { o.Throttle = &rate }
 		during := "?"
 		l.once(func(e event.Event) bool { return e.Kind == event.StepDone }, func() { during = l.throttles() })
-		if res := l.done(nil); !strings.Contains(during, want) || want == "" && during != "" || res.Elapsed > 12 {
-			t.Errorf("at %d bytes per second: %q, took %.0f s\n%s", rate, during, res.Elapsed, l.story())
+		if res := l.expectDone(nil); !strings.Contains(during, want) || want == "" && during != "" || res.Elapsed > 12 {
+			t.Errorf("at %d bytes per second: %q, took %.0f s\n%s", rate, during, res.Elapsed, l.eventLog())
 		}
 		l.expectConverged(d, "")
 	}
@@ -200,18 +200,18 @@ func TestAResumedRunHasAnotherThrottleOrNone(t *testing.T) {
 // New records of a partition use up its throttle too, so apply adds the write rate to the throttle.
 func TestProducersDoNotStarveACopy(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	l.must(l.Traffic("orders", 0, 6*mb))
-	if res := l.done(l.plan(d)); res.Elapsed > 120 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectDone(l.plan(d)); res.Elapsed > 120 {
+		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
 func TestADeadBrokerTakesNoConfig(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 10*mb, list(1, 3), list(5, 3)))
+	l := newLab(t, liveTopic("orders", 10*mb, list(1, 3), list(5, 3)))
 	l.must(l.StopBroker(3))
-	d := limited(5*mb, wanted("orders", 2, 2))
+	d := desiredState(5*mb, declaredTopic("orders", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true}}
 	l.mustApply(d)
 	for _, r := range l.Requests(int16(kmsg.IncrementalAlterConfigs)) {
@@ -225,9 +225,9 @@ func TestADeadBrokerTakesNoConfig(t *testing.T) {
 
 func TestLeftoverThrottlesAreCleared(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, with(stored("orders", mb, list(1)), "leader.replication.throttled.replicas", "*"))
+	l := newLab(t, withOverride(liveTopic("orders", mb, list(1)), "leader.replication.throttled.replicas", "*"))
 	for _, of := range []string{"", "2", "3"} {
-		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followers, ptr("5"+of)))
+		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followerRate, ptr("5"+of)))
 	}
 	clear := func(which ...string) (gone []status.Throttle, err error) {
 		l.journal(func(j *journal.Journal) {
@@ -246,14 +246,14 @@ func TestLeftoverThrottlesAreCleared(t *testing.T) {
 	if gone, err := clear("3."); err != nil || len(gone) != 2 {
 		t.Fatalf("%+v, %v", gone, err)
 	}
-	if got := l.throttles(); got != "broker 2 "+followers+"=52 (broker)\ntopic orders leader.replication.throttled.replicas=*" {
+	if got := l.throttles(); got != "broker 2 "+followerRate+"=52 (broker)\ntopic orders leader.replication.throttled.replicas=*" {
 		t.Error(got)
 	}
 }
 
 func TestAMoveOfAnotherToolIsNotThrottled(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 20*mb, list(1), list(1)))
+	l := newLab(t, liveTopic("orders", 20*mb, list(1), list(1)))
 	l.StallMove("orders", 0)
 	l.must(l.ForeignReassignment("orders", 0, 1, 6))
 	var during string
@@ -261,7 +261,7 @@ func TestAMoveOfAnotherToolIsNotThrottled(t *testing.T) {
 		during = l.throttles()
 		l.ResumeMove("orders", 0)
 	})
-	l.done(l.plan(limited(5*mb, pinned("orders", list(1, 3), list(1, 3)))))
+	l.expectDone(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3), list(1, 3)))))
 	if !strings.HasSuffix(during, state.LeaderList+"=1:1") {
 		t.Errorf("during the other move:\n%s", during)
 	}
@@ -273,7 +273,7 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 		l.must(l.ForeignReassignment("orders", 0, 1, 2))
 	}
 	tryToClear := func(l *lab, atPrompt func()) {
-		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, followers, new("5")))
+		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, followerRate, new("5")))
 		l.journal(func(j *journal.Journal) {
 			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(status.Throttle) (bool, error) {
 				atPrompt()
@@ -286,16 +286,16 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 	}
 	simulate(t, "a move starts while ballast asks", func(l *lab) {
 		tryToClear(l, func() { startMove(l) })
-	}, stored("orders", mb, list(1)))
+	}, liveTopic("orders", mb, list(1)))
 	simulate(t, "the moves cannot be listed", func(l *lab) {
 		startMove(l)
 		l.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
 		tryToClear(l, func() {})
-	}, stored("orders", mb, list(1)))
+	}, liveTopic("orders", mb, list(1)))
 }
 
 func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
-	l := newLabOf(t, twoDisks, stored("orders", mb, list(2)))
+	l := newLabWith(t, twoDisks, liveTopic("orders", mb, list(2)))
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.LogDirRate, new("5")))
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	l.journal(func(j *journal.Journal) {
@@ -307,7 +307,7 @@ func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 }
 
 func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
-	l := newLab(t, with(stored("orders", mb, list(1)), state.LeaderList, "*"))
+	l := newLab(t, withOverride(liveTopic("orders", mb, list(1)), state.LeaderList, "*"))
 	l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.journal(func(j *journal.Journal) {
 		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
@@ -318,25 +318,25 @@ func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
 }
 
 func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
-	l := newLab(t, stored("orders", 100*mb, list(1)))
-	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
 		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
 		l.must(err)
 		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(event.Warning), "\n"), "of an unfinished apply") {
-			t.Errorf("removed %v\n%s", removed, l.story())
+			t.Errorf("removed %v\n%s", removed, l.eventLog())
 		}
 	})
 }
 
 func TestAResumedRunSaysThatItDropsAHigherThrottle(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
+	l, d := newSlowCopyLab(t)
 	stop := make(chan struct{})
-	l.run = func(o *apply.Options) { o.Stop, o.Throttle = stop, new(2*d.Apply.BytesPerSecond) }
+	l.configureRun = func(o *apply.Options) { o.Stop, o.Throttle = stop, new(2*d.Apply.BytesPerSecond) }
 	l.once(copying, func() { close(stop) })
-	l.stopped(l.plan(d))
-	l.run, l.on = nil, nil
-	l.done(nil)
+	l.expectStopped(l.plan(d))
+	l.configureRun, l.onEvent = nil, nil
+	l.expectDone(nil)
 	l.expectMessage("To continue as the apply began, add: -throttle ")
 }

@@ -12,9 +12,9 @@ import (
 // On brokers with an ID up to skipping, new replicas do not copy the tiered part. Broker 2 has free
 // bytes of disk space.
 func newTieredLab(t *testing.T, skipping state.BrokerID, free int64) *lab {
-	topic := with(stored("orders", 1000*mb, list(1)), state.RemoteStorage, "true")
+	topic := withOverride(liveTopic("orders", 1000*mb, list(1)), state.RemoteStorage, "true")
 	topic.Partitions[0].Skipped = 900 * mb
-	return newLabOf(t, func(o *sandbox.Options) {
+	return newLabWith(t, func(o *sandbox.Options) {
 		for id := state.BrokerID(1); id <= skipping; id++ {
 			o.Snapshot.Broker(id).Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: "true", Source: state.SourceStatic}}
 		}
@@ -24,9 +24,9 @@ func newTieredLab(t *testing.T, skipping state.BrokerID, free int64) *lab {
 
 func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 	t.Parallel()
-	topic := pinned("orders", list(1, 2))
+	topic := pinnedTopic("orders", list(1, 2))
 	topic.Config[state.RemoteStorage] = "true"
-	d := limited(2*mb, topic)
+	d := desiredState(2*mb, topic)
 
 	l := newTieredLab(t, 6, 5000*mb)
 	p := l.plan(d)
@@ -34,7 +34,7 @@ func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 		t.Errorf("summary %+v\nestimate %+v\nbroker 2 %+v", p.Summary, p.Estimate, p.Brokers[1])
 	}
 	halfway := false
-	l.on = func(e event.Event) {
+	l.onEvent = func(e event.Event) {
 		if e.Kind != event.Progressed {
 			return
 		}
@@ -43,8 +43,8 @@ func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 			t.Errorf("progress %+v", *e.Progress)
 		}
 	}
-	if res := l.done(p); res.Elapsed > 80 || !halfway {
-		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.story())
+	if res := l.expectDone(p); res.Elapsed > 80 || !halfway {
+		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 
 	if p := newTieredLab(t, 5, 5000*mb).plan(d); p.Estimate.Bytes != 1000*mb {

@@ -23,11 +23,11 @@ import (
 // too.
 func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1)))
-	p := l.plan(limited(5*mb, pinned("orders", list(2))))
-	l.interrupted(p)
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
+	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(2))))
+	l.applyInterrupted(p)
 	writes := len(l.Writes())
-	l.run = func(o *apply.Options) {
+	l.configureRun = func(o *apply.Options) {
 		o.Approve = func(got *plans.Plan, _ *state.Snapshot) error {
 			if got.Digest != p.Digest {
 				t.Errorf("asked about %s, not %s", got.Digest, p.Digest)
@@ -35,18 +35,18 @@ func TestAResumedPlanIsApprovedFirst(t *testing.T) {
 			return errors.New("not this one")
 		}
 	}
-	if res, err := l.try(nil); err == nil || res.Exit != apply.ExitRefused || len(l.Writes()) != writes {
+	if res, err := l.tryApply(nil); err == nil || res.Exit != apply.ExitRefused || len(l.Writes()) != writes {
 		t.Errorf("exit %d, %v, %d writes", res.Exit, err, len(l.Writes())-writes)
 	}
-	l.run = nil
-	l.done(nil)
+	l.configureRun = nil
+	l.expectDone(nil)
 }
 
 // A plan in the journal is validated like a plan file: its steps must follow from its changes.
 func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1)))
-	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)), liveTopic("users", mb, list(1)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
 		b := *l.recorded().Begin
 		steps := bytes.Replace(b.Plan, []byte(`"address":"topic.orders","topic":"orders"`), []byte(`"address":"topic.orders","topic":"users"`), 1)
@@ -56,27 +56,27 @@ func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 		b.Plan = steps
 		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
-	l.refused(nil, "journal_plan")
+	l.expectRefused(nil, "journal_plan")
 }
 
 // The configuration's limits hold for a resumed run, whatever the journal says.
 func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 	t.Parallel()
-	l, d := slow(t)
-	l.interrupted(l.plan(d))
+	l, d := newSlowCopyLab(t)
+	l.applyInterrupted(l.plan(d))
 	l.journal(func(j *journal.Journal) {
 		b := *l.recorded().Begin
 		b.Throttle = new(int64)
 		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
-	l.run = func(o *apply.Options) { o.Settings = &d.Apply }
-	if res := l.done(nil); res.Elapsed < 15 {
-		t.Errorf("100 MB were copied in %.0f s\n%s", res.Elapsed, l.story())
+	l.configureRun = func(o *apply.Options) { o.Settings = &d.Apply }
+	if res := l.expectDone(nil); res.Elapsed < 15 {
+		t.Errorf("100 MB were copied in %.0f s\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
 // sharedJournal opens a journal in the topic "runs". Each call acts as a separate runner.
-func (l *lab) shared() *journal.Journal {
+func (l *lab) sharedJournal() *journal.Journal {
 	l.Helper()
 	log, err := l.client.OpenLog(l.Context(), kafka.LogOptions{Topic: "runs", Session: 6 * time.Second})
 	l.must(err)
@@ -86,12 +86,12 @@ func (l *lab) shared() *journal.Journal {
 
 func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1)))
-	first := l.shared()
+	l := newLab(t, liveTopic("orders", mb, list(1)))
+	first := l.sharedJournal()
 	l.must(first.Lock(t.Context(), journal.Holder{User: "ann", Host: "runner-1", PID: 42, Command: "apply"}))
-	p := l.plan(limited(0, pinned("orders", list(2))))
-	l.run = func(o *apply.Options) { o.Journal = l.shared() }
-	text := l.refused(p, "locked")
+	p := l.plan(desiredState(0, pinnedTopic("orders", list(2))))
+	l.configureRun = func(o *apply.Options) { o.Journal = l.sharedJournal() }
+	text := l.expectRefused(p, "locked")
 	for _, want := range []string{"apply by ann on runner-1 (process 42)", `the topic "runs"`, "expires within 6s", "-lock-timeout", "-resume"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("it does not say %q:\n%s", want, text)
@@ -103,12 +103,12 @@ func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 // reports the holder once.
 func TestWaitingForALock(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", mb, list(1)))
-	first := l.shared()
+	l := newLab(t, liveTopic("orders", mb, list(1)))
+	first := l.sharedJournal()
 	l.must(first.Lock(t.Context(), journal.Holder{User: "ann"}))
 	l.after(3*time.Second, func() { l.must(first.Close()) })
-	l.run = func(o *apply.Options) { o.Journal, o.LockTimeout = l.shared(), time.Minute }
-	l.done(l.plan(limited(0, pinned("orders", list(2)))))
+	l.configureRun = func(o *apply.Options) { o.Journal, o.LockTimeout = l.sharedJournal(), time.Minute }
+	l.expectDone(l.plan(desiredState(0, pinnedTopic("orders", list(2)))))
 	if said := l.messages(event.Warning); len(said) != 1 || !strings.HasPrefix(said[0], "Waiting for the lock") || !strings.Contains(said[0], "by ann") {
 		t.Errorf("%q", said)
 	}
@@ -118,21 +118,21 @@ func TestWaitingForALock(t *testing.T) {
 // next run finishes the work.
 func TestARunThatHasLostItsLockStops(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 50*mb, list(1), list(2), list(3)))
-	d := limited(50*mb, pinned("orders", list(4), list(5), list(6)))
+	l := newLab(t, liveTopic("orders", 50*mb, list(1), list(2), list(3)))
+	d := desiredState(50*mb, pinnedTopic("orders", list(4), list(5), list(6)))
 	d.Apply.MaxBatchPartitions = 1
 	const offsetCommit, unknownMember = 8, 25
-	first := l.shared()
-	l.run = func(o *apply.Options) { o.Journal = first }
+	first := l.sharedJournal()
+	l.configureRun = func(o *apply.Options) { o.Journal = first }
 	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.InjectFault(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
-	if res := l.stopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
-		t.Fatalf("%s\n%s", res.Reason, l.story())
+	if res := l.expectStopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
+		t.Fatalf("%s\n%s", res.Reason, l.eventLog())
 	}
 	l.must(first.Close())
-	l.run = func(o *apply.Options) {
-		o.Journal, o.LockTimeout = l.shared(), time.Minute
+	l.configureRun = func(o *apply.Options) {
+		o.Journal, o.LockTimeout = l.sharedJournal(), time.Minute
 	}
-	l.done(nil)
+	l.expectDone(nil)
 	l.expectConverged(d, "")
 }
 
@@ -140,8 +140,8 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 // it.
 func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 100*mb, list(1)), stored("users", mb, list(1, 3)))
-	l.interrupted(l.plan(limited(5*mb, pinned("orders", list(2)))))
+	l := newLab(t, liveTopic("orders", 100*mb, list(1)), liveTopic("users", mb, list(1, 3)))
+	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
 		err := j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindWrite, Write: &journal.Write{
 			Op:    journal.Op(plans.Reassign),
@@ -150,9 +150,9 @@ func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 		}})
 		l.must(err)
 	})
-	l.done(nil)
+	l.expectDone(nil)
 	if p := l.partition("users", 0); len(p.Replicas) != 2 {
-		t.Errorf("%+v\n%s", p, l.story())
+		t.Errorf("%+v\n%s", p, l.eventLog())
 	}
 }
 
@@ -167,14 +167,14 @@ func TestAForgedHoldCannotInjectACommand(t *testing.T) {
 
 func TestAnOldPlanKeepsATopicThatIsCreatedAgainAfterThePreflight(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, stored("orders", 0, list(1)))
-	d := limited(0)
+	l := newLab(t, liveTopic("orders", 0, list(1)))
+	d := desiredState(0)
 	d.Absent = []config.AbsentTopic{{Name: "orders"}}
 	p := l.plan(d)
-	l.done(p)
-	l.mustApply(limited(0, pinned("orders", list(1))))
-	l.run = func(o *apply.Options) { o.Cluster = &lateTopics{Cluster: l.client} }
-	l.stopped(p)
+	l.expectDone(p)
+	l.mustApply(desiredState(0, pinnedTopic("orders", list(1))))
+	l.configureRun = func(o *apply.Options) { o.Cluster = &lateTopics{Cluster: l.client} }
+	l.expectStopped(p)
 	l.expectMessage("deleted and created again")
 }
 

@@ -17,12 +17,12 @@ func TestWhichBrokersAreDown(t *testing.T) {
 		s     *state.Snapshot
 		want  string
 	}{
-		"all run":               {s: lab(topic("a", "", ids{1, 2}))},
-		"empty":                 {s: down(lab(), 4, 2), want: "broker.2; broker.4"},
-		"only in replica lists": {s: lab(topic("a", "", ids{1, 9, 0})), want: "broker.0; broker.9"},
-		"still to be chosen":    {s: lab(topic("a", "", ids{1, -1}))},
-		"dead":                  {config.Broker{ID: 3, Dead: true}, down(lab(topic("a", "", ids{1, 3})), 3, 4), "broker.4"},
-		"nearly drained":        {block: config.Broker{ID: 4, Drain: true}, s: down(lab(holding("", leaving)), 4)},
+		"all run":               {s: cluster(topic("a", "", ids{1, 2}))},
+		"empty":                 {s: down(cluster(), 4, 2), want: "broker.2; broker.4"},
+		"only in replica lists": {s: cluster(topic("a", "", ids{1, 9, 0})), want: "broker.0; broker.9"},
+		"still to be chosen":    {s: cluster(topic("a", "", ids{1, -1}))},
+		"dead":                  {config.Broker{ID: 3, Dead: true}, down(cluster(topic("a", "", ids{1, 3})), 3, 4), "broker.4"},
+		"nearly drained":        {block: config.Broker{ID: 4, Drain: true}, s: down(cluster(topicWith("", leaving)), 4)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			equal(t, each(withCode(findings.BrokerDown, findings.Diagnose(declaring(test.block), test.s)), address), test.want)
@@ -32,11 +32,11 @@ func TestWhichBrokersAreDown(t *testing.T) {
 
 func TestTheAdviceForABrokerThatIsDown(t *testing.T) {
 	d := declaring(config.Broker{ID: 4, Source: line(3)})
-	expect(t, only(t, findings.BrokerDown, findings.Diagnose(d, down(lab(), 4))).Detail, "It gets no new replicas.")
+	expect(t, only(t, findings.BrokerDown, findings.Diagnose(d, down(cluster(), 4))).Detail, "It gets no new replicas.")
 
-	s := down(lab(topic("a", "", ids{1, 2}, ids{1, 4})), 4)
+	s := down(cluster(topic("a", "", ids{1, 2}, ids{1, 4})), 4)
 	f := only(t, findings.BrokerDown, findings.Diagnose(d, s))
-	points(t, f, findings.Broken, "broker.4", line(3))
+	expectLocation(t, f, findings.Broken, "broker.4", line(3))
 	equal(t, f.Partitions, []state.TopicPartition{{Topic: "a", Partition: 1}})
 	expect(t, f.Detail, "It has replicas of 1 partition. Start it.")
 
@@ -47,8 +47,8 @@ func TestTheAdviceForABrokerThatIsDown(t *testing.T) {
 	equal(t, len(f.Partitions), 2)
 }
 
-// failedDisk gives broker 4 a second log dir, which is offline.
-func failedDisk(s *state.Snapshot) *state.Snapshot {
+// withFailedDisk gives broker 4 a second log dir, "/failed", which is offline.
+func withFailedDisk(s *state.Snapshot) *state.Snapshot {
 	s.Brokers[3].LogDirs = append(s.Brokers[3].LogDirs, state.LogDir{Path: "/failed", Offline: true})
 	return s
 }
@@ -66,10 +66,10 @@ func TestTheAdviceForAFailedLogDir(t *testing.T) {
 		"dead":              {true, ids{4}, "[a-0]", "a-0. To be rebuilt"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := failedDisk(lab(holding("", state.Partition{Replicas: ids{1, 2, 4}, ISR: ids{1}, Leader: 1, Offline: test.offline})))
+			s := withFailedDisk(cluster(topicWith("", state.Partition{Replicas: ids{1, 2, 4}, ISR: ids{1}, Leader: 1, Offline: test.offline})))
 			d := declaring(config.Broker{ID: 4, Source: line(3), LogDirs: config.LogDirs{{Path: "/failed", Dead: test.dead, Source: line(4)}}})
 			f := only(t, findings.LogDirFailed, findings.Diagnose(d, s))
-			points(t, f, findings.Broken, "broker.4", line(4))
+			expectLocation(t, f, findings.Broken, "broker.4", line(4))
 			equal(t, f.Summary, `Log dir "/failed" of broker 4 has failed`)
 			equal(t, each([]findings.Finding{f}, partitions), test.affected)
 			expect(t, f.Detail, test.advice)
@@ -78,7 +78,7 @@ func TestTheAdviceForAFailedLogDir(t *testing.T) {
 }
 
 func TestALogDirOfABrokerThatIsDownHasNotFailed(t *testing.T) {
-	expect(t, diagnosed(&config.Desired{}, down(failedDisk(lab()), 4), findings.LogDirFailed))
+	expect(t, diagnosed(&config.Desired{}, down(withFailedDisk(cluster()), 4), findings.LogDirFailed))
 }
 
 func TestWhichPartitionsAreLost(t *testing.T) {
@@ -103,52 +103,52 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 		"its disk can be repaired": {deadDir("/data"), state.Partition{Replicas: ids{4}, Offline: ids{4}, Leader: none}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := down(failedDisk(lab(holding("", test.p))), 3)
+			s := down(withFailedDisk(cluster(topicWith("", test.p))), 3)
 			equal(t, diagnosed(declaring(test.block), s, "partitions_lost") != "", test.lost)
 		})
 	}
 }
 
 func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
-	s := down(lab(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
+	s := down(cluster(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
 	found := withCode("partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 4, Dead: true}), s))
 	if got := each(found, partitions); got != "[a-0 b-0]; [__consumer_offsets-0]" {
 		t.Fatal(got)
 	}
-	points(t, found[0], findings.Broken, "", diag.Source{})
+	expectLocation(t, found[0], findings.Broken, "", diag.Source{})
 	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To lose only these")
 	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To lose only these")
 }
 
-// spread returns the test cluster with a number of partitions on each replica list.
-func spread(n int, lists ...ids) *state.Snapshot {
-	return lab(topic("a", "", slices.Repeat(lists, n)...))
+// repeatedPartitions returns a cluster whose topic "a" has n partitions on each replica list.
+func repeatedPartitions(n int, lists ...ids) *state.Snapshot {
+	return cluster(topic("a", "", slices.Repeat(lists, n)...))
 }
 
 func TestTooManyPartitionsPerBroker(t *testing.T) {
 	d := &config.Desired{}
-	atTheLimits := spread(2000, ids{1, 2}, ids{3, 2})
+	atTheLimits := repeatedPartitions(2000, ids{1, 2}, ids{3, 2})
 	expect(t, diagnosed(d, atTheLimits, "broker_load"))
 
-	leaders := spread(2001, ids{1, 2})
+	leaders := repeatedPartitions(2001, ids{1, 2})
 	expect(t, diagnosed(&config.Desired{IgnoredWarnings: config.IgnoredWarnings{"broker_load": nil}}, leaders, "broker_load"))
 	f := only(t, "broker_load", findings.Diagnose(d, leaders))
-	points(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "up to 2001", "replicas: 1. ", `ignore_warning "broker_load" {}`)
 
-	both := lab(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
-	f = only(t, "broker_load", planned(d, leaders, both))
+	both := cluster(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
+	f = only(t, "broker_load", findingsOfPlan(d, leaders, both))
 	expect(t, f.Summary+f.Detail, "up to 4001 (2001 without this plan)", "replicas: 2, 3. ")
 }
 
 func TestWhichBrokersShouldLead(t *testing.T) {
-	following := func() *state.Snapshot { return spread(3, ids{1, 4}, ids{2, 4}, ids{3, 4}) }
+	following := func() *state.Snapshot { return repeatedPartitions(3, ids{1, 4}, ids{2, 4}, ids{3, 4}) }
 	preferring := func(l config.Leaders) *config.Desired {
 		return &config.Desired{Topics: []config.Topic{{Name: "a", Leaders: l}}}
 	}
-	// Its eight partitions make a share of two for each broker.
+	// With two lists, the cluster has eight partitions, so each broker's share of leaders is two.
 	ending := func(lists ...ids) *state.Snapshot {
-		return lab(topic("a", "", slices.Repeat([]ids{{1}, {2}, {3}}, 2)...), topic("b", "", lists...))
+		return cluster(topic("a", "", slices.Repeat([]ids{{1}, {2}, {3}}, 2)...), topic("b", "", lists...))
 	}
 	leaving := ending(ids{1, 4}, ids{2, 4})
 	leaving.Topics[1].Partitions[0].Removing = ids{4}
@@ -167,15 +167,15 @@ func TestWhichBrokersShouldLead(t *testing.T) {
 		"less than a share":     {declaring(), ending(ids{1, 4}, ids{2}), ""},
 		"less after a move":     {declaring(), leaving, ""},
 		"it leads one":          {declaring(), ending(ids{1, 4}, ids{4, 2}), ""},
-		"a share of one":        {declaring(), spread(2, ids{1, 4}, ids{2, 4}, ids{3, 4}), ""},
-		"a share of under two":  {declaring(), spread(7, ids{1, 4}), ""},
-		"only live ones divide": {declaring(), down(spread(3, ids{1, 4}, ids{2, 4}), 3), "broker.4"},
-		"the only live one":     {declaring(), down(spread(2, ids{1, 4}), 1, 2, 3), "broker.4"},
+		"a share of one":        {declaring(), repeatedPartitions(2, ids{1, 4}, ids{2, 4}, ids{3, 4}), ""},
+		"a share of under two":  {declaring(), repeatedPartitions(7, ids{1, 4}), ""},
+		"only live ones divide": {declaring(), down(repeatedPartitions(3, ids{1, 4}, ids{2, 4}), 3), "broker.4"},
+		"the only live one":     {declaring(), down(repeatedPartitions(2, ids{1, 4}), 1, 2, 3), "broker.4"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			equal(t, each(withCode("leaders_away", findings.Diagnose(test.d, test.s)), address), test.want)
 		})
 	}
-	f := only(t, "leaders_away", planned(declaring(), following(), spread(4, ids{1, 3}, ids{2, 4})))
-	points(t, f, findings.Risky, "broker.3", diag.Source{})
+	f := only(t, "leaders_away", findingsOfPlan(declaring(), following(), repeatedPartitions(4, ids{1, 3}, ids{2, 4})))
+	expectLocation(t, f, findings.Risky, "broker.3", diag.Source{})
 }

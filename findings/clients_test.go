@@ -17,10 +17,11 @@ import (
 	"ballast/state"
 )
 
+// offsets maps consumer groups to their committed offsets.
 type offsets = map[string]int64
 
-// changed returns the findings of a plan with these changes.
-func changed(d *config.Desired, before, after *state.Snapshot, changes ...plans.Change) []findings.Finding {
+// findingsOfChanges returns the findings of a plan whose changes turn before into after.
+func findingsOfChanges(d *config.Desired, before, after *state.Snapshot, changes ...plans.Change) []findings.Finding {
 	p := &plans.Plan{Changes: changes}
 	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p})
 }
@@ -31,7 +32,8 @@ func growth(topic string, before, after int) plans.Change {
 	return plans.Change{Topic: topic, Action: plans.Update, Partitions: &plans.BeforeAfter{Before: before, After: after}}
 }
 
-// consumed gives each partition of a topic the records 0 to 1000, and the offsets of some groups.
+// consumed gives each partition of a topic the offsets 0 to 1000, and the groups' committed
+// offsets.
 func consumed(t state.Topic, groups offsets) state.Topic {
 	for i := range t.Partitions {
 		t.Partitions[i].Offsets = &state.Positions{Offsets: state.Offsets{Latest: 1000}, Committed: groups}
@@ -39,13 +41,14 @@ func consumed(t state.Topic, groups offsets) state.Topic {
 	return t
 }
 
-// wide is a topic with n partitions.
-func wide(name string, n int) state.Topic {
+// topicOfSize returns a topic with n partitions on brokers 1, 2 and 3.
+func topicOfSize(name string, n int) state.Topic {
 	return topic(name, "", slices.Repeat([]ids{{1, 2, 3}}, n)...)
 }
 
-// usual is a topic "a" that shows Kafka's defaults, except for some pairs of key and value.
-func usual(configs string) state.Topic {
+// topicWithDefaults returns a topic "a" that has Kafka's default for every config, except for the
+// given overrides. They are written as for topic.
+func topicWithDefaults(configs string) state.Topic {
 	t := topic("a", configs, ids{1, 2, 3})
 	for _, k := range state.TopicConfigs {
 		if _, isSet := t.Config[k.Name]; !isSet {
@@ -55,17 +58,18 @@ func usual(configs string) state.Topic {
 	return t
 }
 
-// reconfigured returns the findings about clients if a topic gets a config.
-func reconfigured(block config.Topic, before state.Topic, key, value string) []findings.Finding {
+// findingsOfConfig returns the findings about clients for a plan that sets one config of the topic
+// "a". The block is that topic's declaration.
+func findingsOfConfig(block config.Topic, before state.Topic, key, value string) []findings.Finding {
 	after := before
 	after.Config = maps.Clone(before.Config)
 	after.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
 	change := plans.Change{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{
 		{Name: key, Before: new(before.Config[key].Value), After: &value, AfterSource: state.SourceTopic},
 	}}
-	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(lab(before))).Loss(key))
+	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(cluster(before))).Loss(key))
 	block.Name = "a"
-	found := changed(&config.Desired{Topics: []config.Topic{block}}, lab(before), lab(after), change)
+	found := findingsOfChanges(&config.Desired{Topics: []config.Topic{block}}, cluster(before), cluster(after), change)
 	return lists.Filter(found, func(f findings.Finding) bool { return diag.AffectsClients(f.Code) || f.Code == "segment_below_batch" })
 }
 
@@ -104,16 +108,16 @@ func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
 			t.Errorf("%s must be either harmful or harmless", k.Name)
 		}
 		if isHarmful {
-			busy := consumed(written(usual(e.before), 1000), offsets{"slow": 10})
+			busy := consumed(withWriteRate(topicWithDefaults(e.before), 1000), offsets{"slow": 10})
 			busy.Partitions[0].ISR = ids{1, 2}
-			equal(t, each(reconfigured(config.Topic{}, busy, k.Name, e.value), code), e.want)
+			equal(t, each(findingsOfConfig(config.Topic{}, busy, k.Name, e.value), code), e.want)
 		}
 	}
 }
 
 func TestHarmlessChangesAffectNoClient(t *testing.T) {
 	busy := func(configs string) state.Topic {
-		return consumed(written(usual(configs), 200_000), offsets{"fast": 1000})
+		return consumed(withWriteRate(topicWithDefaults(configs), 200_000), offsets{"fast": 1000})
 	}
 	for _, test := range []struct {
 		topic      state.Topic
@@ -122,7 +126,7 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 	}{
 		{topic: busy(""), block: config.Topic{Keyed: true}, key: "cleanup.policy", value: "compact"},
 		{topic: busy("cleanup.policy compact"), key: "cleanup.policy", value: "compact,delete"},
-		{topic: written(usual(""), 0), key: "cleanup.policy", value: "compact"},
+		{topic: withWriteRate(topicWithDefaults(""), 0), key: "cleanup.policy", value: "compact"},
 		{topic: busy(""), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "compression.type", value: "zstd"},
 		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
@@ -131,36 +135,36 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: busy(""), key: "message.timestamp.type", value: "CreateTime"},
 		{topic: busy(""), key: "message.timestamp.after.max.ms", value: "7200000"},
 		{topic: busy("message.timestamp.type LogAppendTime"), key: "message.timestamp.before.max.ms", value: "1000"},
-		{topic: written(usual(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
+		{topic: withWriteRate(topicWithDefaults(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
 	} {
-		if found := reconfigured(test.block, test.topic, test.key, test.value); len(found) > 0 {
+		if found := findingsOfConfig(test.block, test.topic, test.key, test.value); len(found) > 0 {
 			t.Errorf("%s = %s: %+v", test.key, test.value, found)
 		}
 	}
 }
 
 func TestUnmeasuredProducersCount(t *testing.T) {
-	f := only(t, "keyless_records_refused", reconfigured(config.Topic{}, usual(""), "cleanup.policy", "compact"))
+	f := only(t, "keyless_records_refused", findingsOfConfig(config.Topic{}, topicWithDefaults(""), "cleanup.policy", "compact"))
 	expect(t, f.Detail, "Its traffic was not measured")
 }
 
 func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
-	tiered := consumed(usual("remote.storage.enable true"), offsets{"local": 600, "remote": 100})
+	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "remote": 100})
 	tiered.Partitions[0].Offsets.Earliest = 500
 	for name, test := range map[string]struct {
 		topic            state.Topic
 		key, value, want string
 	}{
-		"by size":              {consumed(usual(""), groups), "retention.bytes", "60000000000", "far"},
-		"by the old retention": {consumed(usual(""), groups), "retention.ms", day, "far half"},
-		"by the rate":          {consumed(written(usual(""), 1_000_000), groups), "retention.ms", day, "far"},
-		"no longer written":    {consumed(written(usual(""), 0), groups), "retention.ms", day, "far half near"},
-		"without an estimate":  {consumed(usual("retention.ms -1"), groups), "retention.ms", day, "far half near"},
+		"by size":              {consumed(topicWithDefaults(""), groups), "retention.bytes", "60000000000", "far"},
+		"by the old retention": {consumed(topicWithDefaults(""), groups), "retention.ms", day, "far half"},
+		"by the rate":          {consumed(withWriteRate(topicWithDefaults(""), 1_000_000), groups), "retention.ms", day, "far"},
+		"no longer written":    {consumed(withWriteRate(topicWithDefaults(""), 0), groups), "retention.ms", day, "far half near"},
+		"without an estimate":  {consumed(topicWithDefaults("retention.ms -1"), groups), "retention.ms", day, "far half near"},
 		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			f := only(t, "unread_records_deleted", reconfigured(config.Topic{}, test.topic, test.key, test.value))
+			f := only(t, "unread_records_deleted", findingsOfConfig(config.Topic{}, test.topic, test.key, test.value))
 			named := lists.Map(regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(f.Detail, -1), func(m []string) string { return m[1] })
 			equal(t, strings.Join(named, " "), test.want)
 		})
@@ -169,8 +173,9 @@ func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 
 func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
 	for name, test := range map[string]struct {
-		internal      string
-		before, after int // its partitions
+		internal string
+		// before and after are the partition counts of the internal topic.
+		before, after int
 		otherGroup    string
 		stops         bool
 	}{
@@ -184,26 +189,26 @@ func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
 		"of another application": {"app-v2-sums-changelog", 2, 2, "app-v2", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before := lab(consumed(wide("a", 2), offsets{"app": 1}), wide(test.internal, test.before))
+			before := cluster(consumed(topicOfSize("a", 2), offsets{"app": 1}), topicOfSize(test.internal, test.before))
 			before.Access = &state.Access{Groups: []string{test.otherGroup}}
-			found := changed(&config.Desired{}, before, lab(wide("a", 4), wide(test.internal, test.after)), growth("a", 2, 4))
+			found := findingsOfChanges(&config.Desired{}, before, cluster(topicOfSize("a", 4), topicOfSize(test.internal, test.after)), growth("a", 2, 4))
 			equal(t, len(withCode("streams_input_grows", found)) == 1, test.stops)
 		})
 	}
 }
 
 func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
-	s := lab(usual("segment.bytes 2000000 max.message.bytes 9000000"))
+	s := cluster(topicWithDefaults("segment.bytes 2000000 max.message.bytes 9000000"))
 	d := &config.Desired{Topics: []config.Topic{{Name: "a"}}}
 	move := plans.Change{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1, 2, 3}, After: ids{4, 2, 3}, LeaderBefore: 1}}}
-	only(t, "segment_below_batch", changed(d, s, s, move))
+	only(t, "segment_below_batch", findingsOfChanges(d, s, s, move))
 	move.Assignments[0].After = ids{2, 1, 3}
-	equal(t, each(changed(d, s, s, move), code), "")
+	equal(t, each(findingsOfChanges(d, s, s, move), code), "")
 }
 
 func TestAWildcardAloneIsNoUse(t *testing.T) {
 	d := granting(config.Desired{}, acl("User:audit", state.OpRead, "*"), acl("User:admin", state.OpAll, "*"))
-	equal(t, each(withCode("deleted_topic_in_use", changed(d, lab(wide("a", 1)), lab(), deletion)), code), "")
+	equal(t, each(withCode("deleted_topic_in_use", findingsOfChanges(d, cluster(topicOfSize("a", 1)), cluster(), deletion)), code), "")
 }
 
 func onGroup(principal, name string) state.ACL {
@@ -238,7 +243,7 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 		"one of two producers":   {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before, after := guarded(slices.Concat(test.stay, test.revoked)...), guarded(slices.Concat(test.stay, test.granted)...)
+			before, after := clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...)
 			consumed(before.Topics[0], offsets{"g": 1}).Partitions[0].WriteRate = test.rate
 			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked}}}
 			effect := findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p}
@@ -253,11 +258,11 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 func TestAReaderNeedsAGroup(t *testing.T) {
 	read := acl("User:a", state.OpRead, "fares")
 	d := granting(config.Desired{}, read)
-	only(t, "reader_without_group", planned(d, guarded(), guarded(read)))
-	for _, after := range []*state.Snapshot{guarded(read, onGroup("User:a", "g")), guarded(read, onGroup("User:*", "*"))} {
-		equal(t, each(withCode("reader_without_group", planned(d, guarded(), after)), code), "")
+	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read)))
+	for _, after := range []*state.Snapshot{clusterWithACLs(read, onGroup("User:a", "g")), clusterWithACLs(read, onGroup("User:*", "*"))} {
+		equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(), after)), code), "")
 	}
-	equal(t, each(withCode("reader_without_group", planned(d, guarded(read), guarded(read))), code), "")
+	equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))), code), "")
 }
 
 func TestWhichConfigsHaveNoEffect(t *testing.T) {
@@ -271,29 +276,29 @@ func TestWhichConfigsHaveNoEffect(t *testing.T) {
 		"local.retention.ms 5 remote.storage.enable true": "",
 		"compression.zstd.level 9":                        `ignores compression.zstd.level, because compression.type is "producer"`,
 	} {
-		live := usual(configs)
+		live := topicWithDefaults(configs)
 		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: live.Overrides(), Lines: map[string]diag.Source{}}}}
-		got := each(withCode("config_without_effect", findings.Diagnose(d, lab(live))), summary)
+		got := each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary)
 		equal(t, strings.TrimPrefix(got, `Topic "a" `), want)
 
 		for key := range live.Overrides() {
 			d.Topics[0].Lines["config."+key] = line(3)
 		}
 		d.Defaults.Lines = d.Topics[0].Lines
-		equal(t, each(withCode("config_without_effect", findings.Diagnose(d, lab(live))), summary), "")
+		equal(t, each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary), "")
 	}
 }
 
 func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
 	for configs, want := range map[string]int{"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0} {
-		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, lab(usual(configs))))), want)
+		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, cluster(topicWithDefaults(configs))))), want)
 	}
 }
 
 func TestWhoManagesATopic(t *testing.T) {
 	d := granting(config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}},
 		acl("User:app", state.OpAll, "app-*"), acl("User:lead", state.OpAll, "shop.*"), acl("User:old", state.OpAll, "fares"))
-	s := lab(wide("mm2-offsets.east.internal", 1), wide("west.checkpoints.internal", 1), wide("mm2-offset-syncs.north.internal", 1))
+	s := cluster(topicOfSize("mm2-offsets.east.internal", 1), topicOfSize("west.checkpoints.internal", 1), topicOfSize("mm2-offset-syncs.north.internal", 1))
 	s.Access = &state.Access{Reader: []string{"User:deploy"}, ACLs: []state.ACL{acl("User:deploy", state.OpAll, "f*")}}
 	usage := findings.NewUsage(d, s)
 	for name, want := range map[string]string{
@@ -306,13 +311,13 @@ func TestWhoManagesATopic(t *testing.T) {
 }
 
 func TestAConfigOfAMirrorIsUndone(t *testing.T) {
-	s := lab(wide("east.checkpoints.internal", 1), wide("east.orders", 1))
+	s := cluster(topicOfSize("east.checkpoints.internal", 1), topicOfSize("east.orders", 1))
 	change := plans.Change{Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}}}
-	expect(t, only(t, "mirror_changed", changed(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
+	expect(t, only(t, "mirror_changed", findingsOfChanges(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
 }
 
 func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
-	s := lab(usual("retention.ms 5000"))
+	s := cluster(topicWithDefaults("retention.ms 5000"))
 	read := acl("User:a", state.OpRead, "a")
 	s.Access = &state.Access{ACLs: []state.ACL{read}}
 	declare := func(partitions int, configs map[string]string) *config.Desired {

@@ -13,9 +13,10 @@ import (
 
 const willFill = "disk_will_fill"
 
-// growing is a topic whose partitions grow by 1 MB/s from 100 GB to a limit in GB.
-func growing(name string, limit int, lists ...ids) state.Topic {
-	return written(topic(name, fmt.Sprint("retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
+// growingTopic returns a topic whose partitions start at 100 GB and grow by 1 MB/s, up to a
+// retention.bytes of limit GB.
+func growingTopic(name string, limit int, lists ...ids) state.Topic {
+	return withWriteRate(topic(name, fmt.Sprint("retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
 }
 
 func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
@@ -23,30 +24,31 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 		s.Brokers[0].LogDirs = nil
 		return s
 	}
-	leaving := growing("a", 600, ids{1, 2})
+	leaving := growingTopic("a", 600, ids{1, 2})
 	leaving.Partitions[0].Removing = ids{1}
-	partlyMeasured := growing("a", 600, ids{1}, ids{2})
+	partlyMeasured := growingTopic("a", 600, ids{1}, ids{2})
 	partlyMeasured.Partitions[0].WriteRate = state.Rate{}
-	unreadable := growing("a", 600, ids{1})
+	unreadable := growingTopic("a", 600, ids{1})
 	unreadable.Config = nil
 	for name, test := range map[string]struct {
-		s        *state.Snapshot
-		declared int64 // the disk of broker 1
+		s *state.Snapshot
+		// declared is the declared disk size of broker 1, in bytes.
+		declared int64
 		want     string
 	}{
-		"just fits":          {s: lab(growing("a", 500, ids{1}))},
-		"just too much":      {s: lab(growing("a", 501, ids{2})), want: "broker 2 fill up in 5 days, and lack 1.0 GB"},
-		"replicas add up":    {s: lab(growing("a", 400, ids{1}, ids{1})), want: "broker 1 fill up in 2 days, and lack 200 GB"},
-		"one stops early":    {s: lab(growing("a", 150, ids{1}), growing("b", 600, ids{1})), want: "broker 1 fill up in 4 days, and lack 150 GB"},
-		"the soonest counts": {s: lab(growing("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
-		"a broker is down":   {s: down(lab(growing("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
-		"a replica leaves":   {s: lab(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
-		"one unknown rate":   {s: lab(partlyMeasured), want: "broker 2 fill up in 5 days, and lack 100 GB"},
-		"unknown retention":  {s: lab(unreadable)},
-		"unknown disk":       {s: unreported(lab(growing("a", 600, ids{1})))},
-		"declared disk":      {unreported(lab(growing("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},
-		"already too full":   {unreported(lab(growing("a", 600, ids{1}))), 50 * gb, "broker 1 fill up in 0 minutes, and lack 500 GB"},
-		"after other topics": {s: lab(topic("a", ""), topic("b", "", ids{1}), written(topic("c", "cleanup.policy compact", ids{1}), gb), growing("d", 600, ids{1})), want: "broker 1 fill up in 5 days, and lack 100 GB"},
+		"just fits":          {s: cluster(growingTopic("a", 500, ids{1}))},
+		"just too much":      {s: cluster(growingTopic("a", 501, ids{2})), want: "broker 2 fill up in 5 days, and lack 1.0 GB"},
+		"replicas add up":    {s: cluster(growingTopic("a", 400, ids{1}, ids{1})), want: "broker 1 fill up in 2 days, and lack 200 GB"},
+		"one stops early":    {s: cluster(growingTopic("a", 150, ids{1}), growingTopic("b", 600, ids{1})), want: "broker 1 fill up in 4 days, and lack 150 GB"},
+		"the soonest counts": {s: cluster(growingTopic("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
+		"a broker is down":   {s: down(cluster(growingTopic("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"a replica leaves":   {s: cluster(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"one unknown rate":   {s: cluster(partlyMeasured), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"unknown retention":  {s: cluster(unreadable)},
+		"unknown disk":       {s: unreported(cluster(growingTopic("a", 600, ids{1})))},
+		"declared disk":      {unreported(cluster(growingTopic("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},
+		"already too full":   {unreported(cluster(growingTopic("a", 600, ids{1}))), 50 * gb, "broker 1 fill up in 0 minutes, and lack 500 GB"},
+		"after other topics": {s: cluster(topic("a", ""), topic("b", "", ids{1}), withWriteRate(topic("c", "cleanup.policy compact", ids{1}), gb), growingTopic("d", 600, ids{1})), want: "broker 1 fill up in 5 days, and lack 100 GB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			want := ""
@@ -61,14 +63,14 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 func TestTheTopicThatFillsADisk(t *testing.T) {
 	d := &config.Desired{Topics: []config.Topic{{Name: "b", Lines: map[string]diag.Source{"config.retention.ms": line(5)}}}}
 	limited := func(a, b, c int) *state.Snapshot {
-		return lab(growing("a", a, ids{2}), growing("b", b, ids{2}), growing("c", c, ids{2}))
+		return cluster(growingTopic("a", a, ids{2}), growingTopic("b", b, ids{2}), growingTopic("c", c, ids{2}))
 	}
 	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
-	points(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
 
-	f = only(t, willFill, planned(d, limited(500, 100, 600), limited(500, 200, 600)))
-	points(t, f, findings.Risky, "topic.b", line(5))
+	f = only(t, willFill, findingsOfPlan(d, limited(500, 100, 600), limited(500, 200, 600)))
+	expectLocation(t, f, findings.Risky, "topic.b", line(5))
 	expect(t, f.Detail, `Topic "b" adds 100 GB`)
 
 	for name, test := range map[string]struct {
@@ -77,39 +79,39 @@ func TestTheTopicThatFillsADisk(t *testing.T) {
 	}{
 		"the larger change":           {limited(100, 100, 100), limited(200, 500, 300), `Topic "b" adds 400 GB`},
 		"the first of equal ones":     {limited(100, 100, 100), limited(400, 400, 400), `Topic "a" adds 300 GB`},
-		"not a change without growth": {lab(growing("a", 200, ids{2}), growing("b", 600, ids{1})), lab(growing("a", 100, ids{2}), growing("b", 600, ids{2})), `Topic "b" adds 500 GB`},
-		"only what is on that broker": {lab(growing("a", 100, ids{1}, ids{2}, ids{2})), lab(growing("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
-		"the first of equal brokers":  {lab(growing("a", 100, ids{2, 3})), lab(growing("a", 600, ids{2, 3})), "Broker 2 has"},
-		"more partitions":             {lab(growing("a", 100, ids{1})), lab(growing("a", 100, ids{1}, ids{2}, ids{2}, ids{2})), `Topic "a" adds 300 GB`},
+		"not a change without growth": {cluster(growingTopic("a", 200, ids{2}), growingTopic("b", 600, ids{1})), cluster(growingTopic("a", 100, ids{2}), growingTopic("b", 600, ids{2})), `Topic "b" adds 500 GB`},
+		"only what is on that broker": {cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2})), cluster(growingTopic("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
+		"the first of equal brokers":  {cluster(growingTopic("a", 100, ids{2, 3})), cluster(growingTopic("a", 600, ids{2, 3})), "Broker 2 has"},
+		"more partitions":             {cluster(growingTopic("a", 100, ids{1})), cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2}, ids{2})), `Topic "a" adds 300 GB`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			expect(t, only(t, willFill, planned(d, test.before, test.after)).Detail, test.want)
+			expect(t, only(t, willFill, findingsOfPlan(d, test.before, test.after)).Detail, test.want)
 		})
 	}
 }
 
 func TestEachPartitionGrowsAtItsOwnRate(t *testing.T) {
-	s := lab(growing("a", 600, ids{1}, ids{2}))
+	s := cluster(growingTopic("a", 600, ids{1}, ids{2}))
 	s.Topics[0].Partitions[0].WriteRate = state.KnownRate(0)
 	expect(t, diagnosed(&config.Desired{}, s, willFill), "broker 2 fill up in 5 days")
 }
 
 func TestATopicThatShrinksMakesRoomAtOnce(t *testing.T) {
-	before, after := lab(growing("a", 100, ids{1}), growing("b", 100, ids{1})), lab(growing("a", 10, ids{1}), growing("b", 700, ids{1}))
-	expect(t, shown(&config.Desired{}, before, after), "fill up in 6 days, and lack 110 GB")
+	before, after := cluster(growingTopic("a", 100, ids{1}), growingTopic("b", 100, ids{1})), cluster(growingTopic("a", 10, ids{1}), growingTopic("b", 700, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "fill up in 6 days, and lack 110 GB")
 }
 
 func TestAnIdleTopicDoesNotMakeAForecastAGuess(t *testing.T) {
 	empty := func(configs string) state.Topic {
-		return holding(configs, state.Partition{Replicas: ids{1}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(0)})
+		return topicWith(configs, state.Partition{Replicas: ids{1}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(0)})
 	}
-	before, after := lab(empty("retention.ms 1"), growing("b", 100, ids{1})), lab(empty("retention.ms 2"), growing("b", 600, ids{1}))
-	expect(t, shown(&config.Desired{}, before, after), "in 5 days", "measured rates")
+	before, after := cluster(empty("retention.ms 1"), growingTopic("b", 100, ids{1})), cluster(empty("retention.ms 2"), growingTopic("b", 600, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "in 5 days", "measured rates")
 }
 
 func TestARiseThatDoesNotShowIsNotWorse(t *testing.T) {
-	before, after := lab(growing("a", 5000, ids{1})), lab(growing("a", 5001, ids{1}))
-	expect(t, shown(&config.Desired{}, before, after))
+	before, after := cluster(growingTopic("a", 5000, ids{1})), cluster(growingTopic("a", 5001, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after))
 }
 
 func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
@@ -119,16 +121,16 @@ func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
 		tiered + "local.retention.bytes 600000000000": "lack 100 GB",
 		tiered + "local.retention.ms 550000000":       "lack 50 GB",
 	} {
-		expect(t, diagnosed(&config.Desired{}, lab(written(topic("a", configs, ids{1}), 1_000_000)), willFill), want)
+		expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", configs, ids{1}), 1_000_000)), willFill), want)
 	}
 }
 
 func TestWithoutAShownRetentionATopicKeepsAWeek(t *testing.T) {
-	expect(t, diagnosed(&config.Desired{}, lab(written(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 105 GB")
+	expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 105 GB")
 }
 
 func TestLogDirsThatWereNearlyFull(t *testing.T) {
-	s := lab()
+	s := cluster()
 	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
 	s.Brokers[0].LogDirs[0].Offline = true
 	expect(t, diagnosed(&config.Desired{}, s, "log_dir_nearly_full"))
@@ -136,32 +138,32 @@ func TestLogDirsThatWereNearlyFull(t *testing.T) {
 	s.Brokers[1].LogDirs[0].Usable = state.KnownSize(1000)
 	s.Brokers[2].LogDirs[0].Usable = state.KnownSize(0)
 	f := only(t, "log_dir_nearly_full", findings.Diagnose(&config.Desired{}, s))
-	points(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, findings.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "2 nearly full log dirs", `"/data" of broker 2 (1.0 kB free), "/data" of broker 3 (0 B free). `)
-	expect(t, each(withCode("log_dir_nearly_full", planned(&config.Desired{}, lab(), s)), summary))
+	expect(t, each(withCode("log_dir_nearly_full", findingsOfPlan(&config.Desired{}, cluster(), s)), summary))
 }
 
 func TestMorePartitionsOfAFullTopicCanFillADisk(t *testing.T) {
 	const full = "retention.bytes 100000000000"
-	after := lab(topic("a", full, ids{1}, ids{2}, ids{2}, ids{2}))
-	f := only(t, willFill, planned(&config.Desired{}, lab(topic("a", full, ids{1})), after))
+	after := cluster(topic("a", full, ids{1}, ids{2}, ids{2}, ids{2}))
+	f := only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(topic("a", full, ids{1})), after))
 	equal(t, f.Address, "topic.a")
 	expect(t, f.Summary, "broker 2 fill up, and lack 200 GB")
 }
 
 func TestGrowthAtAnUnknownSpeedCountsAtOnce(t *testing.T) {
-	before := lab(growing("a", 100, ids{1}), topic("b", "retention.bytes 100000000000", ids{2}))
-	after := lab(growing("a", 600, ids{1}), topic("b", "retention.bytes 600000000000", ids{2}))
-	expect(t, shown(&config.Desired{}, before, after), "2 brokers fill up, and lack 200 GB", "Broker 2 has")
+	before := cluster(growingTopic("a", 100, ids{1}), topic("b", "retention.bytes 100000000000", ids{2}))
+	after := cluster(growingTopic("a", 600, ids{1}), topic("b", "retention.bytes 600000000000", ids{2}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "2 brokers fill up, and lack 200 GB", "Broker 2 has")
 }
 
 func TestNoLimitIsNotAVeryHighLimit(t *testing.T) {
-	before := lab(topic("a", "retention.ms -1 retention.bytes 100000000000", ids{1}))
-	expect(t, shown(&config.Desired{}, before, lab(topic("a", "retention.ms -1 retention.bytes -1", ids{1}))))
+	before := cluster(topic("a", "retention.ms -1 retention.bytes 100000000000", ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms -1 retention.bytes -1", ids{1}))))
 }
 
 func TestAHugeShortageDoesNotOverflow(t *testing.T) {
-	s := lab(written(topic("a", "retention.ms -1", ids{1}), 1000*gb))
+	s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{1}), 1000*gb))
 	expect(t, diagnosed(&config.Desired{}, s, willFill), "lack 4.6 EB")
 }
 
@@ -170,9 +172,10 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 	for name, test := range map[string]struct {
 		topic, configs  string
 		bytes, earliest int64
-		period          time.Duration // of a rate of 10 MB/s
-		isApproximate   bool
-		warns           bool
+		// period is the time over which the write rate of 10 MB/s was measured.
+		period        time.Duration
+		isApproximate bool
+		warns         bool
 	}{
 		"a surge of a whole day":       {"a", week, 100 * gb, 5, state.Day, false, true},
 		"a minute of a batch":          {"a", week, 1000 * gb, 5, time.Minute, false, false},
@@ -184,7 +187,7 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 		"a weekly batch":               {"a", week, 864 * gb, 5, state.Day, true, false},
 		"not yet purged by Streams":    {"app-counts-repartition", forever, 50e6, 0, time.Minute, true, false},
 	} {
-		s := lab(topic(test.topic, test.configs, ids{1}))
+		s := cluster(topic(test.topic, test.configs, ids{1}))
 		p := &s.Topics[0].Partitions[0]
 		p.Size, p.Offsets = state.KnownSize(test.bytes), &state.Positions{Offsets: state.Offsets{Earliest: test.earliest, Latest: 9}}
 		p.WriteRate, p.TrafficPeriod = state.Rate{BytesPerSecond: 10e6, Known: true, Approximate: test.isApproximate}, test.period
@@ -196,10 +199,10 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 
 func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
 	for _, limit := range []string{"retention.ms 10000000", "retention.bytes 100000000000"} {
-		before := lab(written(topic("a", limit, ids{1}), 10e6))
+		before := cluster(withWriteRate(topic("a", limit, ids{1}), 10e6))
 		p := &before.Topics[0].Partitions[0]
 		p.Offsets, p.TrafficPeriod = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}, 10000*time.Second
-		expect(t, shown(&config.Desired{}, before, lab(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured rates")
+		expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured rates")
 	}
 }
 
@@ -211,18 +214,18 @@ func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 		for i := range t.Partitions {
 			t.Partitions[i].Size = state.KnownSize(0)
 		}
-		return lab(t)
+		return cluster(t)
 	}
-	f := only(t, willFill, planned(&config.Desired{}, lab(), created(limit, state.SourceTopic)))
+	f := only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit, state.SourceTopic)))
 	equal(t, f.Address, "topic.a")
 	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
-	only(t, willFill, planned(&config.Desired{}, lab(), created(limit+"retention.ms -1", state.SourceCluster)))
+	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))
 	for _, s := range []*state.Snapshot{
 		created(limit, state.SourceCluster),
 		created("retention.bytes 200000000000", state.SourceTopic),
 		created("retention.bytes -1 retention.ms -1", state.SourceTopic),
 		created(limit+"cleanup.policy compact", state.SourceTopic),
 	} {
-		equal(t, len(withCode(willFill, planned(&config.Desired{}, lab(), s))), 0)
+		equal(t, len(withCode(willFill, findingsOfPlan(&config.Desired{}, cluster(), s))), 0)
 	}
 }

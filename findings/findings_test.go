@@ -19,8 +19,9 @@ const (
 	day = "86400000"
 )
 
-// lab returns a snapshot with brokers 1 to 4 in racks a, b, c and a. Each has a disk of 1 TB with 400 GB free.
-func lab(topics ...state.Topic) *state.Snapshot {
+// cluster returns a snapshot of the topics on brokers 1 to 4, which are in the racks a, b, c and a.
+// Each broker has a disk of 1 TB with 400 GB free.
+func cluster(topics ...state.Topic) *state.Snapshot {
 	s := &state.Snapshot{Topics: topics}
 	for i, rack := range []string{"a", "b", "c", "a"} {
 		disk := state.LogDir{Path: "/data", Total: state.KnownSize(1000 * gb), Usable: state.KnownSize(400 * gb)}
@@ -31,8 +32,8 @@ func lab(topics ...state.Topic) *state.Snapshot {
 
 type ids = []state.BrokerID
 
-// topic returns a topic with a partition of 100 GB for each list. The configs are keys and values, separated by
-// spaces.
+// topic returns a topic with one partition of 100 GB per replica list. Its overrides are written as
+// alternating keys and values, such as "retention.ms 1000 cleanup.policy compact".
 func topic(name, configs string, lists ...ids) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{}}
 	for pair := range slices.Chunk(strings.Fields(configs), 2) {
@@ -44,14 +45,15 @@ func topic(name, configs string, lists ...ids) state.Topic {
 	return t
 }
 
-func written(t state.Topic, bytesPerSecond int64) state.Topic {
+// withWriteRate gives each partition of a topic a measured write rate.
+func withWriteRate(t state.Topic, bytesPerSecond int64) state.Topic {
 	for i := range t.Partitions {
 		t.Partitions[i].WriteRate = state.KnownRate(bytesPerSecond)
 	}
 	return t
 }
 
-// down stops some brokers of a snapshot, and leaves its partitions as they are.
+// down marks brokers of a snapshot as down. It does not change leaders or ISRs.
 func down(s *state.Snapshot, brokers ...state.BrokerID) *state.Snapshot {
 	for _, id := range brokers {
 		s.Broker(id).Alive = false
@@ -59,8 +61,8 @@ func down(s *state.Snapshot, brokers ...state.BrokerID) *state.Snapshot {
 	return s
 }
 
-// holding returns a topic "a" with these partitions.
-func holding(configs string, partitions ...state.Partition) state.Topic {
+// topicWith returns a topic "a" with the given partitions, which it numbers from 0.
+func topicWith(configs string, partitions ...state.Partition) state.Topic {
 	t := topic("a", configs)
 	for i, p := range partitions {
 		p.ID = int32(i)
@@ -73,12 +75,13 @@ func declaring(brokers ...config.Broker) *config.Desired { return &config.Desire
 
 func line(n int) diag.Source { return diag.Source{File: "main.hcl", Line: n} }
 
-// planned returns the findings of a plan whose scope is the whole configuration.
-func planned(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
+// findingsOfPlan returns the findings of a plan without targets that turns before into after.
+func findingsOfPlan(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
 	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has})
 }
 
-// besidesWeakTopics leaves out the findings about few replicas, which most topics of these tests have.
+// besidesWeakTopics removes the findings about too few replicas, which most topics of these tests
+// would cause.
 func besidesWeakTopics(found []findings.Finding) []findings.Finding {
 	return slices.DeleteFunc(found, func(f findings.Finding) bool { return f.Code == "few_replicas" || f.Code == "min_isr_equals_rf" })
 }
@@ -96,7 +99,7 @@ func only(t *testing.T, code string, found []findings.Finding) findings.Finding 
 	return found[0]
 }
 
-// each returns a part of each finding, with "; " between them.
+// each formats one part of each finding, such as its code, and joins the results with "; ".
 func each[T any](found []findings.Finding, part func(findings.Finding) T) string {
 	var parts []string
 	for _, f := range found {
@@ -117,21 +120,22 @@ func equal[T any](t *testing.T, got, want T) {
 	}
 }
 
-// points fails the test unless a finding has the given kind, address and source.
-func points(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source diag.Source) {
+// expectLocation checks the kind, the address and the source line of a finding.
+func expectLocation(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source diag.Source) {
 	t.Helper()
 	equal(t, []any{f.Kind, f.Address, f.Source}, []any{kind, at, source})
 }
 
-// shown returns the text of all findings of a plan whose scope is the whole configuration.
-func shown(d *config.Desired, before, after *state.Snapshot) (text string) {
-	for _, f := range planned(d, before, after) {
+// textOfPlan returns the summary and detail of each finding of findingsOfPlan, one finding per
+// line.
+func textOfPlan(d *config.Desired, before, after *state.Snapshot) (text string) {
+	for _, f := range findingsOfPlan(d, before, after) {
 		text += f.Summary + ". " + f.Detail + "\n"
 	}
 	return text
 }
 
-// diagnosed returns the summaries of a cluster's findings with a code.
+// diagnosed returns the summaries of the cluster's findings that have the given code, one per line.
 func diagnosed(d *config.Desired, s *state.Snapshot, code string) (text string) {
 	for _, f := range findings.Diagnose(d, s) {
 		if f.Code == code {
@@ -141,7 +145,7 @@ func diagnosed(d *config.Desired, s *state.Snapshot, code string) (text string) 
 	return text
 }
 
-// expect fails unless the text has all parts. Without parts, it must be empty.
+// expect checks that text contains all parts. If there are no parts, text must be empty.
 func expect(t *testing.T, text string, parts ...string) {
 	t.Helper()
 	if len(parts) == 0 && text != "" {
@@ -158,8 +162,9 @@ func TestDisksThatWillFill(t *testing.T) {
 	const rate = 100 * gb / 86400 // fills a partition in a day
 	for name, test := range map[string]struct {
 		before, after string
-		rate          int64 // 0: not measured
-		want          []string
+		// rate is the write rate in bytes per second, or 0 if it was not measured.
+		rate int64
+		want []string
 	}{
 		"measured":              {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
 		"guessed":               {"retention.ms " + day, "retention.ms 2592000000", 0, []string{"in 4 days", "guess"}},
@@ -178,46 +183,47 @@ func TestDisksThatWillFill(t *testing.T) {
 			with := func(configs string) *state.Snapshot {
 				clicks := topic("clicks", configs, ids{1, 2, 3})
 				if test.rate > 0 {
-					clicks = written(clicks, test.rate)
+					clicks = withWriteRate(clicks, test.rate)
 				}
-				return lab(clicks)
+				return cluster(clicks)
 			}
-			expect(t, shown(&config.Desired{}, with(test.before), with(test.after)), test.want...)
+			expect(t, textOfPlan(&config.Desired{}, with(test.before), with(test.after)), test.want...)
 		})
 	}
 }
 
 func TestAMovedReplicaTakesSpaceOnItsNewBroker(t *testing.T) {
-	before := lab(written(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 3}), gb))
-	after := lab(written(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 4}), gb))
-	expect(t, shown(&config.Desired{}, before, after), "The disks of broker 4 fill up", "lack 50")
+	before := cluster(withWriteRate(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 3}), gb))
+	after := cluster(withWriteRate(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 4}), gb))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "The disks of broker 4 fill up", "lack 50")
 }
 
 func TestAFailureThatGetsWorseHasBothFigures(t *testing.T) {
 	const guarded = "min.insync.replicas 2"
-	before := lab(topic("a", guarded, ids{1, 2, 3}, ids{2, 3, 1}, ids{1, 4, 2}))
-	after := lab(topic("a", guarded, ids{1, 2, 4}, ids{2, 4, 1}, ids{1, 4, 2}))
-	expect(t, shown(&config.Desired{}, before, after), "If a rack fails, up to 3 partitions refuse acks=all writes (1 without this plan)", `rack "a"`)
-	expect(t, shown(&config.Desired{}, after, before))
-	expect(t, shown(&config.Desired{}, after, after))
+	before := cluster(topic("a", guarded, ids{1, 2, 3}, ids{2, 3, 1}, ids{1, 4, 2}))
+	after := cluster(topic("a", guarded, ids{1, 2, 4}, ids{2, 4, 1}, ids{1, 4, 2}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "If a rack fails, up to 3 partitions refuse acks=all writes (1 without this plan)", `rack "a"`)
+	expect(t, textOfPlan(&config.Desired{}, after, before))
+	expect(t, textOfPlan(&config.Desired{}, after, after))
 }
 
 func TestMovingAWeakTopicIsNoFinding(t *testing.T) {
 	d := &config.Desired{}
-	expect(t, shown(d, lab(topic("a", "", ids{1}, ids{2})), lab(topic("a", "", ids{1}, ids{1}))))
-	expect(t, shown(d, lab(topic("a", "", ids{1, 2})), lab(topic("a", "", ids{1}))), "only 1 (2 without this plan)", "1 partition goes offline (0 without")
+	expect(t, textOfPlan(d, cluster(topic("a", "", ids{1}, ids{2})), cluster(topic("a", "", ids{1}, ids{1}))))
+	expect(t, textOfPlan(d, cluster(topic("a", "", ids{1, 2})), cluster(topic("a", "", ids{1}))), "only 1 (2 without this plan)", "1 partition goes offline (0 without")
 }
 
 func TestUsersOfADeletedTopic(t *testing.T) {
-	fares := written(topic("fares", "", ids{1, 2, 3}), 2000)
+	fares := withWriteRate(topic("fares", "", ids{1, 2, 3}), 2000)
 	fares.Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 10, Latest: 90}, Committed: map[string]int64{"audit": 90, "billing": 0}}
 	d := &config.Desired{Principals: []config.Principal{{Name: "User:meter", ACLs: []state.ACL{acl("User:meter", state.OpWrite, "fa*")}}}}
 	deletion := plans.Change{Topic: "fares", Action: plans.Delete, MaxBytes: new(int64)}
-	f := only(t, "deleted_topic_in_use", changed(d, lab(fares), lab(), deletion))
+	f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(fares), cluster(), deletion))
 	expect(t, f.Detail, "2.0 kB/s", `"billing" (80 records behind), "audit"`, `Allowed to write: "User:meter"`)
-	equal(t, each(changed(&config.Desired{}, lab(written(topic("fares", "", ids{1, 2, 3}), 0)), lab(), deletion), code), "topic_deleted")
+	equal(t, each(findingsOfChanges(&config.Desired{}, cluster(withWriteRate(topic("fares", "", ids{1, 2, 3}), 0)), cluster(), deletion), code), "topic_deleted")
 }
 
+// acl returns an ACL that allows an operation on a topic. A name such as "fa*" is a prefix.
 func acl(principal string, op state.Operation, name string) state.ACL {
 	a := state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: name}, Operation: op, Host: state.Wildcard}
 	if name != state.Wildcard {
@@ -253,23 +259,23 @@ func TestGrantsThatCannotWork(t *testing.T) {
 		"one host":          {grant: acl("User:app", state.OpRead, "fares"), live: []state.ACL{fromOneHost}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := lab(topic("fares", "", ids{1, 2, 3}))
+			s := cluster(topic("fares", "", ids{1, 2, 3}))
 			s.Access = &state.Access{Authorizer: true, ACLs: test.live}
 			d := &config.Desired{Principals: []config.Principal{{Name: test.grant.Principal, ACLs: []state.ACL{test.grant}}}}
-			expect(t, shown(d, s, s), test.want...)
+			expect(t, textOfPlan(d, s, s), test.want...)
 		})
 	}
 }
 
 func TestRemovingADenyWidensAccess(t *testing.T) {
-	before, after := lab(), lab()
+	before, after := cluster(), cluster()
 	before.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{deny(acl("User:app", state.OpRead, "fares"))}}
 	after.Access = &state.Access{Authorizer: true}
-	expect(t, shown(&config.Desired{}, before, after), `"User:app" gets wider access: DENY Read`)
+	expect(t, textOfPlan(&config.Desired{}, before, after), `"User:app" gets wider access: DENY Read`)
 }
 
 func TestABrokerThatIsDownIsNamedOnlyInItsScope(t *testing.T) {
-	s := lab(topic("a", "", ids{1, 2, 3}), topic("b", "", ids{2, 3, 4}))
+	s := cluster(topic("a", "", ids{1, 2, 3}), topic("b", "", ids{2, 3, 4}))
 	s.Brokers[3].Alive = false
 	for name, want := range map[string]int{"a": 0, "b": 1} {
 		change := findings.Change{Live: s, Without: s, With: s, InScope: plans.Only(plans.TopicAddress(name)).Has}
@@ -281,7 +287,7 @@ func TestABrokerThatIsDownIsNamedOnlyInItsScope(t *testing.T) {
 
 func TestADrainingBrokerCanBeDownOnlyOnceItIsEmpty(t *testing.T) {
 	d := &config.Desired{Brokers: []config.Broker{{ID: 4, Drain: true}}}
-	s := lab(topic("a", "", ids{2, 3, 4}))
+	s := cluster(topic("a", "", ids{2, 3, 4}))
 	s.Brokers[3].Alive = false
 	expect(t, diagnosed(d, s, findings.BrokerDown), "Broker 4 is down")
 	s.Topics[0] = topic("a", "", ids{1, 2, 3})
@@ -289,19 +295,19 @@ func TestADrainingBrokerCanBeDownOnlyOnceItIsEmpty(t *testing.T) {
 }
 
 func TestABrokerLeadsNothingOnlyIfThatIsDeclared(t *testing.T) {
-	s := lab(topic("a", "", slices.Repeat([]ids{{1, 4}, {2, 4}, {3, 4}}, 3)...))
+	s := cluster(topic("a", "", slices.Repeat([]ids{{1, 4}, {2, 4}, {3, 4}}, 3)...))
 	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 is the preferred leader of no partition")
 	expect(t, diagnosed(&config.Desired{Brokers: []config.Broker{{ID: 4, NoLeaders: true}}}, s, "leaders_away"))
 }
 
 func TestAFailureDoesNotStopWritesThatAlreadyFail(t *testing.T) {
-	s := lab(topic("a", "min.insync.replicas 3", ids{1, 2, 3}, ids{1, 2, 3}))
+	s := cluster(topic("a", "min.insync.replicas 3", ids{1, 2, 3}, ids{1, 2, 3}))
 	s.Topics[0].Partitions[0].ISR = ids{1, 2}
 	expect(t, diagnosed(&config.Desired{}, s, "broker_failure"), "up to 1 partition refuses")
 }
 
 func TestANewReplicaDoesNotPutItsPartitionAtTheMinISR(t *testing.T) {
-	s := lab(topic("a", "min.insync.replicas 2", ids{1, 2, 3}))
+	s := cluster(topic("a", "min.insync.replicas 2", ids{1, 2, 3}))
 	p := &s.Topics[0].Partitions[0]
 	p.ISR = ids{1, 2}
 	expect(t, diagnosed(&config.Desired{}, s, findings.AtMinISR), "1 partition is at")
@@ -311,7 +317,7 @@ func TestANewReplicaDoesNotPutItsPartitionAtTheMinISR(t *testing.T) {
 
 func TestThreeReplicasAreExpectedFromThreeBrokersOn(t *testing.T) {
 	d := &config.Desired{}
-	s := lab(topic("a", "", ids{1, 2}))
+	s := cluster(topic("a", "", ids{1, 2}))
 	s.Brokers = s.Brokers[:3]
 	expect(t, diagnosed(d, s, "few_replicas"), "fewer than three replicas")
 	s.Brokers = s.Brokers[:2]
@@ -319,12 +325,12 @@ func TestThreeReplicasAreExpectedFromThreeBrokersOn(t *testing.T) {
 }
 
 func TestTheMostSeriousFindingsComeFirst(t *testing.T) {
-	s := down(lab(holding("min.insync.replicas 3", state.Partition{Replicas: ids{1, 4}, ISR: ids{1}, Leader: 1})), 4)
+	s := down(cluster(topicWith("min.insync.replicas 3", state.Partition{Replicas: ids{1, 4}, ISR: ids{1}, Leader: 1})), 4)
 	s.MinISRCapped = new(false)
 	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
 	found := besidesWeakTopics(findings.Diagnose(&config.Desired{}, s))
 	equal(t, each(found, code), "broker_down; under_min_isr; under_replicated; rf_below_min_isr; log_dir_nearly_full; broker_failure")
-	equal(t, each(planned(&config.Desired{}, s, s), code), "broker_down; rf_below_min_isr")
+	equal(t, each(findingsOfPlan(&config.Desired{}, s, s), code), "broker_down; rf_below_min_isr")
 
 	var severities []diag.Severity
 	for _, d := range findings.Diagnostics(found) {
@@ -350,7 +356,7 @@ func TestAFindingConcernsItsAddressAndItsTopics(t *testing.T) {
 }
 
 func TestAPlanIsComparedWithTheEndOfMovesInFlight(t *testing.T) {
-	live, weak := lab(topic("a", "", ids{1, 2})), lab(topic("a", "", ids{1}))
+	live, weak := cluster(topic("a", "", ids{1, 2})), cluster(topic("a", "", ids{1}))
 	change := findings.Change{Live: live, Without: weak, With: weak, InScope: plans.Scope{}.Has}
 	equal(t, each(findings.Compare(&config.Desired{}, change), code), "")
 	change.Live, change.Without = weak, live
@@ -358,13 +364,13 @@ func TestAPlanIsComparedWithTheEndOfMovesInFlight(t *testing.T) {
 }
 
 func TestOutsideItsScopeAPlanShowsOnlyWhatItBreaks(t *testing.T) {
-	before, after := down(lab(), 3), down(lab(), 3, 4)
+	before, after := down(cluster(), 3), down(cluster(), 3, 4)
 	change := findings.Change{Live: before, Without: before, With: after, InScope: plans.Only("topic.a").Has}
 	equal(t, each(findings.Compare(&config.Desired{}, change), summary), "Broker 4 is down")
 }
 
 func TestAHostedClusterGetsNoAdviceAboutPlacement(t *testing.T) {
-	s := lab(topic("a", "min.insync.replicas 2", slices.Repeat([]ids{{1, 2}}, 2001)...))
+	s := cluster(topic("a", "min.insync.replicas 2", slices.Repeat([]ids{{1, 2}}, 2001)...))
 	s.Topics[0].Partitions[0].Leader = 2
 	d := &config.Desired{}
 	equal(t, each(findings.Diagnose(d, s), code), "leader_not_preferred; broker_failure; few_replicas; min_isr_equals_rf; broker_load; leaders_away")
@@ -378,15 +384,15 @@ func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
 		t.Helper()
 		only(t, code, findings.Compare(d, findings.Change{Live: live, Without: without, With: with, InScope: nothing}))
 	}
-	twoFailed := failedDisk(lab())
+	twoFailed := withFailedDisk(cluster())
 	twoFailed.Brokers[3].LogDirs[0].Offline = true
-	anew(declaring(), lab(), failedDisk(lab()), twoFailed, findings.LogDirFailed)
+	anew(declaring(), cluster(), withFailedDisk(cluster()), twoFailed, findings.LogDirFailed)
 
 	a := topic("a", "", ids{4})
-	anew(declaring(config.Broker{ID: 4, Dead: true}), lab(), down(lab(a), 4), down(lab(topic("_schemas", "", ids{4}), a), 4), "partitions_lost")
+	anew(declaring(config.Broker{ID: 4, Dead: true}), cluster(), down(cluster(a), 4), down(cluster(topic("_schemas", "", ids{4}), a), 4), "partitions_lost")
 
 	read, write := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares")
-	one, both := guarded(deny(read)), guarded(deny(read), deny(write))
+	one, both := clusterWithACLs(deny(read)), clusterWithACLs(deny(read), deny(write))
 	anew(granting(config.Desired{}, read, write), one, one, both, "grant_denied")
-	anew(declaring(), both, one, guarded(), "deny_removed")
+	anew(declaring(), both, one, clusterWithACLs(), "deny_removed")
 }

@@ -9,14 +9,14 @@ import (
 	"ballast/state"
 )
 
-// guarded returns the test cluster with the topic "fares" and some ACLs.
-func guarded(acls ...state.ACL) *state.Snapshot {
-	s := lab(topic("fares", "", ids{1, 2, 3}))
+// clusterWithACLs returns a cluster with an authorizer, the topic "fares" and the given ACLs.
+func clusterWithACLs(acls ...state.ACL) *state.Snapshot {
+	s := cluster(topic("fares", "", ids{1, 2, 3}))
 	s.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(acls)}
 	return s
 }
 
-// granting declares a principal block for each ACL. The blocks are on lines 1, 2 and so on.
+// granting adds a principal block for each ACL to d. The blocks are on lines 1, 2 and so on.
 func granting(d config.Desired, acls ...state.ACL) *config.Desired {
 	for i, a := range acls {
 		d.Principals = append(d.Principals, config.Principal{Name: a.Principal, ACLs: []state.ACL{a}, Source: line(i + 1)})
@@ -57,7 +57,7 @@ func TestWhichGrantsLackTheirTopic(t *testing.T) {
 		"absent, though allowed": {d: granting(absent, read, create), lacks: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := guarded()
+			s := clusterWithACLs()
 			if test.unread != "" {
 				s.Unread = []state.Unread{{What: state.Part(test.unread)}}
 			}
@@ -69,12 +69,12 @@ func TestWhichGrantsLackTheirTopic(t *testing.T) {
 func TestAMissingTopicIsNamedOncePerPrincipal(t *testing.T) {
 	d := granting(config.Desired{Teams: []config.Team{{Name: "t", Topics: []string{"fa*"}}}},
 		acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares"), acl("User:a", state.OpRead, "later"), acl("User:b", state.OpRead, "later"))
-	found := planned(d, guarded(), lab())
+	found := findingsOfPlan(d, clusterWithACLs(), cluster())
 	found = withCode("grant_without_topic", found)
 	if got := each(found, address); got != "team.t.principal.User:a; principal.User:a; principal.User:b" {
 		t.Fatal(got)
 	}
-	points(t, found[1], findings.Ineffective, "principal.User:a", line(3))
+	expectLocation(t, found[1], findings.Ineffective, "principal.User:a", line(3))
 	expect(t, found[0].Summary, `"fares", which will be deleted`)
 	expect(t, found[1].Summary, `"later", which does not exist`)
 }
@@ -95,7 +95,7 @@ func TestWhichDenialsDefeatAGrant(t *testing.T) {
 		"itself a denial":      {deny(read), deny(read), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, diagnosed(granting(config.Desired{}, test.grant), guarded(test.rule), "grant_denied") != "", test.denied)
+			equal(t, diagnosed(granting(config.Desired{}, test.grant), clusterWithACLs(test.rule), "grant_denied") != "", test.denied)
 		})
 	}
 }
@@ -105,7 +105,7 @@ func TestEachGrantThatAPlannedDenialDefeatsIsNamed(t *testing.T) {
 		{Name: "User:a", ACLs: []state.ACL{deny(acl("User:a", state.OpRead, "x")), acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares")}},
 		{Name: "User:b", ACLs: []state.ACL{acl("User:b", state.OpRead, "fares")}},
 	}}
-	found := planned(d, guarded(), guarded(deny(acl("User:*", state.OpAll, "a*")), deny(acl("User:*", state.OpAll, "f*"))))
+	found := findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(deny(acl("User:*", state.OpAll, "a*")), deny(acl("User:*", state.OpAll, "f*"))))
 	if got := each(found, address); got != "principal.User:a; principal.User:a; principal.User:b" {
 		t.Fatal(got)
 	}
@@ -132,7 +132,7 @@ func TestMisspeltPrincipals(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			// The plan gives the declared principals their ACLs.
-			found := planned(granting(config.Desired{}, reading(test.declared)...), guarded(reading(test.live)...), guarded(reading(test.declared)...))
+			found := findingsOfPlan(granting(config.Desired{}, reading(test.declared)...), clusterWithACLs(reading(test.live)...), clusterWithACLs(reading(test.declared)...))
 			if test.meant == "" {
 				expect(t, each(withCode("principal_misspelt", found), summary))
 				return
@@ -141,11 +141,11 @@ func TestMisspeltPrincipals(t *testing.T) {
 		})
 	}
 	denials := granting(config.Desired{}, deny(acl("user:a", state.OpRead, "fares")), deny(acl("user:a", state.OpWrite, "fares")), deny(acl("user:b", state.OpRead, "fares")))
-	equal(t, each(findings.Diagnose(denials, guarded()), address), "principal.user:a; principal.user:b")
+	equal(t, each(findings.Diagnose(denials, clusterWithACLs()), address), "principal.user:a; principal.user:b")
 }
 
 func TestOnlyADenialThatGoesWidensAccess(t *testing.T) {
 	grant, stays, goes := acl("User:a", state.OpRead, "fares"), deny(acl("User:b", state.OpRead, "fares")), deny(acl("User:c", state.OpRead, "fares"))
-	f := only(t, "deny_removed", planned(&config.Desired{}, guarded(grant, stays, goes), guarded(stays)))
-	points(t, f, findings.Risky, "principal.User:c", diag.Source{})
+	f := only(t, "deny_removed", findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays)))
+	expectLocation(t, f, findings.Risky, "principal.User:c", diag.Source{})
 }

@@ -64,8 +64,9 @@ func TestNothingIsForecastWithoutASize(t *testing.T) {
 
 func TestANewPartitionAddsBytesOnlyBesideFullOnes(t *testing.T) {
 	for name, test := range map[string]struct {
-		rate     state.Rate
-		was, now float64 // limits of bytes
+		rate state.Rate
+		// was and now are the values of retention.bytes before and after the plan.
+		was, now float64
 		want     growth
 	}{
 		"measured":  {state.KnownRate(1), 1000, 2000, growth{bytes: 2000, rate: 1}},

@@ -30,7 +30,7 @@ func TestTheHealthOfAPartition(t *testing.T) {
 		"another leader":         {two, 0, state.Partition{Replicas: three, ISR: three, Leader: 2}, "leader_not_preferred"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := lab(holding(test.configs, test.p))
+			s := cluster(topicWith(test.configs, test.p))
 			s.Topics[0].TemporaryMinISR = test.held
 			var health []findings.Finding
 			for _, f := range findings.Diagnose(&config.Desired{}, s) {
@@ -51,18 +51,18 @@ func TestTheHealthOfAPartition(t *testing.T) {
 
 func TestUnhealthyPartitionsAreCountedAndListed(t *testing.T) {
 	lagging := func(numbers ...int) *state.Snapshot {
-		s := lab(topic("a", "min.insync.replicas 2", ids{1, 2, 3}, ids{1, 2, 3}, ids{1, 2, 3}))
+		s := cluster(topic("a", "min.insync.replicas 2", ids{1, 2, 3}, ids{1, 2, 3}, ids{1, 2, 3}))
 		for _, n := range numbers {
 			s.Topics[0].Partitions[n].ISR = ids{1}
 		}
 		return s
 	}
 	d := &config.Desired{Cluster: config.Cluster{Hosted: true}}
-	equal(t, only(t, findings.UnderMinISR, planned(d, lagging(), lagging(1))).Summary, "1 partition is below min.insync.replicas (0 without this plan)")
-	f := only(t, findings.UnderMinISR, planned(d, lagging(1), lagging(1, 2)))
+	equal(t, only(t, findings.UnderMinISR, findingsOfPlan(d, lagging(), lagging(1))).Summary, "1 partition is below min.insync.replicas (0 without this plan)")
+	f := only(t, findings.UnderMinISR, findingsOfPlan(d, lagging(1), lagging(1, 2)))
 	equal(t, f.Summary, "2 partitions are below min.insync.replicas (1 without this plan)")
 	equal(t, f.Detail, "a-1, a-2. Producers with acks=all fail.")
-	expect(t, shown(d, lagging(1, 2), lagging(0)))
+	expect(t, textOfPlan(d, lagging(1, 2), lagging(0)))
 
 	found := findings.Diagnose(d, lagging(2))
 	equal(t, findings.PartitionsOf(found, findings.UnderMinISR), []state.TopicPartition{{Topic: "a", Partition: 2}})
@@ -74,8 +74,8 @@ func TestTheWordsForUnhealthyPartitions(t *testing.T) {
 	offline := state.Partition{Replicas: ids{1}, Leader: state.NoLeader}
 	degraded := state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{2, 3}, Leader: 2}
 	const two = "min.insync.replicas 2"
-	expect(t, shown(&config.Desired{}, lab(), lab(holding(two, offline))), "1 partition has no leader", "1 partition is under-replicated")
-	expect(t, shown(&config.Desired{}, lab(), lab(holding(two, degraded))), "is not led by its preferred leader", "One more failure stops", "`ballast elect`")
-	expect(t, shown(&config.Desired{}, lab(), lab(holding(two, offline, offline, degraded, degraded))),
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, offline))), "1 partition has no leader", "1 partition is under-replicated")
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, degraded))), "is not led by its preferred leader", "One more failure stops", "`ballast elect`")
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, offline, offline, degraded, degraded))),
 		"2 partitions have no leader", "2 partitions are at min", "4 partitions are under-replicated", "2 partitions are not led by their")
 }

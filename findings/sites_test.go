@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// inSites puts racks a and b, with brokers 1, 2 and 4, in the east. Rack c, with broker 3, is in the west.
+// inSites returns a configuration with two sites. The east has the racks a and b, and so brokers 1,
+// 2 and 4. The west has rack c with broker 3, and the empty rack d.
 func inSites(brokers ...config.Broker) *config.Desired {
 	d := declaring(brokers...)
 	d.Sites = config.Sites{{Name: "east", Racks: []string{"a", "b"}}, {Name: "west", Racks: []string{"c", "d"}}}
@@ -18,7 +19,7 @@ func inSites(brokers ...config.Broker) *config.Desired {
 
 func TestWhatTheLossOfASiteDoes(t *testing.T) {
 	const two = "min.insync.replicas 2"
-	s := lab(topic("a", two, ids{1, 2, 3}), topic("b", "", ids{1, 2}, ids{1, 3}))
+	s := cluster(topic("a", two, ids{1, 2, 3}), topic("b", "", ids{1, 2}, ids{1, 3}))
 	equal(t, findings.SiteFailures(inSites(), s), []plans.FailureImpact{
 		{Site: "east", Offline: 1, Partitions: []string{"b-0"}, BelowMinISR: 1},
 		{Site: "west"},
@@ -27,11 +28,11 @@ func TestWhatTheLossOfASiteDoes(t *testing.T) {
 	expect(t, diagnosed(declaring(), s, "site_failure"))
 
 	// The loss of a broker or a rack already does the same to these partitions.
-	expect(t, diagnosed(inSites(), lab(topic("a", "", ids{1}, ids{1, 4})), "site_failure"))
+	expect(t, diagnosed(inSites(), cluster(topic("a", "", ids{1}, ids{1, 4})), "site_failure"))
 
-	even, uneven := lab(topic("a", "", ids{1, 3})), lab(topic("a", "", ids{1, 2}))
-	expect(t, shown(inSites(), even, uneven), `(0 without this plan). The worst is site "east"`)
-	expect(t, shown(inSites(), uneven, even))
+	even, uneven := cluster(topic("a", "", ids{1, 3})), cluster(topic("a", "", ids{1, 2}))
+	expect(t, textOfPlan(inSites(), even, uneven), `(0 without this plan). The worst is site "east"`)
+	expect(t, textOfPlan(inSites(), uneven, even))
 }
 
 func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
@@ -50,7 +51,7 @@ func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
 		"down, in no known rack": {replicas: ids{5}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := lab(topic("a", "", append(ids{1}, test.replicas...)))
+			s := cluster(topic("a", "", append(ids{1}, test.replicas...)))
 			test.fifth.ID = 5
 			s.Brokers = append(s.Brokers, test.fifth)
 			expect(t, diagnosed(inSites(config.Broker{ID: 5, Rack: test.declared}), s, "rack_without_site"), test.want...)
@@ -60,7 +61,7 @@ func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
 }
 
 func TestASiteWithoutBrokers(t *testing.T) {
-	s := lab()
+	s := cluster()
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
 	s.Brokers[2].Rack = "a"
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"), `Site "west" has no brokers`)

@@ -10,8 +10,10 @@ import (
 	"ballast/state"
 )
 
-// weaknesses returns the findings about a new topic.
-func weaknesses(d *config.Desired, s *state.Snapshot) []findings.Finding { return planned(d, lab(), s) }
+// weaknesses returns the findings of a plan that creates all topics of s.
+func weaknesses(d *config.Desired, s *state.Snapshot) []findings.Finding {
+	return findingsOfPlan(d, cluster(), s)
+}
 
 func TestWeakTopics(t *testing.T) {
 	const unclean = "unclean.leader.election.enable True"
@@ -31,9 +33,9 @@ func TestWeakTopics(t *testing.T) {
 		"test inside a word": {topic("latest", "", ids{1}), "few_replicas", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, each(weaknesses(&config.Desired{}, lab(test.topic)), code), test.on)
+			equal(t, each(weaknesses(&config.Desired{}, cluster(test.topic)), code), test.on)
 			off := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{"few_replicas": nil, "min_isr_equals_rf": {"a"}, "unclean_leader_election": nil}}
-			left := slices.DeleteFunc(findings.Diagnose(off, lab(test.topic)), func(f findings.Finding) bool { return f.Topic() == "" })
+			left := slices.DeleteFunc(findings.Diagnose(off, cluster(test.topic)), func(f findings.Finding) bool { return f.Topic() == "" })
 			equal(t, each(left, code), test.whenOff)
 		})
 	}
@@ -41,11 +43,11 @@ func TestWeakTopics(t *testing.T) {
 
 func TestAWeaknessPointsToItsAttributeAndItsSwitch(t *testing.T) {
 	lines := map[string]diag.Source{"replication_factor": line(2), "config.min.insync.replicas": line(3), "config.unclean.leader.election.enable": line(4)}
-	s := lab(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1, 2}))
+	s := cluster(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1, 2}))
 	d := &config.Desired{Topics: []config.Topic{{Name: "a", Source: line(1), Lines: lines}}}
 	for code, at := range map[string]int{"few_replicas": 2, "min_isr_equals_rf": 3, "unclean_leader_election": 4} {
 		f := only(t, code, weaknesses(d, s))
-		points(t, f, findings.Risky, "topic.a", line(at))
+		expectLocation(t, f, findings.Risky, "topic.a", line(at))
 		expect(t, f.Detail, "\nTo turn off this warning: ignore_warning \""+code+"\" {}")
 	}
 }
@@ -53,15 +55,15 @@ func TestAWeaknessPointsToItsAttributeAndItsSwitch(t *testing.T) {
 func TestAPlanShowsOnlyTheTopicsThatGetWeaker(t *testing.T) {
 	d := &config.Desired{}
 	one, two := topic("a", "", ids{1}), topic("a", "", ids{1, 2})
-	expect(t, shown(d, lab(one), lab(two)))
-	f := only(t, "few_replicas", planned(d, lab(one), lab(one, topic("b", "", ids{2}))))
+	expect(t, textOfPlan(d, cluster(one), cluster(two)))
+	f := only(t, "few_replicas", findingsOfPlan(d, cluster(one), cluster(one, topic("b", "", ids{2}))))
 	equal(t, f.Summary, `Topic "b" has fewer than three replicas: only 1`)
 	expect(t, f.Detail, "It is unavailable")
-	equal(t, each(weaknesses(d, lab(two)), summary), `Topic "a" has fewer than three replicas`)
+	equal(t, each(weaknesses(d, cluster(two)), summary), `Topic "a" has fewer than three replicas`)
 }
 
 func TestTopicsOfOthersAreWeakOnlyIfTheyAreDeclared(t *testing.T) {
-	s := lab(topic("expected", "", ids{1}), topic("journal", "", ids{1}), topic("stray", "", ids{1}))
+	s := cluster(topic("expected", "", ids{1}), topic("journal", "", ids{1}), topic("stray", "", ids{1}))
 	d := &config.Desired{Journal: config.Journal{Topic: "journal"}, Unmanaged: config.Unmanaged{Expected: []string{"exp*"}}}
 	equal(t, each(weaknesses(d, s), address), "topic.stray")
 	d.Topics = []config.Topic{{Name: "expected"}, {Name: "journal"}}
@@ -69,7 +71,7 @@ func TestTopicsOfOthersAreWeakOnlyIfTheyAreDeclared(t *testing.T) {
 }
 
 func TestUnknownReplicasAreNotTooFew(t *testing.T) {
-	s := lab(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1}))
+	s := cluster(topic("a", "min.insync.replicas 2 unclean.leader.election.enable true", ids{1}))
 	s.NotOffered.Replicas = true
 	equal(t, each(weaknesses(&config.Desired{}, s), code), "unclean_leader_election")
 }
@@ -84,7 +86,7 @@ func TestFewerReplicasThanTheMinISRStopWritesOnlyOnOldKafka(t *testing.T) {
 		{new(true), findings.Risky, "If one broker is down, producers with acks=all fail. Add replicas"},
 		{new(false), findings.Ineffective, "Producers with acks=all fail. Add replicas"},
 	} {
-		s := lab(topic("a", "min.insync.replicas 3", ids{1, 2}))
+		s := cluster(topic("a", "min.insync.replicas 3", ids{1, 2}))
 		s.MinISRCapped = test.capped
 		f := only(t, "rf_below_min_isr", weaknesses(&config.Desired{}, s))
 		equal(t, f.Kind, test.kind)
@@ -95,8 +97,8 @@ func TestFewerReplicasThanTheMinISRStopWritesOnlyOnOldKafka(t *testing.T) {
 func TestANewTopicInheritsFromTheLiveClusterUnlessItsConfigsAreUnknown(t *testing.T) {
 	old := topic("a", "", ids{1, 2, 3})
 	old.Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceStatic}
-	after := lab(topic("b", "", ids{1}))
-	expect(t, shown(&config.Desired{}, lab(old), after), "min.insync.replicas is 2")
+	after := cluster(topic("b", "", ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, cluster(old), after), "min.insync.replicas is 2")
 	after.Topics[0].Config = nil
-	expect(t, each(besidesWeakTopics(planned(&config.Desired{}, lab(old), after)), summary))
+	expect(t, each(besidesWeakTopics(findingsOfPlan(&config.Desired{}, cluster(old), after)), summary))
 }

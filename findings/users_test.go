@@ -9,6 +9,7 @@ import (
 	"ballast/state"
 )
 
+// committed returns a partition with the given range of offsets and the groups' committed offsets.
 func committed(earliest, latest int64, groups map[string]int64) state.Partition {
 	return state.Partition{Offsets: &state.Positions{Offsets: state.Offsets{Earliest: earliest, Latest: latest}, Committed: groups}}
 }
@@ -20,14 +21,14 @@ func TestTheGroupsOfATopic(t *testing.T) {
 		topic state.Topic
 		want  groups
 	}{
-		"offsets not read":       {holding("", state.Partition{}), nil},
-		"groups not read":        {holding("", committed(0, 9, nil), committed(0, 9, at{})), nil},
-		"none":                   {holding("", committed(0, 9, at{})), groups{}},
-		"some partitions unread": {holding("", state.Partition{}, committed(0, 9, at{"g": 5})), groups{{"g", 4}}},
-		"lags add up":            {holding("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{"g", 6}}},
-		"deleted records":        {holding("", committed(6, 9, at{"g": 2})), groups{{"g", 3}}},
-		"past the end":           {holding("", committed(0, 9, at{"g": 12})), groups{{"g", 0}}},
-		"by lag, then by name":   {holding("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})), groups{{"c", 8}, {"a", 1}, {"b", 1}}},
+		"offsets not read":       {topicWith("", state.Partition{}), nil},
+		"groups not read":        {topicWith("", committed(0, 9, nil), committed(0, 9, at{})), nil},
+		"none":                   {topicWith("", committed(0, 9, at{})), groups{}},
+		"some partitions unread": {topicWith("", state.Partition{}, committed(0, 9, at{"g": 5})), groups{{"g", 4}}},
+		"lags add up":            {topicWith("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{"g", 6}}},
+		"deleted records":        {topicWith("", committed(6, 9, at{"g": 2})), groups{{"g", 3}}},
+		"past the end":           {topicWith("", committed(0, 9, at{"g": 12})), groups{{"g", 0}}},
+		"by lag, then by name":   {topicWith("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})), groups{{"c", 8}, {"a", 1}, {"b", 1}}},
 	} {
 		t.Run(name, func(t *testing.T) { equal(t, findings.UsersOf(&test.topic).Groups, test.want) })
 	}
@@ -42,9 +43,9 @@ func TestTheRatesOfPartitionsAddUp(t *testing.T) {
 		{rough(2), state.KnownRate(3), rough(5)},
 		{state.KnownRate(2), rough(3), rough(5)},
 	} {
-		writes := holding("", state.Partition{WriteRate: test.a}, state.Partition{WriteRate: test.b})
+		writes := topicWith("", state.Partition{WriteRate: test.a}, state.Partition{WriteRate: test.b})
 		equal(t, findings.UsersOf(&writes), findings.Users{Writes: test.sum})
-		reads := holding("", state.Partition{ReadRate: test.a}, state.Partition{ReadRate: test.b})
+		reads := topicWith("", state.Partition{ReadRate: test.a}, state.Partition{ReadRate: test.b})
 		equal(t, findings.UsersOf(&reads), findings.Users{Reads: test.sum})
 	}
 }
@@ -93,18 +94,18 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 		{acls: []state.ACL{acl("User:r", state.OpRead, "a"), acl("User:s", state.OpRead, "a")}, want: `Allowed to read: "User:r", "User:s".`},
 	} {
 		d := granting(config.Desired{Absent: []config.AbsentTopic{{Name: "a", Source: line(7)}, {Name: "b", Source: line(8)}}}, test.acls...)
-		f := only(t, "deleted_topic_in_use", changed(d, lab(holding("", test.p)), lab(), deletion))
-		points(t, f, findings.Risky, "topic.a", line(7))
+		f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(topicWith("", test.p)), cluster(), deletion))
+		expectLocation(t, f, findings.Risky, "topic.a", line(7))
 		equal(t, f.Detail, test.want+" Stop or move these clients first.")
 	}
 }
 
 func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
 	list := ids{1, 2, 3}
-	before := lab(written(topic("a", "", list), 5), topic("b", "", list), written(topic("c", "", list), 7))
-	after := lab(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
+	before := cluster(withWriteRate(topic("a", "", list), 5), topic("b", "", list), withWriteRate(topic("c", "", list), 7))
+	after := cluster(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
 	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
-	f := only(t, "grown_topic_in_use", changed(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
-	points(t, f, findings.Risky, "topic.c", line(2))
+	f := only(t, "grown_topic_in_use", findingsOfChanges(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
+	expectLocation(t, f, findings.Risky, "topic.c", line(2))
 	equal(t, f.Detail, "Producers write 7 B/s.")
 }

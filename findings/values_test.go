@@ -26,7 +26,7 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		{"User:a", "User:*", produce, ""},
 		{"User:a/client_id:b", "User:a", produce, ""},
 	} {
-		s := lab()
+		s := cluster()
 		s.Values = map[string]*state.ValueSet{"quota": {Entities: map[string]map[string]string{test.live: {test.liveKey: "1"}}}}
 		block := config.ValueBlock{Entity: state.Entity{Block: "quota", Name: test.declared}, Values: map[string]string{produce: "2"}}
 		codes := lists.Map(findings.Diagnose(&config.Desired{Values: []config.ValueBlock{block}}, s), func(f findings.Finding) string { return f.Code })

@@ -16,33 +16,34 @@ func errorAt(address, summary string) diag.Diagnostic {
 	return diag.Diagnostic{Severity: diag.SeverityError, Address: address, Summary: summary}
 }
 
-// refusing returns a planner that reports an error at an address if the keys of that address contain a
-// word.
-func refusing(address, word string) Planner {
+// plannerRefusing returns a Planner that reports an error at address if formatKeys of the scope's
+// keys contains word.
+func plannerRefusing(address, word string) Planner {
 	return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-		if strings.Contains(words(scope.Keys), word) {
+		if strings.Contains(formatKeys(scope.Keys), word) {
 			return &plans.Plan{Scope: scope, Errored: true, Diagnostics: []diag.Diagnostic{errorAt(address, "No "+word)}}
 		}
 		return &plans.Plan{Scope: scope}
 	}
 }
 
-// counting returns a planner that counts its plans.
-func counting(made *int, makePlan Planner) Planner {
+// countingPlanner wraps a Planner, and adds 1 to *made for each plan.
+func countingPlanner(made *int, makePlan Planner) Planner {
 	return func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		*made++
 		return makePlan(d, scope)
 	}
 }
 
-// unitOf returns the unit of a single config.
+// unitOf returns a unit that writes a single config of a team's topic.
 func unitOf(team, topic, name string) *unit {
 	key := plans.TopicKey(topic, plans.FieldConfig, name)
 	return &unit{address: key.Address, team: team, keys: []plans.Key{key}, changes: []*change{{verdict: writes}}}
 }
 
-// blaming is a planner with an error at the address of each config whose name starts with "bad".
-func blaming(_ *config.Desired, scope plans.Scope) *plans.Plan {
+// refuseBadConfigs is a Planner that reports an error at the topic of each config whose name starts
+// with "bad".
+func refuseBadConfigs(_ *config.Desired, scope plans.Scope) *plans.Plan {
 	p := &plans.Plan{Scope: scope}
 	for _, key := range scope.Keys {
 		if strings.HasPrefix(key.Item, "bad") {
@@ -62,33 +63,33 @@ func TestWhichConfigsGovernRetention(t *testing.T) {
 }
 
 func TestANewTopicIsCreatedWholeOrNotAtAll(t *testing.T) {
-	d := decide(t, "", withSegment(2), &state.Snapshot{}, refusing("topic.a", "segment.ms"))
+	d := decide(t, "", withSegment(2), &state.Snapshot{}, plannerRefusing("topic.a", "segment.ms"))
 	expectEqual(t, "the outcome", outcome(d), `Pending: topic "a": No segment.ms.`)
 }
 
 func TestTheKeysOfABrokerWaitOneByOne(t *testing.T) {
-	d := decide(t, "", "broker \"1\" {\n drain = true\n leaders = false\n}", cluster(""), refusing("broker.1", "drain"))
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "broker.1 leaders")
+	d := decide(t, "", "broker \"1\" {\n drain = true\n leaders = false\n}", cluster(""), plannerRefusing("broker.1", "drain"))
+	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "broker.1 leaders")
 }
 
 func TestARetentionDoesNotWaitForThatOfAnotherMerge(t *testing.T) {
 	const base = `topic "a" { config = { "retention.ms" = 1000 } }`
 	const head = `topic "a" { config = { "retention.ms" = 1000, "retention.bytes" = 1000 } }`
 	earlier := journal.PendingChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Since: `topic "a" {}`}
-	d := decide(t, base, head, cluster(""), refusing("topic.a", "retention.ms"), earlier)
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "topic.a config retention.bytes")
+	d := decide(t, base, head, cluster(""), plannerRefusing("topic.a", "retention.ms"), earlier)
+	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "topic.a config retention.bytes")
 }
 
 func TestARefusedGrantOfATeamStopsNoOtherRevocation(t *testing.T) {
 	const team = "team \"one\" { topics = [\"one*\"] }\n"
-	d := decide(t, team+`principal "User:app" { reads = ["a"] }`, team+`principal "User:app" { reads = ["one"] }`, clusterAllowing(t, "Read"), refusing("", "one"))
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	d := decide(t, team+`principal "User:app" { reads = ["a"] }`, team+`principal "User:app" { reads = ["one"] }`, clusterAllowing(t, "Read"), plannerRefusing("", "one"))
+	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
 }
 
 func TestTheACLsOfEachTeamWaitAlone(t *testing.T) {
 	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
-	d := decide(t, teams, teams+`principal "User:app" { reads = ["a", "one", "two"] }`, clusterAllowing(t, "Read"), refusing("", "one"))
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "two"`)
+	d := decide(t, teams, teams+`principal "User:app" { reads = ["a", "one", "two"] }`, clusterAllowing(t, "Read"), plannerRefusing("", "one"))
+	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), `principal.User:app acl Read on topic "two"`)
 	if address := plans.AccessAddress(config.Grantee{Principal: "User:app", Team: "two"}); !d.Plan.Scope.Has(address) {
 		t.Errorf("the scope lacks %s: %v", address, d.Plan.Scope.Addresses)
 	}
@@ -114,7 +115,7 @@ func TestAStoppedDrainIsPlannedAsDrainFalse(t *testing.T) {
 			for _, b := range d.Brokers {
 				got = append(got, fmt.Sprint(b.ID, b.Weight, b.Undrain))
 			}
-			return planOf(d, scope)
+			return acceptAll(d, scope)
 		})
 		expectEqual(t, head, got, []string{"1 2 false", fmt.Sprint(2, weight, true), "3 1 false"})
 	}
@@ -124,9 +125,9 @@ func TestADrainThatReachesMoreTopicsIsNotStopped(t *testing.T) {
 	const drain = "broker \"1\" { drain = true }\n"
 	d := decide(t, drain, drain+`unmanaged { replicas = "drain" }`, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		expectEqual(t, "stopped", d.Brokers[0].Undrain, false)
-		return planOf(d, scope)
+		return acceptAll(d, scope)
 	})
-	expectEqual(t, "the keys", words(d.Plan.Scope.Keys), "broker.1 drain")
+	expectEqual(t, "the keys", formatKeys(d.Plan.Scope.Keys), "broker.1 drain")
 	expectEqual(t, "expected", d.Cursor.Pending[0].Expected, nil)
 }
 
@@ -143,7 +144,7 @@ func TestOnlyAPlanSeesTheBytesThatAreLeft(t *testing.T) {
 func TestAnErrorOfNoKeyDecidesNothing(t *testing.T) {
 	for head, want := range map[string]int{"": 1, `broker "1" { drain = true }` + "\n" + `topic "b" {}`: 2} {
 		made := 0
-		d := decide(t, "", head, cluster(""), counting(&made, refusing("", "")))
+		d := decide(t, "", head, cluster(""), countingPlanner(&made, plannerRefusing("", "")))
 		if expectEqual(t, head, d, &Decision{Plan: d.Plan}); !d.Plan.Errored || made != want {
 			t.Errorf("%s: after %d plans: %+v", head, made, d.Plan)
 		}
@@ -152,26 +153,28 @@ func TestAnErrorOfNoKeyDecidesNothing(t *testing.T) {
 
 func TestTheSearchForTheKeysThatFail(t *testing.T) {
 	needsSecond := func(d *config.Desired, scope plans.Scope) *plans.Plan {
-		if keys := words(scope.Keys); strings.Contains(keys, "first") && !strings.Contains(keys, "second") {
-			return refusing("topic.a", "first")(d, scope)
+		if keys := formatKeys(scope.Keys); strings.Contains(keys, "first") && !strings.Contains(keys, "second") {
+			return plannerRefusing("topic.a", "first")(d, scope)
 		}
-		return blaming(d, scope)
+		return refuseBadConfigs(d, scope)
 	}
 	for name, test := range map[string]struct {
-		units    string // Each unit is written as team/topic/config.
+		// units lists the units, each written as team/topic/config.
+		units    string
 		makePlan Planner
-		reasons  string // It has the reason of each unit, or "-" if the unit is admitted.
-		plans    int
+		// reasons lists why each unit waits, with "-" for a unit that is admitted.
+		reasons string // of each unit, or "-" if it is admitted
+		plans   int
 	}{
-		"none fails":                 {"/a/x /b/x", blaming, "-, -", 1},
-		"all are named":              {"/a/bad1 /b/bad2", blaming, "bad1, bad2", 2},
-		"some are named":             {"/a/bad1 /b/x /c/bad2 /d/x", blaming, "bad1, -, bad2, -", 4},
-		"a topic has a good key":     {"/a/bad /a/x", blaming, "bad, -", 5},
+		"none fails":                 {"/a/x /b/x", refuseBadConfigs, "-, -", 1},
+		"all are named":              {"/a/bad1 /b/bad2", refuseBadConfigs, "bad1, bad2", 2},
+		"some are named":             {"/a/bad1 /b/x /c/bad2 /d/x", refuseBadConfigs, "bad1, -, bad2, -", 4},
+		"a topic has a good key":     {"/a/bad /a/x", refuseBadConfigs, "bad, -", 5},
 		"a key needs a later one":    {"/a/first /a/bad /a/second", needsSecond, "-, bad, -", 9},
-		"none is named":              {"/a/x /b/x /c/x /d/bad", refusing("", "bad"), "-, -, -, No bad", 6},
-		"another address is named":   {"/a/x /b/bad", refusing("broker.1", "bad"), "-, No bad", 4},
-		"a good team takes one plan": {"1/a/x 1/b/x 1/c/x 2/d/bad", refusing("", "bad"), "-, -, -, No bad", 4},
-		"teams are searched as such": {"1/a/x 2/b/bad 1/c/x 3/d/x", refusing("", "bad"), "-, No bad, -, -", 6},
+		"none is named":              {"/a/x /b/x /c/x /d/bad", plannerRefusing("", "bad"), "-, -, -, No bad", 6},
+		"another address is named":   {"/a/x /b/bad", plannerRefusing("broker.1", "bad"), "-, No bad", 4},
+		"a good team takes one plan": {"1/a/x 1/b/x 1/c/x 2/d/bad", plannerRefusing("", "bad"), "-, -, -, No bad", 4},
+		"teams are searched as such": {"1/a/x 2/b/bad 1/c/x 3/d/x", plannerRefusing("", "bad"), "-, No bad, -, -", 6},
 	} {
 		var units []*unit
 		for text := range strings.FieldsSeq(test.units) {
@@ -179,7 +182,7 @@ func TestTheSearchForTheKeysThatFail(t *testing.T) {
 			units = append(units, unitOf(parts[0], parts[1], parts[2]))
 		}
 		made := 0
-		p := (&admission{makePlan: counting(&made, test.makePlan)}).admitAll(units)
+		p := (&admission{makePlan: countingPlanner(&made, test.makePlan)}).admitAll(units)
 		var reasons []string
 		for _, u := range units {
 			if c := u.changes[0]; c.verdict == writes && p.Scope.HasKey(u.keys[0]) {
@@ -200,9 +203,10 @@ func TestTheSearchEndsAfterSomeFailedPlans(t *testing.T) {
 		units = append(units, unitOf("one", "a", fmt.Sprint("bad", i)))
 	}
 	made := 0
-	p := (&admission{makePlan: counting(&made, blaming)}).admitAll(units)
-	expectEqual(t, "the keys", words(p.Scope.Keys), "topic.a config x, topic.b config x")
-	expectEqual(t, "plans", made, maxPlans+3) // One plan has no keys, and one is made for each good key.
+	p := (&admission{makePlan: countingPlanner(&made, refuseBadConfigs)}).admitAll(units)
+	expectEqual(t, "the keys", formatKeys(p.Scope.Keys), "topic.a config x, topic.b config x")
+	// The three extra plans are one without keys and one for each of the two good keys.
+	expectEqual(t, "plans", made, maxPlans+3)
 	expectEqual(t, "the first reason", units[2].changes[0].Reason, "bad0")
 	expectEqual(t, "the last reason", units[len(units)-1].changes[0].Reason, "too many other changes have errors")
 }
@@ -219,8 +223,9 @@ func TestTheFirstErrorOfAnAddressIsItsObjection(t *testing.T) {
 func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 	const byHand = "it deletes records, and retention.bytes is %s, not as declared"
 	for name, test := range map[string]struct {
-		block     string
-		live      string // the name of a config that is 5
+		block string
+		// live names a config that the live topic has set to 5.
+		live      string
 		noConsent bool
 		want      string
 	}{

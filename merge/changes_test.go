@@ -24,7 +24,7 @@ func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 	const unknown = `Conflict: topic "a": segment.ms: it is not as declared, and no applied commit shows whether a merge or a person has caused that.`
 	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "{": dropped, brokenTopic: unknown} {
 		key := journal.PendingChange{Key: segmentKey, Since: since, Expected: []string{`"1"`}}
-		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), planOf, key)), want)
+		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), acceptAll, key)), want)
 	}
 }
 
@@ -32,7 +32,7 @@ func TestACommitThatGitCannotDeliverFailsTheRun(t *testing.T) {
 	for failure, fails := range map[error]bool{errors.New("git has failed"): true, Unusable("not an ancestor"): false} {
 		m := mergeOf(t, "", journal.Cursor{Pending: []journal.PendingChange{{Key: segmentKey, Since: "since"}}}, cluster(""))
 		m.Read = func(string, string, config.Part) (*Version, error) { return nil, failure }
-		_, err := m.Decide(planOf)
+		_, err := m.Decide(acceptAll)
 		expectEqual(t, "for a key", err != nil, fails)
 		_, err = ReadBase(nil, []state.AppliedCommit{{}}, m.Read)
 		expectEqual(t, "for the base", err != nil, fails)
@@ -50,7 +50,7 @@ func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 		read = append(read, v.Desired.Files...)
 		return v, nil
 	}
-	expectEqual(t, "unconfirmed", mustDecide(t, m, planOf).Unconfirmed, nil)
+	expectEqual(t, "unconfirmed", mustDecide(t, m, acceptAll).Unconfirmed, nil)
 	expectEqual(t, "read", read, []string{"main.hcl", "teams/t/main.hcl", "teams/u/main.hcl"})
 }
 
@@ -65,7 +65,7 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 		topics += len(v.Desired.Topics)
 		return v, nil
 	}
-	expectEqual(t, "unconfirmed", mustDecide(t, m, planOf).Unconfirmed, nil)
+	expectEqual(t, "unconfirmed", mustDecide(t, m, acceptAll).Unconfirmed, nil)
 	expectEqual(t, "topics read", topics, 1)
 }
 
@@ -105,7 +105,7 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	earlier.Reason, earlier.Started, earlier.Partial, earlier.Awaits, earlier.Copies = "old", true, true, []journal.Request{{}}, []journal.Copy{{}}
 	expectEqual(t, "carried over", withoutPlanState(earlier), key)
 
-	d := decide(t, "", "", cluster(""), refusing("", "drain"), earlier)
+	d := decide(t, "", "", cluster(""), plannerRefusing("", "drain"), earlier)
 	key.Reason = "No drain"
 	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Pending: []journal.PendingChange{key}})
 	expectEqual(t, "the notes", d.Notes, Notes{Waiting: []Note{{Key: key.Key, Reason: "No drain"}}})

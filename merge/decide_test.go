@@ -22,8 +22,8 @@ func load(t *testing.T, hcl string) *config.Desired {
 	return loaded.Desired
 }
 
-// cluster returns a snapshot with the topic a, which has one partition of 2 replicas. It overrides
-// segment.ms unless segment is "".
+// cluster returns a snapshot with the topic "a", which has one partition of two replicas. The topic
+// overrides segment.ms with segment, unless that is "".
 func cluster(segment string) *state.Snapshot {
 	a := state.Topic{Name: "a", Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{{Replicas: []state.BrokerID{1, 2}}}}
 	if segment != "" {
@@ -32,7 +32,8 @@ func cluster(segment string) *state.Snapshot {
 	return &state.Snapshot{Topics: []state.Topic{a}, Access: &state.Access{Authorizer: true}}
 }
 
-func words(keys []plans.Key) string {
+// formatKeys formats keys for comparison, such as "topic.a config segment.ms, broker.1 drain".
+func formatKeys(keys []plans.Key) string {
 	var all []string
 	for _, key := range keys {
 		all = append(all, strings.TrimSpace(fmt.Sprintf("%s %s %s", key.Address, key.Field, key.Item)))
@@ -40,16 +41,17 @@ func words(keys []plans.Key) string {
 	return strings.Join(all, ", ")
 }
 
-// planOf is a planner that accepts every scope.
-func planOf(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }
+// acceptAll is a Planner that returns an empty plan without errors for every scope.
+func acceptAll(_ *config.Desired, scope plans.Scope) *plans.Plan { return &plans.Plan{Scope: scope} }
 
-// decide runs a merge from base to head, with the pending changes of earlier runs. In these tests, the id
-// of a commit is the text of its configuration.
+// decide returns the decision for a merge from base to head, given the pending changes that earlier
+// runs have left. Both commits are given as HCL text, as in versionOf.
 func decide(t *testing.T, base, head string, live *state.Snapshot, makePlan Planner, open ...journal.PendingChange) *Decision {
 	t.Helper()
 	return mustDecide(t, mergeOf(t, head, journal.Cursor{Commit: base, Pending: open}, live), makePlan)
 }
 
+// mergeOf returns a Merge that needs no git: it reads a commit by parsing the commit's id as HCL.
 func mergeOf(t *testing.T, head string, cursor journal.Cursor, live *state.Snapshot) *Merge {
 	t.Helper()
 	m := &Merge{Head: versionOf(t, head, config.Part{}), Cursor: cursor, Live: live}
@@ -122,7 +124,7 @@ func TestWhichKeysDiffer(t *testing.T) {
 		},
 	} {
 		base, head := declarationsOf(t, common+test.base), declarationsOf(t, common+test.head)
-		if got := words(diff(base, head, cluster(""))); got != test.want {
+		if got := formatKeys(diff(base, head, cluster(""))); got != test.want {
 			t.Errorf("from %q to %q: got %q, want %q", test.base, test.head, got, test.want)
 		}
 	}
@@ -139,10 +141,11 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 		}
 		return `topic "a" { config = { "segment.ms" = ` + value + ` } }`
 	}
-	// There is one run per commit. All runs but the last one write their change, but end before they close
-	// it.
+	// Each commit but the first gets a run. All runs but the last one end before they record their
+	// change as applied.
 	for name, test := range map[string]struct {
-		commits, live []string // live has the value at each run
+		// live holds the cluster's value at the start of each run.
+		commits, live []string
 		want          string
 	}{
 		"it is as expected":           {[]string{"1", "2"}, []string{"1"}, "writes"},
@@ -165,7 +168,7 @@ func TestTheVerdictOfAConfig(t *testing.T) {
 		key := plans.TopicKey("a", plans.FieldConfig, "segment.ms")
 		d := &Decision{Cursor: journal.Cursor{Commit: declaration(test.commits[0])}}
 		for i, live := range test.live {
-			d = mustDecide(t, mergeOf(t, declaration(test.commits[i+1]), d.Cursor, cluster(live)), planOf)
+			d = mustDecide(t, mergeOf(t, declaration(test.commits[i+1]), d.Cursor, cluster(live)), acceptAll)
 		}
 		got := "closes"
 		if d.Plan.Scope.HasKey(key) {
@@ -196,7 +199,8 @@ func TestARevocationWaitsForTheGrantThatReplacesIt(t *testing.T) {
 	}
 }
 
-// A policy about the whole plan names no topic, so only a search finds the keys that fail it.
+// An error of a policy about the whole plan names no topic. The keys that cause it can only be
+// found by planning subsets of them.
 func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
 	const teams = "team \"one\" { topics = [\"one*\"] }\nteam \"two\" { topics = [\"two*\"] }\n"
 	commits := map[string]string{"base": teams, "head": teams + `topic "two" {}`}
@@ -225,7 +229,7 @@ func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
 		m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["head"], Pending: []journal.PendingChange{key}}, cluster(""))
 		m.Now = sent.Add(after)
-		d, err := m.Decide(planOf)
+		d, err := m.Decide(acceptAll)
 		if err != nil || d.Plan.Scope.HasKey(key.Key) != repeats || (len(d.Conflicts) == 0) != repeats || len(d.Addresses()) > 0 {
 			t.Errorf("after %s: got %+v, %v", after, d, err)
 		}
@@ -254,9 +258,9 @@ func TestARetentionWaitsForTheCleanupPolicyOfItsMerge(t *testing.T) {
 		if scope.HasKey(plans.TopicKey("a", plans.FieldConfig, state.CleanupPolicy)) {
 			return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: "No"}}}
 		}
-		return planOf(d, scope)
+		return acceptAll(d, scope)
 	})
-	if got := words(d.Plan.Scope.Keys); got != "topic.a config segment.ms" {
+	if got := formatKeys(d.Plan.Scope.Keys); got != "topic.a config segment.ms" {
 		t.Error(got)
 	}
 }
@@ -267,7 +271,7 @@ func TestEarlierRunsUseUpTheBytesOfABalance(t *testing.T) {
 		left := int64(-1)
 		decide(t, head, head, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 			left = *d.Balance.MaxCopy
-			return planOf(d, scope)
+			return acceptAll(d, scope)
 		}, journal.PendingChange{Key: plans.BalanceKey, Copied: copied})
 		if left != want {
 			t.Errorf("after %d bytes, %d are left, want %d", copied, left, want)
@@ -280,9 +284,9 @@ func TestAnACLIsRevokedUnlessItsOwnPrincipalStillImpliesIt(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, base).Principals[0].ACLs
 	for reader, revokes := range map[string]bool{"User:app": false, "User:other": true} {
-		d := decide(t, base, fmt.Sprintf(`principal %q { reads = ["a"] }`, reader), live, planOf)
+		d := decide(t, base, fmt.Sprintf(`principal %q { reads = ["a"] }`, reader), live, acceptAll)
 		if d.Plan.Scope.HasKey(plans.ACLKey(live.Access.ACLs[0])) != revokes {
-			t.Errorf("if %s reads the topic: %s", reader, words(d.Plan.Scope.Keys))
+			t.Errorf("if %s reads the topic: %s", reader, formatKeys(d.Plan.Scope.Keys))
 		}
 	}
 }
@@ -306,7 +310,7 @@ func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
 	live := cluster("")
 	live.Topics[0].Partitions = append(live.Topics[0].Partitions, state.Partition{ID: 1, Replicas: []state.BrokerID{1}})
 	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
-	if d := decide(t, withFactor(2), withFactor(3), live, planOf, earlier); len(d.Conflicts) > 0 || !d.Plan.Scope.HasKey(factorKey) {
+	if d := decide(t, withFactor(2), withFactor(3), live, acceptAll, earlier); len(d.Conflicts) > 0 || !d.Plan.Scope.HasKey(factorKey) {
 		t.Errorf("got %+v", d)
 	}
 }
@@ -356,15 +360,15 @@ func TestWhichKeysAConfigurationLeavesUndeclared(t *testing.T) {
 
 func TestOnlyAChangedThrottleIsSet(t *testing.T) {
 	const throttle = "apply { throttle = \"1MB/s\" }\n"
-	expectEqual(t, "changed", decide(t, "", throttle, cluster(""), planOf).Throttle, new(int64(1_000_000)))
-	expectEqual(t, "refused", decide(t, "", throttle, cluster(""), refusing("", "throttle")).Throttle, nil)
-	expectEqual(t, "unchanged", decide(t, throttle, throttle+`topic "b" {}`, cluster(""), planOf).Throttle, nil)
+	expectEqual(t, "changed", decide(t, "", throttle, cluster(""), acceptAll).Throttle, new(int64(1_000_000)))
+	expectEqual(t, "refused", decide(t, "", throttle, cluster(""), plannerRefusing("", "throttle")).Throttle, nil)
+	expectEqual(t, "unchanged", decide(t, throttle, throttle+`topic "b" {}`, cluster(""), acceptAll).Throttle, nil)
 }
 
 func TestAConflictFailsOnlyTheRunThatOpensItsKey(t *testing.T) {
 	earlier := journal.PendingChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}, Started: true}
 	for base, own := range map[string]bool{withSegment(1): true, withSegment(2): false} {
-		d := decide(t, base, withSegment(2), cluster("3"), planOf, earlier)
+		d := decide(t, base, withSegment(2), cluster("3"), acceptAll, earlier)
 		if len(d.Conflicts) != 1 || d.Conflicts[0].Own != own || len(d.Cursor.Pending) > 0 {
 			t.Errorf("from %s: %+v", base, d)
 		}
@@ -425,12 +429,12 @@ func TestCancelClosesOnlyTheKeysThatCopy(t *testing.T) {
 	} {
 		d := decide(t, block(), test.head, cluster(""), copyFor(test.cause))
 		_, closed := Cancelled(d.Cursor)
-		expectEqual(t, "after one run", words(closed), test.want)
-		_, closed = Cancelled(mustDecide(t, mergeOf(t, test.head+`unmanaged { replicas = "drain" }`, d.Cursor, cluster("")), planOf).Cursor)
-		expectEqual(t, "after a run that only waits for the copy", words(closed), test.want)
+		expectEqual(t, "after one run", formatKeys(closed), test.want)
+		_, closed = Cancelled(mustDecide(t, mergeOf(t, test.head+`unmanaged { replicas = "drain" }`, d.Cursor, cluster("")), acceptAll).Cursor)
+		expectEqual(t, "after a run that only waits for the copy", formatKeys(closed), test.want)
 	}
 	started := decide(t, block(), drain+block(), cluster(""), copyFor("broker.1"))
-	_, closed := Cancelled(mustDecide(t, mergeOf(t, block(), started.Cursor, cluster("")), planOf).Cursor)
+	_, closed := Cancelled(mustDecide(t, mergeOf(t, block(), started.Cursor, cluster("")), acceptAll).Cursor)
 	expectEqual(t, "the revert of a drain", closed, nil)
 }
 

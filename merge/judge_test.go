@@ -12,12 +12,12 @@ import (
 	"ballast/state"
 )
 
-// outcome returns the keys that a run writes, and its notes.
+// outcome formats a decision: one line with the keys that the run writes, then one line per note.
 func outcome(d *Decision) string {
-	return strings.TrimSpace(words(d.Plan.Scope.Keys) + "\n" + strings.Join(d.Lines(), "\n"))
+	return strings.TrimSpace(formatKeys(d.Plan.Scope.Keys) + "\n" + strings.Join(d.Lines(), "\n"))
 }
 
-// allows declares that User:app can do some operations on the topic a.
+// allows returns HCL that allows User:app the operations on the topic "a".
 func allows(operations ...string) string {
 	if len(operations) == 0 {
 		return ""
@@ -25,7 +25,7 @@ func allows(operations ...string) string {
 	return fmt.Sprintf("principal \"User:app\" {\n allow {\n operations = [\"%s\"]\n resources = [\"topic:a\"]\n }\n}\n", strings.Join(operations, `", "`))
 }
 
-// clusterAllowing returns a snapshot with the ACLs that the function allows declares.
+// clusterAllowing returns a snapshot that has the ACLs which allows declares for the operations.
 func clusterAllowing(t *testing.T, operations ...string) *state.Snapshot {
 	t.Helper()
 	live := cluster("")
@@ -36,7 +36,8 @@ func clusterAllowing(t *testing.T, operations ...string) *state.Snapshot {
 	return live
 }
 
-// clusterWithFactors has the topic a with a partition for each number of replicas.
+// clusterWithFactors returns a snapshot in which partition i of the topic "a" has factors[i]
+// replicas.
 func clusterWithFactors(factors ...int) *state.Snapshot {
 	live := cluster("")
 	live.Topics[0].Partitions = nil
@@ -105,14 +106,14 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 		"a removed dead closes":            {`broker "1" { dead = true }`, "", cluster(""), ""},
 		"a removed drain of a disk closes": {"broker \"1\" {\n log_dir \"/a\" { drain = true }\n}", "", cluster(""), ""},
 	} {
-		if got := outcome(decide(t, test.base, test.head, test.live, planOf)); got != test.want {
+		if got := outcome(decide(t, test.base, test.head, test.live, acceptAll)); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
 	}
 }
 
 func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
-	d := decide(t, "", withSegment(2), &state.Snapshot{}, planOf)
+	d := decide(t, "", withSegment(2), &state.Snapshot{}, acceptAll)
 	if got := d.Cursor.Pending[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []string{plans.Absent, `"2"`}) {
 		t.Errorf("got %+v", got)
 	}
@@ -122,8 +123,8 @@ func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 }
 
 func TestANewTopicDoesNotGetWhatIsNoLongerDeclared(t *testing.T) {
-	open := decide(t, "", withFactor(3), &state.Snapshot{}, refusing("", "topic.a")).Cursor.Pending
-	d := decide(t, withFactor(3), `topic "a" {}`, &state.Snapshot{}, planOf, open...)
+	open := decide(t, "", withFactor(3), &state.Snapshot{}, plannerRefusing("", "topic.a")).Cursor.Pending
+	d := decide(t, withFactor(3), `topic "a" {}`, &state.Snapshot{}, acceptAll, open...)
 	expectEqual(t, "the outcome", outcome(d), "topic.a exists, topic.a leaders, topic.a replicas")
 }
 
@@ -145,8 +146,8 @@ func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
 		{"", "y", "topic.a exists"},
 		{"x", "", "topic.a exists"},
 	} {
-		open := decide(t, "", deleted, withID(test.then), planOf).Cursor.Pending
-		if got := outcome(decide(t, deleted, deleted, withID(test.now), planOf, open...)); got != test.want {
+		open := decide(t, "", deleted, withID(test.then), acceptAll).Cursor.Pending
+		if got := outcome(decide(t, deleted, deleted, withID(test.now), acceptAll, open...)); got != test.want {
 			t.Errorf("id %q, then %q: got %q, want %q", test.then, test.now, got, test.want)
 		}
 	}
@@ -187,7 +188,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 			test.head = withFactor(3)
 		}
 		test.key.Key, test.key.Since, test.key.Expected = factorKey, withFactor(2), []string{"2"}
-		d := decide(t, test.head, test.head, test.live, planOf, test.key)
+		d := decide(t, test.head, test.head, test.live, acceptAll, test.key)
 		if got := outcome(d); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		} else if got != "" && !slices.Equal(d.Cursor.Pending[0].Closed, test.wantClosed) {
@@ -197,11 +198,11 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 }
 
 func TestANewFactorExpectsEachLiveOne(t *testing.T) {
-	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), planOf)
+	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), acceptAll)
 	if got := d.Cursor.Pending[0].Expected; !slices.Equal(got, []string{"1", "2", "3"}) {
 		t.Fatalf("got %q", got)
 	}
-	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), planOf, d.Cursor.Pending...)
+	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), acceptAll, d.Cursor.Pending...)
 	if got := outcome(d); !strings.HasSuffix(got, "not 1 or 2 or 3 as expected.") {
 		t.Error(got)
 	}
@@ -221,7 +222,7 @@ func TestTheVerdictOfAnACL(t *testing.T) {
 		"what another one implies stays":      {"Read Write", "Write", "Describe Read Write", "Read"},
 		"what is declared in its place stays": {"Read", "Describe", "Describe Read", "Read"},
 	} {
-		d := decide(t, allows(strings.Fields(test.base)...), allows(strings.Fields(test.head)...), clusterAllowing(t, strings.Fields(test.live)...), planOf)
+		d := decide(t, allows(strings.Fields(test.base)...), allows(strings.Fields(test.head)...), clusterAllowing(t, strings.Fields(test.live)...), acceptAll)
 		if got := strings.NewReplacer("principal.User:app acl ", "", ` on topic "a"`, "", ",", "").Replace(outcome(d)); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
 		}
@@ -229,15 +230,15 @@ func TestTheVerdictOfAnACL(t *testing.T) {
 }
 
 func TestTheRevertOfAGrantThatWasNeverSentRevokesNothing(t *testing.T) {
-	open := decide(t, "", allows("Read"), cluster(""), refusing("", "acl")).Cursor.Pending
-	if got := outcome(decide(t, allows("Read"), "", clusterAllowing(t, "Describe"), planOf, open...)); got != "" {
+	open := decide(t, "", allows("Read"), cluster(""), plannerRefusing("", "acl")).Cursor.Pending
+	if got := outcome(decide(t, allows("Read"), "", clusterAllowing(t, "Describe"), acceptAll, open...)); got != "" {
 		t.Error(got)
 	}
 }
 
 func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 	for _, access := range []*state.Access{nil, {Unreadable: "no permission"}} {
-		d := decide(t, "", allows("Read"), &state.Snapshot{Access: access}, planOf)
+		d := decide(t, "", allows("Read"), &state.Snapshot{Access: access}, acceptAll)
 		if got := outcome(d); got != `Pending: principal "User:app": Read on topic "a": the ACLs cannot be read.` {
 			t.Errorf("with %+v: %s", access, got)
 		} else if got := d.Cursor.Pending[0].Expected; !slices.Equal(got, []string{plans.Absent}) {

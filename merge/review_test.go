@@ -14,8 +14,9 @@ import (
 	"ballast/state"
 )
 
-// versionOf returns a commit whose id is its own text, which is that of main.hcl. What follows a line
-// "--- NAME" is the file of a team. A line "---" also declares the team t, which owns t*.
+// versionOf returns a Version without git. The text is both the commit's id and the content of its
+// main.hcl. A line "--- NAME" starts the file of the team NAME. A line "---" declares the team t,
+// which owns the topics t*, and starts that team's file.
 func versionOf(t *testing.T, text string, only config.Part) *Version {
 	t.Helper()
 	parts := strings.Split(strings.Replace(text, "---\n", "\nteam \"t\" { topics = [\"t*\"] }\n--- t\n", 1), "--- ")
@@ -34,7 +35,8 @@ func versionOf(t *testing.T, text string, only config.Part) *Version {
 	return NewVersion(text, ".", config.Load(dir, config.Options{Only: only}), folders)
 }
 
-// pullRequest returns a pull request whose snapshot names the given last applied commits.
+// pullRequest returns a pull request from base to head, which are HCL texts as in versionOf. The
+// commits in lastApplied stand in for the parts of base that have errors.
 func pullRequest(t *testing.T, base, head string, live *state.Snapshot, lastApplied ...state.AppliedCommit) *PullRequest {
 	t.Helper()
 	pr := &PullRequest{Head: versionOf(t, head, config.Part{}), Target: versionOf(t, base, config.Part{}), Live: live}
@@ -50,7 +52,7 @@ func pullRequest(t *testing.T, base, head string, live *state.Snapshot, lastAppl
 
 func review(t *testing.T, base, head string, live *state.Snapshot) *plans.Plan {
 	t.Helper()
-	return pullRequest(t, base, head, live).Review(planOf)
+	return pullRequest(t, base, head, live).Review(acceptAll)
 }
 
 func withRetention(days int) string {
@@ -109,7 +111,7 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 	} {
 		p := review(t, test.base, test.head, test.live)
 		expectEqual(t, name, p.Review.Keys, test.listed)
-		expectEqual(t, name, words(p.Scope.Keys), test.planned)
+		expectEqual(t, name, formatKeys(p.Scope.Keys), test.planned)
 	}
 }
 
@@ -131,8 +133,9 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 	const bothWeek = `config = { "retention.ms" = "7d", "cleanup.policy" = "delete" }`
 	for name, test := range map[string]struct {
 		base, head string
-		compacted  bool // Somebody has turned on compaction by hand.
-		want       string
+		// compacted is true if somebody has made the live topic compacted by hand.
+		compacted bool
+		want      string
 	}{
 		"a shorter retention":                 {base: block(week), head: block(oneDay), want: day},
 		"a longer one":                        {base: block(oneDay), head: block(week)},
@@ -205,7 +208,7 @@ func TestAnUncleanElectionLosesRecordsOnlyOfOfflinePartitions(t *testing.T) {
 
 func TestAReviewPlansGrantsButNoRevocationsWithoutTheACLs(t *testing.T) {
 	p := review(t, allows("Read"), allows("Write"), &state.Snapshot{})
-	expectEqual(t, "planned", words(p.Scope.Keys), `principal.User:app acl Write on topic "a"`)
+	expectEqual(t, "planned", formatKeys(p.Scope.Keys), `principal.User:app acl Write on topic "a"`)
 	expectEqual(t, "listed", len(p.Review.Keys), 2)
 }
 
@@ -264,8 +267,8 @@ func TestAReviewReadsTheLastAppliedCommitsForWhatTheBaseCannot(t *testing.T) {
 		"a principal":                  {"t: +! u:", []state.AppliedCommit{applied("t: +t1 u: +u1")}, "app Read t1"},
 		"a team that was broken there": {"t: ! u:", []state.AppliedCommit{applied("t: ! u: +u1"), applied("t: +t1 u:", "t")}, "app Read t1"},
 	} {
-		p := pullRequest(t, commitOf(test.base), commitOf("t: u:"), cluster(""), test.lastApplied...).Review(planOf)
-		expectEqual(t, name, shortWords(lists.Map(p.Review.Keys, func(k plans.KeyChange) plans.Key { return k.Key })), test.want)
+		p := pullRequest(t, commitOf(test.base), commitOf("t: u:"), cluster(""), test.lastApplied...).Review(acceptAll)
+		expectEqual(t, name, formatKeysShort(lists.Map(p.Review.Keys, func(k plans.KeyChange) plans.Key { return k.Key })), test.want)
 		expectEqual(t, name, lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), []string{"base_replaced"})
 	}
 }

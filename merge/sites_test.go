@@ -9,7 +9,7 @@ import (
 	"ballast/state"
 )
 
-// sitesOf returns site blocks from a text such as "east:e1,e2 west:w1".
+// sitesOf expands a short form such as "east:e1,e2 west:w1" into site blocks with those racks.
 func sitesOf(short string) (hcl string) {
 	for site := range strings.FieldsSeq(short) {
 		name, racks, _ := strings.Cut(site, ":")
@@ -47,8 +47,8 @@ func TestWhichChangesOfSitesAMergeFollows(t *testing.T) {
 	} {
 		base, head := sitesOf(test.before)+test.topic, sitesOf(test.after)+test.topic
 		p := review(t, base, head, live)
-		expectEqual(t, name+": the review", words(p.Scope.Keys), test.planned)
-		expectEqual(t, name+": the merge", words(decide(t, base, head, live, planOf).Plan.Scope.Keys), test.planned)
+		expectEqual(t, name+": the review", formatKeys(p.Scope.Keys), test.planned)
+		expectEqual(t, name+": the merge", formatKeys(decide(t, base, head, live, acceptAll).Plan.Scope.Keys), test.planned)
 		expectEqual(t, name, strings.Join(lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), " "), test.codes)
 		expectEqual(t, name+": it fails", p.Errored, test.codes == "rack_without_site")
 	}

@@ -25,9 +25,11 @@ func TestWhichErrorsStopEverybody(t *testing.T) {
 	expectEqual(t, "a warning is isolated", IsIsolated(warnings[1]), false)
 }
 
-// commitOf returns the text of a commit from a short form. "t:" begins the folder of a team that owns t*, and
-// "u/t:" that of a team u that owns t*. t1=2 is a topic whose replicas belong on broker 2, and +t1 a grant
-// for that topic. t1=! and +! have errors, and "!" breaks the folder.
+// commitOf expands a short form into the text that versionOf expects. The word "t:" starts the
+// folder of a team t that owns the topics t*, and "u/t:" the folder of a team u that owns t*.
+// "t1=2" declares a topic t1 with its replicas on broker 2, and "+t1" lets User:app read t1. "t1=!"
+// is a topic with an error, "+!" is a grant with an error, and "!" is a syntax error that makes the
+// whole folder unreadable.
 func commitOf(short string) string {
 	var teams, text string
 	for word := range strings.FieldsSeq(short) {
@@ -49,8 +51,9 @@ func commitOf(short string) string {
 	return teams + text
 }
 
-// playRuns makes a successful run for each commit but the first, and returns the decision of the last run.
-// The topics a, t1, t2 and u1 exist, and so do the grants on a, t1 and u1.
+// playRuns simulates a successful run for each commit but the first, and returns the last decision.
+// The commits are in the short form of commitOf. The cluster has the topics a, t1, t2 and u1, and
+// grants on a, t1 and u1.
 func playRuns(t *testing.T, commits []string) *Decision {
 	live := &state.Snapshot{Access: &state.Access{Authorizer: true, ACLs: load(t, commitOf("+a")+commitOf("+t1")+commitOf("+u1")).Access(nil)[0].Declared}}
 	for _, name := range []string{"a", "t1", "t2", "u1"} {
@@ -58,7 +61,7 @@ func playRuns(t *testing.T, commits []string) *Decision {
 	}
 	d := &Decision{Cursor: journal.Cursor{Commit: commitOf(commits[0])}}
 	for _, commit := range commits[1:] {
-		d = mustDecide(t, mergeOf(t, commitOf(commit), Done(d.Cursor), live), planOf)
+		d = mustDecide(t, mergeOf(t, commitOf(commit), Done(d.Cursor), live), acceptAll)
 	}
 	return d
 }
@@ -66,8 +69,11 @@ func playRuns(t *testing.T, commits []string) *Decision {
 func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 	for name, test := range map[string]struct {
 		commits []string
-		written string // The last run writes these keys.
-		behind  string // Its cursor keeps the commits with these numbers, for these teams.
+		// written lists the keys that the last run writes.
+		written string
+		// behind lists the older commits that the cursor still refers to, each as its index in
+		// commits and the teams that it is kept for.
+		behind string
 	}{
 		"a folder breaks":                {[]string{"t: t1=1 +t1 u: u1=1", "t: t1=2 ! u: u1=2"}, "u1 replicas", "0[t]"},
 		"it stays broken":                {[]string{"t: t1=1 u:", "t: ! u:", "t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", "0[t]"},
@@ -95,7 +101,7 @@ func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 		"a topic moves into the folder":  {[]string{"t1=1 t:", "t1=2 t: !", "t: !", "t: t1=2"}, "", ""},
 	} {
 		d := playRuns(t, test.commits)
-		expectEqual(t, name+": written", shortWords(d.Plan.Scope.Keys), test.written)
+		expectEqual(t, name+": written", formatKeysShort(d.Plan.Scope.Keys), test.written)
 		expectEqual(t, name+": conflicts", d.Conflicts, nil)
 		behind := lists.Map(d.Cursor.Behind, func(c state.AppliedCommit) string {
 			return fmt.Sprint(slices.Index(lists.Map(test.commits, commitOf), c.Commit), c.Teams)
@@ -104,14 +110,15 @@ func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 	}
 }
 
-func shortWords(keys []plans.Key) string {
-	return strings.NewReplacer("principal.User:", "", "acl ", "", " on topic", "", `"`, "", "topic.", "").Replace(words(keys))
+// formatKeysShort is like formatKeys, but leaves out prefixes and quotes, as in "app Read t1".
+func formatKeysShort(keys []plans.Key) string {
+	return strings.NewReplacer("principal.User:", "", "acl ", "", " on topic", "", `"`, "", "topic.", "").Replace(formatKeys(keys))
 }
 
 func TestWhatNoAppliedCommitCanReadIsNotEmpty(t *testing.T) {
 	for _, broken := range []string{"t: !", "t: t1=! +!"} {
 		d := playRuns(t, []string{broken, "t: t1=2 t3=1 +t2"})
-		expectEqual(t, broken+": written", shortWords(d.Plan.Scope.Keys), "t3 exists, t3 leaders, t3 replicas")
+		expectEqual(t, broken+": written", formatKeysShort(d.Plan.Scope.Keys), "t3 exists, t3 leaders, t3 replicas")
 		want := map[string][]plans.Address{"t: !": {"principal.User:app", "team.t"}}[broken]
 		if want == nil {
 			want = []plans.Address{"principal.User:app", "team.t.principal.User:app", "topic.t1"}
@@ -125,31 +132,31 @@ func TestAChangedClassReachesABrokenTeamWithItsFix(t *testing.T) {
 		return fmt.Sprintf("broker_class \"fast\" { brokers = [%d] }\n---\ntopic \"t1\" {\n replicas { class = \"fast\" }\n}\n%s", broker, more)
 	}
 	live := &state.Snapshot{Topics: []state.Topic{{Name: "t1"}}}
-	d := decide(t, commit(1, ""), commit(2, "{"), live, planOf)
+	d := decide(t, commit(1, ""), commit(2, "{"), live, acceptAll)
 	expectEqual(t, "while it is broken", len(d.Cursor.Pending), 0)
-	d = mustDecide(t, mergeOf(t, commit(2, ""), d.Cursor, live), planOf)
-	expectEqual(t, "afterwards", shortWords(d.Plan.Scope.Keys), "t1 replicas")
+	d = mustDecide(t, mergeOf(t, commit(2, ""), d.Cursor, live), acceptAll)
+	expectEqual(t, "afterwards", formatKeysShort(d.Plan.Scope.Keys), "t1 replicas")
 }
 
 func TestADrainFollowsTheAppliedRulesOfABrokenTeam(t *testing.T) {
 	const drain = `broker "1" { drain = true }` + "\n"
 	decide(t, commitOf("t: t1=2"), drain+commitOf("t: t1=3 !"), cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		expectEqual(t, "the rules", d.Topic("t1").Replicas.Brokers, []state.BrokerID{2})
-		expectEqual(t, "the scope", words(scope.Keys), "broker.1 drain")
+		expectEqual(t, "the scope", formatKeys(scope.Keys), "broker.1 drain")
 		expectEqual(t, "broken", d.IsBrokenTeam("t"), false)
-		return planOf(d, scope)
+		return acceptAll(d, scope)
 	})
 }
 
 func TestANewBlockWithErrorsKeepsTheRulesForUndeclaredTopicsAway(t *testing.T) {
 	decide(t, "", brokenTopic, cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		expectEqual(t, "broken", d.Broken, []string{"a"})
-		return planOf(d, scope)
+		return acceptAll(d, scope)
 	})
 }
 
 func TestAPendingChangeWaitsAlsoIfNoCommitCanReadItsTopic(t *testing.T) {
-	d := decide(t, brokenTopic, brokenTopic, cluster("1"), planOf, journal.PendingChange{Key: segmentKey, Since: withSegment(1)})
+	d := decide(t, brokenTopic, brokenTopic, cluster("1"), acceptAll, journal.PendingChange{Key: segmentKey, Since: withSegment(1)})
 	expectEqual(t, "waiting", d.Waiting, []Note{{Key: segmentKey, Reason: hasErrors}})
 }
 

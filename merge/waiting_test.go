@@ -11,9 +11,9 @@ import (
 	"ballast/state"
 )
 
-// decideOver makes a run for each commit but the first, without applying anything. The cluster has the
-// topic t1 and the ACLs of the first commit. It returns the keys that the last run plans, and those that
-// wait.
+// decideOver decides a run for each commit but the first, and applies none of them. The cluster has
+// the topic t1 and the ACLs of the first commit. It returns the keys that the last run plans and
+// the keys that wait.
 func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, waiting string) {
 	t.Helper()
 	live := cluster("")
@@ -29,7 +29,7 @@ func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, wai
 	for _, note := range d.Waiting {
 		keys = append(keys, note.Key)
 	}
-	return shortWords(d.Plan.Scope.Keys), shortWords(keys)
+	return formatKeysShort(d.Plan.Scope.Keys), formatKeysShort(keys)
 }
 
 func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
@@ -64,7 +64,7 @@ func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
 		"it was never readable":   {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
 		"what that grant narrows": {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
 	} {
-		written, waiting := decideOver(t, planOf, test.commits...)
+		written, waiting := decideOver(t, acceptAll, test.commits...)
 		expectEqual(t, name+": written", written, test.written)
 		expectEqual(t, name+": waiting", waiting, test.waiting)
 	}
@@ -87,7 +87,7 @@ func TestOnlyARevocationThatHasWaitedWaitsForOtherMerges(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, all).Principals[0].ACLs
 	held := decide(t, all, guest, live, refusingUser("guest"))
-	expectEqual(t, "after a correction that fails", words(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Pending...).Plan.Scope.Keys), "")
+	expectEqual(t, "after a correction that fails", formatKeys(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Pending...).Plan.Scope.Keys), "")
 
 	planted := decide(t, all, all+guest, live, refusingUser("guest"))
 	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Pending...).Plan.Scope.Keys), 1)
@@ -98,8 +98,8 @@ func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
 	live := cluster("")
 	live.Access.ACLs = load(t, reads).Principals[0].ACLs
 	refused := decide(t, reads, owns, live, refusingUser("app"))
-	expectEqual(t, "written", words(decide(t, owns, "", live, planOf, refused.Cursor.Pending...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
-	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, planOf).Waiting), 0)
+	expectEqual(t, "written", formatKeys(decide(t, owns, "", live, acceptAll, refused.Cursor.Pending...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, acceptAll).Waiting), 0)
 }
 
 func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
@@ -111,7 +111,8 @@ func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		base, head string
-		goes       bool // The ACL of the base's first block is revoked.
+		// goes is true if the ACL of the first block of base is revoked.
+		goes bool
 	}{
 		"everybody's grant is replaced":   {reads("*", "a"), reads("guest", "a"), false},
 		"by one on a part of its topics":  {reads("*", "a*"), reads("guest", "a1"), false},
@@ -146,13 +147,13 @@ func TestAGrantWaitsForTheDenialThatLimitsIt(t *testing.T) {
     operations = ["All"]
   }
 }`
-	expectEqual(t, "without the DENY", words(decide(t, team, head, cluster(""), refusing("", "secret")).Plan.Scope.Keys), "")
-	expectEqual(t, "with it", len(decide(t, team, head, cluster(""), planOf).Plan.Scope.Keys), 2)
+	expectEqual(t, "without the DENY", formatKeys(decide(t, team, head, cluster(""), plannerRefusing("", "secret")).Plan.Scope.Keys), "")
+	expectEqual(t, "with it", len(decide(t, team, head, cluster(""), acceptAll).Plan.Scope.Keys), 2)
 }
 
 func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 	live := cluster("")
 	live.NotOffered.Replicas = true
-	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, planOf)
+	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, acceptAll)
 	expectEqual(t, "notes", d.Lines(), []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`})
 }

@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-// started returns the pending change of a key after a plan has started it.
+// started returns the pending change that the journal records for key when plan p starts.
 func started(key plans.Key, p *plans.Plan) journal.PendingChange {
 	c := &change{PendingChange: journal.PendingChange{Key: key}}
 	c.start(workOf(p), declare(nil))
@@ -82,7 +82,7 @@ func TestTheBalanceCountsOnlyItsOwnCopies(t *testing.T) {
 func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {
 	var open []journal.PendingChange
 	for _, base := range []string{allows("Read"), ""} {
-		open = decide(t, base, "", clusterAllowing(t, "Read"), planOf, open...).Cursor.Pending
+		open = decide(t, base, "", clusterAllowing(t, "Read"), acceptAll, open...).Cursor.Pending
 		expectEqual(t, "expected", open[0].Expected, []string{plans.Present, plans.Absent})
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// parseACLs reads "USER OPERATION KIND NAME [deny]", separated by commas.
+// parseACLs parses a comma-separated list of ACLs, each written as "USER OPERATION KIND NAME
+// [deny]".
 func parseACLs(text string) []state.ACL {
 	var acls []state.ACL
 	for rule := range strings.SplitSeq(text, ",") {

@@ -17,7 +17,7 @@ const ms = time.Millisecond
 
 // fakeCluster is both the cluster and the clock of a Monitor. Each partition gets one record per
 // millisecond. A record is committed after the longest delay of any broker in the partition's ISR.
-type fake struct {
+type fakeCluster struct {
 	*state.Snapshot
 	mu     sync.Mutex
 	now    time.Time
@@ -26,18 +26,18 @@ type fake struct {
 	idle func(partition int32) bool
 	err  error
 	// largestRequest is the highest number of partitions in any request so far.
-	asked int
+	largestRequest int
 }
 
 // newFakeCluster returns a cluster of brokers 0 to 5. Partition i has its three replicas on brokers
 // i, i+1 and i+2, modulo 6.
-func newFake(partitions int) *fake {
+func newFakeCluster(partitions int) *fakeCluster {
 	topic := state.Topic{Name: "orders"}
 	for i := range int32(partitions) {
 		isr := []state.BrokerID{state.BrokerID(i % 6), state.BrokerID((i + 1) % 6), state.BrokerID((i + 2) % 6)}
 		topic.Partitions = append(topic.Partitions, state.Partition{ID: i, Leader: isr[0], Replicas: isr, ISR: isr})
 	}
-	return &fake{
+	return &fakeCluster{
 		Snapshot: &state.Snapshot{Topics: []state.Topic{topic}},
 		now:      time.Unix(1e9, 0),
 		delays:   map[state.BrokerID]time.Duration{},
@@ -46,23 +46,23 @@ func newFake(partitions int) *fake {
 }
 
 // Now never returns the same time twice, like a real clock.
-func (f *fake) Now() time.Time {
+func (f *fakeCluster) Now() time.Time {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.now = f.now.Add(time.Nanosecond)
 	return f.now
 }
 
-func (f *fake) Sleep(_ context.Context, d time.Duration) error {
+func (f *fakeCluster) Sleep(_ context.Context, d time.Duration) error {
 	f.now = f.now.Add(d)
 	return nil
 }
 
 // offsets returns the log ends of the partitions, or their high watermarks if committed is true.
-func (f *fake) offsets(partitions []state.TopicPartition, committed bool) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) offsets(partitions []state.TopicPartition, committed bool) (map[state.TopicPartition]int64, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.asked = max(f.asked, len(partitions))
+	f.largestRequest = max(f.largestRequest, len(partitions))
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
 		var delay time.Duration
@@ -82,20 +82,20 @@ func (f *fake) offsets(partitions []state.TopicPartition, committed bool) (map[s
 	return offsets, nil
 }
 
-func (f *fake) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return f.offsets(partitions, false)
 }
 
-func (f *fake) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f *fakeCluster) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return f.offsets(partitions, true)
 }
 
-var all = []state.BrokerID{0, 1, 2, 3, 4, 5}
+var allBrokers = []state.BrokerID{0, 1, 2, 3, 4, 5}
 
 // monitor returns a Monitor that tolerates 100 ms of extra delay and has measured its baseline.
-func (f *fake) monitor(t *testing.T) *Monitor {
+func (f *fakeCluster) monitor(t *testing.T) *Monitor {
 	m := NewMonitor(f, f, false, 100*ms)
-	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all); err != nil {
+	if err := m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers); err != nil {
 		t.Fatal(err)
 	}
 	return m
@@ -103,13 +103,13 @@ func (f *fake) monitor(t *testing.T) *Monitor {
 
 // slowBrokers measures once, and returns the brokers whose delay exceeds their limit, such as "[3
 // 4]".
-func (f *fake) slow(t *testing.T, m *Monitor) string {
-	readings, err := m.Measure(t.Context(), f.Snapshot, all)
+func (f *fakeCluster) slowBrokers(t *testing.T, m *Monitor) string {
+	readings, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
 	if err != nil {
 		t.Fatal(err)
 	}
 	var slow []state.BrokerID
-	for _, id := range all {
+	for _, id := range allBrokers {
 		if readings[id].Delay > readings[id].Limit {
 			slow = append(slow, id)
 		}
@@ -119,11 +119,11 @@ func (f *fake) slow(t *testing.T, m *Monitor) string {
 
 func TestADelayIsPutDownToTheBrokerThatCausesIt(t *testing.T) {
 	for delay, want := range map[time.Duration]string{70 * ms: "[]", 200 * ms: "[3]", time.Hour: "[3]"} {
-		f := newFake(12)
+		f := newFakeCluster(12)
 		m := f.monitor(t)
 		f.delays[3] = delay
 		began := f.now
-		if got := f.slow(t, m); got != want || f.now.Sub(began) > 3*time.Second {
+		if got := f.slowBrokers(t, m); got != want || f.now.Sub(began) > 3*time.Second {
 			t.Errorf("at %s: brokers %s after %s, want %s", delay, got, f.now.Sub(began), want)
 		}
 	}
@@ -131,10 +131,10 @@ func TestADelayIsPutDownToTheBrokerThatCausesIt(t *testing.T) {
 
 func TestASlowBrokerLeavesTheOthersRoomToSpeedUp(t *testing.T) {
 	for _, delay := range []time.Duration{80 * ms, 400 * ms} {
-		f := newFake(12)
+		f := newFakeCluster(12)
 		m := f.monitor(t)
 		f.delays[3] = delay
-		readings, err := m.Measure(t.Context(), f.Snapshot, all)
+		readings, err := m.Measure(t.Context(), f.Snapshot, allBrokers)
 		for id, r := range readings {
 			if err != nil || (id == 3 && r.Delay < delay) || (id != 3 && r.Ratio() > 0.3) {
 				t.Errorf("at %s, broker %d has %v, %v", delay, id, r, err)
@@ -144,34 +144,34 @@ func TestASlowBrokerLeavesTheOthersRoomToSpeedUp(t *testing.T) {
 }
 
 func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	m := f.monitor(t)
 	f.delays[3] = time.Hour
-	f.slow(t, m)
+	f.slowBrokers(t, m)
 	f.delays[3], f.delays[0], f.delays[4] = 0, 300*ms, 200*ms
 	for range 15 {
-		f.slow(t, m)
+		f.slowBrokers(t, m)
 	}
-	if got := f.slow(t, m); !strings.Contains(got, "0") || !strings.Contains(got, "4") || strings.Contains(got, "3") {
+	if got := f.slowBrokers(t, m); !strings.Contains(got, "0") || !strings.Contains(got, "4") || strings.Contains(got, "3") {
 		t.Error(got)
 	}
 }
 
 // latentCluster is a cluster whose leaders take answerTime to respond. It uses the time package as
 // its clock, so tests run it inside synctest.Test.
-type wired struct {
-	*fake
+type latentCluster struct {
+	*fakeCluster
 	answerTime func(state.BrokerID) time.Duration
 }
 
-func (wired) Now() time.Time { return time.Now() }
+func (latentCluster) Now() time.Time { return time.Now() }
 
-func (wired) Sleep(_ context.Context, d time.Duration) error {
+func (latentCluster) Sleep(_ context.Context, d time.Duration) error {
 	time.Sleep(d)
 	return nil
 }
 
-func (w wired) answer(leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) answer(leader state.BrokerID, partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
 	time.Sleep(w.answerTime(leader))
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
@@ -180,11 +180,11 @@ func (w wired) answer(leader state.BrokerID, partitions []state.TopicPartition, 
 	return offsets, nil
 }
 
-func (w wired) LogEnds(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) LogEnds(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return w.answer(leader, partitions, 0)
 }
 
-func (w wired) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (w latentCluster) HighWatermarks(_ context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return w.answer(leader, partitions, 5*ms)
 }
 
@@ -192,19 +192,19 @@ func TestALeaderThatAnswersLateRaisesOnlyItsOwnDelay(t *testing.T) {
 	for _, distance := range []time.Duration{ms, 150 * ms} {
 		synctest.Test(t, func(t *testing.T) {
 			var late time.Duration
-			w := wired{newFake(12), func(leader state.BrokerID) time.Duration {
+			w := latentCluster{newFakeCluster(12), func(leader state.BrokerID) time.Duration {
 				if leader == 3 {
 					return distance + late
 				}
 				return distance
 			}}
 			m := NewMonitor(w, w, true, 100*ms)
-			if err := m.MeasureBaseline(t.Context(), w.Snapshot, all); err != nil {
+			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
 				t.Fatal(err)
 			}
 			late = 500 * ms
-			readings, err := m.Measure(t.Context(), w.Snapshot, all)
-			for _, id := range all {
+			readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers)
+			for _, id := range allBrokers {
 				if got := readings[id].Delay; err != nil || (id == 3 && got != late) || (id != 3 && got > 15*ms) {
 					t.Errorf("%s away, broker %d has %s, %v", distance, id, got, err)
 				}
@@ -217,7 +217,7 @@ func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
 	for afterwards, counts := range map[time.Duration]bool{20 * ms: false, 85 * ms: true, 150 * ms: true} {
 		synctest.Test(t, func(t *testing.T) {
 			var began time.Time
-			w := wired{newFake(12), func(leader state.BrokerID) time.Duration {
+			w := latentCluster{newFakeCluster(12), func(leader state.BrokerID) time.Duration {
 				switch {
 				case leader != 3 || began.IsZero():
 					return ms
@@ -227,11 +227,11 @@ func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
 				return afterwards
 			}}
 			m := NewMonitor(w, w, true, 100*ms)
-			if err := m.MeasureBaseline(t.Context(), w.Snapshot, all); err != nil {
+			if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
 				t.Fatal(err)
 			}
 			began = time.Now()
-			if readings, err := m.Measure(t.Context(), w.Snapshot, all); err != nil || (readings[3].Ratio() > 1) != counts {
+			if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || (readings[3].Ratio() > 1) != counts {
 				t.Errorf("150ms and then %s read as %v, %v", afterwards, readings[3], err)
 			}
 		})
@@ -239,84 +239,84 @@ func TestADelayAboveItsLimitCountsIfItStaysNearIt(t *testing.T) {
 }
 
 func TestTheLimitIsAboveTheDelayBeforeTheCopies(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	f.delays[3] = 400 * ms
 	m := f.monitor(t)
-	if got := f.slow(t, m); got != "[]" || !m.SeesProducers() {
+	if got := f.slowBrokers(t, m); got != "[]" || !m.SeesProducers() {
 		t.Errorf("a broker that was always slow: %s", got)
 	}
 	f.delays[3] = 800 * ms
-	if got := f.slow(t, m); got != "[3]" {
+	if got := f.slowBrokers(t, m); got != "[3]" {
 		t.Errorf("once it is slower: %s", got)
 	}
 }
 
 func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
-	f := newFake(12)
-	for _, id := range all {
+	f := newFakeCluster(12)
+	for _, id := range allBrokers {
 		f.delays[id] = 400 * ms
 	}
 	m := NewMonitor(f, f, false, 100*ms)
-	if err := m.MeasureBaseline(t.Context(), f.Snapshot, all[:5]); err != nil {
+	if err := m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers[:5]); err != nil {
 		t.Fatal(err)
 	}
-	if got := f.slow(t, m); got != "[]" {
+	if got := f.slowBrokers(t, m); got != "[]" {
 		t.Error(got)
 	}
 }
 
 func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	m := f.monitor(t)
 	for _, p := range f.Partitions {
 		p.Adding = []state.BrokerID{6}
 		p.Replicas = append(p.Replicas, 6)
 	}
 	f.delays[3] = 200 * ms
-	if got := f.slow(t, m); got != "[3]" {
+	if got := f.slowBrokers(t, m); got != "[3]" {
 		t.Error(got)
 	}
 }
 
 // recoveringClock is a clock that clears the delays of all brokers once the time until has passed.
-type pausing struct {
-	*fake
+type recoveringClock struct {
+	*fakeCluster
 	until time.Time
 }
 
-func (p pausing) Sleep(ctx context.Context, d time.Duration) error {
+func (p recoveringClock) Sleep(ctx context.Context, d time.Duration) error {
 	if p.now.After(p.until) {
 		clear(p.delays)
 	}
-	return p.fake.Sleep(ctx, d)
+	return p.fakeCluster.Sleep(ctx, d)
 }
 
 func TestOnePauseIsNotADelay(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	m := f.monitor(t)
 	f.delays[3] = time.Hour
-	m.clock = pausing{f, f.now.Add(300 * ms)}
-	if got := f.slow(t, m); got != "[]" {
+	m.clock = recoveringClock{f, f.now.Add(300 * ms)}
+	if got := f.slowBrokers(t, m); got != "[]" {
 		t.Error(got)
 	}
 }
 
 func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
-	f := newFake(1200)
+	f := newFakeCluster(1200)
 	f.idle = func(partition int32) bool { return partition != 777 }
 	m := f.monitor(t)
 	for range 60 {
 		f.now = f.now.Add(time.Second)
-		f.slow(t, m)
+		f.slowBrokers(t, m)
 	}
 	f.delays[3] = 300 * ms
-	if got := f.slow(t, m); got != "[3 4 5]" || f.asked > 4*sampleSize {
-		t.Errorf("brokers %s, with up to %d partitions per request", got, f.asked)
+	if got := f.slowBrokers(t, m); got != "[3 4 5]" || f.largestRequest > 4*sampleSize {
+		t.Errorf("brokers %s, with up to %d partitions per request", got, f.largestRequest)
 	}
 }
 
 func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	f.idle = func(int32) bool { return true }
 	m := f.monitor(t)
 	f.now = f.now.Add(time.Second)
@@ -326,15 +326,15 @@ func TestAnIdleClusterIsSeldomMeasured(t *testing.T) {
 }
 
 func TestADelayThatCannotBeMeasuredIsAnError(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	f.err = errors.New("denied")
-	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, f.err) {
+	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, f.err) {
 		t.Errorf("without offsets: %v", err)
 	}
 	for _, p := range f.Partitions {
 		p.ISR = p.ISR[:2]
 	}
-	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, all); !errors.Is(err, ErrNoFollowers) {
+	if err := NewMonitor(f, f, false, 100*ms).MeasureBaseline(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, ErrNoFollowers) {
 		t.Errorf("with a follower out of sync: %v", err)
 	}
 }
@@ -352,19 +352,19 @@ func TestTheMeanLeavesOutThePauseAndTheMedianIsTheLowerOne(t *testing.T) {
 
 func TestABaselineTakesNoMoreProbesThanItNeeds(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*fake, *Monitor)
+		change func(*fakeCluster, *Monitor)
 		probes int
 	}{
-		"with producers":    {func(*fake, *Monitor) {}, baselineProbes},
-		"without producers": {func(f *fake, _ *Monitor) { f.idle = func(int32) bool { return true } }, idleProbes},
-		"without followers": {func(f *fake, _ *Monitor) { f.Topics = nil }, 1},
-		"interrupted":       {func(f *fake, m *Monitor) { m.clock = stopped{f} }, 1},
+		"with producers":    {func(*fakeCluster, *Monitor) {}, baselineProbes},
+		"without producers": {func(f *fakeCluster, _ *Monitor) { f.idle = func(int32) bool { return true } }, idleProbes},
+		"without followers": {func(f *fakeCluster, _ *Monitor) { f.Topics = nil }, 1},
+		"interrupted":       {func(f *fakeCluster, m *Monitor) { m.clock = cancelledClock{f} }, 1},
 	} {
-		f := newFake(12)
+		f := newFakeCluster(12)
 		m := NewMonitor(f, f, false, 100*ms)
 		c.change(f, m)
 		began := f.now
-		m.MeasureBaseline(t.Context(), f.Snapshot, all)
+		m.MeasureBaseline(t.Context(), f.Snapshot, allBrokers)
 		if got := 1 + int(f.now.Sub(began)/probeEvery); got != c.probes {
 			t.Errorf("%s: %d probes", name, got)
 		}
@@ -372,8 +372,8 @@ func TestABaselineTakesNoMoreProbesThanItNeeds(t *testing.T) {
 }
 
 func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
-	f := newFake(12)
-	for _, id := range all {
+	f := newFakeCluster(12)
+	for _, id := range allBrokers {
 		f.delays[id] = 20 * ms
 	}
 	f.delays[3] = 400 * ms
@@ -390,42 +390,42 @@ func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
 }
 
 func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
-	if got := f.slow(t, NewMonitor(f, f, false, 5*time.Second)); got != "[3]" {
+	if got := f.slowBrokers(t, NewMonitor(f, f, false, 5*time.Second)); got != "[3]" {
 		t.Error(got)
 	}
 }
 
 func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
-	if readings, err := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, all); readings[3].Delay != time.Second {
+	if readings, err := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, allBrokers); readings[3].Delay != time.Second {
 		t.Errorf("%v, %v", readings, err)
 	}
 }
 
 func TestOnlyADelayThatHasJustExceededItsLimitIsMeasuredAgain(t *testing.T) {
 	for delay, again := range map[time.Duration]bool{50 * ms: false, 150 * ms: true} {
-		f := newFake(12)
+		f := newFakeCluster(12)
 		m := f.monitor(t)
 		f.delays[3] = delay
 		began := f.now
-		if f.slow(t, m); f.now.Sub(began) >= confirmFor != again {
+		if f.slowBrokers(t, m); f.now.Sub(began) >= confirmFor != again {
 			t.Errorf("at %s, it takes %s", delay, f.now.Sub(began))
 		}
 		began = f.now
-		if f.slow(t, m); f.now.Sub(began) >= confirmFor {
+		if f.slowBrokers(t, m); f.now.Sub(began) >= confirmFor {
 			t.Errorf("at %s, the next one takes %s", delay, f.now.Sub(began))
 		}
 	}
 }
 
 func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
-	f := newFake(12)
+	f := newFakeCluster(12)
 	m := f.monitor(t)
 	f.err = errDenied
-	if _, err := m.Measure(t.Context(), f.Snapshot, all); !errors.Is(err, errDenied) {
+	if _, err := m.Measure(t.Context(), f.Snapshot, allBrokers); !errors.Is(err, errDenied) {
 		t.Errorf("without offsets: %v", err)
 	}
 	if readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{9}); err != nil || len(readings) > 0 {
@@ -434,12 +434,12 @@ func TestAMeasurementFailsUnlessThereIsNothingToMeasure(t *testing.T) {
 }
 
 // frozenClock is a clock that always returns the same time.
-type frozen struct {
+type frozenClock struct {
 	Clock
 	now time.Time
 }
 
-func (f frozen) Now() time.Time { return f.now }
+func (f frozenClock) Now() time.Time { return f.now }
 
 func TestWhenAMeasurementIsDue(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -453,7 +453,7 @@ func TestWhenAMeasurementIsDue(t *testing.T) {
 		"now and then":   {idleProbeEvery, time.Hour, true},
 	} {
 		now := time.Unix(1e9, 0)
-		m := Monitor{clock: frozen{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)}}
+		m := Monitor{clock: frozenClock{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)}}
 		if m.Due() != c.due {
 			t.Error(name)
 		}

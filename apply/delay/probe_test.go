@@ -15,8 +15,8 @@ func orders(partition int32) state.TopicPartition {
 
 // failingCluster is a cluster in which one leader fails requests, after hanging for the duration
 // hangs.
-type failing struct {
-	*fake
+type failingCluster struct {
+	*fakeCluster
 	leader state.BrokerID
 	// ends and marks are the errors for log ends and for high watermarks. With nil, the request
 	// succeeds.
@@ -24,26 +24,26 @@ type failing struct {
 	hangs       time.Duration
 }
 
-func (f failing) hang() {
+func (f failingCluster) hang() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.now = f.now.Add(f.hangs)
 }
 
-func (f failing) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f failingCluster) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	if leader == f.leader && f.ends != nil {
 		f.hang()
 		return nil, f.ends
 	}
-	return f.fake.LogEnds(ctx, leader, partitions)
+	return f.fakeCluster.LogEnds(ctx, leader, partitions)
 }
 
-func (f failing) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (f failingCluster) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	if leader == f.leader && f.marks != nil {
 		f.hang()
 		return nil, f.marks
 	}
-	return f.fake.HighWatermarks(ctx, leader, partitions)
+	return f.fakeCluster.HighWatermarks(ctx, leader, partitions)
 }
 
 var (
@@ -60,7 +60,7 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 		999 * ms:  {999 * ms, time.Second},
 		time.Hour: {time.Second, time.Second},
 	} {
-		f := newFake(6)
+		f := newFakeCluster(6)
 		f.delays[0] = delay
 		m, err := probe{f, f, false, time.Second}.run(t.Context(), twoLeaders)
 		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
@@ -71,16 +71,16 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 
 func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 	for name, c := range map[string]struct {
-		cluster failing
+		cluster failingCluster
 		want    time.Duration
 		err     error
 	}{
-		"it refuses the log ends":   {failing{ends: errDenied}, 0, errDenied},
-		"it refuses the watermarks": {failing{marks: errDenied}, 0, errDenied},
-		"the log ends hang":         {failing{ends: errDenied, hangs: time.Second}, time.Second, nil},
-		"the watermarks hang":       {failing{marks: errDenied, hangs: time.Second}, time.Second, nil},
+		"it refuses the log ends":   {failingCluster{ends: errDenied}, 0, errDenied},
+		"it refuses the watermarks": {failingCluster{marks: errDenied}, 0, errDenied},
+		"the log ends hang":         {failingCluster{ends: errDenied, hangs: time.Second}, time.Second, nil},
+		"the watermarks hang":       {failingCluster{marks: errDenied, hangs: time.Second}, time.Second, nil},
 	} {
-		c.cluster.fake = newFake(6)
+		c.cluster.fakeCluster = newFakeCluster(6)
 		m, err := probe{c.cluster, c.cluster, false, time.Second}.run(t.Context(), firstOnly)
 		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
 			t.Errorf("%s: %v, %v", name, m.delays, err)
@@ -89,28 +89,28 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 }
 
 func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
-	f := newFake(6)
-	m, err := probe{failing{fake: f, marks: errDenied}, f, false, time.Second}.run(t.Context(), twoLeaders)
+	f := newFakeCluster(6)
+	m, err := probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}.run(t.Context(), twoLeaders)
 	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
 		t.Errorf("%v, %v", m.delays, err)
 	}
 }
 
 func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
-	f := newFake(6)
+	f := newFakeCluster(6)
 	l := &leaderProbe{began: f.now, waiting: map[state.TopicPartition]int64{orders(0): 0}, delays: map[state.TopicPartition]time.Duration{}}
-	if (probe{failing{fake: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
+	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
 		t.Error(l.delays)
 	}
 }
 
 // cancelledClock is the clock of an interrupted run: every sleep fails.
-type stopped struct{ *fake }
+type cancelledClock struct{ *fakeCluster }
 
-func (stopped) Sleep(context.Context, time.Duration) error { return context.Canceled }
+func (cancelledClock) Sleep(context.Context, time.Duration) error { return context.Canceled }
 
 func TestAnInterruptedProbeFails(t *testing.T) {
-	f := newFake(6)
+	f := newFakeCluster(6)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := (probe{f, f, false, time.Second}).run(ctx, firstOnly); !errors.Is(err, context.Canceled) {

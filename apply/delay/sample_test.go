@@ -14,11 +14,11 @@ func TestOnlyAPartitionWithAllOfItsFollowersShowsADelay(t *testing.T) {
 		state.Partition
 		want bool
 	}{
-		"one follower": {state.Partition{Replicas: all[:2], ISR: all[:2]}, true},
-		"a copy":       {state.Partition{Replicas: all[:3], ISR: all[:2], Adding: all[2:3]}, true},
-		"one lags":     {state.Partition{Replicas: all[:3], ISR: all[:2]}, false},
-		"no follower":  {state.Partition{Replicas: all[:1], ISR: all[:1]}, false},
-		"no leader":    {state.Partition{Replicas: all[:2], ISR: all[:2], Leader: state.NoLeader}, false},
+		"one follower": {state.Partition{Replicas: allBrokers[:2], ISR: allBrokers[:2]}, true},
+		"a copy":       {state.Partition{Replicas: allBrokers[:3], ISR: allBrokers[:2], Adding: allBrokers[2:3]}, true},
+		"one lags":     {state.Partition{Replicas: allBrokers[:3], ISR: allBrokers[:2]}, false},
+		"no follower":  {state.Partition{Replicas: allBrokers[:1], ISR: allBrokers[:1]}, false},
+		"no leader":    {state.Partition{Replicas: allBrokers[:2], ISR: allBrokers[:2], Leader: state.NoLeader}, false},
 	} {
 		if showsDelay(&c.Partition) != c.want {
 			t.Error(name)
@@ -27,7 +27,7 @@ func TestOnlyAPartitionWithAllOfItsFollowersShowsADelay(t *testing.T) {
 }
 
 func TestASampleHasThePartitionsThatABrokerLeadsOrFollows(t *testing.T) {
-	f := newFake(6)
+	f := newFakeCluster(6)
 	f.Partition(orders(1)).Leader = state.NoLeader
 	chosen := (&sampler{}).choose(f.now, f.Snapshot, []state.BrokerID{3})
 	if len(chosen) != 2 || chosen[orders(2)] == nil || chosen[orders(3)] == nil {
@@ -37,10 +37,10 @@ func TestASampleHasThePartitionsThatABrokerLeadsOrFollows(t *testing.T) {
 
 func TestASampleKeepsBusyPartitionsAndTriesTheOthersInTurn(t *testing.T) {
 	// Broker 0 has a replica of half of these partitions.
-	f := newFake(4 * sampleSize)
+	f := newFakeCluster(4 * sampleSize)
 	s := sampler{written: map[state.TopicPartition]time.Time{}}
 	sampleAfter := func(d time.Duration) map[state.TopicPartition]*state.Partition {
-		return s.choose(f.now.Add(d), f.Snapshot, all[:1])
+		return s.choose(f.now.Add(d), f.Snapshot, allBrokers[:1])
 	}
 	first := sampleAfter(0)
 	if len(first) != sampleSize || !maps.Equal(sampleAfter(turnEvery-1), first) {
@@ -81,7 +81,7 @@ func TestAHigherLogEndOrADelayShowsAWrite(t *testing.T) {
 		"a higher end":      {[]int64{7, 8}, 0, true},
 		"a delay":           {[]int64{7}, 1, true},
 	} {
-		f := newFake(1)
+		f := newFakeCluster(1)
 		s := NewMonitor(f, f, false, 100*ms).sampler
 		for _, end := range c.ends {
 			s.note(f.now, measurement{ends: map[state.TopicPartition]int64{orders(0): end}, delays: map[state.TopicPartition]time.Duration{orders(0): c.delay}})

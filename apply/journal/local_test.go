@@ -36,7 +36,7 @@ func ptr(s string) *string { return &s }
 
 // writeJournal writes and closes a local journal of five records. It returns the journal's
 // directory and the content of its file.
-func written(t testing.TB) (dir string, text []byte) {
+func writeJournal(t testing.TB) (dir string, text []byte) {
 	t.Helper()
 	dir = t.TempDir()
 	j := open(t, dir, "c1")
@@ -110,7 +110,7 @@ func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 // A journal that was truncated at any byte is read up to its last complete record, and new records
 // follow that one. It is refused if even its first record is incomplete.
 func TestAJournalCutAtAnyByte(t *testing.T) {
-	dir, text := written(t)
+	dir, text := writeJournal(t)
 	first := bytes.IndexByte(text, '\n')
 	for n := range text {
 		j := open(t, dir, "c1")
@@ -136,7 +136,7 @@ func TestAJournalCutAtAnyByte(t *testing.T) {
 }
 
 func TestAnUnreadableJournalIsRefusedWithItsLine(t *testing.T) {
-	dir, text := written(t)
+	dir, text := writeJournal(t)
 	lines := bytes.SplitAfter(text, []byte{'\n'})
 	encoded := func(r Record) []byte {
 		line, err := Encode(r)
@@ -219,7 +219,7 @@ func withRightChecksums(text []byte) []byte {
 }
 
 func FuzzRecords(f *testing.F) {
-	_, text := written(f)
+	_, text := writeJournal(f)
 	f.Add(text, true)
 	f.Add([]byte(strings.Join(finishedJournal(3), "\n")+"\n"), true)
 	f.Add(text[:len(text)-7], false)

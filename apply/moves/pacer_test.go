@@ -17,14 +17,14 @@ import (
 
 // producingCluster is a stub cluster whose partitions get one record per millisecond, unless idle
 // is set. Each record is committed after delay.
-type producers struct {
+type producingCluster struct {
 	*StubCluster
 	delay time.Duration
 	idle  bool
 	err   error
 }
 
-func (p *producers) offsets(partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) offsets(partitions []state.TopicPartition, behind time.Duration) (map[state.TopicPartition]int64, error) {
 	offsets := map[state.TopicPartition]int64{}
 	for _, tp := range partitions {
 		offsets[tp] = p.Time.Add(-behind).UnixMilli()
@@ -35,11 +35,11 @@ func (p *producers) offsets(partitions []state.TopicPartition, behind time.Durat
 	return offsets, p.err
 }
 
-func (p *producers) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) LogEnds(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return p.offsets(partitions, 0)
 }
 
-func (p *producers) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (p *producingCluster) HighWatermarks(_ context.Context, _ state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return p.offsets(partitions, p.delay)
 }
 
@@ -47,7 +47,7 @@ func (p *producers) HighWatermarks(_ context.Context, _ state.BrokerID, partitio
 // write to it.
 type pacerFixture struct {
 	*Fixture
-	producers *producers
+	producers *producingCluster
 	kind      *Reassign
 	pacer     *pacer
 	move      *move
@@ -55,7 +55,7 @@ type pacerFixture struct {
 
 func newPacerFixture(t *testing.T) *pacerFixture {
 	f := &pacerFixture{Fixture: NewFixture(t, "1,2")}
-	f.producers = &producers{StubCluster: f.Stub}
+	f.producers = &producingCluster{StubCluster: f.Stub}
 	f.Cluster = f.producers
 	f.kind, f.move = planMove(f.Fixture, "1,2", "1,3")
 	f.pacer = f.kind.pacer

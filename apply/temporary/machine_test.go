@@ -14,11 +14,13 @@ var (
 	unset  = Observed{Known: true}
 )
 
-func own(value string) Observed {
+// ownValue returns an observation of a resource that has its own value for the setting.
+func ownValue(value string) Observed {
 	return Observed{Known: true, Own: &value, Effective: state.ConfigValue{Value: value, Source: state.SourceTopic}}
 }
 
-func inherited(value string) Observed {
+// inheritedValue returns an observation of a resource that inherits the setting from the cluster.
+func inheritedValue(value string) Observed {
 	return Observed{Known: true, Effective: state.ConfigValue{Value: value, Source: state.SourceCluster}}
 }
 
@@ -36,25 +38,25 @@ func TestSet(t *testing.T) {
 		prior   *string
 	}{
 		"unknown":                     {key: rate, want: "5", action: Wait},
-		"first write":                 {key: rate, want: "5", seen: own("9"), action: Write, written: "5", prior: new("9")},
-		"somebody else's equal value": {key: rate, want: "5", seen: own("5"), action: InPlace},
-		"confirmed":                   {key: rate, record: ours, want: "5", seen: own("5"), action: InPlace},
-		"an older value shows":        {key: rate, record: ours, want: "5", seen: own("4"), attempt: Attempt{InTransit: true}, action: Wait},
-		"back to an older value":      {key: rate, record: ours, want: "4", seen: own("4"), action: Write, written: "4"},
+		"first write":                 {key: rate, want: "5", seen: ownValue("9"), action: Write, written: "5", prior: new("9")},
+		"somebody else's equal value": {key: rate, want: "5", seen: ownValue("5"), action: InPlace},
+		"confirmed":                   {key: rate, record: ours, want: "5", seen: ownValue("5"), action: InPlace},
+		"an older value shows":        {key: rate, record: ours, want: "5", seen: ownValue("4"), attempt: Attempt{InTransit: true}, action: Wait},
+		"back to an older value":      {key: rate, record: ours, want: "4", seen: ownValue("4"), action: Write, written: "4"},
 		"a lost write":                {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
-		"a restore is on its way":     {key: rate, record: &Setting{Key: rate, Ours: []string{"5"}, Restored: true}, want: "5", seen: own("5"), action: Write, written: "5"},
+		"a restore is on its way":     {key: rate, record: &Setting{Key: rate, Ours: []string{"5"}, Restored: true}, want: "5", seen: ownValue("5"), action: Write, written: "5"},
 		"removed by somebody":         {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{Confirmed: true, Corrected: true}, action: PutBack, written: "5"},
-		"a list replaced again":       {key: list, record: listed, want: "0:1", seen: own("7:9"), attempt: Attempt{Corrected: true}, action: PutBack, written: "7:9,0:1", prior: new("7:9")},
-		"a list added to":             {key: list, record: listed, want: "2:1", seen: own("0:1,7:9"), action: PutBack, written: "7:9,2:1", prior: new("7:9")},
-		"changed by somebody":         {key: rate, record: ours, want: "5", seen: own("7"), action: Correct, written: "5", prior: new("7")},
-		"changed twice":               {key: rate, record: ours, want: "5", seen: own("7"), attempt: Attempt{Corrected: true}, action: Yield},
-		"a list keeps other entries":  {key: list, want: "0:1,7:9", seen: own("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9")},
-		"a star has all entries":      {key: list, want: "0:1", seen: own("*"), action: InPlace},
-		"a hold lowers":               {key: minISR, want: "1", seen: inherited("2"), action: Write, written: "1"},
-		"a hold never raises":         {key: minISR, want: "2", seen: inherited("1"), action: InPlace},
-		"a hold is not needed":        {key: minISR, want: "1", seen: inherited("1"), action: InPlace},
+		"a list replaced again":       {key: list, record: listed, want: "0:1", seen: ownValue("7:9"), attempt: Attempt{Corrected: true}, action: PutBack, written: "7:9,0:1", prior: new("7:9")},
+		"a list added to":             {key: list, record: listed, want: "2:1", seen: ownValue("0:1,7:9"), action: PutBack, written: "7:9,2:1", prior: new("7:9")},
+		"changed by somebody":         {key: rate, record: ours, want: "5", seen: ownValue("7"), action: Correct, written: "5", prior: new("7")},
+		"changed twice":               {key: rate, record: ours, want: "5", seen: ownValue("7"), attempt: Attempt{Corrected: true}, action: Yield},
+		"a list keeps other entries":  {key: list, want: "0:1,7:9", seen: ownValue("7:9"), action: Write, written: "7:9,0:1", prior: new("7:9")},
+		"a star has all entries":      {key: list, want: "0:1", seen: ownValue("*"), action: InPlace},
+		"a hold lowers":               {key: minISR, want: "1", seen: inheritedValue("2"), action: Write, written: "1"},
+		"a hold never raises":         {key: minISR, want: "2", seen: inheritedValue("1"), action: InPlace},
+		"a hold is not needed":        {key: minISR, want: "1", seen: inheritedValue("1"), action: InPlace},
 		"a hold needs the value":      {key: minISR, want: "1", seen: unset, action: Wait},
-		"a hold is never corrected":   {key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: own("3"), action: Yield},
+		"a hold is never corrected":   {key: minISR, record: &Setting{Key: minISR, Ours: []string{"1"}}, want: "1", seen: ownValue("3"), action: Yield},
 	} {
 		action, next := Set(c.key, c.record, c.want, c.seen, c.attempt)
 		if action != c.action || !state.SameOverride(next.Prior, c.prior) || (c.written != "" && *next.Latest() != c.written) {
@@ -73,18 +75,18 @@ func TestRelease(t *testing.T) {
 		action    Action
 	}{
 		"unknown is not absent":        {throttle, Observed{}, 0, Wait},
-		"ours":                         {throttle, own("5"), 0, Restore},
+		"ours":                         {throttle, ownValue("5"), 0, Restore},
 		"ours can still be on its way": {throttle, unset, 0, Restore},
-		"the restore does not show":    {Setting{Key: rate, Ours: []string{"5"}, Restored: true}, own("5"), 0, Restore},
+		"the restore does not show":    {Setting{Key: rate, Ours: []string{"5"}, Restored: true}, ownValue("5"), 0, Restore},
 		"the restore shows":            {Setting{Key: rate, Ours: []string{"5"}, Restored: true}, unset, 0, Forget},
-		"a newer value":                {throttle, own("7"), 0, Yield},
+		"a newer value":                {throttle, ownValue("7"), 0, Yield},
 		"a deleted topic":              {hold, Observed{Known: true, Deleted: true}, 0, Forget},
-		"a higher min ISR":             {hold, own("2"), 3, Restore},
-		"an equal min ISR":             {hold, own("2"), 2, Restore},
-		"a lower inherited min ISR":    {hold, own("2"), 1, Yield},
-		"an unknown inherited min ISR": {hold, own("2"), 0, Wait},
-		"a lower prior min ISR":        {Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, own("2"), 3, Yield},
-		"another config":               {Setting{Key: TopicKey("orders", "retention.ms"), Prior: new("1"), Ours: []string{"9"}}, own("9"), 0, Yield},
+		"a higher min ISR":             {hold, ownValue("2"), 3, Restore},
+		"an equal min ISR":             {hold, ownValue("2"), 2, Restore},
+		"a lower inherited min ISR":    {hold, ownValue("2"), 1, Yield},
+		"an unknown inherited min ISR": {hold, ownValue("2"), 0, Wait},
+		"a lower prior min ISR":        {Setting{Key: minISR, Prior: new("1"), Ours: []string{"2"}}, ownValue("2"), 3, Yield},
+		"another config":               {Setting{Key: TopicKey("orders", "retention.ms"), Prior: new("1"), Ours: []string{"9"}}, ownValue("9"), 0, Yield},
 	} {
 		if action := Release(c.record, c.seen, c.inherited); action != c.action {
 			t.Errorf("%s: action %d, want %d", name, action, c.action)
@@ -93,9 +95,9 @@ func TestRelease(t *testing.T) {
 }
 
 func TestPlansDoNotSeeAHold(t *testing.T) {
-	_, record := Set(minISR, nil, "1", inherited("2"), Attempt{})
-	for live, want := range map[string]state.ConfigValue{"1": inherited("2").Effective, "3": own("3").Effective} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: own(live).Effective}}}}
+	_, record := Set(minISR, nil, "1", inheritedValue("2"), Attempt{})
+	for live, want := range map[string]state.ConfigValue{"1": inheritedValue("2").Effective, "3": ownValue("3").Effective} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue(live).Effective}}}}
 		got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]
 		if got != want || s.Topics[0].Config[minISR.Name].Value != live {
 			t.Errorf("at %s, a plan sees %+v, and the snapshot has %+v", live, got, s.Topics[0].Config)
@@ -112,7 +114,7 @@ func TestPlansSeeAMinISRThatIsNotAHold(t *testing.T) {
 		"a lower prior value":   {Key: minISR, Prior: new("1"), Ours: []string{"2"}},
 		"no prior value":        {Key: minISR, Ours: []string{"2"}},
 	} {
-		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: own("2").Effective}}}}
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}}}
 		if got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]; got.Value != "2" {
 			t.Errorf("%s: a plan sees %+v", name, got)
 		}
@@ -125,9 +127,9 @@ func TestAListKeepsPriorEntriesIfTheyFit(t *testing.T) {
 		want string
 	}{
 		"no list":               {unset, "0:1"},
-		"empty":                 {own(""), "0:1"},
-		"entries":               {own("7:9"), "7:9,0:1"},
-		"no room for the comma": {own(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
+		"empty":                 {ownValue(""), "0:1"},
+		"entries":               {ownValue("7:9"), "7:9,0:1"},
+		"no room for the comma": {ownValue(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
 	} {
 		if _, next := Set(TopicKey("orders", state.LeaderList), nil, "0:1", c.seen, Attempt{}); *next.Latest() != c.want {
 			t.Errorf("%s: got %.20q", name, *next.Latest())
@@ -149,10 +151,10 @@ func TestANewValueDoesNotWaitForTheLastOne(t *testing.T) {
 }
 
 func TestPlansSeeTheOverrideFromBeforeAHold(t *testing.T) {
-	_, record := Set(minISR, nil, "1", own("3"), Attempt{})
-	s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: own("1").Effective}}}}
+	_, record := Set(minISR, nil, "1", ownValue("3"), Attempt{})
+	s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}}}
 	got := WithoutHolds(s, []Setting{{Key: MinISRKey("deleted")}, record}).Topics[0].Config[minISR.Name]
-	if got != own("3").Effective || record.Inherited != nil {
+	if got != ownValue("3").Effective || record.Inherited != nil {
 		t.Errorf("a plan sees %+v by %+v", got, record)
 	}
 	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--add-config min.insync.replicas=3") {
@@ -167,7 +169,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 		record = new(record.with(value, "", nil))
 		history.Add(*record)
 	}
-	shown := own("1")
+	shown := ownValue("1")
 	action, next := Set(rate, history.WithShown(record, shown.Own), "7", shown, Attempt{Confirmed: true})
 	if action != Write || next.Prior != nil || !next.IsOurs(shown.Own) {
 		t.Errorf("action %d, record %+v", action, next.Ours)
@@ -178,7 +180,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 }
 
 func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
-	_, first := Set(rate, nil, "5000000", own("7000000"), Attempt{Suffix: "137"})
+	_, first := Set(rate, nil, "5000000", ownValue("7000000"), Attempt{Suffix: "137"})
 	if *first.Latest() != "4999137" {
 		t.Errorf("%+v", first)
 	}
@@ -198,13 +200,13 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 		"after a restore was sent": {restored, "2500900", "137", "4999137", false},
 		"a rate that was fixed":    {Setting{Key: rate, Ours: []string{"5000000"}}, "2500900", "137", "5000000", false},
 	} {
-		_, next := Set(rate, &c.record, c.want, own(c.seen), Attempt{Suffix: c.suffix})
+		_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
 		if c.record.Covers(next) != c.covered || !next.IsOurs(next.Latest()) {
 			t.Errorf("%s: %+v", name, next)
 		}
 	}
 	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {
-		if action := Release(first, own(seen), 0); action != want {
+		if action := Release(first, ownValue(seen), 0); action != want {
 			t.Errorf("at %s: action %d", seen, action)
 		}
 	}

@@ -14,22 +14,33 @@ import (
 	"ballast/state"
 )
 
-// link is a model of broker 2, which receives a copy from broker 1 under a quota as Kafka has it. Its
-// producers wait longer as the copy takes more of the spare bandwidth, and queue up beyond it.
+// link simulates the network link of broker 2, which receives a copy from broker 1 under Kafka's
+// kind of quota. The more of the spare bandwidth the copy takes, the longer producers wait. If the
+// copy takes more than the spare bandwidth, their writes queue up.
 type link struct {
 	*Rates
-	spare  float64       // bytes per second
-	speed  float64       // of the copy without a throttle, in bytes per second
-	added  time.Duration // a delay that has nothing to do with the copy
-	noise  float64       // the delay varies by up to this part
-	logDir bool          // the copy is between the broker's log dirs instead
+	// spare is the bandwidth that clients leave unused, in bytes per second.
+	spare float64
+	// speed is the rate that the copy would reach without a throttle, in bytes per second.
+	speed float64
+	// added is extra write delay that the copy does not cause.
+	added time.Duration
+	// noise is the fraction by which the delay varies at random.
+	noise float64
+	// logDir is true if the copy is between two log dirs of broker 2, not from broker 1.
+	logDir bool
 
 	random *rand.Rand
+	// second is the simulated time since the start.
 	second int
-	queued float64   // seconds of writes that wait
-	window []float64 // the bytes of the last seconds
-	total  int64
-	value  int64 // of the throttle
+	// queued is the backlog of writes, in seconds.
+	queued float64
+	// window holds the bytes copied in each recent second. The quota applies to their average.
+	window []float64
+	// total is the number of bytes copied so far.
+	total int64
+	// value is the current throttle, in bytes per second.
+	value int64
 }
 
 // newLink returns a link on which a copy could take twice the spare bandwidth.
@@ -39,13 +50,17 @@ func newLink(spare float64) *link {
 	return l
 }
 
-// outcome is what happened on a link in some time.
+// outcome sums up one call of link.run.
 type outcome struct {
-	rate       float64 // the mean, in bytes per second
-	slow       int     // seconds in which producers waited too long
-	mostWrites int     // of the throttle, within any minute
+	// rate is the mean rate of the copy, in bytes per second.
+	rate float64
+	// slow is the number of seconds in which producers waited too long.
+	slow int
+	// mostWrites is the highest number of changes of the throttle within any one minute.
+	mostWrites int
 }
 
+// run simulates the given number of seconds.
 func (l *link) run(seconds int) (o outcome) {
 	var written []int
 	for range seconds {
@@ -62,7 +77,7 @@ func (l *link) run(seconds int) (o outcome) {
 	return o
 }
 
-// step lets one second pass, and returns the reading at its end.
+// step simulates one second, and returns the write delay that is measured at its end.
 func (l *link) step() delay.Reading {
 	if l.logDir {
 		l.value = l.LogDirThrottles(at(l.second), map[state.BrokerID]int64{2: 0})[temporary.LogDirRateKey(2)]
@@ -86,19 +101,23 @@ func (l *link) step() delay.Reading {
 
 	load, queued := min(bytes/l.spare, 1), l.queued
 	l.queued = min(max(queued+bytes/l.spare-1, 0), 1)
-	milliseconds := 70*load*load*(1+l.noise*(2*l.random.Float64()-1)) + 500*min(queued, l.queued) // the probe repeats a high reading
+	// The probe measures again after a high reading, so only a backlog that lasts two seconds
+	// counts.
+	milliseconds := 70*load*load*(1+l.noise*(2*l.random.Float64()-1)) + 500*min(queued, l.queued)
 	reading := delayOf(10 + int(milliseconds))
 	reading.Delay += l.added
 	l.Steer(at(l.second), map[state.BrokerID]delay.Reading{2: reading})
 	return reading
 }
 
+// limit returns what limits the rate and the brokers that are slowed, such as "producers[2]".
 func (l *link) limit() string {
 	limit, slowed := l.Limit(at(l.second))
 	return fmt.Sprint(limit, slowed)
 }
 
-// secondsUntil returns how long it takes until the copy has had a rate for a quota window.
+// secondsUntil returns how many seconds pass until the copy averages the given rate over one quota
+// window of 11 s. It gives up after an hour.
 func (l *link) secondsUntil(rate float64) int {
 	began := l.second
 	for l.run(11).rate < rate && l.second-began < 3600 {
@@ -112,7 +131,8 @@ func TestTheGateFindsWhatALinkCanSpareAndComesToRest(t *testing.T) {
 			l := newLink(spare)
 			l.noise, l.logDir = 0.3, logDir
 			l.run(120)
-			// A minute only has more writes if a burst comes back after its cut.
+			// A minute has more than four changes of the throttle only if a burst returns right
+			// after a cut.
 			count, used := 0, 0.0
 			for range 100 {
 				o := l.run(60)
@@ -205,7 +225,8 @@ func TestAModerateDelayAfterADeepCutLowersTheRateFurther(t *testing.T) {
 	l.run(40)
 	l.added = time.Second
 	l.run(5)
-	l.added = 50 * time.Millisecond // producers that have queued up show no more than this
+	// Producers whose writes have queued up show no higher delay than this.
+	l.added = 50 * time.Millisecond
 	l.run(2)
 	early := l.Of(2)
 	if l.run(20); l.Of(2) > early/2 {
@@ -307,7 +328,8 @@ func TestACutStartsFromWhatTheCopiesAchieve(t *testing.T) {
 	}
 }
 
-// steer lets some seconds pass in which each broker has a delay in milliseconds, and no copy can be measured.
+// steer runs r from one second to another, and returns the throttles at the end. Each broker has a
+// constant write delay in milliseconds, and the progress of the copies is never reported.
 func steer(r *Rates, from, to int, delays map[state.BrokerID]int, copies ...*Copy) map[temporary.Key]int64 {
 	readings := map[state.BrokerID]delay.Reading{}
 	for id, ms := range delays {

@@ -16,6 +16,7 @@ var start = time.Unix(1e9, 0)
 
 func at(seconds int) time.Time { return start.Add(time.Duration(seconds) * time.Second) }
 
+// copyOf returns a copy of a partition of "orders" from its leader to the receivers.
 func copyOf(partition int32, from state.BrokerID, to ...state.BrokerID) *Copy {
 	tp := state.TopicPartition{Topic: "orders", Partition: partition}
 	return &Copy{TopicPartition: tp, Leader: from, Sources: []state.BrokerID{from}, Receivers: to}

@@ -15,13 +15,15 @@ import (
 	"ballast/merge"
 )
 
-// repository has its configuration in the directory kafka.
+// repository is a temporary git repository with its configuration in the directory "kafka".
 type repository struct {
 	*testing.T
-	root    string
-	cluster string // the label to read
+	root string
+	// cluster is the label of the cluster block that history reads.
+	cluster string
 }
 
+// files maps paths in the repository to their content.
 type files map[string]string
 
 func newRepository(t *testing.T) *repository {
@@ -60,6 +62,7 @@ func (r *repository) write(all files) {
 	}
 }
 
+// commit writes the files, commits everything and returns the commit's id.
 func (r *repository) commit(all files) string {
 	r.Helper()
 	r.write(all)
@@ -68,7 +71,7 @@ func (r *repository) commit(all files) string {
 	return r.git("rev-parse", "HEAD")
 }
 
-// cutHistory makes the repository a shallow one that starts at a commit.
+// cutHistory turns the repository into a shallow clone whose history starts at commit.
 func (r *repository) cutHistory(commit string) { r.write(files{".git/shallow": commit + "\n"}) }
 
 func (r *repository) open() *Checkout {
@@ -87,7 +90,8 @@ func (r *repository) history() *History {
 	return h
 }
 
-// expectTopics compares the topics of a commit, as name=partitions.
+// expectTopics checks the topics that a commit declares. In want, each is written as
+// name=partitions.
 func (r *repository) expectTopics(h *History, commit, want string) {
 	r.Helper()
 	v, err := h.Read(r.Context(), commit, h.Dir, config.Part{})
@@ -219,9 +223,12 @@ func TestOnlyTheClusterBlockReadsTheDisk(t *testing.T) {
 func TestWhereAConfigurationWas(t *testing.T) {
 	const prod, other = `cluster "prod" {}`, `cluster "other" {}`
 	for name, test := range map[string]struct {
-		before, stays files // These are the files other than kafka/main.hcl, which the head has.
+		// before holds the files of the base commit. The head has those of stays, and
+		// kafka/main.hcl.
+		before, stays files
 		lastApplied   string
-		want          string // "" if that is unknown
+		// want is the directory of the configuration in the base commit, or "" if it is unknown.
+		want string // "" if that is unknown
 	}{
 		"it has not moved":             {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
 		"it has moved":                 {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},

@@ -13,16 +13,16 @@ import (
 
 type ids = []state.BrokerID
 
-// scene has brokers 1 and 2 in rack a, 3 and 4 in rack b, and one partition on 1, 2 and 3
-// with a min ISR of 2.
-type scene struct {
+// scenario is the input of one check. It starts with brokers 1 and 2 in rack a, and 3 and 4 in rack
+// b. Its only partition is on brokers 1, 2 and 3, with a min ISR of 2.
+type scenario struct {
 	check.Observation
 	check.Options
 	partition *state.Partition
 }
 
-func newScene() *scene {
-	s := &scene{}
+func newScenario() *scenario {
+	s := &scenario{}
 	s.Snapshot = &state.Snapshot{Topics: []state.Topic{{
 		Name:       "orders",
 		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
@@ -35,26 +35,27 @@ func newScene() *scene {
 	return s
 }
 
-type edit func(*scene)
+// An edit changes the cluster or the options of a scenario.
+type edit func(*scenario)
 
-func stop(list ...state.BrokerID) edit   { return func(s *scene) { s.WithoutBrokers = list } }
-func stopRack(rack string) edit          { return func(s *scene) { s.WithoutRacks = []string{rack} } }
-func accept(glob string) edit            { return func(s *scene) { s.Accept = []string{glob} } }
-func on(list ...state.BrokerID) edit     { return func(s *scene) { s.partition.Replicas = list } }
-func isr(list ...state.BrokerID) edit    { return func(s *scene) { s.partition.ISR = list } }
-func adding(list ...state.BrokerID) edit { return func(s *scene) { s.partition.Adding = list } }
-func down(id state.BrokerID) edit        { return func(s *scene) { s.Snapshot.Broker(id).Alive = false } }
+func stop(list ...state.BrokerID) edit   { return func(s *scenario) { s.WithoutBrokers = list } }
+func stopRack(rack string) edit          { return func(s *scenario) { s.WithoutRacks = []string{rack} } }
+func accept(glob string) edit            { return func(s *scenario) { s.Accept = []string{glob} } }
+func on(list ...state.BrokerID) edit     { return func(s *scenario) { s.partition.Replicas = list } }
+func isr(list ...state.BrokerID) edit    { return func(s *scenario) { s.partition.ISR = list } }
+func adding(list ...state.BrokerID) edit { return func(s *scenario) { s.partition.Adding = list } }
+func down(id state.BrokerID) edit        { return func(s *scenario) { s.Snapshot.Broker(id).Alive = false } }
 
 func dead(id state.BrokerID) edit {
-	return func(s *scene) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
+	return func(s *scenario) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
 }
 
 func unread(what state.Part, name string) edit {
-	return func(s *scene) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
+	return func(s *scenario) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
 }
 
 func voters(caughtUp bool, list ...state.BrokerID) edit {
-	return func(s *scene) {
+	return func(s *scenario) {
 		for _, id := range list {
 			s.Voters = append(s.Voters, state.Voter{ID: id, CaughtUp: caughtUp})
 		}
@@ -64,7 +65,7 @@ func voters(caughtUp bool, list ...state.BrokerID) edit {
 func TestReasons(t *testing.T) {
 	claim := func(name, want string, edits ...edit) {
 		t.Helper()
-		s := newScene()
+		s := newScenario()
 		for _, change := range edits {
 			change(s)
 		}
@@ -86,11 +87,11 @@ func TestReasons(t *testing.T) {
 	claim("a replica lags", "lagging", isr(1, 2))
 	claim("a replica lags and another stops", "would_be_under_min_isr lagging", isr(1, 2), stop(1), accept("*"))
 	claim("too few in sync", "under_min_isr lagging", isr(1))
-	claim("a disk has failed", "lagging", func(s *scene) { s.partition.Offline = ids{3} })
-	claim("no leader", "offline", func(s *scene) { s.partition.Leader = state.NoLeader })
+	claim("a disk has failed", "lagging", func(s *scenario) { s.partition.Offline = ids{3} })
+	claim("no leader", "offline", func(s *scenario) { s.partition.Leader = state.NoLeader })
 
 	claim("one replica is writable", "", on(1), isr(1), stop(2))
-	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scene) { s.Snapshot.MinISRCapped = new(false) })
+	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scenario) { s.Snapshot.MinISRCapped = new(false) })
 	claim("the only replica stops", "cannot_survive", on(1), isr(1), stop(1), accept("other"))
 	claim("that is accepted", "", on(1), isr(1), stop(1), accept("ord*"))
 	claim("as many replicas as min ISR", "cannot_survive", on(1, 2), isr(1, 2), stop(2))
@@ -106,10 +107,10 @@ func TestReasons(t *testing.T) {
 	claim("a broker is silent", "broker_silent", unread("log_dirs", "3"), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
-	claim("configs are unknown", "unknown", func(s *scene) { s.Snapshot.Topics[0].Config = nil })
+	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
 	claim("topics are hidden", "unknown", unread("replicas", "1"))
 	claim("brokers disagree", "unknown", unread("metadata", "1"))
-	claim("the quorum is unknown", "unknown", func(s *scene) { s.VotersErr = errors.New("no answer") })
+	claim("the quorum is unknown", "unknown", func(s *scenario) { s.VotersErr = errors.New("no answer") })
 
 	claim("one of three voters stops", "", voters(true, 1, 2, 4), stop(1))
 	claim("another voter is dead", "quorum_lost", voters(true, 1, 2, 4), down(4), dead(4), stop(1))
@@ -118,7 +119,7 @@ func TestReasons(t *testing.T) {
 }
 
 func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
-	s := newScene()
+	s := newScenario()
 	s.partition.ISR = ids{3, 1}
 	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: ids{1}})
 	if want := []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}; err != nil || !slices.Equal(r.Leaders, want) {
@@ -128,7 +129,7 @@ func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
 
 func TestATypoIsNotSafeToStop(t *testing.T) {
 	for _, typo := range []edit{stop(9), stopRack("c"), stopRack("")} {
-		s := newScene()
+		s := newScenario()
 		typo(s)
 		if _, err := check.Make(s.Observation, s.Options); err == nil {
 			t.Errorf("no error for %+v", s.Options)
@@ -137,7 +138,7 @@ func TestATypoIsNotSafeToStop(t *testing.T) {
 }
 
 func TestWaitingCannotAddReplicas(t *testing.T) {
-	s := newScene()
+	s := newScenario()
 	s.Snapshot.MinISRCapped = new(false)
 	on(1)(s)
 	isr(1)(s)
@@ -151,7 +152,7 @@ func TestWaitingCannotAddReplicas(t *testing.T) {
 }
 
 func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
-	s := newScene()
+	s := newScenario()
 	down(4)(s)
 	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
 		t.Errorf("%+v", r.Warnings)
