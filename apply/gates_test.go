@@ -169,7 +169,7 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 		max    int64
 		change func(*lab) error
 		// want is the reason for keeping the topic, or "" if the topic must be deleted.
-		want string // "" if it goes
+		want string
 	}{
 		{"empty", 0, func(l *lab) error { return nil }, ""},
 		{"small enough", 1000, func(l *lab) error { return l.Fill("old", 0, 1000) }, ""},

@@ -85,7 +85,8 @@ func (s *soak) foresee() time.Duration {
 }
 
 // playBusy runs a scenario of newBusySoak. In half of the scenarios, brokers restart during the
-// run. A run without restarts must succeed.
+// run. A run without restarts must succeed, and the checker compares its
+// duration with the estimate.
 func (s *soak) playBusy() {
 	plan := s.plan(s.desired)
 	estimate := time.Duration(plan.Estimate.Seconds) * time.Second

@@ -163,7 +163,7 @@ func TestTheSearchForTheKeysThatFail(t *testing.T) {
 		units    string
 		makePlan Planner
 		// reasons lists why each unit waits, with "-" for a unit that is admitted.
-		reasons string // of each unit, or "-" if it is admitted
+		reasons string
 		plans   int
 	}{
 		"none fails":                 {"/a/x /b/x", refuseBadConfigs, "-, -", 1},

@@ -13,7 +13,8 @@ import (
 
 const gigabyte = 1_000_000_000
 
-// storedOn is a topic with one replica per partition, all on one broker, of so many gigabytes.
+// storedOn returns a topic whose partitions each have one replica, on the given broker. The sizes
+// are in gigabytes.
 func storedOn(name string, id state.BrokerID, sizes ...int64) state.Topic {
 	t := topic(name, slices.Repeat([][]state.BrokerID{on(id)}, len(sizes))...)
 	for i, size := range sizes {
@@ -22,7 +23,8 @@ func storedOn(name string, id state.BrokerID, sizes ...int64) state.Topic {
 	return t
 }
 
-// withFreeSpace gives each broker a disk of 1 TB with so many gigabytes free.
+// withFreeSpace gives the first brokers a disk of 1 TB each. free[i] is the free space of
+// Brokers[i] in gigabytes.
 func withFreeSpace(s *state.Snapshot, free ...int64) *state.Snapshot {
 	for i, n := range free {
 		s.Brokers[i].LogDirs = []state.LogDir{{Path: "/data", Total: state.KnownSize(1000 * gigabyte), Usable: state.KnownSize(n * gigabyte)}}
@@ -30,8 +32,9 @@ func withFreeSpace(s *state.Snapshot, free ...int64) *state.Snapshot {
 	return s
 }
 
-// endsWith checks the gigabytes on each broker after a plan.
-func endsWith(t *testing.T, p *plans.Plan, want ...int64) {
+// expectGigabytes checks that a plan has no errors, and how many gigabytes each broker holds after
+// it.
+func expectGigabytes(t *testing.T, p *plans.Plan, want ...int64) {
 	t.Helper()
 	noErrors(t, p)
 	var got []int64
@@ -45,30 +48,32 @@ func endsWith(t *testing.T, p *plans.Plan, want ...int64) {
 
 func TestSharesOfDataFollowDeclaredCapacities(t *testing.T) {
 	s := withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100)), 600)
-	d := balanced(desired(want("t", 4, 1)), config.ByDisk)
+	d := balanced(desired(declaredTopic("t", 4, 1)), config.ByDisk)
 	unknown := planOf(d, s)
-	endsWith(t, unknown, 400, 0)
+	expectGigabytes(t, unknown, 400, 0)
 	diagnostic(t, unknown, "balance_unknown")
 
 	d.Brokers = []config.Broker{{ID: 2, Disk: 3000 * gigabyte}}
-	endsWith(t, planOf(d, s), 100, 300)
+	expectGigabytes(t, planOf(d, s), 100, 300)
 }
 
 func TestTheHeaviestBrokerDoesNotGetEverySmallTopic(t *testing.T) {
 	s := cluster(3, 0, storedOn("large", 3, 2000))
-	d := desired(want("large", 1, 1))
+	d := desired(declaredTopic("large", 1, 1))
 	for _, name := range []string{"s1", "s2", "s3", "s4", "s5", "s6"} {
 		s.Topics = append(s.Topics, storedOn(name, 1, 100))
-		d.Topics = append(d.Topics, want(name, 1, 1))
+		d.Topics = append(d.Topics, declaredTopic(name, 1, 1))
 	}
 	d.Brokers = []config.Broker{{ID: 1, Drain: true, Weight: 1}, {ID: 3, Weight: 2}}
-	endsWith(t, planOf(d, s), 0, 500, 2100) // numbers of replicas count, too
+	// The planner also weighs the number of replicas, so broker 3 gets one of the small topics.
+	expectGigabytes(t, planOf(d, s), 0, 500, 2100)
 
 	d.Brokers = d.Brokers[1:]
 	for i := range d.Topics {
 		d.Topics[i].Replicas.Balance = config.BalanceTopic
 	}
-	endsWith(t, planOf(d, s), 600, 0, 2000) // a topic of one replica is even anywhere
+	// A topic with a single replica is evenly spread wherever it is, so nothing moves.
+	expectGigabytes(t, planOf(d, s), 600, 0, 2000)
 
 	empty := cluster(3, 0)
 	d.Topics = d.Topics[:4]
@@ -80,7 +85,7 @@ func TestTheHeaviestBrokerDoesNotGetEverySmallTopic(t *testing.T) {
 }
 
 func TestSharesByWeightDoNotDependOnRestartsOrTheScope(t *testing.T) {
-	even := want("t", 2, 1)
+	even := declaredTopic("t", 2, 1)
 	even.Replicas.Balance = config.BalanceTopic
 	s := cluster(4, 1, topic("t", on(1), on(2)))
 	d := desired(even)
@@ -99,9 +104,9 @@ func TestSharesByWeightDoNotDependOnRestartsOrTheScope(t *testing.T) {
 }
 
 func TestSharesOfReplicasFollowWeights(t *testing.T) {
-	d := balanced(desired(want("t", 4, 1)), config.ByReplicas)
+	d := balanced(desired(declaredTopic("t", 4, 1)), config.ByReplicas)
 	d.Brokers = []config.Broker{{ID: 2, Weight: 3}}
-	endsWith(t, planOf(d, cluster(2, 0, storedOn("t", 1, 1, 1, 50, 1))), 50, 3)
+	expectGigabytes(t, planOf(d, cluster(2, 0, storedOn("t", 1, 1, 1, 50, 1))), 50, 3)
 }
 
 func TestSmallDifferencesStartNoPlan(t *testing.T) {
@@ -110,16 +115,16 @@ func TestSmallDifferencesStartNoPlan(t *testing.T) {
 		p.WriteRate = state.KnownRate(90_000)
 		p.ReadRate = state.KnownRate(90_000)
 	}
-	d := balanced(desired(want("t", 2, 1)), config.ByDisk, config.ByNetwork)
-	endsWith(t, planOf(d, s), 18, 0)
+	d := balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk, config.ByNetwork)
+	expectGigabytes(t, planOf(d, s), 18, 0)
 	for _, p := range s.Partitions {
 		p.ReadRate = state.KnownRate(110_000)
 	}
-	endsWith(t, planOf(d, s), 9, 9)
+	expectGigabytes(t, planOf(d, s), 9, 9)
 }
 
 func TestUnknownTrafficIsNotBalanced(t *testing.T) {
-	p := planOf(balanced(desired(want("t", 2, 1))), cluster(2, 0, storedOn("t", 1, 9, 9)))
+	p := planOf(balanced(desired(declaredTopic("t", 2, 1))), cluster(2, 0, storedOn("t", 1, 9, 9)))
 	if d := diagnostic(t, p, "balance_unknown"); !strings.Contains(d.Detail, "-traffic") || len(p.Balance.Measures) != 3 {
 		t.Errorf("%+v %+v", d, p.Balance)
 	}
@@ -128,11 +133,11 @@ func TestUnknownTrafficIsNotBalanced(t *testing.T) {
 func TestBalancePausesWhileABrokerIsDown(t *testing.T) {
 	s := cluster(3, 0, storedOn("t", 1, 9, 9), topic("u", on(1, 3)))
 	takeDown(s, 3)
-	d := balanced(desired(want("t", 2, 1), want("u", 1, 2)), config.ByDisk)
+	d := balanced(desired(declaredTopic("t", 2, 1), declaredTopic("u", 1, 2)), config.ByDisk)
 	paused := planOf(d, s)
-	endsWith(t, paused, 18, 0, 0)
+	expectGigabytes(t, paused, 18, 0, 0)
 	diagnostic(t, paused, "balance_paused")
-	endsWith(t, planOf(drain(d, 3), s), 9, 9, 0)
+	expectGigabytes(t, planOf(drain(d, 3), s), 9, 9, 0)
 }
 
 func TestUndeclaredTopicsMoveOnlyIfTheyArePlaced(t *testing.T) {
@@ -140,21 +145,21 @@ func TestUndeclaredTopicsMoveOnlyIfTheyArePlaced(t *testing.T) {
 	d := balanced(desired(), config.ByDisk)
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	p := planOf(d, s)
-	endsWith(t, p, 18, 0)
+	expectGigabytes(t, p, 18, 0)
 	if detail := diagnostic(t, p, "balance_out_of_reach").Detail; !strings.Contains(detail, `undeclared topics stay: "theirs"`) {
 		t.Error(detail)
 	}
 	d.Unmanaged.Replicas = config.UnmanagedPlace
-	endsWith(t, planOf(d, s), 9, 9)
+	expectGigabytes(t, planOf(d, s), 9, 9)
 }
 
 func TestBalanceAloneFollowsRulesButStartsNoneOfThem(t *testing.T) {
-	w := want("t", 4, 2)
+	w := declaredTopic("t", 4, 2)
 	w.Replicas.Brokers = on(1, 2)
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
 	s := cluster(3, 0, storedOn("t", 1, 20, 10, 10))
 	p := planner.Make(balanced(desired(w), config.ByDisk), s, planner.Options{Targets: []string{"balance"}})
-	endsWith(t, p, 20, 20, 0)
+	expectGigabytes(t, p, 20, 20, 0)
 	for _, a := range change(t, p, "t").Assignments {
 		if a.Partition == 0 || !slices.Equal(a.Causes, []plans.Address{plans.BalanceAddress}) {
 			t.Errorf("%+v", a)
@@ -166,10 +171,10 @@ func TestAnEvenTopicIsBalancedBySwaps(t *testing.T) {
 	live := topic("t", on(1), on(1), on(2), on(2))
 	live.Partitions[0].Size = state.KnownSize(50 * gigabyte)
 	live.Partitions[1].Size = state.KnownSize(50 * gigabyte)
-	w := want("t", 4, 1)
+	w := declaredTopic("t", 4, 1)
 	w.Replicas.Balance = config.BalanceTopic
 	p := planOf(balanced(desired(w), config.ByDisk), cluster(2, 0, live))
-	endsWith(t, p, 50, 50)
+	expectGigabytes(t, p, 50, 50)
 	if p.Brokers[0].After.Replicas != 2 {
 		t.Errorf("%+v", p.Brokers)
 	}
@@ -177,21 +182,21 @@ func TestAnEvenTopicIsBalancedBySwaps(t *testing.T) {
 
 func TestSmallCopiesLeaveRoomForALargeOne(t *testing.T) {
 	s := withFreeSpace(cluster(3, 0, storedOn("a", 3, 150, 150), storedOn("b", 3, 500)), 400, 660, 200)
-	endsWith(t, planOf(drain(desired(want("a", 2, 1), want("b", 1, 1)), 3), s), 300, 500, 0)
+	expectGigabytes(t, planOf(drain(desired(declaredTopic("a", 2, 1), declaredTopic("b", 1, 1)), 3), s), 300, 500, 0)
 }
 
 func TestAnEvenTopicStopsAtAFullDisk(t *testing.T) {
-	w := want("t", 6, 1)
+	w := declaredTopic("t", 6, 1)
 	w.Replicas.Balance = config.BalanceTopic
 	p := planOf(desired(w), withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100, 100, 100)), 400, 250))
-	endsWith(t, p, 500, 100)
+	expectGigabytes(t, p, 500, 100)
 	diagnostic(t, p, "no_room")
 }
 
 func TestASwapNeedsRoomForBothCopies(t *testing.T) {
 	s := withFreeSpace(cluster(2, 0, storedOn("a", 1, 450, 450), storedOn("b", 2, 300, 300)), 100, 400)
-	p := planOf(balanced(desired(want("a", 2, 1), want("b", 2, 1)), config.ByDisk), s)
-	endsWith(t, p, 900, 600)
+	p := planOf(balanced(desired(declaredTopic("a", 2, 1), declaredTopic("b", 2, 1)), config.ByDisk), s)
+	expectGigabytes(t, p, 900, 600)
 	if obstacle := p.Balance.Measures[0].Obstacle; obstacle != "disk_space" {
 		t.Errorf("the obstacle is %q", obstacle)
 	}
@@ -204,15 +209,16 @@ func TestBytesThatAreAlreadyCopiedCountOnce(t *testing.T) {
 	moving.Adding = on(2)
 	moving.Removing = on(1)
 	moving.Copied = map[state.BrokerID]int64{2: 550 * gigabyte}
-	d := drain(desired(want("t", 2, 1)), 1)
-	endsWith(t, planOf(d, s), 0, 700)
+	d := drain(desired(declaredTopic("t", 2, 1)), 1)
+	expectGigabytes(t, planOf(d, s), 0, 700)
 
-	moving.Copied = nil // then the free space shows it
-	endsWith(t, planOf(d, s), 0, 700)
+	// Without the copied bytes, the planner infers them from the broker's free space.
+	moving.Copied = nil
+	expectGigabytes(t, planOf(d, s), 0, 700)
 }
 
 func TestADeclaredCapacityIsChecked(t *testing.T) {
-	d := drain(desired(want("t", 1, 1)), 1)
+	d := drain(desired(declaredTopic("t", 1, 1)), 1)
 	d.Brokers = append(d.Brokers, config.Broker{ID: 2, Disk: 100 * gigabyte})
 	diagnostic(t, planOf(d, cluster(2, 0, storedOn("t", 1, 50), storedOn("u", 2, 50))), "disk_full")
 }
@@ -221,5 +227,5 @@ func TestACordonedLogDirStillCountsForTheShare(t *testing.T) {
 	s := withFreeSpace(cluster(2, 0, storedOn("a", 1, 100, 100, 100, 100), storedOn("b", 2, 100, 100)), 600, 800)
 	size := state.KnownSize(1000 * gigabyte)
 	s.Brokers[0].LogDirs = append(s.Brokers[0].LogDirs, state.LogDir{Path: "/old", Total: size, Usable: size, Cordoned: true})
-	endsWith(t, planOf(balanced(desired(want("a", 4, 1), want("b", 2, 1)), config.ByDisk), s), 400, 200)
+	expectGigabytes(t, planOf(balanced(desired(declaredTopic("a", 4, 1), declaredTopic("b", 2, 1)), config.ByDisk), s), 400, 200)
 }

@@ -11,9 +11,9 @@ import (
 	"ballast/state"
 )
 
-// wide is a cluster of 60 brokers in three racks, a tenth of which drain, with
-// topics of 100 partitions of three replicas, one per rack.
-func wide(topics int) (*config.Desired, *state.Snapshot) {
+// largeDrain returns a cluster of 60 brokers in three racks, and a configuration that drains six of
+// them. Each topic has 100 partitions with one replica per rack.
+func largeDrain(topics int) (*config.Desired, *state.Snapshot) {
 	s, d := cluster(60, 3), desired()
 	for i := range topics {
 		t := state.Topic{Name: fmt.Sprintf("t%05d", i), Config: map[string]state.ConfigValue{}}
@@ -23,14 +23,14 @@ func wide(topics int) (*config.Desired, *state.Snapshot) {
 			t.Partitions = append(t.Partitions, state.Partition{ID: int32(p), Replicas: list, ISR: list, Leader: list[0], Size: state.KnownSize(int64(1000 + p*i))})
 		}
 		s.Topics = append(s.Topics, t)
-		d.Topics = append(d.Topics, want(t.Name, 100, 3))
+		d.Topics = append(d.Topics, declaredTopic(t.Name, 100, 3))
 	}
 	return drain(d, 1, 2, 3, 31, 32, 33), s
 }
 
 func BenchmarkMake(b *testing.B) {
 	for _, topics := range []int{20, 200} {
-		d, s := wide(topics)
+		d, s := largeDrain(topics)
 		b.Run(fmt.Sprintf("%dpartitions", topics*100), func(b *testing.B) {
 			for b.Loop() {
 				if p := planOf(d, s); p.Errored {
@@ -42,7 +42,7 @@ func BenchmarkMake(b *testing.B) {
 }
 
 func BenchmarkCodec(b *testing.B) {
-	p := planOf(wide(200))
+	p := planOf(largeDrain(200))
 	var doc bytes.Buffer
 	if err := plans.Encode(&doc, p); err != nil {
 		b.Fatal(err)
@@ -65,13 +65,13 @@ func BenchmarkCodec(b *testing.B) {
 	})
 }
 
-// BenchmarkInfeasible plans 5,000 topics whose rules cannot be met: the same for
-// all, and brokers of its own for each.
+// BenchmarkInfeasible plans 5,000 topics whose rules cannot be met. In one case all topics allow
+// the same brokers. In the other, each topic allows a different set.
 func BenchmarkInfeasible(b *testing.B) {
 	for _, own := range []bool{false, true} {
 		s, d := cluster(300, 3), desired()
 		for i := range 5000 {
-			w := want(fmt.Sprintf("t%05d", i), 1, 3)
+			w := declaredTopic(fmt.Sprintf("t%05d", i), 1, 3)
 			w.Replicas = config.Replicas{Class: "ssd", RackSpread: config.SpreadDistinct}
 			for id := range state.BrokerID(200) {
 				if own && id == state.BrokerID(i/300) {

@@ -13,8 +13,10 @@ import (
 	"ballast/state"
 )
 
-// cluster returns a snapshot with the live brokers 1 to n, spread over racks a, b, c and so on. With 0 racks, they
-// have none.
+// This file has the builders and assertions that the tests of the planner share.
+
+// cluster returns a snapshot of the topics on live brokers 1 to n. The brokers are assigned in turn
+// to the racks a, b, c and so on. If racks is 0, they have no rack.
 func cluster(n, racks int, topics ...state.Topic) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "lab", Topics: topics}
 	for i := range n {
@@ -28,8 +30,8 @@ func cluster(n, racks int, topics ...state.Topic) *state.Snapshot {
 	return s
 }
 
-// topic returns a topic with a partition of 100 bytes for each list. All replicas are in sync, and the first one
-// leads.
+// topic returns a live topic with one partition per replica list. Each partition holds 100 bytes,
+// is fully in sync and is led by its first replica.
 func topic(name string, lists ...[]state.BrokerID) state.Topic {
 	t := state.Topic{Name: name, Config: map[string]state.ConfigValue{
 		"min.insync.replicas": {Value: "1", Source: state.SourceDefault},
@@ -42,18 +44,21 @@ func topic(name string, lists ...[]state.BrokerID) state.Topic {
 	return t
 }
 
+// on returns a replica list, so that topic("t", on(1, 2)) reads as a topic on brokers 1 and 2.
 func on(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// with adds overrides to a topic. Its arguments alternate between keys and values.
-func with(t state.Topic, pairs ...string) state.Topic {
+// withOverrides sets topic-level configs on a live topic, given as alternating keys and values.
+func withOverrides(t state.Topic, pairs ...string) state.Topic {
 	for i := 0; i < len(pairs); i += 2 {
 		t.Config[pairs[i]] = state.ConfigValue{Value: pairs[i+1], Source: state.SourceTopic}
 	}
 	return t
 }
 
-// want declares a topic.
-func want(name string, partitions, rf int, pairs ...string) config.Topic {
+// declaredTopic returns the declaration of a topic, with configs as alternating keys and values. A
+// partition count or replication factor of 0 is undeclared. The block is on line 5 of main.hcl,
+// with partitions on line 6 and replication_factor on line 7.
+func declaredTopic(name string, partitions, rf int, pairs ...string) config.Topic {
 	t := config.Topic{Name: name, Partitions: partitions, ReplicationFactor: rf, Config: map[string]string{},
 		Source: diag.Source{File: "main.hcl", Line: 5},
 		Lines:  map[string]diag.Source{"partitions": {File: "main.hcl", Line: 6}, "replication_factor": {File: "main.hcl", Line: 7}}}
@@ -63,6 +68,8 @@ func want(name string, partitions, rf int, pairs ...string) config.Topic {
 	return t
 }
 
+// desired returns a configuration that declares the topics. It turns off the warnings that the
+// small topics of these tests would otherwise cause.
 func desired(topics ...config.Topic) *config.Desired {
 	weakTopics := config.IgnoredWarnings{"few_replicas": nil, "min_isr_equals_rf": nil, "unclean_leader_election": nil, "broker_load": nil}
 	return &config.Desired{Apply: config.DefaultApply(), Topics: topics, Files: []string{"main.hcl"}, IgnoredWarnings: weakTopics}
@@ -79,7 +86,8 @@ func planOf(d *config.Desired, s *state.Snapshot) *plans.Plan {
 	return planner.Make(d, s, planner.Options{Tool: "ballast test"})
 }
 
-// diagnostic returns the first diagnostic with a code, and fails without one.
+// diagnostic returns the plan's first diagnostic with the given code, and fails the test if there
+// is none.
 func diagnostic(t *testing.T, p *plans.Plan, code string) diag.Diagnostic {
 	t.Helper()
 	for _, d := range p.Diagnostics {
@@ -91,6 +99,7 @@ func diagnostic(t *testing.T, p *plans.Plan, code string) diag.Diagnostic {
 	return diag.Diagnostic{}
 }
 
+// codes formats all diagnostics of a plan, each with its code, summary and detail.
 func codes(p *plans.Plan) []string {
 	out := []string{}
 	for _, d := range p.Diagnostics {
@@ -106,6 +115,7 @@ func noErrors(t *testing.T, p *plans.Plan) {
 	}
 }
 
+// change returns the plan's change of a topic, and fails the test if there is none.
 func change(t *testing.T, p *plans.Plan, name string) plans.Change {
 	t.Helper()
 	for _, c := range p.Changes {
@@ -117,6 +127,7 @@ func change(t *testing.T, p *plans.Plan, name string) plans.Change {
 	return plans.Change{}
 }
 
+// unchanged fails the test if the plan changes the topic.
 func unchanged(t *testing.T, p *plans.Plan, name string) {
 	t.Helper()
 	for _, c := range p.Changes {
@@ -126,6 +137,7 @@ func unchanged(t *testing.T, p *plans.Plan, name string) {
 	}
 }
 
+// riskCodes returns the codes of a change's risks that are not turned off, separated by spaces.
 func riskCodes(c plans.Change) string {
 	var out []string
 	for _, r := range c.Risks {
@@ -136,8 +148,8 @@ func riskCodes(c plans.Change) string {
 	return strings.Join(out, " ")
 }
 
-// kinds is the plan's steps in short: "create_topic(a) reassign(b)".
-func kinds(p *plans.Plan) string {
+// formatSteps formats the steps of a plan, such as "create_topic(a) set_config(b retention.ms)".
+func formatSteps(p *plans.Plan) string {
 	var out []string
 	for _, s := range p.Steps {
 		keys := []string{s.Topic}

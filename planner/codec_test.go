@@ -22,18 +22,18 @@ func write(t testing.TB, p *plans.Plan) string {
 	return b.String()
 }
 
-// busy is a plan with many kinds of changes.
-func busy() *plans.Plan {
-	s := cluster(4, 2, topic("gone", on(1)), with(topic("t", on(1, 2), on(2, 3)), "retention.ms", "1000"))
+// variedPlan returns a plan with many kinds of changes.
+func variedPlan() *plans.Plan {
+	s := cluster(4, 2, topic("gone", on(1)), withOverrides(topic("t", on(1, 2), on(2, 3)), "retention.ms", "1000"))
 	s.Topics[1].Partitions[0].Adding = on(2)
-	d := desired(want("fresh", 1, 2, "min.insync.replicas", "1"), keyed(want("t", 3, 3)))
+	d := desired(declaredTopic("fresh", 1, 2, "min.insync.replicas", "1"), keyed(declaredTopic("t", 3, 3)))
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}}
 	d.Topics[1].Leaders.Balance = config.BalanceTopic
 	return planOf(d, s)
 }
 
 func TestNothingOfADocumentCanBeCutOff(t *testing.T) {
-	doc := write(t, busy())
+	doc := write(t, variedPlan())
 	for n := range len(doc) - 1 {
 		if _, err := plans.Decode(strings.NewReader(doc[:n]), "p.plan"); err == nil {
 			t.Fatalf("a plan of %d bytes was read from its first %d", len(doc), n)
@@ -42,7 +42,7 @@ func TestNothingOfADocumentCanBeCutOff(t *testing.T) {
 }
 
 func TestNothingOfADocumentCanBeEdited(t *testing.T) {
-	doc := write(t, busy())
+	doc := write(t, variedPlan())
 	for i := range doc {
 		if doc[i] < '0' || doc[i] > '9' {
 			continue
@@ -55,7 +55,7 @@ func TestNothingOfADocumentCanBeEdited(t *testing.T) {
 }
 
 func TestARefusalNamesTheFileAndWhatToDo(t *testing.T) {
-	doc := write(t, busy())
+	doc := write(t, variedPlan())
 	for name, bad := range map[string]string{
 		"is empty":      " ",
 		"truncated":     doc[:len(doc)/2],
@@ -75,7 +75,7 @@ func TestARefusalNamesTheFileAndWhatToDo(t *testing.T) {
 
 // Whoever edits a plan can also compute its checksum again.
 func TestAPartitionWithoutReplicasIsRefused(t *testing.T) {
-	p := busy()
+	p := variedPlan()
 	p.Changes[len(p.Changes)-1].Assignments[0].After = nil
 	if _, err := plans.Decode(strings.NewReader(write(t, p)), "plan"); err == nil || !strings.Contains(err.Error(), "has no replicas") {
 		t.Error(err)
@@ -83,7 +83,7 @@ func TestAPartitionWithoutReplicasIsRefused(t *testing.T) {
 }
 
 func TestWhitespaceDoesNotCountAsAnEdit(t *testing.T) {
-	doc := write(t, busy())
+	doc := write(t, variedPlan())
 	var b bytes.Buffer
 	if err := json.Indent(&b, []byte(doc), "", "  "); err != nil {
 		t.Fatal(err)
@@ -99,7 +99,7 @@ func TestWhitespaceDoesNotCountAsAnEdit(t *testing.T) {
 
 func TestListsAreNeverNull(t *testing.T) {
 	for _, p := range []*plans.Plan{
-		busy(), planner.Errored(planner.Options{}, nil), planOf(desired(), cluster(0, 0)),
+		variedPlan(), planner.Errored(planner.Options{}, nil), planOf(desired(), cluster(0, 0)),
 	} {
 		var doc map[string]any
 		if err := json.Unmarshal([]byte(write(t, p)), &doc); err != nil {
@@ -124,7 +124,7 @@ func TestWithoutAConfigurationThereIsStillADocument(t *testing.T) {
 func TestTheSameDecisionHasTheSameDigest(t *testing.T) {
 	plan := func(change func(s *state.Snapshot, d *config.Desired)) string {
 		s := cluster(4, 0, topic("t", on(1, 2), on(2, 3)), topic("u", on(1)))
-		d := desired(want("t", 2, 3), want("u", 1, 2))
+		d := desired(declaredTopic("t", 2, 3), declaredTopic("u", 1, 2))
 		change(s, d)
 		return planOf(d, s).Digest
 	}
@@ -153,9 +153,9 @@ func TestTheSameDecisionHasTheSameDigest(t *testing.T) {
 	}
 }
 
-// Without its data loss, a plan would need no consent.
+// A plan whose data loss was edited out would need no consent, so the digest must cover the loss.
 func TestDataLossCannotBeHiddenFromTheDigest(t *testing.T) {
-	p := planOf(desired(want("t", 1, 1, "retention.ms", "1000")), cluster(1, 0, topic("t", on(1))))
+	p := planOf(desired(declaredTopic("t", 1, 1, "retention.ms", "1000")), cluster(1, 0, topic("t", on(1))))
 	p.Changes[0].Config[0].SetLoss(nil)
 	if plans.Digest(p) == p.Digest {
 		t.Error("the same digest")
@@ -163,7 +163,7 @@ func TestDataLossCannotBeHiddenFromTheDigest(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add([]byte(write(f, busy())))
+	f.Add([]byte(write(f, variedPlan())))
 	f.Add([]byte(write(f, planner.Errored(planner.Options{}, nil))))
 	f.Add([]byte(`{"format":"ballast-plan","version":1,"steps":[{"moves":null}],"changes":[{"config":[{}]}]}`))
 	f.Fuzz(func(t *testing.T, src []byte) {

@@ -15,7 +15,7 @@ import (
 	"ballast/state"
 )
 
-// changed is a topic's config changes in short: "key before(source) -> after(source)".
+// changedConfigs formats a topic's config changes, each as "key before(source) -> after(source)".
 func changedConfigs(c plans.Change) string {
 	var out []string
 	for _, k := range c.Config {
@@ -29,11 +29,11 @@ func changedConfigs(c plans.Change) string {
 }
 
 func TestATopicOwnsItsOverrides(t *testing.T) {
-	live := with(topic("t", on(1)), "retention.ms", "1000", "segment.ms", "60000", "max.message.bytes", "5",
+	live := withOverrides(topic("t", on(1)), "retention.ms", "1000", "segment.ms", "60000", "max.message.bytes", "5",
 		"leader.replication.throttled.replicas", "0:1", "follower.replication.throttled.replicas", "*", "confluent.tier.enable", "true", "flush.ms", "9")
 	other := topic("other", on(2))
 	other.Config["segment.ms"] = state.ConfigValue{Value: "604800000", Source: state.SourceStatic}
-	w := want("t", 1, 1, "max.message.bytes", "5", "cleanup.policy", "delete", "min.insync.replicas", "1")
+	w := declaredTopic("t", 1, 1, "max.message.bytes", "5", "cleanup.policy", "delete", "min.insync.replicas", "1")
 	w.IgnoreConfig = []string{"flush.*"}
 	p := planOf(desired(w), cluster(2, 0, other, live))
 	noErrors(t, p)
@@ -49,12 +49,12 @@ func TestATopicOwnsItsOverrides(t *testing.T) {
 	}
 }
 
-// This holds for live topics and for new ones.
+// The rule holds both for live topics and for new ones.
 func TestADeclaredConfigIsSetEvenIfIgnoreConfigMatchesIt(t *testing.T) {
-	live := want("live", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
-	fresh := want("new", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
+	live := declaredTopic("live", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
+	fresh := declaredTopic("new", 1, 2, "retention.ms", "7", "min.insync.replicas", "2")
 	live.IgnoreConfig, fresh.IgnoreConfig = []string{"*"}, []string{"*"}
-	p := planOf(desired(live, fresh), cluster(2, 0, with(topic("live", on(1, 2)), "retention.ms", "9", "segment.ms", "60000")))
+	p := planOf(desired(live, fresh), cluster(2, 0, withOverrides(topic("live", on(1, 2)), "retention.ms", "9", "segment.ms", "60000")))
 	noErrors(t, p)
 	if got := changedConfigs(change(t, p, "live")); got != "min.insync.replicas 1(default) -> 2(topic); retention.ms 9(topic) -> 7(topic)" {
 		t.Error(got)
@@ -64,12 +64,12 @@ func TestADeclaredConfigIsSetEvenIfIgnoreConfigMatchesIt(t *testing.T) {
 	}
 }
 
-// A new topic's override with the value that it would inherit pins it, as far
-// as the cluster shows what that is.
+// A new topic can declare the value that it would inherit anyway. The plan marks that override as a
+// pin if another topic shows the inherited value.
 func TestANewTopicPinsWhatItWouldInherit(t *testing.T) {
 	other := topic("other", on(1))
 	other.Config["segment.ms"] = state.ConfigValue{Value: "1000", Source: state.SourceCluster}
-	p := planOf(desired(want("new", 1, 1, "segment.ms", "1000", "retention.ms", "5", "flush.ms", "9223372036854775807")), cluster(1, 0, other))
+	p := planOf(desired(declaredTopic("new", 1, 1, "segment.ms", "1000", "retention.ms", "5", "flush.ms", "9223372036854775807")), cluster(1, 0, other))
 	noErrors(t, p)
 	if got := changedConfigs(change(t, p, "new")); got != "flush.ms null() -> 9223372036854775807(topic); retention.ms null() -> 5(topic); segment.ms null() -> 1000(topic) pins" {
 		t.Error(got)
@@ -77,7 +77,7 @@ func TestANewTopicPinsWhatItWouldInherit(t *testing.T) {
 }
 
 func TestAResetToAnUnknownValueIsShownAsUnknown(t *testing.T) {
-	p := planOf(desired(want("t", 1, 1)), cluster(1, 0, with(topic("t", on(1)), "retention.ms", "-1")))
+	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
 	c := change(t, p, "t")
 	if got := changedConfigs(c); got != "retention.ms -1(topic) -> null(default)" {
 		t.Error(got)
@@ -95,13 +95,13 @@ func TestConfigsThatCouldNotBeReadAreNotEmpty(t *testing.T) {
 	live.Config = nil
 	s := cluster(2, 0, live)
 	s.Unread = []state.Unread{{What: "topic_config", Name: "t", Reason: "TOPIC_AUTHORIZATION_FAILED: needs DescribeConfigs on the topic"}}
-	p := planOf(desired(want("t", 2, 1, "retention.ms", "1000")), s)
+	p := planOf(desired(declaredTopic("t", 2, 1, "retention.ms", "1000")), s)
 	unchanged(t, p, "t")
 	d := diagnostic(t, p, "config_unreadable")
 	if d.Severity != diag.SeverityError || d.Topic != "t" || !strings.Contains(d.Detail, "DescribeConfigs") {
 		t.Errorf("%+v", d)
 	}
-	p = planOf(desired(want("t", 2, 1)), s)
+	p = planOf(desired(declaredTopic("t", 2, 1)), s)
 	noErrors(t, p)
 	if d := diagnostic(t, p, "config_unreadable"); d.Severity != diag.SeverityWarning || p.Summary.PartitionsAdded != 1 {
 		t.Errorf("%+v", d)
@@ -110,7 +110,7 @@ func TestConfigsThatCouldNotBeReadAreNotEmpty(t *testing.T) {
 
 func TestAKeyThatTheBrokersDoNotKnowIsAnErrorOnALiveCluster(t *testing.T) {
 	live := topic("t", on(1))
-	d := desired(want("t", 1, 1, "retention.hours", "1"))
+	d := desired(declaredTopic("t", 1, 1, "retention.hours", "1"))
 	complete := cluster(1, 0, live)
 	complete.TopicConfigKeys = topicconfig.KnownKeys()
 	p := planOf(d, complete)
@@ -150,13 +150,13 @@ func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 func TestFewerReplicasThanADeclaredOrInheritedMinISRAreRefused(t *testing.T) {
 	live := topic("t", on(1, 2, 3))
 	live.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
-	p := planOf(desired(want("t", 1, 1)), cluster(3, 0, live))
+	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(3, 0, live))
 	d := diagnostic(t, p, "rf_below_min_isr")
 	if d.Line != 7 || !strings.Contains(d.Detail, "min_insync_replicas") {
 		t.Errorf("%+v", d)
 	}
 	unchanged(t, p, "t")
-	noErrors(t, planOf(desired(want("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, live)))
+	noErrors(t, planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, live)))
 }
 
 func TestRisks(t *testing.T) {
@@ -166,18 +166,18 @@ func TestRisks(t *testing.T) {
 		want config.Topic
 		risk string
 	}{
-		{"keys", topic("t", on(1)), keyed(want("t", 2, 1)), "keys_remapped"},
-		{"no keys", topic("t", on(1)), want("t", 2, 1), "new_partitions"},
-		{"compacted", with(topic("t", on(1)), "cleanup.policy", "compact"), want("t", 2, 1, "cleanup.policy", "compact"), "keys_remapped"},
-		{"retention", topic("t", on(1)), want("t", 1, 1, "retention.ms", "5"), "retention_lowered"},
-		{"retention raised", topic("t", on(1)), want("t", 1, 1, "retention.ms", "-1"), ""},
-		{"compaction", topic("t", on(1)), want("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact keyless_records_refused"},
-		{"deletion", with(topic("t", on(1)), "cleanup.policy", "compact"), want("t", 1, 1, "cleanup.policy", "delete"), "cleanup_policy_delete"},
-		{"unclean", topic("t", on(1)), want("t", 1, 1, "unclean.leader.election.enable", "true"), "unclean_leader_election"},
-		{"min ISR is RF", topic("t", on(1, 2)), want("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf"},
-		{"min ISR lowered", with(topic("t", on(1, 2, 3)), "min.insync.replicas", "2"), want("t", 1, 3, "min.insync.replicas", "1"), "min_isr_lowered"},
-		{"one copy", topic("t", on(1, 2)), want("t", 1, 1), "redundancy_lowered"},
-		{"messages", topic("t", on(1)), want("t", 1, 1, "max.message.bytes", "10"), "max_message_bytes_lowered"},
+		{"keys", topic("t", on(1)), keyed(declaredTopic("t", 2, 1)), "keys_remapped"},
+		{"no keys", topic("t", on(1)), declaredTopic("t", 2, 1), "new_partitions"},
+		{"compacted", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 2, 1, "cleanup.policy", "compact"), "keys_remapped"},
+		{"retention", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "5"), "retention_lowered"},
+		{"retention raised", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "-1"), ""},
+		{"compaction", topic("t", on(1)), declaredTopic("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact keyless_records_refused"},
+		{"deletion", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 1, 1, "cleanup.policy", "delete"), "cleanup_policy_delete"},
+		{"unclean", topic("t", on(1)), declaredTopic("t", 1, 1, "unclean.leader.election.enable", "true"), "unclean_leader_election"},
+		{"min ISR is RF", topic("t", on(1, 2)), declaredTopic("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf"},
+		{"min ISR lowered", withOverrides(topic("t", on(1, 2, 3)), "min.insync.replicas", "2"), declaredTopic("t", 1, 3, "min.insync.replicas", "1"), "min_isr_lowered"},
+		{"one copy", topic("t", on(1, 2)), declaredTopic("t", 1, 1), "redundancy_lowered"},
+		{"messages", topic("t", on(1)), declaredTopic("t", 1, 1, "max.message.bytes", "10"), "max_message_bytes_lowered"},
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
@@ -198,7 +198,7 @@ func keyed(t config.Topic) config.Topic {
 }
 
 func TestFewerRacksThanBeforeAreARisk(t *testing.T) {
-	w := want("t", 1, 2)
+	w := declaredTopic("t", 1, 2)
 	w.Replicas.RackSpread = config.SpreadNone
 	w.Replicas.Racks = []string{"a"}
 	p := planOf(desired(w), cluster(4, 2, topic("t", on(1, 2))))
@@ -212,7 +212,7 @@ func TestAMoveThatKeepsADeadReplicaMayNotComplete(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 4)))
 	s.Brokers[3].Alive = false
 	s.Topics[0].Partitions[0].ISR = on(1)
-	p := planOf(desired(want("t", 1, 3)), s)
+	p := planOf(desired(declaredTopic("t", 1, 3)), s)
 	noErrors(t, p)
 	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
 		t.Error(got)
@@ -224,7 +224,7 @@ func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(2)))
 	s.Brokers[1].Alive = false
 	s.Topics[0].Partitions[0].ISR, s.Topics[0].Partitions[0].Leader = nil, state.NoLeader
-	p := planOf(drain(desired(want("t", 1, 1)), 2), s)
+	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 2), s)
 	noErrors(t, p)
 	if got := riskCodes(change(t, p, "t")); got != "no_leader" {
 		t.Error(got)
@@ -234,9 +234,9 @@ func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
 // An override that the plan sets can hide the only place that showed an inherited value.
 // The next plan then knows less, which is not an error.
 func TestAPlanThatHidesAnInheritedValuePassesVerification(t *testing.T) {
-	shows, falls := topic("shows", on(1, 2, 3)), with(topic("falls", on(1, 2)), "min.insync.replicas", "2")
+	shows, falls := topic("shows", on(1, 2, 3)), withOverrides(topic("falls", on(1, 2)), "min.insync.replicas", "2")
 	shows.Config["min.insync.replicas"] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
-	p := planOf(desired(want("falls", 1, 1), want("shows", 1, 3, "min.insync.replicas", "1")), cluster(3, 0, falls, shows))
+	p := planOf(desired(declaredTopic("falls", 1, 1), declaredTopic("shows", 1, 3, "min.insync.replicas", "1")), cluster(3, 0, falls, shows))
 	diagnostic(t, p, "rf_below_min_isr")
 	for _, d := range p.Diagnostics {
 		if d.Code == "internal_proof" {

@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// Each row changes the configs of a topic that exists. The last column is what
-// Kafka deletes because of it.
+// Each case changes the configs of an existing topic. Its last field describes the records that
+// Kafka deletes because of the change.
 func TestConfigChangesThatDeleteRecordsSayWhich(t *testing.T) {
 	tests := []struct {
 		name          string
@@ -44,9 +44,9 @@ func TestConfigChangesThatDeleteRecordsSayWhich(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			s := cluster(1, 0, with(topic("t", on(1)), test.before...), withDefaults(topic("other", on(1))))
+			s := cluster(1, 0, withOverrides(topic("t", on(1)), test.before...), withDefaults(topic("other", on(1))))
 			for _, allowed := range []bool{false, true} {
-				w := want("t", 1, 1, test.after...)
+				w := declaredTopic("t", 1, 1, test.after...)
 				w.AllowDataLoss = allowed
 				p := planOf(desired(w), s)
 				noErrors(t, p)
@@ -65,25 +65,25 @@ func TestConfigChangesThatDeleteRecordsSayWhich(t *testing.T) {
 	}
 }
 
-// No topic shows what it inherits if all of them have their own value.
+// If every topic overrides its retention, only the brokers' configs show what a reset leads to.
 func TestARetentionCanBeResetToThatOfTheBrokers(t *testing.T) {
 	for key, value := range map[string]string{"log.retention.ms": "3600000", "log.retention.minutes": "60", "log.retention.hours": "1"} {
-		s := cluster(1, 0, with(topic("t", on(1)), "retention.ms", "259200000"))
+		s := cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "259200000"))
 		s.Brokers[0].Config = map[string]state.ConfigValue{key: {Value: value, Source: state.SourceStatic}}
-		if got := change(t, planOf(desired(want("t", 1, 1)), s), "t").Config[0].DataLoss; got != "records older than 1 hour" {
+		if got := change(t, planOf(desired(declaredTopic("t", 1, 1)), s), "t").Config[0].DataLoss; got != "records older than 1 hour" {
 			t.Errorf("%s: %q", key, got)
 		}
 	}
 }
 
 func TestANewTopicLosesNothing(t *testing.T) {
-	p := planOf(desired(want("t", 1, 1, "retention.ms", "1", "cleanup.policy", "compact")), cluster(1, 0))
+	p := planOf(desired(declaredTopic("t", 1, 1, "retention.ms", "1", "cleanup.policy", "compact")), cluster(1, 0))
 	if c := change(t, p, "t"); c.LosesData() || len(plans.ChangesWithoutConsent(p)) > 0 {
 		t.Errorf("%+v", c)
 	}
 }
 
-// withDefaults makes a topic show all of Kafka's configs.
+// withDefaults sets every config of a topic to Kafka's default.
 func withDefaults(t state.Topic) state.Topic {
 	for _, k := range state.TopicConfigs {
 		t.Config[k.Name] = state.ConfigValue{Value: k.Default, Source: state.SourceDefault}
@@ -93,8 +93,8 @@ func withDefaults(t state.Topic) state.Topic {
 
 func days(n int) string { return strconv.Itoa(n * 86_400_000) }
 
-// brokerRetention gives the brokers their defaults in days; 0 for one that cannot be read.
-// Topics show that of the first.
+// brokerRetention sets the default retention of each broker, in days. With 0, that broker's configs
+// are unreadable. Topics without an override show the default of the first broker.
 func brokerRetention(s *state.Snapshot, byBroker ...int) *state.Snapshot {
 	for i, n := range byBroker {
 		if n > 0 {
@@ -134,8 +134,8 @@ func TestEveryTopicConfigIsClassified(t *testing.T) {
 }
 
 func TestAnUnknownLimitNeedsConsent(t *testing.T) {
-	own := func() state.Topic { return with(topic("t", on(1)), "retention.ms", days(3)) }
-	reset := want("t", 1, 1)
+	own := func() state.Topic { return withOverrides(topic("t", on(1)), "retention.ms", days(3)) }
+	reset := declaredTopic("t", 1, 1)
 	for name, test := range map[string]struct {
 		live  *state.Snapshot
 		want  config.Topic
@@ -145,7 +145,7 @@ func TestAnUnknownLimitNeedsConsent(t *testing.T) {
 		"no broker is readable":     {cluster(2, 0, own()), reset, true},
 		"one broker is unreadable":  {brokerRetention(cluster(2, 0, own()), 7, 0), reset, true},
 		"brokers differ":            {brokerRetention(cluster(2, 0, own(), topic("other", on(1))), 7, 1), reset, true},
-		"one broker keeps more now": {brokerRetention(cluster(2, 0, topic("t", on(1))), 7, 90), want("t", 1, 1, "retention.ms", days(14)), true},
+		"one broker keeps more now": {brokerRetention(cluster(2, 0, topic("t", on(1))), 7, 90), declaredTopic("t", 1, 1, "retention.ms", days(14)), true},
 	} {
 		p := planOf(desired(test.want), test.live)
 		noErrors(t, p)
@@ -163,13 +163,13 @@ func TestAnUnknownLimitNeedsConsent(t *testing.T) {
 func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 	inherits := func(n int) *state.Snapshot { return brokerRetention(cluster(1, 0, topic("t", on(1))), n) }
 	overrides := func(own, inherited int) *state.Snapshot {
-		return brokerRetention(cluster(1, 0, with(topic("t", on(1)), "retention.ms", days(own))), inherited)
+		return brokerRetention(cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", days(own))), inherited)
 	}
 	unreadable := inherits(7)
 	unreadable.Topics[0].Config = nil
 	brokersDiffer := brokerRetention(cluster(2, 0, topic("t", on(1))), 30, 90)
-	twoWeeks := want("t", 1, 1, "retention.ms", days(14))
-	reset := want("t", 1, 1)
+	twoWeeks := declaredTopic("t", 1, 1, "retention.ms", days(14))
+	reset := declaredTopic("t", 1, 1)
 	for name, test := range map[string]struct {
 		want         config.Topic
 		planned, now *state.Snapshot
@@ -195,7 +195,7 @@ func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 }
 
 func TestAnUncleanElectionOfAnOfflinePartitionNeedsConsent(t *testing.T) {
-	d := desired(want("t", 1, 2, "unclean.leader.election.enable", "true"))
+	d := desired(declaredTopic("t", 1, 2, "unclean.leader.election.enable", "true"))
 	s := cluster(2, 0, withDefaults(topic("t", on(1, 2))))
 	whileHealthy := change(t, planOf(d, s), "t")
 	s.Brokers[0].Alive = false
@@ -207,9 +207,9 @@ func TestAnUncleanElectionOfAnOfflinePartitionNeedsConsent(t *testing.T) {
 }
 
 func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
-	d := desired(want("t", 1, 1))
+	d := desired(declaredTopic("t", 1, 1))
 	d.Topics[0].AllowDataLoss = true
-	p := planOf(d, cluster(1, 0, with(topic("t", on(1)), "retention.ms", "-1")))
+	p := planOf(d, cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
 	if got := planner.Undeclared(d, p); got != "" {
 		t.Error(got)
 	}
@@ -217,7 +217,7 @@ func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
 	if planner.Undeclared(d, p) == "" {
 		t.Error("an ignored key is reset")
 	}
-	if planner.Undeclared(desired(want("t", 1, 1)), p) == "" {
+	if planner.Undeclared(desired(declaredTopic("t", 1, 1)), p) == "" {
 		t.Error("the plan's own consent is enough")
 	}
 }
@@ -225,7 +225,7 @@ func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
 func TestAPlanIsStaleIfItsTopicWasCreatedAgain(t *testing.T) {
 	deletion := desired()
 	deletion.Absent = []config.AbsentTopic{{Name: "t", MaxBytes: 1000}}
-	for _, d := range []*config.Desired{deletion, desired(want("t", 1, 1, "retention.ms", "-1"))} {
+	for _, d := range []*config.Desired{deletion, desired(declaredTopic("t", 1, 1, "retention.ms", "-1"))} {
 		s := cluster(1, 0, topic("t", on(1)))
 		s.Topics[0].ID = "first"
 		p := planOf(d, s)

@@ -25,7 +25,8 @@ func TestPlansDoWhatTheirConfigurationAsksFor(t *testing.T) {
 		if what := planner.Undeclared(d, p); what != "" && !p.Errored {
 			t.Fatalf("it %s", what)
 		}
-		other := drawDesired(t, s) // of somebody who forges a journal
+		// This configuration stands for that of somebody who forges a plan in the journal.
+		other := drawDesired(t, s)
 		forged := planner.Make(other, s, planner.Options{})
 		for _, c := range forged.Changes {
 			if c.Action == plans.Create && !slices.ContainsFunc(d.Topics, func(x config.Topic) bool { return x.Name == c.Topic }) && planner.Undeclared(d, forged) == "" {
@@ -37,13 +38,13 @@ func TestPlansDoWhatTheirConfigurationAsksFor(t *testing.T) {
 
 func TestWhatAConfigurationDoesNotAskForIsNamed(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1, 2)))
-	declared := desired(want("t", 1, 2))
+	declared := desired(declaredTopic("t", 1, 2))
 	for expected, other := range map[string]*config.Desired{
 		``:                                declared,
-		`changes segment.ms of topic "t"`: desired(want("t", 1, 2, "segment.ms", "5")),
-		`adds partitions to topic "t"`:    desired(want("t", 2, 2)),
-		`changes the number of replicas of topic "t"`: desired(want("t", 1, 1)),
-		`changes topic "u"`:                           desired(want("t", 1, 2), want("u", 1, 1)),
+		`changes segment.ms of topic "t"`: desired(declaredTopic("t", 1, 2, "segment.ms", "5")),
+		`adds partitions to topic "t"`:    desired(declaredTopic("t", 2, 2)),
+		`changes the number of replicas of topic "t"`: desired(declaredTopic("t", 1, 1)),
+		`changes topic "u"`:                           desired(declaredTopic("t", 1, 2), declaredTopic("u", 1, 1)),
 	} {
 		if got := planner.Undeclared(declared, planOf(other, s)); got != expected {
 			t.Errorf("%q, want %q", got, expected)
@@ -51,13 +52,14 @@ func TestWhatAConfigurationDoesNotAskForIsNamed(t *testing.T) {
 	}
 }
 
-// Somebody who can write to the journal moves a topic from brokers 1 and 2 to 1 and 3.
+// Somebody with write access to the journal forges a plan that moves a topic from brokers 1 and 2
+// to brokers 1 and 3.
 func TestForgedMovesMustFollowTheRules(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2)))
 	for i, rack := range []string{"a", "b", "a", "b"} {
 		s.Brokers[i].Rack = rack
 	}
-	forged := desired(want("t", 1, 2))
+	forged := desired(declaredTopic("t", 1, 2))
 	forged.Topics[0].Replicas = config.Replicas{Brokers: on(1, 3), RackSpread: config.SpreadNone}
 	p := planOf(forged, s)
 	change(t, p, "t")
@@ -75,7 +77,7 @@ func TestForgedMovesMustFollowTheRules(t *testing.T) {
 		"a pin":                  {config.Replicas{Pin: map[int32][]state.BrokerID{0: on(1, 2)}}, nil, `does not follow the pins of topic "t"`},
 		"a broker being drained": {config.Replicas{}, on(3), `uses broker 3 for topic "t"`},
 	} {
-		d := drain(desired(want("t", 1, 2)), c.drains...)
+		d := drain(desired(declaredTopic("t", 1, 2)), c.drains...)
 		d.Topics[0].Replicas = c.rules
 		if got := planner.Undeclared(d, p); got != c.expected {
 			t.Errorf("%s: %q, want %q", name, got, c.expected)
@@ -85,12 +87,12 @@ func TestForgedMovesMustFollowTheRules(t *testing.T) {
 
 func TestCordonsMustBeDeclared(t *testing.T) {
 	s, yes := cluster(2, 0, topic("t", on(1))), true
-	p := planOf(desired(want("t", 1, 1)), s)
+	p := planOf(desired(declaredTopic("t", 1, 1)), s)
 	p.Brokers[1].Cordons = &yes
-	if got := planner.Undeclared(desired(want("t", 1, 1)), p); got != "changes the cordon of broker 2" {
+	if got := planner.Undeclared(desired(declaredTopic("t", 1, 1)), p); got != "changes the cordon of broker 2" {
 		t.Errorf("it %s", got)
 	}
-	if got := planner.Undeclared(drain(desired(want("t", 1, 1)), 2), p); got != "" {
+	if got := planner.Undeclared(drain(desired(declaredTopic("t", 1, 1)), 2), p); got != "" {
 		t.Errorf("it %s", got)
 	}
 }
@@ -109,7 +111,7 @@ func TestUndeclaredTopicsOnlyLeaveBrokersThatDrain(t *testing.T) {
 }
 
 func TestAForgedPlanWithoutBrokersIsUndeclared(t *testing.T) {
-	d := desired(want("a", 1, 1))
+	d := desired(declaredTopic("a", 1, 1))
 	p := planOf(d, cluster(1, 0))
 	p.Assumptions.Brokers = nil
 	if got := planner.Undeclared(d, p); !strings.Contains(got, "uses broker 1") {

@@ -11,6 +11,10 @@ import (
 	"ballast/state"
 )
 
+// The regression cases in testdata/rapid are recorded sequences of random draws. They lose their
+// meaning if drawCluster or drawDesired draws in another order. New features are therefore drawn in
+// this file, after those two functions.
+
 // The cases in testdata/rapid are sequences of draws, and lose their meaning if a generator draws in
 // another order. So further features are drawn here, on top of drawCluster and drawDesired.
 
@@ -29,7 +33,7 @@ func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {
 		drawMaintenance(t, &s.Brokers[i], d)
 	}
 	for i := range d.Topics {
-		drawPlaces(t, s, &d.Topics[i])
+		drawBrokerRules(t, s, &d.Topics[i])
 	}
 	if sometimes(t, "balance") {
 		balanced(d)
@@ -41,8 +45,11 @@ func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	return d, s
 }
 
+// sometimes draws true in about one of four cases.
 func sometimes(t *rapid.T, label string) bool { return rapid.IntRange(0, 3).Draw(t, label) == 3 }
 
+// drawMaintenance draws whether a broker is cordoned, declared dead or declared with leaders =
+// false.
 func drawMaintenance(t *rapid.T, b *state.Broker, d *config.Desired) {
 	block := d.DeclaredBroker(b.ID)
 	block.NoLeaders = sometimes(t, "no leaders")
@@ -61,8 +68,9 @@ func drawMaintenance(t *rapid.T, b *state.Broker, d *config.Desired) {
 	setBlock(d, block)
 }
 
-// drawPlaces draws rules that name brokers. A pin can name one that does not exist.
-func drawPlaces(t *rapid.T, s *state.Snapshot, topic *config.Topic) {
+// drawBrokerRules draws a pin and preferred leader brokers for a topic. The pin can name a broker
+// that does not exist.
+func drawBrokerRules(t *rapid.T, s *state.Snapshot, topic *config.Topic) {
 	someOf := func(ids []state.BrokerID) []state.BrokerID {
 		return rapid.Permutation(ids).Draw(t, "brokers")[:rapid.IntRange(1, min(3, len(ids))).Draw(t, "how many")]
 	}
@@ -96,7 +104,8 @@ func setBlock(d *config.Desired, block config.Broker) {
 	slices.SortFunc(d.Brokers, func(a, b config.Broker) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-// logInput shows a failing case, which is hard to see in its draws.
+// logInput logs the cluster and the configuration, because rapid's list of draws is hard to read
+// when a case fails.
 func logInput(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 	for _, b := range s.Brokers {
 		t.Logf("broker %d: rack %q, alive %t, cordoned %t, %v, %+v", b.ID, b.Rack, b.Alive, b.Cordoned, b.LogDirs, d.DeclaredBroker(b.ID))

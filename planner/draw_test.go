@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// drawCluster draws a small cluster: brokers dead and alive, with and without
-// racks, partitions in and out of sync, moves in flight.
+// drawCluster draws a small random cluster for property tests. Brokers can be down or lack a rack,
+// and partitions can be out of sync or have a move in flight.
 func drawCluster(t *rapid.T) *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "drawn", TakenAt: time.Unix(0, 0)}
 	racks := rapid.IntRange(0, 3).Draw(t, "racks")
@@ -76,9 +76,9 @@ func drawPartition(t *rapid.T, s *state.Snapshot, id int32) state.Partition {
 			p.Adding = first
 		case 1:
 			p.Removing = last
-		case 2: // The move replaces one broker with another.
+		case 2: // The move replaces one replica with another.
 			p.Adding, p.Removing = first, last
-		case 3: // The old list was submitted again, so the replica that is being added is also being removed.
+		case 3: // The old list was submitted again, so the added replica is also being removed.
 			p.Adding, p.Removing = last, last
 		}
 	}
@@ -93,7 +93,7 @@ func brokerIDs(s *state.Snapshot) []state.BrokerID {
 	return ids
 }
 
-// drawDesired draws a configuration for topics that exist and one that does not.
+// drawDesired draws a random configuration for the brokers and topics of s, and for a topic "new".
 func drawDesired(t *rapid.T, s *state.Snapshot) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply(), Digest: "sha256:drawn", Files: []string{"main.hcl"}}
 	d.Apply.MaxBatchPartitions = rapid.IntRange(1, 3).Draw(t, "batch")
@@ -175,7 +175,8 @@ func drawRare(t *rapid.T, topic *config.Topic) {
 	}
 }
 
-// shuffled returns the same snapshot, as if its parts had been read in another order.
+// shuffled returns a copy of a snapshot, as if Kafka had listed its brokers, topics, partitions and
+// ISRs in another order.
 func shuffled(s *state.Snapshot, seed int64) *state.Snapshot {
 	r := rand.New(rand.NewSource(seed))
 	c := *s

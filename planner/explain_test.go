@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// other returns what an explanation says of another broker for a replica.
-func other(t *testing.T, r planner.ExplainedReplica, id int) planner.Alternative {
+// alternativeFor returns what an explanation says about putting the replica on broker id instead.
+func alternativeFor(t *testing.T, r planner.ExplainedReplica, id int) planner.Alternative {
 	t.Helper()
 	for _, a := range r.Others {
 		if int(a.Broker) == id {
@@ -28,7 +28,7 @@ func other(t *testing.T, r planner.ExplainedReplica, id int) planner.Alternative
 func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 	// Brokers 1, 4 are in rack a, 2, 5 in b, 3, 6 in c; 6 drains.
 	s := cluster(6, 3, topic("full", on(5), on(5)), topic("t", on(1, 6, 2)))
-	d := drain(desired(want("t", 1, 3)), 6)
+	d := drain(desired(declaredTopic("t", 1, 3)), 6)
 	e, err := planner.Explain(d, s, planner.Options{}, "t", 0)
 	if err != nil {
 		t.Fatal(err)
@@ -39,14 +39,14 @@ func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 	for _, r := range e.Replicas {
 		switch r.Broker {
 		case 1:
-			if a := other(t, r, 4); !r.Kept || !a.Allowed || a.Copies != 1 || *a.Bytes != 100 {
+			if a := alternativeFor(t, r, 4); !r.Kept || !a.Allowed || a.Copies != 1 || *a.Bytes != 100 {
 				t.Errorf("%+v %+v", r, a)
 			}
 		case 3:
-			if a := other(t, r, 5); r.Kept || a.Allowed || !strings.Contains(a.Verdict, `rack "b"`) {
+			if a := alternativeFor(t, r, 5); r.Kept || a.Allowed || !strings.Contains(a.Verdict, `rack "b"`) {
 				t.Errorf("%+v %+v", r, a)
 			}
-			if a := other(t, r, 6); a.Verdict != "is draining" {
+			if a := alternativeFor(t, r, 6); a.Verdict != "is draining" {
 				t.Errorf("%+v", a)
 			}
 		}
@@ -55,19 +55,19 @@ func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 
 func TestAnExplanationShowsTheLoadThatDecided(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1), on(2)))
-	e, err := planner.Explain(desired(want("t", 3, 1)), s, planner.Options{}, "t", 2)
+	e, err := planner.Explain(desired(declaredTopic("t", 3, 1)), s, planner.Options{}, "t", 2)
 	if err != nil {
 		t.Fatal(err)
 	}
 	r := e.Replicas[0]
-	if r.Broker != 3 || !strings.Contains(r.Why, "best") || !strings.Contains(other(t, r, 1).Verdict, "the topic would have 2 replicas there and 0 on broker 3") {
+	if r.Broker != 3 || !strings.Contains(r.Why, "best") || !strings.Contains(alternativeFor(t, r, 1).Verdict, "the topic would have 2 replicas there and 0 on broker 3") {
 		t.Errorf("%+v", r)
 	}
 }
 
 func TestAnExplanationShowsTheErrorsOfItsTopic(t *testing.T) {
 	s := cluster(1, 0, topic("t", on(1)))
-	e, err := planner.Explain(desired(want("t", 1, 2)), s, planner.Options{}, "t", 0)
+	e, err := planner.Explain(desired(declaredTopic("t", 1, 2)), s, planner.Options{}, "t", 0)
 	if err != nil || len(e.Failed) != 1 || len(e.After) != 1 {
 		t.Errorf("%v %+v", err, e)
 	}
@@ -116,33 +116,33 @@ func explained(t *testing.T, d *config.Desired, s *state.Snapshot, topic string,
 }
 
 func TestAPinAllowsNoOtherBroker(t *testing.T) {
-	pinned := want("t", 1, 1)
+	pinned := declaredTopic("t", 1, 1)
 	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
 	e := explained(t, desired(pinned), cluster(3, 0, topic("t", on(1))), "t", 0)
 	for _, id := range []int{1, 3} {
-		if a := other(t, e.Replicas[0], id); a.Allowed || a.Verdict != "is not in the pin" {
+		if a := alternativeFor(t, e.Replicas[0], id); a.Allowed || a.Verdict != "is not in the pin" {
 			t.Errorf("%+v", a)
 		}
 	}
 }
 
 func TestAlternativesRespectARequiredLeaderPlace(t *testing.T) {
-	led := want("t", 1, 2)
+	led := declaredTopic("t", 1, 2)
 	led.Leaders = config.Leaders{Brokers: on(1), Required: true}
 	e := explained(t, desired(led), cluster(4, 0, topic("t", on(1, 2))), "t", 0)
 	if !slices.Contains(e.Rules, "leaders only on broker 1") {
 		t.Errorf("%q", e.Rules)
 	}
-	if a := other(t, e.Replicas[0], 3); a.Allowed || !strings.Contains(a.Verdict, "required") {
+	if a := alternativeFor(t, e.Replicas[0], 3); a.Allowed || !strings.Contains(a.Verdict, "required") {
 		t.Errorf("%+v", a)
 	}
-	if a := other(t, e.Replicas[1], 3); !a.Allowed || a.Copies != 1 {
+	if a := alternativeFor(t, e.Replicas[1], 3); !a.Allowed || a.Copies != 1 {
 		t.Errorf("%+v", a)
 	}
 }
 
 func TestGoingBackWouldSaveTheCopyThatBalanceCosts(t *testing.T) {
-	even := want("t", 2, 1)
+	even := declaredTopic("t", 2, 1)
 	even.Replicas.Balance = config.BalanceTopic
 	s := cluster(2, 0, topic("t", on(1), on(1)))
 	for p := range int32(2) {
@@ -150,7 +150,7 @@ func TestGoingBackWouldSaveTheCopyThatBalanceCosts(t *testing.T) {
 		if e.Replicas[0].Kept {
 			continue
 		}
-		a := other(t, e.Replicas[0], 1)
+		a := alternativeFor(t, e.Replicas[0], 1)
 		if a.Copies != -1 || a.Bytes == nil || *a.Bytes != -100 || a.Verdict != "one copy fewer, but the topic would have 2 replicas there and 0 on broker 2 (all topics: 2 and 0)" {
 			t.Errorf("%+v", a)
 		}
@@ -171,7 +171,7 @@ func TestAnUndeclaredTopicThatDrainsIsExplainedByItsOwnBounds(t *testing.T) {
 		if r.Broker != 1 {
 			continue
 		}
-		if a := other(t, r, 2); a.Allowed || !strings.Contains(a.Verdict, `rack "b" has 1 of at most 1`) {
+		if a := alternativeFor(t, r, 2); a.Allowed || !strings.Contains(a.Verdict, `rack "b" has 1 of at most 1`) {
 			t.Errorf("%+v", a)
 		}
 		if r.Why != "every other allowed broker would need more copies" {
@@ -181,7 +181,7 @@ func TestAnUndeclaredTopicThatDrainsIsExplainedByItsOwnBounds(t *testing.T) {
 }
 
 func TestExplainSaysWhyATopicIsNotPlaced(t *testing.T) {
-	d := desired(want("new", 1, 0))
+	d := desired(declaredTopic("new", 1, 0))
 	d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 100}}
 	for name, reason := range map[string]string{"new": "no replication factor", "old": "deletes", "other": "exists neither"} {
 		_, err := planner.Explain(d, cluster(1, 0, topic("old", on(1))), planner.Options{}, name, 0)

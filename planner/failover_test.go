@@ -12,7 +12,7 @@ import (
 // Broker 1 leads partitions 0 and 1, and broker 2 comes next in both lists.
 func TestAPlanSaysWhoLeadsMostAfterAFailure(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1, 2), on(1, 2), on(2, 3), on(3, 1)))
-	p := planOf(desired(want("t", 4, 1)), s)
+	p := planOf(desired(declaredTopic("t", 4, 1)), s)
 	if p.Takeover == nil || p.Takeover.MostLeadersBefore != 3 {
 		t.Errorf("%+v, want 3 leaders on broker 2 if broker 1 fails before the plan", p.Takeover)
 	}
@@ -26,7 +26,7 @@ func TestAPlanSaysWhoLeadsMostAfterAFailure(t *testing.T) {
 
 // Topic single is only on broker 3, and guarded needs two replicas in sync for acks=all.
 func TestAPlanNamesTheWorstBrokerAndRack(t *testing.T) {
-	guarded := with(topic("guarded", on(1, 2), on(2, 4)), "min.insync.replicas", "2")
+	guarded := withOverrides(topic("guarded", on(1, 2), on(2, 4)), "min.insync.replicas", "2")
 	p := planOf(desired(), cluster(4, 2, guarded, topic("single", on(3), on(3), on(1, 3))))
 	if l := p.Takeover.BrokerLoss; *l.Broker != 3 || l.Offline != 2 || l.BelowMinISR != 0 || l.Partitions[1] != "single-1" {
 		t.Errorf("%+v", l)
@@ -42,7 +42,7 @@ func TestAMinISRAboveTheReplicationFactorIsCapped(t *testing.T) {
 	s.Topics[0].Config[state.MinISRConfig] = state.ConfigValue{Value: "3", Source: state.SourceCluster}
 	for _, capped := range []bool{true, false} {
 		s.MinISRCapped = &capped
-		p := planOf(desired(want("a", 1, 2, "flush.ms", "5")), s)
+		p := planOf(desired(declaredTopic("a", 1, 2, "flush.ms", "5")), s)
 		if losesWrites := p.Takeover.BrokerLoss.BelowMinISR > 0; losesWrites != capped {
 			t.Errorf("capped %t: %+v", capped, p.Takeover.BrokerLoss)
 		}

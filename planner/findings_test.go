@@ -20,13 +20,16 @@ func withAllWarnings(d *config.Desired) *config.Desired {
 	return d
 }
 
-// A plan repeats a finding of the cluster only if something is broken, or with the figure that it had.
+// A plan shows a finding that the cluster already has in only two cases: something is broken, or
+// the plan changes the finding's figure.
 func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		for _, p := range s.Partitions {
-			p.Adding, p.Removing = nil, nil // plans are compared with the state after these moves
+			// Plans are compared with the state after all moves in flight, so the test removes
+			// those moves.
+			p.Adding, p.Removing = nil, nil
 			p.WriteRate = state.KnownRate(rapid.Int64Range(0, 1).Draw(t, "rate"))
 		}
 		d := withAllWarnings(drawDesired(t, s))
@@ -52,7 +55,7 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 }
 
 func TestANewNameCannotCollideWithALiveOne(t *testing.T) {
-	p := planOf(desired(want("a.b", 1, 1)), cluster(1, 0, topic("a_b", on(1))))
+	p := planOf(desired(declaredTopic("a.b", 1, 1)), cluster(1, 0, topic("a_b", on(1))))
 	if e := diagnostic(t, p, "topic_name_collision"); !strings.Contains(e.Summary, `"a_b"`) || !p.Errored || !p.Empty() {
 		t.Errorf("%+v", e)
 	}

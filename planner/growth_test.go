@@ -9,7 +9,7 @@ import (
 
 func TestNewPartitionsHaveAsManyReplicasAsPartitionZero(t *testing.T) {
 	mixed := cluster(4, 0, topic("mixed", on(1), on(2, 3), on(3, 4), on(4, 1)))
-	p := planOf(desired(want("mixed", 6, 0)), mixed)
+	p := planOf(desired(declaredTopic("mixed", 6, 0)), mixed)
 	noErrors(t, p)
 	for _, a := range change(t, p, "mixed").Assignments {
 		if len(a.Before) == 0 && len(a.After) != 1 {
@@ -20,7 +20,7 @@ func TestNewPartitionsHaveAsManyReplicasAsPartitionZero(t *testing.T) {
 		t.Errorf("%+v", w)
 	}
 
-	pinned := desired(want("mixed", 6, 0))
+	pinned := desired(declaredTopic("mixed", 6, 0))
 	pinned.Topics[0].Replicas.Pin = map[int32][]state.BrokerID{5: on(1, 2, 3)}
 	if e := diagnostic(t, planOf(pinned, mixed), "growth_factor"); !strings.Contains(e.Summary, "partition 5 would have 3 replicas, but partition 0 has 1") {
 		t.Errorf("%+v", e)
@@ -31,7 +31,7 @@ func TestGrowthWhosePartitionZeroWaitsForARackIsAnError(t *testing.T) {
 	s := cluster(6, 3, topic("orders", on(1, 2), on(3, 4)))
 	s.Brokers[1].Alive, s.Brokers[1].Rack = false, ""
 	s.Topics[0].Partitions[0].ISR = on(1)
-	p := planOf(desired(want("orders", 3, 3)), s)
+	p := planOf(desired(declaredTopic("orders", 3, 3)), s)
 	if e := diagnostic(t, p, "growth_factor"); !strings.Contains(e.Detail, "the rack of a broker that is down is unknown") {
 		t.Errorf("%+v", e)
 	}
@@ -43,7 +43,7 @@ func TestGrowthWhosePartitionZeroIsOnAFailedDiskSaysSo(t *testing.T) {
 	first := &s.Topics[0].Partitions[0]
 	first.Leader = state.NoLeader
 	first.Offline = on(1)
-	p := planOf(desired(want("orders", 3, 2)), s)
+	p := planOf(desired(declaredTopic("orders", 3, 2)), s)
 	if e := diagnostic(t, p, "growth_factor"); !strings.Contains(e.Detail, "it has no replica to copy from") {
 		t.Errorf("%+v", e)
 	}
@@ -54,7 +54,7 @@ func TestMinISRAboveAPartitionThatWaitsForARackIsAnError(t *testing.T) {
 	s.Brokers[1].Alive = false
 	s.Brokers[1].Rack = ""
 	s.Topics[0].Partitions[0].ISR = on(1)
-	orders := want("orders", 2, 3)
+	orders := declaredTopic("orders", 2, 3)
 	orders.Config = map[string]string{"min.insync.replicas": "3"}
 	if e := diagnostic(t, planOf(desired(orders), s), "rf_below_min_isr"); !strings.Contains(e.Summary, "orders-0 keeps 2 replicas") {
 		t.Errorf("%+v", e)
@@ -68,7 +68,7 @@ func TestThrottlesOfOthersAreNamedOnBrokersThatCopy(t *testing.T) {
 		state.FollowerRate: {Value: "1000000", Source: state.SourceBroker},
 		state.LeaderRate:   {Value: "2000000", Source: state.SourceBroker},
 	}
-	w := diagnostic(t, planOf(desired(want("orders", 1, 2)), s), "throttles_present")
+	w := diagnostic(t, planOf(desired(declaredTopic("orders", 1, 2)), s), "throttles_present")
 	if !strings.Contains(w.Detail, "1.0 MB/s on broker 2") || strings.Contains(w.Detail, state.LeaderRate) {
 		t.Error(w.Detail)
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestPoliciesSeeWarningsThatAreTurnedOff(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 topic "a" { partitions = 2 }
 principal "User:app" { reads = ["gone"] }
 ignore_warning "new_partitions" { topics = "a" }
@@ -41,7 +41,7 @@ policy "of the plan" {
 }
 
 func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
-	d := loaded(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
+	d := loadHCL(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
 	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true} {
 		s := cluster(3, 0, topic("a", []state.BrokerID{1, 2, 3}))
 		s.TopicConfigKeys = strings.Fields(keys)

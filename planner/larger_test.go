@@ -10,14 +10,14 @@ import (
 	"ballast/state"
 )
 
-// Rapid draws small clusters, where rules seldom meet. These have up to 15
-// brokers and 100 partitions under every mixture of rules.
+// The property tests draw small clusters, in which rules seldom interact. These clusters have up to
+// 15 brokers and about 100 partitions, under random combinations of rules.
 func TestPlansOfLargerClustersPassVerification(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes minutes")
 	}
 	for seed := range int64(150) {
-		l := larger{rand.New(rand.NewSource(seed))}
+		l := generator{rand.New(rand.NewSource(seed))}
 		s := l.cluster()
 		d := l.desired(s)
 		var options planner.Options
@@ -42,16 +42,17 @@ func TestPlansOfLargerClustersPassVerification(t *testing.T) {
 	}
 }
 
-// larger generates a cluster and a configuration from a seed.
-type larger struct{ *rand.Rand }
+// generator builds a random cluster and a configuration for it from a seed.
+type generator struct{ *rand.Rand }
 
-func (r larger) one(in int) bool { return r.Intn(in) == 0 }
+// oneIn returns true with a probability of 1/in.
+func (r generator) oneIn(in int) bool { return r.Intn(in) == 0 }
 
-func (r larger) cluster() *state.Snapshot {
+func (r generator) cluster() *state.Snapshot {
 	s := &state.Snapshot{ClusterID: "larger"}
 	racks := []int{0, 2, 3, 3, 4}[r.Intn(5)]
 	for i := range 4 + r.Intn(12) {
-		b := state.Broker{ID: state.BrokerID(i + 1), Alive: !r.one(15)}
+		b := state.Broker{ID: state.BrokerID(i + 1), Alive: !r.oneIn(15)}
 		if racks > 0 {
 			b.Rack = fmt.Sprintf("r%d", i%racks)
 		}
@@ -63,27 +64,27 @@ func (r larger) cluster() *state.Snapshot {
 	return s
 }
 
-// topic is spread over all brokers or over the first half of them only.
-func (r larger) topic(s *state.Snapshot, i int) state.Topic {
+// topic returns a random topic that is spread over either all brokers or the first half of them.
+func (r generator) topic(s *state.Snapshot, i int) state.Topic {
 	t := state.Topic{Name: fmt.Sprintf("t%d", i), Config: map[string]state.ConfigValue{}}
 	rf, brokers := 1+r.Intn(3), len(s.Brokers)
-	if r.one(2) {
+	if r.oneIn(2) {
 		brokers = max(rf, brokers/2)
 	}
 	for id := range 1 + r.Intn(16) {
-		p := state.Partition{ID: int32(id), Leader: state.NoLeader, Size: state.Size{Bytes: int64(r.Intn(1000)), Known: !r.one(5)}}
+		p := state.Partition{ID: int32(id), Leader: state.NoLeader, Size: state.Size{Bytes: int64(r.Intn(1000)), Known: !r.oneIn(5)}}
 		for _, x := range r.Perm(brokers)[:rf] {
 			p.Replicas = append(p.Replicas, s.Brokers[x].ID)
 		}
 		for _, b := range p.Replicas {
-			if s.Broker(b).Alive && !r.one(12) {
+			if s.Broker(b).Alive && !r.oneIn(12) {
 				p.ISR = append(p.ISR, b)
 			}
 		}
 		if len(p.ISR) > 0 {
 			p.Leader = p.ISR[r.Intn(len(p.ISR))]
 		}
-		if rf > 1 && r.one(25) {
+		if rf > 1 && r.oneIn(25) {
 			p.Adding, p.Removing = p.Replicas[:1], p.Replicas[2:]
 		}
 		t.Partitions = append(t.Partitions, p)
@@ -91,7 +92,7 @@ func (r larger) topic(s *state.Snapshot, i int) state.Topic {
 	return t
 }
 
-func (r larger) desired(s *state.Snapshot) *config.Desired {
+func (r generator) desired(s *state.Snapshot) *config.Desired {
 	d := &config.Desired{Apply: config.DefaultApply()}
 	d.Apply.MaxBatchPartitions = 1 + r.Intn(10)
 	d.Unmanaged.Replicas = []config.UnmanagedReplicas{config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace}[r.Intn(3)]
@@ -101,22 +102,22 @@ func (r larger) desired(s *state.Snapshot) *config.Desired {
 		}
 	}
 	for _, t := range s.Topics {
-		if !r.one(6) {
+		if !r.oneIn(6) {
 			d.Topics = append(d.Topics, r.declared(&t, s.Brokers[0].Rack != ""))
 		}
 	}
 	return d
 }
 
-func (r larger) declared(t *state.Topic, racks bool) config.Topic {
+func (r generator) declared(t *state.Topic, racks bool) config.Topic {
 	balances := []config.Balance{config.BalanceKeep, config.BalanceTopic}
 	w := config.Topic{Name: t.Name, Partitions: len(t.Partitions) + r.Intn(4), ReplicationFactor: r.Intn(5), Config: map[string]string{}}
 	w.Replicas.Balance, w.Leaders.Balance = balances[r.Intn(2)], balances[r.Intn(2)]
 	if racks {
 		w.Replicas.RackSpread = []config.RackSpread{"", "", "even", "none", "distinct"}[r.Intn(5)]
 	}
-	if racks && r.one(4) {
-		w.Leaders.Racks, w.Leaders.Required = []string{"r1", "r0"}[:1+r.Intn(2)], r.one(3)
+	if racks && r.oneIn(4) {
+		w.Leaders.Racks, w.Leaders.Required = []string{"r1", "r0"}[:1+r.Intn(2)], r.oneIn(3)
 	}
 	return w
 }

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// drawDisks gives each live broker the log dirs /a and /b. Some /a have failed, and some have a
-// block that empties them.
+// drawDisks gives each live broker the log dirs /a and /b. On some brokers /a has failed, and on
+// some the configuration drains /a or declares it dead.
 func drawDisks(t *rapid.T, s *state.Snapshot, d *config.Desired) {
 	for i := range s.Brokers {
 		b := &s.Brokers[i]
@@ -41,6 +41,7 @@ func drawDisks(t *rapid.T, s *state.Snapshot, d *config.Desired) {
 	}
 }
 
+// putReplica puts a broker's replica into a log dir. In a failed log dir, the replica goes offline.
 func putReplica(p *state.Partition, id state.BrokerID, dir state.LogDir) {
 	if !dir.Offline {
 		p.LogDirs = append(p.LogDirs, state.ReplicaDir{Broker: id, Path: dir.Path})
@@ -59,7 +60,7 @@ func TestFailedAndDrainingDisksGetNoReplicaAndNoLeader(t *testing.T) {
 		d := drawDesired(t, s)
 		drawDisks(t, s, d)
 		p := planner.Make(d, s, planner.Options{})
-		noProofFailed(t, p)
+		expectVerified(t, p)
 		var targets state.ReplicaDirs
 		for _, m := range p.LogDirMoves {
 			targets = append(targets, state.ReplicaDir{Broker: m.Broker, Path: m.To})

@@ -16,16 +16,16 @@ import (
 	"ballast/state"
 )
 
-// maintain declares a broker with leaders = false, or with dead = true.
-func maintain(d *config.Desired, b config.Broker) *config.Desired {
+// declareBroker adds or replaces a broker block, and fills in its weight and source line.
+func declareBroker(d *config.Desired, b config.Broker) *config.Desired {
 	b.Weight, b.Source = 1, diag.Source{File: "main.hcl", Line: 1}
 	setBlock(d, b)
 	return d
 }
 
-// after returns the cluster once a plan has been applied.
-func after(p *plans.Plan, s *state.Snapshot) *state.Snapshot {
-	s = ended(s)
+// afterPlan returns the cluster as it is once the plan has been applied.
+func afterPlan(p *plans.Plan, s *state.Snapshot) *state.Snapshot {
+	s = afterMovesInFlight(s)
 	for _, step := range p.Steps {
 		s = planner.Replay(s, step)
 	}
@@ -44,8 +44,8 @@ func inSync(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
-// Whoever declared the topics, and whatever the unmanaged block says: a partition stays
-// with broker 0 only if no other replica can lead it.
+// With leaders = false, broker 0 keeps leading a partition only if no other replica can lead it.
+// This holds for declared and undeclared topics, whatever the unmanaged block says.
 func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := withOnlyReplicasOnDisks(drawCluster(t))
@@ -54,38 +54,39 @@ func TestABrokerWithoutLeadersLeadsNothing(t *testing.T) {
 			s = inSync(s)
 		}
 		d := drawDesired(t, s)
-		before := planner.Make(maintain(d, config.Broker{ID: 0}), s, planner.Options{})
-		p := planner.Make(maintain(d, config.Broker{ID: 0, NoLeaders: true}), s, planner.Options{})
-		noProofFailed(t, p)
+		before := planner.Make(declareBroker(d, config.Broker{ID: 0}), s, planner.Options{})
+		p := planner.Make(declareBroker(d, config.Broker{ID: 0, NoLeaders: true}), s, planner.Options{})
+		expectVerified(t, p)
 		if p.Errored {
 			return
 		}
 		if p.Summary.ReplicasAdded > before.Summary.ReplicasAdded {
 			t.Fatalf("%d replicas are copied instead of %d", p.Summary.ReplicasAdded, before.Summary.ReplicasAdded)
 		}
-		for _, topic := range after(p, s).Topics {
+		for _, topic := range afterPlan(p, s).Topics {
 			for _, part := range topic.Partitions {
 				was := s.Topic(topic.Name)
 				canLead := func(b state.BrokerID) bool {
 					return b != 0 && slices.Contains(part.Replicas, b) && slices.Contains(was.Partitions[part.ID].ISR, b)
 				}
-				canChange := !slices.Contains(part.Replicas, 90) // which is not registered
+				// Broker 90 is not registered, and Kafka refuses a replica list that names it.
+				canChange := !slices.Contains(part.Replicas, 90)
 				if was != nil && int(part.ID) < len(was.Partitions) && canChange && part.Leader == 0 && slices.ContainsFunc(part.ISR, canLead) {
 					t.Fatalf("broker 0 leads %s-%d on %v", topic.Name, part.ID, part.Replicas)
 				}
 			}
 		}
-		if again := planner.Make(d, after(p, s), planner.Options{}); len(again.Changes) > 0 && healthy {
+		if again := planner.Make(d, afterPlan(p, s), planner.Options{}); len(again.Changes) > 0 && healthy {
 			t.Fatalf("the second plan changes %+v", again.Changes)
 		}
 	})
 }
 
-// Topics that nobody declared, excluded and internal ones included, give their leaders away
-// in as many reorderings as the broker leads partitions.
+// The broker hands over its leaderships in all topics, including undeclared, excluded and internal
+// ones. Only the partitions that it leads are reordered.
 func TestOnlyListsOfTheBrokerWithoutLeadersAreReordered(t *testing.T) {
 	s := cluster(3, 0, topic("__consumer_offsets", on(1, 2), on(2, 1), on(3, 1)), topic("mine", on(1, 3), on(3, 1)), topic("theirs", on(1, 2, 3), on(1, 2, 3), on(1)))
-	d := maintain(desired(want("mine", 2, 2)), config.Broker{ID: 1, NoLeaders: true})
+	d := declareBroker(desired(declaredTopic("mine", 2, 2)), config.Broker{ID: 1, NoLeaders: true})
 	d.Unmanaged.Exclude = []string{"__*"}
 	p := planOf(d, s)
 	noErrors(t, p)
@@ -102,12 +103,12 @@ func TestOnlyListsOfTheBrokerWithoutLeadersAreReordered(t *testing.T) {
 
 func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(2, 1), on(2, 3), on(3, 1), on(3, 2), on(2, 1), on(3, 1)))
-	p := planOf(desired(want("t", 6, 2)), s)
+	p := planOf(desired(declaredTopic("t", 6, 2)), s)
 	unchanged(t, p, "t")
 	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is the preferred leader of no partition" {
 		t.Errorf("%+v", f)
 	}
-	balanced := want("t", 6, 2)
+	balanced := declaredTopic("t", 6, 2)
 	balanced.Leaders.Balance = config.BalanceTopic
 	p = planOf(desired(balanced), s)
 	if p.Brokers[0].After.Leaders != 2 || p.Summary.ReplicasAdded > 0 {
@@ -115,8 +116,8 @@ func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	}
 }
 
-// Every replica on a dead broker is replaced, whoever declared the topic, unless no live
-// broker has the data or the partition waits for another broker that is down.
+// Every replica on a dead broker is replaced, in declared and undeclared topics. There are two
+// exceptions: no live broker has the data, or the partition waits for another broker that is down.
 func TestADeadBrokerIsReplaced(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
@@ -132,16 +133,18 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 			}
 		}
 		d := drawDesired(t, s)
-		p := planner.Make(maintain(d, config.Broker{ID: dead, Dead: true}), s, planner.Options{})
-		noProofFailed(t, p)
+		p := planner.Make(declareBroker(d, config.Broker{ID: dead, Dead: true}), s, planner.Options{})
+		expectVerified(t, p)
 		if p.Errored {
 			return
 		}
-		for _, topic := range after(p, s).Topics {
+		for _, topic := range afterPlan(p, s).Topics {
 			for _, part := range topic.Partitions {
 				others := slices.DeleteFunc(slices.Clone(part.Replicas), func(b state.BrokerID) bool { return b == dead })
 				if awaitsSync(p, topic.Name) && len(part.Replicas) > d.Topic(topic.Name).ReplicationFactor {
-					continue // a lower factor would leave it only replicas that lag
+					// The lower replication factor would leave this partition with only lagging
+					// replicas.
+					continue
 				}
 				down := slices.ContainsFunc(others, func(b state.BrokerID) bool { return s.Broker(b) == nil || !s.Broker(b).Alive })
 				if len(others) < len(part.Replicas) && len(others) > 0 && !down && s.Topic(topic.Name).Partitions[part.ID].Leader != state.NoLeader {
@@ -162,7 +165,7 @@ func TestWhatIsLostWithADeadBrokerIsNamed(t *testing.T) {
 			p.Leader = append(p.ISR, state.NoLeader)[0]
 		}
 	}
-	p := planOf(maintain(desired(), config.Broker{ID: 4, Dead: true}), s)
+	p := planOf(declareBroker(desired(), config.Broker{ID: 4, Dead: true}), s)
 	noErrors(t, p)
 	if w := diagnostic(t, p, "partitions_lost"); !strings.Contains(w.Summary, "1 partition cannot be recovered: lost-0") {
 		t.Errorf("%+v", w)
@@ -173,10 +176,10 @@ func TestWhatIsLostWithADeadBrokerIsNamed(t *testing.T) {
 	}
 	unchanged(t, p, "untouched")
 	s.Brokers[3].Alive = true
-	diagnostic(t, planOf(maintain(desired(), config.Broker{ID: 4, Dead: true}), s), "broker_alive")
+	diagnostic(t, planOf(declareBroker(desired(), config.Broker{ID: 4, Dead: true}), s), "broker_alive")
 }
 
-// Brokers since Kafka 4.3 show that they can be cordoned.
+// Since Kafka 4.3, a broker's configs show that it supports cordons.
 func TestADrainingBrokerIsCordoned(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1, 2)))
 	for i := range s.Brokers {
@@ -185,7 +188,7 @@ func TestADrainingBrokerIsCordoned(t *testing.T) {
 	s.Brokers[0].Config = nil
 	cordons := func(b config.Broker) string {
 		out := ""
-		for _, b := range planOf(maintain(desired(), b), s).Brokers {
+		for _, b := range planOf(declareBroker(desired(), b), s).Brokers {
 			if b.Cordons != nil {
 				out += fmt.Sprint(b.ID, *b.Cordons)
 			}
@@ -199,7 +202,7 @@ func TestADrainingBrokerIsCordoned(t *testing.T) {
 		t.Errorf("an older broker: %q", got)
 	}
 	before := planOf(desired(), s)
-	drained := planOf(maintain(desired(), config.Broker{ID: 3, Drain: true}), s)
+	drained := planOf(declareBroker(desired(), config.Broker{ID: 3, Drain: true}), s)
 	if drained.Empty() || drained.Digest == before.Digest {
 		t.Error("a cordon is not a change")
 	}
@@ -214,11 +217,13 @@ func TestADrainingBrokerIsCordoned(t *testing.T) {
 
 func TestALowerReplicationFactorRemovesDeadReplicasFirst(t *testing.T) {
 	s := cluster(6, 3, topic("orders", on(1, 4, 2)), topic("unknown", on(1, 3, 5)))
-	s.Brokers[1].Alive = false // rack b: with 1 and 4 in rack a, an even spread would keep it
+	// Broker 2 is in rack b. Brokers 1 and 4 share rack a, so an even spread alone would keep
+	// broker 2.
+	s.Brokers[1].Alive = false
 	s.Brokers[4].Alive, s.Brokers[4].Rack = false, ""
 	s.Topics[0].Partitions[0].ISR = on(1, 4)
 	s.Topics[1].Partitions[0].ISR = on(1, 3)
-	p := planOf(desired(want("orders", 1, 2), want("unknown", 1, 2)), s)
+	p := planOf(desired(declaredTopic("orders", 1, 2), declaredTopic("unknown", 1, 2)), s)
 	noErrors(t, p)
 	after := map[string][]int32{}
 	for _, c := range p.Changes {
@@ -240,7 +245,7 @@ func TestALowerReplicationFactorRemovesDeadReplicasFirst(t *testing.T) {
 func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
 	s := cluster(4, 0, topic("a", on(1, 2), on(2, 4)))
 	s.Brokers[3].Alive = false
-	p := planOf(maintain(drain(desired(), 1), config.Broker{ID: 4, Dead: true}), s)
+	p := planOf(declareBroker(drain(desired(), 1), config.Broker{ID: 4, Dead: true}), s)
 	if d := diagnostic(t, p, "drain_incomplete"); !strings.Contains(d.Detail, "Declare them") {
 		t.Error(d.Detail)
 	}
@@ -248,7 +253,7 @@ func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
 
 // Kafka elects the next replica of the list if the leader fails.
 func TestABrokerWithoutLeadersIsTheLastToTakeOver(t *testing.T) {
-	p := planOf(maintain(desired(), config.Broker{ID: 1, NoLeaders: true}), cluster(3, 0, topic("a", on(1, 2, 3))))
+	p := planOf(declareBroker(desired(), config.Broker{ID: 1, NoLeaders: true}), cluster(3, 0, topic("a", on(1, 2, 3))))
 	if got := change(t, p, "a").Assignments[0].After; !slices.Equal(got, on(2, 3, 1)) {
 		t.Errorf("got %v", got)
 	}

@@ -13,14 +13,19 @@ import (
 	"ballast/state"
 )
 
-// dailyLoad is the producer of a partition. Its records have 1000 bytes.
+// dailyLoad models the producer of a partition, whose rate follows a daily cycle. Each record has
+// 1000 bytes.
 type dailyLoad struct {
-	mean    float64 // records per second
-	peakAt  float64 // the hour of the day with most records, or at which the batch starts
-	isBatch bool    // it writes the records of a day within an hour
+	// mean is the average rate in records per second.
+	mean float64
+	// peakAt is the hour of the day with the most records, or the hour at which the batch starts.
+	peakAt float64
+	// isBatch is true if the producer writes all records of a day within one hour.
+	isBatch bool
 }
 
-// written returns the number of records up to an hour. Days differ by a few percent.
+// written returns how many records have been written up to the given hour. The volume differs by a
+// few percent from day to day.
 func (l dailyLoad) written(hour float64) int64 {
 	days := (hour - l.peakAt) / 24
 	if l.isBatch {
@@ -31,7 +36,8 @@ func (l dailyLoad) written(hour float64) int64 {
 	return int64(l.mean * 86400 * (days + 0.03*math.Sin(days+l.peakAt)))
 }
 
-// dailyCluster is 60 brokers whose topics keep a week of records. A fifth of them are written in batches.
+// dailyCluster simulates 60 brokers whose topics keep a week of records. A fifth of the topics are
+// written in daily batches.
 type dailyCluster struct {
 	*state.Snapshot
 	loads map[state.TopicPartition]dailyLoad
@@ -51,12 +57,13 @@ func newDailyCluster() (*dailyCluster, *config.Desired) {
 			c.loads[state.TopicPartition{Topic: name, Partition: p}] = load
 		}
 		c.Topics = append(c.Topics, topic(name, lists...))
-		d.Topics = append(d.Topics, want(name, 20, 3))
+		d.Topics = append(d.Topics, declaredTopic(name, 20, 3))
 	}
 	return c, d
 }
 
-// at returns the cluster at an hour, without rates. The mean disk is 60 % full.
+// at returns a snapshot of the given hour, without traffic rates. The disks are 60 % full on
+// average.
 func (c *dailyCluster) at(hour float64) *state.Snapshot {
 	s := *c.Snapshot
 	s.TakenAt = time.Unix(int64(hour*3600), 0)
@@ -80,6 +87,7 @@ func (c *dailyCluster) at(hour float64) *state.Snapshot {
 	return &s
 }
 
+// byDay returns a snapshot of the given hour, with rates averaged over the last day.
 func (c *dailyCluster) byDay(hour float64) *state.Snapshot {
 	s := c.at(hour)
 	day := state.FirstRecords{}
@@ -90,6 +98,7 @@ func (c *dailyCluster) byDay(hour float64) *state.Snapshot {
 	return s
 }
 
+// byMinute returns a snapshot of the given hour, with rates measured over the last minute.
 func (c *dailyCluster) byMinute(hour float64) *state.Snapshot {
 	s := c.at(hour)
 	s.MeasureTraffic(c.at(hour-1.0/60), nil)
@@ -104,7 +113,7 @@ func TestOnlyTheFirstNightlyPlanMovesSomething(t *testing.T) {
 	if noErrors(t, first); first.Summary.ReplicasAdded == 0 {
 		t.Fatal("the cluster is even from the start")
 	}
-	c.Snapshot = after(first, c.byDay(firstNight))
+	c.Snapshot = afterPlan(first, c.byDay(firstNight))
 
 	for _, hours := range []float64{12, 24, 48, 72, 96, 120, 144, 155} { // six nights, and twice by day
 		if p := planOf(d, c.byDay(firstNight+hours)); len(p.Changes) > 0 || p.Errored {

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// loaded evaluates a configuration in HCL.
-func loaded(t *testing.T, hcl string) *config.Desired {
+// loadHCL loads a configuration from HCL text, and fails the test if it has errors.
+func loadHCL(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o600); err != nil {
@@ -28,7 +28,7 @@ func loaded(t *testing.T, hcl string) *config.Desired {
 }
 
 func TestPoliciesJudgeTopicsAsTheyWillBe(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 topic "raised" {
   partitions         = 2
   replication_factor = 3
@@ -68,7 +68,7 @@ policy "small" {
 }
 
 func TestAMergeIsJudgedByTheDeclaredFactorIfReplicasAreHidden(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 cluster "lab" { place_replicas = false }
 topic "a" {
   partitions         = 2
@@ -88,7 +88,7 @@ policy "three copies" {
 }
 
 func TestAPlanFileIsJudgedByItsChanges(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 topic "raised" {
   partitions         = 2
   replication_factor = 3
@@ -113,7 +113,7 @@ policy "everything" {
 }
 
 func TestAPolicyThatCannotBeEvaluatedNamesTheTopic(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 defaults {
   partitions         = 1
   replication_factor = 1
@@ -159,7 +159,7 @@ topic "a-test" {}
 `
 	s := cluster(4, 0, topic("a", on(1, 2)), topic("b", on(1, 2)), topic("c", on(1, 2, 3, 4)), topic("theirs", on(1)))
 	said := func(hcl string) string {
-		p := planOf(loaded(t, hcl), s)
+		p := planOf(loadHCL(t, hcl), s)
 		noErrors(t, p)
 		var out []string
 		for _, x := range p.Diagnostics {
@@ -191,7 +191,7 @@ ignore_warning "unclean_leader_election" {}
 }
 
 func TestAPolicyOfThePlanIsReportedOnce(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 defaults {
   partitions         = 1
   replication_factor = 1
@@ -216,7 +216,7 @@ policy "of the plan" {
 }
 
 func TestAPolicyThatMatchesNoTopicGetsAWarning(t *testing.T) {
-	d := loaded(t, `
+	d := loadHCL(t, `
 topic "orders" { partitions = 1 }
 absent_topic "old-1" { max_bytes = 0 }
 policy "slip" {
@@ -253,14 +253,14 @@ policy "of the plan" {
 
 func TestASavedPlanPassesThePoliciesThatItWasMadeWith(t *testing.T) {
 	const policy = "policy \"three\" {\n condition = topic.replication_factor >= 3\n error_message = \"too few\"\n}\n"
-	d := loaded(t, policy+"unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }\n")
+	d := loadHCL(t, policy+"unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }\n")
 	s := cluster(3, 0, topic("undeclared", on(1)))
 	p := planOf(d, s)
 	noErrors(t, p)
 	if got := planner.CheckPolicies(d, p, s); len(got) > 0 {
 		t.Errorf("with its own configuration: %+v", got)
 	}
-	other := loaded(t, policy)
+	other := loadHCL(t, policy)
 	p.Config.Digest = other.Digest // forged
 	if len(planner.CheckPolicies(other, p, s)) == 0 {
 		t.Error("it passes a configuration that does not ask for it")
@@ -278,7 +278,7 @@ func TestAPolicyCanRefuseAGrant(t *testing.T) {
 	s := cluster(1, 0)
 	s.Access = &state.Access{Authorizer: true}
 	for principal, refused := range map[string]bool{"User:ANONYMOUS": true, "User:app": false} {
-		d := loaded(t, noAnonymous+`
+		d := loadHCL(t, noAnonymous+`
 team "shop" { topics = ["shop.*"] }
 principal "`+principal+`" { reads = ["shop.*"] }`)
 		p := planOf(d, s)
@@ -298,7 +298,7 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 		}
 	}
 	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
-	if diags := loaded(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
+	if diags := loadHCL(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
 		t.Errorf("%+v", diags)
 	}
 }

@@ -23,8 +23,8 @@ func encoded(t *rapid.T, p *plans.Plan) string {
 	return b.String()
 }
 
-// ended is the snapshot once all moves in flight have ended.
-func ended(s *state.Snapshot) *state.Snapshot {
+// afterMovesInFlight returns the snapshot as it is once all moves in flight have ended.
+func afterMovesInFlight(s *state.Snapshot) *state.Snapshot {
 	for i := range s.Topics {
 		for j := range s.Topics[i].Partitions {
 			if p := &s.Topics[i].Partitions[j]; p.InFlight() {
@@ -35,7 +35,8 @@ func ended(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
-func noProofFailed(t *rapid.T, p *plans.Plan) {
+// expectVerified fails the test if the planner's own verification of the plan has found a mistake.
+func expectVerified(t *rapid.T, p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		if d.Code == "internal_proof" {
 			t.Fatalf("%s: %s", d.Topic, d.Summary)
@@ -43,8 +44,9 @@ func noProofFailed(t *rapid.T, p *plans.Plan) {
 	}
 }
 
-// withOnlyReplicasOnDisks lets free space follow from capacities and replicas alone, since Replay
-// does not update it.
+// withOnlyReplicasOnDisks makes each log dir report that all of its capacity is free. The planner
+// then computes free space from the sizes of the replicas alone. Tests need this because Replay
+// does not update the reported free space.
 func withOnlyReplicasOnDisks(s *state.Snapshot) *state.Snapshot {
 	for _, b := range s.Brokers {
 		for i := range b.LogDirs {
@@ -55,8 +57,8 @@ func withOnlyReplicasOnDisks(s *state.Snapshot) *state.Snapshot {
 	return s
 }
 
-// keepLagging takes the replicas that lagged before a plan out of sync again. Replay lets them catch
-// up, and then they could get the leaderships that the plan had to keep from them.
+// keepLagging takes the replicas that lagged before a plan out of the ISR again. Replay lets them
+// catch up, so a second plan could otherwise make them leaders, which the first plan could not.
 func keepLagging(before, after *state.Snapshot) {
 	for name, was := range before.Partitions {
 		if p := after.Partition(name); p != nil && p != was {
@@ -70,14 +72,14 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 		s := withOnlyReplicasOnDisks(drawCluster(t))
 		d := drawDesired(t, s)
 		p := planner.Make(d, s, planner.Options{Tool: "test"})
-		noProofFailed(t, p)
-		end := ended(s)
+		expectVerified(t, p)
+		end := afterMovesInFlight(s)
 		for _, step := range p.Steps {
 			end = planner.Replay(end, step)
 		}
 		keepLagging(s, end)
 		again := planner.Make(d, end, planner.Options{Tool: "test"})
-		noProofFailed(t, again)
+		expectVerified(t, again)
 		isSurprise := func(c plans.Change) bool { return !awaitsSync(p, c.Topic) && !hasCaughtUpToLead(s, end, c.Topic) }
 		if slices.ContainsFunc(again.Changes, isSurprise) {
 			t.Fatalf("the second plan changes %+v", again.Changes)
@@ -85,8 +87,8 @@ func TestAnyPlanIsProvedAndItsSecondPlanIsEmpty(t *testing.T) {
 	})
 }
 
-// hasCaughtUpToLead reports whether a replica that lagged during a move in flight now leads. A plan
-// does not count on that, so the next one has more choice.
+// hasCaughtUpToLead reports whether a replica that lagged during a move in flight now leads. The
+// first plan cannot rely on that replica, so the second plan has more options and can differ.
 func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
 	for name, was := range before.Partitions {
 		if p := after.Partition(name); name.Topic == topic && p != nil && was.InFlight() && slices.Contains(was.OutOfSync(), p.Leader) {
@@ -96,14 +98,14 @@ func hasCaughtUpToLead(before, after *state.Snapshot, topic string) bool {
 	return false
 }
 
-// awaitsSync reports whether a plan says that it leaves partitions of a topic to a later one.
+// awaitsSync reports whether a plan postpones partitions of the topic until replicas are in sync.
 func awaitsSync(p *plans.Plan, topic string) bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "awaits_sync" && d.Topic == topic })
 }
 
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		noProofFailed(t, planOf(drawEverything(t)))
+		expectVerified(t, planOf(drawEverything(t)))
 	})
 }
 
@@ -138,7 +140,7 @@ func TestAPlanIsNeverStaleForItsOwnSteps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		p := planner.Make(drawDesired(t, s), s, planner.Options{})
-		at := ended(s)
+		at := afterMovesInFlight(s)
 		for i := 0; ; i++ {
 			if stale := plans.Stale(p, at); len(stale) > 0 {
 				t.Fatalf("after %d steps: %s", i, stale[0])
@@ -157,7 +159,7 @@ func TestStepsKeepTheOrder(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		p := planner.Make(drawDesired(t, s), s, planner.Options{})
-		grown, at := map[string]bool{}, ended(s)
+		grown, at := map[string]bool{}, afterMovesInFlight(s)
 		for i, step := range p.Steps {
 			if step.ID != i+1 || slices.ContainsFunc(step.WaitsFor, func(id int) bool { return id >= step.ID }) {
 				t.Fatalf("step %d has the id %d and waits for %v", i+1, step.ID, step.WaitsFor)
@@ -195,14 +197,14 @@ func TestMakingAPlanChangesNothingOfItsInput(t *testing.T) {
 	})
 }
 
-// Checked independently of verify: between any two steps a partition that had a
-// live replica has one, and one with enough in-sync replicas for its topic's
-// min.insync.replicas has enough, unless the end itself has fewer.
+// This test checks safety without the planner's own verification. After each step, a partition that
+// had an in-sync replica still has one. A partition that met its min.insync.replicas still meets
+// it, unless the final state does not meet it either.
 func TestEveryStateOnTheWayIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := drawCluster(t)
 		p := planner.Make(drawDesired(t, s), s, planner.Options{})
-		states := []*state.Snapshot{ended(s)}
+		states := []*state.Snapshot{afterMovesInFlight(s)}
 		for _, step := range p.Steps {
 			states = append(states, planner.Replay(states[len(states)-1], step))
 		}
@@ -211,14 +213,16 @@ func TestEveryStateOnTheWayIsSafe(t *testing.T) {
 			for _, topic := range states[i].Topics {
 				was, end := states[i-1].Topic(topic.Name), last.Topic(topic.Name)
 				if was != nil && end != nil {
-					safe(t, p.Steps[i-1], was, &topic, end)
+					expectSafeStep(t, p.Steps[i-1], was, &topic, end)
 				}
 			}
 		}
 	})
 }
 
-func safe(t *rapid.T, step plans.Step, was, is, end *state.Topic) {
+// expectSafeStep checks one step for TestEveryStateOnTheWayIsSafe. The topic is given as it is
+// before the step (was), after it (is) and after the whole plan (end).
+func expectSafeStep(t *rapid.T, step plans.Step, was, is, end *state.Topic) {
 	for i := range was.Partitions {
 		before, after, final := len(was.Partitions[i].ISR), len(is.Partitions[i].ISR), len(end.Partitions[i].ISR)
 		if before > 0 && after == 0 {
@@ -238,8 +242,8 @@ func minISROf(t *state.Topic) int {
 	return n
 }
 
-// A snapshot may come from anywhere. Whatever it says, there is a plan, or an
-// error in it, and never a panic, unless it was refused when it was read.
+// A snapshot file can contain anything. Unless it is rejected when it is read, the planner must
+// return a plan, possibly with errors, and must never panic.
 func TestNoSnapshotMakesThePlannerPanic(t *testing.T) {
 	ids := rapid.SliceOfN(rapid.Map(rapid.Int32Range(-1, 9), func(n int32) state.BrokerID { return state.BrokerID(n) }), 0, 3)
 	rapid.Check(t, func(t *rapid.T) {

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// scoped is the input of a plan with a scope. Its checks judge the plan by this input alone, not by
-// the causes that the plan states.
-type scoped struct {
+// scopeOracle holds the input of a plan with a limited scope. Its methods work out from that input
+// alone which changes are allowed. They do not trust the causes that the plan states.
+type scopeOracle struct {
 	*rapid.T
 	desired  *config.Desired
 	snapshot *state.Snapshot
@@ -30,14 +30,14 @@ func TestOnlyAddressesInScopeStartChanges(t *testing.T) {
 	})
 }
 
-// checkAnyScope draws a scope of addresses, and checks that nothing else starts a change.
+// checkAnyScope draws a scope of addresses, and checks that no block outside of it causes a change.
 func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 	isLeftOut := func(a plans.Address) bool { return rapid.Bool().Draw(t, "without "+string(a)) }
 	addresses := slices.DeleteFunc(declaredAddresses(d, s), isLeftOut)
-	in := scoped{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
+	in := scopeOracle{T: t, desired: d, snapshot: s, scope: plans.Only(addresses...)}
 	t.Logf("scope: %v", addresses)
 	p := planner.Make(d, s, planner.Options{Scope: in.scope})
-	noProofFailed(t, p)
+	expectVerified(t, p)
 	for _, c := range p.Changes {
 		in.checkChange(c)
 	}
@@ -52,13 +52,14 @@ func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 			t.Fatalf("a step is outside of the scope: %+v", step)
 		}
 	}
-	for address := range p.Work() { // also those of ACLs and cordons
+	// Work also has the addresses of changed ACLs and cordons.
+	for address := range p.Work() {
 		if !in.scope.Has(address) {
 			t.Fatalf("the plan changes %s: %+v", address, p.Changes)
 		}
 	}
 	if len(addresses) == 0 && (p.Errored || len(p.Steps) > 0) {
-		t.Fatalf("an empty scope gives %s and %v", kinds(p), codes(p))
+		t.Fatalf("an empty scope gives %s and %v", formatSteps(p), codes(p))
 	}
 	if what := planner.Undeclared(d, p); what != "" && !p.Errored {
 		t.Fatalf("the plan cannot be resumed: it %s: %+v", what, p.Changes)
@@ -70,7 +71,8 @@ func declaredAddresses(d *config.Desired, s *state.Snapshot) []plans.Address {
 	return all.Addresses
 }
 
-// A plan by keys changes no other value, and moves nothing for a key that is not about placement.
+// A plan whose scope is a list of keys changes no other value. It moves replicas only for keys
+// about placement.
 func TestOnlyKeysInScopeStartChanges(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawEverything(t)
@@ -82,7 +84,7 @@ func TestOnlyKeysInScopeStartChanges(t *testing.T) {
 		}
 		scope := plans.OnlyKeys(keys)
 		p := planner.Make(d, s, planner.Options{Scope: scope})
-		noProofFailed(t, p)
+		expectVerified(t, p)
 		for e := range p.Edits() {
 			a := e.Assignment
 			changesFactor := a != nil && len(a.Before) > 0 && len(a.Before) != len(a.After)
@@ -124,7 +126,7 @@ func declaredKeys(d *config.Desired, s *state.Snapshot) (keys []plans.Key) {
 	return keys
 }
 
-func (in scoped) checkChange(c plans.Change) {
+func (in scopeOracle) checkChange(c plans.Change) {
 	for _, a := range c.Assignments {
 		for _, id := range state.Without(a.After, a.Before) {
 			if in.desired.DeclaredBroker(id).Drain {
@@ -153,14 +155,15 @@ func (in scoped) checkChange(c plans.Change) {
 }
 
 // balances reports whether the balance block is in scope and can move a topic.
-func (in scoped) balances(topic string) bool {
+func (in scopeOracle) balances(topic string) bool {
 	isPlaced := in.desired.Topic(topic) != nil || in.desired.Unmanaged.Replicas == config.UnmanagedPlace
 	return in.scope.Has(plans.BalanceAddress) && isPlaced
 }
 
-// causesRemovals reports whether blocks in scope empty all places that a partition leaves. If it moves
-// anyway, it also leaves cordoned brokers, because Kafka refuses new lists that name one.
-func (in scoped) causesRemovals(live *state.Partition, after []state.BrokerID) bool {
+// causesRemovals reports whether a block in scope explains each replica that a partition loses,
+// such as by draining its broker or log dir. A partition that moves anyway can also leave cordoned
+// brokers, because Kafka refuses new lists that name one.
+func (in scopeOracle) causesRemovals(live *state.Partition, after []state.BrokerID) bool {
 	removed := state.Without(live.Target(), after)
 	isEmptied := func(id state.BrokerID) bool {
 		block := in.blockInScope(id)
@@ -179,7 +182,7 @@ func (in scoped) causesRemovals(live *state.Partition, after []state.BrokerID) b
 }
 
 // causesLeader reports whether the scope explains the preferred leader of a partition that changes.
-func (in scoped) causesLeader(live *state.Partition, after []state.BrokerID) bool {
+func (in scopeOracle) causesLeader(live *state.Partition, after []state.BrokerID) bool {
 	before := live.Target()
 	if in.blockInScope(live.Leader).NoLeaders {
 		return true
@@ -197,14 +200,14 @@ func (in scoped) causesLeader(live *state.Partition, after []state.BrokerID) boo
 }
 
 // blockInScope returns the block of a broker, or an empty one if it is outside of the scope.
-func (in scoped) blockInScope(id state.BrokerID) config.Broker {
+func (in scopeOracle) blockInScope(id state.BrokerID) config.Broker {
 	if !in.scope.Has(plans.BrokerAddress(id)) {
 		return config.Broker{ID: id}
 	}
 	return in.desired.DeclaredBroker(id)
 }
 
-// Topics that are as declared do not change for a broker block outside of the scope.
+// A broker block outside of the scope does not change topics that already match their declaration.
 func TestABrokerOutsideOfTheScopeChangesNoTopicInScope(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawApplied(t)
@@ -225,10 +228,10 @@ func checkBrokerOutsideOfTheScope(t *rapid.T, d *config.Desired, s *state.Snapsh
 		return a == plans.BrokerAddress(block.ID)
 	})...)
 	p := planner.Make(d, s, planner.Options{Scope: scope})
-	noProofFailed(t, p)
+	expectVerified(t, p)
 	for _, c := range p.Changes {
-		// For a topic that has nothing on the broker, the drain is complete. If its site then has one rack
-		// less, the other racks can take more.
+		// A topic without replicas on the broker treats the drain as complete. If that leaves its
+		// site with one rack less, the other racks can take more replicas, so the topic can change.
 		if len(d.Sites) == 0 || s.Topic(c.Topic).HasReplicasOn(block.ID) {
 			t.Fatalf("%+v causes %+v", block, c)
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 func TestEachCopyIsChargedToItsFirstCause(t *testing.T) {
-	d := drain(desired(want("a", 1, 3)), 1)
+	d := drain(desired(declaredTopic("a", 1, 3)), 1)
 	s := cluster(4, 0, topic("a", on(1, 2)))
 	for _, scope := range []plans.Scope{plans.Only("topic.a"), plans.Only("broker.1"), plans.Only("broker.1", "topic.a")} {
 		requests := planner.Make(d, s, planner.Options{Scope: scope}).Work()
@@ -26,9 +26,9 @@ func TestEachCopyIsChargedToItsFirstCause(t *testing.T) {
 	}
 }
 
-// A plan of some topics names what it depends on in those that it leaves out.
+// A plan for some topics names the pending work that it leaves out, such as drains and deletions.
 func TestAPartialPlanSaysWhatItLeavesOut(t *testing.T) {
-	d := desired(want("alpha", 1, 1), want("beta", 1, 1))
+	d := desired(declaredTopic("alpha", 1, 1), declaredTopic("beta", 1, 1))
 	d.Brokers = []config.Broker{{ID: 1, Drain: true, Weight: 1}}
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 1e9}}
 	d.Policies = []config.Policy{{Name: "small"}}
@@ -45,7 +45,7 @@ func TestAPartialPlanSaysWhatItLeavesOut(t *testing.T) {
 }
 
 func TestAPartialPlanThatDependsOnNothingSaysOnlyThatItIsOne(t *testing.T) {
-	d := desired(want("alpha", 1, 2), want("beta", 1, 1))
+	d := desired(declaredTopic("alpha", 1, 2), declaredTopic("beta", 1, 1))
 	p := planner.Make(d, cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2))), planner.Options{Targets: []string{"topic.alpha"}})
 	if got := diagnostic(t, p, "partial_plan").Detail; strings.Contains(got, "\n") {
 		t.Errorf("it says more:\n%s", got)
@@ -53,7 +53,7 @@ func TestAPartialPlanThatDependsOnNothingSaysOnlyThatItIsOne(t *testing.T) {
 }
 
 func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
-	d := loaded(t, "broker \"1\" { leaders = false }\nbroker \"2\" { leaders = false }\n")
+	d := loadHCL(t, "broker \"1\" { leaders = false }\nbroker \"2\" { leaders = false }\n")
 	s := cluster(3, 0, topic("a", slices.Repeat([][]state.BrokerID{on(1, 2, 3)}, 6)...))
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
 	if a := change(t, p, "a").Assignments[0]; a.LeaderAfter != 3 || len(p.Diagnostics) > 0 {
@@ -62,12 +62,12 @@ func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
 }
 
 func TestAPlanWarnsIfAPinOutsideOfItsScopeKeepsADeadReplica(t *testing.T) {
-	a := want("a", 1, 3)
+	a := declaredTopic("a", 1, 3)
 	a.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 3, 4)}
 	s := cluster(4, 0, topic("a", on(2, 1)))
 	s.Broker(1).Alive = false
 	s.Topic("a").Partitions[0].ISR = on(2)
-	d := maintain(desired(a), config.Broker{ID: 1, Dead: true})
+	d := declareBroker(desired(a), config.Broker{ID: 1, Dead: true})
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
 	if got := diagnostic(t, p, "drain_incomplete").Detail; !strings.Contains(got, "-target topic.a") {
 		t.Error(got)
@@ -75,7 +75,7 @@ func TestAPlanWarnsIfAPinOutsideOfItsScopeKeepsADeadReplica(t *testing.T) {
 }
 
 func TestADrainDoesNotRemoveReplicasForAPinOutsideOfItsScope(t *testing.T) {
-	a := want("a", 1, 1)
+	a := declaredTopic("a", 1, 1)
 	a.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
 	p := planner.Make(drain(desired(a), 1), cluster(4, 0, topic("a", on(1, 2, 3))), planner.Options{Scope: plans.Only("broker.1")})
 	unchanged(t, p, "a")
@@ -84,7 +84,7 @@ func TestADrainDoesNotRemoveReplicasForAPinOutsideOfItsScope(t *testing.T) {
 
 func TestADrainFollowsAPinOutsideOfItsScopeOnlyToReplaceItsBroker(t *testing.T) {
 	drainWith := func(pin []state.BrokerID) *plans.Plan {
-		a := want("a", 1, 3)
+		a := declaredTopic("a", 1, 3)
 		a.Replicas.Pin = map[int32][]state.BrokerID{0: pin}
 		return planner.Make(drain(desired(a), 3), cluster(6, 0, topic("a", on(2, 3, 4))), planner.Options{Scope: plans.Only("broker.3")})
 	}
@@ -105,14 +105,14 @@ func TestADrainFollowsAPinOutsideOfItsScopeOnlyToReplaceItsBroker(t *testing.T) 
 }
 
 func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
-	a := want("a", 1, 2)
+	a := declaredTopic("a", 1, 2)
 	a.Leaders = config.Leaders{Brokers: on(1), Required: true}
 	p := planner.Make(drain(desired(a), 1), cluster(3, 0, topic("a", on(1, 2))), planner.Options{Scope: plans.Only("broker.1")})
 	diagnostic(t, p, "leaders_no_replica")
 }
 
 func TestADiagnosticHasTheAddressOfItsBlock(t *testing.T) {
-	d := desired(want("a", 1, 9))
+	d := desired(declaredTopic("a", 1, 9))
 	d.Brokers = []config.Broker{{ID: 1, Dead: true, Weight: 1}}
 	var addresses []string
 	for _, d := range planOf(d, cluster(3, 0)).Diagnostics {

@@ -15,8 +15,9 @@ import (
 	"ballast/state"
 )
 
-// stretched returns a cluster with one broker in each of the given racks, numbered from 1.
-func stretched(racks string, topics ...state.Topic) *state.Snapshot {
+// clusterInRacks returns a cluster with one broker per word of racks. The brokers are numbered from
+// 1.
+func clusterInRacks(racks string, topics ...state.Topic) *state.Snapshot {
 	names := strings.Fields(racks)
 	s := cluster(len(names), 0, topics...)
 	for i, rack := range names {
@@ -25,7 +26,8 @@ func stretched(racks string, topics ...state.Topic) *state.Snapshot {
 	return s
 }
 
-// Brokers 1 to 4 are in the east, and 5 to 8 in the west.
+// twoSites lists the racks of brokers 1 to 8. Brokers 1 to 4 are in the east, and 5 to 8 in the
+// west.
 const twoSites = "e1 e2 e3 e3 w1 w2 w3 w3"
 
 func withSites(d *config.Desired) *config.Desired {
@@ -44,14 +46,15 @@ func inEast(s *state.Snapshot, list []state.BrokerID) (n int) {
 	return n
 }
 
+// times returns n copies of a replica list.
 func times(n int, list ...state.BrokerID) [][]state.BrokerID {
 	return slices.Repeat([][]state.BrokerID{list}, n)
 }
 
 func TestEveryChangeLeavesTwoReplicasInEachSite(t *testing.T) {
-	keeps := want("t", 0, 4)
+	keeps := declaredTopic("t", 0, 4)
 	keeps.Replicas.RackSpread = config.SpreadKeep
-	distinct := want("t", 0, 4)
+	distinct := declaredTopic("t", 0, 4)
 	distinct.Replicas.RackSpread = config.SpreadDistinct
 	undeclared := drain(desired(), 1)
 	undeclared.Unmanaged.Replicas = config.UnmanagedDrain
@@ -62,24 +65,24 @@ func TestEveryChangeLeavesTwoReplicasInEachSite(t *testing.T) {
 		copies  int
 		reason  plans.Reason
 	}{
-		"creation":                     {d: desired(want("t", 12, 4)), reason: plans.ReasonNew},
-		"growth":                       {d: desired(want("t", 12, 4)), before: times(2, 1, 2, 5, 6), reason: plans.ReasonNew},
-		"more replicas":                {d: desired(want("t", 0, 4)), before: times(6, 1, 2, 5), copies: 6, reason: plans.ReasonReplicationFactor},
-		"fewer replicas":               {d: desired(want("t", 0, 4)), before: times(6, 1, 2, 3, 5, 6, 7), reason: plans.ReasonReplicationFactor},
-		"a repair":                     {d: desired(want("t", 0, 4)), before: times(6, 1, 2, 3, 5), copies: 6, reason: plans.ReasonSite},
+		"creation":                     {d: desired(declaredTopic("t", 12, 4)), reason: plans.ReasonNew},
+		"growth":                       {d: desired(declaredTopic("t", 12, 4)), before: times(2, 1, 2, 5, 6), reason: plans.ReasonNew},
+		"more replicas":                {d: desired(declaredTopic("t", 0, 4)), before: times(6, 1, 2, 5), copies: 6, reason: plans.ReasonReplicationFactor},
+		"fewer replicas":               {d: desired(declaredTopic("t", 0, 4)), before: times(6, 1, 2, 3, 5, 6, 7), reason: plans.ReasonReplicationFactor},
+		"a repair":                     {d: desired(declaredTopic("t", 0, 4)), before: times(6, 1, 2, 3, 5), copies: 6, reason: plans.ReasonSite},
 		"a repair in distinct racks":   {d: desired(distinct), before: times(6, 1, 2, 3, 5), copies: 6, reason: plans.ReasonSite},
-		"a repair within a site":       {d: desired(want("t", 0, 4)), before: times(6, 3, 4, 5, 6), copies: 6, reason: plans.ReasonRack},
-		"a drain":                      {d: drain(desired(want("t", 0, 4)), 1), before: times(6, 1, 2, 5, 6), copies: 6, reason: plans.ReasonDrain},
+		"a repair within a site":       {d: desired(declaredTopic("t", 0, 4)), before: times(6, 3, 4, 5, 6), copies: 6, reason: plans.ReasonRack},
+		"a drain":                      {d: drain(desired(declaredTopic("t", 0, 4)), 1), before: times(6, 1, 2, 5, 6), copies: 6, reason: plans.ReasonDrain},
 		"a drain with keep":            {d: drain(desired(keeps), 1), before: times(6, 1, 2, 5, 6), copies: 6, reason: plans.ReasonDrain},
 		"a drain that mends keep":      {d: drain(desired(keeps), 3), before: times(6, 1, 2, 3, 5), copies: 6, reason: plans.ReasonDrain},
 		"a drain of another's topic":   {d: undeclared, before: times(6, 1, 2, 5, 6), copies: 6, reason: plans.ReasonDrain},
-		"a drain alone in scope":       {d: drain(desired(want("t", 0, 4)), 1), before: times(6, 1, 2, 5, 6), targets: []string{"broker.1"}, copies: 6, reason: plans.ReasonDrain},
-		"a drain that mends, in scope": {d: drain(desired(want("t", 0, 4)), 3), before: times(6, 1, 2, 3, 5), targets: []string{"broker.3"}, copies: 6, reason: plans.ReasonDrain},
+		"a drain alone in scope":       {d: drain(desired(declaredTopic("t", 0, 4)), 1), before: times(6, 1, 2, 5, 6), targets: []string{"broker.1"}, copies: 6, reason: plans.ReasonDrain},
+		"a drain that mends, in scope": {d: drain(desired(declaredTopic("t", 0, 4)), 3), before: times(6, 1, 2, 3, 5), targets: []string{"broker.3"}, copies: 6, reason: plans.ReasonDrain},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := stretched(twoSites)
+			s := clusterInRacks(twoSites)
 			if test.before != nil {
-				s = stretched(twoSites, topic("t", test.before...))
+				s = clusterInRacks(twoSites, topic("t", test.before...))
 			}
 			p := planner.Make(withSites(test.d), s, planner.Options{Targets: test.targets})
 			noErrors(t, p)
@@ -102,31 +105,31 @@ func TestSomeRulesMoveNothingForSites(t *testing.T) {
 		{PerRack: map[string]int{"e1": 1, "e2": 1, "e3": 1, "w1": 1}},
 		{Pin: map[int32][]state.BrokerID{0: {1, 2, 3, 5}}},
 	} {
-		w := want("t", 0, 4)
+		w := declaredTopic("t", 0, 4)
 		w.Replicas = rules
-		p := planOf(withSites(desired(w)), stretched(twoSites, topic("t", on(1, 2, 3, 5))))
+		p := planOf(withSites(desired(w)), clusterInRacks(twoSites, topic("t", on(1, 2, 3, 5))))
 		noErrors(t, p)
 		unchanged(t, p, "t")
 	}
 }
 
 func TestASiteWithTooFewBrokersIsAnError(t *testing.T) {
-	s := stretched("e1 e2 w1 w2 w3", topic("t", on(1, 2, 3, 4)))
+	s := clusterInRacks("e1 e2 w1 w2 w3", topic("t", on(1, 2, 3, 4)))
 	for _, targets := range [][]string{nil, {"broker.1"}} {
-		p := planner.Make(withSites(drain(desired(want("t", 0, 4)), 1)), s, planner.Options{Targets: targets})
+		p := planner.Make(withSites(drain(desired(declaredTopic("t", 0, 4)), 1)), s, planner.Options{Targets: targets})
 		mentions(t, diagnostic(t, p, "infeasible_site_spread"), `2 needed in site "east", 1 possible`, "add brokers")
 		unchanged(t, p, "t")
 	}
 
 	// Each of three sites can have one of five replicas, but only one can have two.
-	d := withSites(desired(want("t", 1, 5)))
+	d := withSites(desired(declaredTopic("t", 1, 5)))
 	d.Sites = slices.Insert(d.Sites, 1, config.Site{Name: "north", Racks: []string{"n1"}})
-	mentions(t, diagnostic(t, planOf(d, stretched("e1 e2 e3 n1 w1")), "infeasible_site_spread"), "5 needed, 4 possible")
+	mentions(t, diagnostic(t, planOf(d, clusterInRacks("e1 e2 e3 n1 w1")), "infeasible_site_spread"), "5 needed, 4 possible")
 }
 
 func TestDrainingAWholeSiteShowsWhatItsLossWouldDo(t *testing.T) {
-	s := stretched(twoSites, topic("t", on(1, 2, 5, 6)))
-	p := planOf(withSites(drain(desired(want("t", 0, 4)), 5, 6, 7, 8)), s)
+	s := clusterInRacks(twoSites, topic("t", on(1, 2, 5, 6)))
+	p := planOf(withSites(drain(desired(declaredTopic("t", 0, 4)), 5, 6, 7, 8)), s)
 	noErrors(t, p)
 	mentions(t, diagnostic(t, p, "site_failure"), "1 partition goes offline (0 without this plan)", `site "east"`)
 	if loss := p.Takeover.SiteLoss; loss.Site != "east" || loss.Offline != 1 {
@@ -135,19 +138,19 @@ func TestDrainingAWholeSiteShowsWhatItsLossWouldDo(t *testing.T) {
 }
 
 func TestFewerReplicasDropTheOneThatIsDownInTheFullerSite(t *testing.T) {
-	s := stretched(twoSites, topic("t", on(1, 2, 3, 5, 6)))
+	s := clusterInRacks(twoSites, topic("t", on(1, 2, 3, 5, 6)))
 	takeDown(s, 3)
 	takeDown(s, 6)
-	p := planOf(withSites(desired(want("t", 0, 4))), s)
+	p := planOf(withSites(desired(declaredTopic("t", 0, 4))), s)
 	if after := change(t, p, "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 5, 6)) {
 		t.Errorf("it ends on %v", after)
 	}
 }
 
 func TestLeadersCanPreferASite(t *testing.T) {
-	w := want("t", 0, 4)
+	w := declaredTopic("t", 0, 4)
 	w.Leaders.Sites = []string{"west"}
-	s := stretched(twoSites, topic("t", times(4, 1, 2, 5, 6)...))
+	s := clusterInRacks(twoSites, topic("t", times(4, 1, 2, 5, 6)...))
 	p := planOf(withSites(desired(w)), s)
 	assignments := change(t, p, "t").Assignments
 	for _, a := range assignments {
@@ -159,9 +162,9 @@ func TestLeadersCanPreferASite(t *testing.T) {
 		t.Errorf("%d of 4 partitions change", len(assignments))
 	}
 
-	w = want("t", 0, 1)
+	w = declaredTopic("t", 0, 1)
 	w.Leaders.Sites = []string{"west"}
-	s = stretched(twoSites, topic("t", on(1)))
+	s = clusterInRacks(twoSites, topic("t", on(1)))
 	mentions(t, diagnostic(t, planOf(withSites(desired(w)), s), "leaders_no_replica"), `in site "west"`)
 	w.Leaders.Required = true
 	if after := change(t, planOf(withSites(desired(w)), s), "t").Assignments[0].After; inEast(s, after) > 0 {
@@ -170,29 +173,30 @@ func TestLeadersCanPreferASite(t *testing.T) {
 }
 
 func TestALeaderInAPreferredSiteCanRestart(t *testing.T) {
-	w := want("t", 0, 2)
+	w := declaredTopic("t", 0, 2)
 	w.Replicas.RackSpread = config.SpreadNone
 	w.Leaders.Sites = []string{"west"}
-	s := stretched(twoSites, topic("t", on(5, 6)))
+	s := clusterInRacks(twoSites, topic("t", on(5, 6)))
 	takeDown(s, 5)
 	s.Broker(5).Rack = "" // Kafka before 4.0 no longer shows it.
 	unchanged(t, planOf(withSites(desired(w)), s), "t")
 }
 
-// Without rack e2, rack e1 can have two replicas of a partition. That would relieve the west.
+// If rack e2 did not count while it is away, rack e1 could have two replicas of a partition. The
+// planner would then move replicas out of the west.
 func TestARackThatIsAwayStartsNoMovesInItsSite(t *testing.T) {
-	w := want("t", 0, 3)
+	w := declaredTopic("t", 0, 3)
 	w.Replicas.Balance = config.BalanceTopic
 	lists := slices.Concat(times(3, 1, 5, 6), times(3, 2, 5, 6), times(3, 3, 5, 6), times(3, 4, 5, 6))
-	d, s := applied(withSites(desired(w)), stretched("e1 e1 e1 e2 w1 w2", topic("t", lists...)))
+	d, s := applied(withSites(desired(w)), clusterInRacks("e1 e1 e1 e2 w1 w2", topic("t", lists...)))
 	unchanged(t, planner.Make(drain(withSites(desired(w)), 4), s, planner.Options{Targets: []string{"topic.t"}}), "t")
 	takeDown(s, 4)
 	unchanged(t, planOf(d, s), "t")
 }
 
 func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
-	s := stretched(twoSites+" n1", topic("t", on(1, 2, 5, 6)))
-	d := withSites(drain(desired(want("new", 1, 4), want("t", 0, 4, "retention.ms", "-1")), 1))
+	s := clusterInRacks(twoSites+" n1", topic("t", on(1, 2, 5, 6)))
+	d := withSites(drain(desired(declaredTopic("new", 1, 4), declaredTopic("t", 0, 4, "retention.ms", "-1")), 1))
 	d.Balance = &config.ClusterBalance{Tolerance: config.DefaultTolerance}
 	for _, targets := range [][]string{nil, {"broker.1"}, {"topic.new"}, {"topic.t"}, {"balance"}} {
 		p := planner.Make(d, s, planner.Options{Targets: targets})
@@ -204,23 +208,23 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 	}
 	p := planner.Make(d, s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{plans.TopicKey("t", plans.FieldConfig, "retention.ms")})})
 	if noErrors(t, p); len(change(t, p, "t").Config) != 1 {
-		t.Errorf("a config does not change: %s", kinds(p))
+		t.Errorf("a config does not change: %s", formatSteps(p))
 	}
 	diagnostic(t, planOf(withSites(desired()), s), "rack_without_site")
 }
 
 func TestABalanceNamesSitesOfDifferentSizes(t *testing.T) {
-	s := stretched("e1 e2 e3 e3 w1 w2 w3 e1 e2", topic("t", times(40, 1, 2, 5, 6)...))
-	p := planOf(withSites(balanced(desired(want("t", 0, 4)), config.ByReplicas)), s)
+	s := clusterInRacks("e1 e2 e3 e3 w1 w2 w3 e1 e2", topic("t", times(40, 1, 2, 5, 6)...))
+	p := planOf(withSites(balanced(desired(declaredTopic("t", 0, 4)), config.ByReplicas)), s)
 	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 6, site "west": 3`) {
 		t.Error(all)
 	}
-	p = planOf(withSites(desired(want("t", 0, 4))), stretched("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))
+	p = planOf(withSites(desired(declaredTopic("t", 0, 4))), clusterInRacks("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))
 	mentions(t, diagnostic(t, p, "small_site"), `80 replicas in site "west"`)
 }
 
 func TestAnExplanationNamesTheSite(t *testing.T) {
-	e, err := planner.Explain(withSites(desired(want("t", 0, 4))), stretched(twoSites, topic("t", on(1, 2, 5, 6))), planner.Options{}, "t", 0)
+	e, err := planner.Explain(withSites(desired(declaredTopic("t", 0, 4))), clusterInRacks(twoSites, topic("t", on(1, 2, 5, 6))), planner.Options{}, "t", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -233,16 +237,16 @@ func TestAnExplanationNamesTheSite(t *testing.T) {
 }
 
 func TestAnotherRackInABrokerBlockPointsToSites(t *testing.T) {
-	d := desired(want("t", 1, 2))
+	d := desired(declaredTopic("t", 1, 2))
 	d.Brokers = []config.Broker{{ID: 1, Rack: "east", Weight: 1}}
-	p := planOf(d, stretched(twoSites))
+	p := planOf(d, clusterInRacks(twoSites))
 	mentions(t, diagnostic(t, p, "rack_differs"), "cluster's rack always wins", `site "east" { racks = ["e1"] }`)
 	if p.Brokers[0].Rack != "e1" {
 		t.Errorf("the plan uses rack %q", p.Brokers[0].Rack)
 	}
 }
 
-// drawStretched draws any rules for a healthy cluster with two or three sites.
+// drawStretched draws a healthy cluster with two or three sites, and a random configuration for it.
 func drawStretched(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	s := cluster(rapid.IntRange(5, 10).Draw(t, "brokers"), 0)
 	racks := rapid.IntRange(3, 6).Draw(t, "racks")
@@ -279,7 +283,7 @@ func drawStretched(t *rapid.T) (*config.Desired, *state.Snapshot) {
 func TestASecondPlanWithSitesIsEmpty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d, s := drawStretched(t)
-		noProofFailed(t, planOf(d, s))
+		expectVerified(t, planOf(d, s))
 		if p := planOf(applied(d, s)); len(p.Changes) > 0 {
 			t.Fatalf("%+v", p.Changes)
 		}

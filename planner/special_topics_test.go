@@ -12,12 +12,12 @@ import (
 // planOfText plans a configuration in HCL.
 func planOfText(t *testing.T, text string, s *state.Snapshot) *plans.Plan {
 	t.Helper()
-	return planOf(loaded(t, text+"\n"), s)
+	return planOf(loadHCL(t, text+"\n"), s)
 }
 
 func TestKafkasOwnTopicsAreProtected(t *testing.T) {
 	for _, name := range []string{"__consumer_offsets", "__transaction_state"} {
-		s := cluster(3, 0, with(topic(name, on(1)), "cleanup.policy", "compact", "segment.bytes", "104857600"))
+		s := cluster(3, 0, withOverrides(topic(name, on(1)), "cleanup.policy", "compact", "segment.bytes", "104857600"))
 		for _, block := range []string{
 			`topic %q { partitions = 2 }`,
 			`topic %q { config = { "cleanup.policy" = "compact,delete" } }`,
@@ -29,7 +29,7 @@ func TestKafkasOwnTopicsAreProtected(t *testing.T) {
 		}
 		const defaults = "defaults {\n partitions = 6\n config = { \"cleanup.policy\" = \"delete\" }\n}\n"
 		p := planOfText(t, defaults+fmt.Sprintf(`topic %q { replication_factor = 3 }`, name), s)
-		if got := kinds(p); p.Errored || got != "reassign("+name+")" {
+		if got := formatSteps(p); p.Errored || got != "reassign("+name+")" {
 			t.Errorf("%s: %v", got, codes(p))
 		}
 	}
@@ -37,7 +37,7 @@ func TestKafkasOwnTopicsAreProtected(t *testing.T) {
 
 func TestChangesOfOtherToolsTopicsSayWhatBreaks(t *testing.T) {
 	for name, owner := range map[string]string{"_schemas": "Schema Registry", "prod-connect-offsets": "Connect", "app-store-changelog": "Streams"} {
-		s := cluster(1, 0, with(topic(name, on(1)), "cleanup.policy", "compact"))
+		s := cluster(1, 0, withOverrides(topic(name, on(1)), "cleanup.policy", "compact"))
 		for _, block := range []string{`topic %q {}`, `absent_topic %q { max_bytes = "1TB" }`} {
 			if risk := change(t, planOfText(t, fmt.Sprintf(block, name), s), name).Risks[0]; !strings.Contains(risk.Message, owner) {
 				t.Errorf("%s: %+v", name, risk)
@@ -48,7 +48,7 @@ func TestChangesOfOtherToolsTopicsSayWhatBreaks(t *testing.T) {
 
 func TestNothingMovesAgainstAVendorsConstraint(t *testing.T) {
 	const inRackA = `{"version":1,"replicas":[{"count":2,"constraints":{"rack":"a"}}]}`
-	s := cluster(6, 2, with(topic("t", on(1, 3)), "confluent.placement.constraints", inRackA))
+	s := cluster(6, 2, withOverrides(topic("t", on(1, 3)), "confluent.placement.constraints", inRackA))
 	for _, text := range []string{
 		`topic "t" { partitions = 4 }`,
 		"topic \"t\" {}\nbroker \"1\" { drain = true }",
@@ -71,7 +71,7 @@ func TestNothingMovesAgainstAVendorsConstraint(t *testing.T) {
 
 func TestConfigsChangeWhileARackIsDown(t *testing.T) {
 	for _, rackShown := range []string{"a", ""} {
-		s := cluster(4, 2, with(topic("t", on(1, 2, 3, 4)), "min.insync.replicas", "3"))
+		s := cluster(4, 2, withOverrides(topic("t", on(1, 2, 3, 4)), "min.insync.replicas", "3"))
 		s.Topics[0].Partitions[0].ISR = on(2, 4)
 		s.Topics[0].Partitions[0].Leader = 2
 		s.Brokers[0] = state.Broker{ID: 1, Rack: rackShown}
@@ -87,7 +87,7 @@ func TestConfigsChangeWhileARackIsDown(t *testing.T) {
 			"leaders {\n racks = [\"a\"]\n required = true\n}",
 		} {
 			p := planOfText(t, "broker_class \"both\" { racks = [\"a\", \"b\"] }\ntopic \"t\" {\n replication_factor = 4\n min_insync_replicas = 2\n"+rule+"\n}", s)
-			if got := kinds(p); p.Errored || got != "set_config(t min.insync.replicas)" {
+			if got := formatSteps(p); p.Errored || got != "set_config(t min.insync.replicas)" {
 				t.Errorf("%s with rack %q: %s, %v", rule, rackShown, got, codes(p))
 			}
 		}

@@ -33,13 +33,14 @@ func drawHealthyCluster(t *rapid.T, maxPartitions int) *state.Snapshot {
 	return s
 }
 
-// drawApplied draws any rules, and a healthy cluster on which they have been applied.
+// drawApplied draws a random configuration, and a healthy cluster to which it has been applied.
 func drawApplied(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	s := drawHealthyCluster(t, 12)
 	return applied(drawDesired(t, s), s)
 }
 
-// applied returns a cluster after its plan. Topics that have errors count as broken from then on.
+// applied plans d and returns the cluster after that plan. It marks the topics that had errors as
+// broken in d, so that later plans skip them.
 func applied(d *config.Desired, s *state.Snapshot) (*config.Desired, *state.Snapshot) {
 	p := planOf(d, s)
 	for _, problem := range p.Diagnostics {

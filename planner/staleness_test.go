@@ -9,30 +9,31 @@ import (
 	"ballast/state"
 )
 
-// reviewed is a plan and what it was made from.
-func reviewed() (*plans.Plan, *state.Snapshot) {
-	s := cluster(4, 0, with(topic("t", on(1, 2), on(2, 3)), "retention.ms", "1000", "flush.ms", "7"))
-	w := want("t", 3, 3, "retention.ms", "2000")
+// planAndSnapshot returns a plan and the snapshot that it was made from.
+func planAndSnapshot() (*plans.Plan, *state.Snapshot) {
+	s := cluster(4, 0, withOverrides(topic("t", on(1, 2), on(2, 3)), "retention.ms", "1000", "flush.ms", "7"))
+	w := declaredTopic("t", 3, 3, "retention.ms", "2000")
 	w.IgnoreConfig = []string{"flush.*"}
-	return planOf(desired(w, want("new", 1, 1)), s), s
+	return planOf(desired(w, declaredTopic("new", 1, 1)), s), s
 }
 
 func TestWhatHasChangedSinceThePlanIsStale(t *testing.T) {
 	tests := map[string]struct {
 		change func(s *state.Snapshot)
-		stale  string // "": it is not
+		// stale is a part of the expected reason, or "" if the plan is not stale.
+		stale string
 	}{
 		"nothing":     {func(s *state.Snapshot) {}, ""},
 		"a partition": {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(1, 4) }, "t-0: planned from [1 2]"},
 		"an order":    {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(2, 1) }, "t-0: planned from [1 2]"},
 		"a leader":    {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Leader = 2 }, ""},
 		"growth": {func(s *state.Snapshot) {
-			s.Topics[0] = with(topic("t", on(1, 2), on(2, 3), on(1, 2), on(1, 2)), "retention.ms", "1000")
+			s.Topics[0] = withOverrides(topic("t", on(1, 2), on(2, 3), on(1, 2), on(1, 2)), "retention.ms", "1000")
 		}, "topic "},
-		"its override":       {func(s *state.Snapshot) { with(s.Topics[0], "retention.ms", "5") }, "topic \"t\", "},
-		"another override":   {func(s *state.Snapshot) { with(s.Topics[0], "segment.ms", "5") }, "topic \"t\", "},
-		"an ignored key":     {func(s *state.Snapshot) { with(s.Topics[0], "flush.ms", "5", "flush.messages", "8") }, ""},
-		"throttled replicas": {func(s *state.Snapshot) { with(s.Topics[0], "leader.replication.throttled.replicas", "*") }, ""},
+		"its override":       {func(s *state.Snapshot) { withOverrides(s.Topics[0], "retention.ms", "5") }, "topic \"t\", "},
+		"another override":   {func(s *state.Snapshot) { withOverrides(s.Topics[0], "segment.ms", "5") }, "topic \"t\", "},
+		"an ignored key":     {func(s *state.Snapshot) { withOverrides(s.Topics[0], "flush.ms", "5", "flush.messages", "8") }, ""},
+		"throttled replicas": {func(s *state.Snapshot) { withOverrides(s.Topics[0], "leader.replication.throttled.replicas", "*") }, ""},
 		"the topic is gone":  {func(s *state.Snapshot) { s.Topics = nil }, "topic "},
 		"another made it":    {func(s *state.Snapshot) { s.Topics = append([]state.Topic{topic("new", on(1), on(2))}, s.Topics...) }, "topic "},
 		"a new broker":       {func(s *state.Snapshot) { s.Brokers = append(s.Brokers, state.Broker{ID: 9, Alive: true}) }, "broker "},
@@ -43,7 +44,7 @@ func TestWhatHasChangedSinceThePlanIsStale(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			p, s := reviewed()
+			p, s := planAndSnapshot()
 			test.change(s)
 			stale := plans.Stale(p, s)
 			if (test.stale != "") != (len(stale) == 1) || len(stale) > 1 || !strings.Contains(strings.Join(stale, ""), test.stale) {
@@ -55,7 +56,7 @@ func TestWhatHasChangedSinceThePlanIsStale(t *testing.T) {
 
 func TestAPlanOfConfigsOutlivesANewBroker(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1, 2)))
-	p := planOf(desired(want("t", 1, 2, "retention.ms", "2000")), s)
+	p := planOf(desired(declaredTopic("t", 1, 2, "retention.ms", "2000")), s)
 	change(t, p, "t")
 	s.Brokers = append(s.Brokers, state.Broker{ID: 9, Alive: true})
 	if stale := plans.Stale(p, s); len(stale) > 0 {
@@ -64,7 +65,7 @@ func TestAPlanOfConfigsOutlivesANewBroker(t *testing.T) {
 }
 
 func TestAPlanThatWasCarriedOutIsDone(t *testing.T) {
-	p, s := reviewed()
+	p, s := planAndSnapshot()
 	for _, step := range p.Steps {
 		s = planner.Replay(s, step)
 	}
@@ -75,7 +76,7 @@ func TestAPlanThatWasCarriedOutIsDone(t *testing.T) {
 }
 
 func TestAMoveInFlightTowardsWhatIsWantedIsNotStale(t *testing.T) {
-	p, s := reviewed()
+	p, s := planAndSnapshot()
 	move := movesOf(t, p)[0]
 	part := &s.Topics[0].Partitions[move.Partition]
 	part.Replicas, part.Adding = move.After, move.After[2:]
@@ -90,6 +91,6 @@ func movesOf(t *testing.T, p *plans.Plan) []plans.Move {
 			return step.Moves
 		}
 	}
-	t.Fatalf("nothing moves: %s", kinds(p))
+	t.Fatalf("nothing moves: %s", formatSteps(p))
 	return nil
 }

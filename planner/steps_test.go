@@ -12,69 +12,69 @@ import (
 )
 
 func TestMinISRIsLoweredBeforeReplicasGoAndRaisedAfterTheyCame(t *testing.T) {
-	down := planOf(desired(want("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, with(topic("t", on(1, 2, 3)), "min.insync.replicas", "2")))
+	down := planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, withOverrides(topic("t", on(1, 2, 3)), "min.insync.replicas", "2")))
 	noErrors(t, down)
-	if got := kinds(down); got != "set_config(t min.insync.replicas) reassign(t)" {
+	if got := formatSteps(down); got != "set_config(t min.insync.replicas) reassign(t)" {
 		t.Error(got)
 	}
-	up := planOf(desired(want("t", 1, 3, "min.insync.replicas", "2")), cluster(3, 0, topic("t", on(1))))
+	up := planOf(desired(declaredTopic("t", 1, 3, "min.insync.replicas", "2")), cluster(3, 0, topic("t", on(1))))
 	noErrors(t, up)
-	if got := kinds(up); got != "reassign(t) set_config(t min.insync.replicas)" {
+	if got := formatSteps(up); got != "reassign(t) set_config(t min.insync.replicas)" {
 		t.Error(got)
 	}
 }
 
 func TestDataIsDeletedLastUnlessSpaceIsReclaimedFirst(t *testing.T) {
 	s := cluster(3, 0, topic("gone", on(1)), topic("kept", on(1, 2)))
-	d := desired(want("kept", 2, 3, "retention.ms", "1000", "max.message.bytes", "2000000"))
+	d := desired(declaredTopic("kept", 2, 3, "retention.ms", "1000", "max.message.bytes", "2000000"))
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}}
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := kinds(p); got != "set_config(kept max.message.bytes) reassign(kept) add_partitions(kept) set_config(kept retention.ms) delete_topic(gone)" {
+	if got := formatSteps(p); got != "set_config(kept max.message.bytes) reassign(kept) add_partitions(kept) set_config(kept retention.ms) delete_topic(gone)" {
 		t.Error(got)
 	}
 	d.Apply.ReclaimFirst = true
-	if got := kinds(planOf(d, s)); got != "delete_topic(gone) set_config(kept max.message.bytes retention.ms) reassign(kept) add_partitions(kept)" {
+	if got := formatSteps(planOf(d, s)); got != "delete_topic(gone) set_config(kept max.message.bytes retention.ms) reassign(kept) add_partitions(kept)" {
 		t.Error(got)
 	}
 }
 
-// Retention has no effect on a compacted topic. Set before the cleanup policy, it
-// would delete records that the plan does not mention.
+// retention.ms has no effect on a compacted topic. If it were set before the topic becomes
+// compacted, Kafka would delete records that the plan does not mention.
 func TestRetentionChangesTogetherWithTheCleanupPolicy(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1)))
-	p := planOf(desired(want("t", 1, 2, "cleanup.policy", "compact", "retention.ms", "1000", "segment.ms", "1000")), s)
+	p := planOf(desired(declaredTopic("t", 1, 2, "cleanup.policy", "compact", "retention.ms", "1000", "segment.ms", "1000")), s)
 	noErrors(t, p)
-	if got := kinds(p); got != "set_config(t segment.ms) reassign(t) set_config(t cleanup.policy retention.ms)" {
+	if got := formatSteps(p); got != "set_config(t segment.ms) reassign(t) set_config(t cleanup.policy retention.ms)" {
 		t.Error(got)
 	}
 }
 
-// Topics do not wait for one another; deletions alone wait for all moves.
+// The steps of different topics do not wait for each other. Only deletions wait for all moves.
 func TestStepsWaitForStepsOfTheirTopic(t *testing.T) {
 	s := cluster(3, 0, topic("grown", on(1)), topic("raised", on(1)))
-	d := desired(want("fresh", 1, 1), want("grown", 2, 1), want("raised", 2, 2))
+	d := desired(declaredTopic("fresh", 1, 1), declaredTopic("grown", 2, 1), declaredTopic("raised", 2, 2))
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := kinds(p); got != "create_topic(fresh) add_partitions(grown) reassign(raised) add_partitions(raised)" {
+	if got := formatSteps(p); got != "create_topic(fresh) add_partitions(grown) reassign(raised) add_partitions(raised)" {
 		t.Error(got)
 	}
-	if got := waits(p); got != "[] [] [] [3]" {
+	if got := formatWaits(p); got != "[] [] [] [3]" {
 		t.Error(got)
 	}
 	s.Topics = append([]state.Topic{topic("gone", on(1)), topic("gone2", on(1))}, s.Topics...)
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}, {Name: "gone2", MaxBytes: 100}}
-	if got := waits(planOf(d, s)); got != "[] [] [] [3] [3] [5]" {
+	if got := formatWaits(planOf(d, s)); got != "[] [] [] [3] [3] [5]" {
 		t.Error(got)
 	}
 	d.Apply.ReclaimFirst = true
-	if got := waits(planOf(d, s)); got != "[] [] [2] [] [3] [5]" {
+	if got := formatWaits(planOf(d, s)); got != "[] [] [2] [] [3] [5]" {
 		t.Error(got)
 	}
 }
 
-// waits says which steps each step of a plan waits for.
-func waits(p *plans.Plan) string {
+// formatWaits formats the WaitsFor list of each step of a plan.
+func formatWaits(p *plans.Plan) string {
 	var out []string
 	for _, s := range p.Steps {
 		out = append(out, fmt.Sprint(s.WaitsFor))
@@ -87,7 +87,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	for i := range s.Topics[0].Partitions {
 		s.Topics[0].Partitions[i].Leader = 2
 	}
-	w := want("t", 4, 2)
+	w := declaredTopic("t", 4, 2)
 	w.Leaders.Brokers = on(1)
 	d := desired(w)
 	d.Apply.Elections.Count = 3
@@ -101,7 +101,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 func TestWithKeepANonPreferredLeaderStays(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	s.Topics[0].Partitions[0].Leader = 2
-	p := planOf(desired(want("t", 1, 2)), s)
+	p := planOf(desired(declaredTopic("t", 1, 2)), s)
 	unchanged(t, p, "t")
 }
 
@@ -109,9 +109,9 @@ func TestWhatWaitsForAMoveInFlight(t *testing.T) {
 	s := cluster(3, 0, topic("a", on(1, 2)), topic("b", on(1)))
 	p := &s.Topics[0].Partitions[0]
 	p.Replicas, p.ISR, p.Adding, p.Removing = on(2, 3, 1), on(1), on(2, 3), on(1)
-	got := planOf(desired(want("a", 2, 1), want("b", 1, 2)), s)
+	got := planOf(desired(declaredTopic("a", 2, 1), declaredTopic("b", 1, 2)), s)
 	noErrors(t, got)
-	if k := kinds(got); k != "reassign(a) add_partitions(a) elect_leaders(a) reassign(b)" {
+	if k := formatSteps(got); k != "reassign(a) add_partitions(a) elect_leaders(a) reassign(b)" {
 		t.Error(k)
 	}
 	a := change(t, got, "a").Assignments[0]
@@ -128,7 +128,7 @@ func TestAStepHasItsBytesAndDuration(t *testing.T) {
 	for i := range s.Topics[0].Partitions {
 		s.Topics[0].Partitions[i].Size = state.KnownSize(100_000_000)
 	}
-	p := planOf(desired(want("t", 2, 3)), s)
+	p := planOf(desired(declaredTopic("t", 2, 3)), s)
 	noErrors(t, p)
 	step := p.Steps[0]
 	if step.Bytes != 400_000_000 || step.Throttle != 50_000_000 || step.Seconds != 8 {
@@ -143,7 +143,7 @@ func TestAStepHasItsBytesAndDuration(t *testing.T) {
 }
 
 func TestThePeakCountsArrivingAndLeavingReplicas(t *testing.T) {
-	p := planOf(drain(desired(want("t", 2, 1)), 1), cluster(2, 0, topic("t", on(1), on(1))))
+	p := planOf(drain(desired(declaredTopic("t", 2, 1)), 1), cluster(2, 0, topic("t", on(1), on(1))))
 	noErrors(t, p)
 	one, two := p.Brokers[0], p.Brokers[1]
 	if one.Peak.Replicas != 2 || one.After.Replicas != 0 || two.Before.Replicas != 0 || two.Peak.Replicas != 2 || two.Peak.Bytes != 200 {
@@ -154,7 +154,7 @@ func TestThePeakCountsArrivingAndLeavingReplicas(t *testing.T) {
 func TestWithoutRoomOnDiskThePlanIsErroredAndSaysHowMuchIsMissing(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1)))
 	s.Brokers[1].LogDirs = []state.LogDir{{Path: "/d", Total: state.KnownSize(1000), Usable: state.KnownSize(110)}}
-	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
+	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	d := diagnostic(t, p, "disk_full")
 	if d.Severity != diag.SeverityError || !p.Errored {
 		t.Errorf("%+v", d)
@@ -164,13 +164,13 @@ func TestWithoutRoomOnDiskThePlanIsErroredAndSaysHowMuchIsMissing(t *testing.T) 
 	}
 }
 
-// A move in flight that ends as wanted is not a change, but min.insync.replicas
-// is only raised after it: the new value needs its replicas.
+// A move in flight that already has the declared target is not a change. But min.insync.replicas is
+// raised only after that move, because the new value needs its replicas.
 func TestMinISRIsRaisedAfterAStepThatWaitsForMovesInFlight(t *testing.T) {
 	moving := topic("orders", on(1, 2), on(2, 3))
 	p0 := &moving.Partitions[0]
 	p0.Adding, p0.ISR = on(2), on(1)
-	p := planOf(desired(want("orders", 2, 2, "min.insync.replicas", "2")), cluster(3, 0, moving))
+	p := planOf(desired(declaredTopic("orders", 2, 2, "min.insync.replicas", "2")), cluster(3, 0, moving))
 	noErrors(t, p)
 	if len(p.Steps) != 2 || p.Steps[0].Kind != plans.Reassign || p.Steps[1].Kind != plans.SetConfig {
 		t.Fatalf("%+v", p.Steps)
@@ -194,7 +194,7 @@ func TestACopyThatMayNeverCatchUpIsAWarning(t *testing.T) {
 	} {
 		s := cluster(3, 0, topic("t", on(1)))
 		s.Topics[0].Partitions[0].WriteRate = state.KnownRate(c.writeRate)
-		d := desired(want("t", 1, 2))
+		d := desired(declaredTopic("t", 1, 2))
 		d.Apply.BytesPerSecond = c.throttle
 		p := planOf(d, s)
 		if warns := strings.Contains(fmt.Sprint(codes(p)), "copy_too_slow"); warns != (c.needs != "") {

@@ -13,7 +13,7 @@ import (
 )
 
 func TestDeletionStopsAtItsGate(t *testing.T) {
-	unknown, remote := topic("unknown", on(1)), with(topic("remote", on(1)), "remote.storage.enable", "true")
+	unknown, remote := topic("unknown", on(1)), withOverrides(topic("remote", on(1)), "remote.storage.enable", "true")
 	unknown.Partitions[0].Size = state.Size{}
 	s := cluster(2, 0, topic("fits", on(1, 2), on(2, 1)), topic("large", on(1)), remote, unknown)
 	d := desired()
@@ -34,7 +34,7 @@ func TestDeletionStopsAtItsGate(t *testing.T) {
 }
 
 func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
-	d := desired(want("alpha", 1, 2), want("beta", 1, 9))
+	d := desired(declaredTopic("alpha", 1, 2), declaredTopic("beta", 1, 9))
 	s := cluster(3, 0, topic("alpha", on(1)), topic("beta", on(2)), topic("theirs", on(3)))
 	o := planner.Options{Targets: []string{"topic.al*"},
 		ConfigDiagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Code: "x", Topic: "beta", Address: "topic.beta"}}}
@@ -53,7 +53,7 @@ func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 }
 
 func TestFewerPartitionsAreRefusedAtTheirLine(t *testing.T) {
-	p := planOf(desired(want("t", 1, 3)), cluster(3, 0, topic("t", on(1), on(2))))
+	p := planOf(desired(declaredTopic("t", 1, 3)), cluster(3, 0, topic("t", on(1), on(2))))
 	if d := diagnostic(t, p, "partitions_lowered"); d.Line != 6 || d.File != "main.hcl" {
 		t.Errorf("%+v", d)
 	}
@@ -61,14 +61,14 @@ func TestFewerPartitionsAreRefusedAtTheirLine(t *testing.T) {
 }
 
 func TestANewTopicNeedsPartitionsAndAReplicationFactor(t *testing.T) {
-	p := planOf(desired(want("a", 0, 1), want("b", 1, 0)), cluster(1, 0))
+	p := planOf(desired(declaredTopic("a", 0, 1), declaredTopic("b", 1, 0)), cluster(1, 0))
 	diagnostic(t, p, "partitions_missing")
 	diagnostic(t, p, "replication_factor_missing")
 }
 
 func TestADrainWarnsOfUndeclaredTopicsThatStay(t *testing.T) {
 	s := cluster(3, 0, topic("mine", on(1, 2)), topic("theirs", on(1)))
-	d := drain(desired(want("mine", 1, 2)), 1)
+	d := drain(desired(declaredTopic("mine", 1, 2)), 1)
 	p := planOf(d, s)
 	noErrors(t, p)
 	unchanged(t, p, "theirs")
@@ -86,7 +86,7 @@ func TestADrainWarnsOfUndeclaredTopicsThatStay(t *testing.T) {
 }
 
 func TestDrainingUndeclaredTopicsDoesNothingElse(t *testing.T) {
-	theirs := with(topic("theirs", on(1, 4), on(1, 2)), "retention.ms", "1")
+	theirs := withOverrides(topic("theirs", on(1, 4), on(1, 2)), "retention.ms", "1")
 	d := drain(desired(), 2)
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	p := planOf(d, cluster(6, 3, theirs))
@@ -104,7 +104,7 @@ func TestUndeclaredTopicsCanBePlacedByTheDefaults(t *testing.T) {
 	d := desired()
 	d.Unmanaged.Replicas = config.UnmanagedPlace
 	d.Defaults.Replicas.RackSpread = config.SpreadEven
-	p := planOf(d, cluster(4, 2, with(topic("theirs", on(1, 3)), "retention.ms", "1")))
+	p := planOf(d, cluster(4, 2, withOverrides(topic("theirs", on(1, 3)), "retention.ms", "1")))
 	noErrors(t, p)
 	c := change(t, p, "theirs")
 	if len(c.Config) > 0 || c.Assignments[0].Reasons[0] != plans.ReasonRack || p.Summary.ReplicasAdded != 1 {
@@ -115,12 +115,12 @@ func TestUndeclaredTopicsCanBePlacedByTheDefaults(t *testing.T) {
 func TestBrokersWithoutARackAreNamed(t *testing.T) {
 	s := cluster(3, 2, topic("t", on(1)))
 	s.Brokers[2].Rack = ""
-	p := planOf(desired(want("t", 1, 2)), s)
+	p := planOf(desired(declaredTopic("t", 1, 2)), s)
 	if d := diagnostic(t, p, "rack_missing"); !strings.Contains(d.Summary, "3") {
 		t.Errorf("%+v", d)
 	}
 	unchanged(t, p, "t")
-	none := want("t", 1, 2)
+	none := declaredTopic("t", 1, 2)
 	none.Replicas.RackSpread = config.SpreadNone
 	noErrors(t, planOf(desired(none), s))
 }
@@ -129,7 +129,7 @@ func TestAPartitionWaitsForTheRackOfADeadBroker(t *testing.T) {
 	s := cluster(4, 2, topic("t", on(1, 5)), topic("u", on(1, 2)))
 	s.Brokers = append(s.Brokers, state.Broker{ID: 5})
 	s.Topics[0].Partitions[0].ISR = on(1)
-	d := desired(want("t", 1, 3), want("u", 1, 3))
+	d := desired(declaredTopic("t", 1, 3), declaredTopic("u", 1, 3))
 	p := planOf(d, s)
 	noErrors(t, p)
 	unchanged(t, p, "t")
@@ -148,13 +148,13 @@ func TestAPinMustNameEligibleBrokers(t *testing.T) {
 		"pin_no_partition": {7: on(1, 2)},
 		"pin_not_eligible": {0: on(1, 4)},
 	} {
-		w := want("t", 1, 2)
+		w := declaredTopic("t", 1, 2)
 		w.Replicas.Pin = pin
 		p := planOf(desired(w), s)
 		diagnostic(t, p, why)
 		unchanged(t, p, "t")
 	}
-	w := want("t", 1, 2)
+	w := declaredTopic("t", 1, 2)
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(3, 1)}
 	p := planOf(desired(w), s)
 	noErrors(t, p)
@@ -166,7 +166,7 @@ func TestAPinMustNameEligibleBrokers(t *testing.T) {
 func TestAllErrorsOfPinsAreReportedAtOnce(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2)))
 	s.Brokers[3].Alive = false
-	w := want("t", 1, 2)
+	w := declaredTopic("t", 1, 2)
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 4), 7: on(4, 1)}
 	p := planOf(desired(w), s)
 	got := map[string]int{}
@@ -182,7 +182,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	s.Brokers[1].Alive = false
 	s.Topics[0].Partitions[0].ISR = on(1)
-	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
+	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	if d := diagnostic(t, p, "infeasible_enough_brokers"); d.Summary != `Cannot place 1 replica of t-0: broker 2 is down (1 needed, 0 possible)` {
 		t.Error(d.Summary)
 	}
@@ -190,7 +190,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 }
 
 func TestAnInfeasibleRuleShowsWhatIsNeededAndPossible(t *testing.T) {
-	w := want("wide", 1, 3)
+	w := declaredTopic("wide", 1, 3)
 	w.Replicas.RackSpread = config.SpreadDistinct
 	p := planOf(drain(desired(w), 3), cluster(4, 2))
 	d := diagnostic(t, p, "infeasible_rack_spread_distinct")
@@ -202,7 +202,7 @@ func TestAnInfeasibleRuleShowsWhatIsNeededAndPossible(t *testing.T) {
 }
 
 func TestUnknownRacksAndBrokersAreReported(t *testing.T) {
-	w := want("t", 1, 1)
+	w := declaredTopic("t", 1, 1)
 	w.Leaders.Racks = []string{"a", "A"}
 	w.Leaders.Brokers = on(1, 99)
 	p := planOf(desired(w), cluster(2, 2, topic("t", on(1))))
@@ -231,7 +231,7 @@ func TestNamesThatWouldMoveReplicasAreRefusedAtTheirLine(t *testing.T) {
 			d.Classes = []config.BrokerClass{{Name: "far", Brokers: on(98, 2)}}
 		},
 	} {
-		d := desired(want("t", 1, 1), want("u", 1, 1), want("v", 1, 1))
+		d := desired(declaredTopic("t", 1, 1), declaredTopic("u", 1, 1), declaredTopic("v", 1, 1))
 		bind(d, &d.Topics[0])
 		bind(d, &d.Topics[1])
 		p := planOf(d, s)
@@ -251,7 +251,7 @@ func TestNamesThatWouldMoveReplicasAreRefusedAtTheirLine(t *testing.T) {
 }
 
 func TestABrokerBlockCanDeclareAFutureBroker(t *testing.T) {
-	w := want("t", 1, 1)
+	w := declaredTopic("t", 1, 1)
 	w.Replicas.Brokers, w.Replicas.Racks = on(1, 9), []string{"a", "z"}
 	d := desired(w)
 	d.Brokers = []config.Broker{{ID: 9, Rack: "z", Weight: 1}}
@@ -262,7 +262,7 @@ func TestABrokerBlockCanDeclareAFutureBroker(t *testing.T) {
 }
 
 func TestAnotherClusterIsRefused(t *testing.T) {
-	d := desired(want("t", 1, 1))
+	d := desired(declaredTopic("t", 1, 1))
 	d.Cluster.ClusterID = "other"
 	p := planOf(d, cluster(1, 0))
 	diagnostic(t, p, "cluster_id_mismatch")
@@ -272,7 +272,7 @@ func TestAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestALeaderPreferenceWithoutAReplicaGetsAWarning(t *testing.T) {
-	w := want("t", 2, 1)
+	w := declaredTopic("t", 2, 1)
 	w.Leaders.Racks = []string{"b"}
 	p := planOf(desired(w), cluster(4, 2, topic("t", on(1), on(2))))
 	noErrors(t, p)
@@ -284,7 +284,7 @@ func TestALeaderPreferenceWithoutAReplicaGetsAWarning(t *testing.T) {
 
 // Broker 1 is preferred for the leader and has the only replica, but its rack must hold none.
 func TestARackRuleOutranksALeaderPreference(t *testing.T) {
-	w := want("t", 1, 1)
+	w := declaredTopic("t", 1, 1)
 	w.Replicas.PerRack = map[string]int{"b": 1}
 	w.Leaders.Brokers = on(1)
 	p := planOf(desired(w), cluster(4, 2, topic("t", on(1))))
@@ -296,8 +296,8 @@ func TestARackRuleOutranksALeaderPreference(t *testing.T) {
 
 func TestNumbersOutOfAllBoundsAreRefused(t *testing.T) {
 	for code, w := range map[string]config.Topic{
-		"partitions_too_many":       want("t", 2_000_000_000, 1),
-		"infeasible_enough_brokers": want("t", 1, 32_767),
+		"partitions_too_many":       declaredTopic("t", 2_000_000_000, 1),
+		"infeasible_enough_brokers": declaredTopic("t", 1, 32_767),
 	} {
 		for _, s := range []*state.Snapshot{cluster(2, 0), cluster(2, 0, topic("t", on(1)))} {
 			p := planOf(desired(w), s)
@@ -305,7 +305,7 @@ func TestNumbersOutOfAllBoundsAreRefused(t *testing.T) {
 			unchanged(t, p, "t")
 		}
 	}
-	p := planOf(desired(want("t", 1, 1)), cluster(0, 0))
+	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(0, 0))
 	diagnostic(t, p, "infeasible_enough_brokers")
 }
 
@@ -314,7 +314,7 @@ func TestUnevenBytesGetAHintAtTheBalanceBlock(t *testing.T) {
 	for i, n := range []int64{1, 1000, 1000, 1, 1000, 1000} {
 		live.Partitions[i].Size = state.KnownSize(n)
 	}
-	w := want("t", 6, 1)
+	w := declaredTopic("t", 6, 1)
 	w.Replicas.Balance = config.BalanceTopic
 	p := planOf(desired(w), cluster(3, 0, live))
 	noErrors(t, p)
@@ -331,7 +331,7 @@ func TestUnevenBytesGetAHintAtTheBalanceBlock(t *testing.T) {
 func TestACordonedBrokerGetsNoNewReplicasAndKeepsItsOwn(t *testing.T) {
 	s := cluster(4, 2, topic("there", on(1, 4)), topic("elsewhere", on(1, 2)))
 	s.Brokers[3].Cordoned = true
-	d := desired(want("there", 1, 2), want("elsewhere", 1, 3), want("new", 8, 2))
+	d := desired(declaredTopic("there", 1, 2), declaredTopic("elsewhere", 1, 3), declaredTopic("new", 8, 2))
 	d.Topics[1].Replicas.RackSpread = config.SpreadNone
 	p := planOf(d, s)
 	noErrors(t, p)
@@ -353,7 +353,7 @@ func TestACordonedBrokerGetsNoNewReplicasAndKeepsItsOwn(t *testing.T) {
 func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 	s := cluster(3, 0, topic("seen", on(1)))
 	s.Unread = []state.Unread{{What: "topic", Name: "hidden"}, {What: "topic", Name: "deleted"}, {What: "replicas", Name: "3", Reason: "there are replicas of hidden"}}
-	d := desired(want("seen", 1, 1), want("hidden", 1, 1))
+	d := desired(declaredTopic("seen", 1, 1), declaredTopic("hidden", 1, 1))
 	d.Absent = []config.AbsentTopic{{Name: "deleted"}}
 	d.Brokers = []config.Broker{{ID: 3, Drain: true, Weight: 1}}
 	p := planOf(d, s)
@@ -372,8 +372,8 @@ func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 	}
 }
 
-// An error names the attribute that keeps a topic from having enough brokers, at its
-// line, and says how to relax it.
+// If a topic has too few eligible brokers, the error points to the line of the attribute that
+// causes it, and says how to relax that attribute.
 func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
 	line := func(n int) diag.Source { return diag.Source{File: "main.hcl", Line: n} }
 	for _, c := range []struct {
@@ -388,7 +388,7 @@ func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
 		{config.Replicas{PerRack: map[string]int{"a": 3}}, 3, 11, "ask no rack for more replicas than it has brokers"},
 		{config.Replicas{}, 9, 7, "lower replication_factor, or add brokers"},
 	} {
-		w := want("t", 1, c.factor)
+		w := declaredTopic("t", 1, c.factor)
 		w.Replicas = c.replicas
 		for n, attribute := range []string{"replication_factor", "replicas.brokers", "replicas.racks", "replicas.rack_spread", "replicas.per_rack"} {
 			w.Lines[attribute] = line(7 + n)
@@ -401,7 +401,7 @@ func TestAnErrorSaysWhichRuleToRelax(t *testing.T) {
 }
 
 func TestAFullyPinnedTopicNeedsNoRacks(t *testing.T) {
-	w := want("t", 2, 2)
+	w := declaredTopic("t", 2, 2)
 	w.Replicas.RackSpread = config.SpreadEven
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2), 1: on(2, 3)}
 	p := planOf(desired(w), cluster(3, 0, topic("t", on(1, 3))))
@@ -413,9 +413,9 @@ func TestAFullyPinnedTopicNeedsNoRacks(t *testing.T) {
 	diagnostic(t, planOf(desired(w), cluster(3, 0, topic("t", on(1, 3)))), "rack_missing")
 }
 
-// However many pins name a broker that is dead, that is one error.
+// A dead broker causes one error, however many pins name it.
 func TestAnIneligibleBrokerInManyPinsIsOneError(t *testing.T) {
-	w := want("t", 3, 2)
+	w := declaredTopic("t", 3, 2)
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2), 1: on(3, 2), 2: on(1, 3)}
 	s := cluster(3, 0, topic("t", on(1, 3), on(1, 3), on(1, 3)))
 	s.Brokers[1].Alive = false
@@ -430,20 +430,21 @@ func TestAnIneligibleBrokerInManyPinsIsOneError(t *testing.T) {
 	}
 }
 
-// The usual replication factor of a topic is found once, not for each partition.
+// The most common replication factor of a topic must be computed once. Computing it for each
+// partition would make this test very slow.
 func TestAHugeTopicWithoutADeclaredFactorIsPlanned(t *testing.T) {
 	lists := make([][]state.BrokerID, 60_000)
 	for i := range lists {
 		lists[i] = on(1, 2)
 	}
-	p := planOf(desired(want("t", 0, 0)), cluster(2, 0, topic("t", lists...)))
+	p := planOf(desired(declaredTopic("t", 0, 0)), cluster(2, 0, topic("t", lists...)))
 	noErrors(t, p)
 	unchanged(t, p, "t")
 }
 
 func TestAPinThatRemovesReplicasIsChecked(t *testing.T) {
-	s := cluster(3, 0, with(topic("a", on(1, 2, 3), on(2, 3, 1)), "min.insync.replicas", "2"))
-	pinned := want("a", 2, 0, "min.insync.replicas", "2")
+	s := cluster(3, 0, withOverrides(topic("a", on(1, 2, 3), on(2, 3, 1)), "min.insync.replicas", "2"))
+	pinned := declaredTopic("a", 2, 0, "min.insync.replicas", "2")
 	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2)}
 	if got := riskCodes(change(t, planOf(desired(pinned), s), "a")); got != "redundancy_lowered" {
 		t.Errorf("the risks of two replicas: %q", got)
@@ -454,7 +455,7 @@ func TestAPinThatRemovesReplicasIsChecked(t *testing.T) {
 
 func TestPerRackWithAnEmptyNameDoesNotPanic(t *testing.T) {
 	for _, replicas := range []int{0, 1} {
-		a := want("a", 1, 1+replicas)
+		a := declaredTopic("a", 1, 1+replicas)
 		a.Replicas.PerRack = map[string]int{"": replicas, "a": 1}
 		if p := planOf(drain(desired(a), 3), cluster(3, 3)); p.Errored != (replicas > 0) {
 			t.Errorf("%d replicas without a rack: %v", replicas, codes(p))
@@ -478,7 +479,7 @@ func TestAnOverrideStaysIfTheInheritedMinISRIsTooHigh(t *testing.T) {
 		s.Topic("a").Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceTopic}
 		s.Topic("b").Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceStatic}
 		s.NotOffered.Replicas = test.hidden
-		p := planOf(loaded(t, `cluster "lab" { place_replicas = false }`+"\n"+`topic "a" { `+test.block+` }`), s)
+		p := planOf(loadHCL(t, `cluster "lab" { place_replicas = false }`+"\n"+`topic "a" { `+test.block+` }`), s)
 		if p.Errored != test.refused || (p.Errored && p.Diagnostics[0].Code != "rf_below_min_isr") {
 			t.Errorf("%s: %+v", name, p.Diagnostics)
 		}

@@ -16,8 +16,9 @@ import (
 	"ballast/state"
 )
 
-// troubles are the ways in which a broker can be unwell.
-var troubles = map[string]func(s *state.Snapshot, id state.BrokerID){
+// brokerFaults maps the name of each kind of unhealthy broker to a function that puts a broker into
+// that state.
+var brokerFaults = map[string]func(s *state.Snapshot, id state.BrokerID){
 	"down":    takeDown,
 	"lagging": fallBehind,
 	"refilling": func(s *state.Snapshot, id state.BrokerID) {
@@ -53,13 +54,14 @@ func fallBehind(s *state.Snapshot, id state.BrokerID) {
 	}
 }
 
-// drawUnwell draws any change to a cluster in which up to three brokers are unwell.
-func drawUnwell(t *rapid.T) (*config.Desired, *state.Snapshot) {
+// drawUnhealthy draws a random configuration, and a cluster in which one to three brokers have a
+// fault.
+func drawUnhealthy(t *rapid.T) (*config.Desired, *state.Snapshot) {
 	s := drawHealthyCluster(t, 6)
 	d := drawDesired(t, s)
 	for _, id := range rapid.Permutation(brokerIDs(s)).Draw(t, "unwell")[:rapid.IntRange(1, 3).Draw(t, "how many")] {
 		kinds := []string{"down", "lagging", "refilling", "cordoned", "unregistered", "failed disk"}
-		troubles[rapid.SampledFrom(kinds).Draw(t, "trouble")](s, id)
+		brokerFaults[rapid.SampledFrom(kinds).Draw(t, "trouble")](s, id)
 	}
 	for i := range s.Brokers {
 		b := &s.Brokers[i]
@@ -78,7 +80,7 @@ func drawUnwell(t *rapid.T) (*config.Desired, *state.Snapshot) {
 		}
 	}
 	for i := range d.Topics {
-		drawPlaces(t, s, &d.Topics[i])
+		drawBrokerRules(t, s, &d.Topics[i])
 	}
 	if rapid.Bool().Draw(t, "balance") {
 		balanced(d)
@@ -98,12 +100,12 @@ func hasOfflineReplicas(s *state.Snapshot, id state.BrokerID) bool {
 
 func TestUnwellBrokersGetNothingThatTheyCannotTake(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		d, s := drawUnwell(t)
+		d, s := drawUnhealthy(t)
 		p := planOf(d, s)
-		noProofFailed(t, p)
+		expectVerified(t, p)
 		for _, c := range p.Changes {
 			for _, a := range c.Assignments {
-				if problem := overtaxes(s, c.Topic, a); problem != "" {
+				if problem := whyImpossible(s, c.Topic, a); problem != "" {
 					t.Fatalf("%s-%d goes from %v to %v: %s", c.Topic, a.Partition, a.Before, a.After, problem)
 				}
 			}
@@ -116,9 +118,11 @@ func TestUnwellBrokersGetNothingThatTheyCannotTake(t *testing.T) {
 	})
 }
 
-// overtaxes says what an assignment asks of a broker that cannot do it, or returns "".
-func overtaxes(s *state.Snapshot, topic string, a plans.Assignment) string {
-	inSync := state.Without(a.After, a.Before) // new replicas are, once the move has ended
+// whyImpossible returns a reason if an assignment needs something that an unhealthy broker cannot
+// do. Otherwise it returns "".
+func whyImpossible(s *state.Snapshot, topic string, a plans.Assignment) string {
+	// New replicas are in sync once the move has ended.
+	inSync := state.Without(a.After, a.Before)
 	for _, id := range a.After {
 		b := s.Broker(id)
 		switch {
@@ -137,6 +141,7 @@ func overtaxes(s *state.Snapshot, topic string, a plans.Assignment) string {
 	return ""
 }
 
+// mentions checks that the summary or the detail of a diagnostic contains each part.
 func mentions(t *testing.T, d diag.Diagnostic, parts ...string) {
 	t.Helper()
 	for _, part := range parts {
@@ -146,8 +151,8 @@ func mentions(t *testing.T, d diag.Diagnostic, parts ...string) {
 	}
 }
 
-// sized gives all partitions of a topic so many gigabytes.
-func sized(t state.Topic, gigabytes int64) state.Topic {
+// withSize sets the size of each partition of a topic.
+func withSize(t state.Topic, gigabytes int64) state.Topic {
 	for i := range t.Partitions {
 		t.Partitions[i].Size = state.KnownSize(gigabytes * gigabyte)
 	}
@@ -155,27 +160,28 @@ func sized(t state.Topic, gigabytes int64) state.Topic {
 }
 
 func TestWhatABrokerMustStillFetchCounts(t *testing.T) {
-	for _, trouble := range []string{"lagging", "refilling"} { // without and with the sizes of its replicas
-		s := withFreeSpace(cluster(3, 0, sized(topic("logs", on(1, 2)), 800), sized(topic("t", on(1, 3)), 150)), 50, 1000, 850)
-		troubles[trouble](s, 2)
+	// A lagging broker does not report the sizes of its replicas, and a refilling one does.
+	for _, trouble := range []string{"lagging", "refilling"} {
+		s := withFreeSpace(cluster(3, 0, withSize(topic("logs", on(1, 2)), 800), withSize(topic("t", on(1, 3)), 150)), 50, 1000, 850)
+		brokerFaults[trouble](s, 2)
 		s.Topics[1].Partitions[0].Size = state.KnownSize(200 * gigabyte)
-		full := diagnostic(t, planOf(drain(desired(want("t", 1, 2)), 3), s), "disk_full")
+		full := diagnostic(t, planOf(drain(desired(declaredTopic("t", 1, 2)), 3), s), "disk_full")
 		mentions(t, full, "Broker 2", "has 1.0 TB free and must still fetch 800 GB", "copies 200 GB")
-		mentions(t, diagnostic(t, planOf(balanced(desired(want("t", 1, 2))), s), "balance_paused"), "broker 2 refills")
+		mentions(t, diagnostic(t, planOf(balanced(desired(declaredTopic("t", 1, 2))), s), "balance_paused"), "broker 2 refills")
 	}
 }
 
 func TestABrokerThatLagsALittleKeepsItsFreeSpace(t *testing.T) {
-	s := withFreeSpace(cluster(3, 0, sized(topic("logs", on(1, 2)), 600), sized(topic("t", on(1, 3)), 200)), 200, 350, 800)
+	s := withFreeSpace(cluster(3, 0, withSize(topic("logs", on(1, 2)), 600), withSize(topic("t", on(1, 3)), 200)), 200, 350, 800)
 	fallBehind(s, 2)
-	endsWith(t, planOf(drain(desired(want("t", 1, 2)), 3), s), 800, 800, 0)
+	expectGigabytes(t, planOf(drain(desired(declaredTopic("t", 1, 2)), 3), s), 800, 800, 0)
 }
 
 func TestARestartingBrokerIsWhatToWaitFor(t *testing.T) {
 	s := cluster(3, 3)
 	takeDown(s, 3)
-	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 3)), s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
-	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 4)), s), "infeasible_enough_brokers"), "lower replication_factor")
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3)), s), "infeasible_enough_brokers"), "broker 3 is down", "Wait for broker 3")
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 4)), s), "infeasible_enough_brokers"), "lower replication_factor")
 }
 
 func TestAdviceNamesOnlyBrokersThatHelp(t *testing.T) {
@@ -183,28 +189,28 @@ func TestAdviceNamesOnlyBrokersThatHelp(t *testing.T) {
 	for _, id := range on(1, 3, 6) {
 		takeDown(s, id)
 	}
-	spread := want("t", 1, 3)
+	spread := declaredTopic("t", 1, 3)
 	spread.Replicas.RackSpread = config.SpreadDistinct
 	mentions(t, diagnostic(t, planOf(desired(spread), s), "infeasible_rack_spread_distinct"), "Wait for brokers 3, 6 ")
 
 	s = cluster(3, 3)
-	troubles["cordoned"](s, 3)
-	mentions(t, diagnostic(t, planOf(desired(want("t", 1, 3)), s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
+	brokerFaults["cordoned"](s, 3)
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3)), s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
 }
 
 func TestFewerReplicasNeverMeansTheOneOnAFailedDisk(t *testing.T) {
 	s := cluster(4, 3, topic("t", on(1, 4, 2))) // 1 and 4 share a rack
-	troubles["failed disk"](s, 2)
-	if after := change(t, planOf(desired(want("t", 1, 2)), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 3)) {
+	brokerFaults["failed disk"](s, 2)
+	if after := change(t, planOf(desired(declaredTopic("t", 1, 2)), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 3)) {
 		t.Errorf("t-0 ends on %v", after)
 	}
 }
 
 func TestFewerReplicasCanLeaveTheRackOfAFailedDisk(t *testing.T) {
 	s := cluster(4, 3, topic("t", on(1, 2, 3, 4)))
-	troubles["failed disk"](s, 3)
+	brokerFaults["failed disk"](s, 3)
 	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadKeep} {
-		w := want("t", 1, 3)
+		w := declaredTopic("t", 1, 3)
 		w.Replicas.RackSpread = spread
 		if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 4)) {
 			t.Errorf("%s: t-0 ends on %v", spread, after)
@@ -216,8 +222,9 @@ func TestAMoveInFlightLeavesNoLeaderWhereNoneMayBe(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2, 3)))
 	takeDown(s, 1)
 	p := &s.Topics[0].Partitions[0]
-	p.Leader, p.ISR, p.Removing = 3, on(3), on(3) // broker 2 leads once that has ended
-	w := want("t", 1, 3)
+	// Broker 2 becomes the leader once this move in flight has ended.
+	p.Leader, p.ISR, p.Removing = 3, on(3), on(3)
+	w := declaredTopic("t", 1, 3)
 	w.Replicas.Brokers = on(1, 2, 4)
 	d := desired(w)
 	setBlock(d, config.Broker{ID: 2, NoLeaders: true})
@@ -231,7 +238,7 @@ func TestAMoveInFlightLeavesNoLeaderWhereNoneMayBe(t *testing.T) {
 func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	fallBehind(s, 2)
-	p := planOf(drain(desired(want("t", 1, 1)), 1), s)
+	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	unchanged(t, p, "t")
 	noErrors(t, p)
 	mentions(t, diagnostic(t, p, "awaits_sync"), "t-0", "Wait for broker 2")
@@ -242,8 +249,8 @@ func TestFewerReplicasWaitForTheOneThatStays(t *testing.T) {
 
 func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
 	s := cluster(4, 0, topic("t", on(1, 2)))
-	troubles["unregistered"](s, 2)
-	d := drain(desired(want("t", 1, 2)), 1)
+	brokerFaults["unregistered"](s, 2)
+	d := drain(desired(declaredTopic("t", 1, 2)), 1)
 	p := planOf(d, s)
 	unchanged(t, p, "t")
 	mentions(t, diagnostic(t, p, "broker_unregistered"), "Broker 2", "t-0", "dead = true")
@@ -254,9 +261,9 @@ func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
 }
 
 func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
-	s := withFreeSpace(cluster(6, 3, sized(topic("t", on(1, 2, 3), on(2, 3, 1)), 200)), 600, 600, 600, 300, 1000, 1000)
+	s := withFreeSpace(cluster(6, 3, withSize(topic("t", on(1, 2, 3), on(2, 3, 1)), 200)), 600, 600, 600, 300, 1000, 1000)
 	takeDown(s, 1)
-	d := desired(want("t", 2, 3))
+	d := desired(declaredTopic("t", 2, 3))
 	setBlock(d, config.Broker{ID: 1, Dead: true})
 	mentions(t, diagnostic(t, planOf(d, s), "disk_full"), "Broker 4", "has 300 GB free", "copies 400 GB", `rack_spread = "none"`)
 	d.Topics[0].Replicas.RackSpread = config.SpreadNone
@@ -266,7 +273,7 @@ func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
 func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1, 2)))
 	fallBehind(s, 2)
-	pinned, preferring := want("t", 1, 2), want("t", 1, 2)
+	pinned, preferring := declaredTopic("t", 1, 2), declaredTopic("t", 1, 2)
 	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
 	preferring.Leaders.Brokers = on(2)
 	for _, w := range []config.Topic{pinned, preferring} {
@@ -287,13 +294,13 @@ func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
 
 func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
 	s := cluster(1, 0, storedOn("t", 1, 9, 9))
-	d := balanced(desired(want("t", 2, 1)), config.ByDisk)
+	d := balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk)
 	diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if_no_brokers")
 
 	setBlock(d, config.Broker{ID: 13})
 	mentions(t, diagnostic(t, planOf(d, s), "broker_not_registered"), "broker 13", "-what-if")
 	p := planner.Make(d, s, planner.Options{WhatIf: true})
-	endsWith(t, p, 9, 9)
+	expectGigabytes(t, p, 9, 9)
 	var saved bytes.Buffer
 	if err := plans.Encode(&saved, p); err != nil {
 		t.Fatal(err)
@@ -305,7 +312,7 @@ func TestWhatIfTakesDeclaredBrokersAsNewAndEmpty(t *testing.T) {
 
 func TestWhatIfSaysWhyItsBrokersMayStayEmpty(t *testing.T) {
 	s := cluster(3, 3, topic("t", on(1, 2, 3)))
-	d := balanced(desired(want("t", 1, 3)))
+	d := balanced(desired(declaredTopic("t", 1, 3)))
 	setBlock(d, config.Broker{ID: 13, Rack: "typo"})
 	p := planner.Make(d, s, planner.Options{WhatIf: true, Targets: []string{"broker.13"}})
 	mentions(t, diagnostic(t, p, "what_if"), "-target balance", `No existing broker is in rack "typo"`)

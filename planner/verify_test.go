@@ -12,9 +12,9 @@ import (
 	"ballast/state"
 )
 
-// verified makes the steps of a plan that lowers one topic, grows another and deletes a
-// third, lets tamper change them, and returns what verify finds.
-func verified(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step) []diag.Diagnostic {
+// verifyTampered plans to lower the replication factor of one topic, add partitions to another and
+// delete a third. It lets tamper change the steps, and returns the problems that verify finds.
+func verifyTampered(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step) []diag.Diagnostic {
 	s := &state.Snapshot{ClusterID: "lab"}
 	for id := range 4 {
 		s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Alive: id < 3})
@@ -39,8 +39,9 @@ func verified(tamper func(steps []plans.Step, lowered *topicModel) []plans.Step)
 	return r.list
 }
 
-// step returns the first step of a kind, of topic "lowered" if there is one.
-func step(steps []plans.Step, kind plans.Kind) *plans.Step {
+// findStep returns the first step of a kind. It looks at the topics "lowered", "grown" and "gone",
+// in that order.
+func findStep(steps []plans.Step, kind plans.Kind) *plans.Step {
 	for _, topic := range []string{"lowered", "grown", "gone"} {
 		for i := range steps {
 			if steps[i].Kind == kind && steps[i].Topic == topic {
@@ -52,7 +53,7 @@ func step(steps []plans.Step, kind plans.Kind) *plans.Step {
 }
 
 func TestASoundPlanIsSafe(t *testing.T) {
-	for _, d := range verified(func(steps []plans.Step, _ *topicModel) []plans.Step { return steps }) {
+	for _, d := range verifyTampered(func(steps []plans.Step, _ *topicModel) []plans.Step { return steps }) {
 		t.Errorf("%+v", d)
 	}
 }
@@ -64,50 +65,50 @@ func TestAPlanWithAMistakeIsNotSafe(t *testing.T) {
 	}
 	for name, tamper := range map[string]func(steps []plans.Step, lowered *topicModel) []plans.Step{
 		"replicas go before min ISR is lowered": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			c, r := step(steps, plans.SetConfig), step(steps, plans.Reassign)
+			c, r := findStep(steps, plans.SetConfig), findStep(steps, plans.Reassign)
 			*c, *r = *r, *c
 			return steps
 		},
 		"a step is missing": func(steps []plans.Step, _ *topicModel) []plans.Step { return steps[:len(steps)-1] },
 		"a step is done twice": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			return append(steps, *step(steps, plans.AddPartitions))
+			return append(steps, *findStep(steps, plans.AddPartitions))
 		},
 		"no config changes":   func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.SetConfig) },
 		"no topic is deleted": func(steps []plans.Step, _ *topicModel) []plans.Step { return without(steps, plans.DeleteTopic) },
 		"a move ends elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.Reassign).Moves[0].After = on(1)
+			findStep(steps, plans.Reassign).Moves[0].After = on(1)
 			return steps
 		},
 		"a move begins elsewhere": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.Reassign).Moves[0].Before = on(1)
+			findStep(steps, plans.Reassign).Moves[0].Before = on(1)
 			return steps
 		},
 		"a move to a dead broker": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.Reassign).Moves[0].After = on(3)
+			findStep(steps, plans.Reassign).Moves[0].After = on(3)
 			return steps
 		},
 		"a move of no partition": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.Reassign).Moves[0].Partition = 7
+			findStep(steps, plans.Reassign).Moves[0].Partition = 7
 			return steps
 		},
 		"another config": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.SetConfig).Config[0].After = new("2")
+			findStep(steps, plans.SetConfig).Config[0].After = new("2")
 			return steps
 		},
 		"an unknown topic": func(steps []plans.Step, _ *topicModel) []plans.Step {
-			step(steps, plans.SetConfig).Topic = "nosuch"
+			findStep(steps, plans.SetConfig).Topic = "nosuch"
 			return steps
 		},
 		"a topic is created twice": func(steps []plans.Step, _ *topicModel) []plans.Step {
 			return append(steps, plans.Step{Kind: plans.CreateTopic, Topic: "grown"})
 		},
 		"a broken rule": func(steps []plans.Step, lowered *topicModel) []plans.Step {
-			lowered.after[0], lowered.change.Assignments[0].After, step(steps, plans.Reassign).Moves[0].After = on(0, 1, 2), on(0, 1, 2), on(0, 1, 2)
+			lowered.after[0], lowered.change.Assignments[0].After, findStep(steps, plans.Reassign).Moves[0].After = on(0, 1, 2), on(0, 1, 2), on(0, 1, 2)
 			return steps
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found := verified(tamper)
+			found := verifyTampered(tamper)
 			if len(found) == 0 || found[0].Code != "internal_proof" || found[0].Severity != diag.SeverityError {
 				t.Errorf("it passes: %+v", found)
 			}

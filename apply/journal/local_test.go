@@ -98,7 +98,7 @@ func TestALockWhoseFileWasDeletedIsNotHeld(t *testing.T) {
 func TestAnApplyThatEndedStaysEnded(t *testing.T) {
 	begin := Record{Kind: KindBegin, Begin: &Begin{Plan: []byte("{}")}}
 	// This is the record of a later `throttle clear` that was killed.
-	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}} // by `throttle clear`, which was killed
+	later := Record{Kind: KindWrite, Write: &Write{Op: OpRestore}}
 	if m := stateAfter(begin, Record{Kind: KindEnd}, later); m.Unfinished() || !m.Complete() {
 		t.Error("it could be resumed")
 	}

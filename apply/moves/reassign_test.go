@@ -141,7 +141,7 @@ func TestAMoveStartsOnlyUnderItsThrottleAndItsHold(t *testing.T) {
 func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 	for name, c := range map[string]struct {
 		// chosen is the log dir that ballast chose, or "" if an earlier run started the copy.
-		chosen     string // "" if an earlier run started it
+		chosen     string
 		change     func(*copyFixture)
 		redirected bool
 	}{
@@ -161,7 +161,7 @@ func TestWhenACopyIsRedirectedToAnotherLogDir(t *testing.T) {
 		f.kind.space.chosen[newReplica] = f.Disks.Dir(3, c.chosen)
 		c.change(f)
 		// At this low rate, "/a" does not fill up before the next reading.
-		_, err := f.kind.space.findUnsafe(1) // so slow that "/a" lasts until the next reading
+		_, err := f.kind.space.findUnsafe(1)
 		f.Must(err)
 		Expect(t, name, f.Stub.Writes == 1, c.redirected)
 		Expect(t, name+", claimed", len(f.b.Claims) == 1, c.redirected)

@@ -228,7 +228,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 		before, stays files
 		lastApplied   string
 		// want is the directory of the configuration in the base commit, or "" if it is unknown.
-		want string // "" if that is unknown
+		want string
 	}{
 		"it has not moved":             {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
 		"it has moved":                 {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},

@@ -18,6 +18,8 @@ func (b *Broker) add(total int64, sizes ...int64) *Dir {
 	return d
 }
 
+// balance places the broker's replicas and balances its log dirs. It returns the bytes that this
+// copies.
 func (b *Broker) balance(budget int64) (copied int64) {
 	b.Place()
 	Balance([]*Broker{b}, 0.1, budget)

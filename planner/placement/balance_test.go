@@ -10,11 +10,13 @@ import (
 	"pgregory.net/rapid"
 )
 
+// balanceAll returns a Balance of all measures, with a tolerance of 10 % and no limit on copies.
 func balanceAll() *Balance {
 	return &Balance{Measures: []Measure{DiskUse, NetworkIn, NetworkOut, ReplicaCount, LeaderCount}, Tolerance: 0.1, MaxCopy: math.MaxInt64}
 }
 
-// drawLoads gives a problem very different loads, and a Balance.
+// drawLoads gives the partitions of a problem widely varying sizes and rates, and turns on
+// balancing.
 func drawLoads(t *rapid.T, p *Problem) *Problem {
 	p.Balance = balanceAll()
 	for i := range p.Topics {
@@ -63,6 +65,8 @@ func TestBalanceKeepsSitesEven(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkBalanced(t, drawLoads(t, drawStretched(t))) })
 }
 
+// checkBalanced checks that the solution follows the rules, and that solving its result again
+// changes nothing, with or without balancing.
 func checkBalanced(t *rapid.T, p *Problem) {
 	s := Solve(p)
 	for i, topic := range s.Topics {
@@ -72,7 +76,7 @@ func checkBalanced(t *rapid.T, p *Problem) {
 			}
 		}
 	}
-	for _, next := range []*Problem{after(withoutBalance(p), s), after(p, s)} {
+	for _, next := range []*Problem{afterSolution(withoutBalance(p), s), afterSolution(p, s)} {
 		if second := Solve(next); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
 			t.Fatalf("%v, then %v\n%+v\n%+v", listsOf(s), listsOf(second), next.Balance, *p)
 		}
@@ -94,8 +98,9 @@ func TestBalanceNeverExceedsMaxCopy(t *testing.T) {
 	})
 }
 
-// loaded returns a layout whose topics differ widely in traffic and retention.
-func loaded(l layout) *Problem {
+// problemWithTraffic returns a problem to balance, on the brokers of l. Its 50 topics differ widely
+// in traffic and retention.
+func problemWithTraffic(l layout) *Problem {
 	l.topics = 50
 	l.partitions = 12
 	l.rf = 3
@@ -117,10 +122,12 @@ func loaded(l layout) *Problem {
 	return p
 }
 
+// expansion is a cluster of three racks, each of which has just grown from three brokers to four.
 var expansion = layout{racks: []int{4, 4, 4}, fresh: 4}
 
-// worstDistance returns how far any of these brokers ends from their mean, in bytes, in traffic in
-// or in traffic out. It shares no code with the balancer.
+// worstDistance returns the largest relative distance of any of the brokers from their mean. It
+// considers stored bytes, incoming traffic and outgoing traffic, and shares no code with the
+// balancer.
 func worstDistance(p *Problem, s *Solution, brokers []int16) (worst float64) {
 	sums := make([][3]int64, len(p.Brokers))
 	for i, topic := range s.Topics {
@@ -145,10 +152,11 @@ func worstDistance(p *Problem, s *Solution, brokers []int16) (worst float64) {
 	return worst
 }
 
-// checkStableUnderNoise fails if a plan after s changes anything, with 5 % of noise in the traffic.
+// checkStableUnderNoise applies s, changes all rates by up to 5 %, and checks that a second plan
+// changes nothing.
 func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 	t.Helper()
-	next := after(p, s)
+	next := afterSolution(p, s)
 	random := rand.New(rand.NewPCG(5, 6))
 	for i := range next.Topics {
 		for j := range next.Topics[i].Partitions {
@@ -163,7 +171,7 @@ func checkStableUnderNoise(t *testing.T, p *Problem, s *Solution) {
 }
 
 func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
-	p := loaded(expansion)
+	p := problemWithTraffic(expansion)
 	s := Solve(p)
 	if worst := worstDistance(p, s, upTo(12)); worst > 0.075 {
 		t.Errorf("a broker ends %.3f from its share", worst)
@@ -188,7 +196,7 @@ func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 }
 
 func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
-	p := loaded(expansion)
+	p := problemWithTraffic(expansion)
 	p.Balance.MaxCopy = bytesCopied(p, Solve(p)) * 3 / 10
 	last := 1.0
 	for range 3 {
@@ -202,7 +210,7 @@ func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
 			t.Errorf("the obstacle is %q", obstacle)
 		}
 		last = worst
-		p = after(p, s)
+		p = afterSolution(p, s)
 	}
 	if worst := worstDistance(p, Solve(p), upTo(12)); worst > 0.1 {
 		t.Errorf("after four plans, a broker is %.3f from its share", worst)
@@ -212,7 +220,7 @@ func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
 // When an approved balance is applied, the bytes of the reviewed plan become MaxCopy. That limit
 // must not change the plan.
 func TestALimitOfThePlansOwnBytesChangesNothing(t *testing.T) {
-	p := loaded(expansion)
+	p := problemWithTraffic(expansion)
 	reviewed := Solve(p)
 	p.Balance.MaxCopy = bytesCopied(p, reviewed)
 	if !reflect.DeepEqual(listsOf(reviewed), listsOf(Solve(p))) {
@@ -244,7 +252,7 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 		}, upTo(4)},
 	} {
 		t.Run(string(c.obstacle), func(t *testing.T) {
-			p := loaded(layout{racks: c.racks, fresh: 4})
+			p := problemWithTraffic(layout{racks: c.racks, fresh: 4})
 			c.change(p)
 			s := Solve(p)
 			if got := s.Balance.Measures[c.measure]; got.Obstacle != c.obstacle {
@@ -263,7 +271,7 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 func TestFewPartitionsEndWithAGapToTheTolerance(t *testing.T) {
 	random := rand.New(rand.NewPCG(7, 8))
 	for try := range 200 {
-		p := created(3, 0, 3, 6)
+		p := newTopicsProblem(3, 0, 3, 6)
 		p.Balance = &Balance{Measures: []Measure{NetworkIn, NetworkOut}, Tolerance: 0.1, MaxCopy: math.MaxInt64}
 		rf := int16(1 + try%2)
 		for i, load := range []struct{ written, groups int64 }{{11_000, 3}, {105_000, 1}, {420_000, 0}} {

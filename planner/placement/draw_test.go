@@ -6,7 +6,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawProblem draws a small cluster with topics that ask for anything.
+// drawProblem draws a small random cluster, and one or two topics with random rules.
 func drawProblem(t *rapid.T) *Problem {
 	p := &Problem{Racks: rapid.IntRange(1, 3).Draw(t, "racks")}
 	n := rapid.IntRange(2, 6).Draw(t, "brokers")
@@ -53,7 +53,8 @@ func drawStretched(t *rapid.T) *Problem {
 	topic := drawTopic(t, p, true, 5)
 	topic.RackSpread = max(topic.RackSpread, SpreadEven)
 	if topic.EvenReplicas && topic.LeaderRequired {
-		// The flow is exact for a preference of whole sites, but not for one that cuts across them.
+		// The min-cost flow is optimal only if the leader preference covers whole sites, so the
+		// test draws no other kind.
 		for b := range topic.LeaderRank {
 			topic.LeaderRank[b] = topic.LeaderRank[b%len(p.Sites)]
 		}

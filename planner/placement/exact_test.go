@@ -9,6 +9,9 @@ import (
 )
 
 // These tests compare the result of Solve with every possible placement of a small problem. They
+// have their own simple implementation of the rules, and share no code with the solver.
+
+// These tests compare the result of Solve with every possible placement of a small problem. They
 // have their own, plain implementation of the rules, and share no code with the solver.
 
 func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
@@ -38,11 +41,11 @@ func checkAgainstAllPlacements(t *rapid.T, p *Problem) {
 	}
 }
 
-// value is the cost of a placement. The unevenness counts first, but only if the topic has
+// placementCost is the cost of a placement. The unevenness counts first, but only if the topic has
 // EvenReplicas. The number of copies breaks ties.
-type value struct{ uneven, copies int }
+type placementCost struct{ uneven, copies int }
 
-func (a value) less(b value) bool {
+func (a placementCost) less(b placementCost) bool {
 	return a.uneven < b.uneven || a.uneven == b.uneven && a.copies < b.copies
 }
 
@@ -59,14 +62,14 @@ func compare(t *rapid.T, p *Problem, s *Solution, topic int) (copies int, tried 
 			return 0, false
 		}
 	}
-	got := valueOf(p, topic, lists)
+	got := costOfLists(p, topic, lists)
 	var try func(j int)
 	try = func(j int) {
 		if j < len(lists) {
 			for _, lists[j] = range choices[j] {
 				try(j + 1)
 			}
-		} else if v := valueOf(p, topic, lists); v.less(got) {
+		} else if v := costOfLists(p, topic, lists); v.less(got) {
 			t.Fatalf("topic %d costs %+v on %v; %+v is possible on %v\n%+v", topic, got, listsOf(s), v, lists, *p)
 		}
 	}
@@ -135,7 +138,8 @@ func legalSets(p *Problem, topic, partition int, solved []int16) (out [][]int16)
 	return out
 }
 
-// isSpread reports whether the replicas in each rack follow a rule. Only the racks in use count.
+// isSpread reports whether the numbers of replicas per rack, given in held, follow a rule. Only the
+// racks in inUse count.
 func isSpread(p *Problem, rule RackSpread, inUse map[int16]bool, held map[int16]int) bool {
 	isEven := func(counts []int) bool { return len(counts) == 0 || slices.Max(counts)-slices.Min(counts) <= 1 }
 	sites := p.Sites
@@ -163,8 +167,8 @@ func isSpread(p *Problem, rule RackSpread, inUse map[int16]bool, held map[int16]
 	return rule == SpreadNone || isEven(inSites)
 }
 
-// valueOf returns the cost of a topic's replica lists, without regard to other topics.
-func valueOf(p *Problem, topic int, lists [][]int16) (v value) {
+// costOfLists returns the cost of a topic's replica lists, without regard to other topics.
+func costOfLists(p *Problem, topic int, lists [][]int16) (v placementCost) {
 	t := &p.Topics[topic]
 	counts := make([]int, len(p.Brokers))
 	for j, list := range lists {
@@ -181,8 +185,9 @@ func valueOf(p *Problem, topic int, lists [][]int16) (v value) {
 	return v
 }
 
-// skewOf sums count² / weight over the eligible brokers. The replica that rounds a broker's
-// fractional share up costs the same on every broker.
+// skewOf measures how unevenly a topic is spread: it is a scaled sum of count² / weight over the
+// eligible brokers. If a broker's fair share is not a whole number, the replica that rounds it up
+// has the same cost on every broker.
 func skewOf(p *Problem, t *Topic, counts []int) (skew int) {
 	const multipleOfWeights = 6
 	var replicas, weights int

@@ -4,7 +4,7 @@ import "testing"
 
 // failoverLoadsOf returns the loads of three brokers without racks. Broker 0 leads all partitions.
 func failoverLoadsOf(rank func(int32, int16) int32, lists ...[]int16) (*failoverLoads, []failoverPartition) {
-	p := created(3, 0, 1, 0)
+	p := newTopicsProblem(3, 0, 1, 0)
 	for _, list := range lists {
 		p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{Replicas: list, Frozen: true, ReadRate: 10})
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// mostLeaders returns the most partitions that a broker leads once any one other
+// mostLeaders returns the highest number of partitions that any broker leads after any one other
 // broker has failed.
 func mostLeaders(p *Problem, s *Solution) int {
 	n := len(p.Brokers)
@@ -32,8 +32,9 @@ func mostLeaders(p *Problem, s *Solution) int {
 	return most
 }
 
-// created is a cluster of empty brokers on which topics are created.
-func created(brokers, racks, topics, partitions int) *Problem {
+// newTopicsProblem returns a problem that creates topics with three replicas per partition on empty
+// brokers.
+func newTopicsProblem(brokers, racks, topics, partitions int) *Problem {
 	p := &Problem{Racks: racks}
 	for b := range brokers {
 		rack := int16(-1)
@@ -62,11 +63,11 @@ func TestAnyBrokersLeadersSpreadOverAllOthers(t *testing.T) {
 		p    *Problem
 		most int
 	}{
-		{"60 partitions on 6 brokers", created(6, 0, 1, 60), 12},
-		{"60 partitions on 6 brokers in 3 racks", created(6, 3, 1, 60), 13},
-		{"120 partitions on 12 brokers in 3 racks", created(12, 3, 1, 120), 12},
-		{"100 topics of 6 partitions on 6 brokers", created(6, 0, 100, 6), 122},
-		{"100 topics of 6 partitions on 12 brokers in 3 racks", created(12, 3, 100, 6), 57},
+		{"60 partitions on 6 brokers", newTopicsProblem(6, 0, 1, 60), 12},
+		{"60 partitions on 6 brokers in 3 racks", newTopicsProblem(6, 3, 1, 60), 13},
+		{"120 partitions on 12 brokers in 3 racks", newTopicsProblem(12, 3, 1, 120), 12},
+		{"100 topics of 6 partitions on 6 brokers", newTopicsProblem(6, 0, 100, 6), 122},
+		{"100 topics of 6 partitions on 12 brokers in 3 racks", newTopicsProblem(12, 3, 100, 6), 57},
 	} {
 		if got := mostLeaders(c.p, Solve(c.p)); got > c.most {
 			t.Errorf("%s: one leads %d after a failure, want at most %d", c.name, got, c.most)
@@ -92,7 +93,7 @@ func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
 			}
 		},
 	} {
-		p := created(3, 0, 1, 6)
+		p := newTopicsProblem(3, 0, 1, 6)
 		change(p)
 		lists := Solve(p).Topics[0].Replicas
 		if slices.ContainsFunc(lists, func(list []int16) bool { return list[2] != unsuitable }) {
@@ -101,8 +102,8 @@ func TestTheSecondReplicaIsOneThatShouldLead(t *testing.T) {
 	}
 }
 
-// worstAfterRackLoss returns what the busiest broker sends once any one rack has failed, as a multiple
-// of an even spread.
+// worstAfterRackLoss returns the outgoing traffic of the busiest broker after any one rack has
+// failed. The result is a multiple of the mean of the remaining brokers.
 func worstAfterRackLoss(p *Problem, s *Solution) float64 {
 	return worstAfterLoss(p, s, slices.Collect(slices.Chunk(upTo(p.Racks), 1)))
 }
@@ -129,15 +130,15 @@ func worstAfterLoss(p *Problem, s *Solution, groups [][]int16) (worst float64) {
 }
 
 func TestBalanceEvensOutTheTrafficAfterARackFails(t *testing.T) {
-	p := loaded(expansion)
+	p := problemWithTraffic(expansion)
 	if worst := worstAfterRackLoss(p, Solve(p)); worst > 1.12 {
 		t.Errorf("a broker sends %.2f times an even share", worst)
 	}
 }
 
 func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
-	p := loaded(expansion)
-	p = after(p, Solve(p))
+	p := problemWithTraffic(expansion)
+	p = afterSolution(p, Solve(p))
 	p.Balance.Measures = []Measure{DiskUse, ReplicaCount, LeaderCount}
 	changes := func() bool {
 		return slices.ContainsFunc(Solve(p).Topics, func(s TopicSolution) bool { return len(s.Balanced) > 0 })
@@ -149,16 +150,17 @@ func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
 	if changes() {
 		t.Error("it reorders followers")
 	}
-	circle := inCircle(3)
+	circle := ringProblem(3)
 	circle.Balance = p.Balance
 	if most := mostLeaders(circle, Solve(circle)); most != 6 {
 		t.Errorf("a bad order stays: a broker leads %d after a failure", most)
 	}
 }
 
-// inCircle returns a balanced cluster in which the next broker takes over all partitions of a broker.
-func inCircle(brokers int) *Problem {
-	p := created(brokers, 0, 1, 4*brokers)
+// ringProblem returns a balanced cluster with the worst order of followers: if a broker fails, the
+// next broker takes over all of its leaderships.
+func ringProblem(brokers int) *Problem {
+	p := newTopicsProblem(brokers, 0, 1, 4*brokers)
 	p.Balance = balanceAll()
 	for i := range p.Topics[0].Partitions {
 		list := append(upTo(brokers)[i%brokers:], upTo(i%brokers)...)
@@ -169,20 +171,20 @@ func inCircle(brokers int) *Problem {
 
 func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
 	for name, measures := range map[string][]Measure{"traffic": {NetworkOut}, "counts": {LeaderCount}} {
-		p := inCircle(3)
+		p := ringProblem(3)
 		p.Balance.Measures = measures
 		s := Solve(p)
 		if most := mostLeaders(p, s); most != 6 || s.Copies+s.LeaderMoves > 0 || len(s.Topics[0].Balanced) != 6 {
 			t.Errorf("%s: a broker leads %d after a failure: %+v", name, most, s)
 		}
-		if second := Solve(after(p, s)); len(second.Topics[0].Balanced) > 0 {
+		if second := Solve(afterSolution(p, s)); len(second.Topics[0].Balanced) > 0 {
 			t.Errorf("%s: a second plan changes %v", name, second.Topics[0].Balanced)
 		}
 	}
 }
 
 func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
-	p := inCircle(4)
+	p := ringProblem(4)
 	p.Racks = 2
 	for b := range p.Brokers {
 		p.Brokers[b].Rack = int16(b / 2)
@@ -200,7 +202,7 @@ func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
 // Each broker has a rack of its own, and all lists name the other site's brokers in the same order.
 func TestTheOtherSiteSharesTheLeadersOfASiteThatFails(t *testing.T) {
 	for _, perSite := range []int{2, 3} {
-		p := inCircle(2 * perSite)
+		p := ringProblem(2 * perSite)
 		p.Racks = len(p.Brokers)
 		p.Sites = slices.Collect(slices.Chunk(upTo(p.Racks), perSite))
 		for b := range p.Brokers {
@@ -238,7 +240,7 @@ func TestSomeListsAreNeverReordered(t *testing.T) {
 		"not allowed to":   func(_ *Problem, part *Partition) { part.Movable = false },
 		"a broker refills": func(p *Problem, _ *Partition) { p.Brokers[0].Refills = true },
 	} {
-		p := inCircle(3)
+		p := ringProblem(3)
 		for i := range p.Topics[0].Partitions {
 			change(p, &p.Topics[0].Partitions[i])
 		}

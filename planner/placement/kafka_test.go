@@ -27,7 +27,7 @@ func checkShares(t *testing.T, l layout) {
 	if s.CopiesBound > s.Copies {
 		t.Errorf("%d copies, bound %d", s.Copies, s.CopiesBound)
 	}
-	if second := Solve(after(p, s)); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
+	if second := Solve(afterSolution(p, s)); !reflect.DeepEqual(listsOf(s), listsOf(second)) {
 		t.Errorf("a second plan copies %d and moves %d leaders", second.Copies, second.LeaderMoves)
 	}
 	replicas, leaders, received := make([]int, len(p.Brokers)), make([]int, len(p.Brokers)), make([]float64, len(p.Brokers))

@@ -13,8 +13,7 @@ import (
 	"ballast/state"
 )
 
-// layout is a cluster on which Kafka itself placed the topics, before some brokers
-// were added.
+// layout describes a cluster whose topics Kafka itself has placed, before some brokers were added.
 type layout struct {
 	// striped chooses Kafka's striped placer instead of the classic allocator.
 	striped bool
@@ -29,6 +28,7 @@ type layout struct {
 	even bool
 }
 
+// problem places the topics on the old brokers as Kafka would, and returns the resulting problem.
 func (l layout) problem() *Problem {
 	p := &Problem{Racks: len(l.racks)}
 	var old []state.Broker
@@ -105,6 +105,7 @@ func BenchmarkLayouts(b *testing.B) {
 	}
 }
 
+// cpu returns the CPU seconds that this process has used so far.
 func cpu() float64 {
 	var r syscall.Rusage
 	if syscall.Getrusage(syscall.RUSAGE_SELF, &r) != nil {

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// draining returns a cluster whose broker 0 drains, with one topic for each partition.
+// draining returns a problem in which broker 0 drains. Each partition is in a topic of its own.
 func draining(brokers int, partitions ...Partition) *Problem {
-	p := created(brokers, 0, 0, 0)
+	p := newTopicsProblem(brokers, 0, 0, 0)
 	p.Brokers[0].Drains = true
 	for _, part := range partitions {
 		part.RF = int16(len(part.Replicas))
@@ -55,7 +55,7 @@ func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
 }
 
 // In the first case, the two brokers differ by exactly the drained bytes, and still receive equal
-// parts. The many empty partitions keep the counts of replicas from deciding.
+// parts. The many empty partitions keep the number of replicas from deciding the result.
 func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 	drained := Partition{Replicas: []int16{0}, Size: 25e9}
 	for _, c := range []struct {

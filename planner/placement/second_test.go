@@ -8,9 +8,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// after returns the problem as it is once a solution has been applied. Replicas that were out of
-// sync stay out of sync.
-func after(p *Problem, s *Solution) *Problem {
+// afterSolution returns the problem as it is once a solution has been applied. Replicas that were
+// out of sync stay out of sync.
+func afterSolution(p *Problem, s *Solution) *Problem {
 	out := *p
 	out.Topics = slices.Clone(p.Topics)
 	for t := range out.Topics {
@@ -46,7 +46,7 @@ func TestASecondSolutionWithSitesChangesNothing(t *testing.T) {
 
 func checkSecondSolution(t *rapid.T, p *Problem) {
 	first := Solve(p)
-	second := Solve(after(p, first))
+	second := Solve(afterSolution(p, first))
 	if !reflect.DeepEqual(listsOf(first), listsOf(second)) {
 		t.Fatalf("%v, then %v\n%+v", listsOf(first), listsOf(second), *p)
 	}

@@ -5,9 +5,9 @@ import (
 	"testing"
 )
 
-// inThreeSites returns three sites of three racks. Each rack has one broker with the same index.
+// inThreeSites returns a problem with three sites of three racks each. Rack i has only broker i.
 func inThreeSites(partitions ...Partition) *Problem {
-	p := created(9, 9, 1, 0)
+	p := newTopicsProblem(9, 9, 1, 0)
 	p.Sites = [][]int16{{0, 1, 2}, {3, 4, 5}, {6, 7, 8}}
 	p.Topics[0].Partitions = partitions
 	return p
@@ -31,7 +31,7 @@ func TestOneCopyMendsASiteWithTooFewOrTooMany(t *testing.T) {
 // Broker 1 has lost its replica of partition 1, and is alone in its rack. Brokers 4 and 7 share the
 // other rack of that site, so only one of them can have a replica.
 func TestTheRackOfALostReplicaStillCountsDuringABalance(t *testing.T) {
-	p := created(8, 8, 1, 0)
+	p := newTopicsProblem(8, 8, 1, 0)
 	p.Sites = [][]int16{{0, 1, 2}, {3, 4}, {5, 6, 7}}
 	p.Balance = balanceAll()
 	for b, rack := range []int16{1, 4, 5, 2, 3, 7, 0, 3} {

@@ -19,6 +19,7 @@ func unknownDisks(n int) []Broker {
 	return out
 }
 
+// copyOf returns a move that copies bytes from one broker to others.
 func copyOf(bytes int64, from int32, to ...int32) *Move {
 	return &Move{Bytes: bytes, Source: from, To: to}
 }
@@ -231,7 +232,8 @@ func TestLeadersMoveFirstOnlyIfThatShortensTheRun(t *testing.T) {
 	}
 }
 
-// Two brokers swap partitions that fit only after many small ones have left the first.
+// Two brokers swap large partitions. These fit only after many small partitions have left the first
+// broker.
 func TestSmallMovesMakeRoomInALargePlan(t *testing.T) {
 	between := func(from, to int32, bytes int64, n int) []*Move {
 		return slices.Repeat([]*Move{{Bytes: bytes, Source: from, From: []int32{from}, To: []int32{to}}}, n)

@@ -16,8 +16,8 @@ import (
 
 func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// drifted is a plan with each kind of lasting difference.
-func drifted() *plans.Plan {
+// driftedPlan returns a plan with each kind of lasting difference.
+func driftedPlan() *plans.Plan {
 	return &plans.Plan{
 		Cluster: plans.Cluster{ID: "abc", Name: "lab", TakenAt: "2026-01-02T00:00:00Z"},
 		Changes: []plans.Change{
@@ -40,8 +40,8 @@ func drifted() *plans.Plan {
 	}
 }
 
-// unhealthy is a cluster with each kind of temporary difference.
-func unhealthy() *state.Snapshot {
+// unhealthyCluster returns a snapshot with each kind of temporary difference.
+func unhealthyCluster() *state.Snapshot {
 	return &state.Snapshot{
 		Brokers: []state.Broker{{ID: 1, Rack: "r1", Alive: true}, {ID: 2, Alive: false}},
 		Topics: []state.Topic{{
@@ -65,7 +65,7 @@ func kinds(items []Item) (out []Kind) {
 }
 
 func TestReport(t *testing.T) {
-	r := Make("ballast test", drifted(), unhealthy(), &config.Desired{})
+	r := Make("ballast test", driftedPlan(), unhealthyCluster(), &config.Desired{})
 	if diff := cmp.Diff([]Kind{Missing, Present, Partitions, ReplicationFactor, Config, Placement, Order}, kinds(r.Durable)); diff != "" {
 		t.Error(diff)
 	}
@@ -81,7 +81,7 @@ func TestReport(t *testing.T) {
 }
 
 func TestTemporaryDifferencesAreNotDrift(t *testing.T) {
-	if r := Make("ballast test", &plans.Plan{}, unhealthy(), &config.Desired{}); r.Drifted || len(r.Transient) == 0 {
+	if r := Make("ballast test", &plans.Plan{}, unhealthyCluster(), &config.Desired{}); r.Drifted || len(r.Transient) == 0 {
 		t.Errorf("drifted %v, %d temporary", r.Drifted, len(r.Transient))
 	}
 }
@@ -95,7 +95,7 @@ func TestReportWithoutSnapshotHasTheErrors(t *testing.T) {
 }
 
 func TestLabelsHaveNoControlCharacters(t *testing.T) {
-	p, s := drifted(), unhealthy()
+	p, s := driftedPlan(), unhealthyCluster()
 	evil := "x\x1b[31m\u202e\u2066\u0085"
 	p.Cluster.Name, p.Changes[0].Topic, s.Brokers[0].Rack = evil, evil, evil
 	var b strings.Builder
@@ -110,7 +110,7 @@ func TestLabelsHaveNoControlCharacters(t *testing.T) {
 func metricsText(t *testing.T, success time.Time) string {
 	t.Helper()
 	var b strings.Builder
-	if err := Make("ballast test", drifted(), unhealthy(), &config.Desired{}).WriteMetrics(&b, success); err != nil {
+	if err := Make("ballast test", driftedPlan(), unhealthyCluster(), &config.Desired{}).WriteMetrics(&b, success); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
@@ -166,7 +166,7 @@ func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
 	short := plans.Assignment{Partition: 7, Before: list(1), After: list(1, 2, 3)}
 	p := &plans.Plan{Changes: []plans.Change{{Topic: "orders", Action: plans.Update, Assignments: []plans.Assignment{short}}}}
-	r := Make("ballast test", p, unhealthy(), &config.Desired{})
+	r := Make("ballast test", p, unhealthyCluster(), &config.Desired{})
 	if !r.Drifted || !strings.Contains(r.Durable[0].Detail, "partition 7") {
 		t.Errorf("got %+v", r.Durable)
 	}

@@ -31,7 +31,7 @@ func topicConfigs(s *suite) {
 	if got, _ := s.config(topicRes(name), "retention.ms"); got != was {
 		s.Errorf("reset, retention.ms is %+v, not %+v", got, was)
 	}
-	s.done(s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{{Resource: topicRes(name), Changes: []state.ConfigChange{{Name: "retention.ms"}}}}))
+	s.mustAll(s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{{Resource: topicRes(name), Changes: []state.ConfigChange{{Name: "retention.ms"}}}}))
 
 	given := name + "-given"
 	s.createAs(given, map[string]string{"min.insync.replicas": "2"}, ids(1, 2))
@@ -46,7 +46,7 @@ func topicConfigs(s *suite) {
 func (s *suite) onlyTheKeysAskedFor(name string) {
 	s.Helper()
 	values, errs, err := s.Cluster.Configs(s.ctx, []state.ConfigResource{topicRes(name), topicRes(name + "-not")}, []string{"cleanup.policy"})
-	s.refused("reading configs", []error{nil, kerr.UnknownTopicOrPartition}, errs, err)
+	s.expectErrors("reading configs", []error{nil, kerr.UnknownTopicOrPartition}, errs, err)
 	if len(values[0]) != 1 || values[0]["cleanup.policy"].Value != "delete" {
 		s.Errorf("asked for cleanup.policy, there is %v", values[0])
 	}
@@ -63,7 +63,7 @@ func configErrors(s *suite) {
 			a.Changes = append(a.Changes, state.ConfigChange{Name: keysAndValues[i], Value: &keysAndValues[i+1]})
 		}
 		errs, err := s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{a})
-		s.refused(what, []error{want}, errs, err)
+		s.expectErrors(what, []error{want}, errs, err)
 	}
 	alter("an unknown key", kerr.InvalidConfig, topicRes(name), "no.such.key", "1")
 	alter("a bad value", kerr.InvalidConfig, topicRes(name), "retention.ms", "abc")
@@ -120,5 +120,5 @@ func throttleRates(s *suite) {
 	})
 	s.resetAtEnd(brokerRes(4), key)
 	s.resetAtEnd(brokerRes(5), key)
-	s.refused("rates of several brokers", []error{nil, kerr.BrokerNotAvailable, nil}, errs, err)
+	s.expectErrors("rates of several brokers", []error{nil, kerr.BrokerNotAvailable, nil}, errs, err)
 }

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) {
 	if bootstrap := os.Getenv(holdVariable); bootstrap != "" {
-		fmt.Println(hold(bootstrap))
+		fmt.Println(holdLock(bootstrap))
 		os.Exit(1)
 	}
 	os.Exit(realkafka.Main(m))

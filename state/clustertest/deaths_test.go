@@ -25,25 +25,25 @@ func deaths(s *suite) {
 			_ = s.Restart(6)
 		}
 	})
-	s.await("the broker is known to be dead", func() error { return s.seenDead(name) })
+	s.await("the broker is known to be dead", func() error { return s.checkReportedDead(name) })
 	s.readWithout(6)
 	// With ZooKeeper, Kafka refuses moves onto a dead broker.
 	if !s.ZooKeeper {
-		s.moveOntoTheDead(name)
+		s.moveOntoDeadBroker(name)
 	}
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}})
-	s.refused("electing the dead", []error{kerr.PreferredLeaderNotAvailable}, errs, err)
+	s.expectErrors("electing the dead", []error{kerr.PreferredLeaderNotAvailable}, errs, err)
 
 	s.must(s.Restart(6))
 	dead = false
 	if s.ZooKeeper {
 		s.move(name, 1, ids(1, 6))
 	}
-	s.settled(name, 1, 1, 6)
-	if p := s.settled(name, 0, 6, 1); p.Leader != 1 {
+	s.awaitReplicas(name, 1, 1, 6)
+	if p := s.awaitReplicas(name, 0, 6, 1); p.Leader != 1 {
 		s.Errorf("the preferred leader that came back leads by itself: %d", p.Leader)
 	}
-	s.done(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
+	s.mustAll(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
 	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 6 {
 			return fmt.Errorf("%d leads", p.Leader)
@@ -52,8 +52,8 @@ func deaths(s *suite) {
 	})
 }
 
-// seenDead checks that metadata shows broker 6 as dead.
-func (s *suite) seenDead(name string) error {
+// checkReportedDead returns an error unless the metadata shows broker 6 as dead.
+func (s *suite) checkReportedDead(name string) error {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
 	s.must(err)
@@ -87,12 +87,12 @@ func (s *suite) readWithout(id state.BrokerID) {
 		s.Errorf("what could not be read of broker %d is not said: %v", id, snap.Unread)
 	}
 	_, errs, err := s.Cluster.LogDirs(s.ctx, ids(id, 1))
-	s.refused("log dirs of a dead and a live broker", []error{kerr.BrokerNotAvailable, nil}, errs, err)
+	s.expectErrors("log dirs of a dead and a live broker", []error{kerr.BrokerNotAvailable, nil}, errs, err)
 }
 
-// moveOntoTheDead starts two moves onto broker 6: one that is cancelled, and
-// one that waits for it.
-func (s *suite) moveOntoTheDead(name string) {
+// moveOntoDeadBroker starts two moves onto the dead broker 6. It cancels that of partition 2, and
+// leaves that of partition 1 waiting.
+func (s *suite) moveOntoDeadBroker(name string) {
 	s.Helper()
 	s.move(name, 1, ids(1, 6))
 	s.move(name, 2, ids(1, 6))

@@ -16,9 +16,9 @@ func elections(s *suite) {
 		return state.TopicPartition{Topic: topic, Partition: n}
 	}
 	s.move(name, 0, ids(3, 2, 1))
-	s.settled(name, 0, 3, 2, 1)
+	s.awaitReplicas(name, 0, 3, 2, 1)
 	errs, err := s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{tp(name, 0), tp(name, 1), tp(name, 9), tp(name+"-not", 0)})
-	s.refused("electing", []error{nil, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
+	s.expectErrors("electing", []error{nil, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
 	s.await("the preferred leader leads", func() error {
 		if p := s.partition(name, 0); p.Leader != 3 {
 			return fmt.Errorf("%d leads", p.Leader)
@@ -36,9 +36,9 @@ func electionInFlight(s *suite) {
 	name := s.create(ids(1, 2))
 	partitions := []state.TopicPartition{{Topic: name}}
 	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
-	s.hold(name)
+	s.stallCopies(name)
 	s.move(name, 0, ids(2, 3))
-	s.done(s.Cluster.ElectPreferred(s.ctx, partitions))
+	s.mustAll(s.Cluster.ElectPreferred(s.ctx, partitions))
 	s.await("the planned leader leads, and reports its offsets", func() error {
 		if p := s.partition(name, 0); p.Leader != 2 || !p.InFlight() {
 			return fmt.Errorf("it is %+v", *p)
@@ -50,7 +50,7 @@ func electionInFlight(s *suite) {
 		}
 		return nil
 	})
-	s.rate(2, "100000000")
-	s.rate(3, "100000000")
-	s.settled(name, 0, 2, 3)
+	s.setRate(2, "100000000")
+	s.setRate(3, "100000000")
+	s.awaitReplicas(name, 0, 2, 3)
 }

@@ -28,7 +28,7 @@ func TestGroupsInTheSandbox(t *testing.T) {
 	}
 	t.Cleanup(func() { s.Close() })
 	groups(t, s.Bootstrap(), func(context.Context, ...string) error { return nil })
-	t.Run("listed, empty and unknown ones", func(t *testing.T) { others(t, dial(t, s.Bootstrap())) })
+	t.Run("listed, empty and unknown ones", func(t *testing.T) { checkEmptyAndUnknownGroups(t, dial(t, s.Bootstrap())) })
 }
 
 func TestGroupsInApacheKafka(t *testing.T) {
@@ -36,7 +36,7 @@ func TestGroupsInApacheKafka(t *testing.T) {
 	groups(t, c.Bootstrap(), c.AwaitTopics)
 	// Kafka 4 keeps a group without members and offsets for a while.
 	if c.Options.Major() >= 4 {
-		t.Run("listed, empty and unknown ones", func(t *testing.T) { others(t, dial(t, c.Bootstrap())) })
+		t.Run("listed, empty and unknown ones", func(t *testing.T) { checkEmptyAndUnknownGroups(t, dial(t, c.Bootstrap())) })
 	}
 }
 
@@ -57,7 +57,7 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 			topic, name := "gt-"+string(a), "group-"+string(a)
 			create(t, c, topic, 5, awaitTopics)
 			members := join(t, bootstrap, name, topic, 2, kgo.Balancers(balancers[a]))
-			now := stable(t, c, name, 5)
+			now := awaitStable(t, c, name, 5)
 			if now.Type != state.ClassicGroup || now.ProtocolType != state.ConsumerProtocol || now.Assignor != string(a) || len(now.Members) != 2 {
 				t.Fatalf("the group is %+v", now)
 			}
@@ -81,7 +81,7 @@ func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, no
 	if err != nil || errs[0] != nil {
 		t.Fatal(err, errs)
 	}
-	after := stable(t, c, now.Name, 8)
+	after := awaitStable(t, c, now.Name, 8)
 	want, got := consumers.Assignment{}, consumers.Present(&after)
 	for _, x := range predicted.Members {
 		want[x.ID] = x.After
@@ -101,7 +101,9 @@ func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, no
 	}
 }
 
-func others(t *testing.T, c *kafka.Client) {
+// checkEmptyAndUnknownGroups checks how the client lists and describes the empty groups that groups
+// has left, and groups that do not exist.
+func checkEmptyAndUnknownGroups(t *testing.T, c *kafka.Client) {
 	list, unread, err := c.ListGroups(t.Context())
 	if err != nil || len(unread) > 0 {
 		t.Fatal(err, unread)
@@ -144,7 +146,8 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	p := kmsg.NewJoinGroupRequestProtocol()
 	p.Name, p.Metadata = "range", subscription.AppendTo(nil)
 	req.Protocols = append(req.Protocols, p)
-	// The first answer has the member's id (KIP-394). A coordinator that is still loading refuses both.
+	// The first response only assigns the member's id (KIP-394), so joining takes two requests. A
+	// coordinator that is still loading refuses both.
 	wait.UntilNil(t, "the member has joined", func() error {
 		resp, err := req.RequestWith(t.Context(), m)
 		if err != nil {
@@ -167,7 +170,7 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 	c := dial(t, k.Bootstrap())
 	create(t, c, "gt-next", 5, k.AwaitTopics)
 	members := join(t, k.Bootstrap(), "group-next", "gt-next", 2, kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer())
-	g := stable(t, c, "group-next", 5)
+	g := awaitStable(t, c, "group-next", 5)
 	if g.Type != state.ConsumerGroup || g.Assignor != "uniform" || len(g.Members) != 2 || g.Members[0].Topics[0] != "gt-next" {
 		t.Errorf("the group is %+v", g)
 	}
@@ -178,7 +181,7 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 	leave(t, c, "group-next", members)
 }
 
-// create makes a topic, each partition with one replica, and deletes it at the end.
+// create creates a topic with one replica per partition, and deletes it when the test ends.
 func create(t *testing.T, c *kafka.Client, topic string, partitions int, awaitTopics func(context.Context, ...string) error) {
 	t.Helper()
 	n := state.NewTopic{Name: topic}
@@ -212,8 +215,9 @@ func join(t *testing.T, bootstrap []string, group, topic string, n int, more ...
 	return members
 }
 
-// stable waits until a group of two has all partitions of its topic.
-func stable(t *testing.T, c *kafka.Client, name string, partitions int) state.Group {
+// awaitStable waits until a group is stable with two members, and has the given number of
+// partitions assigned.
+func awaitStable(t *testing.T, c *kafka.Client, name string, partitions int) state.Group {
 	t.Helper()
 	return awaitGroup(t, c, name, func(g *state.Group) bool {
 		n := 0

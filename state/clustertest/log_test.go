@@ -50,8 +50,8 @@ func logs(t *testing.T, bootstrap []string) {
 	big := bytes.Repeat([]byte("0123456789"), 250_000)
 	begin(t, l, "begin", "two", "", string(big))
 	wantRecords(t, l, "begin", "two", "", string(big))
-	refused(t, c, "first")
-	held(t, l)
+	expectLockRefused(t, c, "first")
+	expectLockHeld(t, l)
 	// Reading needs no lock.
 	wantRecords(t, openLog(t, c), "begin", "two", "", string(big))
 
@@ -63,7 +63,7 @@ func logs(t *testing.T, bootstrap []string) {
 
 	next := openLog(t, c)
 	lock(t, next, "second")
-	refused(t, c, "second")
+	expectLockRefused(t, c, "second")
 	wantRecords(t, next, "again", "b")
 	appendTo(t, next, "c")
 	wantRecords(t, next, "again", "b", "c")
@@ -116,7 +116,7 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 		}
 	}
 	says("holding")
-	refused(t, c, "process")
+	expectLockRefused(t, c, "process")
 	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -134,7 +134,7 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 		t.Fatal(err)
 	}
 	says("lost: ")
-	held(t, successor)
+	expectLockHeld(t, successor)
 	appendTo(t, successor, "last")
 	wantRecords(t, successor, "again", "b", "c", "of the process", "of the successor", "last")
 	if err := successor.Close(); err != nil {
@@ -142,12 +142,14 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	}
 }
 
-// holdVariable is the environment variable that makes the test binary run hold. Its value is the
-// cluster's address.
+// holdVariable is the environment variable that makes the test binary run holdLock. Its value is
+// the cluster's address.
 const holdVariable = "BALLAST_TEST_HOLD"
 
-// hold locks a log, writes to it, and says when the lock is lost.
-func hold(bootstrap string) error {
+// holdLock runs in the child process of pausedHolder. It locks the log, writes a record and prints
+// "holding". After the parent has paused and continued it, it returns an error that starts with
+// "lost: " if it correctly finds that its lock is gone.
+func holdLock(bootstrap string) error {
 	ctx := context.Background()
 	c, err := kafka.Dial(ctx, kafka.Options{Bootstrap: strings.Split(bootstrap, ",")})
 	if err != nil {
@@ -201,7 +203,8 @@ func lock(t *testing.T, l *kafka.Log, who string) {
 	}
 }
 
-func refused(t *testing.T, c *kafka.Client, holder string) {
+// expectLockRefused checks that another client cannot lock the log, and learns who holds the lock.
+func expectLockRefused(t *testing.T, c *kafka.Client, holder string) {
 	t.Helper()
 	var e *kafka.LogHeldError
 	if err := openLog(t, c).Lock(t.Context(), []byte("other")); !errors.As(err, &e) || string(e.Holder) != holder {
@@ -209,13 +212,14 @@ func refused(t *testing.T, c *kafka.Client, holder string) {
 	}
 }
 
-func held(t *testing.T, l *kafka.Log) {
+func expectLockHeld(t *testing.T, l *kafka.Log) {
 	t.Helper()
 	if err := l.Held(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 }
 
+// begin restarts the log with first as its checkpoint, and appends the other records.
 func begin(t *testing.T, l *kafka.Log, first string, more ...string) {
 	t.Helper()
 	if err := l.Checkpoint(t.Context(), []byte(first)); err != nil {

@@ -21,7 +21,7 @@ func minISR(s *suite) {
 	name := s.create(ids(1))
 	// The first fetch passes any throttle, so the partition must be larger than one fetch.
 	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
-	s.hold(name)
+	s.stallCopies(name)
 	s.set(topicRes(name), state.MinISRConfig, "2")
 	s.acceptsWrites("one replica, min ISR 2", name, capped)
 
@@ -36,11 +36,12 @@ func minISR(s *suite) {
 
 	s.set(topicRes(name), state.LeaderList, "")
 	s.set(topicRes(name), state.FollowerList, "")
-	s.settled(name, 0, 1, 3)
+	s.awaitReplicas(name, 0, 1, 3)
 	s.acceptsWrites("two replicas in sync, min ISR 3", name, capped)
 }
 
-// acceptsWrites waits until partition 0, which broker 1 leads, accepts or refuses acks=all.
+// acceptsWrites waits until a write with acks=all to partition 0 is accepted, or is refused if
+// accepts is false.
 func (s *suite) acceptsWrites(what, topic string, accepts bool) {
 	s.Helper()
 	var want error

@@ -18,13 +18,13 @@ func moves(s *suite) {
 	s.must(s.Fill(s.ctx, name, 0, 500_000))
 	s.move(name, 0, ids(4, 2, 6))
 	s.move(name, 1, ids(3, 1))
-	if p := s.settled(name, 0, 4, 2, 6); p.Leader != 4 {
+	if p := s.awaitReplicas(name, 0, 4, 2, 6); p.Leader != 4 {
 		s.Errorf("after the leader's replica went, %d leads, not the first of %v", p.Leader, p.Replicas)
 	}
-	if p := s.settled(name, 1, 3, 1); p.Leader != 1 {
+	if p := s.awaitReplicas(name, 1, 3, 1); p.Leader != 1 {
 		s.Errorf("a leader that stays a replica was replaced by %d", p.Leader)
 	}
-	s.settled(name, 2, 1, 2)
+	s.awaitReplicas(name, 2, 1, 2)
 	s.await("the new copy has the data", func() error {
 		if size, _ := s.replicaSize(6, name, 0); size < 500_000 {
 			return fmt.Errorf("it has %d bytes", size)
@@ -51,27 +51,27 @@ func instantMoves(s *suite) {
 			s.Errorf("%s-%d is in flight: %+v", name, n, *o)
 		}
 	}
-	if p := s.settled(name, 0, 5, 1, 3); p.Leader != 1 {
+	if p := s.awaitReplicas(name, 0, 5, 1, 3); p.Leader != 1 {
 		s.Errorf("a new order made %d the leader", p.Leader)
 	}
-	if p := s.settled(name, 1, 3, 5); p.Leader != 3 {
+	if p := s.awaitReplicas(name, 1, 3, 5); p.Leader != 3 {
 		s.Errorf("without the leader's replica %d leads, not the first one", p.Leader)
 	}
 }
 
-// hold throttles a topic's copies to almost nothing, for leaders and followers on all brokers,
-// until the test ends.
-func (s *suite) hold(topic string) {
+// stallCopies throttles a topic's copies to almost nothing, for leaders and followers on all
+// brokers, until the test ends.
+func (s *suite) stallCopies(topic string) {
 	s.Helper()
 	for id := state.BrokerID(1); id <= 6; id++ {
-		s.rate(id, "0")
+		s.setRate(id, "0")
 	}
 	s.set(topicRes(topic), state.LeaderList, "*")
 	s.set(topicRes(topic), state.FollowerList, "*")
 }
 
-// rate sets both rates of a broker until the test ends.
-func (s *suite) rate(id state.BrokerID, bytesPerSecond string) {
+// setRate sets the leader and follower throttle of a broker until the test ends.
+func (s *suite) setRate(id state.BrokerID, bytesPerSecond string) {
 	s.Helper()
 	s.resetAtEnd(brokerRes(id), state.LeaderRate, state.FollowerRate)
 	s.set(brokerRes(id), state.LeaderRate, bytesPerSecond)
@@ -84,7 +84,7 @@ func cancel(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2))
 	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
 	s.must(s.Fill(s.ctx, name, 1, 1_000_000))
-	s.hold(name)
+	s.stallCopies(name)
 	s.move(name, 0, ids(3, 4))
 	// Kafka accepts the same move again, and changes nothing.
 	s.move(name, 0, ids(3, 4))
@@ -116,10 +116,10 @@ func cancel(s *suite) {
 		return nil
 	})
 	errs, err := s.Cluster.Reassign(s.ctx, []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: name}}})
-	s.refused("cancelling what is not in flight", []error{kerr.NoReassignmentInProgress}, errs, err)
+	s.expectErrors("cancelling what is not in flight", []error{kerr.NoReassignmentInProgress}, errs, err)
 }
 
-// inFlight checks that a topic shows the throttled move [1 2] -> [3 4].
+// inFlight returns an error unless partition 0 shows the throttled move from [1 2] to [3 4].
 func (s *suite) inFlight(name string) error {
 	s.Helper()
 	o, p := s.ongoing(name, 0), s.partition(name, 0)
@@ -141,14 +141,14 @@ func moveErrors(s *suite) {
 	errs, err := s.Cluster.Reassign(s.ctx, []state.Reassignment{
 		move(name, 0, ids(1, 99)), move(name, 1, ids(2, 1)), move(name, 7, ids(1)), move(name+"-not", 0, ids(1)),
 	})
-	s.refused("moving", []error{kerr.InvalidReplicaAssignment, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
+	s.expectErrors("moving", []error{kerr.InvalidReplicaAssignment, nil, kerr.UnknownTopicOrPartition, kerr.UnknownTopicOrPartition}, errs, err)
 	for what, replicas := range map[string][]state.BrokerID{"a broker twice": ids(1, 1), "an empty list": ids(), "a negative id": ids(1, -5)} {
 		if replicas == nil {
 			replicas = []state.BrokerID{}
 		}
 		errs, err = s.Cluster.Reassign(s.ctx, []state.Reassignment{move(name, 0, replicas)})
-		s.refused(what, []error{kerr.InvalidReplicaAssignment}, errs, err)
+		s.expectErrors(what, []error{kerr.InvalidReplicaAssignment}, errs, err)
 	}
-	s.settled(name, 0, 1, 2)
-	s.settled(name, 1, 2, 1)
+	s.awaitReplicas(name, 0, 1, 2)
+	s.awaitReplicas(name, 1, 2, 1)
 }

@@ -19,7 +19,7 @@ func throttledRate(s *suite) {
 	)
 	name := s.create(ids(1))
 	s.must(s.Fill(s.ctx, name, 0, bytes))
-	s.rate(2, rate)
+	s.setRate(2, rate)
 	s.set(topicRes(name), state.FollowerList, "0:2")
 	began := time.Now()
 	s.move(name, 0, ids(2))
@@ -45,5 +45,5 @@ func throttledRate(s *suite) {
 	if len(sizes) < 3 {
 		s.Errorf("the copy did not grow in steps: %v", sizes)
 	}
-	s.settled(name, 0, 2)
+	s.awaitReplicas(name, 0, 2)
 }

@@ -54,7 +54,7 @@ func sizes(s *suite) {
 func (s *suite) replicaSize(id state.BrokerID, topic string, n int32) (int64, bool) {
 	s.Helper()
 	dirs, errs, err := s.Cluster.LogDirs(s.ctx, ids(id))
-	s.done(errs, err)
+	s.mustAll(errs, err)
 	for _, r := range dirs[0].Replicas {
 		if r.Broker == id && r.TopicPartition == (state.TopicPartition{Topic: topic, Partition: n}) && !r.Future {
 			return r.Bytes, true

@@ -26,14 +26,14 @@ type harness struct {
 	Kill    func(id state.BrokerID) error
 	Restart func(id state.BrokerID) error
 
-	// ZooKeeper says that the cluster runs without KRaft, and Before4 that its
-	// Kafka is older than 4.0. Both check less and answer some errors differently.
+	// ZooKeeper is true if the cluster runs without KRaft, and Before4 if its Kafka is older than
+	// 4.0. Such clusters validate fewer requests and return different codes for some errors.
 	ZooKeeper, Before4 bool
 
-	// Before37 says that its Kafka does not cap min.insync.replicas.
+	// Before37 is true if the cluster does not cap min.insync.replicas at the number of replicas.
 	Before37 bool
 
-	// Before44 says that its Kafka accepts replicas on cordoned brokers, or has no cordons.
+	// Before44 is true if the cluster accepts replicas on cordoned brokers, or has no cordons.
 	Before44 bool
 
 	// Speed is how many times as fast as real time the cluster's clock runs. 0 counts as 1.

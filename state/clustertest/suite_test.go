@@ -16,7 +16,7 @@ import (
 	"ballast/state"
 )
 
-// suite is the context in which one subject runs against one cluster.
+// suite is what one check of the conformance suite works with: its test and the cluster under test.
 type suite struct {
 	*testing.T
 	harness
@@ -37,8 +37,8 @@ func (s *suite) must(err error) {
 	}
 }
 
-// done checks that every item of a write succeeded.
-func (s *suite) done(errs []error, err error) {
+// mustAll checks that a request and each of its items succeeded.
+func (s *suite) mustAll(errs []error, err error) {
 	s.Helper()
 	s.must(err)
 	for i, err := range errs {
@@ -48,8 +48,8 @@ func (s *suite) done(errs []error, err error) {
 	}
 }
 
-// refused checks the error of each item of a write. Nil stands for success.
-func (s *suite) refused(what string, wanted, errs []error, err error) {
+// expectErrors checks the error of each item of a request. In wanted, nil stands for success.
+func (s *suite) expectErrors(what string, wanted, errs []error, err error) {
 	s.Helper()
 	if err != nil {
 		s.Errorf("%s: %v", what, err)
@@ -74,16 +74,17 @@ func (s *suite) await(what string, check func() error) {
 	wait.UntilNil(s.T, what, check)
 }
 
-// create creates a topic for this test, and deletes it at its end.
+// create creates a topic with one partition per replica list, and returns its generated name. The
+// topic is deleted when the test ends.
 func (s *suite) create(assignments ...[]state.BrokerID) string {
 	s.Helper()
-	name := "ct-" + strings.Map(letters, s.Name()) + strconv.FormatInt(time.Now().UnixNano()%1e6, 36)
+	name := "ct-" + strings.Map(topicNameRune, s.Name()) + strconv.FormatInt(time.Now().UnixNano()%1e6, 36)
 	s.createAs(name, nil, assignments...)
 	return name
 }
 
-// letters maps the name of a test to characters that a topic's name can have.
-func letters(r rune) rune {
+// topicNameRune is a mapping for strings.Map that turns a test's name into a valid topic name.
+func topicNameRune(r rune) rune {
 	switch {
 	case r >= 'a' && r <= 'z', r >= '0' && r <= '9':
 		return r
@@ -95,7 +96,7 @@ func letters(r rune) rune {
 
 func (s *suite) createAs(name string, config map[string]string, assignments ...[]state.BrokerID) {
 	s.Helper()
-	s.done(s.Cluster.CreateTopics(s.ctx, []state.NewTopic{{Name: name, Assignments: assignments, Config: config}}))
+	s.mustAll(s.Cluster.CreateTopics(s.ctx, []state.NewTopic{{Name: name, Assignments: assignments, Config: config}}))
 	s.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 		defer cancel()
@@ -157,12 +158,12 @@ func (s *suite) ongoing(topic string, n int32) *state.OngoingReassignment {
 // move submits a reassignment of one partition; nil cancels it.
 func (s *suite) move(topic string, n int32, replicas []state.BrokerID) {
 	s.Helper()
-	s.done(s.Cluster.Reassign(s.ctx, []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: topic, Partition: n}, Replicas: replicas}}))
+	s.mustAll(s.Cluster.Reassign(s.ctx, []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: topic, Partition: n}, Replicas: replicas}}))
 }
 
-// settled waits until a partition has these replicas in this order, all in
-// sync, and no move in flight.
-func (s *suite) settled(topic string, n int32, replicas ...state.BrokerID) *state.Partition {
+// awaitReplicas waits until a partition has these replicas in this order, all in sync, and no move
+// in flight.
+func (s *suite) awaitReplicas(topic string, n int32, replicas ...state.BrokerID) *state.Partition {
 	s.Helper()
 	var p *state.Partition
 	s.await(fmt.Sprintf("%s-%d becomes %v", topic, n, replicas), func() error {
@@ -175,14 +176,14 @@ func (s *suite) settled(topic string, n int32, replicas ...state.BrokerID) *stat
 	return p
 }
 
-// set sets a config, or deletes it for "", and waits until reads show that.
+// set sets a config, or deletes it if value is "". It waits until reads show the change.
 func (s *suite) set(res state.ConfigResource, key, value string) {
 	s.Helper()
 	change := state.ConfigChange{Name: key, Value: &value}
 	if value == "" {
 		change.Value = nil
 	}
-	s.done(s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{{Resource: res, Changes: []state.ConfigChange{change}}}))
+	s.mustAll(s.Cluster.AlterConfigs(s.ctx, []state.AlterConfigs{{Resource: res, Changes: []state.ConfigChange{change}}}))
 	if res.Type == state.TopicResource {
 		s.Cluster.AwaitAgreement(s.ctx, []string{res.Name})
 	}
@@ -204,7 +205,7 @@ func overridden(v state.ConfigValue, ok bool) bool {
 func (s *suite) config(res state.ConfigResource, key string) (state.ConfigValue, bool) {
 	s.Helper()
 	values, errs, err := s.Cluster.Configs(s.ctx, []state.ConfigResource{res}, []string{key})
-	s.done(errs, err)
+	s.mustAll(errs, err)
 	v, ok := values[0][key]
 	return v, ok
 }

@@ -14,25 +14,25 @@ func topics(s *suite) {
 	name := s.create(ids(3, 1, 5), ids(6, 2, 4))
 	t := s.topic(name)
 	for i, want := range [][]state.BrokerID{ids(3, 1, 5), ids(6, 2, 4)} {
-		if p := s.settled(name, int32(i), want...); p.Leader != want[0] {
+		if p := s.awaitReplicas(name, int32(i), want...); p.Leader != want[0] {
 			s.Errorf("%s-%d is led by %d, not by its first replica", name, i, p.Leader)
 		}
 	}
 	if t.Internal {
 		s.Errorf("%s is internal", name)
 	}
-	s.done(s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name, Count: 4, Assignments: [][]state.BrokerID{ids(5, 4, 2), ids(1, 6, 3)}}}))
+	s.mustAll(s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name, Count: 4, Assignments: [][]state.BrokerID{ids(5, 4, 2), ids(1, 6, 3)}}}))
 	s.await("the topic grows", func() error {
 		if n := len(s.topic(name).Partitions); n != 4 {
 			return fmt.Errorf("it has %d partitions", n)
 		}
 		return nil
 	})
-	s.settled(name, 2, 5, 4, 2)
-	s.settled(name, 3, 1, 6, 3)
-	s.settled(name, 0, 3, 1, 5)
-	s.inEveryReading(name)
-	s.done(s.Cluster.DeleteTopics(s.ctx, []string{name}))
+	s.awaitReplicas(name, 2, 5, 4, 2)
+	s.awaitReplicas(name, 3, 1, 6, 3)
+	s.awaitReplicas(name, 0, 3, 1, 5)
+	s.expectInEveryRead(name)
+	s.mustAll(s.Cluster.DeleteTopics(s.ctx, []string{name}))
 	s.await("the topic goes", func() error {
 		if s.topic(name) != nil {
 			return errors.New("it is in the metadata")
@@ -41,8 +41,9 @@ func topics(s *suite) {
 	})
 }
 
-// inEveryReading checks that the reads of all topics also show the topic.
-func (s *suite) inEveryReading(name string) {
+// expectInEveryRead checks that the topic also shows in a snapshot and in the metadata of several
+// topics.
+func (s *suite) expectInEveryRead(name string) {
 	s.Helper()
 	all, err := s.Cluster.Metadata(s.ctx, nil)
 	s.must(err)
@@ -85,8 +86,8 @@ func topicErrors(s *suite) {
 		expect(kerr.InvalidReplicaAssignment, name+"-none", nil, ids())
 	}
 	errs, err := s.Cluster.CreateTopics(s.ctx, ask)
-	s.done(s.Cluster.DeleteTopics(s.ctx, []string{good}))
-	s.refused("creating", codes, errs, err)
+	s.mustAll(s.Cluster.DeleteTopics(s.ctx, []string{good}))
+	s.expectErrors("creating", codes, errs, err)
 
 	add := func(count int32, a ...[]state.BrokerID) {
 		s.Helper()
@@ -95,7 +96,7 @@ func topicErrors(s *suite) {
 			codes[0] = kerr.InvalidPartitions
 		}
 		errs, err := s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name, Count: count, Assignments: a}})
-		s.refused(fmt.Sprintf("growing to %d with %v", count, a), codes, errs, err)
+		s.expectErrors(fmt.Sprintf("growing to %d with %v", count, a), codes, errs, err)
 	}
 	add(2)
 	add(1)
@@ -104,7 +105,7 @@ func topicErrors(s *suite) {
 	add(3, ids(1, 1))
 	add(4, ids(1, 3))
 	errs, err = s.Cluster.AddPartitions(s.ctx, []state.NewPartitions{{Topic: name + "-not", Count: 3, Assignments: [][]state.BrokerID{ids(1)}}})
-	s.refused("growing what is not there", []error{kerr.UnknownTopicOrPartition}, errs, err)
+	s.expectErrors("growing what is not there", []error{kerr.UnknownTopicOrPartition}, errs, err)
 	errs, err = s.Cluster.DeleteTopics(s.ctx, []string{name + "-not", name})
-	s.refused("deleting", []error{kerr.UnknownTopicOrPartition, nil}, errs, err)
+	s.expectErrors("deleting", []error{kerr.UnknownTopicOrPartition, nil}, errs, err)
 }
