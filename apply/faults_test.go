@@ -287,7 +287,7 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 	l := newLabWith(t, func(o *sandbox.Options) { o.MutationRate = 2 })
 	d := desiredState(0)
-	d.Apply.GateTimeout = 20 // shorter than the whole wait
+	d.Apply.GateTimeout = 20 // This is shorter than the whole wait.
 	for i := range 24 {
 		d.Topics = append(d.Topics, declaredTopic(fmt.Sprintf("t%02d", i), 6, 3))
 	}

@@ -16,8 +16,6 @@ import (
 
 // Each test in this file fails if one particular safety check is removed from apply.
 
-// Each test here fails if one particular check is removed.
-
 func (l *lab) wantNoWrites() {
 	l.Helper()
 	if writes := l.Writes(); len(writes) > 0 {

@@ -19,8 +19,6 @@ import (
 // These tests run whole scenarios on real Kafka. stories_test.go has more scenarios, which run on
 // the embedded cluster.
 
-// Stories on Apache Kafka. stories_test.go has more of them, on an embedded cluster.
-
 func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 	r := newRealLab(t)
 	const size = 20 * mb

@@ -20,9 +20,6 @@ import (
 // They have few assertions of their own, because the lab's checker fails a test if a promise
 // breaks.
 
-// These tests lead apply into situations in which a promise is easy to break. Most of what
-// they claim is asserted by the lab's checker.
-
 // allBrokers is the resource that holds the cluster's defaults for all brokers.
 var allBrokers = state.ConfigResource{Type: state.BrokerResource}
 

@@ -21,8 +21,6 @@ import (
 
 // These tests run the everyday uses of apply on the embedded cluster.
 
-// What apply is written for, on the embedded cluster.
-
 func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, withOverride(liveTopic("orders", 50*mb, list(1, 3), list(3, 5), list(5, 1)), "follower.replication.throttled.replicas", "*"), liveTopic("old", 0, list(1)))

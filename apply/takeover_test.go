@@ -15,8 +15,6 @@ import (
 
 // In these tests, a new plan takes over the moves and settings that an interrupted run has left.
 
-// In these tests, a new plan meets what an interrupted run has left.
-
 // interruptedDiskDrain interrupts a run while the only replica of "orders" is moving from /a to /b.
 func interruptedDiskDrain(t *testing.T) (*lab, *config.Desired) {
 	t.Parallel()

@@ -15,9 +15,6 @@ import (
 // meaning if drawCluster or drawDesired draws in another order. New features are therefore drawn in
 // this file, after those two functions.
 
-// The cases in testdata/rapid are sequences of draws, and lose their meaning if a generator draws in
-// another order. So further features are drawn here, on top of drawCluster and drawDesired.
-
 // drawEverything draws a cluster and a configuration that also have log dirs, cordons, dead brokers,
 // brokers without leaders, any pins, required leaders, a balance block and ACLs.
 func drawEverything(t *rapid.T) (*config.Desired, *state.Snapshot) {

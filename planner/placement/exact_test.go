@@ -11,9 +11,6 @@ import (
 // These tests compare the result of Solve with every possible placement of a small problem. They
 // have their own simple implementation of the rules, and share no code with the solver.
 
-// These tests compare the result of Solve with every possible placement of a small problem. They
-// have their own, plain implementation of the rules, and share no code with the solver.
-
 func TestRulesAreMetAndNothingCopiesLess(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkAgainstAllPlacements(t, drawProblem(t)) })
 }
