@@ -36,12 +36,12 @@ type unit struct {
 	reason string
 }
 
-// unitsOf groups the changes with the verdict writes into units. All keys of a new topic are one unit. So
-// are the ACLs, the plain values or the retention configs that one merge has changed at one address. Any
-// other change is a unit of its own.
+// unitsOf groups the changes that are ready to be written into units. All keys of a new topic are one unit.
+// The ACLs that one merge has changed at one address are one unit too. The same goes for retention configs,
+// and for plain values such as quotas. Any other change is a unit of its own.
 //
-// Units with new changes come first. Old changes that keep failing then use up neither a policy's limit
-// nor maxPlans.
+// Units with new changes come first. Otherwise old changes that keep failing could use up maxPlans, or a
+// policy's limit on the size of a plan, and so block the new ones.
 func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*unit {
 	type group struct {
 		key         plans.Key
@@ -81,8 +81,8 @@ func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*uni
 }
 
 // add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
-// partly done gets one key per remaining partition. A revocation also gets the live ACLs that its ACL
-// implies.
+// partly done gets one key per remaining partition. A revocation also gets the keys of the live ACLs that the
+// revoked ACL implies.
 func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	u.changes = append(u.changes, c)
 	if len(c.Closed) > 0 && len(c.partitions) > 0 {
@@ -106,7 +106,7 @@ func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
 	}
 }
 
-// scopeOf returns the scope of some units.
+// scopeOf returns the scope of a plan that applies the given units.
 func scopeOf(units []*unit) plans.Scope {
 	var keys []plans.Key
 	var addresses []plans.Address
@@ -117,9 +117,9 @@ func scopeOf(units []*unit) plans.Scope {
 	return plans.OnlyKeys(keys, addresses...)
 }
 
-// desiredFor returns the configuration to plan from. That is head, plus three facts that only the changes
-// show: the drains that were stopped, the blocks of plain values that were removed, and how much of its
-// limit on copied bytes the balance has left.
+// desiredFor returns the configuration to plan from. It is the head's configuration, plus three facts that
+// only the changes show: which drains were stopped, which blocks of plain values were removed, and how much
+// of max_copy is left for balancing.
 func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 	d := *head
 	d.Values = withRemovedBlocks(d.Values, changes)
@@ -149,14 +149,14 @@ type admission struct {
 	desired  *config.Desired
 	live     *state.Snapshot
 
-	plan     *plans.Plan // This is the plan for the admitted units.
+	plan     *plans.Plan // plan applies the units that are admitted so far.
 	admitted []*unit
 	refused  []*unit
-	failures map[string]int // This counts the failed plans per team.
+	failures map[string]int // failures counts the failed plans per team.
 }
 
-// admitAll returns a plan with as many units as possible, and gives the changes of the other units the
-// verdict waits. The returned plan has errors only if a plan without any units has them too.
+// admitAll returns a plan with as many units as possible, and marks the changes of the other units as
+// waiting. The returned plan has errors only if a plan without any units has them too.
 func (a *admission) admitAll(units []*unit) *plans.Plan {
 	all := a.makePlan(a.desired, scopeOf(units))
 	errs := a.errorsOf(all)
@@ -212,8 +212,8 @@ func (a *admission) isOutOfTries(u *unit) bool { return a.failures[u.team] >= ma
 // into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided
 // any further.
 func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
-	// first has the first unit of each address with an error, and further has the other units of those
-	// addresses.
+	// Of the units at an address with an error, one goes into the list first, and the rest into the list
+	// further.
 	var unaffected, first, further []*unit
 	seen := map[plans.Address]bool{}
 	for _, u := range candidates {
@@ -252,7 +252,7 @@ func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 	}
 }
 
-// teamsOf returns the distinct teams of some units, in the order in which they first appear.
+// teamsOf returns the distinct teams of the given units, in the order in which they first appear.
 func teamsOf(units []*unit) (teams []string) {
 	for _, u := range units {
 		if !slices.Contains(teams, u.team) {
@@ -272,8 +272,8 @@ func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
 	a.refused = append(a.refused, units...)
 }
 
-// errorsOf returns the reasons why a plan cannot be applied, one per address. They include losses of
-// records without consent. An error of the whole plan has the empty address.
+// errorsOf returns the reasons why a plan cannot be applied, one per address. Deleting records without
+// allow_data_loss is one such reason. An error of the whole plan has the empty address.
 func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
 	errs := map[plans.Address]string{}
 	for i := range p.Changes {
@@ -292,9 +292,9 @@ func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
 	return errs
 }
 
-// whyLossIsRefused returns the reason why a topic's change must not delete records, or "" if it may or
-// deletes none. allow_data_loss consents to the topic's configs as they are declared. It does not cover
-// their combination with a retention config that somebody has set by hand.
+// whyLossIsRefused returns the reason to refuse a topic's change that deletes records. It returns "" if the
+// change deletes none, or if the loss is allowed. allow_data_loss covers only the configs as they are
+// declared. So the change is also refused if somebody has set another retention config of the topic by hand.
 func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	if !c.LosesData() {
 		return ""

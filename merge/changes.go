@@ -15,19 +15,20 @@ import (
 	"ballast/state"
 )
 
-// change is a pending change during one run. It adds the values from git, and the run's verdict, to the
-// journal's record.
+// change is a pending change during one run. It extends the journal's record with the values from git, and
+// with the run's verdict: whether the change is dropped, waits or is written.
 type change struct {
 	journal.PendingChange
-	// before is the value that was declared before the change, and target is the value in the head.
+	// before is the old declared value. target is the new one, which the head declares.
 	before, target value
 	// isFromThisRun is true if the key differs between this run's base and head. It is false if the change
 	// is only left over from an earlier run.
 	isFromThisRun bool
-	// oldVersion is the version that declares the old value, or nil if no version can read it.
+	// oldVersion is the version that declares the old value, or nil if that declaration has errors in every
+	// version.
 	oldVersion *Version
-	// expiredRequests lists the requests with an unknown outcome that are too old to repeat. See
-	// repeatWithin.
+	// expiredRequests lists the requests of earlier runs whose outcome is unknown, and which are too old to
+	// send again. See repeatWithin.
 	expiredRequests []journal.Sent
 
 	verdict verdict
@@ -45,7 +46,7 @@ type change struct {
 // between the base and the head, and the changes that earlier runs have left pending.
 //
 // The journal is not trusted. A pending change counts only if git shows that its key has changed since the
-// commit that it names. The keys of the others are returned as unconfirmed.
+// commit in its field Since. The keys of the other pending changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	all := map[plans.Key]*change{}
 	for _, c := range m.newChanges(base, head) {
@@ -77,9 +78,9 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 	return slices.SortedFunc(maps.Values(all), func(a, b *change) int { return a.Compare(b.Key) }), unconfirmed, nil
 }
 
-// declarationsBefore returns the declarations from before some pending changes, which must all name the
-// same commit. It returns nil if that commit cannot be used. It evaluates only the top folder and the
-// teams and topics of these changes, so that pending changes add little to the time of a run.
+// declarationsBefore returns the declarations from before the given pending changes, which must all have the
+// same commit in Since. It returns nil if that commit cannot be used. It evaluates only the top folder and
+// the teams and topics of these changes, so that pending changes add little to the time of a run.
 func (m *Merge) declarationsBefore(keys []journal.PendingChange) (*declarations, error) {
 	names := lists.SortedUnique(lists.Map(keys, func(k journal.PendingChange) string { return ownedName(k.Key) }))
 	isNamed := lists.Set(names)
@@ -107,8 +108,8 @@ func newChange(key journal.PendingChange, old, head *declarations) *change {
 }
 
 // newChanges returns a change for each key that differs between the base and the head, sorted by key. Each
-// change expects the cluster to have the old declared value. If none was declared, judge later takes the
-// live value as the expected one.
+// change expects the cluster to have the old declared value. If no value was declared, the function judge
+// later takes the live value as the expected one.
 func (m *Merge) newChanges(base, head *declarations) []*change {
 	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
 		c := newChange(journal.PendingChange{Key: key, Opened: m.Now.UTC()}, base, head)
@@ -145,7 +146,7 @@ func (c *change) continueFrom(earlier journal.PendingChange) {
 func withoutPlanState(k journal.PendingChange) journal.PendingChange {
 	k.Copying = isCopying(k)
 	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
-	k.Copied = max(0, k.Copied) // A forged negative value must not raise the limit of the balance.
+	k.Copied = max(0, k.Copied) // A forged negative value must not let balancing copy more than max_copy.
 	return k
 }
 
@@ -155,9 +156,9 @@ func isCopying(k journal.PendingChange) bool {
 	return k.Copying || (k.SinceDir == "" && k.Started && canMove(k.Key))
 }
 
-// repeatWithin is how long a request with an unknown outcome can be sent again, if the cluster still has
-// the old value. After that time, the request may as well have succeeded and been reverted by hand. The
-// change then conflicts, so that it does not overwrite that decision.
+// repeatWithin is how long a request with an unknown outcome can be sent again, if the cluster still has the
+// old value. After that time, it is also possible that the request succeeded and somebody reverted it by
+// hand. The change then counts as a conflict, so that it does not undo that person's work.
 const repeatWithin = 2 * time.Minute
 
 // expiredRequestsOf returns the requests of a change that are older than repeatWithin.

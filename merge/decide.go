@@ -21,16 +21,16 @@ type Merge struct {
 	Cursor journal.Cursor
 	// Read reads the commits that declare the old values of pending changes.
 	Read Reader
-	// Live is the cluster, including its ACLs. A min ISR that ballast has lowered temporarily must have
-	// its earlier value.
+	// Live is the cluster, including its ACLs. A min ISR that ballast has lowered temporarily must appear
+	// with its original value.
 	Live *state.Snapshot
 	Now  time.Time
 }
 
 // Decision says what a run of `apply -changed` applies, and what it leaves pending.
 type Decision struct {
-	// Plan applies the changes that can be written now, and nothing else. It has errors if the
-	// configuration has errors that belong to no single change. The other fields are then empty.
+	// Plan applies the changes that can be written now, and nothing else. If there are errors that no single
+	// change causes, Plan has them, and the other fields are empty.
 	Plan *plans.Plan
 	// Cursor is the new cursor. The caller must save it before the first write to the cluster.
 	Cursor journal.Cursor
@@ -40,9 +40,9 @@ type Decision struct {
 	Throttle *int64
 }
 
-// Decide collects the changes between the base and the head, and those that earlier runs have left
-// pending. It judges each of them against the live cluster, and plans those that can be written. Its
-// errors are those of m.Read.
+// Decide collects the changes between the base and the head, and those that earlier runs have left pending.
+// It judges each of them against the live cluster, and plans those that can be written. It returns an error
+// only if m.Read fails.
 func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	base, head := m.declarations()
 	changes, unconfirmed, err := m.collectChanges(base, head)
@@ -53,8 +53,8 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	closeWithoutOldValue(changes, m.Live)
 	deferUnreadable(changes, head)
 	var p *plans.Plan
-	// If a change of an ACL is not admitted, others may have to wait for it. Plan again until no more
-	// changes are deferred.
+	// If the plan leaves out the change of an ACL, other changes may have to wait for it. Plan again until no
+	// more changes are deferred.
 	for deferACLs(changes) || p == nil {
 		a := &admission{makePlan: skippingStuckTopics(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
 		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
@@ -106,8 +106,8 @@ func withoutPending(c journal.Cursor) journal.Cursor {
 	return c
 }
 
-// add adds the notes about a judged change to the decision. Unless the change is closed, it also adds it
-// to the cursor as pending.
+// add adds the notes about a judged change to the decision. If the change is written or waits, it also goes
+// into the cursor as pending.
 func (d *Decision) add(c *change, live *state.Snapshot) {
 	own := c.isFromThisRun || c.Started
 	if c.conflict != "" {
@@ -142,8 +142,8 @@ func Done(c journal.Cursor) journal.Cursor {
 	for _, key := range c.Pending {
 		if key.Partial {
 			after.Pending = append(after.Pending, leftPending(key, key.Reason))
-			// The change keeps its field Copying, because the copies of an earlier run can still be in
-			// progress.
+			// The plan did not include this change, so it is kept as it is. In particular, Copying stays set,
+			// because the copies of an earlier run can still be in progress.
 		} else if !key.Started {
 			after.Pending = append(after.Pending, key)
 		}
@@ -151,8 +151,8 @@ func Done(c journal.Cursor) journal.Cursor {
 	return after
 }
 
-// leftPending returns a change that stays pending for a reason, after its plan and all of its copies have
-// ended.
+// leftPending returns the record of a change that stays pending, with the given reason. Its plan and all of
+// its copies must have ended.
 func leftPending(key journal.PendingChange, reason string) journal.PendingChange {
 	key = withoutPlanState(key)
 	key.Reason, key.Copying = reason, false
@@ -160,7 +160,7 @@ func leftPending(key journal.PendingChange, reason string) journal.PendingChange
 }
 
 // Stopped returns the cursor to save after its run has ended early. The plan's unfinished changes get the
-// reason. They still refer to the plan, so that -resume can complete them.
+// given reason. They still refer to the plan, so that -resume can complete them.
 func Stopped(c journal.Cursor, reason string) journal.Cursor {
 	c.Pending = slices.Clone(c.Pending)
 	for i := range c.Pending {

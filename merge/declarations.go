@@ -19,16 +19,16 @@ import (
 
 // value is what a configuration declares for a key. The zero value means that the key is not declared.
 type value struct {
-	// text is the value in the same form as a live value. For a config or a plain value, it is a quoted
-	// string, or plans.Absent if the config must not be set.
+	// text is the value in a form that can be compared with the cluster's. For a config or a plain value such
+	// as a quota, it is a quoted string, or plans.Absent if the config must not be set.
 	text string
 	// context describes other declarations that affect what the value does. If they change, the key counts
 	// as changed.
 	context string
 	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
 	sites config.Sites
-	// acl and block are set for the key of an ACL. block names the principal, and the folder that declares
-	// the ACL.
+	// The remaining fields are set only for the key of an ACL. The field block identifies the principal block
+	// that declares the ACL, by its principal and its team's folder.
 	acl   *state.ACL
 	block config.Grantee
 }
@@ -41,13 +41,13 @@ type values map[plans.Key]value
 // declarations gives access to the declared value of every key of one configuration.
 type declarations struct {
 	*combination
-	// values has all keys except those of topics. They would be too many to keep, so topicValues computes
+	// values has all keys except those of topics. Topics have too many keys to store, so topicValues computes
 	// them on demand.
 	values values
 }
 
-// declare returns the declarations of the first version, with the other versions filling in for its parts
-// with errors.
+// declare returns the declarations of the first version. If a part of it has errors, that part is taken from
+// one of the other versions.
 func declare(versions Versions) *declarations {
 	d := &declarations{combination: versions.combine(), values: values{}}
 	for _, b := range d.Brokers {
@@ -66,9 +66,9 @@ func declare(versions Versions) *declarations {
 	return d
 }
 
-// source returns the version whose declaration of a key counts, or nil if no version can read that part.
-// other is the key's value on the other side of the diff. It tells which block an ACL belongs to if d does
-// not declare the ACL.
+// source returns the version that a key's declaration is taken from, or nil if that part has errors in every
+// version. The argument other is the key's value on the opposite side of the diff. If d does not declare an
+// ACL, that value shows which block the ACL belongs to.
 func (d *declarations) source(key plans.Key, other value) *Version {
 	v, isDeclared := d.values[key]
 	if !isDeclared {
@@ -86,11 +86,12 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 // allowDataLoss is the Item of the key for allow_data_loss, whose Field is plans.FieldConsent.
 const allowDataLoss = "allow_data_loss"
 
-// topicValues returns the keys and values of a topic. A topic without a block gets those of the rules for
-// undeclared topics. It returns nil if no version can read the topic.
+// topicValues returns the keys and values of a topic. For a topic without a block, they come from the rules
+// for undeclared topics. It returns nil if the topic has errors in every version.
 //
-// Consent, such as allow_data_loss, also has keys, although it has no value in the cluster. A pending
-// change can be waiting for it, so a review must show when it changes.
+// Attributes that give consent, such as allow_data_loss, also have keys, although they have no value in the
+// cluster. A pending change can be waiting for such an attribute, so a review must show when the attribute
+// changes.
 func (d *declarations) topicValues(name string) values {
 	all := values{}
 	setIf := func(isDeclared bool, field plans.Field, item, text string) {
@@ -128,7 +129,7 @@ func (d *declarations) topicValues(name string) values {
 	return all
 }
 
-// placementOf returns the values of a topic's rules for replicas and for leaders. from is the
+// placementOf returns the values of a topic's rules for replicas and for leaders. The argument from is the
 // configuration that declares the topic, with its broker classes and sites.
 func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders value) {
 	replicas, leaders := t.Replicas, t.Leaders
@@ -189,8 +190,8 @@ func (d *declarations) addBalance() {
 	d.values[plans.BalanceKey] = value{text: asJSON(d.Balance), context: context}
 }
 
-// movableTopics describes which undeclared topics a drain or the balance can move, for the context of
-// their values.
+// movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into
+// value.context.
 func (d *declarations) movableTopics() string {
 	if d.Unmanaged.Replicas == "" || d.Unmanaged.Replicas == config.UnmanagedKeep {
 		return ""
@@ -243,8 +244,8 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	compare := func(before, after values) {
 		for _, side := range []values{before, after} {
 			for key := range side {
-				// valuesDiffer is a cheap first test. differs is exact, because it knows that a config
-				// which a block does not name is declared as absent.
+				// valuesDiffer is a cheap first test. The function differs is exact: it also treats a config
+				// that is missing from a block as declared absent.
 				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesAlone(key, base) {
 					changed[key] = true
 				}
@@ -260,8 +261,8 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 
 // leavesAlone reports whether something that base declares must stay in the cluster, although d no longer
 // declares it. That applies to the DENY rules of an absent principal. It also applies to an ACL or a plain
-// value that another cluster block for the same Kafka cluster still declares. No merge for that block
-// would ever set it again.
+// value that another cluster block for the same Kafka cluster still declares. That block has not changed, so
+// no merge would restore the removed value.
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	if d.value(key).isDeclared() {
 		return false
@@ -285,8 +286,7 @@ func sameValue(key plans.Key, a, b string) bool {
 	return isSet && isAlsoSet && topicconfig.SameValue(key.Item, first, second)
 }
 
-// unquote returns the text of a config's value. It returns false if the value says that the config is not
-// set.
+// unquote returns the text of a config's value. It returns false for a config that is not set.
 func unquote(value string) (string, bool) {
 	text, err := strconv.Unquote(value)
 	return text, err == nil

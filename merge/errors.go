@@ -24,10 +24,10 @@ func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 	})
 }
 
-// ownErrors returns the isolated errors of the head that the commits since the base are responsible for.
-// An error counts if its part of the configuration had no errors in the base. It also counts if its team's
-// folder has changed, because nobody can review a change to a folder that cannot be read. If the base is
-// unusable as a whole, the errors of a team count only in that second case.
+// ownErrors returns the head's errors in single teams, topics or principals that are blamed on the commits
+// since the base. An error counts if its part of the configuration had no errors in the base. It also counts
+// if its team's folder has changed, because nobody can review a change to a folder that cannot be read. If
+// the whole base is unusable, a team's errors count only if its folder has changed.
 func ownErrors(base, head *Version) []diag.Diagnostic {
 	hadErrors := map[string]bool{}
 	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {

@@ -49,7 +49,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 }
 
 // judge sets the verdict of one change. Here and in the methods that it calls, a case that sets no verdict
-// leaves the zero value, closes.
+// drops the change, because that verdict is the zero value.
 func (c *change) judge(head *declarations, live *state.Snapshot) {
 	switch {
 	case c.Field == plans.FieldACL:
@@ -120,7 +120,7 @@ func (c *change) judgeExistence(t *state.Topic) {
 	}
 }
 
-// compare judges a change whose key has a single live value. The change closes if the cluster already has
+// compare judges a change whose key has a single live value. The change is done if the cluster already has
 // the target, and is written if the cluster has an expected value. Otherwise it conflicts.
 func (c *change) compare(live, target string) {
 	c.expectIfNew(live)
@@ -135,8 +135,8 @@ func (c *change) compare(live, target string) {
 	}
 }
 
-// markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier
-// run has sent the new one. See repeatWithin. live describes the value in the cluster.
+// markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier run
+// has sent the new one. See repeatWithin. The argument live describes the value in the cluster.
 func (c *change) markPossiblyReverted(live string) {
 	c.conflict = live + ", although a run that ended early has sent the new value. Somebody may have taken that back"
 }
@@ -158,8 +158,8 @@ func (c *change) expectedWords() string {
 }
 
 // judgeFactor judges a change of the replication factor for each partition separately. Partitions that are
-// done or that conflict go into c.Closed, and the others into c.partitions. block is nil for an undeclared
-// topic.
+// done or that conflict go into c.Closed, and the others into c.partitions. The argument block is the topic's
+// declaration, or nil if it has none.
 func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	var factors []string
 	for i := range t.Partitions {

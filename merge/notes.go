@@ -52,8 +52,8 @@ func (n *Notes) addErrors(base, head *Version) {
 	}
 }
 
-// addUnknown adds a conflict for each team, topic or principal whose errors the head has fixed, but that
-// no applied commit can read. There is nothing to compare its declaration with.
+// addUnknown adds a conflict for each team, topic or principal that is valid in the head, but has errors in
+// every applied commit. There is no old declaration to compare it with.
 func (n *Notes) addUnknown(addresses []plans.Address) {
 	for _, address := range addresses {
 		n.Conflicts = append(n.Conflicts, Note{Key: plans.Key{Address: address}, Own: true,
@@ -61,8 +61,9 @@ func (n *Notes) addUnknown(addresses []plans.Address) {
 	}
 }
 
-// AddDrift adds notes about the differences that the plan p leaves alone. drift is a plan for the whole
-// configuration. If all is false, it adds only the undeclared ACLs of the principals that p changes.
+// AddDrift adds notes about the differences that the plan p leaves alone. The argument drift is a plan for
+// the whole configuration. If the argument all is false, it adds only the undeclared ACLs of the principals
+// that p changes.
 func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	noted := map[plans.Key]bool{}
 	for _, note := range slices.Concat(n.Conflicts, n.Waiting) {

@@ -32,8 +32,8 @@ type PullRequest struct {
 }
 
 // Review returns the plan that merging the pull request would apply, if the cluster is still as in the
-// snapshot. The snapshot can be older than the base. So the plan's field Review lists every changed key,
-// even if the snapshot needs no step for it, and a conflict is only a prediction.
+// snapshot. The snapshot can be older than the base. So the plan's field Review lists every changed key, even
+// one for which the plan has no step. For the same reason, a conflict is only a prediction.
 func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	live := cmp.Or(pr.Live, &state.Snapshot{})
 	m := &Merge{Head: pr.Head, Base: pr.Base, Live: live}
@@ -69,13 +69,13 @@ type reviewer struct {
 	live        *state.Snapshot
 	inheritance *state.Inheritance
 	plan        *plans.Plan
-	// losses has, per address, the items of the keys for which listKeys has found a loss of records.
+	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
 	losses map[plans.Address][]string
 }
 
 // planAnyway puts a change into the review's plan even if it conflicts or waits according to the snapshot.
-// The cluster may have the expected value at the time of the merge, so the reviewer must see the cost and
-// the errors.
+// The cluster may have the expected value at the time of the merge, so whoever reviews the pull request must
+// see the cost and the errors.
 //
 // The exception is a conflicting config that can delete records. No merge overwrites the unexpected value,
 // so planning from it would show a loss that cannot happen. lossOf uses the value in the base instead.
@@ -95,7 +95,7 @@ func (r *reviewer) planAnyway(c *change) {
 
 // listKeys fills Review.Keys with the changes that a reviewer should see, the most dangerous first.
 func (r *reviewer) listKeys(changes []*change) {
-	// whole marks the topics whose block is added or removed.
+	// This set has the topics whose block is added or removed.
 	whole := map[plans.Address]bool{}
 	for _, c := range changes {
 		whole[c.Address] = whole[c.Address] || c.Field == plans.FieldExists
@@ -111,7 +111,8 @@ func (r *reviewer) listKeys(changes []*change) {
 			keys = append(keys, k)
 		}
 		if k.Loss != "" {
-			// Configs are sorted before consent, so this is complete when isListed and allowedLoss use it.
+			// isListed and allowedLoss read this list for keys such as allow_data_loss. It is complete by
+			// then, because the keys of configs are sorted first.
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
 	}
@@ -120,7 +121,7 @@ func (r *reviewer) listKeys(changes []*change) {
 }
 
 // isListed reports whether a change needs its own line in the review. isWhole is true if the block of its
-// topic is added or removed, and loses is true if the change deletes records.
+// topic is added or removed. The argument loses is true if the change deletes records.
 func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
@@ -179,9 +180,9 @@ func (r *reviewer) lossOf(c *change) string {
 	return r.transition(before, after).Loss(c.Item).String()
 }
 
-// allowedLoss describes the records that can be deleted because a change widens a topic's consent, or
-// returns "". Such a change deletes nothing by itself, but an earlier merge can be pending for exactly
-// this consent.
+// allowedLoss describes the records that can be deleted because a change gives more consent, such as
+// allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
+// itself, but a pending change of an earlier merge can be waiting for this consent.
 func (r *reviewer) allowedLoss(c *change) string {
 	name := topicOf(c.Key)
 	live, want := r.live.Topic(name), r.head.Topic(name)
@@ -207,8 +208,8 @@ func (r *reviewer) allowedLoss(c *change) string {
 	return strings.Join(losses, ", and ")
 }
 
-// transition returns how a topic's configs change from the declaration before to the declaration after.
-// Inherited values and partitions come from the snapshot.
+// transition returns how a topic's configs change from its old declaration to its new one. Inherited values
+// and partitions come from the snapshot.
 func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
 	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
 	if live := r.live.Topic(before.Name); live != nil {
@@ -232,8 +233,8 @@ func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransitio
 	return plans.NewConfigTransition(t, changes, r.inheritance)
 }
 
-// reset returns the change that removes a topic's own value of a config. If the base declares a broker default
-// for it, the topic gets that value, although an older snapshot still shows another one.
+// reset returns the change that removes a topic's own value of a config. If the base declares a broker
+// default for it, the topic gets that value, even if the snapshot is older and shows a different default.
 func (r *reviewer) reset(name string) plans.ConfigChange {
 	key, _ := topicconfig.KnownKey(name)
 	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
@@ -318,8 +319,8 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	}
 }
 
-// Outside counts the drifted addresses and the errors that the plan p leaves alone. drift is a plan for
-// the whole configuration.
+// Outside counts the drifted addresses and the errors that the plan p leaves alone. The argument drift is a
+// plan for the whole configuration.
 func Outside(p, drift *plans.Plan) plans.Outside {
 	drifted := map[plans.Address]bool{}
 	for e := range drift.Edits() {

@@ -12,9 +12,10 @@ import (
 	"ballast/state"
 )
 
-// skippingStuckTopics wraps a Planner, so that a drain, a repair or the balance skips the topics that it
-// cannot move. Otherwise the placement rules of one topic could keep all other topics on a dead broker.
-// The error of each such topic becomes a warning, and the change that wanted to move it stays pending.
+// skippingStuckTopics wraps a Planner, so that draining a broker, replacing a dead one and balancing all skip
+// the topics that they cannot move. Otherwise the placement rules of one topic could keep all other topics on
+// a dead broker. The error of each such topic becomes a warning, and the change that wanted to move it stays
+// pending.
 func skippingStuckTopics(makePlan Planner, live *state.Snapshot) Planner {
 	return func(d *config.Desired, scope plans.Scope) *plans.Plan {
 		p := makePlan(d, scope)
@@ -33,9 +34,9 @@ func skippingStuckTopics(makePlan Planner, live *state.Snapshot) Planner {
 	}
 }
 
-// addStuckTopics adds to stuck the topics with an error that a broker's change or the balance may have
-// caused. A topic whose own changes can move replicas is not added, since the error may be its own.
-// addStuckTopics reports whether it has added any.
+// addStuckTopics finds the topics whose error a change of a broker block or of the balance block may have
+// caused, and adds them to the map. It skips a topic whose own changes can move replicas, since those may
+// have caused the error. addStuckTopics reports whether it has added any.
 func addStuckTopics(stuck map[string]diag.Diagnostic, p *plans.Plan, live *state.Snapshot) (added bool) {
 	movers := lists.Filter(p.Scope.Keys, func(key plans.Key) bool { return topicOf(key) == "" && canMove(key) })
 	for _, d := range p.Diagnostics {

@@ -15,8 +15,8 @@ import (
 )
 
 // This file has the merge rules for plain values, such as quotas and broker defaults, and for absent
-// principals. Both are declared in the top folder, which must have no errors. So they always come from the
-// latest version.
+// principals. Both are declared in the top folder, which must have no errors. So they never have to be taken
+// from an earlier commit.
 
 // addValues adds the keys of plain values and absent principals.
 func (d *declarations) addValues() {
@@ -42,8 +42,8 @@ func entityOf(key plans.Key) state.Entity {
 // isKnownValue reports whether a key belongs to a plain value that this version of ballast knows.
 func isKnownValue(key plans.Key) bool { return key.Field == plans.FieldValue && key.IsKnown() }
 
-// declaresAbsent reports whether a key belongs to a plain value that is removed from the cluster if its
-// block does not name it. It returns false if there is no such block.
+// declaresAbsent reports whether leaving a plain value out of its block means that the value must be removed
+// from the cluster. It returns false if the block does not exist.
 func (d *declarations) declaresAbsent(key plans.Key) bool {
 	return isKnownValue(key) && d.ValueBlock(entityOf(key)) != nil && entityOf(key).Kind().Removes(key.Item)
 }
@@ -110,12 +110,13 @@ func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.V
 	return slices.CompactFunc(blocks, func(a, b config.ValueBlock) bool { return a.Entity == b.Entity })
 }
 
-// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns
-// "". c changes either a plain value or the consent in its block.
+// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns "".
+// The change c is about either a plain value or allow_data_loss in its block.
 //
 // A changed value is compared with its value in the base, since the merge expects that one. All changed
-// values of the block are evaluated together. New consent covers every other value that differs from the
-// snapshot, because an earlier merge can be pending for that consent.
+// values of the block are evaluated together. For a new allow_data_loss, the result has the losses of all
+// unchanged values that differ from the snapshot, because a pending change of an earlier merge can be waiting
+// for that consent.
 func (r *reviewer) inheritedLoss(c *change) string {
 	e := entityOf(c.Key)
 	b := r.head.ValueBlock(e)

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// This file decides which commit counts for each part of a configuration. If a team's folder, a topic or a
-// principal has errors, it counts as it was in the last applied commit in which it had none. Its errors
-// therefore block nobody else, and the merge that fixes them applies only what has really changed.
+// This file decides which commit each part of a configuration is taken from. If a team's folder, a topic or a
+// principal has errors, it is taken from the last applied commit in which it had none. Its errors therefore
+// block nobody else, and the merge that fixes them applies only what has really changed.
 //
 // The journal's cursor lists those earlier commits. No other commit is used, because it could be a draft
 // that nobody has reviewed. A version "can read" a part if that part has no errors in it.
@@ -37,7 +37,7 @@ func (e unusableError) Unwrap() error { return ErrUnusableCommit }
 type Version struct {
 	*config.Loaded
 	Commit string
-	Dir    string // This is the configuration's path in the repository.
+	Dir    string // Dir is the configuration's path in the repository.
 
 	// folders has git's tree id of each team's folder, which changes whenever a file in it does.
 	folders map[string]string
@@ -61,13 +61,13 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	return v
 }
 
-// Reader evaluates the configuration in a directory of a commit. It must evaluate the part that only
-// selects, and can evaluate more. Errors in the configuration are returned as diagnostics of the version.
-// The error wraps ErrUnusableCommit if the commit cannot be used.
+// Reader evaluates the configuration in a directory of a commit. The argument only selects the part that it
+// must evaluate, but it can evaluate more. Errors in the configuration are returned as diagnostics of the
+// version. The error wraps ErrUnusableCommit if the commit cannot be used.
 type Reader func(commit, dir string, only config.Part) (*Version, error)
 
-// usable calls read. It returns a nil version without an error if the commit cannot be used, or if it has
-// SharedErrors.
+// usable calls the Reader. It returns a nil version without an error if the commit cannot be used, or if it
+// has SharedErrors.
 func (read Reader) usable(commit, dir string, only config.Part) (*Version, error) {
 	v, err := read(commit, dir, only)
 	if errors.Is(err, ErrUnusableCommit) || (err == nil && len(SharedErrors(v.Loaded)) > 0) {
@@ -99,9 +99,9 @@ func (v *Version) canReadBlock(block config.Grantee) bool {
 	return !v.brokenBlocks[block] && !v.brokenTeams.IsBrokenTeam(block.Team)
 }
 
-// canReadGrant reports whether the version shows if an ACL is declared. block is where another version
-// declares that ACL. If it is a team's block, the team that owns the ACL's resource in this version must
-// be readable too, since the block may have moved there.
+// canReadGrant reports whether the version shows if an ACL is declared. The argument block is the principal
+// block in which another version declares that ACL. If it is a team's block, the team that owns the ACL's
+// resource in this version must be readable too, since the block may have moved there.
 func (v *Version) canReadGrant(acl state.ACL, block config.Grantee) bool {
 	if block.Team == "" || !v.canReadBlock(block) {
 		return v.canReadBlock(block)
@@ -147,11 +147,12 @@ func (v *Version) needsTeam(team *config.Team) bool {
 // configuration.
 type Versions []*Version
 
-// ReadBase returns the base of a diff: first, followed by the applied commits that fill in for its parts
-// with errors. lastApplied has the form of state.Snapshot.LastApplied.
+// ReadBase returns the base of a diff. It begins with the argument first. If parts of that version have
+// errors, the applied commits that fill in for them follow. lastApplied has the form of
+// state.Snapshot.LastApplied.
 //
-// If first is nil because that commit is unusable, the last applied commit takes its place. If that one is
-// unusable too, the result is empty.
+// The argument first is nil if its commit is unusable. The last applied commit then takes its place. If that
+// commit is unusable too, the result is empty.
 func ReadBase(first *Version, lastApplied []state.AppliedCommit, read Reader) (base Versions, err error) {
 	if first != nil {
 		base = Versions{first}
@@ -222,7 +223,7 @@ type combination struct {
 	config.Desired
 
 	versions Versions
-	// used lists, for each earlier version, the teams that it fills in for. The name "" stands for the top
+	// used maps each earlier version to the teams that it fills in for. The name "" stands for the top
 	// folder.
 	used map[*Version][]string
 }
@@ -241,7 +242,7 @@ func (vs Versions) combine() *combination {
 	return c
 }
 
-// use notes that v fills in for a team's folder, unless v is the latest version. It returns false if v is
+// use records that v fills in for a team's folder, unless v is the latest version. It returns false if v is
 // nil.
 func (c *combination) use(v *Version, team string) bool {
 	if v != nil && v != c.versions[0] && !slices.Contains(c.used[v], team) {
@@ -250,9 +251,9 @@ func (c *combination) use(v *Version, team string) bool {
 	return v != nil
 }
 
-// addTeams finds an earlier version for each team with errors, and clears the team's Broken if there is
-// one. It also marks a version as used if it has only a part of the team's topics, or if it shows that the
-// team did not exist yet.
+// addTeams finds an earlier version for each team with errors, and clears the team's Broken if there is one.
+// A version is recorded as used even if it has only a part of the team's topics, or only shows that the team
+// did not exist yet.
 func (c *combination) addTeams() {
 	c.Teams = slices.Clone(c.Teams)
 	for i := range c.Teams {

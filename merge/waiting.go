@@ -11,10 +11,10 @@ import (
 	"ballast/state"
 )
 
-// This file overrides the verdicts of judge. A change that could be written must still wait if its
-// declaration has errors, or if another change must be applied first.
+// This file overrides the verdicts of the function judge. A change that could be written must still wait if
+// its declaration has errors, or if another change must be applied first.
 
-// deferUnreadable makes the changes wait that depend on a declaration with errors in the head. So a value
+// deferUnreadable makes a change wait if it depends on a declaration that has errors in the head. So a value
 // is only ever written as the head declares it, never from an earlier commit.
 func deferUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
@@ -31,9 +31,10 @@ const hasErrors = "its declaration, or the folder of its team, has errors"
 // awaitsRepair reports whether the change of an ACL must wait, because another block that can declare the
 // same ACL has errors.
 //
-// Usually such a block counts as it was before its errors, so that a broken folder cannot prevent revoking
-// the access of a leaked principal. But the change waits if no version can read that block. A revocation
-// also waits if the ACL's declaration may just have moved into the block with errors.
+// Usually the last valid version of such a block is used, and the change does not wait. So a broken folder
+// cannot prevent revoking the access of a leaked principal. But the change waits if that block has errors in
+// every version. A revocation also waits if the ACL's declaration may just have moved into the block with
+// errors.
 func (c *change) awaitsRepair(head *declarations) bool {
 	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
 		return false
@@ -61,9 +62,9 @@ func (v *Version) mentions(g config.Grantee) bool {
 	})
 }
 
-// closeWithoutOldValue drops the changes whose old declaration no version can read. Without the old value,
-// a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist yet
-// are kept, since there is nothing to overwrite.
+// closeWithoutOldValue drops the changes whose old declaration has errors in every version. Without the old
+// value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
+// yet are kept, since there is nothing to overwrite.
 func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
 		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.oldVersion != nil || c.verdict != writes || isNewTopic {

@@ -7,13 +7,13 @@ import (
 	"ballast/plans"
 )
 
-// work maps the steps of a plan back to the keys that they apply. With that, the journal can close each
-// pending change as soon as its last request has succeeded.
+// work maps each key that a plan changes to the writes to Kafka that change it. With that, the journal can
+// mark a pending change as done as soon as its last write has succeeded.
 type work struct {
-	// requests has the requests that must succeed for each key. The keys of brokers have none, and close
-	// when the whole plan is done.
+	// requests has the requests that must succeed for each key. The keys of brokers have none. Their changes
+	// are done when the whole plan is.
 	requests map[plans.Key][]journal.Request
-	// balance lists the copies that count towards the limit of the balance.
+	// balance lists the copies that count towards max_copy in the balance block.
 	balance []journal.Copy
 	// byAddress marks the addresses that cause at least one edit of the plan.
 	byAddress map[plans.Address]bool
@@ -80,7 +80,8 @@ func (w *work) addStep(s *plans.Step) {
 	}
 }
 
-// addAbsent adds a step about a principal to the requests of the key that declares the principal absent.
+// addAbsent adds a step about a principal to the requests that an absent_principal block for it would wait
+// for.
 func (w *work) addAbsent(principal string, s *plans.Step) {
 	key := plans.AbsentKey(principal)
 	w.requests[key] = append(w.requests[key], journal.StepRequest(s))
@@ -105,8 +106,8 @@ func (w *work) addBalance(e *plans.Edit) {
 	}
 }
 
-// start records in the change that a plan is about to apply it. The change then also expects its own
-// target, because a run can be killed after the write and before recording it.
+// start records in the change that a plan is about to apply it. It also adds the new value to those that the
+// change expects in the cluster, because a run can be killed after the write and before recording it.
 func (c *change) start(w *work, head *declarations) {
 	c.Reason = w.unfinished[c.Key]
 	c.Partial = c.Reason != ""
@@ -129,7 +130,7 @@ func (c *change) start(w *work, head *declarations) {
 }
 
 // canCopy reports whether a change of this kind can be the cause of copies. Rules for leaders cause copies
-// only if they are required.
+// only if they have required = true.
 func (c *change) canCopy(head *declarations) bool {
 	if c.Field == plans.FieldLeaders {
 		t := head.Topic(topicOf(c.Key))

@@ -77,8 +77,9 @@ type ACLChange struct {
 	Revokes bool
 }
 
-// Needs reports whether c must not be applied until first has succeeded. In the other order, a
-// client would for a while have a right, or lack one, against both the old and the new configuration.
+// Needs reports whether c must wait until the other change has succeeded. In the wrong order, a client would
+// briefly gain a right that neither the old nor the new configuration gives it, or lose a right that both
+// give it.
 //
 // The steps of a plan are always in such an order. Call Needs before leaving a change out of a plan.
 func (c ACLChange) Needs(first ACLChange) bool {

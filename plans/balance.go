@@ -15,11 +15,11 @@ type Balance struct {
 	Copies int `json:"copies"`
 	// Bytes is the size of those copies, without partitions of unknown size.
 	Bytes int64 `json:"bytes"`
-	// Measures has each kind of load that the block asks for and that is known. It is empty while
-	// balancing is paused.
+	// Measures has each kind of load that the block asks to balance, if the cluster reports that load. It is
+	// empty while balancing is paused.
 	Measures []MeasureBalance `json:"measures"`
-	// PausedFor lists the brokers that balancing waits for. Each is down and has replicas, or is
-	// still refilling its replicas.
+	// PausedFor lists the brokers that balancing waits for. Each of them is either down while it has
+	// replicas, or still catching up on its replicas.
 	PausedFor []state.BrokerID `json:"paused_for,omitempty"`
 }
 

@@ -55,7 +55,8 @@ type Change struct {
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 }
 
-// HostedAdvice ends the errors that suggest that a cluster does not let ballast choose brokers.
+// HostedAdvice is appended to an error if the likely cause is that the cluster does not let ballast choose
+// brokers.
 const HostedAdvice = "If the cluster places replicas itself, set place_replicas = false in the cluster block"
 
 // BeforeAfter is a count that changes.
@@ -126,8 +127,8 @@ type Assignment struct {
 	// that one no longer has enough space.
 	LogDirs state.ReplicaDirs `json:"log_dirs,omitempty"`
 	Reasons []Reason          `json:"reasons"`
-	// Causes says which declarations other than the topic's ask for the change. It has one address
-	// per copy that a broker block or the balance block causes. The topic causes all other copies. If
+	// Causes says which declarations other than the topic's ask for the change. It has one address per copy
+	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
 }
@@ -177,8 +178,8 @@ func (a *Assignment) CopySize() state.Size {
 	return state.KnownSize(*a.Bytes / int64(a.Copies()))
 }
 
-// ChargedTo returns the address that causes each copy of the assignment, which belongs to the given
-// topic. If nothing is copied, it returns the one address that causes the change.
+// ChargedTo returns, for each copy, the address of the declaration that causes it. The argument is the name
+// of the assignment's topic. If nothing is copied, it returns the one address that causes the change.
 func (a *Assignment) ChargedTo(topic string) []Address {
 	return a.chargedTo(TopicAddress(topic))
 }

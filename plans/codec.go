@@ -35,8 +35,8 @@ func Encode(w io.Writer, p *Plan) error {
 	return err
 }
 
-// Decode reads a plan document. It refuses one that is truncated, was edited, or has another
-// format, another version or unknown fields. Errors begin with the name of the file.
+// Decode reads a plan document. It refuses a document that is truncated, was edited, or has unknown fields.
+// It also refuses other formats and versions. Errors begin with the name of the file.
 func Decode(r io.Reader, name string) (*Plan, error) {
 	p, err := decode(r)
 	if err != nil {
@@ -86,9 +86,9 @@ func decode(r io.Reader) (*Plan, error) {
 	return p, checkNotEdited(p)
 }
 
-// checkNotEdited returns an error if the document was edited. The checksum alone does not prove
-// that it was not, since anybody can compute a new one. So the changes must also be consistent, and
-// the steps and the digest must follow from them.
+// checkNotEdited returns an error if the document was edited. The checksum alone cannot show that, since
+// anybody can compute a new one. So the changes must also be consistent, and the steps and the digest must
+// follow from them.
 func checkNotEdited(p *Plan) error {
 	if err := cmp.Or(checkAccess(p.Access), checkValues(p.Values)); err != nil {
 		return err

@@ -41,8 +41,8 @@ func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []Step
 	return early, late
 }
 
-// Step returns the change in terms of the topic's own override, which is what apply writes.
-// Inherited values become nil.
+// Step returns the change in terms of the topic's own override, which is what apply writes. A value that the
+// topic inherits is nil in the result.
 func (c *ConfigChange) Step() StepConfig {
 	s := StepConfig{Name: c.Name}
 	if c.BeforeSource == state.SourceTopic {

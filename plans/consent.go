@@ -34,12 +34,12 @@ func ChangesWithoutConsent(p *Plan) []Change {
 	return out
 }
 
-// UnconsentedLosses checks a change against the live cluster, which can differ from the cluster
-// that was planned. It returns a sentence for each config that would now delete records without
-// consent. Consent counts only if the plan shows the same loss, or a loss that includes it.
+// UnconsentedLosses checks a change against the live cluster, which can have changed since the plan was made.
+// It returns a sentence for each config that would now delete records without consent. Consent counts only if
+// the plan shows the same loss, or a loss that includes it.
 //
-// live must be a complete snapshot, with the configs of topics and brokers. Configs that are
-// already applied are skipped. So is a topic that no longer exists, which Stale reports.
+// The snapshot must be complete, with the configs of topics and brokers. Configs that are already applied are
+// skipped. So is a topic that no longer exists, which Stale reports.
 func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	topic := live.Topic(c.Topic)
 	if c.Action != Update || topic == nil {

@@ -39,8 +39,8 @@ func (c *Change) checkAction() error {
 	return nil
 }
 
-// checkAssignments checks that the assignments are sorted by partition. It also checks that the new
-// partitions among them are exactly those that the change in Partitions adds.
+// checkAssignments checks that the assignments are sorted by partition. It also checks that the assignments
+// of new partitions match the counts in c.Partitions.
 func (c *Change) checkAssignments() error {
 	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {

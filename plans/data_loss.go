@@ -17,9 +17,9 @@ type ConfigTransition struct {
 	topic  *state.Topic
 }
 
-// NewConfigTransition returns the transition that the changes cause in a topic. topic is nil for a
-// new topic. Only the new overrides are taken from the changes. All other values come from the
-// topic and the cluster, so the result is right even if the cluster has changed since the plan.
+// NewConfigTransition returns the transition that the changes cause in a topic. The argument topic is nil for
+// a new topic. Only the new overrides are taken from the changes. All other values come from the topic and
+// the cluster, so the result is right even if the cluster has changed since the plan.
 func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *state.Inheritance) ConfigTransition {
 	if topic == nil {
 		topic = &state.Topic{Config: map[string]state.ConfigValue{}}
@@ -42,7 +42,7 @@ func NewConfigTransition(topic *state.Topic, changes []ConfigChange, cluster *st
 // Loss returns the records that Kafka can delete because a key changes. If a value is unknown, Loss
 // assumes the value that deletes the most.
 //
-// TestEveryTopicConfigIsClassified lists all other keys, each with the reason why it deletes
+// TestEveryTopicConfigIsClassified lists the keys that have no case here, each with the reason why it deletes
 // nothing.
 func (t ConfigTransition) Loss(key string) RecordLoss {
 	switch key {
@@ -72,8 +72,8 @@ func CanDeleteRecords(key string) bool {
 	return len(worstCase.Loss(key)) > 0
 }
 
-// lostToLowerLimit returns the records that are lost because the limit in key is lowered. The limit
-// has an effect only under the given cleanup policy. If the topic gets that policy only with this
+// lostToLowerLimit returns the records that are lost because a limit such as retention.ms is lowered. The
+// limit has an effect only under the given cleanup policy. If the topic gets that policy only with this
 // change, lostToNewPolicy reports the loss instead.
 func (t ConfigTransition) lostToLowerLimit(key, policy string) RecordLoss {
 	if !t.Before.MayHave(state.CleanupPolicy, policy) || !t.After.MayHave(state.CleanupPolicy, policy) {
@@ -96,8 +96,8 @@ var limitRules = map[string]LossRule{
 	state.MinCompactionLag:   LossByCompaction,
 }
 
-// beyondLimit returns the records that the new value of the limit in key does not keep. from is the
-// limit that was in effect before, or math.MaxInt64 if there was none.
+// beyondLimit returns the records that exceed the new value of a limit such as retention.ms. The argument
+// from is the limit that was in effect before, or math.MaxInt64 if there was none.
 func (t ConfigTransition) beyondLimit(key string, from int64) RecordLoss {
 	value, known := t.After(key)
 	if !known {

@@ -52,8 +52,8 @@ const (
 	FieldValue Field = "value"
 )
 
-// These fields name declarations only. No edit has them, since edits of the fields above carry
-// such a declaration out. For example, a drain results in edits of FieldReplicas.
+// These fields name declarations, and appear in no edit. A plan carries out such a declaration with edits of
+// the fields above. For example, a drain results in edits of FieldReplicas.
 const (
 	// FieldDrain and FieldDead declare a broker as draining or as dead. The item is the path of a log
 	// dir, or "" for the whole broker.
@@ -266,7 +266,7 @@ func (c *Change) edits(yield func(Edit) bool) bool {
 	return true
 }
 
-// with returns a copy of the edit for one value of its address.
+// with returns a copy of the edit that has the given field, item and values.
 func (e Edit) with(field Field, item, before, after string) Edit {
 	e.Field, e.Item, e.Before, e.After = field, item, before, after
 	return e

@@ -15,7 +15,7 @@ import (
 // Changing a broker default changes the config of every topic that inherits it, whether the topic
 // is declared or not. This file finds those topics, and the records that they would lose.
 
-// InheritedLoss describes the records that some topics lose because a default changes.
+// InheritedLoss describes the records that a group of topics loses because a default changes.
 type InheritedLoss struct {
 	// Topics is sorted by name.
 	Topics []string   `json:"topics"`
@@ -100,9 +100,9 @@ func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 	return topics
 }
 
-// addInheritingTopic adds a topic, and the records that it loses, to each edit whose default it
-// inherits. own is the topic's own change, which is applied first and can add or remove overrides.
-// A topic whose configs are unknown is assumed to inherit every default.
+// addInheritingTopic adds a topic, and the records that it loses, to each edit whose default it inherits. The
+// argument own is the plan's change of the topic itself, which is applied first and can add or remove
+// overrides. A topic whose configs are unknown is assumed to inherit every default.
 //
 // If an edit removes a default, the new effective value counts as unknown. The cluster does not
 // show which value would apply without the default.
@@ -159,8 +159,7 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 // of records that the change would now cause without consent. Consent counts only for the topics
 // and losses that the plan shows.
 //
-// live must be a complete snapshot that includes the entity's values. topicChanges is as in
-// FindInheritingTopics.
+// The snapshot must be complete, and include the entity's values. topicChanges is as in FindInheritingTopics.
 func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Change) (sentences []string) {
 	values, _ := live.ValuesOf(c.Entity)
 	now := ValueChange{Entity: c.Entity, Values: c.Pending(values)}
@@ -190,9 +189,10 @@ func (p *Plan) DefaultsChange() *ValueChange {
 	return p.ValueChangeAt(Address(state.BrokerDefaults.Block))
 }
 
-// InheritedChange returns what the plan's new broker defaults do to an existing topic, as an update of its
-// configs with the records that each one deletes. It returns nil if the topic inherits none of them. The
-// configs have no values for Before, since the plan does not record those per topic.
+// InheritedChange returns what the plan's new broker defaults do to an existing topic. The result has the
+// form of a config update, including the records that each config deletes. It is nil if the topic inherits
+// none of the new defaults. The configs have no values for Before, since the plan does not record those per
+// topic.
 func (p *Plan) InheritedChange(topic string) *Change {
 	defaults := p.DefaultsChange()
 	if defaults == nil {

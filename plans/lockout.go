@@ -26,9 +26,9 @@ func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 	return "", "", ""
 }
 
-// Unprotected has the sorted names of the existing topics and groups that no ACL covers. It
-// includes the cluster resource if no ACL covers that. With allow.everyone.if.no.acl.found,
-// everybody can use such a resource. Its first ACL then locks out all other principals.
+// Unprotected has the sorted names of the existing topics and groups that no ACL covers. The cluster resource
+// can be among them too. With allow.everyone.if.no.acl.found, everybody can use such a resource. Its first
+// ACL then locks out all other principals.
 type Unprotected map[state.ResourceKind][]string
 
 // FindUnprotected returns the resources that no ACL covers. The snapshot's ACLs must be known.
@@ -111,7 +111,7 @@ func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
 	return found
 }
 
-// ownRights describes the rights of one principal that ballast logs in as, or may log in as.
+// ownRights describes the rights of one principal that is known or suspected to be ballast's own.
 type ownRights struct {
 	principal string
 	// isAdmin is true if an ACL lets the principal change ACLs.
@@ -121,7 +121,7 @@ type ownRights struct {
 	needsACLs   bool
 	journal     config.Journal
 	unprotected Unprotected
-	// after has the ACLs that apply to the principal once the plan is applied.
+	// after lists the ACLs that apply to the principal once the plan is applied.
 	after []state.ACL
 }
 
@@ -156,8 +156,8 @@ func (o *ownRights) describeLostRight(c *AccessChange) string {
 	return ""
 }
 
-// deniedBy returns a right that ballast uses and that a new rule denies. The host that ballast
-// connects from is unknown, so a rule for its own principal counts whichever host it names.
+// deniedBy returns a right that ballast uses and that a new rule denies. The host that ballast connects from
+// is unknown, so a rule for ballast's principal counts regardless of its host.
 func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
 	isForEverybody := rule.Principal == state.AnyUser && rule.Host == state.Wildcard && o.isAdmin
 	if rule.Deny && (rule.Principal == o.principal || isForEverybody) {
@@ -180,8 +180,8 @@ func (o *ownRights) missingRights(rule state.ACL) []state.ACL {
 	})
 }
 
-// usedRights returns the rights that ballast uses on the resources that within covers.
-// docs/operations.md lists them for users.
+// usedRights returns the rights that ballast uses on the resources that the given name, prefix or wildcard
+// covers. docs/operations.md lists them for users.
 func (o *ownRights) usedRights(within state.Resource) (rights []state.ACL) {
 	need := func(r state.Resource, operations ...state.Operation) {
 		for _, op := range operations {

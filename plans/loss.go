@@ -26,8 +26,8 @@ type LostRecords struct {
 
 	// Partitions lists the offline partitions. It is set only for LossByElection.
 	Partitions []int32 `json:"partitions,omitempty"`
-	// EvenLatest is true if the topic was only compacted until now. It kept the latest record of each
-	// key forever, and can now lose that record too.
+	// EvenLatest is true if the topic's cleanup policy was just "compact" until now. It kept the latest
+	// record of each key forever, and can now lose that record too.
 	EvenLatest bool `json:"even_latest,omitempty"`
 }
 
@@ -46,8 +46,8 @@ const (
 	LossByElection      LossRule = "unclean_election"
 )
 
-// Covers reports whether all records that other loses are also lost in l. Consent to l is then also
-// consent to other. A loss with the rule LossUnknown covers any loss.
+// Covers reports whether l includes every record of the other loss. Consent to l is then consent to both. A
+// loss with the rule LossUnknown covers any loss.
 func (l RecordLoss) Covers(other RecordLoss) bool {
 	for _, lost := range other {
 		if !slices.ContainsFunc(l, lost.isPartOf) {
@@ -57,7 +57,7 @@ func (l RecordLoss) Covers(other RecordLoss) bool {
 	return true
 }
 
-// isPartOf reports whether all includes every record that r describes.
+// isPartOf reports whether every record that r describes is also part of the given loss.
 func (r LostRecords) isPartOf(all LostRecords) bool {
 	startsWithin := all.From == nil || (r.From != nil && *r.From <= *all.From)
 	isElsewhere := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })

@@ -24,9 +24,9 @@ type TemporaryMinISR struct {
 	Weakened int `json:"weakened,omitempty"`
 }
 
-// TemporaryMinISRFor returns the lower value that the remaining moves of a change need in a
-// cluster, or nil if they need none. minISR is the topic's value before the change, or 0 if that is
-// unknown.
+// TemporaryMinISRFor returns how far min.insync.replicas must be lowered for the moves of a change that are
+// not done yet. It returns nil if the value can stay. minISR is the topic's value before the change, or 0 if
+// that is unknown.
 func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinISR {
 	t := s.Topic(c.Topic)
 	if c.Action != Update || t == nil || !s.CapsMinISR() {

@@ -78,8 +78,8 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	return out
 }
 
-// add appends a step that waits for the steps in after, and returns its id. Ids of 0 are ignored.
-// If the step puts a replica on a broker whose cordon the plan removes, it needs that removal to
+// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are
+// ignored. If the step puts a replica on a broker whose cordon the plan removes, it needs that removal to
 // succeed.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
@@ -212,8 +212,8 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	}
 }
 
-// addReassign adds the step that moves a topic's partitions. The step waits for the step configID,
-// unless that is 0. It returns the id of the new step, or 0 if nothing moves.
+// addReassign adds the step that moves a topic's partitions. If configID is not 0, the new step waits for the
+// step with that id. The result is the id of the new step, or 0 if nothing moves.
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
 	for _, f := range moving {

@@ -57,8 +57,8 @@ type Plan struct {
 	// Targets has the values of the -target flags.
 	Targets []string `json:"targets,omitempty"`
 	Scope   Scope    `json:"scope,omitzero"`
-	// LeftOut lists the teams whose files have errors, if the plan has no other errors. The plan
-	// changes nothing of these teams, so it can still be applied for the others.
+	// LeftOut lists the teams whose files have errors, if the plan has no other errors. The plan changes
+	// nothing that belongs to these teams, so it can still be applied for the others.
 	LeftOut []Address `json:"left_out,omitempty"`
 	Outside Outside   `json:"outside_scope,omitzero"`
 	// Review is nil unless the plan was made with -base.
@@ -115,7 +115,7 @@ type InFlight struct {
 	// Wanted is true if the reassignment ends with the planned replicas. Apply then waits
 	// for it and submits nothing.
 	Wanted bool `json:"wanted,omitempty"`
-	// Cause is the declaration that a wanted reassignment serves.
+	// Cause is set if Wanted is true. It is the address of the declaration that asks for these replicas.
 	Cause Address `json:"cause,omitempty"`
 }
 

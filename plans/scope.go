@@ -65,9 +65,10 @@ func (s Scope) KeysOf(a Address) []Key {
 	return s.Keys[first:end]
 }
 
-// Covers reports whether the scope has a declaration that asks for an edit. In a scope of keys, the
-// key that creates a topic covers all of its values. A move is covered if one of its causes has a
-// key in the scope that is not a config, an ACL or a plain value.
+// Covers reports whether the scope has a declaration that asks for an edit. If ByKeys is true, the key that
+// creates a topic covers all of its values. A move is then covered if the scope has a key at one of the
+// addresses that cause it. Keys of configs, ACLs and plain values do not count for that, since they move
+// nothing.
 func (s Scope) Covers(e *Edit) bool {
 	if !s.ByKeys {
 		return slices.ContainsFunc(e.Causes, s.Has)
@@ -80,7 +81,8 @@ func (s Scope) Covers(e *Edit) bool {
 	})
 }
 
-// Only returns the scope of exactly these addresses. Without any, a plan changes nothing.
+// Only returns the scope of exactly these addresses. Without arguments, it returns a scope in which a plan
+// changes nothing.
 func Only(addresses ...Address) Scope {
 	sorted := slices.Sorted(slices.Values(addresses))
 	return Scope{Limited: true, Addresses: slices.Compact(sorted)}

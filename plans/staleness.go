@@ -170,9 +170,9 @@ func (s *staleCheck) checkLogDirs() {
 	}
 }
 
-// checkBrokers compares the registered brokers and their racks with those of the plan. Some
-// clusters do not list a broker that is down, or list it without its rack. Such a broker counts as
-// unchanged, as long as a missing broker still has replicas.
+// checkBrokers compares the registered brokers and their racks with those of the plan. Some clusters do not
+// list a broker that is down, or list it without its rack. So a missing broker counts as unchanged if it
+// still has replicas, and so does a broker that is down and has no rack.
 func (s *staleCheck) checkBrokers() {
 	const unregistered = "not registered"
 	registeredIn := func(rack string) string { return fmt.Sprintf("registered in rack %q", rack) }
@@ -200,7 +200,7 @@ func (s *staleCheck) checkBrokers() {
 	}
 }
 
-// keysOf returns the keys of some maps, sorted.
+// keysOf returns the keys of all the given maps, sorted.
 func keysOf[V any](all ...map[string]V) []string {
 	keys := map[string]V{}
 	for _, m := range all {

@@ -61,7 +61,8 @@ func (s *Summary) count(e *Edit) {
 		s.TopicsCreate += oneIf(e.After == Present)
 		s.TopicsDelete += oneIf(e.After == Absent)
 	case FieldPartitions, FieldReplicationFactor:
-		// The edits of FieldReplicas count these changes. Only a hosted topic has no such edits.
+		// The edits of FieldReplicas count these changes. But there are no such edits if the cluster places
+		// the replicas itself.
 		if n := e.Change.Partitions; e.Change.Hosted && e.Field == FieldPartitions {
 			s.PartitionsAdded += n.After - n.Before
 		}

@@ -6,8 +6,8 @@ import (
 	"ballast/config/diag"
 )
 
-// These are the codes of the diagnostics that say that the planner could not read something.
-// Commands look for them so that they do not report "no changes" about what they have not seen.
+// A diagnostic with one of these codes means that something could not be read for the plan. Commands look for
+// them so that they do not report "no changes" about what they have not seen.
 const (
 	// Unread means that a part of the cluster could not be read, whether or not a declaration depends
 	// on it.

@@ -24,8 +24,8 @@ import (
 type ValueChange struct {
 	state.Entity
 	Source diag.Source `json:"source"`
-	// Cause is the address of the principal whose absent_principal block asks for the change. It is
-	// "" if the entity's own block does.
+	// Cause is the address of the principal whose absent_principal block asks for the change. It is "" if the
+	// entity's own block asks for it.
 	Cause Address `json:"cause,omitempty"`
 	// Values is sorted by name.
 	Values []ValueEdit `json:"values"`
@@ -56,8 +56,8 @@ func intValue(value *string) int {
 	return topicconfig.IntValue(*value)
 }
 
-// These are the codes of errors about a change of a plain value. The plan still lists the change,
-// so the errors do not hide a difference between the configuration and the cluster.
+// These are the codes of errors about a change of a plain value. Unlike with most errors, the plan still
+// lists the change. So a drift report is complete in spite of them.
 const (
 	// ValueRefused means that Kafka would refuse the value.
 	ValueRefused = "value_refused"
@@ -213,7 +213,7 @@ func checkValues(changes []ValueChange) error {
 // depends on the steps of topics:
 //
 //   - It needs the success of each step that changes a topic's override of one of these defaults.
-//     Otherwise a topic could inherit a value that its new override should have kept away.
+//     If that step failed, the topic could inherit the new default instead of getting its own value.
 //   - It waits for all other config changes and for deletions, since its losses were computed
 //     for the topics as they are afterwards.
 //   - If it changes the default min.insync.replicas, it waits for all steps of topics, since

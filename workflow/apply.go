@@ -15,10 +15,11 @@ import (
 type ApplyRequest struct {
 	// ExpectDigest is the digest that the plan must have. If it is "", any plan is accepted.
 	ExpectDigest string
-	// Speed is how many times faster than real time a rehearsal runs. 0 means as fast as possible.
+	// Speed is how many times faster than real time a rehearsal (`apply -sandbox`) runs. 0 means as fast as
+	// possible.
 	Speed float64
-	// Link is the network bandwidth of each broker in a rehearsal, in bytes per second. With 0, the rehearsal
-	// chooses one that does not limit the plan.
+	// Link is the network bandwidth of each broker in a rehearsal, in bytes per second. If it is 0, the
+	// rehearsal chooses a bandwidth that does not slow the plan down.
 	Link int64
 
 	// Execute and StartCluster are apply.Run and sandbox.Start, unless a test wraps them.
@@ -39,8 +40,8 @@ type Apply struct {
 	rehearsal *rehearsal
 }
 
-// NewApply returns a run on the cluster of a workspace. Close the workspace before the run, because its client
-// can be connected to the run's embedded cluster.
+// NewApply returns a run on the cluster of a workspace. When the run is over, call Workspace.Close before
+// Apply.Close, because the workspace can be connected to the run's embedded cluster.
 func NewApply(ws *Workspace, request ApplyRequest) *Apply { return &Apply{ws: ws, request: request} }
 
 // source is the origin of a run's plan.
@@ -69,8 +70,9 @@ func (r *Apply) UseNewPlan(p *plans.Plan) {
 	r.Plan = p
 }
 
-// UseSavedPlan reads and checks a plan file, and connects to the cluster. It also selects the journal that the
-// plan names. Errors in the configuration matter only if they concern the plan, which Run checks.
+// UseSavedPlan reads and checks a plan file, and connects to the cluster. It also selects the journal that
+// the plan names. Errors in the configuration matter only if they concern the plan. Run checks for such
+// errors later.
 func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 	r.source = saved
 	r.ws.scope = plans.Only()
@@ -90,7 +92,7 @@ func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
 }
 
 // UsePlanFromJournal connects to the cluster, so that Run can resume the plan in the journal. Errors in the
-// configuration matter only if they concern that plan, which Run checks.
+// configuration matter only if they concern that plan. Run checks for such errors later.
 func (r *Apply) UsePlanFromJournal(ctx context.Context) error {
 	r.source = resumed
 	r.ws.scope = plans.Only()
@@ -127,7 +129,8 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 	}
 	result, err := r.request.Execute(ctx, o)
 	if err == nil && result.Exit == apply.ExitDone {
-		// Brokers learn of changes one after another. Without this wait, the next plan could show them again.
+		// Brokers learn of changes one after another. Without this wait, the next plan could show the same
+		// changes again.
 		r.ws.Client.AwaitAgreement(ctx, changedTopics(r.Plan))
 	}
 	return result, err

@@ -14,8 +14,8 @@ import (
 	"ballast/state"
 )
 
-// This file has the checks of a plan that need the flags or the configuration. All other checks are in the
-// preflight of package apply, which calls approve before the first write.
+// This file checks a plan against the flags and the configuration. All other checks are in the preflight of
+// package apply, which calls approve before the first write.
 
 // approve checks a plan against the current configuration. A saved plan can be older than the configuration,
 // and a resumed plan could come from anyone with write access to the journal.
@@ -94,7 +94,8 @@ func (r *Apply) checkDeclared() error {
 	return nil
 }
 
-// checkPolicies evaluates the current policies for a saved or resumed plan, which can be older than they are.
+// checkPolicies evaluates the current policies for a saved or resumed plan, because they can have changed
+// since the plan was made.
 func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 	if len(r.ws.Loaded.Desired.Policies) == 0 || r.Plan.Empty() {
 		return nil
@@ -131,7 +132,8 @@ func describeJournal(j config.Journal) string {
 	return "a local file"
 }
 
-// PlanAgain returns the command line that makes a new plan with the same scope and saves it to file.
+// PlanAgain returns the command line that makes a new plan with the same scope and saves it to the given
+// file.
 func (r *Apply) PlanAgain(file string) string {
 	var flags []string
 	if r.Plan.Review != nil {

@@ -10,9 +10,9 @@ import (
 	"ballast/report/check"
 )
 
-// Check reads the cluster and returns the report of `ballast check`. If wait is above 0, it repeats that for
-// up to this time, until the check passes twice in a row. One pass is not enough: brokers learn of a change
-// one after another, and the next command could ask a slower broker.
+// Check reads the cluster and returns the report of `ballast check`. It repeats the check until it passes
+// twice in a row, for at most the duration in the argument wait. One pass is not enough: brokers learn of a
+// change one after another, and the next command could ask a slower broker.
 func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.LoadForCluster(); err != nil {
 		return nil, err

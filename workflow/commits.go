@@ -18,13 +18,13 @@ import (
 	"ballast/state"
 )
 
-// This file chooses the two commits that a review or a merge compares: the head, which is checked out, and the
-// last applied commit. The journal records the last applied commit and the pending changes in a
-// journal.Cursor. It has one cursor for each label of a cluster block.
+// This file chooses the two commits that a review or a merge compares: the head, which is checked out, and
+// the last applied commit. The journal records the last applied commit and the pending changes in a
+// journal.Cursor. There is one cursor for each cluster block, which is identified by its label.
 
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
-// planner's options. The options leave out errors of single teams, topics and principals, which package merge
-// handles. If err is nil, the caller must close the History.
+// planner's options. The options leave out the errors that affect only one team, topic or principal, because
+// package merge handles those. If err is nil, the caller must close the History.
 func loadHead(ctx context.Context, ws *Workspace) (h *git.History, options planner.Options, err error) {
 	ws.Loaded = config.Empty()
 	checkout, err := git.Open(ctx, ws.Options.Dir)
@@ -43,7 +43,8 @@ func loadHead(ctx context.Context, ws *Workspace) (h *git.History, options plann
 	if ws.Loaded.Desired != nil {
 		options.ConfigDiagnostics = slices.DeleteFunc(options.ConfigDiagnostics, merge.IsIsolated)
 	}
-	// The error is ignored, because the files of one team can make git fail here.
+	// The error is ignored. One team can cause it with a .gitattributes file, and that must not block the
+	// other teams.
 	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 {
 		options.ConfigDiagnostics = append(options.ConfigDiagnostics, warning("uncommitted_changes", "Uncommitted changes are ignored",
 			"This command reads commit %.12s. To include %s, commit first.", h.Head, phrase.List("%q", changed)))
@@ -71,8 +72,8 @@ func readerOf(ctx context.Context, h *git.History) merge.Reader {
 }
 
 // cursorOf returns the cursor of a cluster label and its name in the journal. The name is "" if there is no
-// such cursor. Earlier versions of ballast recorded no label and named the cursor after its directory, so dir
-// is the fallback.
+// such cursor. Earlier versions of ballast recorded no label and named the cursor after its directory, so a
+// cursor that is named dir is the fallback.
 func cursorOf(cursors map[string]journal.Cursor, label, dir string) (name string, c journal.Cursor) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		if c := cursors[name]; c.Dir != "" && c.Cluster == label {
@@ -151,9 +152,9 @@ func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cur
 	return "", c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 }
 
-// checkNeighbors refuses a merge if the journal shows that another label of the configuration, which states no
-// cluster_id, has merged into the connected Kafka cluster. Nothing would keep the two labels from undoing each
-// other's changes. Dial checks the labels that state an id.
+// checkNeighbors refuses a merge if the journal shows that another cluster block of the configuration has
+// applied merges to the same Kafka cluster. The two blocks could undo each other's changes. It checks only
+// blocks without a cluster_id, because Dial checks the others.
 func (m *Merge) checkNeighbors(cursors map[string]journal.Cursor) error {
 	d := m.ws.Loaded.Desired
 	for _, label := range d.SeparateClusters() {
@@ -189,7 +190,8 @@ func (m *Merge) labelIsTaken(by string) error {
 }
 
 // historyHasChanged returns the error for a head that does not contain the last applied commit, as after a
-// force push. If possible, it advises continuing from the latest ancestor that both have in common.
+// force push. If possible, it advises continuing from the latest common ancestor of the head and an applied
+// commit.
 func (m *Merge) historyHasChanged(ctx context.Context, c journal.Cursor, why error) error {
 	const summary = "Cannot compare with the commit that was applied last"
 	const intro = "Nothing was written, because %v. An old job that runs again needs no action.\n"
@@ -211,8 +213,8 @@ func (m *Merge) suggestSince(commit string) string {
 	return m.ws.Suggest("apply", "-changed", "-since", fmt.Sprintf("%.12s", commit))
 }
 
-// readBase returns the configurations that a merge compares the head with. They start at the commit of -since,
-// or else at the last applied commit.
+// readBase returns the configurations that a merge compares the head with. The first is that of the commit
+// given with -since, or else of the last applied commit. Earlier ones follow if parts of it have errors.
 func (m *Merge) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
 		return nil, diag.Fail("The journal does not say which commit was applied last",

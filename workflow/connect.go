@@ -14,7 +14,7 @@ import (
 	"ballast/state/kafka"
 )
 
-// Dial connects to the cluster of a configuration, or to the one of -bootstrap.
+// Dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap.
 func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client, error) {
 	o, err := connectionOptions(f, d.Cluster)
 	if err != nil {
@@ -33,8 +33,8 @@ func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 	return client, nil
 }
 
-// sharedClusterError is the error for a connection that has reached the Kafka cluster of another label,
-// although the two cluster blocks do not state the same id. Most often an address is wrong.
+// sharedClusterError returns the error for two cluster blocks that lead to the same Kafka cluster, but do not
+// declare the same cluster_id. Most often an address is wrong.
 func sharedClusterError(d *config.Desired, label, id string) error {
 	return diag.FailAt(d.Cluster.Source, "shared_cluster", fmt.Sprintf("Clusters %q and %q are one Kafka cluster", d.Cluster.Name, label),
 		"Nothing was written. Check -cluster and the addresses, and give each cluster block its own cluster_id.\n"+

@@ -10,8 +10,9 @@ import (
 )
 
 // PlanForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the
-// plan's effect on consumer groups. It reads the plan from file, or makes a new one if file is "". The plan is
-// nil if there is neither a file nor a configuration, but the flags specify a cluster.
+// plan's effect on consumer groups. It reads the plan from the given file, or makes a new plan if file is "".
+// If there is no file and no configuration, it only reads the cluster that the flags specify, and the plan is
+// nil.
 func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {

@@ -13,8 +13,9 @@ import (
 	"ballast/state"
 )
 
-// Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of `ballast
-// drift`. If either cannot be read, the report has only the errors, and compared is false.
+// Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of
+// `ballast drift`. If either cannot be read, the report has only the errors, and the result compared is
+// false.
 func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) {
 	p, seen := planTargets(ctx, ws, extraReads{acls: true})
 	declared := ws.Loaded.Desired

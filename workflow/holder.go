@@ -18,7 +18,8 @@ func Holder(command string) journal.Holder {
 	if u, err := user.Current(); err == nil {
 		h.User = u.Username
 	}
-	// In CI, all jobs run as the same system user, so the person who started the job says more.
+	// In CI, all jobs run as the same system user, so the name of the person who started the job is more
+	// useful.
 	h.User = cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), h.User)
 	if host, err := os.Hostname(); err == nil {
 		h.Host = host
@@ -26,15 +27,15 @@ func Holder(command string) journal.Holder {
 	return h
 }
 
-// Commit returns the commit that the configuration comes from, or "" if it is unknown. It asks git before the
-// variables of GitHub Actions and GitLab CI, because a job can check out a later commit than the one that
-// started it.
+// Commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's
+// answer to the variables of GitHub Actions and GitLab CI, because a job can check out a later commit than
+// the one that started it.
 func (ws *Workspace) Commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }
 
-// gitCommit returns the commit that is checked out in dir, or "". It ends in "-dirty" if
-// files in dir are not committed.
+// gitCommit returns the commit that is checked out in dir, or "". It appends "-dirty" if dir has uncommitted
+// changes.
 func gitCommit(ctx context.Context, dir string) string {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -31,7 +31,7 @@ type Imported struct {
 }
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
-// cluster has none yet. It calls written with the path of each file that it writes.
+// cluster has none yet. It passes the path of each file that it writes to the callback written.
 func Import(ctx context.Context, ws *Workspace, o importer.Options, written func(path string)) (*Imported, error) {
 	// An import from a snapshot does not connect, so it needs no secrets.
 	ws.Options.Config.Offline = ws.Options.Snapshot != ""
@@ -100,8 +100,8 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 }
 
 // loadForImport loads the configuration, and reports whether the import must add a cluster block. For a new
-// cluster, ws.Loaded gets only the cluster labels, so that the settings and secrets of other clusters are
-// never sent to it.
+// cluster, ws.Loaded gets only the cluster labels. So the new cluster never receives the settings and secrets
+// of other clusters.
 func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
 	exists := files.HasConfiguration(dir)
@@ -121,7 +121,7 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add it, say where it is: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && exists:
-		// Loading would fail with the label, since no block has it yet.
+		// Load without the label from -cluster. No block has that label yet, so loading would fail.
 		ws.Options.Config.Cluster = ""
 		err := ws.LoadValid()
 		ws.Options.Config.Cluster = name
@@ -172,8 +172,9 @@ func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state
 	return snap, nil
 }
 
-// readLiveForImport reads the cluster with its ACLs and plain values. If an apply has temporarily lowered a
-// min ISR, the snapshot has the original value. Otherwise the import would make the low value permanent.
+// readLiveForImport reads the cluster with its ACLs, quotas and broker defaults. If an apply has temporarily
+// lowered a min ISR, the snapshot has the original value. Otherwise the import would make the low value
+// permanent.
 func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.Snapshot, error) {
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
@@ -248,9 +249,10 @@ var importedParts = []state.Part{
 	state.PartTopic, state.PartTopicList, state.PartTopicConfig, state.PartMetadata, state.PartReassignments, state.PartACLs,
 }
 
-// checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if a
-// needed part failed for a reason other than a denial. The files would be incomplete, and a later plan would
-// remove the missing settings from the cluster. It also returns an error if a missing right hides all topics.
+// checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if
+// reading a needed part failed for a reason other than missing rights. The files would then be incomplete,
+// and a later plan would remove the missing settings from the cluster. It also returns an error if a missing
+// right hides all topics.
 func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
@@ -300,7 +302,8 @@ func (ws *Workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
 	return nil
 }
 
-// checkImportResult returns an error if an import has nothing to write, or must not write it.
+// checkImportResult returns an error if an import has nothing to write, or if the new files would have
+// errors.
 func (ws *Workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
 	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	switch {

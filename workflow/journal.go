@@ -18,9 +18,9 @@ import (
 
 // This file opens the journal of a workspace, which is a local file or a topic in the cluster.
 
-// OpenJournal opens the journal that the configuration declares, or the one of -local-journal. It writes
-// nothing. p is the plan to apply, or nil. The plan helps to place the journal's topic if that must be created
-// later.
+// OpenJournal opens the journal that the configuration declares, or the one given with -local-journal. It
+// writes nothing. p is the plan to apply, or nil. If the journal's topic must be created later, the plan
+// helps to choose its brokers.
 func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	declared := ws.Loaded.Desired.Journal
 	switch {
@@ -69,9 +69,10 @@ func (ws *Workspace) setJournal(log journal.Log) {
 	ws.Journal.LimitRestores(ws.declaredMinISR())
 }
 
-// declaredMinISR returns a function that looks up the declared min ISR of a topic. The journal never restores
-// a higher value, so that a forged record cannot stop producers. The function reads the cluster only for a
-// topic that inherits its min ISR, and keeps the result for later calls.
+// declaredMinISR returns a function that looks up the declared min ISR of a topic. When the journal restores
+// a min ISR that was lowered temporarily, it never goes above the declared value. So a forged record cannot
+// stop producers. The function reads the cluster only for a topic that inherits its min ISR, and keeps the
+// result for later calls.
 func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
 	var inheritance *state.Inheritance
 	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
@@ -116,7 +117,7 @@ func leavingBrokers(d *config.Desired, p *plans.Plan) (ids []state.BrokerID) {
 }
 
 // siteOf returns the function that finds the site of a rack. A saved plan can be applied without its
-// configuration, so the plan's brokers count, too. p can be nil.
+// configuration, so the function first looks at the sites of the plan's brokers. p can be nil.
 func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 	planned := map[string]string{}
 	for _, b := range cmp.Or(p, &plans.Plan{}).Brokers {

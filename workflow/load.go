@@ -22,7 +22,8 @@ import (
 // Load reads the configuration into ws.Loaded. It does not show the diagnostics.
 func (ws *Workspace) Load() {
 	o := ws.Options.Config
-	// Findings use broker and ignore_warning blocks. If these have errors, the second load leaves them out.
+	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
+	// that gives errors, load again without them.
 	if o.Blocks != nil {
 		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
@@ -46,9 +47,9 @@ func (ws *Workspace) NeedOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
-// Declarations returns as much of the configuration as can be read, for the findings of a command that has
-// called NeedOnly. That is the whole configuration if it can be evaluated, and otherwise the blocks that are
-// already loaded. It shows no errors.
+// Declarations returns as much of the configuration as can be read. A command that has called NeedOnly uses
+// it to diagnose the cluster. That is the whole configuration if it can be evaluated, and otherwise the
+// blocks that are already loaded. It shows no errors.
 func (ws *Workspace) Declarations() *config.Desired {
 	whole := ws.Options.Config
 	whole.Blocks = nil
@@ -111,7 +112,8 @@ func (ws *Workspace) Validate() ([]*config.Desired, error) {
 }
 
 // checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
-// labels, because cluster_id is optional and two labels can share one id. what is "snapshot" or "plan".
+// labels, because cluster_id is optional and two labels can share one id. The argument what is "snapshot" or
+// "plan".
 func (ws *Workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {

@@ -22,14 +22,15 @@ import (
 )
 
 // This file runs `apply -changed`, which applies only what has changed in git since the last applied commit.
-// Package merge decides what to apply. This file reads the inputs for that decision, and keeps the
-// journal.Cursor up to date, which has the last applied commit and the pending changes.
+// Package merge decides what to apply. This file reads the inputs for that decision, and updates the
+// journal.Cursor, which records the last applied commit and the pending changes.
 
 // MergeOptions are the options of `apply -changed`.
 type MergeOptions struct {
 	// Since is a commit to compare with instead of the last applied one, or "".
 	Since string
-	// Lock takes the journal's lock on behalf of a commit, and returns the contents of the journal.
+	// Lock takes the journal's lock, and returns the contents of the journal. The lock records the given
+	// commit as the one that is being applied.
 	Lock func(ctx context.Context, commit string) (*journal.State, error)
 }
 
@@ -111,8 +112,8 @@ func (m *Merge) lockCursor(ctx context.Context) error {
 	return err
 }
 
-// balanceScope returns a scope that contains the balance if this run can balance the cluster, and is empty
-// otherwise. observe uses it to decide whether to measure traffic.
+// balanceScope returns a scope with only the balance block if this run may rebalance the cluster, and an
+// empty scope otherwise. The function observe uses it to decide whether to measure traffic.
 func balanceScope(base merge.Versions, head *merge.Version, open []journal.PendingChange) plans.Scope {
 	if merge.Balances(base, head, open) {
 		return plans.Only(plans.BalanceAddress)
@@ -156,8 +157,8 @@ func withRefusal(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *pl
 	return p
 }
 
-// driftPlan plans the whole configuration, to find drift. It leaves out the balance, which is never exact and
-// takes long to plan.
+// driftPlan plans the whole configuration, to find drift. It leaves out the balance block, because the load
+// is never exactly even, and balancing takes long to plan.
 func driftPlan(loaded *config.Loaded, snap *state.Snapshot) *plans.Plan {
 	rulesOnly := *loaded.Desired
 	rulesOnly.Balance = nil
@@ -180,7 +181,8 @@ func (ws *Workspace) saveCursor(ctx context.Context, name string, c journal.Curs
 	return nil
 }
 
-// RunOptions adds the merge's commit, throttle and left-out changes to the options of the run.
+// RunOptions completes the options of the run. It adds the merge's commit, its throttle, and the addresses of
+// the changes that the plan leaves out.
 func (m *Merge) RunOptions(o apply.Options) apply.Options {
 	o.Holder.Commit = m.history.Head
 	o.LeftOut = m.Notes.Addresses()

@@ -47,7 +47,7 @@ type savedSnapshot struct {
 // concurrently, because each takes about as long as the other for thousands of topics.
 func (ws *Workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
 
-// loadWithSnapshot is like loadForPlan, but calls load to set ws.Loaded.
+// loadWithSnapshot is like loadForPlan, but leaves it to the given function to set ws.Loaded.
 func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 	var reading sync.WaitGroup
 	if file := ws.Options.Snapshot; file != "" {
@@ -108,7 +108,7 @@ func (seen *observation) readSaved(ws *Workspace) error {
 }
 
 // readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, the snapshot
-// has the original value, so that a new plan does not restore it too early.
+// has the original value, because otherwise a new plan would restore that value too early.
 func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *TrafficMeter, extra extraReads) error {
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
@@ -150,8 +150,8 @@ func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *Traffic
 	return nil
 }
 
-// addGroups reads the consumer groups of the topics whose clients a plan can affect, so that warnings can name
-// the groups. Failed reads go into snap.Unread. It returns an error only if ctx ends.
+// addGroups reads the consumer groups that a plan can affect, so that warnings can name them. Failed reads go
+// into snap.Unread. It returns an error only if ctx ends.
 func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) error {
 	lacksOffsets := func(t state.Topic) bool { return len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil }
 	// These topics share their partitions with snap, so AddOffsets fills in both.
@@ -227,7 +227,8 @@ func readRehearsal(ctx context.Context, client *kafka.Client, file string) (*sta
 	return snap, nil
 }
 
-// checkSnapshotAge refuses a snapshot that is older than the limit. 0 means no limit.
+// checkSnapshotAge refuses a snapshot that is older than the limit, or dated that far in the future. A limit
+// of 0 allows any age.
 func checkSnapshotAge(snap *state.Snapshot, limit time.Duration) error {
 	now := time.Now()
 	age := now.Sub(snap.TakenAt)

@@ -26,8 +26,9 @@ type Planned struct {
 	options planner.Options
 }
 
-// Plan loads the configuration, reads the snapshot file or the cluster, and plans the targets. If all errors
-// belong to teams, it leaves those teams out, so that the others can still apply their changes.
+// Plan loads the configuration, reads the snapshot file or the cluster, and plans the addresses in
+// Options.Targets. If all errors belong to teams, it leaves those teams out, so that the others can still
+// apply their changes.
 func Plan(ctx context.Context, ws *Workspace) Planned {
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
@@ -78,8 +79,8 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan makes a plan from the observed state, and lets the brokers validate it. If they would refuse some
-// changes, it plans again, and the new plan reports the refusals as errors.
+// plan calls the planner with the observed state, and lets the brokers validate the result. If they would
+// refuse some changes, it plans again, and the new plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
 	options := seen.options
 	options.Scope = scope

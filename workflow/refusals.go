@@ -115,8 +115,9 @@ func newReplicaLists(change *plans.Change) (lists [][]state.BrokerID) {
 	return lists
 }
 
-// mustWait reports whether Kafka refuses the replicas of new partitions only for now. That is the case while
-// one of their brokers is down or cordoned, or while partition 0 has another number of replicas.
+// mustWait reports whether Kafka's refusal of the replicas of new partitions is temporary. That is the case
+// while one of their brokers is down or cordoned, or while their number of replicas differs from that of
+// partition 0.
 func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 	first := snap.Partition(state.TopicPartition{Topic: change.Topic})
 	isClosed := func(id state.BrokerID) bool {

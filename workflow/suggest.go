@@ -11,8 +11,8 @@ import (
 // This file builds the commands that messages suggest. When they are pasted, they must reach the
 // same cluster, configuration and journal as the command that printed them.
 
-// Suggest returns a command line for a command with the given flags. It adds the directory, the throttle and
-// the other flags that make it use the same configuration and cluster as this run.
+// Suggest returns a command line for a command with the given flags. It adds this run's directory, throttle
+// and connection flags, so that the command uses the same configuration and cluster.
 func (ws *Workspace) Suggest(command string, flags ...string) string {
 	words := slices.Concat([]string{"ballast", command}, flags)
 	if ws.Options.ThrottleFlag != "" && ws.Options.HasFlag(command, "throttle") {

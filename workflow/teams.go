@@ -17,8 +17,8 @@ import (
 // `apply -changed`, package merge does the same for each single change.
 
 // leaveOutTeams returns a plan without the teams that have errors. The new plan still lists those errors. It
-// returns p itself if an error belongs to no team, or if the other teams have no changes. objections returns
-// the reasons why a plan cannot be applied.
+// returns p itself if an error belongs to no team, or if the other teams have no changes. The callback
+// objections returns the reasons why a plan cannot be applied.
 func leaveOutTeams(
 	ctx context.Context, seen observation, d *config.Desired, p *plans.Plan, objections func(*plans.Plan) []diag.Diagnostic,
 ) *plans.Plan {
@@ -72,13 +72,13 @@ type teamFilter struct {
 	desired    *config.Desired
 	objections func(*plans.Plan) []diag.Diagnostic
 
-	// teams has the sorted names of the teams that are left out, and errors has their errors.
+	// teams has the sorted names of the teams that are left out, and the field errors has the reasons.
 	teams  []string
 	errors []diag.Diagnostic
 }
 
-// separate plans again without the teams that have errors, until the plan has none. It returns nil if no team
-// was left out, or if an error belongs to no team.
+// separate leaves out the teams that have errors and plans again, until it gets a plan without errors. It
+// returns nil if no team was left out, or if an error belongs to no team.
 func (s *teamFilter) separate(ctx context.Context, p *plans.Plan) *plans.Plan {
 	for errs := s.objections(p); len(errs) > 0; errs = s.objections(p) {
 		blamed := lists.Filter(errs, func(d diag.Diagnostic) bool { return s.isIncluded(s.teamOf(d)) })
@@ -157,9 +157,10 @@ func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *p
 	return alone.plan(ctx, s.desired, plans.Only(addresses...))
 }
 
-// earlyRevocations returns an error for each ACL that the plan rest would remove too early, because a left-out
-// team must change its ACLs first. An ALLOW must stay until the team's overlapping grant replaces it. A DENY
-// must stay until the team's overlapping ALLOW is revoked.
+// earlyRevocations returns an error for each ACL that the plan for the remaining teams would remove too
+// early. Such a removal must wait until a team that is left out has changed its own ACLs. An ALLOW must stay
+// until the team's overlapping grant replaces it. A DENY must stay until the team's overlapping ALLOW is
+// revoked.
 func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic) {
 	_, revocations := plans.ChangedACLs(rest.Access)
 	for _, a := range s.desired.Access(s.seen.snapshot.ACLs()) {

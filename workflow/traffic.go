@@ -28,9 +28,10 @@ const (
 	minTrafficWindow = time.Second
 	maxTrafficWindow = time.Hour
 
-	// sampleReadings is how many times sample reads the logs again, at most.
+	// sampleReadings is the most readings that TrafficMeter.sample takes.
 	sampleReadings = 4
-	// dayRatesLifetime is how long a command that reads a cluster repeatedly keeps the rates of the day.
+	// dayRatesLifetime is how long the mean rates of the last day are cached, for commands that read a
+	// cluster repeatedly.
 	dayRatesLifetime = 5 * time.Minute
 )
 
@@ -42,10 +43,10 @@ type TrafficMeter struct {
 	window         time.Duration
 	sampleInterval time.Duration
 
-	// earlier is the reading at the start of the window. Without a window, it caches the rates of the last
-	// day.
+	// earlier is the reading at the start of the window. If window is 0, it caches the mean rates of the last
+	// day instead.
 	earlier *state.Snapshot
-	// next replaces earlier as soon as it is one window old.
+	// next is a newer reading. Once it is as old as the window is long, it moves into the field earlier.
 	next *state.Snapshot
 	// samples has readings of the compacted topics from the start of the first window.
 	samples *state.Samples
@@ -106,8 +107,8 @@ func (t *TrafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 	return ctx.Err()
 }
 
-// sample reads the logs of the queries again after one sampleInterval, to see how fast they grow. If any log
-// was written to, it takes a few more readings.
+// sample measures how fast the queried partitions grow, by reading them again after one sampleInterval. If
+// any of them was written to, it takes a few more readings.
 func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
 	if len(queries) == 0 {
 		return nil
@@ -170,7 +171,7 @@ func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot
 	return snap, client.AddOffsets(ctx, snap)
 }
 
-// MeasuredCluster is a cluster whose snapshots have the rates of a meter.
+// MeasuredCluster is a client that adds traffic rates to each snapshot that it reads.
 type MeasuredCluster struct {
 	*kafka.Client
 	Traffic *TrafficMeter

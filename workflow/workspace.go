@@ -50,7 +50,8 @@ type Options struct {
 
 	// HasFlag reports whether a command has a flag, so that a suggested command gets only valid flags.
 	HasFlag func(command, flag string) bool
-	// RepairFlags are added to the apply that is suggested if the journal's brokers are down.
+	// RepairFlags are extra flags for the `ballast apply` command that is suggested when the journal's
+	// brokers are down.
 	RepairFlags []string
 }
 
@@ -79,14 +80,15 @@ type Workspace struct {
 
 	// topicLog is the log behind Journal if the journal is a Kafka topic, and nil otherwise.
 	topicLog *kafka.Log
-	// scope limits the configuration errors that stop LoadValid to those at its addresses.
+	// scope decides which errors in the configuration stop LoadValid. Errors at addresses outside of it are
+	// ignored.
 	scope plans.Scope
 	// saved is the snapshot file as loadForPlan has read it.
 	saved savedSnapshot
 	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox.
 	rehearsedCluster string
-	// declaredThrottle is the configured throttle if Options.Throttle has replaced it in Loaded, and nil
-	// otherwise.
+	// declaredThrottle keeps the configured throttle after Options.Throttle has overwritten it in Loaded.
+	// Until then it is nil.
 	declaredThrottle *config.Throttle
 }
 

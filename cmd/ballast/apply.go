@@ -108,8 +108,8 @@ func runApply(c *cli.Context) error {
 	return r.end(result)
 }
 
-// execute gets the plan, checks it and applies it. file is the PLAN_FILE, or "". An error means that nothing
-// was written.
+// execute gets the plan, checks it and applies it. The argument file is the PLAN_FILE, or "". An error means
+// that nothing was written.
 func (r *applyRun) execute(file string) (apply.Result, error) {
 	if err := r.prepare(file); err != nil {
 		return apply.Result{}, err
@@ -199,7 +199,7 @@ func throttleOf(c *cli.Context) *config.Throttle {
 	return &throttle
 }
 
-// warnOfLocalJournal wraps an event handler, so that it warns that no other machine can resume the run. The
+// warnOfLocalJournal wraps an event handler to add a warning: no other machine can resume the run. The
 // warning is meant for CI jobs. It appears only if there is no terminal and no journal block.
 func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
 	declared := r.ws.Loaded.Desired.Journal.Source != (diag.Source{})

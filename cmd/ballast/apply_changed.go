@@ -46,7 +46,8 @@ func (r *applyRun) applyChanged() error {
 	return exitAfterWrites(c, result.Exit, r.printResult(result), recordErr, left, r.writeReport(result, left))
 }
 
-// lock takes the journal's lock for the run of a commit, and returns the contents of the journal.
+// lock takes the journal's lock for the run that applies the given commit, and returns the contents of the
+// journal.
 func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
 	holder := workflow.Holder(r.c.Command.Name)
 	holder.Commit = commit

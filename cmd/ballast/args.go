@@ -82,8 +82,8 @@ func findFlag(command *cli.Command, name string) cli.DocGenerationFlag {
 	return nil
 }
 
-// givenFlags yields the name and the value of each flag on the command line. A flag without a
-// value has "true".
+// givenFlags yields the name and the value of each flag on the command line. For a flag without a value, it
+// yields "true".
 func givenFlags(c *cli.Context) iter.Seq2[string, string] {
 	// reorderArgs has put all flags before "--", each as a single word.
 	line := c.Lineage()[1].Args().Tail()
@@ -161,7 +161,7 @@ func unknownCommand(c *cli.Context) error {
 }
 
 // hintOr returns the hint for a command or flag that users know from another tool, followed by a space. If
-// there is no such hint, it returns guess.
+// there is no such hint, it returns the argument guess.
 func hintOr(kind habits.Kind, word, guess string) string {
 	if hint := habits.Hint(kind, word); hint != "" {
 		return hint + " "
@@ -223,8 +223,8 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		"%s`ballast help %s` lists its flags.", hint, command.Name)
 }
 
-// requireArgs returns a hook that checks the number of arguments. Its error message assumes that most is 0 or
-// 1.
+// requireArgs returns a hook that checks the number of arguments. Its error message assumes that the upper
+// limit is 0 or 1.
 func requireArgs(least, most int) cli.BeforeFunc {
 	return func(c *cli.Context) error {
 		if n := c.NArg(); n >= least && n <= most {

@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// This file provides the brokers that the commands size and allocate calculate with. They come from a live
-// cluster, from a snapshot, or from the flags -brokers and -racks.
+// This file provides the brokers that `ballast size` and `ballast allocate` calculate with. They come from a
+// live cluster, from a snapshot, or from the flags -brokers and -racks.
 
 func brokerFlags() []cli.Flag {
 	return clusterFlags(
@@ -71,7 +71,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	return ws.Loaded, snap, err
 }
 
-// assumedBrokers returns the cluster of -brokers, with log dirs of unknown size.
+// assumedBrokers returns the empty cluster that -brokers and -racks describe. Its disk sizes are unknown.
 func assumedBrokers(c *cli.Context) (*state.Snapshot, error) {
 	if c.NArg() > 0 {
 		return nil, fail("-brokers cannot be used with a DIR", "No configuration is read. Leave out %s.", strconv.Quote(c.Args().First()))

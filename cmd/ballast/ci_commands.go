@@ -20,8 +20,8 @@ func withoutCICommands(stream io.Writer) io.Writer { return &commandFilter{strea
 type commandFilter struct {
 	stream io.Writer
 	mutex  sync.Mutex
-	// colons counts the colons at the start of the line, after any spaces. It is -1 once other text has
-	// appeared.
+	// colons is 0 while the line has only spaces, and 1 if exactly one colon has followed them. Otherwise it
+	// is -1.
 	colons int
 	// hashes counts consecutive "#" characters, up to 2. It stays at 2 while only lowercase letters follow.
 	hashes int

@@ -104,8 +104,8 @@ func printCompletions(app *cli.App, current string, before []string) {
 	}
 }
 
-// candidates returns the possible next words of a command line. before has the complete words, and current is
-// the partly typed one.
+// candidates returns the possible next words of a command line. The argument current is the partly typed word
+// at the cursor, and the last argument has the words before it.
 func candidates(app *cli.App, current string, before []string) []candidate {
 	commands := lists.Map(app.Commands, func(c *cli.Command) candidate { return candidate{c.Name, c.Usage} })
 	if len(before) == 0 {
@@ -145,7 +145,7 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	return nil
 }
 
-// flagValues returns the valid values of a flag such as "--format", each with prefix before it.
+// flagValues returns the valid values of a flag such as "--format", each with the given prefix.
 func flagValues(command *cli.Command, flag, prefix string, before []string) []candidate {
 	switch f := findFlag(command, strings.TrimLeft(flag, "-")).(type) {
 	case *choiceFlag:
@@ -158,9 +158,9 @@ func flagValues(command *cli.Command, flag, prefix string, before []string) []ca
 	return nil
 }
 
-// clusterLabels returns the cluster labels to offer for -cluster. It looks in the directories named by words,
-// then in the current directory, and then in its subfolders. The subfolders help because people usually type
-// DIR last.
+// clusterLabels returns the cluster labels to offer for -cluster. It looks in the directories that the
+// command line names, then in the current directory, and then in its subfolders. The subfolders help because
+// people usually type DIR last.
 func clusterLabels(words []string) []string {
 	var subfolders []string
 	// An error only means fewer candidates.

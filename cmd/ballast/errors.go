@@ -26,7 +26,7 @@ type exit int
 
 func (e exit) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// fail returns an error for the user. detail is a format for args, and should end with what to do.
+// fail returns an error for the user. The detail is a format string for args, and should end with what to do.
 func fail(summary, detail string, args ...any) error {
 	return diag.Fail(summary, detail, args...)
 }

@@ -62,7 +62,7 @@ func runFmt(c *cli.Context) error {
 }
 
 // formatFile formats one file, or only checks it with -check. If the formatting differs, it prints the file's
-// name or the diff. ok is false if the file has a syntax error, or if -check finds a difference.
+// name or the diff. It returns false if the file has a syntax error, or if -check finds a difference.
 func formatFile(c *cli.Context, file string) (ok bool, err error) {
 	before, err := os.ReadFile(file)
 	if err != nil {

@@ -23,8 +23,9 @@ import (
 // Ctrl-C also ends tee, and the run must still be able to clean up.
 var brokenPipes = make(chan os.Signal, 1)
 
-// runInterruptibly calls do, which runs a command of package apply, and shows its events. The first signal
-// closes Env.Stop, so that the run starts nothing new. The second signal cancels the context of do.
+// runInterruptibly calls the given function, which runs a command of package apply, and shows its events. The
+// first signal closes Env.Stop, so that the run starts nothing new. The second signal cancels the function's
+// context.
 func runInterruptibly[T any](
 	c *cli.Context, ws *workflow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
 ) (result T, err error) {

@@ -112,7 +112,7 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	}, nil
 }
 
-// rateFlag returns a flag for a rate above 0, such as 50MB/s. value is its default, or "".
+// rateFlag returns a flag for a rate above 0, such as 50MB/s. The last argument is its default, or "".
 func rateFlag(name, usage, value string) cli.Flag {
 	return withCheck(withDefault(value, stringFlag(name, usage)), func(text string) error {
 		n, err := units.ParseRate(text)

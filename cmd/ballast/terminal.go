@@ -15,8 +15,7 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file has the options for printing, which follow from the flags and the terminal, and the confirmation
-// prompts.
+// This file derives the options for printing from the flags and the terminal. It also asks for confirmation.
 
 // textOptions returns the options for documents on standard output.
 func textOptions(c *cli.Context) layout.Options { return streamOptions(c, c.App.Writer) }

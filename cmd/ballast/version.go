@@ -14,7 +14,7 @@ var (
 	version = "0.1.0"
 	// If commit is "", the commit that the Go toolchain has recorded is used.
 	commit = ""
-	// modified is "true" if the sources differ from the commit.
+	// The variable modified is "true" if the sources differ from the commit.
 	modified = ""
 )
 
@@ -34,7 +34,7 @@ func versionCommand() *cli.Command {
 	}
 }
 
-// build is the output of `ballast version -json`. Unknown fields are left out.
+// build is the output of `ballast version -json`. Fields with unknown values are left out.
 type build struct {
 	Version  string `json:"version"`
 	Commit   string `json:"commit,omitempty"`

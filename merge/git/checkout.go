@@ -44,7 +44,7 @@ func Open(ctx context.Context, dir string) (*Checkout, error) {
 // findRoot returns the nearest directory at or above dir that contains .git, and the path of dir relative
 // to it. root is "" if there is none.
 //
-// This search is not left to git. A pull request can make dir look like a bare repository, and git would
+// Letting git search would be unsafe. A pull request can make dir look like a bare repository, and git would
 // then run commands from that repository's configuration.
 func findRoot(dir string) (root, below string) {
 	root, err := realPath(dir)
@@ -165,9 +165,9 @@ func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
 
 var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
 
-// CheckAncestor returns an error unless a commit is the head or one of its ancestors. The error wraps
-// merge.ErrUnusableCommit, unless fetching more history could help. commit can be untrusted input, such as
-// a value from the journal.
+// CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
+// merge.ErrUnusableCommit, except in a shallow checkout, where fetching more history could help. The commit
+// can be untrusted input, such as a value from the journal.
 func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 	switch {
 	case commit == c.Head:

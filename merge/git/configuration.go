@@ -18,7 +18,7 @@ import (
 // History evaluates the configuration of one cluster at the commits of a checkout.
 type History struct {
 	*Checkout
-	Latest *merge.Version // This is the configuration at the head.
+	Latest *merge.Version // Latest is the configuration at the head.
 
 	// cluster selects the cluster block, as config.Options.Cluster does.
 	cluster string
@@ -46,8 +46,8 @@ func (h *History) label() string { return h.Latest.Desired.Cluster.Name }
 
 // Read implements merge.Reader. It reads neither secrets nor environment variables.
 //
-// commit and dir can be untrusted input, such as values from the journal. So the commit must be an
-// ancestor of the head. The directory must be the head's, or one from which the configuration has moved.
+// The arguments commit and dir can be untrusted input, such as values from the journal. So the commit must be
+// an ancestor of the head. The directory must be the head's, or one from which the configuration has moved.
 func (h *History) Read(ctx context.Context, commit, dir string, only config.Part) (*merge.Version, error) {
 	if commit == h.Head && dir == h.Dir {
 		return h.Latest, nil
@@ -132,9 +132,9 @@ func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, e
 	return labels, h.Err()
 }
 
-// Find returns the directory that had the head's configuration in an ancestor commit. This differs from
-// the head's directory if the configuration was moved. lastApplied is the directory of the last applied
-// commit, or "".
+// Find returns the directory that had the head's configuration in an ancestor commit. This differs from the
+// head's directory if the configuration was moved. lastApplied is the configuration's directory in the last
+// applied commit, or "".
 //
 // If the configuration is new, Find returns the head's directory. If its earlier place is ambiguous, the
 // error wraps merge.ErrUnusableCommit.

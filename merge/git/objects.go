@@ -121,8 +121,8 @@ type blobReader struct {
 	mutex  sync.Mutex
 	input  io.Writer
 	output *bufio.Reader
-	stop   func() // It ends the process, and is nil while none is running.
-	err    error  // This is the first error. All later reads return it too.
+	stop   func() // stop ends the process. It is nil while none is running.
+	err    error  // err is the first error. All later reads return it too.
 }
 
 func (b *blobReader) read(ctx context.Context, c *Checkout, id string) (content []byte, err error) {
@@ -175,8 +175,8 @@ func (b *blobReader) request(id string) ([]byte, error) {
 }
 
 // Err returns an error if git has failed to deliver any file. The caller must then discard every
-// configuration that it has evaluated. HCL's function try can swallow the read error, and the
-// configuration would declare something else.
+// configuration that it has evaluated, even one without errors. HCL's try() can hide the failed read, so the
+// configuration could have wrong values.
 func (c *Checkout) Err() error {
 	c.blobs.mutex.Lock()
 	defer c.blobs.mutex.Unlock()

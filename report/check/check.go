@@ -16,7 +16,8 @@ import (
 	"ballast/state"
 )
 
-// Options say what to check. Without brokers, racks and sites, only the present health is checked.
+// Options say what to check. If they name no brokers, racks or sites to stop, only the present health is
+// checked.
 type Options struct {
 	// Tool names the program and its version, such as "ballast 0.1.0".
 	Tool string
@@ -25,14 +26,14 @@ type Options struct {
 	WithoutRacks   []string
 	// WithoutSites are the names of site blocks in Config.
 	WithoutSites []string
-	// Accept has globs of topics whose outage during the stop is accepted, if they have too few replicas to
-	// survive it.
+	// Accept has globs of topics that are allowed to be unavailable during the stop. It applies only to
+	// partitions that have too few replicas to survive the stop.
 	Accept []string
 	// Config says which brokers are dead, and gives the racks of brokers that are down. It can be nil.
 	Config *config.Desired
 }
 
-// Observation is what was read of a cluster.
+// Observation is the state of a cluster that a check is based on.
 type Observation struct {
 	Snapshot *state.Snapshot
 	// Voters are the controllers of the KRaft quorum. A cluster with ZooKeeper has none.
@@ -122,7 +123,7 @@ func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Re
 type checker struct {
 	Observation
 	brokers brokers
-	// stopping are the nodes that would stop, sorted.
+	// stopping lists the nodes that would stop, sorted.
 	stopping []state.BrokerID
 	accept   []string
 	// hosted is set if the cluster places replicas itself.
@@ -131,7 +132,7 @@ type checker struct {
 
 func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stopping, id) }
 
-// brokers are the brokers of a cluster by id. An id that is missing counts as down.
+// brokers maps the id of each broker to what is known about it. An id that is missing counts as down.
 type brokers map[state.BrokerID]broker
 
 type broker struct {
@@ -173,8 +174,8 @@ func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
 	return all
 }
 
-// nodesToStop returns the nodes that the options stop, sorted. An unknown rack is an error. An unknown id is an
-// error only if knowsAllNodes is set, because it could otherwise be a node that could not be read.
+// nodesToStop returns the nodes that the options stop, sorted. An unknown rack is an error. An unknown id is
+// an error only if knowsAllNodes is set. Otherwise the id can belong to a node that ballast failed to read.
 func (all brokers) nodesToStop(o Options, voters []state.Voter, knowsAllNodes bool) ([]state.BrokerID, error) {
 	chosen := slices.Clone(o.WithoutBrokers)
 	var nodes []state.BrokerID
@@ -208,7 +209,8 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// emptyBrokers returns the warnings about brokers that are down and have no replicas, unless the check stops them.
+// emptyBrokers returns the warnings about brokers that are down and have no replicas. It skips the brokers
+// that would stop.
 func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
 	for _, f := range findings.EmptyBrokers(d, c.Snapshot) {
 		if id, _ := f.Address.Broker(); !c.stops(id) {
@@ -272,8 +274,8 @@ func (c checker) quorumFindings() []Finding {
 }
 
 // unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
-// others are warnings. It leaves out the parts of brokers that do not answer, since missingBrokers reports these
-// brokers or they are declared dead.
+// others are warnings. It leaves out what could not be read from a broker that does not answer. Such a broker
+// is either declared dead, or missingBrokers reports it.
 func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
 	unread = lists.Filter(unread, func(u state.Unread) bool {
 		id, ofBroker := u.Broker()
@@ -295,7 +297,7 @@ func (c checker) needs(u state.Unread) bool {
 	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
 		return false
 	case state.PartTopicConfig:
-		return false // outage already fails the check for each partition whose min ISR is unknown.
+		return false // The method outage already fails the check for each partition whose min ISR is unknown.
 	case state.PartLogDirs:
 		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
 		// from a broker that does not answer and is about to stop anyway.
@@ -306,7 +308,7 @@ func (c checker) needs(u state.Unread) bool {
 	}
 }
 
-// notOffered says once what the check skips because the cluster does not offer it.
+// notOffered returns one warning that lists what was not checked because the cluster does not offer it.
 func (c checker) notOffered() []Finding {
 	s := c.Snapshot
 	var skipped []string
@@ -327,8 +329,9 @@ func (c checker) notOffered() []Finding {
 	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
 }
 
-// notChecked warns of the controllers that the check cannot judge: all of them with a snapshot file, and those of
-// an unknown rack if a rack stops.
+// notChecked warns of the controllers that the check cannot judge. A snapshot file does not show the
+// controllers at all. If a rack stops, dedicated controllers could be in it, because Kafka does not report
+// their racks.
 func (c checker) notChecked(o Options) []Finding {
 	if c.FromFile {
 		return []Finding{{

@@ -10,7 +10,8 @@ import (
 	"ballast/state"
 )
 
-// This file judges the partitions: whether they serve clients now and after the stop, and who leads them then.
+// This file checks whether each partition serves clients, now and after the chosen brokers have stopped. It
+// also predicts the new leaders.
 
 // partitionWords describe the findings about partitions, in the order of a report.
 var partitionWords = []struct {
@@ -60,8 +61,8 @@ var partitionWords = []struct {
 	},
 }
 
-// partitionFindings checks all partitions, and returns one finding for each code. The accepted findings do not
-// fail the check.
+// partitionFindings checks all partitions, and returns one finding for each code. Findings about the topics
+// in Options.Accept are returned separately, and do not fail the check.
 func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	byCode := map[Code][]state.TopicPartition{}
 	for i := range c.Snapshot.Topics {
@@ -104,8 +105,9 @@ func (c checker) outage(t *state.Topic, p *state.Partition) Code {
 	inSyncAfter := state.Without(inSync, c.stopping)
 	others := state.Without(p.Replicas, c.stopping)
 
-	// A partition cannot survive if too few replicas remain even though all of them are in sync. Only that can be
-	// accepted, and not the failure of another replica in addition to the stop.
+	// A partition cannot survive if too few replicas remain even though all of them are in sync.
+	// Options.Accept covers only this case. It does not cover an outage for which a replica that is out of
+	// sync is partly to blame.
 	cannotSurvive := len(others) < needed && len(inSyncAfter) == len(others)
 	isAccepted := wildcard.MatchAny(c.accept, t.Name)
 	switch {
@@ -140,9 +142,9 @@ func (c checker) inSync(p *state.Partition) (list []state.BrokerID) {
 }
 
 // lags reports whether a partition has a replica that is out of sync on a live broker. As in Kafka's metric
-// UnderReplicatedPartitions, a replica that a move is adding does not count. If the cluster does not list its
-// moves, factor is the topic's replication factor, and any replica beyond it is taken as being added. Otherwise
-// factor is 0.
+// UnderReplicatedPartitions, a replica that a move is adding does not count. The argument factor is 0 if the
+// cluster lists its moves. Otherwise it is the topic's replication factor, and any extra replicas are assumed
+// to belong to a move.
 func (c checker) lags(p *state.Partition, factor int) bool {
 	if factor > 0 && len(c.inSync(p)) >= factor {
 		return false

@@ -29,7 +29,7 @@ type Report struct {
 	TakenAt   time.Time `json:"taken_at"`
 	// OK is set if Reasons is empty.
 	OK bool `json:"ok"`
-	// Without are the nodes that would stop.
+	// Without lists the nodes that would stop.
 	Without []state.BrokerID `json:"without"`
 	// Reasons say why the check fails.
 	Reasons []Finding `json:"reasons"`
@@ -42,8 +42,8 @@ type Report struct {
 	// Busiest is the broker that would send most after the stop. It is nil if the traffic is unknown, or if
 	// nothing stops.
 	Busiest *state.Peak `json:"busiest,omitempty"`
-	// Unread are the parts that could not be read, except those of brokers that are down. Reasons and Warnings
-	// describe them in words.
+	// Unread lists the parts that could not be read, except those of brokers that are down. Reasons and
+	// Warnings describe them in words.
 	Unread []state.Unread `json:"unread,omitempty"`
 }
 
@@ -67,7 +67,7 @@ const (
 	BrokerSilent       Code = "broker_silent"      // The broker is listed as alive, but does not answer.
 	QuorumLost         Code = "quorum_lost"
 	Unknown            Code = "unknown"
-	NotOffered         Code = "not_offered" // The cluster never shows a fact. This fails only a check that needs the fact.
+	NotOffered         Code = "not_offered" // The cluster never reports some data. The check fails only if it needs that data.
 	Offline            Code = "offline"
 	UnderMinISR        Code = "under_min_isr"
 	WouldBeOffline     Code = "would_be_offline"

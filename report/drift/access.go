@@ -11,7 +11,7 @@ import (
 
 // This file has the differences in ACLs, and the principals that the configuration does not declare.
 
-// These are the kinds of lasting differences in ACLs.
+// These are the kinds of differences in ACLs. Both count as drift.
 const (
 	// ACLMissing means that a declared ACL does not exist.
 	ACLMissing Kind = "acl_missing"
@@ -38,8 +38,9 @@ type UndeclaredPrincipal struct {
 	ACLs []state.ACL `json:"acls"`
 }
 
-// undeclaredPrincipals returns a sorted list of the targeted principals whose ACLs no block manages. It leaves
-// out ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
+// undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages, as far as
+// isTargeted selects them. It leaves out ballast's own principal, and teams with errors. It returns nil if
+// the ACLs are unknown.
 func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func(plans.Address) bool) []UndeclaredPrincipal {
 	if live == nil || live.Unreadable != "" {
 		return nil

@@ -7,15 +7,16 @@ import (
 	"ballast/plans"
 )
 
-// Load changes all the time, and a scheduled apply evens it out. So all moves for the balance count as one
-// temporary difference of the cluster. They are not drift of the teams whose topics would move.
+// Load changes all the time, and a scheduled apply evens it out. So all moves that the balance block asks for
+// count as one temporary difference of the cluster. They are not drift of the teams whose topics would move.
 
-// servesOnlyBalance reports whether the balance is the only reason why a partition changes.
+// servesOnlyBalance reports whether the balance block is the only reason why a partition changes.
 func servesOnlyBalance(topic string, a *plans.Assignment) bool {
 	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return cause != plans.BalanceAddress })
 }
 
-// imbalance returns an Unbalanced item if the plan has work for the balance, and nothing otherwise.
+// imbalance returns an Unbalanced item if the plan changes anything to even out the load, and nothing
+// otherwise.
 func imbalance(p *plans.Plan) []Item {
 	work := p.Work()[plans.BalanceAddress]
 	if work == nil {

@@ -11,9 +11,10 @@ import (
 )
 
 // Comparable returns a relaxed copy of the configuration, from which the plan for a drift report is made. The
-// planner refuses a topic that has more partitions than declared, too much data to delete, or a replication
-// factor that only a hosted cluster can change. Such an error would hide the topic's other differences, so the
-// copy drops these requirements. It returns d itself if no topic is affected.
+// planner reports an error if a topic has more partitions than declared, or has too much data to be deleted.
+// It also does so if a hosted cluster has given the topic another replication factor. Such an error would
+// hide the topic's other differences, so the copy drops these requirements. It returns d itself if no topic
+// is affected.
 func Comparable(d *config.Desired, s *state.Snapshot) *config.Desired {
 	out := *d
 	out.Topics = slices.Clone(d.Topics)

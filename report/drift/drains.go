@@ -59,8 +59,8 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 	return items
 }
 
-// SuggestResume takes the plan of an apply that has stopped. For the drains in that plan, it changes the
-// suggested command to `ballast apply -resume`.
+// SuggestResume changes the suggested command to `ballast apply -resume` for the drains that an interrupted
+// apply has left unfinished. The argument is the plan of that apply.
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		if item.Kind == Drain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {

@@ -10,10 +10,12 @@ import (
 	"ballast/state"
 )
 
-// This file turns the edits of a plan into lasting differences. Each change that the plan would make is drift.
+// This file turns the edits of a plan into differences. A change that the plan would make usually means that
+// the cluster has drifted.
 
 // differencesOf returns the differences that a plan would remove. It lists moves for a drain once per broker.
-// It leaves moves for the balance to imbalance, and moves between log dirs to addLogDirs.
+// It skips moves that even out the load and moves between log dirs, because the functions imbalance and
+// addLogDirs report those.
 func differencesOf(p *plans.Plan) []Item {
 	items := unfinishedDrains(p)
 	aclsUnknown := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.ACLsUnknown })
@@ -66,8 +68,8 @@ func differenceOf(e *plans.Edit) []Item {
 		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
 	case e.Field == plans.FieldCordon && adds:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, declared drain = true"
-		// Operators remove cordons by hand. That is harmless, since a replica on the broker is a difference of
-		// its own.
+		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
+		// that is reported as a separate difference.
 		item.isTemporary = true
 	case e.Field == plans.FieldCordon:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, declared drain = false"

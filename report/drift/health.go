@@ -13,8 +13,8 @@ import (
 
 // This file has the temporary differences that concern the health of brokers and partitions.
 
-// healthKinds are the kinds of temporary differences of partitions. Each has the code of the finding that
-// lists its partitions, except for InFlight.
+// healthKinds are the kinds of temporary differences of partitions. The field code names the finding that
+// lists the affected partitions. InFlight has no such finding.
 var healthKinds = []struct {
 	kind       Kind
 	code, text string
@@ -74,8 +74,8 @@ func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicP
 	return items
 }
 
-// Summarize shortens a list of temporary differences. If more than limit topics have the same kind of
-// difference, it replaces their items with one.
+// Summarize shortens a list of temporary differences. If the number of topics with the same kind of
+// difference exceeds the limit, it replaces their items with one.
 func Summarize(items []Item, limit int) []Item {
 	items = slices.Clone(items)
 	for _, h := range healthKinds {

@@ -9,7 +9,8 @@ import (
 	"ballast/state"
 )
 
-// These are the kinds of leftovers. Cordon can be one, too.
+// These are the kinds of leftovers, which are settings that maintenance has left behind. An item of the kind
+// Cordon can also be a leftover.
 const (
 	// Throttle means that a throttle is set although nothing moves.
 	Throttle Kind = "throttle"
@@ -27,7 +28,7 @@ func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 	return slices.Concat(leftoverCordons(s, d), leftoverThrottles(s), lowMinISRs(s, d))
 }
 
-// leftoverCordons returns the brokers and log dirs that are cordoned although their blocks do not mention a
+// leftoverCordons returns the brokers and log dirs that are cordoned although their blocks do not declare a
 // drain.
 func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, b := range s.Brokers {
@@ -59,8 +60,8 @@ func mayBeMoving(s *state.Snapshot) bool {
 }
 
 // leftoverThrottles returns the throttles of single brokers and topics, unless a move could need them. Only a
-// list of replicas is harmful: it is left from a move, and slows the recovery of those replicas. A rate limits
-// nothing without a list, and the list "*" is set on purpose.
+// list of throttled replicas counts as harmful: it is left from a move, and slows the recovery of those
+// replicas. A rate limits nothing without a list, and the list "*" is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	if mayBeMoving(s) {
 		return nil
@@ -81,8 +82,9 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 }
 
 // lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited value. Apply
-// lowers the value during some copies, and cannot restore it if the journal is lost. A low value is not
-// harmful for an expected topic, because its application can have chosen it.
+// lowers the value during some copies, and cannot restore it if the journal is lost. A low value does not
+// count as harmful if the topic needs no declaration (see config.Desired.Expects), because its application
+// can have chosen it.
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {
@@ -94,7 +96,7 @@ func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	return items
 }
 
-// hasDrift reports whether a lasting difference or a harmful leftover remains.
+// hasDrift reports whether the report has an item in Durable, or a harmful leftover.
 func (r *Report) hasDrift() bool {
 	return len(r.Durable) > 0 || slices.ContainsFunc(r.Leftovers, func(i Item) bool { return i.harmful })
 }

@@ -12,8 +12,8 @@ import (
 
 // These are the kinds of differences in the log dirs of a broker.
 const (
-	// FailedLogDir means that a log dir is offline. That is a lasting difference until a block declares the
-	// log dir drained or dead, and its replicas are rebuilt.
+	// FailedLogDir means that a log dir is offline. That counts as drift until a block declares the log dir
+	// drained or dead, and its replicas are rebuilt.
 	FailedLogDir Kind = "failed_log_dir"
 	// LogDirMove means that replicas belong in other log dirs of the same broker.
 	LogDirMove Kind = "log_dir"
@@ -29,7 +29,7 @@ func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired)
 	}
 	moves := map[state.BrokerID]int{}
 	for _, m := range p.LogDirMoves {
-		// imbalance reports the moves for the balance.
+		// The function imbalance reports the moves that even out the load.
 		if m.Cause != plans.BalanceAddress {
 			moves[m.Broker]++
 		}

@@ -20,8 +20,8 @@ import (
 // succeeds.
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
-// WriteMetrics writes the report in Prometheus' text format, for the node exporter. success is the
-// time of the last complete report, or the zero time. Unknown values have no sample.
+// WriteMetrics writes the report in Prometheus' text format, for the node exporter. The argument success is
+// the time of the last complete report, or the zero time. Unknown values have no sample.
 func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
 	m := metrics{registry: prometheus.NewRegistry(), cluster: sanitizeLabel(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
 	if !success.IsZero() {

@@ -36,8 +36,8 @@ func (r *Report) MarkPending(open []journal.PendingChange, now time.Time) {
 		isPending[key.Key] = true
 		isPending[causeKey(key.Address, key.Field)] = true
 	}
-	// If the creation or deletion of a topic is pending, the topic's error is only the reason for that. It
-	// hides no other difference.
+	// If the creation or deletion of a topic is pending, the topic's error only explains why it is pending.
+	// Such an error hides no other difference, so it is dropped.
 	r.Diagnostics = slices.DeleteFunc(r.Diagnostics, func(d diag.Diagnostic) bool {
 		return isPending[plans.TopicKey(d.Topic, plans.FieldExists, "")]
 	})
@@ -52,8 +52,8 @@ func (r *Report) MarkPending(open []journal.PendingChange, now time.Time) {
 	r.Drifted = r.hasDrift()
 }
 
-// causeKey returns a key with only the address, which stands for any pending change there that moves replicas
-// or leaders. For fields that move nothing, it returns the zero key.
+// causeKey returns a key that has only the address. That key means that some pending change at the address
+// moves replicas or leaders. For fields that move nothing, it returns the zero key.
 func causeKey(address plans.Address, field plans.Field) plans.Key {
 	switch field {
 	case plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead:

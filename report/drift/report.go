@@ -33,7 +33,7 @@ type Report struct {
 	Leftovers []Item `json:"leftovers"`
 	// Unmanaged counts all topics that are not declared.
 	Unmanaged int `json:"topics_unmanaged"`
-	// Undeclared lists the undeclared topics that are not expected either.
+	// Undeclared lists the undeclared topics, except those that need no declaration. See UndeclaredTopic.
 	Undeclared []UndeclaredTopic `json:"undeclared,omitempty"`
 	// Principals lists the undeclared principals. It is nil if the ACLs are unknown.
 	Principals []UndeclaredPrincipal `json:"undeclared_principals,omitzero"`
@@ -106,10 +106,11 @@ const (
 	Placement Kind = "placement"
 	// Drain means that replicas or leaders must still leave a broker.
 	Drain Kind = "drain"
-	// Order means that the replicas are in the wrong order, so another one can be the preferred leader.
+	// Order means that the replicas are on the right brokers, but in the wrong order. The preferred leader
+	// can therefore be wrong.
 	Order Kind = "order"
-	// Cordon means that a broker's cordon differs. A missing cordon is only temporary, and an undeclared one
-	// is a leftover.
+	// Cordon means that a broker's cordon differs. A missing cordon is listed as a temporary difference
+	// instead, and an undeclared cordon as a leftover.
 	Cordon Kind = "cordon"
 )
 
@@ -122,7 +123,7 @@ const (
 	UnderReplicated Kind = "under_replicated"
 	// Applying marks a lasting difference that a running apply is removing.
 	Applying Kind = "applying"
-	// Unbalanced means that the next apply of the balance would make the load more even.
+	// Unbalanced means that applying the balance block would make the load more even.
 	Unbalanced Kind = "unbalanced"
 	InFlight   Kind = "in_flight"
 	// Leader means that partitions are not led by their preferred leader.
@@ -141,8 +142,8 @@ type Broker struct {
 	state.Usage
 }
 
-// Make returns the drift report. p is a plan of Comparable(d, s) for the snapshot s. If nothing could be read,
-// s is nil, and the report has only the errors.
+// Make returns the drift report. The plan p must be made from the configuration Comparable(d, s) and the
+// snapshot s. If nothing could be read, s is nil, and the report has only the errors.
 func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Report {
 	r := &Report{
 		Format:    Format,

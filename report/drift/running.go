@@ -7,8 +7,8 @@ import (
 	"ballast/plans"
 )
 
-// MarkInProgress takes the plan of an apply that is running. It turns the lasting differences that this plan
-// removes into temporary ones, so that a normal apply raises no drift alert.
+// MarkInProgress moves the differences that a running apply is removing from Durable to Transient, so that a
+// normal apply raises no drift alert. The argument is the plan of that apply.
 func (r *Report) MarkInProgress(running *plans.Plan) {
 	planned := map[string]bool{}
 	work := &Report{Durable: differencesOf(running)}
@@ -34,7 +34,7 @@ func (r *Report) MarkInProgress(running *plans.Plan) {
 		r.Transient = append(r.Transient, item)
 	}
 	r.Durable = durable
-	// The running apply keeps its throttles between two copies, so they are not leftovers.
+	// The running apply keeps its throttles even while no copy is running, so they are not leftovers.
 	r.Leftovers = slices.DeleteFunc(r.Leftovers, func(i Item) bool { return i.Kind == Throttle })
 	r.Drifted = r.hasDrift()
 }

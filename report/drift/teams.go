@@ -9,8 +9,9 @@ import (
 	"ballast/state"
 )
 
-// UndeclaredTopic is a topic that the configuration neither declares nor expects, and that no
-// application manages. It is not drift, since apply would not remove it.
+// UndeclaredTopic is a topic that should have a block, but has none. It is not drift, since apply would not
+// remove it. A topic needs no block if Kafka, an application or another cluster block manages it, or if it
+// matches unmanaged.expected.
 type UndeclaredTopic struct {
 	Topic string `json:"topic"`
 	Team  string `json:"team,omitempty"`
@@ -52,7 +53,7 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 // counts.
 func (r *Report) Failed() bool { return r.Errored && !r.onlyTeamsFail }
 
-// countUndeclared counts the topics without a block, including those that are expected.
+// countUndeclared counts the topics without a block, including those that need none.
 func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {
 	for _, t := range s.Topics {
 		if !d.Mentions(t.Name) {

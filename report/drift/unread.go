@@ -9,9 +9,9 @@ import (
 	"ballast/state"
 )
 
-// addUnread lists the parts of the cluster that could not be read. A part that can hide a lasting difference
-// becomes an error, and the others become warnings. The plan has its own errors for declarations that it could
-// not compare.
+// addUnread lists the parts of the cluster that could not be read. A part that can hide drift becomes an
+// error, and the others become warnings. The plan has its own errors for declarations that it could not
+// compare.
 func (r *Report) addUnread(s *state.Snapshot) {
 	r.Unread = s.UnexpectedUnread()
 	var needed, others []state.Unread
@@ -47,7 +47,8 @@ func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	}
 }
 
-// mayHideDrift reports whether an unread part can hide a lasting difference that the plan has no error for.
+// mayHideDrift reports whether an unread part can hide drift. It leaves out the cases for which the plan
+// already has an error.
 func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	switch u.What {
 	case state.PartMetadata:
@@ -55,7 +56,8 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 	// A denial does not count, because it is common to have rights only on the declared topics.
 	case state.PartTopic, state.PartTopicConfig:
 		return !u.Cause.IsDenial() && u.Cause != ""
-	// A list of throttled replicas is a harmful leftover if nothing moves, and that is unknown now.
+	// A list of throttled replicas counts as drift if nothing moves. Without the list of moves, ballast
+	// cannot tell.
 	case state.PartReassignments:
 		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
 			return t.Config[state.LeaderList].Value+t.Config[state.FollowerList].Value != ""

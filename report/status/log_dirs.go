@@ -25,7 +25,8 @@ type LogDirMove struct {
 	Broker state.BrokerID `json:"broker"`
 	From   string         `json:"from"`
 	To     string         `json:"to"`
-	// Bytes is how much is copied so far. Of is the size of the leader's replica, or nil if unknown.
+	// Bytes is how much is copied so far. The field Of is the size of the leader's replica, or nil if
+	// unknown.
 	Bytes int64  `json:"bytes"`
 	Of    *int64 `json:"leader_bytes,omitempty"`
 	// Ours is true if the journal shows that ballast started the move.
@@ -67,8 +68,8 @@ func (rep *Report) addLogDirs(snap *state.Snapshot, recorded *journal.State) {
 	}
 }
 
-// addLogDirMove adds a planned move between log dirs to the progress. live is nil if the cluster does not show
-// the partition.
+// addLogDirMove adds a planned move between log dirs to the progress. The argument live is nil if the cluster
+// does not show the partition.
 func (p *Progress) addLogDirMove(m plans.LogDirMove, live *state.Partition) {
 	planned := m.Size().Bytes
 	p.Moves++

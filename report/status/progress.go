@@ -21,7 +21,8 @@ type Progress struct {
 	BytesDone int64 `json:"bytes_done"`
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
-	// Left is the remaining seconds at that rate. It is never less than the time that any single copy needs.
+	// Left is the number of seconds that remain at that rate. It is never less than the time that any single
+	// copy needs.
 	Left *float64 `json:"left_seconds,omitempty"`
 
 	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
@@ -61,7 +62,8 @@ func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, pr
 	rep.accountForSlowestCopy()
 }
 
-// addMove adds a planned move to the progress. topic is nil if the cluster does not show it.
+// addMove adds a planned move to the progress. The argument topic is nil if the cluster does not show the
+// topic.
 func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	var planned int64
 	if a.Bytes != nil {
@@ -87,7 +89,7 @@ func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
 	}
 }
 
-// addRate sets Rate and Left by comparing with the progress of the given number of seconds ago.
+// addRate sets Rate and Left by comparing with an earlier reading, which is the given number of seconds old.
 func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	copied := p.BytesDone - earlier.BytesDone
 	if earlier.Plan != p.Plan || copied <= 0 || seconds <= 0 {
@@ -98,8 +100,8 @@ func (p *Progress) addRate(earlier *Progress, seconds float64) {
 	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
 }
 
-// accountForSlowestCopy raises the time left of the apply to that of its slowest copy. The total rate would be
-// too optimistic if one large partition is still copying after all others are done.
+// accountForSlowestCopy makes sure that Progress.Left is at least the time that the slowest copy still needs.
+// The total rate would be too optimistic if one large partition is still copying after all others are done.
 func (rep *Report) accountForSlowestCopy() {
 	if rep.Progress == nil || rep.Progress.Left == nil {
 		return

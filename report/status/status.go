@@ -28,7 +28,7 @@ type Report struct {
 	// Note says why that apply has stopped.
 	Note    string `json:"note,omitempty"`
 	Journal string `json:"journal,omitempty"`
-	// JournalError says why the journal could not be read. No move or throttle counts as ours then.
+	// JournalError says why the journal could not be read. Ours is then false for all moves and throttles.
 	JournalError string `json:"journal_error,omitempty"`
 	// Holder is the run that holds the journal's lock. It is set only while an apply is unfinished.
 	Holder *Holder `json:"holder,omitempty"`
@@ -128,12 +128,13 @@ type Copy struct {
 	Broker state.BrokerID `json:"broker"`
 	Alive  bool           `json:"alive"`
 	InSync bool           `json:"in_sync"`
-	// Bytes is how much is copied so far, and Of is the total to copy. Each is nil if it could not be read.
+	// Bytes is how much is copied so far, and the field Of is the total to copy. Each is nil if it could not
+	// be read.
 	Bytes *int64 `json:"bytes,omitempty"`
 	Of    *int64 `json:"leader_bytes,omitempty"`
 	// Rate is the bytes per second since the previous report, or nil if unknown.
 	Rate *float64 `json:"bytes_per_second,omitempty"`
-	// Left is the remaining seconds at that rate. It is nil if the copy does not advance.
+	// Left is the number of seconds that remain at that rate. It is nil if the copy does not advance.
 	Left *float64 `json:"left_seconds,omitempty"`
 }
 
@@ -144,8 +145,8 @@ type Throttle struct {
 	Value    string               `json:"value"`
 	Source   state.ConfigSource   `json:"source"`
 	Ours     bool                 `json:"ours"`
-	// Prior is the value that ballast will restore. It is set only if the throttle is ours and replaced a
-	// value.
+	// Prior is the value that ballast will restore. It is set only if ballast has set the throttle and has
+	// overwritten another value.
 	Prior *string `json:"prior,omitempty"`
 }
 
@@ -193,8 +194,8 @@ type replica struct {
 }
 
 // Read reads the cluster's health, its moves and its throttles. It reads the journal without taking the lock,
-// to see which moves and throttles are ours. previous is an earlier report from which to calculate the speed
-// of copies, or nil. It returns an error only if the cluster cannot be read.
+// to see which moves and throttles are ballast's own. The argument previous is an earlier report from which
+// to calculate the speed of copies, or nil. It returns an error only if the cluster cannot be read.
 func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	if from.Now == nil {
 		from.Now = time.Now
@@ -260,8 +261,8 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.addSites(snap, d)
 }
 
-// readJournal adds the state of the last apply to the report, and returns the journal's contents. began is the
-// time at which the reading of the cluster started.
+// readJournal adds the state of the last apply to the report, and returns the journal's contents. The
+// argument began is the time at which the reading of the cluster started.
 func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
 	rep.Journal = j.Name()
 	recorded, err := j.Read(ctx)
@@ -281,7 +282,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		return recorded
 	}
 	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished
-	// since.
+	// since. Those must still count as ballast's own.
 	return recorded.WithFinishedSince(began)
 }
 
@@ -321,7 +322,8 @@ func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapsho
 	return s, err
 }
 
-// savedSizes estimates the sizes from a snapshot file, which counts each replica as large as its leader.
+// savedSizes estimates the sizes from a snapshot file. It assumes that each replica is as large as its
+// leader's.
 func savedSizes(snap *state.Snapshot) sizes {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
 	loads := snap.Loads()

@@ -151,8 +151,8 @@ func hasRates(s *state.Snapshot) bool {
 	return false
 }
 
-// describe returns the report's entry for a topic. permissions is nil if the ACLs are unknown, or if the
-// cluster has no authorizer.
+// describe returns the report's entry for a topic. The argument permissions is nil if the ACLs are unknown,
+// or if the cluster has no authorizer.
 func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissions) Topic {
 	users := findings.UsersOf(t)
 	size := t.Size()

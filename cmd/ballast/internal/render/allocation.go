@@ -99,8 +99,8 @@ func stateWord(b allocation.Broker) string {
 	return "alive"
 }
 
-// figureFacts returns the figures that rate a placement, always in the same order. Figures that matter only
-// above 0 have an empty text for 0.
+// figureFacts returns the figures that rate a placement, always in the same order. Counts of problems, such
+// as replicas on dead brokers, have an empty text if they are 0.
 func figureFacts(f *allocation.Figures) []layout.Fact {
 	ifAny := func(n int) string {
 		if n == 0 {

@@ -51,7 +51,8 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	t.Blank()
 }
 
-// writeFoldedBrokers writes that n brokers are left out. which describes them, such as "with smaller changes".
+// writeFoldedBrokers writes that n brokers are left out. The last argument describes them, such as "with
+// smaller changes".
 func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
 		t.Line("  … %s %s; -full shows all", More(n, "broker"), which)
@@ -64,7 +65,7 @@ func isUnaffected(b plans.Broker) bool {
 	return sameLoad && reflect.DeepEqual(b.Before.Usage, b.After.Usage) && b.BytesIn+b.BytesOut == 0
 }
 
-// highest returns the n items with the highest weights. They keep the order that they have in list.
+// highest returns the n items with the highest weights. They keep the order that they have in the list.
 func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 	indexes := make([]int, len(list))
 	for i := range indexes {
@@ -77,7 +78,7 @@ func highest[T any](list []T, n int, weight func(T) float64) (out []T) {
 	return out
 }
 
-// writeHighestUsage writes the highest known value of each measure, before and after a plan.
+// writeHighestUsage writes the highest known disk use and traffic of any broker, before and after a plan.
 func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 	var parts []string
 	for _, m := range measures {
@@ -92,7 +93,8 @@ func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 	}
 }
 
-// measure is a column that shows one figure of a state.Usage. Its head names the unit.
+// measure is a column that shows one figure of a state.Usage. The field head is the column's title, which
+// includes the unit.
 type measure struct {
 	head      string
 	isTraffic bool
@@ -149,8 +151,8 @@ func valueOr[T any](v *T, otherwise T) T {
 	return *v
 }
 
-// brokerTable returns the table of a plan's brokers. It leaves out columns that have no information for any of
-// them.
+// brokerTable returns the table of a plan's brokers. It leaves out the columns that would be empty for all
+// brokers.
 func brokerTable(list []plans.Broker) (t layout.Table) {
 	type row = plans.Broker
 	anyRow := func(has func(row) bool) bool { return slices.ContainsFunc(list, has) }

@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// Without -full, a group shows foldMembers members, and a member shows foldRanges ranges of partitions.
+	// Without -full, these constants limit the members that are shown per group, and the ranges of partitions
+	// per member.
 	foldMembers = 24
 	foldRanges  = 4
 )
@@ -184,8 +185,8 @@ func writeForecastMembers(t *layout.Writer, g *consumers.Group, changes []consum
 	t.Folded("  ", len(changes)-n, "member")
 }
 
-// memberNames maps the id of each member to a name to show. A static member is shown by its instance id. Other
-// ids end in a UUID, which is shortened unless full is set.
+// memberNames maps the id of each member to a name to show. A static member is shown by its instance id.
+// Other ids end in a UUID, which is shortened unless the argument full is true.
 func memberNames(g *consumers.Group, full bool) map[string]string {
 	names := map[string]string{}
 	for _, m := range g.Members {

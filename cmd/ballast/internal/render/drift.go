@@ -14,7 +14,8 @@ import (
 	"ballast/state"
 )
 
-// Drift writes the result of `ballast drift`. Lasting differences come before temporary ones.
+// Drift writes the result of `ballast drift`. The differences that count as drift come before the temporary
+// ones.
 func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))

@@ -9,7 +9,8 @@ import (
 )
 
 // Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
-// electable has those whose preferred leader can be elected now. blocked has the others, each with the reason.
+// The first list has the partitions whose preferred leader can be elected now. The second has the others,
+// each with the reason.
 func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
 	for _, t := range snap.Topics {
 		if !chosen[t.Name] {

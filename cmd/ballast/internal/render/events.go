@@ -36,11 +36,11 @@ type Events struct {
 	bar *progressbar.ProgressBar
 	// lastProgress is the time of the last progress event that was written, by the run's clock.
 	lastProgress time.Time
-	// lastBlockers is the text of the last reasons to wait that were written.
+	// lastBlockers is the text that last explained why the run waits. It is kept so that it is not repeated.
 	lastBlockers string
 	// restored counts the restored throttle values, which End reports in one line.
 	restored int
-	// routine counts the routine events so far.
+	// routine counts the events so far for which isRoutine is true.
 	routine int
 	// throttled is true once the run has set its first throttle.
 	throttled bool
@@ -164,8 +164,8 @@ var eventColours = map[event.Kind]layout.Style{
 	event.MinISRHeld:   layout.Yellow,
 }
 
-// waiting returns the line for an event of a waiting run, and the text of its reasons. The reasons are "" if
-// they are the same as last time.
+// waiting returns the line that says that the run is waiting, and a text with the reasons. That text is "" if
+// the reasons are the same as last time.
 func (v *Events) waiting(e event.Event) (message, blockers string) {
 	var b strings.Builder
 	_ = layout.Write(&b, v.Options, func(t *layout.Writer) { writeBlockers(t, "            ", e.Blockers) })

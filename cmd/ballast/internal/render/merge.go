@@ -15,9 +15,9 @@ import (
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such
 // setting, such as the retention.ms of a topic.
 
-// MergeNotes writes the changes that `apply -changed` does not apply. It shortens only the list of changes that
-// earlier merges have left pending, so that one team cannot flood the jobs of all others. It lists every conflict,
-// because each is reported only once.
+// MergeNotes writes the changes that `apply -changed` does not apply. It shortens the list of changes that
+// earlier merges have left pending, so that one team cannot flood the CI logs of all others. It lists every
+// conflict, because each is reported only once.
 func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		earlier := lists.Filter(notes.Waiting, func(n merge.Note) bool { return !n.Own })
@@ -49,8 +49,9 @@ func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
 	})
 }
 
-// keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~" or
-// "!". A long list is cut, but only at a change that does not revoke access, delete data or conflict.
+// keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~"
+// or "!". A long list is cut. Changes that revoke access, delete data or conflict come first, and are never
+// cut off.
 func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {

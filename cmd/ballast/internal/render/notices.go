@@ -27,7 +27,7 @@ func allNotices(p *plans.Plan) []diag.Diagnostic {
 	for _, d := range p.Diagnostics {
 		diagnosed[[2]string{d.Topic, d.Code}] = true
 	}
-	// A topic with a warning about lowered redundancy needs no second one about having few replicas.
+	// If a topic has a warning about lowered redundancy, the warning about few replicas is dropped.
 	lowered := map[string]bool{}
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		for _, r := range c.Risks {
@@ -144,8 +144,9 @@ func isOneLiner(d diag.Diagnostic) bool {
 	return d.Code == findings.GrantWithoutTopic && d.Detail == ""
 }
 
-// mergeKey returns the same text for diagnostics that differ only in their topic and in numbers. Losses of
-// data and effects on clients must also have equal numbers and details, because these say what is at stake.
+// mergeKey returns the same text for diagnostics that differ only in their topic and in numbers. Notices
+// about lost data or affected clients are merged only if their numbers and details are equal too, because
+// those say what is at stake.
 func mergeKey(d diag.Diagnostic) string {
 	if isOneLiner(d) {
 		return d.Code

@@ -53,11 +53,11 @@ func sizeSuffix(bytes int64) string {
 	return " (" + phrase.Bytes(bytes) + ")"
 }
 
-// largestTopics is the number of topics with the largest copies that are never grouped with others.
+// largestTopics is how many of the topics that copy most are shown on their own, instead of in a group.
 const largestTopics = 5
 
-// groupChanges groups similar changes of a list from sortedChanges. Each of the largest copies gets a group of
-// its own.
+// groupChanges groups similar changes. The list must come from sortedChanges. Each of the topics that copy
+// most gets a group of its own.
 func groupChanges(sorted []plans.Change) [][]plans.Change {
 	single := 0
 	return lists.GroupBy(sorted, func(c plans.Change) string {
@@ -138,8 +138,8 @@ func similarityKey(c plans.Change) string {
 	return fmt.Sprint(c.Action, valueWords(c), n.ReplicasRemoved > 0, n.LeadersMoved > 0)
 }
 
-// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. If they
-// copy nothing, it shortens runs of numbered names instead. mark formats each name.
+// namesWithSizes returns the names of the topics of similar changes, each with the size of its copies. If
+// they copy nothing, it shortens runs of numbered names instead. The function mark formats each name.
 func namesWithSizes(alike []plans.Change, mark func(name string) string) []string {
 	names := make([]string, len(alike))
 	for i, c := range alike {

@@ -64,7 +64,8 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 	}
 }
 
-// withoutShownGrants leaves out the grants that the comment already lists under "This merge changes".
+// withoutShownGrants leaves out the grants that the pull request comment already lists under "This merge
+// changes".
 func (b *markdown) withoutShownGrants(grants []accessList) []accessList {
 	lines := lists.Set(strings.Split(b.String(), "\n"))
 	return lists.Filter(grants, func(list accessList) bool {
@@ -86,7 +87,8 @@ func writeAccess(t *layout.Writer, lists []accessList, sign layout.Raw) {
 	}
 }
 
-// access writes the first few lists of ACLs. The details at the end of the comment have all of them.
+// access writes the first few lists of ACLs. The rest appear in the details at the end of the pull request
+// comment.
 func (b *markdown) access(verb string, lists []accessList) {
 	if len(lists) == 0 {
 		return

@@ -156,7 +156,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
-// is left out if some copies are for the balance.
+// is left out if some copies are made to even out the load.
 func copiesWords(p *plans.Plan) string {
 	copies := p.Optimality.ReplicaCopies
 	words := phrase.Count(copies.Planned, "replica") + " (" + copySizeWords(p) + ")"
@@ -183,8 +183,8 @@ func balanceWords(b *plans.Balance) string {
 	return words
 }
 
-// negligibleMeasures returns the measures that stay beyond the tolerance only because their absolute
-// differences are too small to balance. b can be nil.
+// negligibleMeasures returns the kinds of load that stay outside of the tolerance, but whose absolute
+// differences are too small to be worth balancing. b can be nil.
 func negligibleMeasures(b *plans.Balance) (names []string) {
 	if b == nil {
 		return nil

@@ -15,7 +15,8 @@ import (
 	"ballast/plans"
 )
 
-// These limits keep the part of a comment above its details to about one screen.
+// A pull request comment has an overview, followed by collapsed details. These limits keep the overview
+// short.
 const (
 	markdownNotices = 12
 	markdownGroups  = 12
@@ -24,13 +25,13 @@ const (
 
 	// markdownDiffBytes limits the diff of changed blocks.
 	markdownDiffBytes = 20_000
-	// markdownHeadBytes is the length of the comment from which no more warnings or rows are added.
+	// markdownHeadBytes limits the overview. Once it is this long, no more warnings or rows are added.
 	markdownHeadBytes = 40_000
 )
 
 // Markdown writes a plan as a comment for a pull request. The first line is the same for all plans of a
 // cluster, so that CI can find and replace its previous comment. Only the last line, which has the age of the
-// cluster's state, depends on now.
+// cluster's state, depends on the argument now.
 func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	var b markdown
 	// The marker includes the label, because two labels can share a cluster id.
@@ -79,7 +80,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	return err
 }
 
-// markdown is a comment that is being written.
+// markdown builds the text of a pull request comment.
 type markdown struct {
 	strings.Builder
 	// folded is true if some warnings appear only in the details.
@@ -133,7 +134,7 @@ func (b *markdown) overview(groups [][]plans.Change) {
 }
 
 // truncateMessage cuts a message to maxMessageLength, and removes its final period. It counts characters
-// instead of their width, because a width can be zero.
+// instead of their width, because any number of zero-width characters would fit into the limit.
 func truncateMessage(message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
 	if len(text) > maxMessageLength {

@@ -113,7 +113,8 @@ func Changes(p *plans.Plan) string {
 	return line
 }
 
-// workWords describes the work on existing topics. size is a suffix with the size of all copies, or "".
+// workWords describes the work on existing topics. The argument size is a suffix with the size of all copies,
+// or "".
 func workWords(s plans.Summary, size string) []string {
 	return NonEmpty(
 		CountIfAny("copies %s"+size, s.ReplicasAdded, "replica"),

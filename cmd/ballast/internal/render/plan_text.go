@@ -185,8 +185,8 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 }
 
-// replicaList formats a list of brokers, such as "[1 +4 3]". It marks each broker that is not in other with
-// sign and colour.
+// replicaList formats a list of brokers, such as "[1 +4 3]". Each broker that is missing from the other list
+// gets the given sign and colour.
 func replicaList(t *layout.Writer, list, other []state.BrokerID, sign string, colour layout.Style) layout.Raw {
 	parts := make([]string, len(list))
 	for i, id := range list {

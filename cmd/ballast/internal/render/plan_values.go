@@ -35,7 +35,8 @@ func inheritanceWords(v *plans.ValueEdit) string {
 	return ""
 }
 
-// writeValues writes the changed values that delete records if losing is true, and otherwise the other ones.
+// writeValues writes the changed values. If the argument losing is true, it writes only the changes that
+// delete records. Otherwise it writes only the other changes.
 func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 	list := lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() == losing })
 	n := t.ShownCount(len(list), layout.FoldTopics)
@@ -65,7 +66,8 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 	}
 }
 
-// values writes the first few changed values. The details at the end of the comment have all of them.
+// values writes the first few changed values. The details at the end of the pull request comment show more of
+// them.
 func (b *markdown) values(p *plans.Plan) {
 	for i := range p.Values {
 		c := &p.Values[i]

@@ -149,8 +149,8 @@ func writeHeldMinISR(t *layout.Writer, holds []apply.HeldMinISR) {
 	t.Folded("  ", len(holds)-n, "topic")
 }
 
-// writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so it
-// only counts them if there are more than a few.
+// writeNotStarted writes the parts of a plan that the run did not reach. Nothing is wrong with them, so if
+// there are more than a few, it writes only their number.
 func writeNotStarted(t *layout.Writer, items []apply.Left) {
 	if t.ShownCount(len(items), layout.FoldSimilar) == len(items) {
 		writeNotDone(t, "Not started", items, nil)
@@ -181,8 +181,8 @@ var taskNouns = map[plans.Kind]string{
 	plans.DeleteTopic:   "topic deletion",
 }
 
-// writeNotDone writes the parts of a plan that were not done, each with its reason. It leaves out the reasons
-// that are in shown, because the user has just read them.
+// writeNotDone writes the parts of a plan that were not done, each with its reason. The last argument has the
+// reasons that the user has just read, which are not repeated.
 func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[string]bool) {
 	if len(items) == 0 {
 		return
@@ -260,8 +260,8 @@ func writeReason(t *layout.Writer, reason string) {
 	}
 }
 
-// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. p can be nil.
-// failed is the error of a run that was refused wholly or in part, or nil.
+// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. The plan can
+// be nil. The argument failed is the error of a run that was refused wholly or in part, or nil.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.Options) error {
 	title := "Applied"
 	switch {

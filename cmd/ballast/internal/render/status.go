@@ -188,7 +188,8 @@ func statusFacts(d *status.Report) []layout.Fact {
 			alive++
 		}
 	}
-	// count says "unknown" or "at least" if one of the parts shownBy could not be read.
+	// count formats a number. It says "unknown" or "at least" if one of the given parts of the cluster could
+	// not be read.
 	count := func(n int, noun string, shownBy ...state.Part) string {
 		switch {
 		case !d.IsUnread(shownBy...):

@@ -73,9 +73,9 @@ func statusData(r *status.Report) *pageData {
 	return d
 }
 
-// addMove adds a move in progress to the brokers and flows. The brokers' present load already includes the
-// partial copies. So addMove subtracts them for the state before the move, and completes them for the state
-// after it.
+// addMove adds a move in progress to the data for the page's picture. The brokers' present load already
+// includes the partial copies. So addMove subtracts them for the state before the move, and completes them
+// for the state after it.
 func (d *pageData) addMove(m status.Move) pagePartition {
 	change := func(id state.BrokerID, measure int, before, after int64) {
 		if b := d.brokers[id]; b != nil {
@@ -117,7 +117,7 @@ func progressOf(copies []status.Copy) (done, size, left int64) {
 	return done, size, left
 }
 
-// copyWords appends the progress of copies to the text first.
+// copyWords appends the progress of copies to the given text.
 func copyWords(first string, copies []status.Copy) string {
 	done, size, left := progressOf(copies)
 	if size > 0 {

@@ -44,7 +44,7 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 }
 
 // topicTable returns a table with a row for each topic, and leaves out empty columns. Principals that can use
-// every listed topic appear once in notes, instead of in each row.
+// every listed topic appear once in the returned notes, instead of in each row.
 func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []string) {
 	type row = topics.Topic
 	add := func(c layout.Column, shown func(row) bool, cell func(row) any) {
@@ -81,7 +81,8 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	return t, notes
 }
 
-// commonPrincipals returns the principals that of returns for every topic. It returns none for a single topic.
+// commonPrincipals returns the principals that all topics have in common. The given function lists those of
+// one topic. For a single topic, the result is empty.
 func commonPrincipals(list []topics.Topic, of func(topics.Topic) []string) []string {
 	if len(list) < 2 {
 		return nil

@@ -80,7 +80,7 @@ func inlineDiff(before, after string) string {
 	return b.String()
 }
 
-// shorten cuts out the middle of a long text, and leaves keep characters at each end.
+// shorten cuts out the middle of a long text, and keeps the given number of characters at each end.
 func shorten(s string, keep int) string {
 	if r := []rune(s); len(r) > 2*keep+3 {
 		return string(r[:keep]) + "…" + string(r[len(r)-keep:])

@@ -106,7 +106,7 @@ func Arrow(before, after string) string {
 	return before + " -> " + after
 }
 
-// ArrowInt is Arrow for numbers.
+// ArrowInt is like Arrow, but for numbers.
 func ArrowInt(before, after int) string { return Arrow(strconv.Itoa(before), strconv.Itoa(after)) }
 
 // LeaderName returns the id of a leader, or "none".
@@ -122,7 +122,7 @@ func PartitionName(topic string, partition int32) string {
 	return QuoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
 }
 
-// PartitionNames is PartitionName for a list.
+// PartitionNames returns the name of each partition in a list.
 func PartitionNames(list []state.TopicPartition) []string {
 	names := make([]string, len(list))
 	for i, tp := range list {
@@ -136,7 +136,7 @@ func MoveWords(m state.OngoingReassignment) string {
 	return PartitionName(m.Topic, m.Partition) + ": " + MoveChange(m.Adding, m.Removing)
 }
 
-// MoveChange is MoveWords without the partition.
+// MoveChange is like MoveWords, but leaves out the partition's name.
 func MoveChange(adding, removing []state.BrokerID) string {
 	var parts []string
 	if len(adding) > 0 {

@@ -45,7 +45,8 @@ func NewTable(columns ...Column) Table { return Table{Columns: columns} }
 // Add adds a row with a cell for each column.
 func (t *Table) Add(cells ...any) { t.Rows = append(t.Rows, cells) }
 
-// AddColumn adds a column to a table that has one row per item. cell returns the column's value for an item.
+// AddColumn adds a column to a table that has one row per item. The function cell returns the column's value
+// for an item.
 func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 	if t.Rows == nil {
 		t.Rows = make([][]any, len(items))
@@ -56,8 +57,8 @@ func AddColumn[T any](t *Table, items []T, c Column, cell func(T) any) {
 	}
 }
 
-// Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below the
-// table. If no column has a head, it writes no header line.
+// Table writes a table in aligned columns. It hides optional columns that do not fit, and names them below
+// the table. If no column has a title, it writes no header line.
 func (t *Writer) Table(indent string, x Table) {
 	cells := make([][]string, len(x.Rows))
 	widths := make([]int, len(x.Columns))
@@ -104,7 +105,7 @@ func (t *Writer) Table(indent string, x Table) {
 	}
 }
 
-// fitColumns returns the indexes of the columns that fit into a width, and the heads of the others.
+// fitColumns returns the indexes of the columns that fit into a width, and the titles of the others.
 func fitColumns(columns []Column, widths []int, maxWidth int) (shown []int, hidden []string) {
 	const gap = 2
 	total := -gap

@@ -19,10 +19,11 @@ const DefaultWidth = 100
 const (
 	// FoldTopics limits the topics that are shown in detail.
 	FoldTopics = 25
-	// FoldSimilar limits how many topics with the same change are shown in detail, if there are more than
-	// FoldTopics.
+	// FoldSimilar limits how many topics with the same change are shown in detail, if a plan changes more
+	// than FoldTopics topics.
 	FoldSimilar = 3
-	// FoldKinds limits the groups of similar changes that sum up the remaining topics.
+	// FoldKinds limits the groups of similar changes. These groups sum up the topics that are not shown in
+	// detail.
 	FoldKinds = 50
 	// FoldNames limits the names in a sentence or a table cell.
 	FoldNames = 10
@@ -60,7 +61,7 @@ func (o Options) Complete(command string) string {
 	return o.CompleteCommand(command)
 }
 
-// CompleteAdvice completes the commands in a text that another package has written.
+// CompleteAdvice applies Complete to each command that a text suggests.
 func (o Options) CompleteAdvice(advice string) string {
 	return phrase.CompleteCommands(advice, o.Complete)
 }
@@ -105,7 +106,8 @@ type Writer struct {
 	w *bufio.Writer
 }
 
-// Write calls draw with a Writer for w, flushes it, and returns the first write error.
+// Write passes a Writer for w to the given function. Then it flushes the Writer, and returns the first write
+// error.
 func Write(w io.Writer, o Options, draw func(*Writer)) error {
 	t := &Writer{Options: o, w: bufio.NewWriterSize(w, 1<<16)}
 	draw(t)
@@ -129,7 +131,7 @@ func (t *Writer) Line(format string, args ...any) {
 // Blank writes an empty line.
 func (t *Writer) Blank() { t.w.WriteByte('\n') }
 
-// Verbatim is Line for text that must not be wrapped, such as a command to copy.
+// Verbatim is like Line, but never wraps. It is for text such as a command to copy.
 func (t *Writer) Verbatim(format string, args ...any) {
 	t.w.WriteString(FormatEscaped(OneLine, format, args) + "\n")
 }
@@ -151,8 +153,8 @@ func (t *Writer) Wrapped(mark, message string) {
 // Paragraph writes a wrapped message in a colour.
 func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", message) }
 
-// Painted writes a wrapped message in a colour. The first line has the prefix first, and all further lines
-// have the prefix next.
+// Painted writes a wrapped message in a colour. The arguments first and next are prefixes: one for the first
+// line, and one for all further lines.
 func (t *Writer) Painted(s Style, first Raw, next, message string) {
 	for _, line := range wrap(phrase.Safe(message), t.LineWidth()-max(Width(string(first)), len(next))) {
 		t.Verbatim("%s%s", first, t.Paint(s, line))
