@@ -22,8 +22,7 @@ type offsets = map[string]int64
 
 // findingsOfChanges returns the findings of a plan whose changes turn before into after.
 func findingsOfChanges(d *config.Desired, before, after *state.Snapshot, changes ...plans.Change) []findings.Finding {
-	p := &plans.Plan{Changes: changes}
-	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p})
+	return findingsOfWholePlan(d, before, after, &plans.Plan{Changes: changes})
 }
 
 var deletion = plans.Change{Topic: "a", Action: plans.Delete, MaxBytes: new(int64)}
@@ -129,6 +128,9 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: withWriteRate(topicWithDefaults(""), 0), key: "cleanup.policy", value: "compact"},
 		{topic: busy(""), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "compression.type", value: "zstd"},
+		{topic: busy("compression.type uncompressed"), key: "compression.type", value: "uncompressed"},
+		{topic: busy(""), key: "cleanup.policy", value: "delete"},
+		{topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1}, Leader: 1}), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
 		{topic: busy(""), key: "segment.bytes", value: "1048576"},
 		{topic: busy(""), key: "retention.ms", value: "1000"},
@@ -140,6 +142,38 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		if found := findingsOfConfig(test.block, test.topic, test.key, test.value); len(found) > 0 {
 			t.Errorf("%s = %s: %+v", test.key, test.value, found)
 		}
+	}
+}
+
+func TestWhichSignsSuggestProducers(t *testing.T) {
+	empty, idle := state.Partition{Size: state.KnownSize(0)}, state.Partition{WriteRate: state.KnownRate(0)}
+	for name, test := range map[string]struct {
+		topic state.Topic
+		acls  []state.ACL
+		want  string
+	}{
+		"nothing":                   {topic: topicWith("", empty)},
+		"records in tiered storage": {topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured"},
+		"the right to write":        {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write: "User:w". If producers`},
+		"that right and a wildcard": {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := cluster(test.topic)
+			found := findingsOfChanges(granting(config.Desired{}, test.acls...), s, s, setting("a", "compression.type", "uncompressed"))
+			expectPart(t, each(withCode("batches_uncompressed", found), message), test.want)
+		})
+	}
+}
+
+func TestWhatAnotherTypeOfTimestampsDoes(t *testing.T) {
+	const key, limits = "message.timestamp.type", "message.timestamp.after.max.ms 3600000 message.timestamp.type "
+	for before, test := range map[string]struct{ after, want string }{
+		"CreateTime": {"LogAppendTime", `Topic "a" will replace the timestamps of producers with the broker's time`},
+		"LogAppendTime": {"CreateTime", `Topic "a" will refuse records with timestamps more than 1 hour in the future; ` +
+			`Topic "a" will give consumers the producer's timestamps instead of the broker's`},
+	} {
+		busy := consumed(withWriteRate(topicWithDefaults(limits+before), 1000), offsets{"g": 1000})
+		equal(t, each(findingsOfConfig(config.Topic{}, busy, key, test.after), summary), test.want)
 	}
 }
 
@@ -161,6 +195,7 @@ func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 		"by the rate":          {consumed(withWriteRate(topicWithDefaults(""), 1_000_000), groups), "retention.ms", day, "far"},
 		"no longer written":    {consumed(withWriteRate(topicWithDefaults(""), 0), groups), "retention.ms", day, "far half near"},
 		"without an estimate":  {consumed(topicWithDefaults("retention.ms -1"), groups), "retention.ms", day, "far half near"},
+		"compacted until now":  {consumed(topicWithDefaults("cleanup.policy compact retention.ms "+day), groups), "cleanup.policy", "delete", "far half near"},
 		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -197,11 +232,32 @@ func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
 	}
 }
 
+func TestApplicationsAreGuessedFromTheirGroups(t *testing.T) {
+	groups := offsets{"app": 1, "connect-archive": 1, "plain": 1}
+	s := cluster(consumed(topicOfSize("a", 1), groups), consumed(topicOfSize("app-sums-repartition", 1), groups))
+	f := only(t, "deleted_topic_in_use", findingsOfChanges(&config.Desired{}, s, cluster(s.Topics[1]), deletion))
+	expect(t, f.Detail, `Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". Stop`)
+
+	// An application's own internal topic is not one of its inputs.
+	equal(t, findings.NewUsage(&config.Desired{}, s).Of(&s.Topics[1]).Streams, nil)
+
+	// An internal topic that the plan deletes cannot stop the application.
+	expect(t, each(withCode("streams_input_grows", findingsOfChanges(&config.Desired{}, s, cluster(topicOfSize("a", 2)), growth("a", 1, 2))), summary))
+}
+
 func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
 	s := cluster(topicWithDefaults("segment.bytes 2000000 max.message.bytes 9000000"))
 	d := &config.Desired{Topics: []config.Topic{{Name: "a"}}}
 	move := plans.Change{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1, 2, 3}, After: ids{4, 2, 3}, LeaderBefore: 1}}}
 	only(t, "segment_below_batch", findingsOfChanges(d, s, s, move))
+
+	// If the plan also causes the problem, it is still named only once.
+	for key, before := range map[string]string{"segment.bytes": "max.message.bytes 9000000", "max.message.bytes": "segment.bytes 2000000"} {
+		both := setting("a", key, s.Topics[0].Config[key].Value)
+		both.Assignments = move.Assignments
+		only(t, "segment_below_batch", findingsOfChanges(d, cluster(topicWithDefaults(before)), s, both))
+	}
+
 	move.Assignments[0].After = ids{2, 1, 3}
 	equal(t, each(findingsOfChanges(d, s, s, move), code), "")
 }
@@ -222,36 +278,72 @@ func TestWhoseAccessIsInUse(t *testing.T) {
 	read, group, write := acl("User:a", state.OpRead, "fares"), onGroup("User:a", "g"), acl("User:a", state.OpWrite, "fares")
 	transactions := acl("User:a", state.OpWrite, "a-*")
 	transactions.Kind = state.OnTransactionalID
+	moreTransactions, ofAllUsers, describes := transactions, transactions, transactions
+	moreTransactions.Name, ofAllUsers.Principal, describes.Operation = "b-", state.AnyUser, state.OpDescribe
 	const consumes, writes = `"User:a" can no longer consume`, `"User:a" can no longer write`
 	for name, test := range map[string]struct {
 		stay, revoked, granted acls
 		rate                   state.Rate
 		want                   string
 	}{
-		"the topic":              {stay: acls{group}, revoked: acls{read}, want: consumes},
-		"the group":              {stay: acls{read}, revoked: acls{group}, want: consumes},
-		"a new DENY":             {stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes},
-		"another group":          {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
-		"a prefix replaces it":   {stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")}},
-		"all users keep it":      {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
-		"another one fits too":   {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read}},
-		"another one fits worse": {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes},
-		"a producer":             {stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes},
-		"its transactional id":   {stay: acls{write}, revoked: acls{transactions}, want: "in transactions"},
-		"an idle producer":       {revoked: acls{write}, rate: state.KnownRate(0)},
-		"an unmeasured producer": {revoked: acls{write}, want: "is the last that can write"},
-		"one of two producers":   {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
+		"the topic":                     {stay: acls{group}, revoked: acls{read}, want: consumes},
+		"the group":                     {stay: acls{read}, revoked: acls{group}, want: consumes},
+		"a new DENY":                    {stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes},
+		"another group":                 {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
+		"a prefix replaces it":          {stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")}},
+		"all users keep it":             {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
+		"another one fits too":          {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read}},
+		"another one fits worse":        {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes},
+		"a producer":                    {stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes},
+		"its transactional id":          {stay: acls{write}, revoked: acls{transactions}, want: "in transactions"},
+		"another transactional id":      {stay: acls{write, moreTransactions}, revoked: acls{transactions}},
+		"all users keep that id":        {stay: acls{write, ofAllUsers}, revoked: acls{transactions}},
+		"it can only describe that id":  {stay: acls{write, describes}, revoked: acls{transactions}, want: "in transactions"},
+		"no transactions on this topic": {revoked: acls{transactions}},
+		"idle transactions":             {stay: acls{write}, revoked: acls{transactions}, rate: state.KnownRate(0)},
+		"an unmeasured wildcard":        {revoked: acls{acl("User:a", state.OpWrite, "*")}},
+		"an idle producer":              {revoked: acls{write}, rate: state.KnownRate(0)},
+		"an unmeasured producer":        {revoked: acls{write}, want: "is the last that can write"},
+		"one of two producers":          {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before, after := clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...)
 			consumed(before.Topics[0], offsets{"g": 1}).Partitions[0].WriteRate = test.rate
 			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked}}}
-			effect := findings.Change{Live: before, Without: before, With: after, InScope: plans.Scope{}.Has, Plan: p}
-			got := each(withCode("revoked_access_in_use", findings.Compare(&config.Desired{}, effect)), summary)
-			if (got == "") != (test.want == "") || !strings.Contains(got, test.want) {
-				t.Errorf("got %q, want %q", got, test.want)
-			}
+			expectPart(t, each(withCode("revoked_access_in_use", findingsOfWholePlan(&config.Desired{}, before, after, p)), summary), test.want)
 		})
+	}
+}
+
+func TestALockoutPointsToTheClosestChangeOfAccess(t *testing.T) {
+	write := acl("User:a", state.OpWrite, "fares")
+	d := &config.Desired{Teams: []config.Team{{Name: "taxi", Topics: []string{"fa*"}}}}
+	ofTeam, ofTop := config.Grantee{Principal: "User:a", Team: "taxi"}, config.Grantee{Principal: "User:a"}
+	allUsers, another := config.Grantee{Principal: state.AnyUser}, config.Grantee{Principal: "User:b"}
+	for want, grantees := range map[config.Grantee][]config.Grantee{
+		ofTeam:   {allUsers, ofTeam, ofTop},
+		ofTop:    {ofTop, allUsers},
+		allUsers: {another, allUsers},
+	} {
+		p := &plans.Plan{Access: lists.Map(grantees, func(g config.Grantee) plans.AccessChange {
+			return plans.AccessChange{Grantee: g, Source: line(3), Revocations: []state.ACL{write}}
+		})}
+		f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
+		expectLocation(t, f, findings.Risky, plans.AccessAddress(want), line(3))
+	}
+}
+
+func TestARevocationWithoutEffectIsNamed(t *testing.T) {
+	read := acl("User:a", state.OpRead, "fares")
+	for other, want := range map[state.ACL]string{
+		acl("User:a", state.OpRead, "f*"):  `"User:a" has Read on topic "f*"`,
+		acl("User:*", state.OpAll, "*"):    `"User:*" has All`,
+		acl("User:b", state.OpRead, "f*"):  "",
+		acl("User:a", state.OpWrite, "f*"): "",
+	} {
+		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}}}
+		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
+		expectPart(t, each(withCode("access_remains", found), message), want)
 	}
 }
 
@@ -259,7 +351,14 @@ func TestAReaderNeedsAGroup(t *testing.T) {
 	read := acl("User:a", state.OpRead, "fares")
 	d := granting(config.Desired{}, read)
 	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read)))
-	for _, after := range []*state.Snapshot{clusterWithACLs(read, onGroup("User:a", "g")), clusterWithACLs(read, onGroup("User:*", "*"))} {
+	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read, deny(onGroup("User:a", "g")))))
+	ofAllUsers, ofCluster := acl(state.AnyUser, state.OpRead, "fares"), read
+	ofCluster.Resource = state.WholeCluster
+	expect(t, diagnosed(granting(config.Desired{}, ofAllUsers), clusterWithACLs(ofAllUsers), "reader_without_group"))
+	for _, after := range []*state.Snapshot{
+		clusterWithACLs(read, onGroup("User:a", "g")), clusterWithACLs(read, onGroup("User:*", "*")),
+		clusterWithACLs(deny(read)), clusterWithACLs(acl("User:a", state.OpWrite, "fares")), clusterWithACLs(ofCluster),
+	} {
 		equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(), after)), code), "")
 	}
 	equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))), code), "")
@@ -289,14 +388,31 @@ func TestWhichConfigsHaveNoEffect(t *testing.T) {
 	}
 }
 
+func TestAConfigIsIneffectiveOnlyIfItIsDeclaredAndSet(t *testing.T) {
+	declared := &config.Desired{Topics: []config.Topic{{Name: "a", Config: map[string]string{state.LocalRetentionMs: "5000"}}}}
+
+	// A cluster that does not show remote.storage.enable has no tiered storage.
+	s := cluster(topic("a", "local.retention.ms 5000", ids{1, 2, 3}))
+	expect(t, diagnosed(declared, s, "config_without_effect"), "ignores local.retention.ms")
+	expect(t, diagnosed(&config.Desired{Topics: []config.Topic{{Name: "a"}}}, s, "config_without_effect"))
+	expect(t, diagnosed(declared, cluster(topicWithDefaults("")), "config_without_effect"))
+}
+
 func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
 	for configs, want := range map[string]int{"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0} {
 		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, cluster(topicWithDefaults(configs))))), want)
 	}
+	s := cluster(topicWithDefaults("segment.bytes 100000"))
+	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail, "Raise it to 1048576 or more")
+	s.Topics[0].Config["segment.bytes"] = state.ConfigValue{Value: "100000", Source: state.SourceStatic}
+	expect(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
 }
 
 func TestWhoManagesATopic(t *testing.T) {
+	groups := acl("User:app", state.OpAll, "group-*")
+	groups.Kind = state.OnGroup
 	d := granting(config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}},
+		groups, deny(acl("User:app", state.OpAll, "denied-*")), acl("User:app", state.OpWrite, "written-*"),
 		acl("User:app", state.OpAll, "app-*"), acl("User:lead", state.OpAll, "shop.*"), acl("User:old", state.OpAll, "fares"))
 	s := cluster(topicOfSize("mm2-offsets.east.internal", 1), topicOfSize("west.checkpoints.internal", 1), topicOfSize("mm2-offset-syncs.north.internal", 1))
 	s.Access = &state.Access{Reader: []string{"User:deploy"}, ACLs: []state.ACL{acl("User:deploy", state.OpAll, "f*")}}
@@ -305,6 +421,7 @@ func TestWhoManagesATopic(t *testing.T) {
 		"east.orders": "MirrorMaker", "west.orders": "MirrorMaker", "north.orders": "", "eastern.orders": "",
 		"x-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000016-topic": "Kafka Streams",
 		"app-cache": `principal "User:app"`, "shop.carts": "", "fares": "",
+		"group-a": "", "denied-a": "", "written-a": "",
 	} {
 		equal(t, usage.ManagerOf(name).Name, want)
 	}
@@ -314,6 +431,13 @@ func TestAConfigOfAMirrorIsUndone(t *testing.T) {
 	s := cluster(topicOfSize("east.checkpoints.internal", 1), topicOfSize("east.orders", 1))
 	change := plans.Change{Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}}}
 	expect(t, only(t, "mirror_changed", findingsOfChanges(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
+
+	// MirrorMaker leaves these two configs alone, and a new topic has no configs to undo.
+	creation := change
+	creation.Action, creation.Partitions = plans.Create, &plans.BeforeAfter{After: 1}
+	for _, c := range []plans.Change{setting("east.orders", state.MinISRConfig, "1"), setting("east.orders", "message.timestamp.type", "CreateTime"), creation} {
+		expect(t, each(withCode("mirror_changed", findingsOfChanges(&config.Desired{}, s, s, c)), summary))
+	}
 }
 
 func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
@@ -328,12 +452,15 @@ func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
 		d    *config.Desired
 		want int
 	}{
-		"nothing that matters": {declare(1, same), 0},
-		"more partitions":      {declare(2, same), 1},
-		"another retention":    {declare(1, map[string]string{"retention.ms": "1000"}), 1},
-		"a reset":              {declare(1, nil), 1},
-		"the same access":      {granting(config.Desired{}, read), 0},
-		"a revocation":         {granting(config.Desired{}, onGroup("User:a", "g")), 1},
+		"nothing that matters":             {declare(1, same), 0},
+		"more partitions":                  {declare(2, same), 1},
+		"another retention":                {declare(1, map[string]string{"retention.ms": "1000"}), 1},
+		"a reset":                          {declare(1, nil), 1},
+		"an ignored config":                {&config.Desired{Topics: []config.Topic{{Name: "a", IgnoreConfig: []string{"retention.*"}}}}, 0},
+		"a deletion":                       {&config.Desired{Absent: []config.AbsentTopic{{Name: "a"}}}, 1},
+		"a revocation on a declared topic": {granting(*declare(1, same), onGroup("User:a", "g")), 1},
+		"the same access":                  {granting(config.Desired{}, read), 0},
+		"a revocation":                     {granting(config.Desired{}, onGroup("User:a", "g")), 1},
 	} {
 		t.Run(name, func(t *testing.T) { equal(t, len(findings.TopicsNeedingGroups(test.d, s)), test.want) })
 	}

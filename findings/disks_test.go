@@ -197,6 +197,14 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 	}
 }
 
+func TestAForecastNamesThePeriodOfItsRates(t *testing.T) {
+	for period, want := range map[time.Duration]string{0: "the measured rates", time.Minute: "the rates of only 1m0s", state.Day: "the mean rates of the last day"} {
+		s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{1}), gb))
+		s.TrafficPeriod = period
+		expect(t, only(t, willFill, findings.Diagnose(&config.Desired{}, s)).Detail, want)
+	}
+}
+
 func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
 	for _, limit := range []string{"retention.ms 10000000", "retention.bytes 100000000000"} {
 		before := cluster(withWriteRate(topic("a", limit, ids{1}), 10e6))
@@ -220,6 +228,7 @@ func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 	equal(t, f.Address, "topic.a")
 	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))
+	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created("remote.storage.enable true local."+limit, state.SourceCluster)))
 	for _, s := range []*state.Snapshot{
 		created(limit, state.SourceCluster),
 		created("retention.bytes 200000000000", state.SourceTopic),

@@ -158,6 +158,14 @@ func expect(t *testing.T, text string, parts ...string) {
 	}
 }
 
+// expectPart checks that text contains a part. If the part is "", text must be empty.
+func expectPart(t *testing.T, text, part string) {
+	t.Helper()
+	if (text == "") != (part == "") || !strings.Contains(text, part) {
+		t.Errorf("got %q, want %q", text, part)
+	}
+}
+
 func TestDisksThatWillFill(t *testing.T) {
 	const rate = 100 * gb / 86400 // fills a partition in a day
 	for name, test := range map[string]struct {

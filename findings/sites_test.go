@@ -26,6 +26,9 @@ func TestWhatTheLossOfASiteDoes(t *testing.T) {
 	})
 	expect(t, diagnosed(inSites(), s, "site_failure"), "If a site fails, up to 1 partition goes offline", "refuses acks=all writes")
 	expect(t, diagnosed(declaring(), s, "site_failure"))
+	hosted := inSites()
+	hosted.Cluster.Hosted = true
+	equal(t, findings.SiteFailures(hosted, s), nil)
 
 	// The loss of a broker or a rack already does the same to these partitions.
 	expect(t, diagnosed(inSites(), cluster(topic("a", "", ids{1}, ids{1, 4})), "site_failure"))
@@ -65,6 +68,10 @@ func TestASiteWithoutBrokers(t *testing.T) {
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
 	s.Brokers[2].Rack = "a"
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"), `Site "west" has no brokers`)
+	for _, b := range []state.Broker{{ID: 3, Rack: "a"}, {ID: 3, Alive: true}} {
+		s.Brokers[2] = b
+		expect(t, diagnosed(inSites(), s, "site_without_brokers"), `Site "west" has no brokers`)
+	}
 	s.Brokers[2] = state.Broker{ID: 3}
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
 }

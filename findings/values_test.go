@@ -20,6 +20,8 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		{"User:a", "User:a/client_id:*", produce, "quota_hidden"},
 		{"User:*", "client_id:a", produce, "quota_hidden"},
 		{"User:User:a", "User:b", produce, "quota_without_user"},
+		{"ip:10.0.0.1", "User:*", produce, ""},
+		{"User:a/client_id:b", "User:a/client_id:*", produce, ""},
 		{"client_id:a", "User:*", consume, ""},
 		{"client_id:a", "User:b", produce, ""},
 		{"client_id:a", "User:*/client_id:b", produce, ""},
@@ -34,5 +36,36 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		if got := strings.Join(codes, " "); got != test.want {
 			t.Errorf("%+v has %q", test, got)
 		}
+	}
+}
+
+func TestAHiddenQuotaPointsToABlockThatCanBeChanged(t *testing.T) {
+	rate := map[string]string{"producer_byte_rate": "1"}
+	quota := func(name string, values map[string]string, at int) config.ValueBlock {
+		return config.ValueBlock{Entity: state.Entity{Block: "quota", Name: name}, Values: values, Source: line(at)}
+	}
+	hider, hidden := quota("User:*", rate, 1), quota("client_id:a", rate, 2)
+	s := withQuotas(cluster(), map[string]map[string]string{hider.Name: rate, hidden.Name: rate})
+	diagnose := func(blocks ...config.ValueBlock) []findings.Finding {
+		return findings.Diagnose(&config.Desired{Values: blocks}, s)
+	}
+	expectLocation(t, only(t, "quota_hidden", diagnose(hider, hidden)), findings.Ineffective, "quota.client_id:a", line(2))
+	expectLocation(t, only(t, "quota_hidden", diagnose(hider)), findings.Ineffective, "quota.User:*", line(1))
+	equal(t, only(t, "quota_hidden", diagnose(quota("User:b", rate, 3))).Address, "quota.client_id:a")
+
+	// An empty block removes its quota, and without any quota block, quotas are not ballast's concern.
+	expect(t, each(diagnose(quota("User:*", nil, 1), quota("User:User:a", nil, 3)), code))
+	expect(t, each(diagnose(config.ValueBlock{Entity: brokerDefaults}), code))
+}
+
+func TestADefaultIsHiddenByABrokersOwnValue(t *testing.T) {
+	d := &config.Desired{Values: []config.ValueBlock{{Entity: brokerDefaults, Values: map[string]string{"num.io.threads": "8"}}}}
+	s := cluster()
+	for source, want := range map[state.ConfigSource]string{
+		state.SourceBroker: "no effect on broker 2. Broker 2 has its own value, 4.",
+		state.SourceStatic: "",
+	} {
+		s.Brokers[1].Config = map[string]state.ConfigValue{"num.io.threads": {Value: "4", Source: source}}
+		expectPart(t, each(findings.Diagnose(d, s), message), want)
 	}
 }

@@ -2,6 +2,7 @@ package check_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -54,6 +55,17 @@ func unread(what state.Part, name string) edit {
 	return func(s *scenario) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
 }
 
+// unreadBecause adds a part that could not be read for a cause.
+func unreadBecause(cause state.Cause, what state.Part, name string) edit {
+	return func(s *scenario) {
+		s.Snapshot.Unread = append(s.Snapshot.Unread, state.Unread{What: what, Name: name, Cause: cause})
+	}
+}
+
+func hosted(s *scenario) { s.Config = &config.Desired{Cluster: config.Cluster{Hosted: true}} }
+
+func votersFail(err error) edit { return func(s *scenario) { s.VotersErr = err } }
+
 func voters(caughtUp bool, list ...state.BrokerID) edit {
 	return func(s *scenario) {
 		for _, id := range list {
@@ -105,12 +117,26 @@ func TestReasons(t *testing.T) {
 	claim("but it is a voter", "quorum_lost", voters(true, 1, 2, 4), down(4), stop(1))
 	claim("the broker itself is down", "", down(3), isr(1, 2), stop(3))
 	claim("a broker is silent", "broker_silent", unread("log_dirs", "3"), stop(1))
+	claim("it cannot be reached", "broker_silent", unreadBecause(state.CauseUnreachable, state.PartLogDirs, "3"))
+	claim("it is no longer listed", "broker_silent", unreadBecause(state.CauseDown, state.PartLogDirs, "3"))
+	claim("it refuses, and so it runs", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"))
+	claim("the silent broker stops", "", unread("log_dirs", "3"), stop(3))
+	claim("the refusing broker stops", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"), stop(3))
+	claim("a silent broker stops with hidden topics", "unknown", unread("log_dirs", "3"), unreadBecause("", state.PartReplicas, "3"), stop(3))
+	claim("a silent broker disagrees", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartMetadata, "3"))
+	claim("a broker that answers is not dead", "", dead(3), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 
 	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
 	claim("topics are hidden", "unknown", unread("replicas", "1"))
 	claim("brokers disagree", "unknown", unread("metadata", "1"))
-	claim("the quorum is unknown", "unknown", func(s *scenario) { s.VotersErr = errors.New("no answer") })
+	claim("the quorum is unknown", "unknown", votersFail(errors.New("no answer")))
+	claim("the quorum is refused", "unknown", votersFail(state.ErrClosedOnRequest))
+	claim("a hosted cluster hides its quorum", "", hosted, votersFail(state.ErrClosedOnRequest))
+	claim("a hosted cluster does not answer", "unknown", hosted, votersFail(errors.New("no answer")))
+	claim("an unknown id can be a controller", "unknown", votersFail(errors.New("no answer")), stop(9))
+	claim("or a broker that is down", "unknown", unread(state.PartFencedBrokers, ""), stop(9))
+	claim("quotas decide nothing", "", unread(state.Quotas.Part(), ""))
 
 	claim("one of three voters stops", "", voters(true, 1, 2, 4), stop(1))
 	claim("another voter is dead", "quorum_lost", voters(true, 1, 2, 4), down(4), dead(4), stop(1))
@@ -137,6 +163,20 @@ func TestATypoIsNotSafeToStop(t *testing.T) {
 	}
 }
 
+func TestASiteStopsOnlyIfItsBrokersAreKnown(t *testing.T) {
+	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "north", Racks: []string{"c"}}, {Name: "west", Racks: []string{"b"}}}
+	for site, want := range map[string]string{"west": "[3 4]", "north": "no broker is known to be in site", "south": "has no site"} {
+		r, err := check.Make(newScenario().Observation, check.Options{WithoutSites: []string{site}, Config: &config.Desired{Sites: sites}})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(r.Without)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", site, got, want)
+		}
+	}
+}
+
 func TestWaitingCannotAddReplicas(t *testing.T) {
 	s := newScenario()
 	s.Snapshot.MinISRCapped = new(false)
@@ -156,5 +196,11 @@ func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
 	down(4)(s)
 	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
 		t.Errorf("%+v", r.Warnings)
+	}
+	ignoring := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{string(check.BrokerEmpty): nil}}
+	for _, o := range []check.Options{{Config: ignoring}, {WithoutBrokers: ids{4}}} {
+		if r, _ := check.Make(s.Observation, o); len(r.Warnings) > 0 {
+			t.Errorf("with %+v: %+v", o, r.Warnings)
+		}
 	}
 }

@@ -207,3 +207,59 @@ func TestAStoppedDrainIsOneDifferenceThatCanBeResumed(t *testing.T) {
 		t.Errorf("%+v", r.Durable)
 	}
 }
+
+func TestAMissingCordonIsOnlyTemporary(t *testing.T) {
+	r := Make("", &plans.Plan{Brokers: []plans.Broker{{ID: 1, Cordons: new(true)}}}, nil, &config.Desired{})
+	if r.Drifted || !slices.Equal(kinds(r.Transient), []Kind{Cordon}) {
+		t.Errorf("drifted %t, with the temporary differences %+v", r.Drifted, r.Transient)
+	}
+}
+
+func TestOnlyAnUnreadPartThatCanHideDriftIsAnError(t *testing.T) {
+	for unread, want := range map[state.Unread]bool{
+		{What: state.PartMetadata, Name: "1"}:                                    true,
+		{What: state.PartTopicConfig, Name: "a", Cause: state.CauseTimeout}:      true,
+		{What: state.PartTopicConfig, Name: "a", Cause: state.CauseUnauthorized}: false,
+		{What: state.PartTopicConfig, Name: "a"}:                                 false,
+		{What: state.PartGroups, Name: "1", Cause: state.CauseTimeout}:           false,
+	} {
+		r := Make("", &plans.Plan{}, &state.Snapshot{Unread: []state.Unread{unread}}, &config.Desired{})
+		if r.Errored != want || (len(r.UnreadWarnings) == 0) != want {
+			t.Errorf("%+v: errored %t, with the warnings %+v", unread, r.Errored, r.UnreadWarnings)
+		}
+	}
+}
+
+func TestMetricsHaveNoZeroForWhatIsUnread(t *testing.T) {
+	unread := []state.Unread{{What: state.PartTopicConfig, Name: "a"}, {What: state.PartReassignments}, {What: state.PartGroups, Name: "1"}}
+	r := &Report{Unread: unread, Transient: []Item{{Kind: UnderMinISR}}, Failover: &state.Failover{Broker: &state.Peak{}, Site: &state.Peak{NetworkOut: 7}}}
+	var b strings.Builder
+	if err := r.WriteMetrics(&b, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	for sample, want := range map[string]bool{
+		`ballast_unread{broker="1",cause="",cluster="",what="groups"} 1`:             true,
+		`ballast_unread{broker="",cause="",cluster="",what="topic_config"} 1`:        true,
+		`ballast_partitions_under_min_isr{cluster=""} 1`:                             true,
+		`ballast_brokers_dead{cluster=""} 0`:                                         true,
+		`ballast_partitions_in_flight{`:                                              false,
+		`ballast_leftovers{cluster="",kind="cordon"} 0`:                              true,
+		`ballast_leftovers{cluster="",kind="throttle"}`:                              false,
+		`ballast_failover_network_out_bytes_per_second{cluster="",failure="site"} 7`: true,
+	} {
+		if strings.Contains(b.String(), sample) != want {
+			t.Errorf("%s: want %t in:\n%s", sample, want, b.String())
+		}
+	}
+}
+
+func TestOnlyTopicsThatNobodyAccountsForAreUndeclared(t *testing.T) {
+	d := &config.Desired{Topics: []config.Topic{{Name: "declared"}}, Unmanaged: config.Unmanaged{Expected: []string{"expected"}}}
+	s := &state.Snapshot{Topics: []state.Topic{{Name: "app-sums-changelog"}, {Name: "declared"}, {Name: "expected"}, {Name: "old"}, {Name: "stray"}}}
+	for target, want := range map[string][]UndeclaredTopic{"topic.*": {{Topic: "old"}, {Topic: "stray"}}, "topic.s*": {{Topic: "stray"}}} {
+		r := &Report{}
+		if r.AddOwners(d, s, []string{target}); !slices.Equal(r.Undeclared, want) {
+			t.Errorf("%s: got %+v", target, r.Undeclared)
+		}
+	}
+}

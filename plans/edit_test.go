@@ -1,0 +1,86 @@
+package plans
+
+import (
+	"testing"
+
+	"ballast/config/diag"
+)
+
+func TestTheWordsForAKey(t *testing.T) {
+	for key, want := range map[Key]string{
+		{Address: "topic.a"}:                       `topic "a"`,
+		TopicKey("a", FieldExists, ""):             `topic "a"`,
+		TopicKey("a", FieldPartitions, ""):         `topic "a": partitions`,
+		TopicKey("a", FieldConfig, "retention.ms"): `topic "a": retention.ms`,
+		TopicKey("a", FieldConsent, "max_bytes"):   `topic "a": max_bytes`,
+		BrokerKey(1, FieldDrain, "/data"):          `broker 1: drain of "/data"`,
+		AbsentKey("User:app"):                      `principal "User:app"`,
+		{"principal.User:app", FieldACL, "Read"}:   `principal "User:app": Read`,
+		ValueKey(appQuota, produceRate):            `quota "User:app": producer_byte_rate`,
+	} {
+		if got := key.Words(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestKeysOfANewerVersionAreNotKnown(t *testing.T) {
+	for key, want := range map[Key]bool{
+		TopicKey("a", FieldConsent, "max_bytes"):             true,
+		{"broker_defaults", FieldConsent, "allow_data_loss"}: true,
+		ValueKey(appQuota, produceRate):                      true,
+		BalanceKey:                                           true,
+		ThrottleKey:                                          true,
+		BrokerKey(1, FieldConsent, "max_bytes"):              false,
+		ValueKey(appQuota, "newer_rate"):                     false,
+		{"newer.a", FieldValue, produceRate}:                 false,
+		TopicKey("a", FieldThrottle, ""):                     false,
+	} {
+		if key.IsKnown() != want {
+			t.Errorf("%+v: want %t", key, want)
+		}
+	}
+}
+
+func TestAKeyOfOneValueCoversNoOtherEditOfItsAddress(t *testing.T) {
+	move := Edit{Key: TopicKey("a", FieldReplicas, "0"), Causes: []Address{"topic.a"}, Change: &Change{}, Assignment: &Assignment{}}
+	quota := Edit{Key: ValueKey(appQuota, produceRate), Causes: []Address{"quota.User:app"}}
+	grant := Edit{Key: Key{"principal.User:app", FieldACL, "Read"}, Causes: []Address{"principal.User:app"}}
+	for _, test := range []struct {
+		edit Edit
+		key  Key
+		want bool
+	}{
+		{move, TopicKey("a", FieldReplicas, ""), true},
+		{move, TopicKey("a", FieldConfig, "retention.ms"), false},
+		{quota, quota.Key, true},
+		{quota, ValueKey(appQuota, consumeRate), false},
+		{grant, AbsentKey("User:app"), true},
+		{grant, Key{"principal.User:app", FieldACL, "Write"}, false},
+	} {
+		if OnlyKeys([]Key{test.key}).Covers(&test.edit) != test.want {
+			t.Errorf("%+v covers %+v: want %t", test.key, test.edit.Key, test.want)
+		}
+	}
+}
+
+func TestWhichDeclarationsRevokeAccess(t *testing.T) {
+	for field, revokes := range map[Field]struct{ ifAdded, ifRemoved bool }{
+		FieldACL:    {ifRemoved: true},
+		FieldAbsent: {ifAdded: true},
+		FieldConfig: {},
+	} {
+		added, removed := KeyChange{Key: Key{Field: field}, After: Present}, KeyChange{Key: Key{Field: field}, Before: Present}
+		if added.Revokes() != revokes.ifAdded || removed.Revokes() != revokes.ifRemoved {
+			t.Errorf("%s: want %+v", field, revokes)
+		}
+	}
+}
+
+func TestWhichDiagnosticsSayThatSomethingIsUnread(t *testing.T) {
+	for code, want := range map[string]bool{Unread: true, JournalUnreadable: true, ACLsUnknown: true, ValueRefused: false} {
+		if p := (Plan{Diagnostics: []diag.Diagnostic{{Code: code}}}); p.HasUnread() != want {
+			t.Errorf("%s: want %t", code, want)
+		}
+	}
+}
