@@ -84,3 +84,14 @@ func TestManyMembersAreFolded(t *testing.T) {
 		}
 	}
 }
+
+func TestShareAndStreamsGroupsShowWhatTheirMembersRead(t *testing.T) {
+	members := []state.GroupMember{{ID: "m", Assigned: parts("orders", 0)}}
+	for _, g := range []consumers.Group{{Type: state.ShareGroup, Members: members}, {Type: state.StreamsGroup, Members: members}, {Type: state.ShareGroup}} {
+		var out bytes.Buffer
+		if err := Consumers(&out, &consumers.Document{Groups: []consumers.Group{g}}, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, out.String(), g.Members != nil, "reads now", "m 1 orders 0")
+	}
+}

@@ -107,3 +107,9 @@ func TestTheBarShowsTheTimeLeftAtAnyWidth(t *testing.T) {
 		}
 	}
 }
+
+func TestTheBarShowsNoTimeIfItIsUnknownOrAllMovesAreDone(t *testing.T) {
+	for _, p := range []event.Progress{{Moves: 2, Left: -1}, {Moves: 2, MovesDone: 2}} {
+		checkShown(t, barWords(&p), false, "left")
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/plans"
+	"ballast/state"
 )
 
 func TestOnlyEqualLossesAreFolded(t *testing.T) {
@@ -33,4 +34,23 @@ func TestACommentFitsWhateverAValueHolds(t *testing.T) {
 			t.Errorf("%q: %d bytes, %v", piece, b.Len(), err)
 		}
 	}
+}
+
+func TestEffectsOnClientsAreFoldedOnlyIfTheirNumbersAreEqual(t *testing.T) {
+	for code, want := range map[string]int{"max_message_bytes_lowered": 3, "few_replicas": 1} {
+		var all []diag.Diagnostic
+		for i, topic := range []string{"x", "y", "z"} {
+			all = append(all, diag.Diagnostic{Code: code, Topic: topic, Summary: fmt.Sprint("At most ", i)})
+		}
+		if got := MergeSimilar(all); len(got) != want {
+			t.Errorf("%+v", got)
+		}
+	}
+}
+
+func TestAPageCallsARevocationALossUnlessThePlanHasErrors(t *testing.T) {
+	p := &plans.Plan{Access: []plans.AccessChange{{Revocations: []state.ACL{{Principal: "User:app"}}}}}
+	checkShown(t, pageOf(t, p), true, `<h1 class="loss">`)
+	p.Errored, p.Diagnostics = true, []diag.Diagnostic{{Severity: diag.SeverityError}}
+	checkShown(t, pageOf(t, p), true, `<h1 class="error">`)
 }

@@ -136,3 +136,19 @@ func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {
 		}
 	}
 }
+
+// The removal of a DENY rule widens access, even if the same merge also lists that rule as granted.
+func TestACommentAlwaysShowsARemovedDenial(t *testing.T) {
+	deny := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "fares"}, Operation: state.OpRead, Host: "*", Deny: true}
+	p := &plans.Plan{
+		Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: deny.Principal}, Revocations: []state.ACL{deny}}},
+		Review: &plans.Review{Keys: []plans.KeyChange{{Key: plans.ACLKey(deny), After: plans.Present}}},
+	}
+	checkShown(t, comment(t, p), true, "will get wider access")
+}
+
+func TestACommentHasATimeOnlyIfTheClusterWasRead(t *testing.T) {
+	for _, takenAt := range []string{"", "2026-01-01T00:00:00Z"} {
+		checkShown(t, comment(t, &plans.Plan{Cluster: plans.Cluster{TakenAt: takenAt}}), takenAt != "", " as of ")
+	}
+}

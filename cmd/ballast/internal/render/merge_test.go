@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config"
 	"ballast/merge"
 	"ballast/plans"
 )
@@ -17,5 +18,29 @@ func TestAJobFoldsThePendingChangesOfEarlierMerges(t *testing.T) {
 	err := MergeNotes(&out, merge.Notes{Waiting: append(slices.Repeat([]merge.Note{note}, layout.FoldTopics+5), own)}, layout.Options{})
 	if text := out.String(); err != nil || !strings.HasPrefix(text, `Pending: topic "b"`) || !strings.Contains(text, "5 more pending changes") {
 		t.Error(err, text)
+	}
+}
+
+func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
+	retention := plans.TopicKey("a", plans.FieldConfig, "retention.ms")
+	consent := plans.TopicKey("a", plans.FieldConsent, "allow_data_loss")
+	absent := plans.Key{Address: plans.AccessAddress(config.Grantee{Principal: "User:app"}), Field: plans.FieldAbsent}
+	acl := plans.Key{Address: absent.Address, Field: plans.FieldACL, Item: "Read"}
+	for _, c := range []struct {
+		key         plans.KeyChange
+		title, line string
+	}{
+		{plans.KeyChange{Key: retention, Before: "1", After: "2"}, "change 1 setting", `~ topic "a": retention.ms: 1 -> 2`},
+		{plans.KeyChange{Key: retention, Before: "2", After: "1", Loss: "records"}, "deletes data", `- topic "a": retention.ms: 2 -> 1; deletes records`},
+		{plans.KeyChange{Key: consent, After: "true"}, "change 1 setting", `+ topic "a": allow_data_loss = true`},
+		{plans.KeyChange{Key: consent, After: "true", Loss: "records"}, "deletes data", `- topic "a": allow_data_loss = true; lets a pending change delete records`},
+		{
+			plans.KeyChange{Key: absent, After: plans.Present}, "revokes access",
+			`- principal "User:app" is declared absent: all its ALLOW rules and quotas go, but not its password`,
+		},
+		{plans.KeyChange{Key: absent, Before: plans.Present}, "change 1 setting", `~ principal "User:app" is no longer declared absent`},
+		{plans.KeyChange{Key: acl, Before: plans.Present}, "revokes access", `- principal "User:app": Read is revoked`},
+	} {
+		inOrder(t, comment(t, &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{c.key}}}), ": "+c.title+"\n", "\n"+c.line+"\n")
 	}
 }

@@ -11,7 +11,10 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/findings"
+	"ballast/internal/lists"
 	"ballast/plans"
+	"ballast/report/status"
 	"ballast/state"
 )
 
@@ -25,6 +28,18 @@ func draw(t *testing.T, p *plans.Plan, o layout.Options) string {
 		t.Fatal(err)
 	}
 	return b.String()
+}
+
+// checkShown checks that an output has all of the texts if isShown is true, and otherwise none of them. Each
+// run of white space in the output counts as one space.
+func checkShown(t *testing.T, output string, isShown bool, texts ...string) {
+	t.Helper()
+	words := strings.Join(strings.Fields(output), " ")
+	for _, text := range texts {
+		if strings.Contains(words, text) != isShown {
+			t.Errorf("%q is shown: %v, want %v\n%s", text, !isShown, isShown, output[:min(len(output), 2000)])
+		}
+	}
 }
 
 // sample returns a plan that creates, changes and deletes topics, with moves, data loss and warnings.
@@ -331,5 +346,79 @@ func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.AwaitsSync}}}
 	if line := Summary(p); !strings.HasPrefix(line, "No changes for now") {
 		t.Error(line)
+	}
+}
+
+func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
+	limited, read := plans.Scope{Limited: true}, plans.Cluster{TakenAt: "2026-01-01T00:00:00Z"}
+	unread := []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.Unread}}
+	review := &plans.Review{Keys: []plans.KeyChange{{Key: plans.TopicKey("a", plans.FieldPartitions, ""), After: "2"}}}
+	for want, p := range map[string]*plans.Plan{
+		"No changes. No topics are declared.":          {},
+		"No changes.":                                  {Scope: limited},
+		"No changes. 1 topic matches its declaration.": {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
+		"No changes in what could be read.":            {Scope: limited, Diagnostics: unread},
+		"Plan: change 1 setting.":                      {Review: review},
+		"Plan: change 1 setting. The cluster needs no write, unless it has changed since it was read.": {Review: review, Cluster: read},
+	} {
+		if got := Summary(p); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestErrorsAreLeftOutOnlyIfTheCallerPrintsThem(t *testing.T) {
+	p := sample()
+	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Summary: "Too few racks"})
+	for _, elsewhere := range []bool{true, false} {
+		text := draw(t, p, layout.Options{ErrorsElsewhere: elsewhere})
+		checkShown(t, text, !elsewhere, "Too few racks")
+		checkShown(t, text, true, "Broker 4 is dead")
+	}
+}
+
+func TestNoFormatShowsAnIgnoredRisk(t *testing.T) {
+	for _, isIgnored := range []bool{true, false} {
+		p := sample()
+		p.Changes[1].Risks[0].Ignored = isIgnored
+		for _, output := range []string{draw(t, p, layout.Options{}), comment(t, p), pageOf(t, p)} {
+			checkShown(t, output, !isIgnored, "One broker down stops producers")
+		}
+	}
+}
+
+func TestNoticesAreLabelledAndOrderedBySeverity(t *testing.T) {
+	p := &plans.Plan{Diagnostics: []diag.Diagnostic{
+		{Severity: diag.SeverityWarning, Summary: "four"},
+		{Severity: diag.SeverityWarning, Code: "writes_refused", Summary: "three"},
+		{Severity: diag.SeverityWarning, Code: "retention_lowered", Summary: "two"},
+		{Severity: diag.SeverityError, Code: "writes_refused", Summary: "one"},
+	}}
+	inOrder(t, comment(t, p), "**Error:** one", "**Deletes data:** two", "**Affects clients:** three", "**Warning:** four")
+}
+
+func TestOldGrantsWithoutATopicShareOneLine(t *testing.T) {
+	grant := func(summary, detail string) diag.Diagnostic {
+		return diag.Diagnostic{Code: findings.GrantWithoutTopic, Summary: summary, Detail: detail}
+	}
+	for want, list := range map[string][]diag.Diagnostic{
+		"a":                 {grant("a", "")},
+		"a; 1 more like it": {grant("a", ""), grant("b", "")},
+		"a|b":               {grant("a", "It is new."), grant("b", "It is new.")},
+		"c|d":               {{Code: "other", Summary: "c"}, {Code: "other", Summary: "d"}},
+	} {
+		if got := lists.Map(MergeSimilar(list), func(d diag.Diagnostic) string { return d.Summary }); strings.Join(got, "|") != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestBrokersHaveAColumnForTheirSite(t *testing.T) {
+	for _, site := range []string{"", "east"} {
+		p := sample()
+		p.Brokers[0].Site = site
+		checkShown(t, draw(t, p, layout.Options{Width: 200}), site != "", "broker site rack", "1 east r1")
+		r := &status.Report{Brokers: []status.Broker{{ID: 1, Site: site, Rack: "r1"}}}
+		checkShown(t, statusText(t, r), site != "", "broker site rack", "1 east r1")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"ballast/apply"
+	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/plans"
 )
@@ -56,5 +57,21 @@ func TestManyPartsThatDidNotStartAreCounted(t *testing.T) {
 		if err := Result(&b, r, layout.Options{Full: full}); err != nil || !strings.Contains(b.String(), want) {
 			t.Errorf("it does not say %q: %v\n%s", want, err, &b)
 		}
+	}
+}
+
+func TestAStoppedRunSaysForHowLongItWasBlocked(t *testing.T) {
+	for want, blockers := range map[string][]event.Blocker{
+		"Stopped: timeout":                       nil,
+		"Blocked by: broker 4 is down":           {{Why: "broker 4 is down"}},
+		"Blocked for 1m by: broker 4 is down":    {{Why: "broker 4 is down", Seconds: 60}},
+		"Blocked by: one two Wait. three Start.": {{Why: "one", Do: "Wait."}, {Why: "two", Do: "Wait."}, {Why: "three", Do: "Start."}},
+	} {
+		var b strings.Builder
+		if err := Result(&b, apply.Result{Exit: apply.ExitStopped, Reason: "timeout", Blockers: blockers}, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), true, want)
+		checkShown(t, b.String(), blockers != nil, "Blocked")
 	}
 }

@@ -11,6 +11,16 @@ import (
 	"ballast/state"
 )
 
+// statusText renders a status report as text for a terminal.
+func statusText(t *testing.T, r *status.Report) string {
+	t.Helper()
+	var b strings.Builder
+	if err := Status(&b, r, layout.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	return b.String()
+}
+
 func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 	const command = "ballast cancel -bootstrap kafka-1:9092 -var copies=2 prod"
 	complete := strings.NewReplacer("ballast cancel", command).Replace
@@ -51,5 +61,34 @@ func TestStatusNamesABrokerAtTheLowestRate(t *testing.T) {
 	r := &status.Report{Progress: &status.Progress{Pace: &throttle.Pace{AtLowestRate: []state.BrokerID{4}}}}
 	if err := Status(&b, r, layout.Options{}); err != nil || !strings.Contains(b.String(), "broker 4 keeps copies at the lowest rate") {
 		t.Errorf("%v\n%s", err, &b)
+	}
+}
+
+func TestStatusNamesCopiesThatFallBehind(t *testing.T) {
+	for _, behind := range [][]state.TopicPartition{nil, parts("orders", 3)} {
+		text := statusText(t, &status.Report{Progress: &status.Progress{Pace: &throttle.Pace{Behind: behind}}})
+		checkShown(t, text, behind != nil, "not catching up with the leader", "orders-3")
+	}
+}
+
+func TestStatusClaimsNothingThatItCouldNotRead(t *testing.T) {
+	unread := func(part state.Part) []status.Unread { return []status.Unread{{What: part}} }
+	for want, r := range map[string]*status.Report{
+		"An apply stopped before its end":                     {Unfinished: true},
+		"An apply has not finished, and may still be running": {Unfinished: true, Unread: unread(state.PartLock)},
+		", 0 moves in progress":                               {},
+		", unknown moves in progress":                         {Unread: unread(state.PartReassignments)},
+		", at least 1 move in progress":                       {Unread: unread(state.PartReassignments), Moves: []status.Move{{}}},
+	} {
+		checkShown(t, statusText(t, r), true, want)
+	}
+}
+
+func TestStatusExplainsTheTrafficOfBrokers(t *testing.T) {
+	for _, u := range []state.Usage{{}, {Seconds: 3600}, {Seconds: 3600, Approximate: true}} {
+		u.NetworkIn = new(int64(1e6))
+		text := statusText(t, &status.Report{Brokers: []status.Broker{{ID: 1, Alive: true, Usage: u}}})
+		checkShown(t, text, u.Seconds > 0, "Traffic is the mean of the last")
+		checkShown(t, text, u.Approximate, "~ marks an estimate", "~1.0")
 	}
 }

@@ -1,0 +1,50 @@
+package render
+
+import (
+	"testing"
+
+	"ballast/plans"
+	"ballast/report/status"
+	"ballast/state"
+)
+
+func TestAPlanNamesTheFailuresWhoseLoadIsKnownBeforeAndAfter(t *testing.T) {
+	low, high := &state.Peak{NetworkOut: 10e6}, &state.Peak{NetworkOut: 20e6}
+	const broker = "The busiest broker sends 20 MB/s -> 10 MB/s if a broker fails"
+	for _, c := range []struct {
+		before, after state.Failover
+		want          string
+	}{
+		{state.Failover{Broker: high}, state.Failover{Broker: high}, ""},
+		{state.Failover{Broker: high, Site: high}, state.Failover{Broker: low}, broker},
+		{state.Failover{Broker: high}, state.Failover{Broker: low, Site: high}, broker},
+		{state.Failover{Broker: high, Site: high}, state.Failover{Broker: low, Site: high}, broker + ", and 20 MB/s if a site fails"},
+	} {
+		if got := failoverWords(&plans.Takeover{TrafficBefore: &c.before, TrafficAfter: &c.after}); got != c.want {
+			t.Errorf("got %q, want %q", got, c.want)
+		}
+	}
+}
+
+func TestStatusShowsTheWorstFailureOnlyIfThereIsTraffic(t *testing.T) {
+	for _, rate := range []int64{0, 10e6} {
+		peak := &state.Peak{Failed: []state.BrokerID{1}, FailedSite: "east", Broker: 2, NetworkOut: rate}
+		text := statusText(t, &status.Report{Failover: &state.Failover{Broker: peak, Site: peak}})
+		checkShown(t, text, rate > 0, "After the worst failure", "site east 2 10 MB/s")
+	}
+}
+
+func TestTheLossOfASiteIsALowerBoundIfATopicIsUnread(t *testing.T) {
+	r := &status.Report{}
+	checkShown(t, statusText(t, r), false, "If a site fails")
+	r.SiteLosses = []plans.FailureImpact{{Site: "east", Offline: 2, BelowMinISR: 3}}
+	checkShown(t, statusText(t, r), true, "If a site fails:", "east 2 3")
+	r.Unread = []status.Unread{{What: state.PartTopic, Name: "orders"}}
+	checkShown(t, statusText(t, r), true, "If a site fails, at least:")
+}
+
+func TestAPageShowsTheLossOfTheWorstSite(t *testing.T) {
+	for _, loss := range []*plans.FailureImpact{nil, {Site: "east"}} {
+		checkShown(t, pageOf(t, &plans.Plan{Takeover: &plans.Takeover{SiteLoss: loss}}), loss != nil, "If the worst site fails")
+	}
+}

@@ -1,0 +1,24 @@
+package render
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/report/topics"
+)
+
+func TestTopicsSayWhichPeriodTheirTrafficCovers(t *testing.T) {
+	for want, list := range map[string][]topics.Topic{
+		"Traffic is the mean of the last 1h.": {{Name: "orders", Load: topics.Load{Writes: new(int64(1))}}},
+		"Traffic is unknown.":                 {{Name: "orders"}},
+		"0 topics":                            nil,
+	} {
+		var b strings.Builder
+		if err := Topics(&b, &topics.Report{TrafficSeconds: 3600, Topics: list}, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), true, want)
+		checkShown(t, b.String(), list != nil, "Traffic", "orders")
+	}
+}

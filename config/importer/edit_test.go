@@ -1,0 +1,70 @@
+package importer
+
+import (
+	"testing"
+
+	"ballast/config/hclfile"
+	"ballast/state"
+)
+
+func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
+	partitions := edit{path: "partitions", value: number(1)}
+	override := edit{on: "dev", path: "partitions", value: number(1)}
+	clusters := edit{path: "clusters", value: stringList([]string{"dev"})}
+	rule := []state.ACL{{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard}}
+	const (
+		oldRule = "  allow {\n    resources  = [\"topic:a\"]\n    operations = [\"Alter\"]\n  }\n"
+		newRule = "  allow {\n    resources  = [\"topic:b\"]\n    operations = [\"Alter\"]\n  }\n"
+	)
+	for _, c := range []struct {
+		name string
+		edit edit
+		// before and want are the lines inside of a block.
+		before, want string
+	}{
+		{"an attribute follows the others", partitions, "  keyed = true # why\n  leaders {}\n", "  keyed      = true # why\n  partitions = 1\n  leaders {}\n"},
+		{"an attribute precedes inner blocks", partitions, "  leaders {}\n", "  partitions = 1\n\n  leaders {}\n"},
+		{"clusters come first", clusters, "  keyed = true\n  leaders {}\n", "  clusters = [\"dev\"]\n  keyed    = true\n  leaders {}\n"},
+		{"clusters can be alone", clusters, "", "  clusters = [\"dev\"]\n"},
+		{"an override can be alone", override, "", "  on \"dev\" { partitions = 1 }\n"},
+		{"a blank line follows the attributes", override, "  keyed = true\n", "  keyed = true\n\n  on \"dev\" { partitions = 1 }\n"},
+		{"a blank line follows other blocks", override, "  keyed = true\n  leaders {}\n", "  keyed = true\n  leaders {}\n\n  on \"dev\" { partitions = 1 }\n"},
+		{
+			"the override of another cluster stays", override, "  keyed = true\n  on \"prod\" { partitions = 9 }\n",
+			"  keyed = true\n  on \"prod\" { partitions = 9 }\n  on \"dev\" { partitions = 1 }\n",
+		},
+		{"an override that repeats the block is removed", override, "  partitions = 1\n\n  on \"dev\" { partitions = 2 }\n", "  partitions = 1\n"},
+		{
+			"a rule goes into the block of its kind", edit{path: "leaders.racks", value: stringList([]string{"r1"})}, "  replicas {}\n",
+			"  replicas {}\n  leaders { racks = [\"r1\"] }\n",
+		},
+		{"added ACLs follow the others", edit{path: addedRules, rules: rule}, oldRule, oldRule + newRule},
+		{"replaced ACLs are removed", edit{path: replacedRules, rules: rule}, oldRule, newRule},
+	} {
+		edited, obstacle := c.edit.applyTo("block {\n" + c.before + "}")
+		got, _ := hclfile.Format("main.hcl", []byte(edited))
+		if want := "block {\n" + c.want + "}\n"; obstacle != nil || string(got) != want {
+			t.Errorf("%s: got\n%s\nwant\n%s", c.name, got, want)
+		}
+	}
+}
+
+func TestPlainValuesAreWrittenAsAPersonWould(t *testing.T) {
+	for _, c := range []struct{ key, value, want string }{
+		{"log.retention.ms", "3600000", `"1h"`},
+		{"log.cleaner.backoff.ms", "15000", `"15s"`},
+		{"group.coordinator.cached.buffer.max.bytes", "1048576", `"1MiB"`},
+		{"log.cleaner.io.max.bytes.per.second", "1000000", `"1MB/s"`},
+		{"log.cleaner.io.max.bytes.per.second", "1.5", `1.5`},
+		{"log.cleaner.io.max.bytes.per.second", "0", `0`},
+		{"remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", `9223372036854775807`},
+		{"num.io.threads", "8", `8`},
+		{"transaction.partition.verification.enable", "true", `true`},
+		{"transaction.partition.verification.enable", "false", `false`},
+		{"errors.deadletterqueue.topic.name.prefix", "true", `"true"`},
+	} {
+		if got := hclfile.ValueText(valueLiteral(state.BrokerDefaults.Key(c.key), c.value)); got != c.want {
+			t.Errorf("%s = %s is written as %s, want %s", c.key, c.value, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,562 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// This file tests which existing blocks an import changes, and which it must leave alone.
+
+// These are the cluster blocks that a directory can have before the cluster "dev" is imported into it.
+const (
+	onlyDev    = "cluster \"dev\" {}\n"
+	hostedDev  = "cluster \"dev\" { place_replicas = false }\n"
+	onlyProd   = "cluster \"prod\" {}\n"
+	devAndProd = onlyDev + onlyProd
+)
+
+const shopTeam = "team \"shop\" { topics = [\"shop.*\"] }\n"
+
+// importCase is an import of the cluster "dev", which has the brokers that the function cluster returns.
+type importCase struct {
+	name string
+	// clusters, main and shop are the texts of clusters.hcl, main.hcl and teams/shop/main.hcl before the import.
+	clusters, main, shop string
+	options              Options
+
+	topics []state.Topic
+	access *state.Access
+	values map[string]*state.ValueSet
+	unread []state.Unread
+
+	// want has the name and the text of each written file except clusters.hcl. White space does not count.
+	want string
+	// warnings has a part of each warning, in the form "FILE:LINE SUMMARY: DETAIL".
+	warnings []string
+}
+
+func checkImports(t *testing.T, cases []importCase) {
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			dir := directory{t: t, path: t.TempDir()}
+			for name, text := range map[string]string{"clusters.hcl": c.clusters, "main.hcl": c.main, "teams/shop/main.hcl": c.shop} {
+				if text != "" {
+					dir.write(name, text+"\n")
+				}
+			}
+			s := cluster(c.topics...)
+			s.Access, s.Values, s.Unread = c.access, c.values, c.unread
+			r := dir.importAs("dev", s, c.options)
+			var got []string
+			for _, f := range r.Files {
+				if f.Name != "clusters.hcl" {
+					got = append(got, strings.Fields(f.Name+": "+string(f.Text))...)
+				}
+			}
+			if want := strings.Fields(c.want); !slices.Equal(got, want) {
+				t.Errorf("got:  %s\nwant: %s", strings.Join(got, " "), strings.Join(want, " "))
+			}
+			warnings := lists.Map(r.Diagnostics, func(d diag.Diagnostic) string {
+				return fmt.Sprintf("%s:%d %s: %s", d.File, d.Line, d.Summary, d.Detail)
+			})
+			if !slices.EqualFunc(warnings, c.warnings, strings.Contains) {
+				t.Errorf("it warns of %q, want %q", warnings, c.warnings)
+			}
+		})
+	}
+}
+
+// topicsOn returns topics without overrides that have one partition on the given brokers.
+func topicsOn(replicas []state.BrokerID, names ...string) []state.Topic {
+	return lists.Map(names, func(name string) state.Topic { return liveTopic(name, nil, replicas) })
+}
+
+// smallTopics returns topics without overrides that have one partition with one replica.
+func smallTopics(names ...string) []state.Topic { return topicsOn([]state.BrokerID{1}, names...) }
+
+// topicWith returns a list with only the topic "a", which has one override.
+func topicWith(key, value string) []state.Topic {
+	return []state.Topic{liveTopic("a", map[string]string{key: value}, []state.BrokerID{1})}
+}
+
+// readers returns an authorizer that allows only reads. Each argument is a principal and a topic, such as
+// "User:app orders".
+func readers(grants ...string) *state.Access {
+	return &state.Access{Authorizer: true, ACLs: state.SortedACLs(lists.Map(grants, func(grant string) state.ACL {
+		principal, topic, _ := strings.Cut(grant, " ")
+		return state.ACL{Principal: principal, Resource: state.Resource{Kind: state.OnTopic, Name: topic}, Operation: state.OpRead, Host: state.Wildcard}
+	}))}
+}
+
+// oneValue returns the plain values of a cluster that has only one.
+func oneValue(block, entity, key, value string) map[string]*state.ValueSet {
+	return map[string]*state.ValueSet{block: {Entities: map[string]map[string]string{entity: {key: value}}}}
+}
+
+var update = Options{Update: true}
+
+func TestWhichClustersShareABlock(t *testing.T) {
+	const (
+		ofProd    = "topic \"a\" { clusters = [\"prod\"] }"
+		computed  = "locals { all = [\"dev\", \"prod\"] }\ntopic \"a\" {\n clusters = local.all\n partitions = 2\n}"
+		ownBlockA = `topic "a" { clusters = ["dev"] partitions = 1 replication_factor = 1 }`
+	)
+	checkImports(t, []importCase{
+		{name: "a block that fits all clusters needs no list", clusters: devAndProd, main: ofProd, topics: smallTopics("a"), want: `main.hcl: topic "a" {}`},
+		{
+			name: "a block that fits some clusters lists them", clusters: devAndProd + `cluster "test" {}`, main: ofProd, topics: smallTopics("a"),
+			want: `main.hcl: topic "a" { clusters = ["dev", "prod"] }`,
+		},
+		{name: "an update joins no block", clusters: devAndProd, main: ofProd, topics: smallTopics("a"), options: update},
+		{name: "a block of a topic that is not selected is not joined", clusters: devAndProd, main: ofProd, topics: smallTopics("a"), options: Options{Topics: []string{"b"}}},
+		{name: "a topic that has its own block joins no other", clusters: devAndProd, main: ofProd + "\ntopic \"a\" { clusters = [\"dev\"] }", topics: smallTopics("a")},
+		{name: "a topic that is declared absent joins no block", clusters: devAndProd, main: ofProd + "\nabsent_topic \"a\" { clusters = [\"dev\"] }", topics: smallTopics("a")},
+		{
+			name: "a block with for_each is not joined", clusters: devAndProd, topics: smallTopics("a"),
+			main: "topic \"x\" {\n clusters = [\"prod\"]\n for_each = [\"a\", \"b\"]\n name = each.key\n}",
+			want: `topics.hcl: ` + ownBlockA,
+		},
+		{
+			name: "a block with computed clusters is not joined", clusters: devAndProd, topics: smallTopics("a"),
+			main: "locals { some = [\"prod\"] }\ntopic \"a\" { clusters = local.some }",
+			want: `main.hcl: locals { some = ["prod"] } topic "a" { clusters = local.some } ` + ownBlockA,
+		},
+		{name: "the cluster leaves the block of a topic that it lacks", clusters: devAndProd, main: `topic "a" {}`, want: "main.hcl: " + ofProd},
+		{name: "an update keeps a topic that waits for an apply", clusters: devAndProd, main: `topic "a" {}`, options: update},
+		{name: "a topic can exist if the list of topics is unknown", clusters: devAndProd, main: `topic "a" {}`, unread: []state.Unread{{What: state.PartTopicList}}},
+		{
+			name: "computed clusters are left to a person", clusters: devAndProd, main: computed,
+			warnings: []string{`main.hcl:2 Cannot update the clusters of topic "a": It does not match cluster "dev"`},
+		},
+		{
+			name: "a block with computed clusters can be shared", clusters: devAndProd, main: computed, topics: smallTopics("a"),
+			want: `main.hcl: locals { all = ["dev", "prod"] } topic "a" { clusters = local.all partitions = 2 on "dev" { partitions = 1 } }`,
+		},
+		{
+			name: "computed clusters are not shared if there is no other cluster", clusters: onlyDev, topics: smallTopics("a"), options: update,
+			main: strings.Replace(computed, `, "prod"`, "", 1),
+			want: `main.hcl: locals { all = ["dev"] } topic "a" { clusters = local.all partitions = 1 }`,
+		},
+		{
+			name: "a list of clusters keeps its comment", clusters: devAndProd, main: "topic \"a\" {\n clusters = [\"dev\", /* why */ \"prod\"]\n}",
+			warnings: []string{`main.hcl:2 Cannot update clusters of topic "a": It should be ["prod"].`},
+		},
+		{
+			name: "a new cluster inherits no drain and no balance", clusters: onlyProd, main: "broker \"1\" { drain = true }\nbalance {}\napply {}",
+			want: `main.hcl: broker "1" { clusters = ["prod"] drain = true } balance { clusters = ["prod"] } apply {}`,
+		},
+		{
+			name: "a third cluster inherits no balance", clusters: onlyProd + `cluster "test" {}`, main: "balance {}",
+			want: `main.hcl: balance { clusters = ["prod", "test"] }`,
+		},
+		{name: "a new cluster does not widen a balance", clusters: onlyProd + `cluster "test" {}`, main: `balance { clusters = ["test"] }`},
+		{
+			name: "the first cluster keeps the balance and the journal", main: "balance {}\njournal { backend = \"kafka\" }",
+			want: `cluster.hcl: cluster "dev" { }`,
+		},
+	})
+}
+
+func TestLiveValuesOfDeclaredTopics(t *testing.T) {
+	const (
+		both    = "topic \"x\" {\n for_each = [\"a\", \"b\"]\n name = each.key\n partitions = 2\n}"
+		oneWeek = `topic "a" { config = { "retention.ms" = "7d" } }`
+		vendor  = `topic "a" { config = { "confluent.x" = "1" } }`
+	)
+	one := []state.BrokerID{1}
+	onlyADiffers := []state.Topic{liveTopic("a", nil, one), liveTopic("b", nil, one, one)}
+	mixed := []state.Topic{liveTopic("a", nil, one, []state.BrokerID{1, 3})}
+	unreadable := smallTopics("a")
+	unreadable[0].Config = nil
+	split := `main.hcl: topic "x" { clusters = ["prod"] for_each = ["a", "b"] name = each.key partitions = 2 } topics.hcl: `
+	forEachOfA := `main.hcl:4 Cannot update partitions of topic "a": The cluster has 1.`
+	checkImports(t, []importCase{
+		{name: "with one cluster, only an update edits a block", clusters: onlyDev, main: oneWeek, topics: smallTopics("a")},
+		{name: "an update adds no block", clusters: devAndProd, topics: smallTopics("a", "b"), options: update},
+		{
+			name: "a shared block gets an override", clusters: devAndProd, main: oneWeek, topics: topicWith("retention.ms", "86400000"), options: update,
+			want: `main.hcl: topic "a" { config = { "retention.ms" = "7d" } on "dev" { config = { "retention.ms" = "1d" } } }`,
+		},
+		{
+			name: "an existing override is edited even if the block is not shared", clusters: onlyDev, topics: smallTopics("a"), options: update,
+			main: "topic \"a\" {\n partitions = 2\n on \"dev\" { partitions = 3 }\n}",
+			want: `main.hcl: topic "a" { partitions = 2 on "dev" { partitions = 1 } }`,
+		},
+		{
+			name: "topics of a for_each that agree share an override", clusters: devAndProd, main: both, topics: smallTopics("a", "b"),
+			want: `main.hcl: topic "x" { for_each = ["a", "b"] name = each.key partitions = 2 on "dev" { partitions = 1 } }`,
+		},
+		{
+			name: "topics of a for_each with different values get their own blocks", clusters: devAndProd, main: both,
+			topics: []state.Topic{liveTopic("a", nil, one), liveTopic("b", nil, one, one, one)},
+			want: split + `topic "a" { clusters = ["dev"] partitions = 1 replication_factor = 1 }
+				topic "b" { clusters = ["dev"] partitions = 3 replication_factor = 1 }`,
+		},
+		{
+			name: "topics of a for_each with different keys get their own blocks", clusters: devAndProd, main: both,
+			topics: []state.Topic{liveTopic("a", nil, one), liveTopic("b", map[string]string{"min.insync.replicas": "1"}, one, one)},
+			want: split + `topic "a" { clusters = ["dev"] partitions = 1 replication_factor = 1 }
+				topic "b" { clusters = ["dev"] partitions = 2 replication_factor = 1 min_insync_replicas = 1 }`,
+		},
+		{name: "an update splits no for_each", clusters: devAndProd, main: both, topics: onlyADiffers, options: update, warnings: []string{forEachOfA}},
+		{
+			name: "a partial import splits no for_each", clusters: devAndProd, main: both, topics: onlyADiffers, options: Options{Topics: []string{"a"}},
+			warnings: []string{forEachOfA},
+		},
+		{
+			name: "a for_each of one cluster is not split", clusters: devAndProd, main: strings.Replace(both, "}", " clusters = [\"dev\"]\n}", 1),
+			topics: onlyADiffers, warnings: []string{forEachOfA},
+		},
+		{
+			name: "a warning points to the expression", clusters: onlyDev, topics: topicWith("retention.ms", "86400000"), options: update,
+			main:     "topic \"a\" {\n config = {\n \"retention.ms\" = 5 * 86400000\n }\n}",
+			warnings: []string{`main.hcl:3 Cannot update retention.ms of topic "a": The cluster has "1d".`},
+		},
+		{
+			name: "a warning points to the computed map that lacks a config", clusters: onlyDev, topics: topicWith("retention.ms", "86400000"), options: update,
+			main: "topic \"a\" {\n config = merge({}, {})\n}", warnings: []string{`main.hcl:2 Cannot update retention.ms`},
+		},
+		{
+			name: "an expression in an override is left to a person", clusters: devAndProd, topics: smallTopics("a"), options: update,
+			main: "defaults { partitions = 3 }\ntopic \"a\" {\n on \"dev\" { partitions = 1 + 1 }\n}", warnings: []string{`main.hcl:3 Cannot update partitions`},
+		},
+		{
+			name: "an update warns of mixed replication factors", clusters: onlyDev, main: `topic "a" { replication_factor = 2 }`, topics: mixed, options: update,
+			warnings: []string{"Its partitions have different numbers of replicas"},
+		},
+		{
+			name: "an import stops managing mixed replication factors", clusters: devAndProd, main: `topic "a" { replication_factor = 2 }`, topics: mixed,
+			want: `main.hcl: topic "a" { replication_factor = 2 on "dev" { replication_factor = null } }`,
+		},
+		{
+			name: "an update keeps configs that it cannot read", clusters: onlyDev, main: oneWeek, topics: unreadable, options: update,
+			warnings: []string{`Cannot update all configs of topic "a": These are unreadable, unknown or invalid: *.`},
+		},
+		{
+			name: "an import ignores a config that it cannot declare", clusters: devAndProd, main: `topic "a" {}`, topics: topicWith("segment.bytes", "13"),
+			want: `main.hcl: topic "a" { on "dev" { ignore_config = ["segment.bytes"] } }`,
+		},
+		{name: "a config that is ignored needs no warning", clusters: onlyDev, main: `topic "a" { ignore_config = ["segment.*"] }`, topics: topicWith("segment.bytes", "13"), options: update},
+		{
+			name: "an ignored config that is also declared needs a warning", clusters: onlyDev, topics: topicWith("segment.bytes", "13"), options: update,
+			main:     "topic \"a\" {\n ignore_config = [\"segment.*\"]\n config = { \"segment.bytes\" = \"1GB\" }\n}",
+			warnings: []string{"unknown or invalid: segment.bytes."},
+		},
+		{name: "a vendor's config stays if the cluster has it", clusters: devAndProd, main: vendor, topics: topicWith("confluent.x", "1")},
+		{name: "an update leaves a vendor's config alone", clusters: devAndProd, main: vendor, topics: smallTopics("a"), options: update},
+		{
+			name: "an import undoes a vendor's config that the cluster lacks", clusters: devAndProd, main: vendor, topics: smallTopics("a"),
+			want: `main.hcl: topic "a" { config = { "confluent.x" = "1" } on "dev" { config = { "confluent.x" = null } } }`,
+		},
+	})
+}
+
+func TestOnlyAnImportOfAWholeClusterOverridesTheDefaults(t *testing.T) {
+	const (
+		main       = shopTeam + "defaults { replication_factor = 3 }\ntopic \"shop.a\" {}\ntopic \"shop.b\" {}"
+		override   = ` on "dev" { replication_factor = 1 } `
+		inDefaults = "main.hcl: " + shopTeam + `defaults { replication_factor = 3` + override + `} topic "shop.a" {} topic "shop.b" {}`
+		inTopics   = "main.hcl: " + shopTeam + `defaults { replication_factor = 3 } topic "shop.a" {` + override + `} topic "shop.b" {` + override + `}`
+		// The team has a file, so that the import does not warn of its topics in the top folder.
+		shop = "locals {}"
+	)
+	topics, all := smallTopics("shop.a", "shop.b"), Options{Topics: []string{"*"}}
+	checkImports(t, []importCase{
+		{name: "a whole cluster", clusters: devAndProd, main: main, shop: shop, topics: topics, want: inDefaults},
+		{name: "some topics of a new cluster", clusters: onlyProd, main: main, shop: shop, topics: topics, options: all, want: inDefaults},
+		{name: "some topics", clusters: devAndProd, main: main, shop: shop, topics: topics, options: all, want: inTopics},
+		{name: "a team", clusters: devAndProd, main: main, shop: shop, topics: topics, options: Options{Team: "shop"}, want: inTopics},
+		{name: "an update", clusters: devAndProd, main: main, shop: shop, topics: topics, options: update, want: inTopics},
+	})
+}
+
+func TestWhereNewTopicsGo(t *testing.T) {
+	const (
+		settings = ` { partitions = 1 replication_factor = 1 } `
+		late     = shopTeam + `topic "shop.a" {}`
+	)
+	checkImports(t, []importCase{
+		{
+			name: "a team gets only its topics, and adds no defaults", clusters: onlyDev, main: shopTeam, options: Options{Team: "shop"},
+			topics: smallTopics("other", "shop.a", "shop.b"), want: `teams/shop/topics.hcl: topic "shop.a"` + settings + `topic "shop.b"` + settings,
+		},
+		{
+			name: "no second defaults block is added", clusters: onlyDev, main: "defaults {}", topics: smallTopics("a", "b"),
+			want: `topics.hcl: topic "a"` + settings + `topic "b"` + settings,
+		},
+		{
+			name: "no defaults are added that declared topics would inherit", clusters: onlyDev, main: `topic "c" {}`, topics: smallTopics("a", "b"),
+			want: `topics.hcl: topic "a"` + settings + `topic "b"` + settings,
+		},
+		{
+			name: "new defaults are for all clusters", clusters: devAndProd, topics: smallTopics("a", "b"),
+			want: `topics.hcl: # Most topics have this setting. defaults { replication_factor = 1 }
+				topic "a" { clusters = ["dev"] partitions = 1 } topic "b" { clusters = ["dev"] partitions = 1 }`,
+		},
+		{
+			name: "the journal is expected, not declared", clusters: onlyDev, main: "unmanaged {}", topics: smallTopics(config.DefaultJournalTopic),
+			warnings: []string{fmt.Sprintf("Add them to expected, or drift names them: [%q]", config.DefaultJournalTopic)},
+		},
+		{
+			name: "a team that was declared late is named", clusters: onlyDev, main: late, topics: smallTopics("shop.a", "shop.b"),
+			want: `teams/shop/topics.hcl: topic "shop.b"` + settings, warnings: []string{"blocks in main.hcl, and run import again."},
+		},
+		{
+			name: "all clusters must start again for a late team", clusters: devAndProd + `principal "User:app" { reads = ["shop.a"] }`, main: late,
+			topics: smallTopics("shop.a"), warnings: []string{"blocks in clusters.hcl, main.hcl, and run import again for each cluster."},
+		},
+		{
+			name: "other principals need not start again", clusters: onlyDev + `principal "User:app" { reads = ["other"] }`, main: late,
+			topics: smallTopics("shop.a"), warnings: []string{"blocks in main.hcl, and"},
+		},
+		{name: "an update does not name a late team", clusters: onlyDev, main: late, topics: smallTopics("shop.a"), options: update},
+	})
+}
+
+func TestWhichACLsAreImported(t *testing.T) {
+	const (
+		readsA = `principal "User:app" { reads = ["a"] }`
+		ofProd = `principal "User:app" { clusters = ["prod"] reads = ["a"] } `
+		absent = `absent_principal "User:app" { clusters = ["dev"] }`
+	)
+	unknown := "The ACLs could not be read, and are left out: denied"
+	checkImports(t, []importCase{
+		{name: "a block that fits stays shared", clusters: devAndProd, main: readsA, access: readers("User:app a")},
+		{
+			name: "a block of another cluster is joined if it fits", clusters: devAndProd, access: readers("User:app a"),
+			main: "principal \"User:app\" {\n clusters = [\"prod\"]\n reads = [\"a\"]\n}", want: "main.hcl: " + readsA,
+		},
+		{
+			name: "a block that grants too much is replaced", clusters: devAndProd, main: readsA, access: readers("User:app b"), options: update,
+			want: "main.hcl: " + ofProd + `principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
+		},
+		{
+			name: "more ACLs get a block beside the shared one", clusters: devAndProd, access: readers("User:app a", "User:app b"),
+			main: readsA + "\nprincipal \"User:other\" { clusters = [\"dev\"] }",
+			want: "main.hcl: " + readsA + ` principal "User:app" { clusters = ["dev"] reads = ["b"] } principal "User:other" { clusters = ["dev"] }`,
+		},
+		{
+			name: "more ACLs go into the cluster's own block", clusters: devAndProd, access: readers("User:app a", "User:app b"),
+			main: readsA + "\nprincipal \"User:app\" { clusters = [\"dev\"] }",
+			want: "main.hcl: " + readsA + ` principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
+		},
+		{
+			name: "ACLs outside of a team do not go into its block", clusters: devAndProd, access: readers("User:app a", "User:app b"),
+			main: shopTeam + readsA, shop: `principal "User:app" { clusters = ["dev"] }`,
+			want: "main.hcl: " + shopTeam + readsA + ` principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
+		},
+		{name: "with one cluster, only an update adds to a principal", clusters: onlyDev, main: readsA, access: readers("User:app a", "User:app b")},
+		{
+			name: "an update adds no principal", clusters: devAndProd, main: readsA, access: readers("User:app a", "User:new a"), options: update,
+		},
+		{name: "a cluster without an authorizer leaves the block", clusters: devAndProd, main: readsA, access: &state.Access{}, want: "main.hcl: " + ofProd},
+		{name: "an update without an authorizer keeps a shared block", clusters: devAndProd, main: readsA, access: &state.Access{}, options: update},
+		{name: "an update without an authorizer keeps the ACLs of a block", clusters: onlyDev, main: readsA, access: &state.Access{}, options: update},
+		{name: "unreadable ACLs are not missing", clusters: devAndProd, main: readsA, access: &state.Access{Authorizer: true, Unreadable: "denied"}, warnings: []string{unknown}},
+		{name: "an unknown authorizer is not missing", clusters: devAndProd, main: readsA, access: &state.Access{Unreadable: "denied"}, warnings: []string{unknown}},
+		{name: "an update without principals needs no ACLs", clusters: onlyDev, access: &state.Access{Unreadable: "denied"}, options: update},
+		{name: "chosen topics import no ACLs", clusters: devAndProd, main: readsA, access: readers("User:app b", "User:new b"), options: Options{Topics: []string{"*"}}},
+		{name: "chosen topics update no ACLs", clusters: onlyDev, main: readsA, access: readers("User:app b"), options: Options{Topics: []string{"*"}, Update: true}},
+		{
+			name: "a team gets only the ACLs on its names", clusters: onlyDev, main: shopTeam, options: Options{Team: "shop"},
+			access: readers("User:app a", "User:app shop.a", "User:* shop.a"), want: `teams/shop/principals.hcl: principal "User:app" { reads = ["shop.a"] }`,
+		},
+		{
+			name: "an absent principal stays absent", clusters: onlyDev, main: absent, access: readers("User:app a"),
+			warnings: []string{`main.hcl:1 Left alone: the ACLs of absent principal "User:app"`},
+		},
+		{name: "an absent principal without ACLs needs no warning", clusters: onlyDev, main: absent, access: readers()},
+		{name: "an update leaves the block of an absent principal alone", clusters: onlyDev, main: absent + "\n" + readsA, access: readers("User:app b"), options: update},
+	})
+}
+
+func TestWhichPlainValuesAreImported(t *testing.T) {
+	const (
+		quota  = `quota "User:app" { request_percentage = 50 }`
+		ofProd = `main.hcl: quota "User:app" { clusters = ["prod"] request_percentage = 50 } `
+	)
+	percent := func(value string) map[string]*state.ValueSet {
+		return oneValue("quota", "User:app", "request_percentage", value)
+	}
+	minISR := oneValue("broker_defaults", "", "min.insync.replicas", "2")
+	denied := map[string]*state.ValueSet{"quota": {Unreadable: "denied"}}
+	notOffered := map[string]*state.ValueSet{"quota": {NotOffered: true, Unreadable: "no such request"}}
+	unknown := []string{"The quotas could not be read, and are left out: denied"}
+	checkImports(t, []importCase{
+		{name: "a block with the live values stays shared", clusters: devAndProd, main: quota, values: percent("50")},
+		{
+			name: "a shared block with other values is replaced", clusters: devAndProd, main: quota, values: percent("0.5"), options: update,
+			want: ofProd + `quota "User:app" { clusters = ["dev"] request_percentage = 0.5 }`,
+		},
+		{
+			name: "a block that cannot be left keeps its values for the other cluster", clusters: devAndProd, values: percent("7"),
+			main:     "locals { all = [\"dev\", \"prod\"] }\nquota \"User:app\" {\n clusters = local.all\n request_percentage = 50\n}",
+			warnings: []string{`Cannot update the clusters of quota "User:app"`},
+		},
+		{
+			name: "an update sets and removes limits", clusters: onlyDev, main: quota, values: oneValue("quota", "User:app", "producer_byte_rate", "5000000"), options: update,
+			want: `main.hcl: quota "User:app" { producer_byte_rate = "5MB/s" }`,
+		},
+		{
+			name: "the min ISR of the brokers stays in the map", clusters: onlyDev, main: "broker_defaults {}", values: minISR, options: update,
+			want: `main.hcl: broker_defaults { config = { "min.insync.replicas" = 2 } }`,
+		},
+		{name: "an update adds no key that a plan leaves alone", clusters: onlyDev, main: "broker_defaults {}", values: oneValue("broker_defaults", "", "num.io.threads", "9"), options: update},
+		{
+			name: "an update edits such a key if it is declared", clusters: onlyDev, main: `broker_defaults { config = { "num.io.threads" = 8 } }`,
+			values: oneValue("broker_defaults", "", "num.io.threads", "9"), options: update, want: `main.hcl: broker_defaults { config = { "num.io.threads" = 9 } }`,
+		},
+		{name: "an update adds no entity", clusters: devAndProd, values: percent("50"), options: update},
+		{name: "unreadable values are not missing", clusters: devAndProd, main: quota, values: denied, warnings: unknown},
+		{name: "values that were not read are not missing", clusters: devAndProd, main: quota},
+		{name: "an update keeps unreadable values", clusters: onlyDev, main: quota, values: denied, options: update},
+		{name: "a hosted cluster can deny values", clusters: hostedDev, values: denied},
+		{name: "a cluster without quotas leaves the block", clusters: devAndProd, main: quota, values: notOffered, want: ofProd},
+		{name: "an update keeps the block for a cluster without quotas", clusters: devAndProd, main: quota, values: notOffered, options: update},
+		{name: "chosen topics import no values", clusters: onlyDev, values: percent("7"), options: Options{Topics: []string{"*"}}},
+		{name: "a team leaves no shared block", clusters: devAndProd, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop"}},
+		{name: "a team updates no values", clusters: onlyDev, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop", Update: true}},
+		{name: "an absent principal gets no quota", clusters: onlyDev, main: `absent_principal "User:app" {}`, values: percent("50")},
+		{name: "an invalid value gets no block", clusters: onlyDev, values: percent("many"), warnings: []string{`Left alone: quota "User:app"`}},
+		{
+			name: "an update writes no invalid value", clusters: onlyDev, main: quota, values: percent("many"), options: update,
+			warnings: []string{`Cannot update request_percentage of quota "User:app": No block can have its value, "many".`},
+		},
+		{
+			name: "a quota that is not for one user has selectors", clusters: onlyDev, values: oneValue("quota", "ip:*", state.ConnectionRate, "10"),
+			want: `quotas.hcl: quota "ip:*" { ip = "*" connection_creation_rate = 10 }`,
+		},
+		{
+			name: "broker defaults without values get a block", clusters: onlyDev, values: map[string]*state.ValueSet{"broker_defaults": {}},
+			want: "broker-defaults.hcl: broker_defaults { }",
+		},
+		{name: "the broker defaults of a hosted cluster belong to the service", clusters: hostedDev, values: minISR},
+		{
+			name: "a hosted cluster keeps managing broker defaults that it declared", clusters: hostedDev + onlyProd, main: "broker_defaults {}", values: minISR,
+			want: `main.hcl: broker_defaults { clusters = ["prod"] } broker_defaults { clusters = ["dev"] config = { "min.insync.replicas" = 2 } }`,
+		},
+	})
+}
+
+func TestWhichRulesAreTurnedOff(t *testing.T) {
+	const (
+		inR2     = "topic \"a\" {\n replicas { racks = [\"r2\"] }\n}"
+		streams  = "defaults \"streams\" {\n topics = [\"*-changelog\"]\n undeclared = true\n replication_factor = 3\n}\nunmanaged { expected = [\"*-changelog\"] }"
+		policy   = "policy \"copies\" {\n condition = topic.replication_factor > 1\n error_message = \"too few\"\n"
+		turnsOff = `Rules for placement are turned off in cluster "dev": It does not follow those of topic "a".`
+	)
+	oneRack, fourReplicas := topicsOn([]state.BrokerID{1, 2}, "a"), topicsOn([]state.BrokerID{1, 2, 3, 5}, "a")
+	spread := func(value string) string {
+		return fmt.Sprintf("topic \"a\" {\n replicas {\n rack_spread = %q\n racks = [\"r2\", \"r3\"]\n }\n", value)
+	}
+	const withoutRacks = `on "dev" { replicas { racks = null } } }`
+	changelogs := smallTopics("app-one-changelog", "app-two-changelog")
+	checkImports(t, []importCase{
+		{
+			name: "racks that the topic is not in", clusters: devAndProd, main: inR2, topics: smallTopics("a"), warnings: []string{turnsOff},
+			want: `main.hcl: topic "a" { replicas { racks = ["r2"] } ` + withoutRacks,
+		},
+		{name: "an update keeps rules", clusters: devAndProd, main: inR2, topics: smallTopics("a"), options: update},
+		{name: "a topic that is not selected keeps its rules", clusters: devAndProd, main: inR2, topics: smallTopics("a"), options: Options{Topics: []string{"b"}}},
+		{name: "a drain is no rule of a topic", clusters: devAndProd, topics: smallTopics("a"),
+			main: "topic \"a\" {\n replicas { racks = [\"r1\"] }\n}\nbroker \"1\" {\n clusters = [\"dev\"]\n drain = true\n}"},
+		{
+			name: "an uneven topic keeps its racks", clusters: devAndProd, main: `topic "a" {}`, topics: oneRack,
+			want: `main.hcl: topic "a" { on "dev" { replicas { rack_spread = "keep" } } }`,
+		},
+		{
+			name: "a spread that moves nothing stays", clusters: devAndProd, main: spread("keep") + "}", topics: smallTopics("a"), warnings: []string{turnsOff},
+			want: "main.hcl: " + spread("keep") + withoutRacks,
+		},
+		{
+			name: "a topic that ignores racks still does", clusters: devAndProd, main: spread("none") + "}", topics: oneRack, warnings: []string{turnsOff},
+			want: "main.hcl: " + spread("none") + withoutRacks,
+		},
+		{
+			name: "distinct racks that the cluster lacks", clusters: devAndProd, topics: fourReplicas, warnings: []string{turnsOff},
+			main: "topic \"a\" {\n replicas { rack_spread = \"distinct\" }\n}",
+			want: `main.hcl: topic "a" { replicas { rack_spread = "distinct" } on "dev" { replicas { rack_spread = null } } }`,
+		},
+		{
+			name: "a site of another cluster in the defaults", clusters: onlyProd,
+			main: "site \"east\" { racks = [\"r1\"] }\ndefaults {\n leaders { sites = [\"east\"] }\n}",
+			want: `main.hcl: site "east" { clusters = ["prod"] racks = ["r1"] } defaults { leaders { sites = ["east"] } on "dev" { leaders { sites = null } } }`,
+		},
+		{name: "valid rules in the defaults stay", clusters: onlyProd, main: "defaults {\n replicas { racks = [\"r1\"] }\n}"},
+		{
+			name: "a new cluster's undeclared topics do not follow a pattern", clusters: onlyProd, main: streams, topics: changelogs,
+			want: `main.hcl: defaults "streams" { clusters = ["prod"] topics = ["*-changelog"] undeclared = true replication_factor = 3 }
+				defaults "streams" { clusters = ["dev"] topics = ["*-changelog"] replication_factor = 3 } unmanaged { expected = ["*-changelog"] }`,
+			warnings: []string{`In cluster "dev", defaults "streams" leaves undeclared topics alone`},
+		},
+		{name: "a declared cluster keeps the pattern", clusters: devAndProd, main: streams, topics: changelogs},
+		{
+			name: "a new cluster's undeclared topics are not placed", clusters: onlyProd, topics: changelogs,
+			main: "defaults {\n replicas { racks = [\"r2\"] }\n}\nunmanaged {\n replicas = \"place\"\n expected = [\"*-changelog\"]\n}",
+			want: `main.hcl: defaults { replicas { racks = ["r2"] } } unmanaged { clusters = ["prod"] replicas = "place" expected = ["*-changelog"] }
+				unmanaged { clusters = ["dev"] expected = ["*-changelog"] }`,
+			warnings: []string{`In cluster "dev", the unmanaged block leaves undeclared topics alone`},
+		},
+		{
+			name: "a policy that a new cluster fails", clusters: onlyProd, main: policy + "}\ntopic \"a\" {}\ntopic \"b\" {}", topics: smallTopics("a", "b"),
+			want:     `main.hcl: policy "copies" { clusters = ["prod"] condition = topic.replication_factor > 1 error_message = "too few" } topic "a" {} topic "b" {}`,
+			warnings: []string{`Cluster "dev" is left out of policy "copies"`},
+		},
+		{name: "a policy that only warns stays", clusters: onlyProd, main: policy + " severity = \"warning\"\n}\ntopic \"a\" {}", topics: smallTopics("a")},
+	})
+}
+
+func TestAFailedImportWritesNothing(t *testing.T) {
+	const onlyFor = `topic "a" { partitions = { %s = 1 }[cluster.name] }`
+	for _, c := range []struct{ name, main, want string }{
+		{"an error for the imported cluster", devAndProd + fmt.Sprintf(onlyFor, "prod"), "Invalid index"},
+		{"an error for another cluster", devAndProd + fmt.Sprintf(onlyFor, "dev"), "Invalid index"},
+		{"a contradiction", onlyDev + "topic \"a\" {\n replication_factor = 1\n min_insync_replicas = 2\n}", "min"},
+	} {
+		dir := directory{t: t, path: t.TempDir()}
+		dir.write("main.hcl", c.main)
+		r, err := Import(dir.path, config.Options{Cluster: "dev"}, cluster(smallTopics("a", "b")...), Options{})
+		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Summary+r.Diagnostics[0].Detail, c.want) {
+			t.Errorf("%s gives %d files, %v and %+v", c.name, len(r.Files), err, r.Diagnostics)
+		}
+	}
+}
+
+func TestAnImportPromisesAnEmptyPlanOnlyIfItIsSure(t *testing.T) {
+	for main, want := range map[string]bool{
+		`topic "a" { partitions = 1 }`: true,
+		`topic "a" { partitions = 2 }`: false,
+		"balance {}":                   false,
+		"policy \"never\" {\n condition = topic.name == \"\"\n error_message = \"no\"\n}": false,
+	} {
+		dir := directory{t: t, path: t.TempDir()}
+		dir.write("main.hcl", onlyDev+main)
+		if r := dir.importAs("dev", cluster(smallTopics("a", "b")...), Options{}); r.Matches != want {
+			t.Errorf("Matches is %v for\n%s", r.Matches, dir.text())
+		}
+	}
+}
+
+// If the writing is interrupted, a new cluster must not be declared with only some of its differences. With one
+// cluster, the import writes only new files.
+func TestWhichFilesAreWrittenInWhichOrder(t *testing.T) {
+	for clusters, want := range map[string][]string{
+		onlyProd: {"topics.hcl false", "clusters.hcl false"},
+		onlyDev:  {"imported-1-topics.hcl true"},
+	} {
+		dir := directory{t: t, path: t.TempDir()}
+		dir.write("clusters.hcl", clusters)
+		dir.write("topics.hcl", `topic "a" {}`)
+		r := dir.importAs("dev", cluster(smallTopics("a", "b")...), Options{})
+		if got := lists.Map(r.Files, func(f File) string { return fmt.Sprint(f.Name, " ", f.IsNew) }); !slices.Equal(got, want) {
+			t.Errorf("it writes %q, want %q", got, want)
+		}
+	}
+}
