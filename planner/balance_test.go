@@ -229,3 +229,34 @@ func TestACordonedLogDirStillCountsForTheShare(t *testing.T) {
 	s.Brokers[0].LogDirs = append(s.Brokers[0].LogDirs, state.LogDir{Path: "/old", Total: size, Usable: size, Cordoned: true})
 	expectGigabytes(t, planOf(balanced(desired(declaredTopic("a", 4, 1), declaredTopic("b", 2, 1)), config.ByDisk), s), 400, 200)
 }
+
+// The topic is uneven and restricted to rack a. The shares in that rack are unknown only if brokers
+// have different weights, and the one that is down may be in it.
+func TestAnEvenTopicWaitsOnlyWhileItsSharesAreUnknown(t *testing.T) {
+	for name, test := range map[string]struct {
+		weight int
+		rack   string
+		drains bool
+		waits  bool
+	}{
+		"weights, and an unknown rack": {weight: 2, waits: true},
+		"equal weights":                {weight: 1},
+		"the rack is known":            {weight: 2, rack: "a"},
+		"the broker drains":            {weight: 2, drains: true},
+	} {
+		s := clusterInRacks("a a a", topic("t", times(6, 1)...))
+		takeDown(s, 3)
+		s.Broker(3).Rack = test.rack
+		w := declaredTopic("t", 0, 1)
+		w.Replicas = config.Replicas{Balance: config.BalanceTopic, Racks: []string{"a"}}
+		d := desired(w)
+		d.Brokers = []config.Broker{{ID: 2, Weight: test.weight}, {ID: 3, Drain: test.drains}}
+		if p := planOf(d, s); p.Errored || (p.Summary.ReplicasAdded == 0) != test.waits {
+			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
+}
+
+func TestABalanceWithoutUsableBrokersDoesNothing(t *testing.T) {
+	unchanged(t, planOf(balanced(drain(desired(), 1)), cluster(1, 0, topic("t", on(1)))), "t")
+}

@@ -86,6 +86,25 @@ func planOf(d *config.Desired, s *state.Snapshot) *plans.Plan {
 	return planner.Make(d, s, planner.Options{Tool: "ballast test"})
 }
 
+// merged returns the plan of a merge that has changed the given keys.
+func merged(d *config.Desired, s *state.Snapshot, keys ...plans.Key) *plans.Plan {
+	return planner.Make(d, s, planner.Options{Scope: plans.OnlyKeys(keys)})
+}
+
+// codesAmong returns the code of each diagnostic that has one of the given codes, separated by spaces.
+func codesAmong(p *plans.Plan, wanted ...string) string {
+	var out []string
+	for _, d := range p.Diagnostics {
+		if slices.Contains(wanted, d.Code) {
+			out = append(out, d.Code)
+		}
+	}
+	return strings.Join(out, " ")
+}
+
+// reports says whether a plan has a diagnostic with the given code.
+func reports(p *plans.Plan, code string) bool { return codesAmong(p, code) != "" }
+
 // diagnostic returns the plan's first diagnostic with the given code, and fails the test if there
 // is none.
 func diagnostic(t *testing.T, p *plans.Plan, code string) diag.Diagnostic {

@@ -118,3 +118,12 @@ func TestAForgedPlanWithoutBrokersIsUndeclared(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestBrokersWithoutARackAreNotDistinct(t *testing.T) {
+	p := planOf(desired(declaredTopic("t", 1, 2)), cluster(2, 0, topic("t", on(1))))
+	d := desired(declaredTopic("t", 1, 2))
+	d.Topics[0].Replicas.RackSpread = config.SpreadDistinct
+	if got := planner.Undeclared(d, p); got != `uses broker 2 for topic "t"` {
+		t.Errorf("got %q", got)
+	}
+}

@@ -82,10 +82,6 @@ func drawBrokerRules(t *rapid.T, s *state.Snapshot, topic *config.Topic) {
 
 // drawAccess declares principals that each need a grant and a revocation.
 func drawAccess(t *rapid.T, s *state.Snapshot, d *config.Desired) {
-	reads := func(principal, topic string) state.ACL {
-		resource := state.Resource{Kind: state.OnTopic, Name: topic}
-		return state.ACL{Principal: principal, Resource: resource, Operation: state.OpRead, Host: state.Wildcard}
-	}
 	s.Access = &state.Access{Authorizer: true}
 	for i := range rapid.IntRange(1, 2).Draw(t, "principals") {
 		name := fmt.Sprintf("User:app%d", i)

@@ -7,6 +7,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/planner"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -42,11 +43,22 @@ policy "of the plan" {
 
 func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 	d := loadHCL(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
-	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true} {
+	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true, "": false} {
 		s := cluster(3, 0, topic("a", []state.BrokerID{1, 2, 3}))
-		s.TopicConfigKeys = strings.Fields(keys)
+		if keys != "" {
+			s.TopicConfigKeys = strings.Fields(keys)
+		}
+		noErrors(t, planOf(desired(declaredTopic("a", 0, 0, "segment.bytes", "5000000")), s))
 		if p := planOf(d, s); p.Errored != isRefused {
 			t.Errorf("%s: %+v", keys, p.Diagnostics)
 		}
 	}
+}
+
+func TestAnErrorCannotBeTurnedOffLikeAWarningWithItsCode(t *testing.T) {
+	s := cluster(1, 0, topic("a", on(1)))
+	s.Topic("a").Config = nil
+	d := desired(declaredTopic("a", 1, 1, "flush.ms", "5"))
+	d.IgnoredWarnings[plans.ConfigUnreadable] = nil
+	diagnostic(t, planOf(d, s), plans.ConfigUnreadable)
 }

@@ -84,3 +84,74 @@ func TestFailedAndDrainingDisksGetNoReplicaAndNoLeader(t *testing.T) {
 		}
 	})
 }
+
+// withLogDirs gives a broker the log dirs /a and /b of 1 TB each, with so many gigabytes free. Its
+// replicas are all in /a.
+func withLogDirs(s *state.Snapshot, id state.BrokerID, freeInA, freeInB int64) *state.Snapshot {
+	b, total := s.Broker(id), state.KnownSize(1000*gigabyte)
+	b.LogDirs = []state.LogDir{
+		{Path: "/a", Total: total, Usable: state.KnownSize(freeInA * gigabyte)},
+		{Path: "/b", Total: total, Usable: state.KnownSize(freeInB * gigabyte)},
+	}
+	for _, p := range s.Partitions {
+		if slices.Contains(p.Replicas, id) {
+			putReplica(p, id, b.LogDirs[0])
+		}
+	}
+	return s
+}
+
+func TestACopyGoesToTheLogDirWithMostSpace(t *testing.T) {
+	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 2, 500, 900)
+	a := change(t, planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s), "t").Assignments[0]
+	if got := a.LogDirs.On(2); got != "/b" {
+		t.Errorf("it goes to %q", got)
+	}
+}
+
+func TestADrainOfABrokersOnlyLogDirNamesWhatStays(t *testing.T) {
+	s := withFreeSpace(cluster(2, 0, storedOn("theirs", 1, 100)), 900)
+	d := declareBroker(desired(), config.Broker{ID: 1, LogDirs: config.LogDirs{{Path: "/data", Drain: true}}})
+	mentions(t, diagnostic(t, planOf(d, s), "drain_incomplete"), "log dir of broker 1", "theirs-0")
+
+	pinned := declaredTopic("theirs", 1, 1)
+	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(1)}
+	d.Topics = []config.Topic{pinned}
+	diagnostic(t, merged(d, s, plans.BrokerKey(1, plans.FieldDrain, "/data")), "pin_outside_scope")
+}
+
+// Broker 2 has space for the copy only once a replica has left it or was deleted. If Kafka chooses
+// among several log dirs, the copy may go to one in which nothing is freed.
+func TestACopyCountsOnFreedSpaceOnlyIfItCanUseIt(t *testing.T) {
+	for name, test := range map[string]struct {
+		deleted, reclaimFirst, twoDirs, fixedDirs bool
+		fits                                      bool
+	}{
+		"a move in flight frees it":   {fits: true},
+		"in one of two log dirs":      {twoDirs: true, fits: true},
+		"in the only, fixed log dir":  {fixedDirs: true, fits: true},
+		"in one of two fixed dirs":    {twoDirs: true, fixedDirs: true},
+		"a later deletion frees it":   {deleted: true},
+		"an early deletion frees it":  {deleted: true, reclaimFirst: true, fits: true},
+		"a deletion in one fixed dir": {deleted: true, reclaimFirst: true, twoDirs: true, fixedDirs: true},
+	} {
+		s := withFreeSpace(cluster(3, 0, storedOn("old", 2, 900), storedOn("t", 1, 300)), 700, 100, 100)
+		s.FixedLogDirs = test.fixedDirs
+		w := declaredTopic("t", 1, 1)
+		w.Replicas.Brokers = on(2)
+		d := desired(w)
+		d.Apply.ReclaimFirst = test.reclaimFirst
+		if test.deleted {
+			d.Absent = []config.AbsentTopic{{Name: "old", MaxBytes: 1000 * gigabyte}}
+		} else {
+			old := &s.Topic("old").Partitions[0]
+			old.Replicas, old.Adding, old.Removing = on(3, 2), on(3), on(2)
+		}
+		if test.twoDirs {
+			withLogDirs(s, 2, 100, 100)
+		}
+		if p := planOf(d, s); reports(p, "disk_full") == test.fits {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}

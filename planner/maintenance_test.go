@@ -258,3 +258,75 @@ func TestABrokerWithoutLeadersIsTheLastToTakeOver(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+func TestADrainSaysIfItsCordonCannotBeCompared(t *testing.T) {
+	const dirs, configs = state.PartLogDirs, state.PartBrokerConfig
+	drains, undrains := config.Broker{ID: 2, Drain: true}, config.Broker{ID: 2, Undrain: true}
+	older := state.Broker{ID: 2, Alive: true}
+	supports := state.Broker{ID: 2, Alive: true, Config: map[string]state.ConfigValue{state.CordonConfig: {}}}
+	cordoned := state.Broker{ID: 2, Alive: true, Cordoned: true}
+	for name, test := range map[string]struct {
+		block       config.Broker
+		live        state.Broker
+		unread      []state.Part
+		hasReplicas bool
+		want        diag.Severity
+	}{
+		"all was read":                      {block: drains, live: supports},
+		"no log dirs":                       {block: drains, live: supports, unread: []state.Part{dirs}, want: diag.SeverityError},
+		"no log dirs of an older broker":    {block: drains, live: older, unread: []state.Part{dirs}},
+		"no configs":                        {block: drains, live: older, unread: []state.Part{configs}, want: diag.SeverityError},
+		"no configs, but already cordoned":  {block: drains, live: cordoned, unread: []state.Part{configs}},
+		"nothing, and drain = false":        {block: undrains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityError},
+		"nothing, but replicas must move":   {block: drains, live: older, unread: []state.Part{dirs, configs}, hasReplicas: true, want: diag.SeverityWarning},
+		"nothing, but the broker is down":   {block: drains, live: state.Broker{ID: 2}, unread: []state.Part{dirs, configs}},
+		"nothing, but drain is not written": {block: config.Broker{ID: 2}, live: older, unread: []state.Part{dirs, configs}},
+	} {
+		s := cluster(2, 0, topic("t", on(1)))
+		if test.hasReplicas {
+			s = cluster(2, 0, topic("t", on(2)))
+		}
+		s.Brokers[1] = test.live
+		for _, part := range test.unread {
+			s.AddUnread(state.Unread{What: part, Name: "2", Cause: state.CauseTimeout})
+		}
+		var got diag.Severity
+		if p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s); reports(p, plans.CordonUnknown) {
+			got = diagnostic(t, p, plans.CordonUnknown).Severity
+		}
+		if got != test.want {
+			t.Errorf("%s: %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+func TestABrokerIsNamedOnlyForWhatKeepsItsPartitions(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault func(*state.Snapshot, state.BrokerID)
+		block config.Broker
+		want  string
+	}{
+		"down":                   {fault: takeDown},
+		"down, without leaders":  {fault: takeDown, block: config.Broker{NoLeaders: true}},
+		"its rack is unknown":    {fault: takeDownAndHideRack, want: "rack_unknown"},
+		"dead, in unknown rack":  {fault: takeDownAndHideRack, block: config.Broker{Dead: true}},
+		"unregistered":           {fault: brokerFaults["unregistered"], want: "broker_unregistered"},
+		"cordoned":               {fault: brokerFaults["cordoned"], want: "broker_cordoned"},
+		"cordoned for its drain": {fault: brokerFaults["cordoned"], block: config.Broker{Drain: true}},
+	} {
+		s := cluster(4, 2, topic("t", on(1)))
+		test.fault(s, 1)
+		test.block.ID = 1
+		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s)
+		if got := codesAmong(p, "rack_unknown", "broker_unregistered", "broker_cordoned", "leaders_stay"); got != test.want {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+
+	// A cordon is expected while the drain is only outside of the scope.
+	s := cluster(2, 0, topic("t", on(1)))
+	s.Broker(1).Cordoned = true
+	if p := planner.Make(drain(desired(declaredTopic("t", 1, 1)), 1), s, planner.Options{Scope: plans.Only("topic.t")}); reports(p, "broker_cordoned") {
+		t.Error(codes(p))
+	}
+}

@@ -27,6 +27,17 @@ func loadHCL(t *testing.T, hcl string) *config.Desired {
 	return l.Desired
 }
 
+// policyFailures returns the messages of the policies that fail, separated by semicolons.
+func policyFailures(diagnostics []diag.Diagnostic) string {
+	var out []string
+	for _, d := range diagnostics {
+		if d.Code == "policy" {
+			out = append(out, d.Detail)
+		}
+	}
+	return strings.Join(out, "; ")
+}
+
 func TestPoliciesJudgeTopicsAsTheyWillBe(t *testing.T) {
 	d := loadHCL(t, `
 topic "raised" {

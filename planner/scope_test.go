@@ -124,3 +124,49 @@ func TestADiagnosticHasTheAddressOfItsBlock(t *testing.T) {
 		t.Errorf("the errors are about %s", got)
 	}
 }
+
+func TestAMergeChangesOnlyTheConfigsAndFactorsOfItsKeys(t *testing.T) {
+	s := cluster(2, 0, withOverrides(topic("t", on(1), on(1)), "flush.ms", "5", "segment.ms", "60000"))
+	p := merged(desired(declaredTopic("t", 2, 2)), s, plans.TopicKey("t", plans.FieldConfig, "flush.ms"), plans.TopicKey("t", plans.FieldReplicationFactor, "1"))
+	c := change(t, p, "t")
+	if len(c.Config) != 1 || c.Config[0].Name != "flush.ms" || len(c.Assignments) != 1 || c.Assignments[0].Partition != 1 {
+		t.Errorf("%+v", c)
+	}
+}
+
+func TestADrainStaysPendingWhileAMergeCannotMoveAllReplicas(t *testing.T) {
+	key := plans.BrokerKey(1, plans.FieldDrain, "")
+	for name, test := range map[string]struct {
+		pin     map[int32][]state.BrokerID
+		unmoved []string
+		moves   int
+	}{
+		"all can move":           {moves: 2},
+		"the topic must stay":    {unmoved: []string{"t"}},
+		"a pin names the broker": {pin: map[int32][]state.BrokerID{0: on(1)}, moves: 1},
+		"a pin names another":    {pin: map[int32][]state.BrokerID{0: on(2)}, moves: 2},
+	} {
+		w := declaredTopic("t", 2, 1)
+		w.Replicas.Pin = test.pin
+		scope := plans.OnlyKeys([]plans.Key{key})
+		scope.Unmoved = test.unmoved
+		p := planner.Make(drain(desired(w), 1), cluster(2, 0, topic("t", on(1), on(1))), planner.Options{Scope: scope})
+		if isPending := len(p.Scope.Unfinished) > 0; p.Errored || p.Summary.ReplicasAdded != test.moves || isPending != (test.moves < 2) {
+			t.Errorf("%s: %d moves, pending %v; %v", name, p.Summary.ReplicasAdded, p.Scope.Unfinished, codes(p))
+		}
+	}
+}
+
+// Unlike a merge, a plan with -target can fail, so that the pin is corrected first.
+func TestATargetedDrainFailsOnAPinToItsBroker(t *testing.T) {
+	w := declaredTopic("t", 1, 1)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1)}
+	diagnostic(t, planner.Make(drain(desired(w), 1), cluster(2, 0, topic("t", on(1))), planner.Options{Targets: []string{"broker.1"}}), "infeasible_pin")
+}
+
+func TestATargetWithoutItsKindGetsASuggestion(t *testing.T) {
+	d := drain(desired(declaredTopic("orders", 1, 1)), 1)
+	for target, want := range map[string]string{"orders": "topic.orders", "1": "broker.1"} {
+		mentions(t, diagnostic(t, planner.Make(d, cluster(2, 0), planner.Options{Targets: []string{target}}), "target_unknown"), "Did you mean "+want+"?")
+	}
+}

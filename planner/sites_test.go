@@ -322,3 +322,114 @@ func TestPlansWithSitesAreSafeInAnyScopeDuringMaintenance(t *testing.T) {
 		checkAnyScope(t, d, s)
 	})
 }
+
+func TestARackInNoSiteStopsMergesThatPlaceReplicas(t *testing.T) {
+	s := clusterInRacks(twoSites+" n1", topic("t", on(1, 2, 5, 6)))
+	d := withSites(desired(declaredTopic("t", 2, 4)))
+	d.Brokers = []config.Broker{{ID: 1, Dead: true}, {ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
+	for _, key := range []plans.Key{
+		plans.BrokerKey(1, plans.FieldDead, ""),
+		plans.BrokerKey(2, plans.FieldDrain, "/a"),
+		plans.TopicKey("t", plans.FieldPartitions, ""),
+	} {
+		if p := merged(d, s, key); !p.Errored || len(p.Steps) > 0 || !reports(p, "rack_without_site") {
+			t.Errorf("%s: %v", key.Words(), codes(p))
+		}
+	}
+
+	// Sites do not matter if the cluster places the replicas.
+	hosted := withSites(desired(declaredTopic("t", 2, 4)))
+	hosted.Cluster.Hosted = true
+	noErrors(t, planOf(hosted, s))
+}
+
+func TestNothingIsExplainedIfNothingCanBePlanned(t *testing.T) {
+	other := desired()
+	other.Cluster.ClusterID = "other"
+	for reason, d := range map[string]*config.Desired{"another cluster": other, "is in no site": withSites(desired())} {
+		_, err := planner.Explain(d, clusterInRacks("e1 n1", topic("t", on(1))), planner.Options{}, "t", 0)
+		if err == nil || !strings.Contains(err.Error(), reason) {
+			t.Errorf("%s: %v", reason, err)
+		}
+	}
+}
+
+func TestAnExplanationNamesOnlyTheLimitsThatApply(t *testing.T) {
+	w := declaredTopic("t", 0, 2)
+	w.Replicas.PerRack = map[string]int{"e1": 1, "w1": 1}
+	e := explained(t, withSites(desired(w)), clusterInRacks("e1 w1", topic("t", on(1, 2))), "t", 0)
+	if got := strings.Join(e.Rules[1:], "; "); got != `1 replica in rack "e1"; 1 replica in rack "w1"` {
+		t.Errorf("per_rack: %s", got)
+	}
+
+	// Each site needs one or two of four replicas, and only the north has just one.
+	d := withSites(desired(declaredTopic("t", 0, 4)))
+	d.Sites = slices.Insert(d.Sites, 1, config.Site{Name: "north", Racks: []string{"n1"}})
+	e = explained(t, d, clusterInRacks("n1 e1 e2 w1 w2 e3 e1", topic("t", on(1, 2, 3, 4))), "t", 0)
+	for _, test := range []struct {
+		replica, other int
+		verdict        string
+	}{
+		{0, 5, `site "north" needs at least 1`},
+		{0, 6, `site "east" has 2 of at most 2 replicas`},
+		{1, 5, "one more copy"},
+		{1, 6, "one more copy"},
+		{2, 7, `rack "e1" has 1 of at most 1 replicas`},
+	} {
+		if got := alternativeFor(t, e.Replicas[test.replica], test.other).Verdict; got != test.verdict {
+			t.Errorf("broker %d instead of %d: %s", test.other, e.After[test.replica], got)
+		}
+	}
+}
+
+func TestASiteInPlaceOfARackIsPointedOut(t *testing.T) {
+	for name, isSite := range map[string]bool{"east": true, "typo": false} {
+		w := declaredTopic("t", 1, 1)
+		w.Replicas.Racks = []string{name}
+		if d := diagnostic(t, planOf(withSites(desired(w)), clusterInRacks(twoSites)), "no_such_rack"); strings.Contains(d.Detail, "is a site") != isSite {
+			t.Error(d.Detail)
+		}
+	}
+}
+
+func TestASiteWithoutBrokersIsLeftOut(t *testing.T) {
+	p := planOf(withSites(desired(declaredTopic("t", 1, 2))), clusterInRacks("e1 e2"))
+	if noErrors(t, p); !state.SameSet(change(t, p, "t").Assignments[0].After, on(1, 2)) {
+		t.Errorf("%+v", p.Changes)
+	}
+}
+
+// The topic is uneven, and broker 7 is away in each case. Only a rack that the topic could use again
+// postpones its moves.
+func TestAnEvenTopicWaitsOnlyForARackThatComesBack(t *testing.T) {
+	for name, test := range map[string]struct {
+		rack         string
+		rackUnknown  bool
+		allowed      []state.BrokerID
+		drains       bool
+		withoutSites bool
+		waits        bool
+	}{
+		"its rack is down":                 {rack: "e3", waits: true},
+		"its rack is unknown":              {rack: "e3", rackUnknown: true, allowed: on(1, 2, 3, 4, 5, 6), waits: true},
+		"its rack has another broker":      {rack: "e1"},
+		"the topic cannot use it":          {rack: "e3", allowed: on(1, 2, 3, 4, 5, 6)},
+		"it drains, and has no replica":    {rack: "e3", drains: true},
+		"its rack is down, without a site": {rack: "e3", withoutSites: true},
+	} {
+		s := clusterInRacks("e1 e1 e2 w1 w1 w2 "+test.rack, topic("t", times(6, 1, 4)...))
+		takeDown(s, 7)
+		if test.rackUnknown {
+			s.Broker(7).Rack = ""
+		}
+		w := declaredTopic("t", 0, 2)
+		w.Replicas = config.Replicas{Balance: config.BalanceTopic, Brokers: test.allowed}
+		d := declareBroker(desired(w), config.Broker{ID: 7, Drain: test.drains})
+		if !test.withoutSites {
+			withSites(d)
+		}
+		if p := planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")}); p.Errored || (p.Summary.ReplicasAdded == 0) != test.waits {
+			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
+}

@@ -62,7 +62,7 @@ func TestNothingMovesAgainstAVendorsConstraint(t *testing.T) {
 			}
 		}
 	}
-	for _, rule := range []string{`replication_factor = 3`, `replicas { rack_spread = "even" }`, `replicas { pin = { "0" = [1, 2] } }`} {
+	for _, rule := range []string{`replication_factor = 1`, `replication_factor = 3`, `replicas { rack_spread = "even" }`, `replicas { pin = { "0" = [1, 2] } }`} {
 		p := planOfText(t, "topic \"t\" {\n"+rule+"\n}", s)
 		diagnostic(t, p, "placement_constraint")
 		unchanged(t, p, "t")
@@ -92,4 +92,12 @@ func TestConfigsChangeWhileARackIsDown(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAVendorsConstraintIsIgnoredIfNoBrokerHasARack(t *testing.T) {
+	const inRackA = `{"version":1,"replicas":[{"count":2,"constraints":{"rack":"a"}}]}`
+	s := cluster(3, 0, withOverrides(topic("t", on(1, 2)), "confluent.placement.constraints", inRackA))
+	p := planOf(drain(desired(declaredTopic("t", 1, 2)), 1), s)
+	noErrors(t, p)
+	change(t, p, "t")
 }

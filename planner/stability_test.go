@@ -105,3 +105,10 @@ func takeDown(s *state.Snapshot, id state.BrokerID) {
 		}
 	}
 }
+
+// takeDownAndHideRack is like takeDown for Kafka before 4.0, which does not show the rack of a broker
+// that is down.
+func takeDownAndHideRack(s *state.Snapshot, id state.BrokerID) {
+	takeDown(s, id)
+	s.Broker(id).Rack = ""
+}

@@ -485,3 +485,98 @@ func TestAnOverrideStaysIfTheInheritedMinISRIsTooHigh(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAMissingRightIsBlamedOnRights(t *testing.T) {
+	for cause, want := range map[state.Cause]struct{ topic, configs string }{
+		state.CauseUnauthorized: {"No permission to describe", "Grant ballast's principal DescribeConfigs"},
+		state.CauseTimeout:      {"Cannot read topic", "try again"},
+	} {
+		s := cluster(2, 0, topic("seen", on(1)), topic("t", on(1)))
+		s.Topic("t").Config = nil
+		for part, name := range map[state.Part]string{state.PartTopic: "hidden", state.PartTopicConfig: "t", state.PartReplicas: "2"} {
+			s.AddUnread(state.Unread{What: part, Name: name, Cause: cause, Reason: "the answer"})
+		}
+		d := desired(declaredTopic("hidden", 1, 1), declaredTopic("t", 1, 1, "flush.ms", "5"))
+		p := planOf(declareBroker(d, config.Broker{ID: 2}), s)
+		mentions(t, diagnostic(t, p, "topic_hidden"), want.topic)
+		mentions(t, diagnostic(t, p, plans.ConfigUnreadable), "the answer", want.configs)
+		if reports(p, "drain_hidden") {
+			t.Error("hidden replicas matter for a broker that does not drain")
+		}
+	}
+}
+
+// Rack c is missing from the snapshot. That is a typo, unless broker 3 is down and may be in it.
+func TestATopicWaitsForARackOnlyIfItNeedsNoNewReplicas(t *testing.T) {
+	for name, test := range map[string]struct {
+		want   config.Topic
+		blocks []config.Broker
+		code   string
+	}{
+		"nothing changes":        {declaredTopic("t", 1, 2), nil, "rack_down"},
+		"another broker is dead": {declaredTopic("t", 1, 2), []config.Broker{{ID: 5, Dead: true}}, "rack_down"},
+		"a new topic":            {declaredTopic("new", 1, 2), nil, "no_such_rack"},
+		"more partitions":        {declaredTopic("t", 2, 2), nil, "no_such_rack"},
+		"more replicas":          {declaredTopic("t", 1, 3), nil, "no_such_rack"},
+		"a replica is dead":      {declaredTopic("t", 1, 2), []config.Broker{{ID: 2, Dead: true}}, "no_such_rack"},
+		"the broker drains":      {declaredTopic("t", 1, 2), []config.Broker{{ID: 3, Drain: true}}, "no_such_rack"},
+	} {
+		s := clusterInRacks("a b c a b", topic("t", on(1, 2)))
+		for _, id := range on(2, 3, 5) {
+			takeDown(s, id)
+		}
+		s.Broker(3).Rack = ""
+		test.want.Replicas.Racks = []string{"a", "b", "c"}
+		d := desired(test.want)
+		d.Brokers = test.blocks
+		p := planOf(d, s)
+		if unchanged(t, p, test.want.Name); codesAmong(p, "rack_down", "no_such_rack") != test.code {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestATopicThatWaitsForARackDoesNotMove(t *testing.T) {
+	s := clusterInRacks("a b c", topic("t", on(2)))
+	takeDown(s, 3)
+	s.Broker(3).Rack = ""
+	w := declaredTopic("t", 1, 1)
+	w.Replicas.Racks = []string{"a", "c"}
+	p := planOf(desired(w), s)
+	diagnostic(t, p, "rack_down")
+	unchanged(t, p, "t")
+}
+
+func TestKeptRacksDoNotChangeBesideAReplicaOfUnknownRack(t *testing.T) {
+	s := clusterInRacks("a b c a", topic("t", times(6, 1, 3)...))
+	takeDown(s, 3)
+	s.Broker(3).Rack = ""
+	w := declaredTopic("t", 6, 2)
+	w.Replicas = config.Replicas{RackSpread: config.SpreadKeep, Balance: config.BalanceTopic}
+	for _, a := range change(t, planOf(desired(w), s), "t").Assignments {
+		if !state.SameSet(a.After, on(3, 4)) {
+			t.Errorf("%v -> %v leaves rack a", a.Before, a.After)
+		}
+	}
+}
+
+// Brokers 1 and 4 are in rack a, 2 and 5 in b, and 3 and 6 in c.
+func TestEachMoveNamesOnlyTheRulesBehindIt(t *testing.T) {
+	for want, test := range map[string]struct {
+		before   [][]state.BrokerID
+		replicas config.Replicas
+		leaders  config.Leaders
+	}{
+		"rack":       {before: times(1, 1, 4), leaders: config.Leaders{Brokers: on(1), Required: true}},
+		"leader":     {before: times(1, 1), leaders: config.Leaders{Brokers: on(2), Required: true}},
+		"balance":    {before: times(2, 1), replicas: config.Replicas{Balance: config.BalanceTopic}},
+		"broker_set": {before: times(1, 1, 2), replicas: config.Replicas{Brokers: on(1, 3)}, leaders: config.Leaders{Brokers: on(1), Required: true}},
+	} {
+		w := declaredTopic("t", 0, 0)
+		w.Replicas, w.Leaders = test.replicas, test.leaders
+		a := change(t, planOf(desired(w), cluster(6, 3, topic("t", test.before...))), "t").Assignments[0]
+		if len(a.Reasons) != 1 || string(a.Reasons[0]) != want {
+			t.Errorf("%v -> %v for %v, want %s", a.Before, a.After, a.Reasons, want)
+		}
+	}
+}

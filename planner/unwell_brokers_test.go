@@ -316,4 +316,61 @@ func TestWhatIfSaysWhyItsBrokersMayStayEmpty(t *testing.T) {
 	setBlock(d, config.Broker{ID: 13, Rack: "typo"})
 	p := planner.Make(d, s, planner.Options{WhatIf: true, Targets: []string{"broker.13"}})
 	mentions(t, diagnostic(t, p, "what_if"), "-target balance", `No existing broker is in rack "typo"`)
+
+	setBlock(d, config.Broker{ID: 13, Rack: "a"})
+	if w := diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if"); strings.Contains(w.Detail, "No existing broker") {
+		t.Error(w.Detail)
+	}
+}
+
+func TestTheErrorNamesTheFullBrokerAmongThoseThatReceive(t *testing.T) {
+	s := withFreeSpace(cluster(4, 0, storedOn("t", 1, 200)), 800, 1000, 1000, 100)
+	s.Broker(2).LogDirs = nil
+	w := declaredTopic("t", 1, 4)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2, 3, 4)}
+	mentions(t, diagnostic(t, planOf(desired(w), s), "disk_full"), "Broker 4 has too little")
+}
+
+func TestAdviceToUseFewerRacksFitsTheTopicsRules(t *testing.T) {
+	perRack := declaredTopic("t", 1, 2)
+	perRack.Replicas.PerRack = map[string]int{"a": 1, "b": 1}
+	const forUndeclared, forPerRack = "Undeclared topics follow defaults", "Remove their per_rack"
+	for want, d := range map[string]*config.Desired{"": desired(declaredTopic("t", 1, 2)), forUndeclared: desired(), forPerRack: desired(perRack)} {
+		s := withFreeSpace(cluster(4, 2, withSize(topic("t", on(1, 2)), 200)), 800, 800, 100, 1000)
+		takeDown(s, 1)
+		detail := diagnostic(t, planOf(declareBroker(d, config.Broker{ID: 1, Dead: true}), s), "disk_full").Detail
+		for _, advice := range []string{forUndeclared, forPerRack} {
+			if strings.Contains(detail, advice) != (advice == want) {
+				t.Errorf("want only %q: %s", want, detail)
+			}
+		}
+	}
+}
+
+// The topic needs two replicas in rack a, but only broker 1 is usable there.
+func TestAdviceNamesOnlyBrokersThatTheTopicCouldUse(t *testing.T) {
+	const relax = "To fix this, lower replication_factor"
+	for name, test := range map[string]struct {
+		fault  func(*state.Snapshot, state.BrokerID)
+		rack   string
+		drains bool
+		want   string
+	}{
+		"down":                     {fault: takeDown, rack: "a", want: "1 down. Nothing is planned for this topic. Wait for broker 2"},
+		"down, in an unknown rack": {fault: takeDownAndHideRack, rack: "a", want: "Wait for broker 2"},
+		"down, in another rack":    {fault: takeDown, rack: "b", want: "0). Nothing is planned for this topic. " + relax},
+		"down, and draining":       {fault: takeDown, rack: "a", drains: true, want: relax},
+		"unregistered":             {fault: brokerFaults["unregistered"], rack: "a", want: relax},
+		"cordoned":                 {fault: brokerFaults["cordoned"], rack: "a", want: "lift the cordon of broker 2."},
+		"cordoned in another rack": {fault: brokerFaults["cordoned"], rack: "b", want: relax},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := clusterInRacks("a " + test.rack)
+			test.fault(s, 2)
+			w := declaredTopic("t", 1, 2)
+			w.Replicas = config.Replicas{Racks: []string{"a"}, RackSpread: config.SpreadNone}
+			d := declareBroker(desired(w), config.Broker{ID: 2, Drain: test.drains})
+			mentions(t, diagnostic(t, planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")}), "infeasible_enough_brokers"), test.want)
+		})
+	}
 }

@@ -154,3 +154,30 @@ func TestAPlanThatBreaksALeaderRuleIsNotSafe(t *testing.T) {
 		}
 	}
 }
+
+// Only the balance block is in scope, so the topic's rules start no moves. But the balance must not
+// make the spread worse.
+func TestABalanceThatWorsensTheSpreadIsNotSafe(t *testing.T) {
+	for _, test := range []struct {
+		before, after []state.BrokerID
+		isSafe        bool
+	}{
+		{[]state.BrokerID{0, 3}, []state.BrokerID{0, 1}, false},
+		{[]state.BrokerID{0, 2}, []state.BrokerID{0, 1}, true},
+	} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: test.before, ISR: test.before}}}}}
+		for id, rack := range []string{"a", "a", "a", "b"} {
+			s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(id), Rack: rack, Alive: true})
+		}
+		d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t"}}}
+		d.Balance = &config.ClusterBalance{By: []config.Measure{config.ByReplicas}, Tolerance: config.DefaultTolerance}
+		c, topics := newScopedModel(d, s, plans.Only(plans.BalanceAddress))
+		place(c, topics)
+		topics[0].after[0] = test.after
+		found := &diagnostics{}
+		verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
+		if strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") == test.isSafe {
+			t.Errorf("%v -> %v: %+v", test.before, test.after, found.list)
+		}
+	}
+}

@@ -51,6 +51,28 @@ func TestEmptyReplicasAreSpread(t *testing.T) {
 	}
 }
 
+func TestACopyPrefersALogDirThatHasTheSpaceNow(t *testing.T) {
+	for name, test := range map[string]struct {
+		dirs []*Dir
+		want string
+	}{
+		"less space, but now":       {[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 800}}, "/now"},
+		"once a replica has left":   {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/later", Total: 1000, Leaving: 950}}, "/later"},
+		"an unknown capacity":       {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/unknown"}}, "/unknown"},
+		"no space for the headroom": {[]*Dir{{Path: "/full", Total: 1000, Used: 890}}, ""},
+	} {
+		r := &Replica{Size: 100}
+		b := &Broker{Headroom: 1.2, Dirs: test.dirs, Replicas: []*Replica{r}}
+		got := ""
+		if unplaced := b.Place(); len(unplaced) == 0 {
+			got = r.To.Path
+		}
+		if got != test.want {
+			t.Errorf("%s: it goes to %q, want %q", name, got, test.want)
+		}
+	}
+}
+
 func drawBroker(t *rapid.T, leastFree int64) *Broker {
 	b := &Broker{Headroom: 1.2, ByShare: true}
 	for range rapid.IntRange(1, 5).Draw(t, "dirs") {

@@ -45,3 +45,80 @@ func TestTheRackOfALostReplicaStillCountsDuringABalance(t *testing.T) {
 		t.Errorf("it ends on %v", list)
 	}
 }
+
+func TestABoundAllowsBothOfItsEnds(t *testing.T) {
+	for replicas, want := range []bool{false, true, true, false} {
+		if got := (Bound{Min: 1, Max: 2}).Allows(int16(replicas)); got != want {
+			t.Errorf("%d replicas: %t", replicas, got)
+		}
+	}
+}
+
+// Racks 0 and 1 are in one site, and racks 2 and 3 in the other. Domain 4 has the brokers without a rack.
+func TestEvenBoundsCountOnlyRacksWithBrokers(t *testing.T) {
+	d := NewDomains(4, [][]int16{{0, 1}, {2, 3}})
+	for name, test := range map[string]struct {
+		racks      []int16
+		rack, site Bound
+	}{
+		"all racks":               {[]int16{0, 1, 2, 3}, Exactly(1), Exactly(2)},
+		"a broker without a rack": {[]int16{0, 1, 2, 3, 4}, Exactly(1), Exactly(2)},
+		"an empty rack":           {[]int16{0, 2, 3}, Exactly(2), Exactly(2)},
+		"an empty site":           {[]int16{0, 1}, Exactly(2), Bound{Max: 4}},
+	} {
+		brokersIn := make([]int16, d.Len())
+		for _, rack := range test.racks {
+			d.Add(brokersIn, rack, 1)
+		}
+		if got := d.EvenBounds(4, brokersIn); got[0] != test.rack || got[d.SiteOf(0)] != test.site {
+			t.Errorf("%s: rack 0 has %v, and its site %v", name, got[0], got[d.SiteOf(0)])
+		}
+	}
+}
+
+// Broker i is alone in rack i, and each row asks for one partition.
+func TestAnInfeasibleTopicNamesItsRule(t *testing.T) {
+	onlyBroker0 := []int16{0, 1, 1, 1, 1, 1, 1, 1, 1}
+	required := func(t Topic) Topic {
+		t.LeaderRank, t.LeaderRanks, t.LeaderRequired = onlyBroker0, 1, true
+		return t
+	}
+	for name, test := range map[string]struct {
+		topic     Topic
+		partition Partition
+		want      Rule
+	}{
+		"per_rack fits":                {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 2}, ""},
+		"per_rack asks for more":       {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 1}, RulePerRack},
+		"per_rack asks for fewer":      {Topic{RackSpread: SpreadPerRack, PerRack: []int16{1, 1}}, Partition{RF: 3}, RulePerRack},
+		"a site has too few brokers":   {Topic{RackSpread: SpreadEven, Eligible: []int16{0, 1, 2, 3}}, Partition{RF: 4}, RuleSites},
+		"the leader's place is free":   {required(Topic{}), Partition{RF: 1}, ""},
+		"its broker is not eligible":   {required(Topic{Eligible: []int16{1}}), Partition{RF: 1}, RuleLeaderRequired},
+		"its replica can stay there":   {required(Topic{Eligible: []int16{1}}), Partition{RF: 1, Replicas: []int16{0}, Stays: []int16{0}}, ""},
+		"its rack can hold no replica": {required(Topic{RackSpread: SpreadPerRack, PerRack: []int16{0, 1}}), Partition{RF: 1}, RuleLeaderRequired},
+	} {
+		p := inThreeSites()
+		if test.topic.Eligible == nil {
+			test.topic.Eligible = upTo(9)
+		}
+		test.topic.Partitions = []Partition{test.partition}
+		p.Topics[0] = test.topic
+		var got Rule
+		if in := Solve(p).Topics[0].Infeasible; in != nil {
+			got = in.Rule
+		}
+		if got != test.want {
+			t.Errorf("%s: %q, want %q", name, got, test.want)
+		}
+	}
+}
+
+// The topic prefers the whole first site for its leaders, but that site can have only one replica.
+func TestANewPartitionHasOneReplicaInEachSite(t *testing.T) {
+	p := inThreeSites(Partition{RF: 3, Leader: -1})
+	p.Topics[0].LeaderRank, p.Topics[0].LeaderRanks = []int16{0, 0, 0, 1, 1, 1, 1, 1, 1}, 1
+	list := Solve(p).Topics[0].Replicas[0]
+	if sorted := slices.Sorted(slices.Values(list)); list[0] > 2 || sorted[1]/3 != 1 || sorted[2]/3 != 2 {
+		t.Errorf("it is on %v", list)
+	}
+}

@@ -1,0 +1,54 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+)
+
+// evenTopicOn returns a topic with EvenReplicas for three brokers. Its partitions have one replica
+// of 10 bytes each, on the given brokers.
+func evenTopicOn(brokers ...int16) Topic {
+	t := Topic{Eligible: upTo(3), EvenReplicas: true}
+	for _, b := range brokers {
+		t.Partitions = append(t.Partitions, Partition{RF: 1, Leader: b, Replicas: []int16{b}, Size: 10})
+	}
+	return t
+}
+
+// withFreeBytes returns a problem whose brokers have disks of 1000 bytes, with so many of them free.
+func withFreeBytes(free []int64, topics ...Topic) *Problem {
+	p := newTopicsProblem(len(free), 0, 0, 0)
+	for b, n := range free {
+		p.Brokers[b].Disk = &Disk{Capacity: 1000, Free: n}
+	}
+	p.Topics = topics
+	return p
+}
+
+func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
+	for name, test := range map[string]struct {
+		before  []int16
+		free    []int64
+		copies  int
+		noSpace []int16
+	}{
+		"plenty of space":           {[]int16{0, 0, 0}, []int64{500, 500, 500}, 2, nil},
+		"one disk is low":           {[]int16{0, 0, 0}, []int64{500, 500, 60}, 1, []int16{2}},
+		"all disks are low":         {[]int16{0, 0, 0}, []int64{60, 60, 60}, 2, nil},
+		"one disk is full":          {[]int16{0, 0, 0}, []int64{5, 60, 5}, 1, []int16{2}},
+		"a full disk has its share": {[]int16{0, 0, 1}, []int64{500, 5, 5}, 0, []int16{2}},
+	} {
+		s := Solve(withFreeBytes(test.free, evenTopicOn(test.before...)))
+		if s.Copies != test.copies || !slices.Equal(s.Topics[0].NoSpace, test.noSpace) {
+			t.Errorf("%s: it ends on %v, and brokers %v lack space", name, s.Topics[0].Replicas, s.Topics[0].NoSpace)
+		}
+	}
+}
+
+// Broker 1 has space for the first topic only once the second one has moved away from it.
+func TestAnEvenTopicUsesTheSpaceThatALaterOneFrees(t *testing.T) {
+	s := Solve(withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1)))
+	if first := s.Topics[0]; s.Copies != 3 || first.NoSpace != nil {
+		t.Errorf("it ends on %v, and brokers %v lack space", first.Replicas, first.NoSpace)
+	}
+}

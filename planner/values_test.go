@@ -1,0 +1,297 @@
+package planner_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/planner"
+	"ballast/plans"
+	"ballast/state"
+)
+
+var brokerDefaults = state.Entity{Block: state.BrokerDefaults.Block}
+
+func quotaOf(name string) state.Entity { return state.Entity{Block: state.Quotas.Block, Name: name} }
+
+// withPlainValues gives a cluster broker defaults, as alternating keys and values. It also gives
+// User:a a producer and a consumer quota, and User:b a producer quota.
+func withPlainValues(s *state.Snapshot, pairs ...string) *state.Snapshot {
+	s.Access = &state.Access{Authorizer: true}
+	s.Values = map[string]*state.ValueSet{
+		state.BrokerDefaults.Block: {Entities: map[string]map[string]string{"": declaredTopic("", 0, 0, pairs...).Config}},
+		state.Quotas.Block: {Entities: map[string]map[string]string{
+			"User:a": {"producer_byte_rate": "1000", "consumer_byte_rate": "2000"},
+			"User:b": {"producer_byte_rate": "3000"},
+		}},
+	}
+	return s
+}
+
+// defaultsBlock returns a broker_defaults block with the given entries of its config map.
+func defaultsBlock(entries string, allowsDataLoss bool) string {
+	return fmt.Sprintf("broker_defaults {\n config = { %s }\n allow_data_loss = %t\n}\n", entries, allowsDataLoss)
+}
+
+// changedValues formats a plan's changes of plain values, each as "address key=value key=value".
+func changedValues(p *plans.Plan) string {
+	var out []string
+	for _, c := range p.Values {
+		text := c.Address()
+		for _, v := range c.Values {
+			text += " " + v.Name + "=" + show(v.After)
+		}
+		out = append(out, text)
+	}
+	return strings.Join(out, "; ")
+}
+
+func TestOnlyDeclaredValuesInScopeChange(t *testing.T) {
+	const (
+		raised  = "quota \"User:a\" { producer_byte_rate = 5000 }\n"
+		absent  = "absent_principal \"User:b\" {}\n"
+		ofA     = "quota.User:a consumer_byte_rate=null producer_byte_rate=5000"
+		removed = "quota.User:b producer_byte_rate=null"
+	)
+	onlyKey := func(key plans.Key) plans.Scope { return plans.OnlyKeys([]plans.Key{key}) }
+	for name, test := range map[string]struct {
+		hcl   string
+		scope plans.Scope
+		want  string
+	}{
+		"a quota has exactly its limits": {hcl: raised, want: ofA},
+		"a quota that matches":           {hcl: `quota "User:b" { producer_byte_rate = 3000 }`},
+		"an absent principal":            {hcl: absent, want: removed},
+		"the address of the quota":       {raised + absent, plans.Only("quota.User:a"), ofA},
+		"the key of the principal":       {raised + absent, onlyKey(plans.AbsentKey("User:b")), removed},
+		"one key of the quota":           {raised, onlyKey(plans.ValueKey(quotaOf("User:a"), "producer_byte_rate")), "quota.User:a producer_byte_rate=5000"},
+		"only inherited defaults reset":  {hcl: defaultsBlock(`"max.connections" = 9`, false), want: "broker_defaults log.segment.bytes=null max.connections=9"},
+	} {
+		d := loadHCL(t, test.hcl)
+		s := withPlainValues(cluster(1, 0), "log.segment.bytes", "5000000", "num.io.threads", "8")
+		before := fmt.Sprint(*s.Values[state.Quotas.Block])
+		p := planner.Make(d, s, planner.Options{Scope: test.scope})
+		if got := changedValues(p); got != test.want || p.Errored {
+			t.Errorf("%s: %q, want %q; %v", name, got, test.want, codes(p))
+		}
+		if what := planner.Undeclared(d, p); what != "" {
+			t.Errorf("%s: the plan cannot be resumed: it %s", name, what)
+		}
+		if fmt.Sprint(*s.Values[state.Quotas.Block]) != before {
+			t.Errorf("%s: planning has changed the snapshot", name)
+		}
+	}
+}
+
+func TestQuotasThatCannotBeReadAreNotEmpty(t *testing.T) {
+	d := loadHCL(t, "quota \"User:a\" { producer_byte_rate = 5000 }\nquota \"User:b\" { producer_byte_rate = 5000 }\n")
+	bothKeys := plans.OnlyKeys([]plans.Key{plans.ValueKey(quotaOf("User:a"), "producer_byte_rate"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate")})
+	for name, test := range map[string]struct {
+		live    *state.ValueSet
+		scope   plans.Scope
+		codes   string
+		changes int
+	}{
+		"read":                 {live: &state.ValueSet{}, changes: 2},
+		"not in the snapshot":  {codes: plans.ValuesUnknown, changes: 2},
+		"not offered":          {live: &state.ValueSet{NotOffered: true}, codes: "not_offered"},
+		"unreadable":           {live: &state.ValueSet{Unreadable: "timeout"}, codes: "values_unreadable"},
+		"unreadable, merged":   {live: &state.ValueSet{Unreadable: "timeout"}, scope: bothKeys, codes: "values_unreadable values_unreadable"},
+		"outside of the scope": {live: &state.ValueSet{Unreadable: "timeout"}, scope: plans.Only()},
+	} {
+		s := cluster(1, 0)
+		s.Values = map[string]*state.ValueSet{state.Quotas.Block: test.live}
+		p := planner.Make(d, s, planner.Options{Scope: test.scope})
+		if got := codesAmong(p, plans.ValuesUnknown, "not_offered", "values_unreadable"); got != test.codes || len(p.Values) != test.changes {
+			t.Errorf("%s: %v, and the changes %q", name, codes(p), changedValues(p))
+		}
+	}
+}
+
+func TestAnAbsentPrincipalWarnsOfQuotasThatMayStay(t *testing.T) {
+	denied := &state.ValueSet{Unreadable: "denied", Denied: true}
+	for name, test := range map[string]struct {
+		live          *state.ValueSet
+		hosted, warns bool
+	}{
+		"read":                       {live: &state.ValueSet{}},
+		"not offered":                {live: &state.ValueSet{NotOffered: true}},
+		"denied by a hosted cluster": {live: denied, hosted: true},
+		"denied":                     {live: denied, warns: true},
+		"not in the snapshot":        {warns: true},
+		"a hosted cluster times out": {live: &state.ValueSet{Unreadable: "timeout"}, hosted: true, warns: true},
+	} {
+		d := desired()
+		d.AbsentPrincipals = []config.AbsentPrincipal{{Name: "User:b"}}
+		d.Cluster.Hosted = test.hosted
+		s := withPlainValues(cluster(1, 0))
+		s.Values[state.Quotas.Block] = test.live
+		if p := planOf(d, s); p.Errored || reports(p, plans.ValuesUnknown) != test.warns {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
+	const minISR = `"min.insync.replicas" = 2, `
+	for _, test := range []struct {
+		entries string
+		// trial is the answer of the brokers to a trial, and refusal is a part of the one expected error.
+		trial, refusal string
+	}{
+		{entries: `"min.insync.replicas" = 1`},
+		{entries: `"num.io.threads" = 8`, refusal: "min.insync.replicas cannot be reset"},
+		{entries: minISR + `"num.io.threads" = 16`},
+		{entries: minISR + `"num.io.threads" = 17`, refusal: "from 4 to 16"},
+		{entries: minISR + `"num.io.threads" = 4`},
+		{entries: minISR + `"num.io.threads" = 3`, refusal: "from 4 to 16"},
+		{entries: minISR + `"num.network.threads" = 50`},
+		{entries: minISR + `"max.connections" = 1000`},
+		{entries: minISR + `"num.io.threads" = 9`, trial: "POLICY_VIOLATION", refusal: "POLICY_VIOLATION"},
+		{entries: minISR + `"num.io.threads" = 17`, trial: "INVALID_CONFIG", refusal: "from 4 to 16"},
+	} {
+		s := withPlainValues(cluster(1, 0), "min.insync.replicas", "2", "num.io.threads", "8", "max.connections", "10", "log.segment.bytes", "5000000")
+		o := planner.Options{RefusedValues: map[state.Entity]string{brokerDefaults: test.trial}}
+		p := planner.Make(loadHCL(t, defaultsBlock(test.entries, false)), s, o)
+		if test.refusal == "" {
+			noErrors(t, p)
+		} else if codesAmong(p, plans.ValueRefused) != plans.ValueRefused {
+			t.Errorf("%s: %v", test.entries, codes(p))
+		} else {
+			mentions(t, diagnostic(t, p, plans.ValueRefused), test.refusal)
+		}
+	}
+}
+
+func TestConsentForADefaultCountsOnlyIfRecordsAreDeleted(t *testing.T) {
+	for name, test := range map[string]struct {
+		retention        string
+		allows           bool
+		scope            plans.Scope
+		consents, unused bool
+	}{
+		"a cut with consent":     {retention: "1d", allows: true, consents: true},
+		"a cut without consent":  {retention: "1d"},
+		"a raise with consent":   {retention: "9d", allows: true, unused: true},
+		"a raise":                {retention: "9d"},
+		"no change with consent": {retention: "7d", allows: true, unused: true},
+		"outside of the scope":   {retention: "1d", allows: true, scope: plans.Only()},
+	} {
+		d := loadHCL(t, defaultsBlock(fmt.Sprintf(`"log.retention.ms" = %q`, test.retention), test.allows))
+		p := planner.Make(d, withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7)), planner.Options{Scope: test.scope})
+		noErrors(t, p)
+		if consents := len(p.Values) > 0 && p.Values[0].AllowDataLoss; consents != test.consents || reports(p, "consent_unused") != test.unused {
+			t.Errorf("%s: %+v, %v", name, p.Values, codes(p))
+		}
+	}
+}
+
+// The plan covers only the defaults, so the topic cannot get a retention of its own first.
+func TestADefaultCannotDeleteRecordsOfATopicThatMayDeclareItsOwn(t *testing.T) {
+	for name, test := range map[string]struct {
+		declare func(d *config.Desired)
+		refused bool
+	}{
+		"undeclared":          {declare: func(*config.Desired) {}},
+		"meant to inherit":    {declare: func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1)} }},
+		"its own retention":   {func(d *config.Desired) { d.Topics = []config.Topic{declaredTopic("t", 1, 1, "retention.ms", "-1")} }, true},
+		"a block with errors": {func(d *config.Desired) { d.Broken = []string{"t"} }, true},
+		"a team with errors":  {func(d *config.Desired) { d.Teams = []config.Team{{Name: "shop", Topics: []string{"t*"}, Broken: true}} }, true},
+	} {
+		d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "1d"`, true))
+		test.declare(d)
+		s := withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7))
+		if p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")}); reports(p, plans.ValueUnsafe) != test.refused {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestADefaultMinISRCannotRiseAboveTheReplicasOfItsTopics(t *testing.T) {
+	unreadable := topic("t", on(1))
+	unreadable.Config = nil
+	for name, test := range map[string]struct {
+		live            state.Topic
+		before          string
+		hidden, refused bool
+	}{
+		"enough replicas":         {live: topic("t", on(1, 2)), before: "1"},
+		"too few replicas":        {live: topic("t", on(1, 2), on(1)), before: "1", refused: true},
+		"unreadable configs":      {live: unreadable, before: "1", refused: true},
+		"a value of its own":      {live: withOverrides(topic("t", on(1)), "min.insync.replicas", "1"), before: "1"},
+		"the default is lowered":  {live: topic("t", on(1)), before: "3"},
+		"the replicas are hidden": {live: topic("t", on(1)), before: "1", hidden: true},
+	} {
+		d := loadHCL(t, defaultsBlock(`"min.insync.replicas" = 2`, false))
+		s := withPlainValues(cluster(2, 0, test.live), "min.insync.replicas", test.before)
+		d.Cluster.Hosted, s.NotOffered.Replicas = test.hidden, test.hidden
+		if p := planOf(d, s); p.Errored != test.refused || reports(p, plans.ValueUnsafe) != test.refused {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestForgedValuesMustBeDeclared(t *testing.T) {
+	const cut = `"log.retention.ms" = "1d"`
+	s := withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7), "num.io.threads", "8")
+	p := planOfText(t, defaultsBlock(cut, true), s)
+	for hcl, want := range map[string]string{
+		defaultsBlock(cut, true):                         "",
+		defaultsBlock(cut, false):                        "allows data loss in broker_defaults",
+		defaultsBlock(`"log.retention.ms" = "2d"`, true): "changes log.retention.ms of broker_defaults",
+		`topic "t" {}`:                                   "changes log.retention.ms of broker_defaults",
+	} {
+		if got := planner.Undeclared(loadHCL(t, hcl), p); got != want {
+			t.Errorf("%s: %q, want %q", hcl, got, want)
+		}
+	}
+
+	// A block that does not declare a number of threads leaves it as it is.
+	p.Values[0].Values = []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "num.io.threads", Before: new("8")}}}
+	if got := planner.Undeclared(loadHCL(t, defaultsBlock(cut, true)), p); got != "changes num.io.threads of broker_defaults" {
+		t.Errorf("a forged reset: %q", got)
+	}
+}
+
+// Topic a only inherits the new default, and b also changes itself. Topic own overrides the default.
+// Topic theirs is undeclared, so policies do not judge it.
+func TestPoliciesSeeWhatADefaultDoesToDeclaredTopics(t *testing.T) {
+	d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "1d", "num.io.threads" = 8`, true)+`
+topic "a" {}
+topic "b" { config = { "flush.ms" = 5 } }
+topic "own" { config = { "retention.ms" = "7d" } }
+policy "everything" {
+  condition     = change.action == "none" && topic.config["retention.ms"] == "604800000"
+  error_message = "${topic.name} ${change.action} ${change.deletes_records} ${topic.config["retention.ms"]} ${join(",", change.configs)}"
+}
+`)
+	own := withOverrides(topic("own", on(1)), "retention.ms", days(7))
+	s := withPlainValues(cluster(1, 0, topic("a", on(1)), topic("b", on(1)), own, topic("theirs", on(1))), "log.retention.ms", days(7))
+	const a, b = "a update true 86400000 retention.ms", "b update true 86400000 flush.ms,retention.ms"
+	p := planOf(d, s)
+	if got := policyFailures(p.Diagnostics); got != a+"; "+b {
+		t.Errorf("the whole plan: %s", got)
+	}
+	if got := policyFailures(planner.CheckPolicies(d, p, s)); got != b+"; "+a {
+		t.Errorf("the saved plan: %s", got)
+	}
+	p = planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
+	if got := policyFailures(p.Diagnostics); got != a+"; b update true 86400000 retention.ms" {
+		t.Errorf("a plan of the defaults alone: %s", got)
+	}
+}
+
+func TestPoliciesSeeATopicsOwnLossBesideAHarmlessDefault(t *testing.T) {
+	const rest = `
+policy "keep records" {
+  condition     = !change.deletes_records
+  error_message = topic.name
+}
+topic "a" {}
+topic "b" { config = { "retention.ms" = "1d" } }`
+	s := withPlainValues(cluster(1, 0, topic("a", on(1)), topic("b", on(1))))
+	if got := policyFailures(planOfText(t, defaultsBlock(`"log.segment.bytes" = 5000000`, false)+rest, s).Diagnostics); got != "b" {
+		t.Errorf("the policy fails for %q", got)
+	}
+}
