@@ -351,6 +351,30 @@ func TestLabelsOnOneKafkaClusterMustAgree(t *testing.T) {
 	}
 }
 
+func TestLabelsOnOneKafkaClusterMustAgreeOnBrokers(t *testing.T) {
+	const ofClass = "topic \"a\" {\n replicas { class = \"ssd\" }\n}"
+	for _, c := range []struct{ block, dev, test, more, want string }{
+		{block: `broker "6"`, dev: "drain = true", test: "drain = true"},
+		{block: `broker "6"`, dev: "drain = true", test: "drain = false", want: "broker 6"},
+		{block: `broker "6"`, dev: `log_dir "/a" { drain = true }`, want: "broker 6"},
+		{block: `site "east"`, dev: `racks = ["a"]`, test: `racks = ["b"]`, want: `site "east"`},
+		{block: `broker_class "ssd"`, dev: "brokers = [1]", test: "brokers = [2]", more: `topic "a" {}`},
+		{block: `broker_class "ssd"`, dev: "brokers = [1]", test: "brokers = [2]", more: ofClass, want: `topic "a"`},
+	} {
+		const block = "%s {\n clusters = [%s]\n %s\n}\n"
+		text := fmt.Sprintf(block, c.block, `"dev", "prod"`, c.dev) + fmt.Sprintf(block, c.block, `"test"`, c.test) + c.more
+		dir := write(t, "clusters.hcl", sharedKafka, "main.hcl", text)
+		declaredFor(t, dir, "prod")
+		for _, cluster := range []string{"dev", "test"} {
+			if c.want == "" {
+				declaredFor(t, dir, cluster)
+			} else if got := printed(t, Load(dir, Options{Cluster: cluster})); !strings.Contains(got, "declare "+c.want+" differently") {
+				t.Errorf("%s\nin %s gives\n%s", text, cluster, got)
+			}
+		}
+	}
+}
+
 func TestWhatTheErrorsOfANeighborHideIsNotChanged(t *testing.T) {
 	const deletion = "absent_topic \"shop.a\" { clusters = [\"dev\"] }\n"
 	inTest := func(head, line string) string { return head + " {\n clusters = [\"test\"]\n " + line + "\n}\n" }

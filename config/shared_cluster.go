@@ -95,6 +95,7 @@ func (l *loader) readNeighbors(d *Desired) {
 			d.Neighbors.Topics[name] = true
 		}
 		maps.Copy(d.Neighbors.ACLs, lists.Set(other.declaredACLs()))
+		l.compareBrokersAndSites(d, other)
 		l.compareTopics(d, &own, other)
 		l.comparePrincipals(d, &own, other)
 		l.compareValues(d, other)
@@ -165,22 +166,28 @@ func (d *Desired) breakPrincipal(g Grantee, at diag.Source) {
 func differentlyDeclared(what string, own, other *Desired, at hcl.Range) diag.Diagnostic {
 	return diag.ErrorAt("shared_cluster_conflict",
 		fmt.Sprintf("Clusters %s and %s declare %s differently", phrase.Quote(own.Cluster.Name), phrase.Quote(other.Cluster.Name), what),
-		"They have the same cluster_id, so each would undo the other's changes. Declare it alike, or only for one of them, "+
-			"or put cluster.name into its name.", at)
+		"They have the same cluster_id, so each would undo the other's changes. Declare it alike, or only for one of them. "+
+			"A topic or principal can also have cluster.name in its name.", at)
+}
+
+// compareBrokersAndSites reports the brokers and sites for which d and other have different blocks. These blocks
+// affect every topic, so the errors have no address and stop all plans.
+func (l *loader) compareBrokersAndSites(d, other *Desired) {
+	ours := d.brokerAndSiteTexts()
+	for _, what := range ours.differingFrom(other.brokerAndSiteTexts()) {
+		l.Set.Add(differentlyDeclared(what, d, other, ours[what].at.Range()))
+	}
 }
 
 // compareTopics reports the topics that own and other declare differently, and moves them to d.Broken. own is
 // d as it was before any comparison.
 func (l *loader) compareTopics(d, own, other *Desired) {
-	theirs := other.topicTexts()
-	differing := map[string]bool{}
-	for name, ours := range own.topicTexts() {
-		if declared, exists := theirs[name]; exists && declared.text != ours.text {
-			differing[name] = true
-			l.Set.Add(differentlyDeclared("topic "+phrase.Quote(name), own, other, ours.at.Range()).About(name))
-		}
+	ours := own.topicTexts()
+	differing := ours.differingFrom(other.topicTexts())
+	for _, name := range differing {
+		l.Set.Add(differentlyDeclared("topic "+phrase.Quote(name), own, other, ours[name].at.Range()).About(name))
 	}
-	d.breakTopics(differing)
+	d.breakTopics(lists.Set(differing))
 }
 
 // declaredText is a declaration in a form that can be compared.
@@ -189,18 +196,47 @@ type declaredText struct {
 	at   diag.Source
 }
 
-// topicTexts returns the topics and the absent topics, by name.
-func (d *Desired) topicTexts() map[string]declaredText {
-	texts := map[string]declaredText{}
-	add := func(name string, declared any, at diag.Source) {
-		text, _ := json.Marshal(declared) // Topics and absent topics can always be encoded.
-		texts[name] = declaredText{text: string(text), at: at}
+// declaredTexts has declarations by their names.
+type declaredTexts map[string]declaredText
+
+func (texts declaredTexts) add(name string, declared any, at diag.Source) {
+	text, _ := json.Marshal(declared) // The parts of a Desired can always be encoded.
+	texts[name] = declaredText{text: string(text), at: at}
+}
+
+// differingFrom returns the sorted names that both sides declare, but differently.
+func (texts declaredTexts) differingFrom(other declaredTexts) (names []string) {
+	for name, ours := range texts {
+		if theirs, exists := other[name]; exists && theirs.text != ours.text {
+			names = append(names, name)
+		}
 	}
+	slices.Sort(names)
+	return names
+}
+
+// topicTexts returns the topics and the absent topics. A topic includes its broker class, because the same
+// name can stand for other brokers in a neighbor.
+func (d *Desired) topicTexts() declaredTexts {
+	texts := declaredTexts{}
 	for _, t := range d.Topics {
-		add(t.Name, t, t.Source)
+		class := lists.Filter(d.Classes, func(c BrokerClass) bool { return c.Name == t.Replicas.Class })
+		texts.add(t.Name, []any{t, class}, t.Source)
 	}
 	for _, t := range d.Absent {
-		add(t.Name, t, t.Source)
+		texts.add(t.Name, t, t.Source)
+	}
+	return texts
+}
+
+// brokerAndSiteTexts returns the broker and site blocks, with names such as `site "east"`.
+func (d *Desired) brokerAndSiteTexts() declaredTexts {
+	texts := declaredTexts{}
+	for _, b := range d.Brokers {
+		texts.add(fmt.Sprintf("broker %d", b.ID), b, b.Source)
+	}
+	for _, s := range d.Sites {
+		texts.add("site "+phrase.Quote(s.Name), s, s.Source)
 	}
 	return texts
 }
