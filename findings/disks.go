@@ -112,6 +112,9 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.isGuess }) {
 		basis = "This is a guess from sizes and their limits, without rates."
 	}
+	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.isUncertain }) {
+		basis = "This is uncertain: the measured rate can be a burst, or an application can purge the log."
+	}
 	cause, bytes := mainCause(topics, first.broker)
 	f := Finding{
 		Code:    "disk_will_fill",

@@ -214,6 +214,19 @@ func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
 	}
 }
 
+func TestAnUncertainRateWarnsOnlyIfTheRetentionIsRaised(t *testing.T) {
+	// The log's start has moved, although it holds only about three hours of writes.
+	retaining := func(ms string) *state.Snapshot {
+		s := cluster(withWriteRate(topic("a", "retention.ms "+ms, ids{1}), 10e6))
+		s.Topics[0].Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}
+		return s
+	}
+	before := retaining(day)
+	expect(t, diagnosed(&config.Desired{}, before, willFill))
+	expect(t, textOfPlan(&config.Desired{}, before, retaining("-1")), "in 11 hours", "This is uncertain")
+	expect(t, textOfPlan(&config.Desired{}, before, retaining("90000000")))
+}
+
 func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 	const limit = "retention.bytes 300000000000 "
 	created := func(configs string, source state.ConfigSource) *state.Snapshot {

@@ -48,6 +48,8 @@ type growth struct {
 	rate float64
 	// isGuess is set if the forecast is not based on a measured rate.
 	isGuess bool
+	// isUncertain is set if the forecast is based on a measured rate that is not known to be steady.
+	isUncertain bool
 }
 
 // after returns the change in bytes after some seconds. Without a rate, the whole change happens at once.
@@ -60,7 +62,8 @@ func (g growth) after(seconds float64) float64 {
 
 // growthOf forecasts an existing partition. It was measured under the retention was, and gets the retention now.
 // Without a steady write rate, the forecast assumes that the partition has reached the size that the old retention
-// allows.
+// allows. If the retention is raised, a rate that implies more than that size is used anyway, and marked as
+// uncertain: a short log does not prove that an application purges it.
 func growthOf(p *state.Partition, was, now retention) growth {
 	if !p.Size.Known {
 		return growth{}
@@ -77,6 +80,9 @@ func growthOf(p *state.Partition, was, now retention) growth {
 	case was == now || size == 0:
 	case was.isReachedBy(p) && now.bytes > was.bytes && !math.IsInf(now.bytes, 1):
 		final = now.bytes
+	case now.seconds > was.seconds && p.WriteRate.Known && float64(p.WriteRate.BytesPerSecond)*was.seconds > size:
+		g = growth{rate: float64(p.WriteRate.BytesPerSecond), isUncertain: true}
+		final = min(size+g.rate*min(forecastSeconds, now.seconds-was.seconds), now.bytes)
 	case was.seconds > 0 && !math.IsInf(was.seconds, 1):
 		g.rate = size / was.seconds
 		final = min(size+g.rate*forecastSeconds, g.rate*now.seconds, now.bytes)
