@@ -184,7 +184,7 @@ func lowerBatchLimit(t *topicChange) {
 		if before, after, isLower := t.lowers(key); isLower {
 			producers := t.users().describeProducers()
 			t.describe("max_message_bytes_lowered", fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after),
-				producers, sentenceIf(producers != "", "Lower their batch.size and max.request.size first."))
+				producers, sentenceIf(producers != "" && !t.before.Internal, "Lower their batch.size and max.request.size first."))
 		}
 	}
 }

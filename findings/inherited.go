@@ -23,6 +23,10 @@ var inheritedRules = []func(t *topicChange){
 	otherTimestamps,
 }
 
+// internalRules are the inheritedRules that matter for Kafka's internal topics. The brokers write these topics
+// with acks=all, and choose the keys, timestamps and compression themselves. That was only read in Kafka's source.
+var internalRules = []func(t *topicChange){lowerMinISR, lowerBatchLimit, tooFewInSync}
+
 // diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c is the
 // cluster after the plan.
 func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
@@ -33,7 +37,7 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 	for i := range c.live.Topics {
 		before := &c.live.Topics[i]
 		after, change := c.snapshot.Topic(before.Name), p.InheritedChange(before.Name)
-		if change == nil || after == nil || before.Internal {
+		if change == nil || after == nil {
 			continue
 		}
 		t := topicChange{Change: change, cluster: c, before: before, after: after}
@@ -44,7 +48,11 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 				t.Config[i].Before = &value
 			}
 		}
-		for _, rule := range inheritedRules {
+		applicable := inheritedRules
+		if before.Internal {
+			applicable = internalRules
+		}
+		for _, rule := range applicable {
 			rule(&t)
 		}
 		for _, f := range t.found {
@@ -52,7 +60,8 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			if f.Kind == Consequence {
 				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", t.Topic, f.Summary)
 			}
-			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".", f.Detail)
+			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".",
+				sentenceIf(before.Internal, "Kafka keeps the state of groups or transactions in it."), f.Detail)
 			found = append(found, f)
 		}
 	}

@@ -55,10 +55,15 @@ func (r *diagnostics) addFindings(p *plans.Plan, found []findings.Finding) {
 
 // ignoreWarnings hides the warnings that the configuration turns off. Their codes stay in the plan, for policies.
 func ignoreWarnings(ignored config.IgnoredWarnings, p *plans.Plan, r *diagnostics) {
+	byTopic := map[string][]string{}
 	r.list = slices.DeleteFunc(r.list, func(d diag.Diagnostic) bool {
 		isIgnored := d.Severity == diag.SeverityWarning && ignored.Has(d.Code, d.Topic)
 		if isIgnored {
 			p.IgnoredWarnings = append(p.IgnoredWarnings, d.Code)
+		}
+		if isIgnored && p.InheritedChange(d.Topic) != nil {
+			byTopic[d.Topic] = lists.SortedUnique(append(byTopic[d.Topic], d.Code))
+			p.IgnoredByTopic = byTopic
 		}
 		return isIgnored
 	})

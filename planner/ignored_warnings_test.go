@@ -41,6 +41,26 @@ policy "of the plan" {
 	}
 }
 
+func TestPoliciesOfASavedPlanSeeInheritedWarningsThatAreTurnedOff(t *testing.T) {
+	d := loadHCL(t, `
+broker_defaults { config = { "min.insync.replicas" = 1 } }
+topic "heir" {}
+topic "own" { min_insync_replicas = 2 }
+ignore_warning "min_isr_lowered" {}
+policy "durable" {
+  condition     = !contains(change.risks, "min_isr_lowered")
+  error_message = "no"
+}
+`)
+	s := cluster(3, 0, topic("heir", on(1, 2, 3)), topic("own", on(1, 2, 3)))
+	s.Values = map[string]*state.ValueSet{"broker_defaults": {Entities: map[string]map[string]string{"": {state.MinISRConfig: "2"}}}}
+	s.Topic("heir").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}}
+	s.Topic("own").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}}
+	if failed := planner.CheckPolicies(d, planOf(d, s), s); len(failed) != 1 || failed[0].Topic != "heir" {
+		t.Errorf("%+v", failed)
+	}
+}
+
 func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 	d := loadHCL(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
 	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true, "": false} {

@@ -68,7 +68,7 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 					change := &input.Change
 					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || inherited.LosesData()
 					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
-					change.Risks = lists.SortedUnique(append(change.Risks, warningCodes[t.name]...))
+					change.Risks = lists.SortedUnique(slices.Concat(change.Risks, warningCodes[t.name], p.IgnoredByTopic[t.name]))
 				}
 			}
 			failures := policy.Evaluate(*input)

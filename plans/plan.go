@@ -70,8 +70,11 @@ type Plan struct {
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.
-	IgnoredWarnings []string    `json:"ignored_warnings,omitempty"`
-	Assumptions     Assumptions `json:"bound"`
+	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
+	// IgnoredByTopic has the same codes for each topic that inherits a changed broker default. Such a
+	// topic can lack a Change whose Risks would keep them for policies.
+	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
+	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
 	// the text that it has hashed.
 	Checksum string `json:"checksum"`
