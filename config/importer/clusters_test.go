@@ -81,6 +81,28 @@ func (d directory) checkPlanIsEmpty(label string, s *state.Snapshot) *config.Des
 	return l.Desired
 }
 
+func TestOneSharedTopicLowersADefaultThatTheClusterIsTooSmallFor(t *testing.T) {
+	clusterOf := func(id string, brokers int, topics ...state.Topic) *state.Snapshot {
+		s := &state.Snapshot{ClusterID: id, Topics: topics}
+		for i := range brokers {
+			s.Brokers = append(s.Brokers, state.Broker{ID: state.BrokerID(i + 1), Alive: true})
+		}
+		return s
+	}
+	all, first := []state.BrokerID{1, 2, 3}, []state.BrokerID{1}
+	for brokers, want := range map[int]int{1: 1, 3: 3} {
+		d := directory{t: t, path: t.TempDir()}
+		prod := clusterOf("prod", 3, liveTopic("a", nil, all), liveTopic("b", nil, all))
+		dev := clusterOf("dev", brokers, liveTopic("a", nil, first))
+		d.importAs("prod", prod, Options{})
+		d.importAs("dev", dev, Options{})
+		d.checkPlanIsEmpty("prod", prod)
+		if got := d.checkPlanIsEmpty("dev", dev).Defaults.ReplicationFactor; got != want {
+			t.Errorf("with %d brokers, dev's default is %d:\n%s", brokers, got, d.text())
+		}
+	}
+}
+
 var topicNames = []string{"shop.orders", "shop.carts", "shop.stock", "audit", "clicks", "app-store-changelog"}
 
 // drawCluster generates a random cluster. It uses few names and values, so that two clusters often agree and

@@ -96,10 +96,15 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(d.Defaults.Lines)) {
 		inheriting := lists.Filter(d.Topics, func(t config.Topic) bool { return t.Lines[path] == d.Defaults.Lines[path] })
+		// A single topic can be an exception, so it changes only a default that the cluster has too few brokers for.
+		needed := len(inheriting)/2 + 1
+		if path != "replication_factor" || d.Defaults.ReplicationFactor <= len(im.snapshot.Brokers) {
+			needed = max(2, needed)
+		}
 		votes := map[string]int{}
 		for _, t := range inheriting {
 			for _, e := range lists.Filter(byTopic[t.Name], func(e edit) bool { return e.path == path }) {
-				if votes[hclfile.ValueText(e.value)]++; votes[hclfile.ValueText(e.value)] == max(1, len(inheriting)/2)+1 {
+				if votes[hclfile.ValueText(e.value)]++; votes[hclfile.ValueText(e.value)] == needed {
 					e.subject, e.inherited = "the defaults", false
 					edits = append(edits, e)
 				}
