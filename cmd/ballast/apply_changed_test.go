@@ -268,7 +268,7 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 	var writes atomic.Int32
 	started, handled := make(chan struct{}), make(chan struct{})
 	isNth := func(r kmsg.Request) bool {
-		if <-started; onlyValidates(r) || writes.Add(1) != nth {
+		if <-started; !sandbox.IsWrite(r) || writes.Add(1) != nth {
 			return false
 		}
 		_ = cmd.Process.Signal(signal)
@@ -287,14 +287,6 @@ func (b *branch) stopJobAt(nth int32, signal os.Signal, isLost bool) (code int, 
 		<-handled
 	}
 	return cmd.ProcessState.ExitCode(), printed.String(), stopped
-}
-
-// onlyValidates reports whether a request is a dry run that changes nothing.
-func onlyValidates(r kmsg.Request) bool {
-	create, isCreate := r.(*kmsg.CreateTopicsRequest)
-	alter, isAlter := r.(*kmsg.IncrementalAlterConfigsRequest)
-	grow, isGrow := r.(*kmsg.CreatePartitionsRequest)
-	return (isCreate && create.ValidateOnly) || (isAlter && alter.ValidateOnly) || (isGrow && grow.ValidateOnly)
 }
 
 func TestAWriteWithoutAnAnswerIsNotRepeatedOverARollback(t *testing.T) {

@@ -103,9 +103,9 @@ func configLiteral(key, value string) cty.Value {
 	isInteger := err == nil && (info.Type == state.TypeInt || info.Type == state.TypeLong)
 	switch {
 	case isInteger && n > 0 && n <= longestDurationMs && strings.HasSuffix(key, ".ms"):
-		return withUnit(n, 10_000, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
+		return withUnit(n, topicconfig.MinBareMs, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
 	case isInteger && n >= 0 && strings.HasSuffix(key, ".bytes"):
-		return withUnit(n, 1<<20, byteUnits)
+		return withUnit(n, topicconfig.MinBareBytes, byteUnits)
 	}
 	return literalOfType(info.Type, value)
 }

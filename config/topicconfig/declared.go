@@ -55,17 +55,24 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
+// MinBareMs and MinBareBytes are the lowest duration and size that CheckBareNumber accepts for every config
+// without a unit.
+const (
+	MinBareMs    = 10_000
+	MinBareBytes = 1 << 20
+)
+
 // smallValues has the lowest usual value of some configs, and the hint for a lower one. A lower number was
 // probably meant in another unit.
 var smallValues = map[string]struct {
 	usual int64
 	hint  string
 }{
-	"retention.ms":          {10_000, millisecondsHint},
-	"segment.ms":            {10_000, millisecondsHint},
-	"local.retention.ms":    {10_000, millisecondsHint},
-	"retention.bytes":       {1 << 20, bytesHint},
-	"local.retention.bytes": {1 << 20, bytesHint},
+	"retention.ms":          {MinBareMs, millisecondsHint},
+	"segment.ms":            {MinBareMs, millisecondsHint},
+	"local.retention.ms":    {MinBareMs, millisecondsHint},
+	"retention.bytes":       {MinBareBytes, bytesHint},
+	"local.retention.bytes": {MinBareBytes, bytesHint},
 	"segment.bytes":         {4096, "Most batches of records do not fit into a segment of %d bytes. A megabyte is \"1MiB\"."},
 	"max.message.bytes":     {1024, "Most batches of records have more than %d bytes. A megabyte is \"1MB\"."},
 }

@@ -33,7 +33,7 @@ const maxLogged = 20_000
 
 // logRequest adds a request to those that Requests returns.
 func (s *Sandbox) logRequest(c *cluster, broker int32, r received) {
-	entry := Request{At: c.now, Broker: state.BrokerID(broker), Key: r.key, Writes: isWrite(r.request), Message: r.request}
+	entry := Request{At: c.now, Broker: state.BrokerID(broker), Key: r.key, Writes: IsWrite(r.request), Message: r.request}
 	if r.key == kmsg.Produce.Int16() {
 		entry.Message = nil
 	}
@@ -49,8 +49,8 @@ func (s *Sandbox) logRequest(c *cluster, broker int32, r received) {
 	s.requests = append(s.requests, entry)
 }
 
-// isWrite reports whether a request asks for a change of the cluster.
-func isWrite(request kmsg.Request) bool {
+// IsWrite reports whether a request asks for a change of the cluster. A request that only validates does not.
+func IsWrite(request kmsg.Request) bool {
 	switch m := request.(type) {
 	case *kmsg.CreateTopicsRequest:
 		return !m.ValidateOnly

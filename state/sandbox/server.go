@@ -160,7 +160,7 @@ func (s *Sandbox) handle(c *call, req kmsg.Request, resp kmsg.Response) {
 		_, unlock := s.lock()
 		defer unlock()
 	}
-	if c.Observer != nil && isWrite(req) {
+	if c.Observer != nil && IsWrite(req) {
 		defer c.Observer.Write(View{c.cluster}, c.client, req)()
 	}
 	a.handle(c, req, resp)
