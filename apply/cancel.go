@@ -120,8 +120,8 @@ func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []pla
 			}
 			continue
 		}
-		m, ours := s.Recorded.Moves[tp]
-		ours = ours && slices.Equal(m.After, p.Target())
+		m := s.Recorded.Moves[tp]
+		ours := s.Recorded.OwnsMove(tp, p.Target())
 		if !ours {
 			// A cancel restores the set of replicas, but not their order. For another tool's move, the
 			// order is only known if there is a single replica, or if the journal's plan has the

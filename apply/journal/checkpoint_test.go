@@ -255,6 +255,15 @@ func TestAWriteThatFailedCanHaveArrived(t *testing.T) {
 	}
 }
 
+func TestAMoveThatAnotherToolHasRedirectedIsNotOurs(t *testing.T) {
+	target := []state.BrokerID{1, 2}
+	s := stateAfter(Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{{Topic: "a", After: target}}}})
+	moved, other := state.TopicPartition{Topic: "a"}, state.TopicPartition{Topic: "b"}
+	if !s.OwnsMove(moved, target) || s.OwnsMove(moved, []state.BrokerID{1, 3}) || s.OwnsMove(other, nil) {
+		t.Errorf("%+v", s.Moves)
+	}
+}
+
 func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 	moves := []plans.Move{{Topic: "a", Partition: 0}, {Topic: "a", Partition: 1}}
 	setting := temporary.Setting{Key: temporary.BrokerKey(1, state.LeaderRate), Ours: []string{"1"}}

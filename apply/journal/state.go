@@ -249,3 +249,10 @@ func (s *State) HasMove(topic string, partition int32) bool {
 	_, ok := s.Moves[state.TopicPartition{Topic: topic, Partition: partition}]
 	return ok
 }
+
+// OwnsMove reports whether a partition's move to the given replicas is one that ballast has started. It is
+// false if another tool has since redirected the partition to other replicas.
+func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool {
+	m, ok := s.Moves[tp]
+	return ok && slices.Equal(m.After, target)
+}

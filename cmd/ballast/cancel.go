@@ -18,8 +18,8 @@ func cancelCommand() *cli.Command {
 		Name:  "cancel",
 		Usage: "cancel moves in progress",
 		Description: "Cancels the moves that ballast started and restores the throttles. The journal in DIR lists\n" +
-			"them. Incomplete copies are deleted. Finished moves are not undone. A merged change whose\n" +
-			"copies it stops counts as drift. The next `apply -changed` applies only the other ones.\n\n" +
+			"the moves. Incomplete copies are deleted. Finished moves are not undone. If it stops the copies\n" +
+			"of a merged change, that change shows as drift, and `apply -changed` does not start it again.\n\n" +
 			"Examples:\n" +
 			"  ballast cancel prod\tcancel the moves of ballast\n" +
 			"  ballast cancel -all prod\tcancel moves of other tools, too",
@@ -59,8 +59,8 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		return nil
 	}
 	moves, err := ws.Client.Reassignments(c.Context)
-	// If the cluster denies the list of moves, there are no reassignments to confirm, because none will be
-	// cancelled.
+	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
+	// dir moves need confirmation.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return workflow.ReadError(c.Context, err)
 	}
@@ -81,10 +81,11 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 	}
 	chosen := 0
 	for _, m := range moves {
-		if recorded.HasMove(m.Topic, m.Partition) || c.Bool("all") {
+		ours := recorded.OwnsMove(m.TopicPartition, state.Without(m.Replicas, m.Removing))
+		if ours || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(recorded.HasMove(m.Topic, m.Partition)))
+		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.MoveWords(m), render.Initiator(ours))
 	}
 	for _, m := range dirMoves {
 		ours := recorded.HasLogDirMove(m.Request())

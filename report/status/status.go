@@ -365,8 +365,7 @@ func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes
 			Removing:       state.NotNil(p.Removing),
 			Copies:         []Copy{},
 		}
-		mine, ok := recorded.Moves[tp]
-		m.Ours = ok && slices.Equal(mine.After, m.Target)
+		m.Ours = recorded.OwnsMove(tp, m.Target)
 		for _, b := range p.Adding {
 			c := Copy{Broker: b, Alive: slices.Contains(alive, b), InSync: slices.Contains(p.ISR, b)}
 			if n, ok := sizes[replica{tp, b}]; ok {
