@@ -9,15 +9,17 @@
 //
 // Read decide.go first. It runs these files, roughly in this order:
 //
-//	versions.go      finds the commit that counts for a team, a topic or a principal with errors
+//	versions.go      replaces each team, topic or principal that has errors by its last version without errors
 //	errors.go        tells errors that block everything from those that block one part
 //	declarations.go  turns a configuration into keys and values, and compares two of them
-//	changes.go       collects the new and the pending changes, with the live values that they expect
+//	changes.go       collects the new and the pending changes, and the old values that each one can overwrite
 //	judge.go         decides whether a change is done, conflicts, waits or is written
+//	values.go        does the same for quotas and broker defaults
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
 //	admit.go         finds the changes that together give a plan without errors
 //	stuck.go         lets a drain skip the topics that cannot move
-//	work.go          finds the requests of the plan that complete each change
+//	sites.go         applies the placement rules again if a merge groups racks into other sites
+//	work.go          maps each change to the Kafka writes that must succeed before it is closed
 //	notes.go         reports what is not applied
 //
 // review.go uses the same parts for a pull request. A new kind of key needs its declared value in

@@ -17,10 +17,12 @@ import (
 	"ballast/state"
 )
 
-// Review makes the plan of a pull request (`plan -base`). It plans only the settings that differ between the
-// commit base and the checked-out commit. If the plan has errors, the pull request should not be merged.
+// Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out
+// commit has changed since it branched from the given base revision. If the plan has errors, the pull request
+// should not be merged.
 func Review(ctx context.Context, ws *Workspace, base string) Planned {
-	// The pull request is not trusted, so only connectForReview reads secrets, and only for the cluster block.
+	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
+	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
@@ -47,8 +49,8 @@ func (r *review) warn(code, summary, detail string, args ...any) {
 	r.options.ConfigDiagnostics = append(r.options.ConfigDiagnostics, warning(code, summary, detail, args...))
 }
 
-// plan reads the base and the cluster, and plans the difference. It returns errors of git. Problems with the
-// configuration or the cluster become errors of the plan.
+// plan reads the base and the cluster, and plans the difference. Only a failure to read the repository is
+// returned as an error. Problems with the configuration or the cluster become errors in the plan.
 func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	commit, err := r.resolve(ctx, base)
 	if err != nil {
@@ -65,8 +67,8 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return Planned{Plan: planner.Errored(r.options, nil)}, nil
 	}
 	if isBaseBroken {
-		// Errors on the base branch can have stopped the job that takes snapshots. An old snapshot must not
-		// block their fix.
+		// A CI job on the base branch takes the snapshots, and can fail while that branch has errors. Accept an old
+		// snapshot, so that a pull request can fix the branch.
 		r.ws.Options.MaxSnapshotAge = 0
 	}
 	if r.lacksCluster(ctx) {
@@ -107,10 +109,10 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	return common, err
 }
 
-// lacksCluster reports whether the review must work without the state of the cluster. Jobs on the main branch
-// take the snapshots. So a snapshot can be missing if the base has errors, or does not have this cluster yet.
-// Without -snapshot, a review does not connect to a cluster that only the pull request declares, unless the
-// flags specify it.
+// lacksCluster reports whether the review must go on without the cluster's state. With -snapshot, it must if
+// the file is missing and the base branch could not have produced it: the base has errors, or does not declare
+// this cluster. Without -snapshot, it must if the pull request adds the configuration, and no flag says where
+// to connect.
 func (r *review) lacksCluster(ctx context.Context) bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
@@ -143,8 +145,8 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 		}
 		snap := r.ws.saved.snapshot
 		if base := r.request.Target; base.Desired != nil && base.IsEmpty() && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
-			// The configuration is new, and the snapshot's commits are those of another one on the same Kafka
-			// cluster.
+			// The pull request adds this configuration. The snapshot was taken for a different configuration of the same
+			// Kafka cluster, so its last applied commits do not apply here.
 			return nil, nil
 		}
 		return snap.LastApplied, nil

@@ -29,7 +29,7 @@ type Clock interface {
 type probe struct {
 	cluster  Cluster
 	clock    Clock
-	realTime bool          // several goroutines can sleep on the clock at once
+	realTime bool          // false for a simulated clock, on which only one goroutine can sleep
 	longest  time.Duration // the probe gives up after this time, and reports it as the delay
 }
 
@@ -64,7 +64,9 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 	if p.realTime {
 		inParallel(all, func(l *leaderProbe) { p.follow(ctx, l) })
 	} else {
-		p.follow(ctx, all...) // only one goroutine can let simulated time pass, and requests take none of it
+		// Sleeping advances a simulated clock, so one goroutine polls all leaders. The delays are still
+		// exact, because requests take no simulated time.
+		p.follow(ctx, all...)
 	}
 	if err := ctx.Err(); err != nil {
 		return measurement{}, err
@@ -90,11 +92,12 @@ func (p probe) run(ctx context.Context, partitions map[state.BrokerID][]state.To
 }
 
 // follow reads the log ends of some leaders, and then their high watermarks until these have caught up.
-// The leaders wait for each other's answers.
+// It polls in rounds, and a round ends when all of these leaders have answered.
 func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 	began := p.clock.Now()
 	leaders = p.askAll(ctx, leaders, p.readEnds)
-	// The pauses grow with the delay, which is then at most a quarter too high.
+	// Each pause is shortestPoll plus a quarter of the time so far. The measured delay can be too high by up to
+	// one pause.
 	for len(leaders) > 0 && p.clock.Sleep(ctx, shortestPoll+p.clock.Now().Sub(began)/4) == nil {
 		leaders = p.askAll(ctx, leaders, p.readWatermarks)
 	}
@@ -137,8 +140,9 @@ func (p probe) readWatermarks(ctx context.Context, l *leaderProbe) {
 	p.compare(ctx, l, p.clock.Now().Sub(l.began))
 }
 
-// compare reads a leader's high watermarks. Each partition that has reached its noted log end gets waited
-// as its delay. The first reading passes 0, because the sampler takes any delay above 0 as a sign of producers.
+// compare reads a leader's high watermarks. If a partition has reached its noted log end, the argument waited
+// becomes its delay. readEnds calls it with 0, so that idle partitions show no delay at all: the sampler takes
+// any delay as proof of writes.
 func (p probe) compare(ctx context.Context, l *leaderProbe, waited time.Duration) {
 	var marks map[state.TopicPartition]int64
 	marks, l.err = p.cluster.HighWatermarks(ctx, l.leader, slices.Collect(maps.Keys(l.waiting)))

@@ -206,8 +206,9 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
-// nextTarget matches the separator between two targets, with the beginning of the second one. A comma or a
-// space alone is not enough, because it can be part of a principal, as in User:CN=app,OU=eu.
+// nextTarget matches commas or spaces that are followed by the start of an address, such as "topic.", or by
+// the end of the text. A comma or a space alone does not end a target, because it can be part of a principal,
+// as in User:CN=app,OU=eu.
 var nextTarget = regexp.MustCompile(`[,\s]+(topic\.|broker\.|team\.|principal\.|balance\b|$)`)
 
 // targets returns the addresses of -target. A single value, such as that of BALLAST_TARGET, can hold several

@@ -38,8 +38,8 @@ func DidYouMean(given string, candidates []string) string {
 	return Suggestion(Nearest(given, candidates))
 }
 
-// DidYouMeanAs is like DidYouMean, but for the start of a text, so the space comes last. format shows the
-// name, for instance "-%s" for a flag.
+// DidYouMeanAs is like DidYouMean, but puts the space last, so that the hint can start a text. The name is
+// printed with the given format, such as "-%s" for a flag.
 func DidYouMeanAs(format, given string, candidates []string) string {
 	nearest := Nearest(given, candidates)
 	if nearest == "" {

@@ -17,7 +17,7 @@ import (
 // brokerConfig describes a config that brokers have and topics do not inherit.
 type brokerConfig struct {
 	kind state.ConfigType
-	// value is the default, unless unset says that the config has none.
+	// value is the default. If the config has no default, the field unset is true.
 	value string
 	unset bool
 	// readOnly means that the config cannot be changed while the broker runs.

@@ -92,7 +92,7 @@ type pageData struct {
 	// words maps a description to its index in Words.
 	words   map[string]int
 	brokers map[state.BrokerID]*pageBroker
-	// flows finds an entry of Flows. Each key is that flow with N set to zero.
+	// flows is an index of the slice Flows by source, target and kind. The count N of a key is always zero.
 	flows map[flow]*flow
 }
 
@@ -150,7 +150,8 @@ type pageBroker struct {
 	// Created is the part of After that comes from new partitions.
 	Created figures `json:"created"`
 
-	// Usage maps the head of a measure to its present value. For a plan, the value afterwards follows.
+	// Usage has the values for each column title, such as "disk %". A status report has one value, and a plan has
+	// two: before and after.
 	Usage map[string][]reading `json:"usage"`
 }
 
