@@ -12,3 +12,19 @@ func TestACopyNeedsItsHeadroomAndAtLeastItsSize(t *testing.T) {
 		}
 	}
 }
+
+func TestALogDirIsNearlyFullOnlyIfItsSizesAreKnown(t *testing.T) {
+	for name, c := range map[string]struct {
+		dir  LogDir
+		want bool
+	}{
+		"full":               {LogDir{Total: KnownSize(1e12), Usable: KnownSize(1000)}, true},
+		"half full":          {LogDir{Total: KnownSize(1e12), Usable: KnownSize(5e11)}, false},
+		"unknown free space": {LogDir{Total: KnownSize(1e12)}, false},
+		"unknown total":      {LogDir{Usable: KnownSize(0)}, false},
+	} {
+		if got := c.dir.NearlyFull(); got != c.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

@@ -91,3 +91,11 @@ func TestAReplicaOnAFailedDiskHasNoTraffic(t *testing.T) {
 		t.Errorf("broker 3 receives %d, broker 1 sends %d", *usage[3].NetworkIn, *usage[1].NetworkOut)
 	}
 }
+
+func TestBrokersWithoutARackDoNotFailTogether(t *testing.T) {
+	s := busy([]state.BrokerID{1, 3}, []state.BrokerID{3, 1})
+	s.Brokers[2].Rack, s.Brokers[3].Rack = "", ""
+	if f := s.Failover(s, noSites); f.Rack != nil || f.Broker == nil {
+		t.Errorf("with one rack: %+v", f.Rack)
+	}
+}

@@ -78,24 +78,29 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 	about := func(n int64) Rate { return Rate{BytesPerSecond: n, Known: true, Approximate: true} }
 	steady := [][2]int64{{10, 1000}, {10, 1000}}
 	cleaned := [][2]int64{{10, 1000}, {10, -4000}, {10, 1000}}
+	atLocalLimit := func(config string) dayScene {
+		return dayScene{config: config, earliest: day, latest: day + hour, bytes: 100 * hour, seconds: steady}
+	}
 	for name, test := range map[string]struct {
 		dayScene
 		want   Rate
 		period time.Duration
 		asked  string
 	}{
-		"smooth":              {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: Day}, KnownRate(1000), Day, "day"},
-		"a batch an hour ago": {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: time.Hour}, KnownRate(1000), Day, "day"},
-		"a fast clock":        {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: -time.Minute}, KnownRate(1000), Day, "day"},
-		"one record":          {dayScene{latest: 10, bytes: 1000, first: 9, age: time.Hour}, KnownRate(1), Day, "day"},
-		"never written":       {dayScene{}, KnownRate(0), Day, "day"},
-		"idle":                {dayScene{latest: day, bytes: 100 * day}, KnownRate(0), Day, "day sample"},
-		"expired":             {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
-		"expired early":       {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
-		"just purged":         {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
-		"old timestamps":      {dayScene{latest: day, bytes: 100 * day, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
-		"from the future":     {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
-		"future, and quiet":   {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour}, Rate{}, 0, "day sample"},
+		"smooth":                {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: Day}, KnownRate(1000), Day, "day"},
+		"a batch an hour ago":   {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: time.Hour}, KnownRate(1000), Day, "day"},
+		"a fast clock":          {dayScene{latest: 2 * day, bytes: 200 * day, first: day, age: -time.Minute}, KnownRate(1000), Day, "day"},
+		"one record":            {dayScene{latest: 10, bytes: 1000, first: 9, age: time.Hour}, KnownRate(1), Day, "day"},
+		"never written":         {dayScene{}, KnownRate(0), Day, "day"},
+		"idle":                  {dayScene{latest: day, bytes: 100 * day}, KnownRate(0), Day, "day sample"},
+		"expired":               {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
+		"expired early":         {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
+		"no limit of time":      {dayScene{config: "retention.ms -1", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
+		"an unused local limit": {dayScene{config: "local.retention.ms 3600000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
+		"just purged":           {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
+		"old timestamps":        {dayScene{latest: day, bytes: 100 * day, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
+		"from the future":       {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour, seconds: steady}, about(1000), 2 * time.Second, "day sample"},
+		"future, and quiet":     {dayScene{latest: day, bytes: 100 * day, first: 5, age: -time.Hour}, Rate{}, 0, "day sample"},
 
 		"short retention": {
 			dayScene{config: sixHours, earliest: day, latest: day + 6*hour, bytes: 600 * hour, first: day, age: 6 * time.Hour},
@@ -110,6 +115,7 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 			about(1000), time.Hour, "day recent",
 		},
 		"young":               {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour}, about(1000), time.Hour, "day recent"},
+		"half an hour old":    {dayScene{latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2}, about(1000), time.Hour / 2, "day recent"},
 		"young, and filled":   {dayScene{latest: day, bytes: 100 * day, age: time.Hour, hasEnded: true}, about(1000), Day, "day recent"},
 		"seconds old":         {dayScene{latest: 500, bytes: 50_000, age: time.Second, seconds: steady}, about(1000), 2 * time.Second, "day recent sample"},
 		"seconds old, filled": {dayScene{latest: day, bytes: 100 * day, age: time.Second}, about(1000), Day, "day recent sample"},
@@ -121,6 +127,18 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 			dayScene{earliest: day, latest: day + 1, bytes: 86_400, first: day, age: 2 * time.Minute},
 			about(1), Day, "day recent sample",
 		},
+		"purged, and quiet, with hours of records": {
+			dayScene{earliest: day, latest: day + 2*hour, bytes: 200 * hour, first: day, age: 2 * time.Hour},
+			about(1000), 2 * time.Hour, "day recent sample",
+		},
+		"compacted, and quiet": {
+			dayScene{config: compacted, latest: hour / 2, bytes: 50 * hour, age: time.Hour / 2},
+			about(1000), time.Hour / 2, "day recent sample",
+		},
+		"compacted, and written again after a pause": {
+			dayScene{config: compacted, latest: hour, bytes: 5000, age: time.Hour, hasEnded: true, seconds: steady},
+			about(1000), time.Hour, "day recent sample",
+		},
 		"compacted": {
 			dayScene{config: compacted, latest: day, bytes: 5000, first: day - 3*hour, age: 3 * time.Hour, seconds: cleaned},
 			about(1000), 3 * time.Hour, "day recent sample",
@@ -130,16 +148,22 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 			Rate{}, 0, "day recent sample",
 		},
 
-		"tiered":             {dayScene{config: tiered, earliest: day, latest: day + hour, bytes: 100 * hour}, about(1000), time.Hour, "sample"},
-		"tiered, and small":  {dayScene{config: tiered, earliest: day, latest: day + 50, bytes: 5000, seconds: steady}, about(1000), 2 * time.Second, "sample"},
-		"tiered, and young":  {dayScene{config: tiered, latest: hour, bytes: 100 * hour}, about(0), time.Second, "sample"},
-		"unreadable configs": {dayScene{config: "unreadable", latest: hour, bytes: 100 * hour, seconds: steady}, about(1000), 2 * time.Second, "sample"},
+		"tiered":                   {dayScene{config: tiered, earliest: day, latest: day + hour, bytes: 100 * hour}, about(1000), time.Hour, "sample"},
+		"tiered, and small":        {dayScene{config: tiered, earliest: day, latest: day + 50, bytes: 5000, seconds: steady}, about(1000), 2 * time.Second, "sample"},
+		"tiered, and young":        {dayScene{config: tiered, latest: hour, bytes: 100 * hour}, about(0), time.Second, "sample"},
+		"tiered, with one limit":   {atLocalLimit(tiered + " local.retention.ms -2 retention.ms 3600000"), about(1000), time.Hour, "sample"},
+		"tiered, limited by bytes": {atLocalLimit(tiered + " local.retention.bytes 3600000"), about(1000), 2 * time.Second, "sample"},
+		"tiered, kept forever":     {atLocalLimit(tiered + " local.retention.ms -1"), about(1000), 2 * time.Second, "sample"},
+		"tiered at once":           {atLocalLimit(tiered + " local.retention.ms 0"), about(1000), 2 * time.Second, "sample"},
+		"tiered by a vendor":       {atLocalLimit("confluent.tier.enable true retention.ms 3600000 segment.bytes 100000"), about(1000), 2 * time.Second, "sample"},
+		"unreadable configs":       {dayScene{config: "unreadable", latest: hour, bytes: 100 * hour, seconds: steady}, about(1000), 2 * time.Second, "sample"},
 
-		"no answer":           {dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, Rate{}, 0, "day"},
-		"no second answer":    {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"}, Rate{}, 0, "day recent"},
-		"no sample":           {dayScene{latest: day, bytes: 100 * day, silentAt: "sample"}, Rate{}, 0, "day sample"},
-		"no size of a record": {dayScene{config: compacted, latest: day, bytes: 5000, age: time.Hour, silentAt: "sample"}, Rate{}, 0, "day recent sample"},
-		"truncated":           {dayScene{latest: hour, bytes: 100 * hour, first: day, age: time.Hour}, Rate{}, 0, "day"},
+		"no answer":               {dayScene{latest: day, bytes: 100 * day, silentAt: "day"}, Rate{}, 0, "day"},
+		"no second answer":        {dayScene{latest: hour, bytes: 100 * hour, age: time.Hour, silentAt: "recent"}, Rate{}, 0, "day recent"},
+		"no sample":               {dayScene{latest: day, bytes: 100 * day, silentAt: "sample"}, Rate{}, 0, "day sample"},
+		"no size of a record":     {dayScene{config: compacted, latest: day, bytes: 5000, age: time.Hour, silentAt: "sample"}, Rate{}, 0, "day recent sample"},
+		"truncated in the sample": {dayScene{latest: day, bytes: 100 * day, seconds: [][2]int64{{-10, -1000}}}, Rate{}, 0, "day sample"},
+		"truncated":               {dayScene{latest: hour, bytes: 100 * hour, first: day, age: time.Hour}, Rate{}, 0, "day"},
 	} {
 		if p, asked := test.measure(); p.WriteRate != test.want || p.TrafficPeriod != test.period || asked != test.asked {
 			t.Errorf("%s: got %v for %s from %q, want %v for %s from %q", name, p.WriteRate, p.TrafficPeriod, asked, test.want, test.period, test.asked)
@@ -163,5 +187,48 @@ func TestGroupsThatKeepUpReadWhatIsWritten(t *testing.T) {
 		if p.ReadRate != test.want {
 			t.Errorf("%s: got %v, want %v", name, p.ReadRate, test.want)
 		}
+	}
+}
+
+func TestAGroupThatHasMissedRecordsDoesNotKeepUp(t *testing.T) {
+	const hour = 36_000
+	for committed, want := range map[int64]int64{hour - 1: 0, hour: 1000} {
+		scene := dayScene{config: "retention.ms 3600000", earliest: hour, latest: 2 * hour, bytes: 100 * hour, first: hour, age: time.Hour}
+		scene.committed = commits{"g": committed}
+		if p, _ := scene.measure(); p.ReadRate != (Rate{BytesPerSecond: want, Known: true, Approximate: true}) {
+			t.Errorf("at offset %d: got %v, want about %d", committed, p.ReadRate, want)
+		}
+	}
+}
+
+// The log has an hour of records with 100 bytes each, so its own mean gives 1000 bytes per second.
+func TestTheRecordSizeOfACompactedLogComesFromItsUndisturbedGrowth(t *testing.T) {
+	for name, test := range map[string]struct {
+		seconds [][2]int64
+		want    int64
+	}{
+		"larger records":               {[][2]int64{{10, 2000}}, 2000},
+		"bytes before their offsets":   {[][2]int64{{0, 500}}, 1000},
+		"offsets before their bytes":   {[][2]int64{{10, 0}}, 1000},
+		"cleaned while idle":           {[][2]int64{{0, -500}}, 1000},
+		"cleaned while written":        {[][2]int64{{10, -500}, {0, -500}}, 0},
+		"truncated, and written again": {[][2]int64{{-10, 0}, {20, 4000}}, 2000},
+	} {
+		p, _ := dayScene{config: "cleanup.policy compact", latest: 36_000, bytes: 3_600_000, age: time.Hour, seconds: test.seconds}.measure()
+		if p.WriteRate.BytesPerSecond != test.want || p.WriteRate.Known != (test.want > 0) {
+			t.Errorf("%s: got %v, want %d", name, p.WriteRate, test.want)
+		}
+	}
+}
+
+func TestAPartitionWithoutOffsetsHasNoRates(t *testing.T) {
+	s := withoutOffsets(compacted(logAt(60, 0, 1000, 100_000, nil)))
+	if queries := s.CompactedQueries(); len(queries) > 0 {
+		t.Errorf("it is sampled: %v", queries)
+	}
+	unknown := OffsetQuery{TopicPartition: TopicPartition{Topic: "deleted"}}
+	s.MeasureLastDay(nil, nil, s.NewSamples(append(s.OffsetQueries(), unknown)))
+	if p := s.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
+		t.Errorf("got %v and %v", p.WriteRate, p.ReadRate)
 	}
 }

@@ -31,3 +31,12 @@ func TestSitesAreEvenBeforeRacks(t *testing.T) {
 		}
 	}
 }
+
+func TestNoRackHasTooFewOrTooManyReplicas(t *testing.T) {
+	racks := map[string]bool{"a": true, "b": true, "c": true}
+	for list, want := range map[string]bool{"a,a,b,c": true, "a,a,b,b": false, "a,a,a,b,c": false} {
+		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
+			t.Errorf("%s: %v", list, got)
+		}
+	}
+}

@@ -13,6 +13,16 @@ func logAt(second, earliest, latest, bytes int64, committed commits) *Snapshot {
 	return &Snapshot{TakenAt: time.Unix(second, 0), Topics: []Topic{{Name: "t", Partitions: []Partition{p}}}}
 }
 
+func compacted(s *Snapshot) *Snapshot {
+	s.Topics[0].Config = map[string]ConfigValue{CleanupPolicy: {Value: "compact", Source: SourceTopic}}
+	return s
+}
+
+func withoutOffsets(s *Snapshot) *Snapshot {
+	s.Topics[0].Partitions[0].Offsets = nil
+	return s
+}
+
 func TestTrafficFollowsFromOffsets(t *testing.T) {
 	earlier := logAt(0, 0, 1000, 100_000, commits{"live": 960, "slow": 100})
 	for _, c := range []struct {
@@ -27,6 +37,11 @@ func TestTrafficFollowsFromOffsets(t *testing.T) {
 		{"a group lags", logAt(60, 0, 1600, 160_000, commits{"slow": 400}), KnownRate(1000), KnownRate(500)},
 		{"a group rewinds", logAt(60, 0, 1600, 160_000, commits{"live": 0}), KnownRate(1000), KnownRate(0)},
 		{"groups are unreadable", logAt(60, 0, 1600, 160_000, nil), KnownRate(1000), Rate{}},
+		{"offsets are unreadable", withoutOffsets(logAt(60, 0, 1600, 160_000, nil)), Rate{}, Rate{}},
+		{"no time has passed", logAt(0, 0, 1600, 160_000, nil), Rate{}, Rate{}},
+		{"compacted, and idle", compacted(logAt(60, 0, 1000, 100_000, commits{})), KnownRate(0), KnownRate(0)},
+		{"compacted, and only read", compacted(logAt(60, 0, 1000, 100_000, commits{"slow": 400})), Rate{0, true, true}, Rate{500, true, true}},
+		{"compacted, with unreadable groups", compacted(logAt(60, 0, 1600, 160_000, nil)), Rate{1000, true, true}, Rate{}},
 		{"recreated", logAt(60, 0, 10, 1000, commits{}), Rate{}, Rate{}},
 	} {
 		c.now.MeasureTraffic(earlier, nil)
@@ -50,8 +65,7 @@ func TestTheRateOfACompactedTopicDoesNotDependOnTheCleaner(t *testing.T) {
 		"it has run":                {100_100, sampled, Rate{1000, true, true}},
 		"it has run, and no sample": {90_000, nil, Rate{}},
 	} {
-		now := logAt(60, 0, 1_000_600, c.bytes, nil)
-		now.Topics[0].Config = map[string]ConfigValue{CleanupPolicy: {Value: "compact", Source: SourceTopic}}
+		now := compacted(logAt(60, 0, 1_000_600, c.bytes, nil))
 		now.MeasureTraffic(earlier, c.samples)
 		if got := now.Partition(tp).WriteRate; got != c.want {
 			t.Errorf("%s: got %v, want %v", name, got, c.want)
@@ -67,5 +81,73 @@ func TestTheRateOfARecreatedTopicIsUnknown(t *testing.T) {
 	now.MeasureTraffic(earlier, nil)
 	if got := now.Topics[0].Partitions[0].WriteRate; got.Known {
 		t.Errorf("got %v", got)
+	}
+}
+
+func TestARateNeedsAnEarlierReading(t *testing.T) {
+	for name, earlier := range map[string]*Snapshot{
+		"a new topic":        {TakenAt: time.Unix(0, 0)},
+		"unreadable offsets": withoutOffsets(logAt(0, 0, 1000, 100_000, nil)),
+	} {
+		now := logAt(60, 0, 1600, 160_000, commits{})
+		now.MeasureTraffic(earlier, nil)
+		if p := now.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
+			t.Errorf("%s: got %v and %v", name, p.WriteRate, p.ReadRate)
+		}
+	}
+}
+
+func TestATruncatedLogHasNoWriteRate(t *testing.T) {
+	before := LogReading{At: time.Unix(0, 0), Offsets: Offsets{Latest: 1000}, Size: KnownSize(100_000)}
+	for latest, want := range map[int64]Rate{990: {}, 1010: KnownRate(1000)} {
+		after := LogReading{At: time.Unix(1, 0), Offsets: Offsets{Latest: latest}, Size: KnownSize(100 * latest)}
+		if got := WriteRate(before, after); got != want {
+			t.Errorf("to offset %d: got %v, want %v", latest, got, want)
+		}
+	}
+}
+
+func TestOnlyCompactedTopicsAreSampled(t *testing.T) {
+	s := logAt(0, 0, 1000, 100_000, nil)
+	if plain, sampled := len(s.CompactedQueries()), len(compacted(s).CompactedQueries()); plain != 0 || sampled != 1 {
+		t.Errorf("%d queries without compaction, and %d with it", plain, sampled)
+	}
+}
+
+func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
+	tp := TopicPartition{Topic: "t"}
+	reading := func(second, latest int64, size Size) map[TopicPartition]LogReading {
+		return map[TopicPartition]LogReading{tp: {At: time.Unix(second, 0), Offsets: Offsets{Latest: latest}, Size: size}}
+	}
+	earlier := logAt(0, 0, 1000, 100_000, nil)
+	samples := earlier.NewSamples(earlier.OffsetQueries())
+	for i, step := range []struct {
+		readings  map[TopicPartition]LogReading
+		isWritten bool
+	}{
+		{reading(1, 1000, KnownSize(100_000)), false},
+		{reading(2, 1010, Size{}), true},
+		{reading(3, 1020, KnownSize(104_000)), true},
+		{nil, true},
+		{reading(5, 1030, KnownSize(106_000)), true},
+	} {
+		if got := samples.Add(step.readings); got != step.isWritten {
+			t.Errorf("after reading %d, the log counts as written: %t", i, got)
+		}
+	}
+	now := compacted(logAt(60, 0, 1600, 50_000, nil))
+	now.MeasureTraffic(earlier, samples)
+	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 2000 {
+		t.Errorf("ten records of 200 bytes per second give %v", got)
+	}
+}
+
+func TestTrafficIsCopiedOnlyToPartitionsThatWereMeasured(t *testing.T) {
+	measured, s := logAt(0, 0, 1000, 100_000, nil), logAt(60, 0, 1000, 100_000, nil)
+	measured.Topics[0].Partitions[0].WriteRate = KnownRate(7)
+	s.Topics[0].Partitions = append(s.Topics[0].Partitions, Partition{ID: 1})
+	s.CopyTraffic(measured)
+	if p := s.Topics[0].Partitions; p[0].WriteRate != KnownRate(7) || p[1].WriteRate.Known {
+		t.Errorf("got %v and %v", p[0].WriteRate, p[1].WriteRate)
 	}
 }

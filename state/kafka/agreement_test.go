@@ -118,3 +118,36 @@ func TestAStaleBrokerIsNotBelievedBecauseAnotherFails(t *testing.T) {
 		})
 	}
 }
+
+func TestAgreementIsAwaitedFromABrokerThatAnswersWithAnError(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		behind := failNamedTopics(kerr.LeaderNotAvailable)
+		behind.Brokers = []state.BrokerID{3}
+		time.AfterFunc(2*time.Second, n.InjectFault(behind))
+		began := time.Now()
+		c.AwaitAgreement(t.Context(), []string{"a"})
+		if took := time.Since(began); took < 2*time.Second || took > 3*time.Second {
+			t.Errorf("the broker has recovered after 2s, and the wait took %s", took)
+		}
+	})
+}
+
+func TestASnapshotDoesNotWaitLongForASecondOpinion(t *testing.T) {
+	for _, brokers := range []int{2, 6} {
+		synctest.Test(t, func(t *testing.T) {
+			s, options := startInMemory(t, sandbox.Empty(brokers, 2))
+			asked := 0
+			s.InjectFault(sandbox.Fault{Key: metadataKey, Delay: time.Hour, Only: func(r kmsg.Request) bool {
+				if !asksForAllTopics(r) {
+					return false
+				}
+				asked++
+				return asked > 1
+			}})
+			began := time.Now()
+			if _, err := dial(t, options).Snapshot(t.Context()); err != nil || time.Since(began) > silenceCost {
+				t.Errorf("one of %d brokers answers, after %s: %v", brokers, time.Since(began), err)
+			}
+		})
+	}
+}

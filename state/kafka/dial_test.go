@@ -2,12 +2,15 @@ package kafka_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/kafka"
@@ -95,4 +98,23 @@ func TestTheJournalWorksWithoutTheBootstrapBroker(t *testing.T) {
 		must(t, l.Lock(t.Context(), nil))
 		must(t, l.Checkpoint(t.Context(), []byte("a")))
 	})
+}
+
+func TestAListenerThatGivesNoMetadataIsExplained(t *testing.T) {
+	for want, fault := range map[string]sandbox.Fault{
+		"this is the port of a KRaft controller; use a broker's":                           lack(kmsg.Metadata),
+		"it closes the connection: this listener probably needs SASL, so add a sasl block": closeAt(kmsg.Metadata),
+		"it closes the connection": closeAt(kmsg.ApiVersions),
+		"no answer in time":        {Key: metadataKey, Delay: time.Hour},
+	} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			n.InjectFault(fault)
+			_, err := kafka.Dial(t.Context(), n.options)
+			// The deadline of Dial and the timeout of the request end at the same moment.
+			got := strings.Replace(fmt.Sprint(err), "no answer to this request within 30s", "no answer in time", 1)
+			if got != "localhost:9092: "+want {
+				t.Errorf("got %q, want %q", got, want)
+			}
+		})
+	}
 }

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"slices"
 	"testing"
 
@@ -86,4 +87,32 @@ func FuzzReadMember(f *testing.F) {
 			t.Errorf("%q", m.Topics)
 		}
 	})
+}
+
+// answerWith returns a requester that gives the same answer to every request.
+func answerWith(resp kmsg.Response) requester {
+	return func(context.Context, kmsg.Request) (kmsg.Response, error) { return resp, nil }
+}
+
+func TestTheTasksOfAStreamsGroupReadTheirSourceTopics(t *testing.T) {
+	group := kmsg.StreamsGroupDescribeResponseGroup{Members: make([]kmsg.StreamsGroupDescribeResponseGroupMember, 1)}
+	group.Members[0].Assignment.ActiveTasks = []kmsg.TaskIDs{{SubtopologyID: "0", Partitions: []int32{2}}}
+	topology := &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
+		{SubtopologyID: "0", SourceTopics: []string{"a"}}, {SubtopologyID: "1", SourceTopics: []string{"b"}},
+	}}
+	for topology, want := range map[*kmsg.StreamsGroupDescribeResponseGroupTopology][]state.TopicPartition{nil: nil, topology: {{Topic: "a", Partition: 2}}} {
+		group.Topology = topology
+		from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+		if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !slices.Equal(g.Members[0].Assigned, want) {
+			t.Errorf("%+v, %v", g, err)
+		}
+	}
+}
+
+func TestAShareOrStreamsGroupThatTheAnswerLeavesOutIsAnError(t *testing.T) {
+	_, ofShare := describeShareGroup(t.Context(), answerWith(&kmsg.ShareGroupDescribeResponse{}), state.GroupListing{})
+	_, ofStreams := describeStreamsGroup(t.Context(), answerWith(&kmsg.StreamsGroupDescribeResponse{}), state.GroupListing{})
+	if ofShare == nil || ofStreams == nil {
+		t.Errorf("%v, and %v", ofShare, ofStreams)
+	}
 }

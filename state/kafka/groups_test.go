@@ -115,3 +115,45 @@ func TestNoCoordinatorIsRequestedIfThereAreNoGroups(t *testing.T) {
 		t.Errorf("%v", errs[0])
 	}
 }
+
+// listGroup makes the brokers list the group "g".
+var listGroup = rewrite(func(r *kmsg.ListGroupsResponse) { r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g"}} })
+
+func TestAGroupIsMissingOnlyIfBothProtocolsSaySo(t *testing.T) {
+	classic := func(g kmsg.DescribeGroupsResponseGroup) sandbox.Fault {
+		return rewrite(func(r *kmsg.DescribeGroupsResponse) { r.Groups = []kmsg.DescribeGroupsResponseGroup{g} })
+	}
+	dead := classic(kmsg.DescribeGroupsResponseGroup{State: "Dead"})
+	exists := rewrite(func(r *kmsg.ConsumerGroupDescribeResponse) {
+		r.Groups = []kmsg.ConsumerGroupDescribeResponseGroup{{Group: "g"}}
+	})
+	for name, c := range map[string]struct {
+		faults faults
+		listed state.GroupType
+		want   string
+	}{
+		"classic and empty":       {faults{classic(kmsg.DescribeGroupsResponseGroup{State: "Empty"}), exists}, "", "classic"},
+		"of the new protocol":     {faults{dead, exists}, "", "consumer"},
+		"listed as classic":       {faults{dead, exists}, state.ClassicGroup, "GROUP_ID_NOT_FOUND"},
+		"the new protocol is off": {faults{dead, refuse(kmsg.ConsumerGroupDescribe, kerr.UnsupportedVersion)}, "", "GROUP_ID_NOT_FOUND"},
+		"no second answer":        {faults{dead, hang(kmsg.ConsumerGroupDescribe)}, "", "no answer"},
+		"hidden": {
+			faults{classic(kmsg.DescribeGroupsResponseGroup{State: "Dead", ErrorCode: kerr.GroupAuthorizationFailed.Code}), exists},
+			"", "GROUP_AUTHORIZATION_FAILED",
+		},
+		"left out":                     {faults{rewrite(func(r *kmsg.DescribeGroupsResponse) { r.Groups = nil })}, "", "does not mention"},
+		"left out in the new protocol": {faults{rewrite(func(r *kmsg.ConsumerGroupDescribeResponse) { r.Groups = nil })}, state.ConsumerGroup, "does not mention"},
+	} {
+		withFaults(t, append(c.faults, listGroup), func(t *testing.T, _ networked, client *kafka.Client) {
+			groups, errs, err := client.DescribeGroups(t.Context(), []state.GroupListing{{Name: "g", Type: c.listed}})
+			must(t, err)
+			got := string(groups[0].Type)
+			if errs[0] != nil {
+				got = errs[0].Error()
+			}
+			if !strings.Contains(got, c.want) {
+				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}

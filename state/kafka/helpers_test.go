@@ -2,8 +2,12 @@ package kafka_test
 
 import (
 	"net"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/kafka"
@@ -108,4 +112,48 @@ func must(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+type faults = []sandbox.Fault
+
+// withFaults runs a test in simulated time, with a client that has connected to a faulty cluster.
+func withFaults(t *testing.T, list faults, test func(*testing.T, networked, *kafka.Client)) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		for _, f := range list {
+			n.InjectFault(f)
+		}
+		test(t, n, dial(t, n.options))
+	})
+}
+
+// refuse makes the brokers answer a request with an error code.
+func refuse(key kmsg.Key, err *kerr.Error) sandbox.Fault {
+	return sandbox.Fault{Key: key.Int16(), Code: err.Code}
+}
+
+// closeAt makes the brokers refuse a request by closing the connection.
+func closeAt(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16(), NoRequest: true} }
+
+// lack makes the brokers not know a request.
+func lack(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16(), Unknown: true} }
+
+// hang makes the brokers leave a request unanswered.
+func hang(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16(), Delay: time.Hour} }
+
+// rewrite changes all answers of one type.
+func rewrite[R kmsg.Response](change func(R)) sandbox.Fault {
+	var none R
+	return sandbox.Fault{Key: none.Key(), Rewrite: func(r kmsg.Response) { change(r.(R)) }}
+}
+
+// failNamedTopics makes the metadata show an error for each topic that is asked for by name.
+func failNamedTopics(err *kerr.Error) sandbox.Fault {
+	f := rewrite(func(r *kmsg.MetadataResponse) {
+		r.Topics = slices.Clone(r.Topics)
+		for i := range r.Topics {
+			r.Topics[i].ErrorCode = err.Code
+		}
+	})
+	f.Only = func(r kmsg.Request) bool { return !asksForAllTopics(r) }
+	return f
 }

@@ -1,12 +1,14 @@
 package kafka_test
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/state"
 	"ballast/state/kafka"
@@ -104,4 +106,97 @@ func TestPrincipalsAreReadAsTheyWereGranted(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestReassignmentsAreDeniedToEverybodyOnlyIfTheRightDoesNotHelp(t *testing.T) {
+	unauthorized := refuse(kmsg.AlterPartitionAssignments, kerr.ClusterAuthorizationFailed)
+	for name, c := range map[string]struct {
+		faults          faults
+		denied, unknown bool
+	}{
+		"with the right":          {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationAlter)}, denied: true},
+		"without the right":       {faults: faults{unauthorized, allowOnCluster(kmsg.ACLOperationDescribe)}},
+		"rights are not reported": {faults: faults{unauthorized, closeAt(kmsg.DescribeCluster)}},
+		"no answer about rights":  {faults: faults{unauthorized, hang(kmsg.DescribeCluster)}, unknown: true},
+		"no answer at all":        {faults: faults{hang(kmsg.AlterPartitionAssignments)}, unknown: true},
+	} {
+		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
+			if denial, err := client.ReassignmentDenial(t.Context()); (denial != nil) != c.denied || (err != nil) != c.unknown {
+				t.Errorf("%s: %v, %v", name, denial, err)
+			}
+		})
+	}
+}
+
+func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *testing.T) {
+	for name, c := range map[string]struct {
+		faults faults
+		want   []string
+	}{
+		"accepted": {nil, nil},
+		"refused":  {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)}, []string{"segment.bytes", "vendor.retention.ms"}},
+	} {
+		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+			snap := n.Snapshot()
+			for _, key := range append([]string{"retention.ms", "segment.bytes"}, c.want...) {
+				snap.Topics[0].Config[key] = state.ConfigValue{Value: "2000000", Source: state.SourceTopic}
+			}
+			if found := client.AddFixedOverrides(t.Context(), snap); found != (c.want != nil) || !slices.Equal(snap.NotOffered.ConfigResets, c.want) {
+				t.Errorf("%s: %t, %v", name, found, snap.NotOffered.ConfigResets)
+			}
+		})
+	}
+}
+
+func TestACLsThatCannotBeReadAreNotAMissingAuthorizer(t *testing.T) {
+	byName := func(f sandbox.Fault) sandbox.Fault {
+		f.Only = func(r kmsg.Request) bool { return r.(*kmsg.DescribeACLsRequest).Principal != nil }
+		return f
+	}
+	for name, c := range map[string]struct {
+		fault              sandbox.Fault
+		authorizer, unread bool
+		acls               int
+	}{
+		"no authorizer":         {fault: refuse(kmsg.DescribeACLs, kerr.SecurityDisabled)},
+		"no such request":       {fault: refuse(kmsg.DescribeACLs, kerr.UnsupportedVersion)},
+		"no right":              {fault: refuse(kmsg.DescribeACLs, kerr.ClusterAuthorizationFailed), authorizer: true, unread: true},
+		"names are not offered": {fault: byName(refuse(kmsg.DescribeACLs, kerr.InvalidRequest)), authorizer: true, acls: 1},
+		"names are not read":    {fault: byName(hang(kmsg.DescribeACLs)), authorizer: true, unread: true},
+	} {
+		simulate(t, nil, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
+			_, err := client.CreateACLs(t.Context(), []state.ACL{{Principal: "User:42", Resource: state.WholeCluster, Operation: state.OpDescribe, Host: "*"}})
+			must(t, err)
+			box.InjectFault(c.fault)
+			var snap state.Snapshot
+			must(t, client.AddAccess(t.Context(), &snap))
+			if snap.Access.Authorizer != c.authorizer || snap.IsUnread(state.PartACLs) != c.unread || len(snap.Access.ACLs) != c.acls {
+				t.Errorf("%s: %+v, unread: %v", name, snap.Access, snap.Unread)
+			}
+		})
+	}
+}
+
+func TestRequestsThatOlderBrokersLackLeaveNothingUnread(t *testing.T) {
+	withFaults(t, faults{lack(kmsg.DescribeCluster), lack(kmsg.DescribeTopicPartitions), lack(kmsg.DescribeQuorum)}, func(t *testing.T, n networked, c *kafka.Client) {
+		must(t, n.StopBroker(6))
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		if voters, err := c.Voters(t.Context()); voters != nil || err != nil || len(snap.UnexpectedUnread()) > 0 || snap.Broker(6).Alive {
+			t.Errorf("voters: %v, %v; unread: %v", voters, err, snap.UnexpectedUnread())
+		}
+	})
+}
+
+func TestAMoveIsInferredIfTheClusterDoesNotListIt(t *testing.T) {
+	simulate(t, []sandbox.Behavior{sandbox.DenyReassignments, sandbox.ListTargets}, func(t *testing.T, box *sandbox.Sandbox, client *kafka.Client) {
+		errs, err := client.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
+		box.StallMove("a", 0)
+		must(t, errors.Join(err, errs[0], box.Fill("a", 0, 1000), box.ForeignReassignment("a", 0, 1, 2)))
+		snap, err := client.Metadata(t.Context(), nil)
+		must(t, err)
+		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{2}) || !slices.Equal(p.Removing, []state.BrokerID{3}) {
+			t.Errorf("%+v", p)
+		}
+	})
 }

@@ -400,3 +400,37 @@ func TestTheTopicOfAnotherProgramIsNotAJournal(t *testing.T) {
 		}
 	})
 }
+
+func TestAMessageHasArrivedOnlyIfTheTopicHasItsValue(t *testing.T) {
+	var contents logContents
+	contents.add(message{key: "1/a/1/0/1", value: []byte("first")})
+	for _, c := range []struct {
+		message
+		want bool
+	}{
+		{message{key: "1/a/1/0/1", value: []byte("first")}, true},
+		{message{key: "1/a/1/0/1", value: []byte("second")}, false},
+		{message{key: "1/a/1/0/1"}, false},
+		{message{key: "1/a/2/0/1", value: []byte{}}, false},
+		{message{key: "1/a/2/0/1"}, true},
+	} {
+		if got := contents.has(c.message); got != c.want {
+			t.Errorf("%s=%q: %t", c.key, c.value, got)
+		}
+	}
+}
+
+func TestAReaderForgetsRecordsThatWereDeleted(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		l, reader := lab.lock(), lab.open()
+		lab.must(l.Checkpoint(ctx, []byte("a")))
+		lab.want(reader, "[a]")
+		lab.must(l.Append(ctx, []byte("b")))
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
+			p := &r.(*kmsg.FetchResponse).Topics[0].Partitions[0]
+			p.LogStartOffset, p.RecordBatches = p.HighWatermark, nil
+		}})
+		lab.want(reader, "[]")
+	})
+}

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -19,6 +20,7 @@ import (
 	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 	"ballast/state/sandbox"
 )
 
@@ -259,4 +261,154 @@ func TestAnUnknownHolderIsNotAFreeLock(t *testing.T) {
 		}
 		undo()
 	}
+}
+
+func TestTheJournalSaysWhichRightItLacks(t *testing.T) {
+	for want, fault := range map[state.Right]sandbox.Fault{
+		{Operation: state.OpCreate, Topic: "journal"}: refuse(kmsg.CreateTopics, kerr.TopicAuthorizationFailed),
+		{Operation: state.OpRead, Group: "journal"}:   refuse(kmsg.JoinGroup, kerr.GroupAuthorizationFailed),
+		{Operation: state.OpRead, Topic: "journal"}:   refuse(kmsg.Fetch, kerr.TopicAuthorizationFailed),
+		{Operation: state.OpWrite, Topic: "journal"}:  refuse(kmsg.Produce, kerr.TopicAuthorizationFailed),
+	} {
+		withJournal(t, sandbox.Empty(3, 3), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			s.InjectFault(fault)
+			err := l.Lock(t.Context(), nil)
+			if err == nil {
+				err = l.Checkpoint(t.Context(), []byte("a"))
+			}
+			if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != want {
+				t.Errorf("without %s: %v", want, err)
+			}
+		})
+	}
+}
+
+// withJournal runs a test in simulated time, with a log that is not locked yet.
+func withJournal(t *testing.T, cluster *state.Snapshot, test func(*testing.T, *sandbox.Sandbox, *kafka.Log)) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, cluster)
+		test(t, s, openLog(t, dial(t, options)))
+	})
+}
+
+func TestAReadOfTheJournalIsRepeatedOnlyWhileAFailoverCanHelp(t *testing.T) {
+	const timeout, givesUp = 6 * time.Second, 12 * time.Second
+	twice := refuse(kmsg.Fetch, kerr.NotLeaderForPartition)
+	twice.Times = 2
+	leaderless := rewrite(func(r *kmsg.MetadataResponse) {
+		r.Topics = slices.Clone(r.Topics)
+		for i := range r.Topics {
+			r.Topics[i].Partitions = []kmsg.MetadataResponseTopicPartition{{Leader: -1, Replicas: []int32{1}}}
+		}
+	})
+	for name, c := range map[string]struct {
+		faults   faults
+		isLocked bool
+		says     string
+		takes    time.Duration
+	}{
+		"a new leader":            {faults{twice}, false, "<nil>", 0},
+		"never a new leader":      {faults{refuse(kmsg.Fetch, kerr.NotLeaderForPartition)}, false, "is unavailable: NOT_LEADER", givesUp},
+		"no leader":               {faults{twice, leaderless}, false, "LEADER_NOT_AVAILABLE", givesUp},
+		"deleted under the lock":  {faults{twice, failNamedTopics(kerr.UnknownTopicOrPartition)}, true, "LEADER_NOT_AVAILABLE", givesUp},
+		"a lasting error":         {faults{refuse(kmsg.Fetch, kerr.UnknownServerError)}, true, "UNKNOWN_SERVER_ERROR", 0},
+		"refused to a reader":     {faults{closeAt(kmsg.Fetch)}, false, "closes the connection", 0},
+		"refused to the holder":   {faults{closeAt(kmsg.Fetch)}, true, "closes the connection", givesUp},
+		"a leader that is silent": {faults{{Key: kmsg.Fetch.Int16(), Brokers: []state.BrokerID{1}, Outage: sandbox.Refused}}, false, "refused", connection.SilenceTimeout},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, options := startInMemory(t, sandbox.Empty(2, 2))
+			options.Timeout = timeout
+			l := openLog(t, dial(t, options))
+			take(t, l)
+			must(t, l.Checkpoint(t.Context(), []byte("a")))
+			if !c.isLocked {
+				l.Close()
+			}
+			for _, f := range c.faults {
+				s.InjectFault(f)
+			}
+			began := time.Now()
+			if _, err := l.Records(t.Context()); !strings.Contains(fmt.Sprint(err), c.says) || time.Since(began).Round(time.Second) != c.takes {
+				t.Errorf("%s: after %s: %v", name, time.Since(began), err)
+			}
+		})
+	}
+}
+
+func TestAMemberWithoutThePartitionDoesNotHoldTheLock(t *testing.T) {
+	withJournal(t, sandbox.Empty(3, 3), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		take(t, l)
+		waiting := kmsg.DescribeGroupsResponseGroupMember{MemberAssignment: new(kmsg.ConsumerMemberAssignment).AppendTo(nil)}
+		s.InjectFault(rewrite(func(r *kmsg.DescribeGroupsResponse) {
+			r.Groups[0].Members = slices.Insert(r.Groups[0].Members, 0, waiting)
+		}))
+		if who, held, err := l.Holder(t.Context()); string(who) != "us" || !held || err != nil {
+			t.Errorf("%q, %t, %v", who, held, err)
+		}
+		s.InjectFault(refuse(kmsg.DescribeGroups, kerr.GroupIDNotFound))
+		if who, held, err := l.Holder(t.Context()); held || err != nil {
+			t.Errorf("without a group: %q, %t, %v", who, held, err)
+		}
+	})
+}
+
+func TestTheJournalIsCreatedOnBrokersThatCanTakeIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		brokers  int
+		cordoned []state.BrokerID
+		faults   faults
+		want     []state.BrokerID
+	}{
+		"one is cordoned":  {4, []state.BrokerID{2}, nil, []state.BrokerID{1, 3, 4}},
+		"one is silent":    {4, nil, faults{{Key: logDirsKey, Brokers: []state.BrokerID{2}, Outage: sandbox.Refused}}, []state.BrokerID{1, 3, 4}},
+		"all are cordoned": {2, []state.BrokerID{1, 2}, nil, []state.BrokerID{2}},
+	} {
+		cluster := sandbox.Empty(c.brokers, 0)
+		for _, id := range c.cordoned {
+			cluster.Broker(id).LogDirs[0].Cordoned = true
+		}
+		withJournal(t, cluster, func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			for _, f := range append(c.faults, refuse(kmsg.CreateTopics, kerr.UnknownServerError)) {
+				s.InjectFault(f)
+			}
+			err := l.Lock(t.Context(), nil)
+			sent := s.Requests(createTopicsKey)
+			if len(sent) != 1 || !errors.Is(err, kerr.UnknownServerError) {
+				t.Fatalf("%s: %v, after %d requests", name, err, len(sent))
+			}
+			if got := sent[0].Message.(*kmsg.CreateTopicsRequest).Topics[0].ReplicaAssignment[0].Replicas; !slices.Equal(state.BrokerIDs(got), c.want) {
+				t.Errorf("%s: it asks for the brokers %v", name, got)
+			}
+		})
+	}
+}
+
+func TestAHostedJournalHasThreeReplicasInTwoSites(t *testing.T) {
+	withJournal(t, sandbox.Empty(4, 2), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		l.PlaceTopic(nil, func(rack string) string { return rack }, true)
+		take(t, l)
+		if replicas := s.Snapshot().Topic("journal").Partitions[0].Replicas; len(replicas) != 3 {
+			t.Errorf("it is on %v", replicas)
+		}
+	})
+}
+
+func TestTheJournalWaitsAMinuteForTheQuotaOfNewPartitions(t *testing.T) {
+	for times, want := range map[int]error{50: nil, 70: kerr.ThrottlingQuotaExceeded} {
+		withJournal(t, sandbox.Empty(1, 1), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			s.InjectFault(sandbox.Fault{Key: createTopicsKey, Code: kerr.ThrottlingQuotaExceeded.Code, Times: times})
+			if err := l.Lock(t.Context(), nil); !errors.Is(err, want) {
+				t.Errorf("after %d refusals: %v", times, err)
+			}
+		})
+	}
+}
+
+func TestARecordIsSplitIfItsBatchExceedsASegment(t *testing.T) {
+	withJournal(t, sandbox.Empty(1, 1), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		take(t, l)
+		s.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.RecordListTooLarge.Code, Times: 1})
+		must(t, l.Checkpoint(t.Context(), []byte("a")))
+	})
 }

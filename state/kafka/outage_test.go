@@ -298,3 +298,90 @@ func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 		}
 	})
 }
+
+func TestBrokersMayShareAnAddressOnlyWithoutLocalDisks(t *testing.T) {
+	const host, port = "127.0.0.1", 9093 // This is the address of broker 1.
+	sameAddress := func(b *kmsg.MetadataResponseBroker) { b.Host, b.Port = host, port }
+	for name, c := range map[string]struct {
+		advertise func(*kmsg.MetadataResponseBroker)
+		faults    faults
+		fails     bool
+	}{
+		"with disks":    {advertise: sameAddress, fails: true},
+		"without disks": {advertise: sameAddress, faults: faults{lack(kmsg.DescribeLogDirs)}},
+		"one host":      {advertise: func(*kmsg.MetadataResponseBroker) {}},
+		"one port":      {advertise: func(b *kmsg.MetadataResponseBroker) { b.Host, b.Port = fmt.Sprint("kafka-", b.NodeID), port }},
+	} {
+		onNetwork(t, func(t *testing.T, n networked) {
+			for id := range state.BrokerID(6) {
+				n.network.Forward(fmt.Sprintf("kafka-%d:%d", id+1, port), n.address(id+1))
+			}
+			advertise := rewrite(func(r *kmsg.MetadataResponse) {
+				r.Brokers = slices.Clone(r.Brokers)
+				for i := range r.Brokers {
+					c.advertise(&r.Brokers[i])
+				}
+			})
+			for _, f := range append(c.faults, advertise, refuse(kmsg.DescribeConfigs, kerr.ClusterAuthorizationFailed)) {
+				n.InjectFault(f)
+			}
+			if _, err := dial(t, n.options).Snapshot(t.Context()); (err != nil) != c.fails {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
+}
+
+func TestAReadNoticesThatItsBrokerHasStoppedOrReturned(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		read := func() error {
+			_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{6})
+			return errs[0]
+		}
+		must(t, errors.Join(read(), n.StopBroker(6)))
+		synctest.Wait()
+		if err := read(); state.CauseOf(err) != state.CauseDown {
+			t.Errorf("after the stop: %v", err)
+		}
+		must(t, n.RestartBroker(6))
+		time.Sleep(time.Second) // The clock is fake.
+		must(t, read())
+	})
+}
+
+func TestASilentBrokerThatHasRestartedIsTriedAgainAtOnce(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		end := outages["dropped"].begin(n, 3)
+		c := dial(t, n.options)
+		time.Sleep(silenceCost) // The clock is fake.
+		must(t, n.StopBroker(3))
+		_, err := c.Metadata(t.Context(), nil)
+		must(t, errors.Join(err, n.RestartBroker(3)))
+		end()
+		time.Sleep(time.Second)
+		_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{3})
+		must(t, errs[0])
+	})
+}
+
+func TestOneBrokerAloneDoesNotRefuseAReadForTheCluster(t *testing.T) {
+	for refusals, want := range map[int]state.Cause{1: "", 2: state.CauseRejected} {
+		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+			// A broker refuses by closing the connection three times.
+			n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 3 * refusals})
+			if _, err := c.Voters(t.Context()); state.CauseOf(err) != want {
+				t.Errorf("after %d refusals: %v", refusals, err)
+			}
+		})
+	}
+}
+
+func TestASnapshotThatIsCancelledIsAnError(t *testing.T) {
+	withFaults(t, faults{hang(kmsg.DescribeLogDirs)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(time.Second, cancel)
+		if _, err := c.Snapshot(ctx); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	})
+}

@@ -195,3 +195,15 @@ func TestCommittedOffsetsAreUnknownIfGroupsCanBeHidden(t *testing.T) {
 		t.Errorf("committed offsets: %#v, unread: %v", committed, snap.Unread)
 	}
 }
+
+func TestASnapshotKeepsABrokersOwnValuesAndThoseThatPlansNeed(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		must(t, n.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, "log.segment.bytes", new("2000000")))
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		own, other := snap.Broker(1).Config, snap.Broker(2).Config
+		if own["log.segment.bytes"].Value != "2000000" || other["log.segment.bytes"].Value != "" || other[state.MinISRConfig].Value == "" {
+			t.Errorf("broker 1 has %v, and broker 2 has %v", own, other)
+		}
+	})
+}

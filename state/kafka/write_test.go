@@ -153,3 +153,38 @@ func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
 		t.Errorf("%d requests were sent", n)
 	}
 }
+
+func TestAWriteIsUncertainOnlyIfItWasSent(t *testing.T) {
+	withFaults(t, faults{lack(kmsg.CreateTopics)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		_, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		if !errors.Is(err, kerr.UnsupportedVersion) || errors.As(err, new(*kafka.UncertainError)) {
+			t.Errorf("an unknown request: %v", err)
+		}
+	})
+	withFaults(t, faults{hang(kmsg.CreateTopics)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		time.AfterFunc(time.Second, func() { c.Close() })
+		if _, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")}); !errors.As(err, new(*kafka.UncertainError)) {
+			t.Errorf("a client that is closed meanwhile: %v", err)
+		}
+	})
+}
+
+func TestAWriteIsRepeatedWhileTheMetadataNamesNoController(t *testing.T) {
+	once := refuse(kmsg.CreateTopics, kerr.NotController)
+	once.Times = 1
+	withFaults(t, faults{once, rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = -1 })}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		must(t, errors.Join(err, errs[0]))
+	})
+}
+
+func TestAWriteForOneBrokerGoesToNoOther(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		must(t, n.StopBroker(3))
+		change := []state.ConfigChange{{Name: state.LeaderRate, Value: new("1000")}}
+		errs, _ := c.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"}, Changes: change}})
+		if state.CauseOf(errs[0]) != state.CauseDown || len(n.Writes()) > 0 {
+			t.Errorf("%v, after %d writes", errs[0], len(n.Writes()))
+		}
+	})
+}

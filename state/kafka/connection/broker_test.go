@@ -1,0 +1,278 @@
+package connection
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+// Keys of requests, for the sandbox's faults and log.
+const (
+	apiVersionsKey = int16(kmsg.ApiVersions)
+	logDirsKey     = int16(kmsg.DescribeLogDirs)
+	createKey      = int16(kmsg.CreateTopics)
+)
+
+// lab is a Broker that leads to a sandbox of one broker, on a fake clock.
+type lab struct {
+	*testing.T
+	*Broker
+	box     *sandbox.Sandbox
+	network sandbox.Network
+	// dials counts the attempts to connect.
+	dials atomic.Int32
+}
+
+func inLab(t *testing.T, test func(*lab)) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &lab{T: t}
+		var err error
+		if l.box, err = sandbox.Start(sandbox.Options{Snapshot: sandbox.Empty(1, 1), Network: &l.network}); err != nil {
+			t.Fatal(err)
+		}
+		defer l.box.Close()
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			l.dials.Add(1)
+			return l.network.Dial(ctx, network, address)
+		}
+		l.Broker = (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(1, l.box.Bootstrap()[0], "")
+		defer l.Close()
+		test(l)
+	})
+}
+
+func (l *lab) read() error {
+	_, err := l.Read(l.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
+	return err
+}
+
+func (l *lab) mustRead() {
+	l.Helper()
+	if err := l.read(); err != nil {
+		l.Fatal(err)
+	}
+}
+
+func TestHealthFollowsTheLastContact(t *testing.T) {
+	inLab(t, func(l *lab) {
+		before := l.Health()
+		l.network.Fail(l.Address, sandbox.Refused)
+		err := l.read()
+		during := l.Health()
+		l.network.Fail(l.Address, sandbox.NoOutage)
+		l.mustRead()
+		if before != Untried || during != Failing || l.Health() != Answering || state.CauseOf(err) != state.CauseUnreachable {
+			l.Errorf("before, during and after an outage: %d, %d, %d; %v", before, during, l.Health(), err)
+		}
+	})
+}
+
+func TestOnlyABrokerThatKeepsClosingRefusesARequest(t *testing.T) {
+	inLab(t, func(l *lab) {
+		for i, step := range []struct {
+			closes, sent int
+			want         error
+		}{
+			{2, 3, nil},
+			{3, 3, state.ErrClosedOnRequest},
+			{1, 1, state.ErrClosedOnRequest}, // The refusal is remembered until the broker answers.
+			{0, 1, nil},
+			{1, 2, nil},
+		} {
+			l.box.ForgetRequests()
+			if step.closes > 0 {
+				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: step.closes})
+			}
+			if err, sent := l.read(), len(l.box.Requests(logDirsKey)); !errors.Is(err, step.want) || sent != step.sent {
+				l.Errorf("step %d: %v after %d requests", i, err, sent)
+			}
+		}
+	})
+}
+
+// halfConn ends after the first bytes of an answer while cuts is above 0.
+type halfConn struct {
+	net.Conn
+	cuts *atomic.Int32
+}
+
+func (c halfConn) Read(p []byte) (int, error) {
+	const lengthPrefix = 4
+	if len(p) > lengthPrefix && c.cuts.Add(-1) >= 0 {
+		c.Close()
+	}
+	return c.Conn.Read(p)
+}
+
+func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
+	for times, want := range map[int]error{2: nil, 3: errCutOff} {
+		inLab(t, func(l *lab) {
+			var cuts atomic.Int32
+			l.dialer.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := l.network.Dial(ctx, network, address)
+				return halfConn{conn, &cuts}, err
+			}
+			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: closesToRefuse})
+			if err := l.read(); !errors.Is(err, state.ErrClosedOnRequest) {
+				l.Fatal(err)
+			}
+			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Times: times, Rewrite: func(kmsg.Response) { cuts.Store(1) }})
+			if err := l.read(); !errors.Is(err, want) {
+				l.Errorf("cut off %d times: %v", times, err)
+			}
+		})
+	}
+}
+
+func TestAWriteIsSentOnlyOnAConnectionThatHasJustAnswered(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault sandbox.Fault
+		// sent is how many writes arrive, and checks is how many checks of a connection fail.
+		sent, checks int
+		cause        state.Cause
+	}{
+		"a stale connection": {sandbox.Fault{NoRequest: true, Times: 1}, 1, 1, ""},
+		"each check closes":  {sandbox.Fault{NoRequest: true}, 0, closesToRefuse, state.CauseSilent},
+		"the check hangs":    {sandbox.Fault{Delay: time.Hour}, 0, 1, state.CauseTimeout},
+	} {
+		inLab(t, func(l *lab) {
+			l.mustRead()
+			// Each new connection begins with one ApiVersions request that is not a check.
+			opened, checks := l.dials.Load(), 0
+			c.fault.Key = apiVersionsKey
+			isCheck := func(kmsg.Request) bool {
+				if dials := l.dials.Load(); dials > opened {
+					opened = dials
+					return false
+				}
+				checks++
+				return true
+			}
+			c.fault.Only = isCheck
+			l.box.InjectFault(c.fault)
+			_, err := l.Write(l.Context(), kmsg.NewPtrCreateTopicsRequest(), time.Minute)
+			noAnswer, _ := errors.AsType[*state.NoAnswerError](err)
+			if sent := len(l.box.Requests(createKey)); sent != c.sent || checks != c.checks || state.CauseOf(err) != c.cause || (noAnswer != nil && noAnswer.Sent) {
+				l.Errorf("%s: %d writes after %d checks: %+v", name, sent, checks, err)
+			}
+		})
+	}
+}
+
+func TestAConnectionIsReusedUnlessItIsOldOrMuted(t *testing.T) {
+	for name, c := range map[string]struct {
+		mute, pause, wait time.Duration
+		dials             int32
+	}{
+		"fresh":         {pause: time.Second, dials: 1},
+		"old":           {pause: time.Minute, dials: 2},
+		"briefly muted": {mute: maxMute, wait: maxMute, dials: 1},
+		"long muted":    {mute: time.Minute, dials: 2},
+	} {
+		inLab(t, func(l *lab) {
+			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Throttle: c.mute, Times: 1})
+			l.mustRead()
+			time.Sleep(c.pause) // The clock is fake.
+			began := time.Now()
+			l.mustRead()
+			if l.dials.Load() != c.dials || time.Since(began) != c.wait {
+				l.Errorf("%s: %d connections, and a wait of %s", name, l.dials.Load(), time.Since(began))
+			}
+		})
+	}
+}
+
+func TestManyRequestsShareAFewConnections(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Second})
+		errs := make([]error, 3*maxConnections)
+		var reading sync.WaitGroup
+		began := time.Now()
+		for i := range errs {
+			reading.Go(func() { errs[i] = l.read() })
+		}
+		reading.Wait()
+		if err := errors.Join(errs...); err != nil || time.Since(began).Round(time.Second) != 3*time.Second || l.dials.Load() > 2*maxConnections {
+			l.Errorf("%d connections in %s: %v", l.dials.Load(), time.Since(began), err)
+		}
+	})
+}
+
+// A broker that has reached its limit of connections refuses new ones, and serves the others.
+func TestARequestWaitsForABusyConnectionIfNoNewOneOpens(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.mustRead()
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Second})
+		l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, NoRequest: true, Delay: time.Millisecond})
+		other := make(chan error)
+		go func() { other <- l.read() }()
+		if err := errors.Join(l.read(), <-other); err != nil || l.dials.Load() > 3 {
+			l.Errorf("after %d attempts to connect: %v", l.dials.Load(), err)
+		}
+	})
+}
+
+func TestASilentBrokerIsWaitedForOnceUntilItAnswersAgain(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.mustRead()
+		l.network.Fail(l.Address, sandbox.Dropped)
+		began := time.Now()
+		if err := l.read(); state.CauseOf(err) != state.CauseUnreachable || time.Since(began) > 2*SilenceTimeout {
+			l.Errorf("after %s: %v", time.Since(began), err)
+		}
+		began = time.Now()
+		_, dialErr := l.Dial(l.Context(), time.Minute)
+		if err := l.read(); err == nil || dialErr == nil || time.Since(began) > 0 {
+			l.Errorf("after %s: %v, and %v", time.Since(began), err, dialErr)
+		}
+		l.network.Fail(l.Address, sandbox.NoOutage)
+		time.Sleep(2 * SilenceTimeout) // The clock is fake.
+		l.mustRead()
+	})
+}
+
+func TestASlowRequestEndsAtItsTimeoutAndIsNotRepeated(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Hour})
+		began := time.Now()
+		if err := l.read(); state.CauseOf(err) != state.CauseTimeout || time.Since(began) != time.Minute {
+			l.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestARequestIsSentOnlyInAVersionThatBothSidesKnow(t *testing.T) {
+	for oldest, want := range map[int16]error{1: nil, 100: kerr.UnsupportedVersion} {
+		inLab(t, func(l *lab) {
+			l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
+				r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: logDirsKey, MinVersion: oldest, MaxVersion: oldest + 1}}
+			}})
+			if err, sent := l.read(), l.box.Requests(logDirsKey); !errors.Is(err, want) || (len(sent) == 1) != (want == nil) {
+				l.Errorf("from version %d on: %v after %d requests", oldest, err, len(sent))
+			}
+		})
+	}
+}
+
+func TestABrokerThatRefusesEveryVersionIsGivenUpOn(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
+			r.SetVersion(0)
+			r.(*kmsg.ApiVersionsResponse).ErrorCode = kerr.UnsupportedVersion.Code
+		}})
+		if err := l.read(); state.CauseOf(err) != state.CauseHandshake || !errors.Is(err, kerr.UnsupportedVersion) {
+			l.Error(err)
+		}
+	})
+}

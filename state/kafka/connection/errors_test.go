@@ -1,0 +1,77 @@
+package connection
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/state"
+)
+
+func TestNetworkErrorsSayWhatToChange(t *testing.T) {
+	ctx := t.Context()
+	plain := &Dialer{Timeout: time.Second}
+	anonymous := &Dialer{TLS: &tls.Config{}}
+	certified := &Dialer{TLS: &tls.Config{Certificates: make([]tls.Certificate, 1)}}
+	during := func(op, text string) error { return &net.OpError{Op: op, Err: errors.New(text)} }
+	timeout := &net.OpError{Op: "read", Err: os.ErrDeadlineExceeded}
+	explained := func(cause state.Cause, err error) string { return fmt.Sprintf("%s: %v", cause, err) }
+	encrypting := func(err error) string { return explained(plain.explainTLS(ctx, err)) }
+	first := func(d *Dialer, err error) string { return explained(d.explainFirstExchange(ctx, err, time.Second)) }
+	later := func(err error) string { return explained(explainExchange(ctx, err, time.Second)) }
+	for _, c := range []struct{ got, want string }{
+		{explained(plain.explainConnect(during("socks connect", "refused"))), "unreachable: no connection through the proxy in ALL_PROXY: refused"},
+		{explained(plain.explainConnect(during("dial", "refused"))), "unreachable: refused"},
+		{explained(plain.explainConnect(&net.DNSError{Name: "k", Err: "no such host"})), "dns: DNS lookup of k failed: no such host"},
+		{explained(plain.explainConnect(timeout)), "unreachable: the connection timed out after 1s"},
+
+		{encrypting(timeout), "silent: it accepts the connection, but does not answer within 1s"},
+		{encrypting(tls.RecordHeaderError{}), "handshake: this listener does not use TLS"},
+		{encrypting(io.EOF), "handshake: this listener does not use TLS"},
+		{encrypting(during("remote error", "no cipher")), "handshake: the TLS handshake failed: no cipher"},
+		{explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &tokenError{io.EOF}))), "handshake: getting a token: EOF"},
+
+		{first(anonymous, during("remote error", "bad certificate")), "handshake: this listener asks for a client certificate"},
+		{first(certified, during("remote error", "bad certificate")), "handshake: bad certificate"},
+		{first(anonymous, during("read", "reset")), "silent: it closes the connection"},
+		{first(plain, kerr.RebootstrapRequired), "misrouted: this address leads to another broker"},
+
+		{later(timeout), "timeout: no answer to this request within 1s"},
+		{later(during("write", "broken pipe")), "silent: it closes the connection"},
+		{later(io.ErrUnexpectedEOF), "silent: it closes the connection"},
+		{later(io.ErrClosedPipe), "silent: it closes the connection"},
+		{later(during("remote error", "bad record")), "silent: bad record"},
+
+		{ExplainFailure(ctx, context.DeadlineExceeded).Error(), "no answer in time"},
+		{ExplainFailure(ctx, io.EOF).Error(), "the broker closed the connection"},
+		{ExplainFailure(ctx, during("dial", "refused")).Error(), "refused"},
+	} {
+		if !strings.HasPrefix(c.got, c.want) {
+			t.Errorf("got %q, want %q", c.got, c.want)
+		}
+	}
+}
+
+func TestAnAnswerInAnotherProtocolIsNamed(t *testing.T) {
+	for answer, want := range map[string]string{
+		"\x15\x03\x03\x00":   "needs TLS",
+		"HTTP/1.1 400":       "answers in HTTP",
+		"\x15\x00\x00\x00":   "not in Kafka's protocol, or larger than 200 MiB",
+		"\x7f\x03\x00\x00":   "not in Kafka's protocol, or larger than 200 MiB",
+		"\x00\x00\x00\x02\a": "ended in the middle of the answer",
+	} {
+		if _, err := readFrame(bytes.NewBufferString(answer)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", answer, err, want)
+		}
+	}
+}

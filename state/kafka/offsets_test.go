@@ -1,0 +1,98 @@
+package kafka_test
+
+import (
+	"errors"
+	"reflect"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+func TestTheOffsetsOfATopicAreCompleteOrAnError(t *testing.T) {
+	oneLeader := refuse(kmsg.ListOffsets, kerr.NotLeaderForPartition)
+	oneLeader.Brokers = []state.BrokerID{3}
+	for name, c := range map[string]struct {
+		faults faults
+		want   error
+	}{
+		"all answer":       {nil, nil},
+		"one leader fails": {faults{oneLeader}, kerr.NotLeaderForPartition},
+		"hidden":           {faults{failNamedTopics(kerr.TopicAuthorizationFailed)}, kerr.TopicAuthorizationFailed},
+		"deleted":          {faults{failNamedTopics(kerr.UnknownTopicOrPartition)}, kerr.UnknownTopicOrPartition},
+	} {
+		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
+			if offsets, err := client.Offsets(t.Context(), "a"); !errors.Is(err, c.want) || (len(offsets) == 6) != (err == nil) {
+				t.Errorf("%s: %v, %v", name, offsets, err)
+			}
+		})
+	}
+}
+
+func TestAFirstRecordWithoutATimestampIsUnknown(t *testing.T) {
+	for name, c := range map[string]struct {
+		offset, timestamp int64
+		want              state.FirstRecord
+		isKnown           bool
+	}{
+		"a record":     {7, 1000, state.FirstRecord{Offset: 7, At: time.UnixMilli(1000)}, true},
+		"no record":    {-1, -1, state.FirstRecord{}, true},
+		"no timestamp": {7, -1, state.FirstRecord{}, false},
+	} {
+		answer := rewrite(func(r *kmsg.ListOffsetsResponse) {
+			p := &r.Topics[0].Partitions[0]
+			p.Offset, p.Timestamp = c.offset, c.timestamp
+		})
+		withFaults(t, faults{answer}, func(t *testing.T, n networked, client *kafka.Client) {
+			snap := n.Snapshot()
+			got, isKnown := client.FirstRecords(t.Context(), snap, snap.DayQueries(time.Now()))[state.TopicPartition{Topic: "a"}]
+			if got != c.want || isKnown != c.isKnown || snap.IsUnread(state.PartOffsets) == c.isKnown {
+				t.Errorf("%s: %v, known: %t, unread: %v", name, got, isKnown, snap.Unread)
+			}
+		})
+	}
+}
+
+func TestTheSizeOfALogIsNotThatOfItsCopyToAnotherDisk(t *testing.T) {
+	others := rewrite(func(r *kmsg.DescribeLogDirsResponse) {
+		r.Dirs = append(r.Dirs, kmsg.DescribeLogDirsResponseDir{Dir: "/other", Topics: []kmsg.DescribeLogDirsResponseDirTopic{{
+			Topic: "a", Partitions: []kmsg.DescribeLogDirsResponseDirTopicPartition{{Size: 5, IsFuture: true}, {Partition: 2, Size: 5}},
+		}}})
+	})
+	withFaults(t, faults{others}, func(t *testing.T, n networked, c *kafka.Client) {
+		snap := n.Snapshot()
+		logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
+		if len(logs) != 1 || logs[state.TopicPartition{Topic: "a"}].Size != state.KnownSize(1000) {
+			t.Errorf("%+v", logs)
+		}
+	})
+}
+
+func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
+	committed := rewrite(func(r *kmsg.OffsetFetchResponse) {
+		r.ErrorCode = 0
+		r.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Offset: 1}}}}
+	})
+	for name, c := range map[string]struct {
+		fault sandbox.Fault
+		want  map[string]int64
+	}{
+		"it has committed":    {committed, map[string]int64{"g": 1}},
+		"it was just deleted": {refuse(kmsg.OffsetFetch, kerr.GroupIDNotFound), map[string]int64{}},
+		"it is hidden":        {refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed), nil},
+	} {
+		withFaults(t, faults{listGroup, c.fault}, func(t *testing.T, n networked, client *kafka.Client) {
+			snap := n.Snapshot()
+			must(t, client.AddOffsets(t.Context(), snap))
+			got := snap.Topics[0].Partitions[0].Offsets.Committed
+			if !reflect.DeepEqual(got, c.want) || snap.IsUnread(state.PartGroupOffsets) != (c.want == nil) {
+				t.Errorf("%s: %#v, unread: %v", name, got, snap.Unread)
+			}
+		})
+	}
+}

@@ -1,0 +1,71 @@
+package kafka_test
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+// allowOnCluster makes the brokers report exactly these rights on the cluster.
+func allowOnCluster(operations ...kmsg.ACLOperation) sandbox.Fault {
+	return rewrite(func(r *kmsg.DescribeClusterResponse) {
+		r.ClusterAuthorizedOperations = 0
+		for _, op := range operations {
+			r.ClusterAuthorizedOperations |= 1 << op
+		}
+	})
+}
+
+func TestARightIsMissingOnlyIfTheClusterSaysSo(t *testing.T) {
+	alter := state.Right{Operation: state.OpAlter}
+	create := state.Right{Operation: state.OpCreate, Topic: "new"}
+	remove := state.Right{Operation: state.OpDelete, Topic: "a"}
+	onTopics := func(bits int32) sandbox.Fault {
+		return rewrite(func(r *kmsg.MetadataResponse) {
+			r.Topics = slices.Clone(r.Topics)
+			for i := range r.Topics {
+				r.Topics[i].AuthorizedOperations = bits
+			}
+		})
+	}
+	noCreation := refuse(kmsg.CreateTopics, kerr.TopicAuthorizationFailed)
+	for name, c := range map[string]struct {
+		faults  faults
+		missing []state.Right
+		fails   bool
+	}{
+		"all rights":              {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), onTopics(1 << kmsg.ACLOperationDelete)}},
+		"no rights":               {faults: faults{allowOnCluster(), onTopics(0), noCreation}, missing: []state.Right{alter, create, remove}},
+		"Create on the cluster":   {faults: faults{allowOnCluster(kmsg.ACLOperationCreate), noCreation}, missing: []state.Right{alter}},
+		"rights are not reported": {faults: faults{closeAt(kmsg.DescribeCluster), onTopics(math.MinInt32), noCreation}, missing: []state.Right{create}},
+		"validation is refused":   {faults: faults{allowOnCluster(kmsg.ACLOperationAlter), closeAt(kmsg.CreateTopics)}},
+		"no answer about rights":  {faults: faults{hang(kmsg.DescribeCluster)}, fails: true},
+		"no answer to validation": {faults: faults{allowOnCluster(), hang(kmsg.CreateTopics)}, fails: true},
+	} {
+		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+			missing, err := client.MissingRights(t.Context(), []state.Right{alter, create, remove})
+			if !slices.Equal(missing, c.missing) || (err != nil) != c.fails || len(n.Writes()) > 0 {
+				t.Errorf("%s: %v, %v, after %d writes", name, missing, err, len(n.Writes()))
+			}
+		})
+	}
+}
+
+func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *testing.T) {
+	for code, want := range map[*kerr.Error]bool{kerr.UnknownTopicOrPartition: false, kerr.TopicAuthorizationFailed: true} {
+		withFaults(t, faults{refuse(kmsg.DescribeLogDirs, kerr.ClusterAuthorizationFailed), failNamedTopics(code)}, func(t *testing.T, _ networked, c *kafka.Client) {
+			snap, err := c.Snapshot(t.Context())
+			must(t, err)
+			if snap.IsUnread(state.PartTopicList) != want {
+				t.Errorf("%s: %v", code.Message, snap.Unread)
+			}
+		})
+	}
+}

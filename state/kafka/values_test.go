@@ -1,0 +1,80 @@
+package kafka_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+func setValue(kind *state.ValueKind, name, key, value string) state.AlterValues {
+	return state.AlterValues{Entity: state.Entity{Block: kind.Block, Name: name}, Changes: []state.ConfigChange{{Name: key, Value: &value}}}
+}
+
+func TestValuesAreReadAsTheyWereWrittenWithoutThoseOfVendors(t *testing.T) {
+	ofVendors := rewrite(func(r *kmsg.DescribeClientQuotasResponse) {
+		for entityType, key := range map[string]string{"tenant": "producer_byte_rate", "user": "vendor_rate"} {
+			r.Entries = append(r.Entries, kmsg.DescribeClientQuotasResponseEntry{
+				Entity: []kmsg.DescribeClientQuotasResponseEntryEntity{{Type: entityType, Name: new("other")}},
+				Values: []kmsg.DescribeClientQuotasResponseEntryValue{{Key: key, Value: 1}},
+			})
+		}
+	})
+	withFaults(t, faults{ofVendors}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.AlterValues(t.Context(), []state.AlterValues{
+			setValue(state.Quotas, "User:app/client_id:*", "producer_byte_rate", "1000"),
+			setValue(state.BrokerDefaults, "", "log.retention.ms", "5000"),
+		})
+		var snap state.Snapshot
+		must(t, errors.Join(err, errors.Join(errs...), c.AddValues(t.Context(), &snap, state.ValueKinds)))
+		want := map[string]*state.ValueSet{
+			state.Quotas.Block:         {Entities: map[string]map[string]string{"User:app/client_id:*": {"producer_byte_rate": "1000"}}},
+			state.BrokerDefaults.Block: {Entities: map[string]map[string]string{"": {"log.retention.ms": "5000", state.MinISRConfig: "1"}}},
+		}
+		if diff := cmp.Diff(want, snap.Values); diff != "" {
+			t.Error(diff)
+		}
+	})
+}
+
+func TestQuotasAreNotOfferedIfTheyCannotBeWritten(t *testing.T) {
+	withFaults(t, faults{lack(kmsg.AlterClientQuotas)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		var snap state.Snapshot
+		must(t, c.AddValues(t.Context(), &snap, state.ValueKinds))
+		if quotas := snap.Values[state.Quotas.Block]; !quotas.NotOffered || !snap.Values[state.BrokerDefaults.Block].IsKnown() {
+			t.Errorf("%+v", quotas)
+		}
+	})
+}
+
+func TestValidationTellsARefusalFromNoAnswerAndWritesNothing(t *testing.T) {
+	for name, c := range map[string]struct {
+		fault             func(kmsg.Key) sandbox.Fault
+		refused, noAnswer bool
+	}{
+		"valid":     {fault: func(key kmsg.Key) sandbox.Fault { return sandbox.Fault{Key: key.Int16()} }},
+		"invalid":   {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.PolicyViolation) }, refused: true},
+		"no right":  {fault: func(key kmsg.Key) sandbox.Fault { return refuse(key, kerr.ClusterAuthorizationFailed) }},
+		"no answer": {fault: hang, noAnswer: true},
+	} {
+		withFaults(t, faults{c.fault(kmsg.CreateTopics), c.fault(kmsg.IncrementalAlterConfigs)}, func(t *testing.T, n networked, client *kafka.Client) {
+			ofTopics, err := client.Refusals(t.Context(), kafka.Trial{Topics: []state.NewTopic{newTopic("b")}})
+			if (len(ofTopics) > 0) != c.refused || (err != nil) != c.noAnswer {
+				t.Errorf("%s: a topic: %v, %v", name, ofTopics, err)
+			}
+			ofValues, err := client.ValueRefusals(t.Context(), []state.AlterValues{setValue(state.BrokerDefaults, "", "log.retention.ms", "5000")})
+			if (len(ofValues) > 0) != c.refused || (err != nil) != c.noAnswer {
+				t.Errorf("%s: a default: %v, %v", name, ofValues, err)
+			}
+			if writes := n.Writes(); len(writes) > 0 {
+				t.Errorf("%s: %+v", name, writes)
+			}
+		})
+	}
+}

@@ -1,0 +1,80 @@
+package state
+
+import (
+	"maps"
+	"testing"
+)
+
+func TestTheNameOfAQuotaSaysWhomItLimits(t *testing.T) {
+	type selectors = map[string]string
+	for name, want := range map[string]struct {
+		principal string
+		selectors selectors
+	}{
+		"User:app":             {"User:app", nil},
+		"User:*":               {"", selectors{QuotaPrincipal: "*"}},
+		"User:app/client_id:*": {"User:app", selectors{QuotaPrincipal: "User:app", QuotaClientID: "*"}},
+		"client_id:a%2Fb":      {"", selectors{QuotaClientID: "a/b"}},
+		"ip:10.0.0.1":          {"", selectors{QuotaIP: "10.0.0.1"}},
+	} {
+		principal, selectors := Entity{Block: Quotas.Block, Name: name}.Principal(), Quotas.SelectorsOf(name)
+		if again := ParseQuotaEntity(name).String(); again != name || principal != want.principal || !maps.Equal(selectors, want.selectors) {
+			t.Errorf("%s: it is read as %s, of %q, with %v", name, again, principal, selectors)
+		}
+	}
+}
+
+func TestABlockRemovesOnlyTheUndeclaredKeysThatItManages(t *testing.T) {
+	for _, c := range []struct {
+		kind *ValueKind
+		key  string
+		want bool
+	}{
+		{Quotas, "producer_byte_rate", true},
+		{Quotas, "vendor_rate", false},
+		{BrokerDefaults, "log.retention.ms", true},
+		{BrokerDefaults, "num.io.threads", false},
+		{BrokerDefaults, LeaderRate, false},
+	} {
+		if got := c.kind.Removes(c.key); got != c.want {
+			t.Errorf("%s: %t", c.key, got)
+		}
+	}
+}
+
+func TestTheUnitOfABrokerDefaultFollowsFromItsName(t *testing.T) {
+	for key, want := range map[string]Unit{
+		"log.retention.ms": Milliseconds, "log.retention.bytes": Bytes, "log.cleaner.io.max.bytes.per.second": BytesPerSecond, "num.io.threads": NoUnit,
+	} {
+		if got := BrokerDefaults.Key(key).Unit; got != want {
+			t.Errorf("%s: got %d, want %d", key, got, want)
+		}
+	}
+}
+
+func TestValuesAreKnownOnlyIfTheirKindWasRead(t *testing.T) {
+	read := &ValueSet{Entities: map[string]map[string]string{"User:app": {"producer_byte_rate": "1"}}}
+	for name, set := range map[string]*ValueSet{"read": read, "not read": nil, "unreadable": {Unreadable: "timeout"}, "not offered": {NotOffered: true}} {
+		s := &Snapshot{Values: map[string]*ValueSet{Quotas.Block: set}}
+		values, known := s.ValuesOf(Entity{Block: Quotas.Block, Name: "User:app"})
+		if want := set == read; known != want || (len(values) == 1) != want || (len(s.Entities(Quotas)) == 1) != want {
+			t.Errorf("%s: %v, known: %t, of %v", name, values, known, s.Entities(Quotas))
+		}
+	}
+}
+
+func TestUnreadDefaultsAreTakenFromTheBrokersAndTopicsThatInheritThem(t *testing.T) {
+	s := &Snapshot{
+		Brokers: []Broker{{Config: map[string]ConfigValue{
+			MinISRConfig: {Value: "2", Source: SourceCluster}, "num.io.threads": {Value: "8", Source: SourceStatic},
+		}}},
+		Topics: []Topic{
+			{Config: map[string]ConfigValue{MinISRConfig: {Value: "1", Source: SourceCluster}, RetentionMs: {Value: "5", Source: SourceTopic}}},
+			{Config: map[string]ConfigValue{RetentionMs: {Value: "1000", Source: SourceCluster}}},
+		},
+	}
+	want := map[string]string{MinISRConfig: "2", "log.retention.ms": "1000"}
+	if got, known := s.ValuesOf(Entity{Block: BrokerDefaults.Block}); known || !maps.Equal(got, want) {
+		t.Errorf("%v, known: %t", got, known)
+	}
+}
