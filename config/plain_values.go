@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -218,8 +217,9 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 		return "", errors.New("use 1 or more")
 	case (key.Name == "max.connections" || key.Name == "max.connection.creation.rate") && number < 1:
 		return "", errors.New("use 1 or more. To Kafka, 0 means no connections at all, not even one that could undo this. For no limit, use 2147483647")
-	case key.Type == state.TypeDouble && !math.IsInf(number, 0):
-		canonical = strconv.FormatFloat(number, 'f', -1, 64)
+	case key.Type == state.TypeDouble:
+		// Kafka is written in Java, which does not accept Go's spelling of infinity.
+		canonical = strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity").Replace(strconv.FormatFloat(number, 'f', -1, 64))
 	}
 	return canonical, topicconfig.CheckValue(key.Topic, canonical)
 }
