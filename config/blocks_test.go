@@ -159,3 +159,21 @@ func TestApplyBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestARackBelongsToTheSiteThatListsIt(t *testing.T) {
+	sites := loadValid(t, "site \"west\" { racks = [\"w2\", \"w1\"] }\nsite \"east\" { racks = [\"e1\"] }").Sites
+	for rack, want := range map[string]string{"e1": "east", "w1": "west", "w2": "west", "n1": ""} {
+		if got := sites.Of(rack); got != want {
+			t.Errorf("%s is in %q", rack, got)
+		}
+	}
+	if got := codesAt(load(t, `site "east" { racks = 1 }`)); got != "invalid_value main.hcl:1" {
+		t.Errorf("invalid racks give %s", got)
+	}
+}
+
+func TestTwoBlocksWithOneLabelBreakTheCluster(t *testing.T) {
+	if l := load(t, "cluster \"a\" {}\ncluster \"a\" {}"); !l.Desired.Cluster.Broken {
+		t.Error("one could connect with the first block")
+	}
+}

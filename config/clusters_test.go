@@ -9,6 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/internal/lists"
 	"ballast/state"
 )
@@ -215,6 +216,7 @@ func TestAnEarlierVersionIsEvaluatedForTheSameCluster(t *testing.T) {
 		{`cluster "dev" {}`, devAndProd, "[dev]"},
 		{`cluster "prod" {}`, devAndProd, "[]"},
 		{`cluster "old" {}`, `cluster "dev" {}`, "[old]"},
+		{"cluster \"old\" {}\ncluster \"prod\" {}", `cluster "dev" {}`, "[]"},
 	} {
 		later := declaredFor(t, write(t, "main.hcl", c.later), "dev")
 		l := Load(write(t, "main.hcl", c.earlier+topic), Options{EarlierThan: later})
@@ -405,6 +407,110 @@ unmanaged { replicas = "place" }
 	for name, want := range map[string]bool{"a-test": true, "a-prod": false} {
 		if rules, _ := d.UndeclaredRules(name); d.Expects(&state.Topic{Name: name}) != want || (rules == nil) != want {
 			t.Errorf("%s has the rules %v", name, rules)
+		}
+	}
+}
+
+func TestLabelsOnOneKafkaClusterMustAgreeOnQuotasAndAbsentPrincipals(t *testing.T) {
+	in := func(cluster, head, line string) string {
+		return fmt.Sprintf("%s \"User:a\" {\n clusters = [%q]\n %s\n}\n", head, cluster, line)
+	}
+	const denial = "deny {\n resources = [\"topic:a\"]\n operations = [\"Read\"]\n}"
+	quota, absent := in("dev", "quota", "request_percentage = 1"), in("test", "absent_principal", "")
+	for _, c := range []struct {
+		text      string
+		dev, test bool
+	}{
+		{text: quota},
+		{text: quota + in("test", "quota", "request_percentage = 1")},
+		{text: quota + in("prod", "quota", "request_percentage = 2")},
+		{text: quota + in("test", "quota", "request_percentage = 2"), dev: true, test: true},
+		{text: quota + absent, dev: true, test: true},
+		{text: in("dev", "principal", `reads = ["a"]`) + absent, dev: true, test: true},
+	} {
+		dir := write(t, "clusters.hcl", sharedKafka, "main.hcl", c.text)
+		for cluster, want := range map[string]bool{"dev": c.dev, "test": c.test, "prod": false} {
+			l := Load(dir, Options{Cluster: cluster})
+			if strings.HasPrefix(codesAt(l), "shared_cluster_conflict") != want || diag.HasErrors(l.Diagnostics) != want {
+				t.Errorf("%sin %s gives\n%s", c.text, cluster, printed(t, l))
+			}
+		}
+	}
+	declaredFor(t, write(t, "clusters.hcl", sharedKafka, "main.hcl", `principal "User:a" {`+"\n"+denial+"\n}\n"+absent), "test")
+}
+
+func TestAnErrorInAPrincipalIsNotAlsoAConflict(t *testing.T) {
+	dir := write(t, "main.hcl", sharedKafka+`principal "User:a" { reads = [cluster.name == "dev" ? "" : "a"] }
+principal "User:b" { reads = ["a"] }`)
+	for _, cluster := range []string{"dev", "test"} {
+		l := Load(dir, Options{Cluster: cluster})
+		if access := l.Desired.Access(nil); codesAt(l) != "invalid_value main.hcl:7" || !access[0].Broken || access[1].Broken {
+			t.Errorf("%s has %+v, with\n%s", cluster, l.Desired.Principals, printed(t, l))
+		}
+	}
+}
+
+func TestOnlyTheOtherDeclaredLabelsAreOtherClusters(t *testing.T) {
+	d := declaredFor(t, write(t, "main.hcl", sharedKafka), "dev")
+	for label, want := range map[string]bool{"dev": false, "test": true, "prod": true, "removed": false} {
+		if d.IsOtherCluster(label) != want {
+			t.Errorf("%s: want %t", label, want)
+		}
+	}
+	if got := fmt.Sprint(d.Neighbors.Labels, d.SeparateClusters()); got != "[test] [prod]" {
+		t.Errorf("the neighbors and the separate clusters are %s", got)
+	}
+}
+
+func TestAMisplacedAttributeOrLabelIsReportedOnce(t *testing.T) {
+	for text, want := range map[string]string{
+		"topic \"a\" {\n clusters = [\"dev\"]\n on \"dev\" {}\n}":                                         "",
+		"topic \"a\" {\n clusters = [\"dev\"]\n on \"deb\" {}\n}":                                         "unknown_cluster main.hcl:5",
+		"topic \"a\" {\n on {}\n}":                                                                        "invalid_block main.hcl:4",
+		"topic \"a\" {\n replicas \"prod\" {}\n clusters = [\"dev\"]\n}":                                  "invalid_block main.hcl:4",
+		"variable \"a\" {\n default = 1\n clusters = [\"deb\"]\n}":                                        "unknown_attribute main.hcl:5",
+		"topic \"a\" {\n clusters = [each.key]\n}":                                                        "unknown_variable main.hcl:4",
+		"apply {\n clusters = [each.key]\n for_each = []\n}":                                              "unknown_variable main.hcl:4",
+		"topic \"a\" {\n clusters = [\"prod\"]\n for_each = 1\n}":                                         "",
+		"topic \"a\" {\n clusters = [each.key]\n for_each = [\"prod\"]\n name = \"a\"\n on \"dev\" {}\n}": "",
+	} {
+		if got := codesAt(Load(write(t, "main.hcl", devAndProd+text), Options{Cluster: "dev"})); got != want {
+			t.Errorf("%s\ngives %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestAnOnBlockKeepsTheClearedConfigAndTheErrorsOfItsBlock(t *testing.T) {
+	const defaults = "defaults {\n config = { \"retention.ms\" = \"1d\" }\n}\n"
+	dir := write(t, "main.hcl", devAndProd+defaults+"topic \"a\" {\n config = null\n on \"dev\" { partitions = 1 }\n}")
+	if got := declaredFor(t, dir, "dev").Topic("a").Config; len(got) > 0 {
+		t.Errorf("the topic inherits %v", got)
+	}
+	for _, text := range []string{
+		"topic \"a\" {\n keyed = 5\n on \"dev\" { partitions = 1 }\n}",
+		"topic \"a\" {}\ndefaults {\n config = 5\n on \"dev\" { partitions = 1 }\n}",
+		"topic \"a\" {}\ndefaults {\n on \"dev\" { config = 5 }\n}",
+	} {
+		if d := Load(write(t, "main.hcl", devAndProd+text), Options{Cluster: "dev"}).Desired; !slices.Equal(d.Broken, []string{"a"}) {
+			t.Errorf("%s\nbreaks %v", text, d.Broken)
+		}
+	}
+}
+
+func TestTheFileWithAPasswordIsNotPartOfACommit(t *testing.T) {
+	const text = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = \"me\"\n password = file(\"password\")\n }\n}"
+	withFile, without := write(t, "main.hcl", text, "password", "hunter2"), write(t, "main.hcl", text)
+	for name, c := range map[string]struct {
+		dir     string
+		options Options
+		fails   bool
+	}{
+		"a merge finds it on the disk": {withFile, Options{Commit: hclfile.Disk(without)}, false},
+		"a merge needs it on the disk": {without, Options{Commit: hclfile.Disk(withFile)}, true},
+		"a review does without it":     {without, Options{Commit: hclfile.Disk(without), Offline: true}, false},
+	} {
+		if l := Load(c.dir, c.options); diag.HasErrors(l.Diagnostics) != c.fails {
+			t.Errorf("%s: %s", name, printed(t, l))
 		}
 	}
 }

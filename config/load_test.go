@@ -12,6 +12,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/internal/lists"
 )
 
 // write creates a temporary directory with some files, and returns its path. The arguments alternate between
@@ -235,5 +236,55 @@ func BenchmarkFiveThousandTopics(b *testing.B) {
 		if l := Load(dir, Options{}); len(l.Diagnostics) > 0 || len(l.Desired.Topics) != 5000 {
 			b.Fatal("not loaded")
 		}
+	}
+}
+
+func TestAnEditedTextReplacesOrAddsAFile(t *testing.T) {
+	l := Load(write(t, "main.hcl", twoTeams, "old.hcl", `topic "old" {}`), Options{Edited: map[string][]byte{
+		"old.hcl": []byte(`topic "edited" {}`), "new.hcl": []byte(`topic "new" {}`), "teams/a/new.hcl": []byte(`topic "a.new" {}`),
+	}})
+	topics := lists.Map(l.Desired.Topics, func(t Topic) string { return t.Name })
+	if got := fmt.Sprint(topics, l.Desired.Files); got != "[a.new edited new] [main.hcl new.hcl old.hcl teams/a/new.hcl]" || len(l.Diagnostics) > 0 {
+		t.Errorf("%s\n%s", got, printed(t, l))
+	}
+	if edited, missing := l.Text("old.hcl"), l.Text("missing.hcl"); string(edited) != `topic "edited" {}` || missing != nil {
+		t.Errorf("the texts are %q and %q", edited, missing)
+	}
+}
+
+func TestOnlyThePartThatIsAskedForIsRead(t *testing.T) {
+	dir := write(t, "main.hcl", twoTeams, "teams/a/x.hcl", "topic \"a.x\" {}\ntopic \"a.y\" {}\n", "teams/b/x.hcl", `topic "b.x" {}`)
+	isX := func(name string) bool { return name == "a.x" }
+	for name, c := range map[string]struct {
+		options Options
+		want    string
+	}{
+		"an index alone":          {Options{TopicIndex: &hclfile.TopicIndex{}}, "[a.x a.y b.x] false"},
+		"one team":                {Options{Only: Part{Team: func(t *Team) bool { return t.Name == "a" }}}, "[a.x a.y] true"},
+		"one topic":               {Options{Only: Part{Topic: isX}}, "[a.x] false"},
+		"one topic with an index": {Options{Only: Part{Topic: isX}, TopicIndex: &hclfile.TopicIndex{}}, "[a.x] false"},
+	} {
+		d := Load(dir, c.options).Desired
+		if got := fmt.Sprint(lists.Map(d.Topics, func(t Topic) string { return t.Name }), d.IsBrokenTeam("b")); got != c.want {
+			t.Errorf("%s: got %s", name, got)
+		}
+	}
+}
+
+func TestContradictionsAreErrorsUnlessTheyAreIgnored(t *testing.T) {
+	const body = " {\n replication_factor = 1\n min_insync_replicas = 2\n}"
+	for _, text := range []string{"defaults" + body, `topic "a"` + body} {
+		for _, ignores := range []bool{false, true} {
+			if l := Load(write(t, "main.hcl", text), Options{IgnoreContradictions: ignores}); diag.HasErrors(l.Diagnostics) == ignores {
+				t.Errorf("%s\nignored: %t\n%s", text, ignores, printed(t, l))
+			}
+		}
+	}
+}
+
+func TestADrainBreaksNoTopicOfACommit(t *testing.T) {
+	dir := write(t, "main.hcl", "broker \"1\" { drain = true }\ntopic \"a\" {\n replicas { pin = { \"0\" = [1] } }\n}")
+	if files, commit := Load(dir, Options{}), Load(dir, Options{Commit: hclfile.Disk(dir)}); files.Desired.Topic("a") != nil || commit.Desired.Topic("a") == nil {
+		t.Errorf("the files give\n%s\nand the commit gives\n%s", printed(t, files), printed(t, commit))
 	}
 }

@@ -32,6 +32,7 @@ cluster "c" {
 		`principal "User:x" { reads = ["*.dlq"] }`:              "invalid_value",
 		`principal "User:x" { groups = [""] }`:                  "invalid_value",
 		`principal "x" {}`:                                      "invalid_name",
+		`principal "User:a b" {}`:                               "",
 		`principal "User:x*" { reads = [] }`:                    "invalid_name",
 		`principal "User:CN=*.example.com" { reads = ["a.x"] }`: "",
 	} {
@@ -126,6 +127,58 @@ func TestAnACLMustFitInARequest(t *testing.T) {
 		const block = "principal \"User:%s\" {\nallow {\nresources = [\"group:%s\"]\nhosts = [%q]\noperations = [\"Read\"]\n}\n}"
 		if got := codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})); got != "invalid_value main.hcl:2" {
 			t.Errorf("got %q", got)
+		}
+	}
+}
+
+func TestAnAbsentPrincipalIsOnePrincipalOtherThanBallast(t *testing.T) {
+	const top = `absent_principal "User:old" {}
+cluster "c" {
+  sasl {
+    mechanism = "SCRAM-SHA-512"
+    username  = "ballast"
+    password  = "hunter2"
+  }
+}
+`
+	for text, code := range map[string]string{
+		`absent_principal "User:x" {}`:       "",
+		`absent_principal "x" {}`:            "invalid_name main.hcl:9",
+		`absent_principal "User:*" {}`:       "invalid_name main.hcl:9",
+		`absent_principal "User:ballast" {}`: "locks_out_ballast main.hcl:9",
+		`absent_principal "User:old" {}`:     "duplicate_block main.hcl:9",
+		`absent_principal "x" { name = [] }`: "invalid_value main.hcl:9",
+	} {
+		if l := load(t, top+text); codesAt(l) != code || (len(l.Desired.AbsentPrincipals) == 2) != (code == "") {
+			t.Errorf("%s retires %v, with\n%s", text, l.Desired.AbsentPrincipals, printed(t, l))
+		}
+	}
+}
+
+func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
+	const denial = "principal \"User:old\" {\n deny {\n resources = [\"topic:a.1\"]\n operations = [\"Read\"]\n }\n}"
+	var live []state.ACL
+	for _, name := range []string{"a.1", "b.1"} {
+		acl, _ := Activities[1].acl("User:old", name)
+		denied := acl
+		denied.Deny = true
+		live = append(live, acl, denied)
+	}
+	for _, c := range []struct{ top, team, want string }{
+		{},
+		{top: denial},
+		{top: `quota "User:old" {}`, want: "principal_absent top.hcl:1"},
+		{top: `principal "User:old" { reads = ["a.1", "c"] }`, want: "principal_absent top.hcl:1"},
+		{team: `principal "User:old" { reads = ["a.1"] }`, want: "principal_absent teams/a/x.hcl:1"},
+		{top: `principal "User:old" { reads = [""] }`, want: "invalid_value top.hcl:1"},
+	} {
+		l := Load(write(t, "main.hcl", twoTeams+"absent_principal \"User:old\" {}\nquota \"User:new\" {}", "top.hcl", c.top, "teams/a/x.hcl", c.team), Options{})
+		if codesAt(l) != c.want || valuesOf(l.Desired) != "quota.User:new map[]" {
+			t.Errorf("%s%s leaves %s, with\n%s", c.top, c.team, valuesOf(l.Desired), printed(t, l))
+		}
+		a := l.Desired.Access(live)[0]
+		if got := fmt.Sprintf("+%v -%v", a.Missing(), a.Surplus()); got != `+[] -[Read on topic "a.1" Read on topic "b.1"]` || a.Broken {
+			t.Errorf("%s%s gives %s; broken: %t", c.top, c.team, got, a.Broken)
 		}
 	}
 }

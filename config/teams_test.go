@@ -274,3 +274,46 @@ func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
 		t.Errorf("two patterns disagree: %v", errs)
 	}
 }
+
+func TestATopicKnowsWhichAttributesItInherits(t *testing.T) {
+	d := loadValid(t, rulesByPattern+`topic "a.dlq" { replication_factor = 5 }`)
+	for attribute, want := range map[string]bool{"replicas.racks": true, "partitions": true, "replication_factor": false, "keyed": false} {
+		if d.IsFromDefaults(d.Topic("a.dlq"), attribute) != want {
+			t.Errorf("%s: want %t", attribute, want)
+		}
+	}
+}
+
+func TestWhichLiveTopicsNeedNoDeclaration(t *testing.T) {
+	d := loadValid(t, `unmanaged { expected = ["connect-*"] }`)
+	for topic, want := range map[*state.Topic]bool{
+		{Name: "orders"}: false, {Name: "connect-status"}: true, {Name: "__consumer_offsets"}: true, {Name: "vendor", Internal: true}: true,
+	} {
+		if d.Expects(topic) != want {
+			t.Errorf("%s: want %t", topic.Name, want)
+		}
+	}
+}
+
+func TestASubmoduleAboveOrWithinItsFolderBreaksATeam(t *testing.T) {
+	for submodule, want := range map[string]string{"teams/": "true true", "teams/a/": "true false", "teams/a/sub/": "true false", "teams/ab/": "false false"} {
+		d := Load(write(t, "main.hcl", twoTeams), Options{Submodules: []string{submodule}}).Desired
+		if got := fmt.Sprint(d.IsBrokenTeam("a"), d.IsBrokenTeam("b")); got != want {
+			t.Errorf("%s: got %s", submodule, got)
+		}
+	}
+}
+
+func TestANameWithAnErrorCausesNoOtherError(t *testing.T) {
+	for _, kind := range []string{"topic", "principal", "broker"} {
+		file := "teams/a/x.hcl"
+		if kind == "broker" {
+			file = "brokers.hcl"
+		}
+		text := strings.Repeat(kind+" \"a\" { name = [] }\n", 2)
+		l := Load(write(t, "main.hcl", twoTeams, file, text), Options{Only: Part{Topic: func(string) bool { return false }}})
+		if got := codesAt(l); got != fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file) {
+			t.Errorf("%s: %s", kind, got)
+		}
+	}
+}

@@ -174,3 +174,28 @@ func TestGatesCopeWithMissingTopicsAndBrokers(t *testing.T) {
 	Expect(t, "min ISR", GateOf(f.Health.MinISRGate("orders", 1, 2)), "unknown")
 	Expect(t, "eligible leaders", GateOf(f.Health.EligibleLeadersGate(Orders0)), "min_isr_change")
 }
+
+func TestTheGateOfTheDefaultMinISR(t *testing.T) {
+	inherited, own := state.ConfigValue{Value: "1", Source: state.SourceCluster}, state.ConfigValue{Value: "1", Source: state.SourceTopic}
+	for name, c := range map[string]struct {
+		live  string
+		has   state.ConfigValue
+		after int
+		want  string
+	}{
+		"stays writable":               {"1,2", inherited, 2, "open"},
+		"would refuse writes":          {"1,2 isr=1", inherited, 2, "min_isr_change"},
+		"has an override":              {"1,2 isr=1", own, 2, "open"},
+		"could inherit it":             {"1,2 isr=1", state.ConfigValue{}, 2, "min_isr_change"},
+		"loses its eligible leaders":   {"1,2 isr= elr=1", own, 2, "min_isr_change, lasting"},
+		"the new default is not known": {"1,2", inherited, 0, "unknown"},
+	} {
+		f := NewFixture(t, c.live)
+		f.Orders.Config[state.MinISRConfig] = c.has
+		Expect(t, name, GateOf(f.Health.DefaultMinISRGate(c.after)), c.want)
+	}
+
+	f := NewFixture(t, "1,2")
+	f.Cluster = noSnapshots{f.Stub}
+	Expect(t, "without a snapshot", GateOf(f.Health.DefaultMinISRGate(2)), "unknown")
+}

@@ -282,3 +282,37 @@ func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 		t.Errorf("an hour later it remembers %+v", s.finished)
 	}
 }
+
+func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T) {
+	settings := []temporary.Setting{{Key: temporary.BrokerKey(1, state.LeaderRate), Ours: []string{"1"}}}
+	set := Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: settings}}
+	restore := Record{Kind: KindWrite, Write: &Write{Op: OpRestore, Settings: settings}}
+	for name, c := range map[string]struct {
+		write  Record
+		answer Answer
+		want   bool
+	}{
+		"accepted":   {restore, Answer{}, true},
+		"refused":    {restore, Answer{Refused: map[int]string{0: "no"}}, false},
+		"unanswered": {restore, Answer{Unknown: map[int]string{0: "timeout"}}, false},
+		"set again":  {set, Answer{}, false},
+	} {
+		s := stateAfter(set, c.write, Record{Kind: KindAnswer, Answer: &c.answer})
+		afterCheckpoint := read(t, logOf(t, s.checkpoint("c1")))
+		if before, after := s.Setting(settings[0].Key).Restored, afterCheckpoint.Setting(settings[0].Key).Restored; before != c.want || after != c.want {
+			t.Errorf("%s: got %t, and %t after a checkpoint", name, before, after)
+		}
+	}
+}
+
+func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
+	first := []plans.Move{{Topic: "a", After: []state.BrokerID{1}}}
+	second := []plans.Move{{Topic: "a", After: []state.BrokerID{2}}}
+	s := stateAfter(
+		Record{Kind: KindEnded, At: noon.Add(time.Second), Moves: first},
+		Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: second}},
+	)
+	if got := s.WithFinishedSince(noon).SortedMoves(); !reflect.DeepEqual(got, second) {
+		t.Errorf("it sees %+v", got)
+	}
+}

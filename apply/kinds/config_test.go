@@ -86,3 +86,21 @@ func TestConsentToAConfigIsForOneTopic(t *testing.T) {
 	ExpectText(t, "another one", k.Unconsented(change.Step, f.Stub.Live), "created again")
 	ExpectText(t, "none", k.Unconsented(change.Step, &state.Snapshot{}), "no longer shows")
 }
+
+func TestAMinISRThatBallastCannotReadIsNotWaitedFor(t *testing.T) {
+	for name, c := range map[string]struct {
+		unread state.Unread
+		want   string
+	}{
+		"broker configs are denied":    {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseUnauthorized}, "unknown, lasting"},
+		"broker configs get no answer": {state.Unread{What: state.PartBrokerConfig, Cause: state.CauseTimeout}, "unknown"},
+		"something else is denied":     {state.Unread{What: state.PartELR, Cause: state.CauseUnauthorized}, "unknown"},
+	} {
+		f := NewFixture(t, "1,2")
+		f.Initial.Unread = []state.Unread{c.unread}
+		f.Show(temporary.BrokerKey(1, state.MinISRConfig), "")
+		f.Changes["orders"] = &plans.Change{Config: []plans.ConfigChange{{Name: state.MinISRConfig}}}
+		k, change := planConfig(f, plans.StepConfig{Name: state.MinISRConfig})
+		Expect(t, name, GateOf(k.Gate(change)), c.want)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
 	"ballast/apply/session"
 	"ballast/apply/step"
@@ -204,4 +205,29 @@ func TestOneBrokerThatLagsDoesNotFailAGrant(t *testing.T) {
 	Expect(t, "later", k.Check(grant).Stage, step.StageUnknown)
 	k.shown = []brokerACLs{{}, {}}
 	Expect(t, "no broker shows it", k.Check(grant), step.NotStarted)
+}
+
+func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
+	for name, c := range map[string]struct {
+		cordon, accepted, isCordoned bool
+		atFirst, later               step.Stage
+		warning                      string
+	}{
+		"it is removed":          {true, true, false, step.StageNotStarted, step.StageCompleted, "has removed the cordon"},
+		"it stays":               {true, true, true, step.StageCompleted, step.StageCompleted, ""},
+		"it was not accepted":    {true, false, false, step.StageNotStarted, step.StageNotStarted, ""},
+		"an uncordon is ignored": {false, true, true, step.StageNotStarted, step.StageNotStarted, ""},
+	} {
+		f := NewFixture(t, "1")
+		k := NewCordon(f.Session, f.Disks)
+		task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: &c.cordon})
+		if task.Accepted = c.accepted; c.isCordoned {
+			f.Show(cordonKey(task), allLogDirs)
+		}
+		f.Must(k.Read([]*step.Task{task}))
+		Expect(t, name, k.Check(task).Stage, c.atFirst)
+		f.Advance(session.MetadataGracePeriod)
+		Expect(t, name+", later", k.Check(task).Stage, c.later)
+		ExpectText(t, name, f.Said(event.Warning), c.warning)
+	}
 }

@@ -44,6 +44,7 @@ func TestSet(t *testing.T) {
 		"an older value shows":        {key: rate, record: ours, want: "5", seen: ownValue("4"), attempt: Attempt{InTransit: true}, action: Wait},
 		"back to an older value":      {key: rate, record: ours, want: "4", seen: ownValue("4"), action: Write, written: "4"},
 		"a lost write":                {key: rate, record: ours, want: "5", seen: unset, action: Write, written: "5"},
+		"a write that is on its way":  {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{InTransit: true}, action: Wait},
 		"a restore is on its way":     {key: rate, record: &Setting{Key: rate, Ours: []string{"5"}, Restored: true}, want: "5", seen: ownValue("5"), action: Write, written: "5"},
 		"removed by somebody":         {key: rate, record: ours, want: "5", seen: unset, attempt: Attempt{Confirmed: true, Corrected: true}, action: PutBack, written: "5"},
 		"a list replaced again":       {key: list, record: listed, want: "0:1", seen: ownValue("7:9"), attempt: Attempt{Corrected: true}, action: PutBack, written: "7:9,0:1", prior: new("7:9")},

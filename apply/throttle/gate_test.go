@@ -404,3 +404,38 @@ func TestABrokerThatWaitsForItsPeerGetsAnotherCopyButNoHigherRate(t *testing.T) 
 		t.Errorf("the receiver has %d, and the sender %d", receiver, sender)
 	}
 }
+
+func TestOnlyABrokerThatUsesUpARateBelowTheCeilingIsGated(t *testing.T) {
+	for name, c := range map[string]struct {
+		delays map[state.BrokerID]int
+		want   string
+	}{
+		"no delay":                    {nil, "false [] 0"},
+		"a delay that is tolerated":   {map[state.BrokerID]int{2: 60}, "true [2] 2000000"},
+		"a delay of an idle broker":   {map[state.BrokerID]int{3: 900}, "false [] 0"},
+		"both ends have a high delay": {map[state.BrokerID]int{1: 900, 2: 900}, "true [1 2] 100000"},
+	} {
+		r := NewRates(50*mb, true)
+		r.StartSlowly()
+		c1 := copyOf(0, 1, 2)
+		c1.Sources = append(c1.Sources, 3)
+		steer(r, 0, 60, c.delays, c1)
+		_, slowed := r.Limit(at(60))
+		if got := fmt.Sprint(r.Gated(), slowed, r.SingleCopyRate(2)); got != c.want {
+			t.Errorf("%s: got %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestABrokerWhoseCopiesHaveEndedIsNeitherSlowedNorAtTheLowestRate(t *testing.T) {
+	r := NewRates(50*mb, true)
+	delays := map[state.BrokerID]int{2: 900}
+	steer(r, 0, 60, delays, copyOf(0, 1, 2))
+	if got := fmt.Sprint(r.AtLowestRate(at(60), 0)); got != "[2]" {
+		t.Errorf("during its copy: %s", got)
+	}
+	steer(r, 60, 61, delays)
+	if limit, _ := r.Limit(at(61)); limit != "" || r.AtLowestRate(at(61), 0) != nil {
+		t.Errorf("afterwards it is limited by %q, and %v are at the lowest rate", limit, r.AtLowestRate(at(61), 0))
+	}
+}

@@ -18,6 +18,8 @@ func TestAFilterRemovesOnlyWholeBlocksOfOtherTopics(t *testing.T) {
 		"in a heredoc":              {"locals {\n  x = <<EOT\n}\n" + b + "EOT\n}\n", false},
 		"before an indented block":  {b + "  topic \"a\" {}\n", false},
 		"in a file that has errors": {b + "topic {", false},
+		"with another type":         {"absent_topic \"b\" {}\n", false},
+		"without a label":           {"topic {}\n", false},
 	} {
 		want := c.src
 		if c.removes {

@@ -1,0 +1,34 @@
+package hclfile
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/config/diag"
+)
+
+func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
+	const src = "topic \"a\" {\n  partitions = 0\n  password = \"hunter2\"\n}\n"
+	kept, dropped := Parse("kept.hcl", []byte(src)), Parse("dropped.hcl", []byte(src))
+	dropped.DropBody()
+	for _, c := range []struct {
+		file     string
+		line     int
+		clusters []string
+		want     string
+	}{
+		{"kept.hcl", 2, nil, `Error: No on kept.hcl line 2, in topic "a": 2: partitions = 0`},
+		{"dropped.hcl", 2, nil, `Error: No on dropped.hcl line 2, in topic "a": 2: partitions = 0`},
+		{"kept.hcl", 3, nil, `Error: No on kept.hcl line 3, in topic "a"`},
+		{"kept.hcl", 99, nil, `Error: No on kept.hcl line 99`},
+		{"unknown.hcl", 2, []string{"dev"}, `Error: No (cluster "dev") on unknown.hcl line 2`},
+	} {
+		d := diag.Diagnostic{Severity: diag.SeverityError, Summary: "No", Clusters: c.clusters}
+		d.File, d.Line = c.file, c.line
+		var out strings.Builder
+		err := Print(&out, []diag.Diagnostic{d}, map[string]*File{kept.Name: kept, dropped.Name: dropped}, PrintOptions{})
+		if got := strings.Join(strings.Fields(out.String()), " "); err != nil || got != c.want {
+			t.Errorf("got %q, %v; want %q", got, err, c.want)
+		}
+	}
+}
