@@ -18,7 +18,7 @@ type AbsentPrincipal struct {
 	Source diag.Source `json:"-"`
 }
 
-// AbsentPrincipal returns the absent_principal block with a name, or nil.
+// AbsentPrincipal returns the absent_principal block with the given name, or nil.
 func (d *Desired) AbsentPrincipal(name string) *AbsentPrincipal {
 	i, found := slices.BinarySearchFunc(d.AbsentPrincipals, name, func(a AbsentPrincipal, name string) int { return strings.Compare(a.Name, name) })
 	if !found {
@@ -55,14 +55,14 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 	return absent
 }
 
-// ignoreAbsentPrincipals removes from d the grants and quotas that other blocks declare for an absent
-// principal. It reports each such block as a warning. An error would let any team prevent the removal of a
-// principal.
+// ignoreAbsentPrincipals removes from d the grants and quotas that other blocks declare for an
+// absent principal. It reports each such block only as a warning, because an error would let any
+// team prevent the removal of a principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {
 		warning := diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),
 			fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place()), at.Range())
-		warning.Address = Grantee{Principal: absent.Name}.Address() // Without an address, every team's review would show it.
+		warning.Address = Grantee{Principal: absent.Name}.Address() // Otherwise every team's pull request would show it.
 		l.Set.Add(warning)
 	}
 	for i := range d.Principals {

@@ -33,8 +33,8 @@ func (g Grantee) Address() string {
 	return "team." + g.Team + ".principal." + g.Principal
 }
 
-// GranteeOf returns the group that an ACL belongs to. DENY rules and the ACLs of absent principals belong to
-// no team.
+// GranteeOf returns the Grantee that an ACL belongs to. DENY rules and the ACLs of absent
+// principals belong to no team.
 func (d *Desired) GranteeOf(acl state.ACL) Grantee {
 	for i := range d.Teams {
 		if !acl.Deny && d.Teams[i].owns(acl.Resource) && d.AbsentPrincipal(acl.Principal) == nil {
@@ -111,8 +111,9 @@ func (d *Desired) Access(live []state.ACL) []*Access {
 	return slices.SortedFunc(maps.Values(all), func(a, b *Access) int { return a.Compare(b.Grantee) })
 }
 
-// Implies reports whether the ALLOW rule a makes the rule b unnecessary. For example, Read implies Describe.
-// Both rules must have the same principal, resource and host. A rule does not imply itself.
+// Implies reports whether the first rule is an ALLOW rule that makes the second one unnecessary.
+// For example, Read implies Describe. Both rules must have the same principal, resource and host. A
+// rule does not imply itself.
 func Implies(a, b state.ACL) bool {
 	sameTarget := a.Principal == b.Principal && a.Resource == b.Resource && a.Host == b.Host
 	return sameTarget && a != b && !b.Deny && a.Allows(b.Operation, b.Resource)
@@ -127,7 +128,8 @@ func (a *Access) Surplus() []state.ACL {
 	return WithoutImplied(state.ACLsWithout(a.Live, a.Declared), a.Declared)
 }
 
-// WithoutImplied returns the ACLs of list that no ACL of others implies. It returns nil if none is left.
+// WithoutImplied returns the first list without the ACLs that an ACL of the second list implies. It
+// returns nil if none is left.
 func WithoutImplied(list, others []state.ACL) (left []state.ACL) {
 	targetOf := func(acl state.ACL) state.ACL {
 		acl.Operation = ""

@@ -36,8 +36,9 @@ func CanDeclare(acl state.ACL) bool {
 	return isKnown && hasNames && isRepresentable(acl.Principal) && isRepresentable(acl.Name) && isRepresentable(acl.Host)
 }
 
-// SpellResource returns the text of a resource in the attribute resources, such as "topic:orders.*". It also
-// returns the pattern_type that the block needs for the text to mean this resource.
+// SpellResource returns a resource as it is written in an allow or deny block, such as
+// "topic:orders.*". It also returns the pattern_type that the block needs for the text to mean this
+// resource.
 func SpellResource(r state.Resource) (string, PatternType) {
 	if r == state.WholeCluster {
 		return string(state.OnCluster), byLastCharacter
@@ -150,7 +151,8 @@ func checkReadable(b *block, team *Team, principal string, hosts []string) {
 func isTooLong(text string) bool { return len(text) > math.MaxInt16 }
 
 func readRuleAttributes(b *block) aclRule {
-	// A principal can have several such blocks, so each records its own attributes.
+	// A principal can have several allow and deny blocks, so each records the lines of its
+	// attributes separately.
 	b.lines = map[string]diag.Source{}
 	r := aclRule{hosts: []string{state.Wildcard}}
 	var pattern PatternType

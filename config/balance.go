@@ -29,7 +29,7 @@ type ClusterBalance struct {
 // Measure is a kind of load that the balance block evens out.
 type Measure string
 
-// These are the measures that the attribute by can name.
+// These are the measures that can be listed in the attribute "by".
 const (
 	ByDisk     Measure = "disk"     // bytes stored, in proportion to the disk's capacity
 	ByNetwork  Measure = "network"  // bytes per second in and out

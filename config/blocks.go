@@ -140,7 +140,7 @@ func asSeconds(v cty.Value) (Seconds, error) {
 	return Seconds(d.Seconds()), err
 }
 
-// positive returns a converter that works like convert, but rejects zero.
+// positive wraps a converter so that it also rejects zero.
 func positive[T int64 | Seconds](convert func(cty.Value) (T, error)) func(cty.Value) (T, error) {
 	return func(v cty.Value) (T, error) {
 		n, err := convert(v)
@@ -195,7 +195,7 @@ func asWriteDelay(v cty.Value) (Seconds, error) {
 	return delay, nil
 }
 
-// asElections accepts an object with count and every.
+// asElections accepts an object with the attributes "count" and "every".
 func asElections(v cty.Value) (Elections, error) {
 	out := DefaultApply().Elections
 	fields, err := asFields(v, "count", "every")

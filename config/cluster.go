@@ -25,22 +25,23 @@ import (
 // readCluster reads the block of the chosen cluster. With Options.Offline, values that come from secrets stay
 // unknown. That is not an error, because ballast does not connect then.
 func (l *loader) readCluster() Cluster {
-	// The block has a separate budget, so that the length of a password cannot change what other blocks can
-	// do.
+	// The block has a separate budget, so that the length of a password cannot decide whether other
+	// blocks exceed theirs.
 	defer l.budget.SetAside()()
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()
 	b := l.open(cmp.Or(l.cluster, &hcl.Block{Type: "cluster", Body: &hclsyntax.Body{}}), l.ctx)
 	c := Cluster{Name: l.clusterName(), Source: sourceOf(b.at)}
 	placeReplicas := true
-	// Reviews run offline and need place_replicas too, so it is read in a scope without env().
+	// Reviews of pull requests need place_replicas too, and cannot read the environment. So it is
+	// read in a scope without env().
 	read(b, "place_replicas", &placeReplicas, asBool)
 	if c.Hosted = !placeReplicas; c.Hosted {
 		c.HostedSource = b.lines["place_replicas"]
 	}
 
-	// The private attributes are read first. The shown attributes can then refuse the environment variables
-	// that turned out to hold credentials.
+	// Read the attributes that can hold credentials first. That shows which environment variables
+	// are secret, so the attributes that appear in messages can refuse them.
 	b.scope = private
 	sasl := b.innerBlock("sasl")
 	c.SASL = l.readSASL(sasl)

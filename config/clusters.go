@@ -32,9 +32,10 @@ func (d *Desired) IsOtherCluster(name string) bool {
 	return name != d.Cluster.Name && slices.Contains(d.Clusters, name)
 }
 
-// chooseCluster finds the cluster block that the options ask for, and reports whether loading can continue. If
-// it returns false, it has added an error, with two exceptions. An earlier version of the files can lack the
-// cluster (see Options.EarlierThan). And a file that could not be parsed already has its own error.
+// chooseCluster finds the cluster block that the options ask for, and reports whether loading can
+// continue. If not, it adds an error, except in two cases: the files are an earlier version that
+// lacks the cluster (see Options.EarlierThan), or a file could not be parsed, which is already
+// reported.
 func (l *loader) chooseCluster() bool {
 	blocks := l.uniqueBlocks("cluster")
 	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
@@ -91,8 +92,9 @@ func (l *loader) reportUnknownCluster(name string, at hcl.Range) {
 	l.add(diag.ErrorAt("unknown_cluster", "Unknown cluster "+phrase.Quote(name), detail, at))
 }
 
-// dropOtherClusters removes the blocks whose clusters attribute excludes the chosen cluster. It keeps a block
-// whose attribute refers to the variable each, because expandForEach decides about every element separately.
+// dropOtherClusters removes the blocks whose clusters attribute excludes the chosen cluster. It
+// keeps a block whose attribute refers to each.key or each.value, because expandForEach decides
+// about every element separately.
 func (l *loader) dropOtherClusters() {
 	for _, kind := range slices.Sorted(maps.Keys(l.blocks)) {
 		l.blocks[kind] = slices.DeleteFunc(l.blocks[kind], func(syntax *hcl.Block) bool {
@@ -101,7 +103,8 @@ func (l *loader) dropOtherClusters() {
 	}
 }
 
-// hasClustersPerElement reports whether each element of a block's for_each has its own clusters.
+// hasClustersPerElement reports whether each element of a block's for_each can exist in different
+// clusters.
 func hasClustersPerElement(syntax *hcl.Block) bool {
 	attributes := syntax.Body.(*hclsyntax.Body).Attributes
 	hasForEach := attributes["for_each"] != nil && schema.HasName(syntax.Type, "for_each")

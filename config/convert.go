@@ -17,11 +17,12 @@ import (
 	"ballast/state"
 )
 
-// This file has the converters that read passes the value of an attribute to. Each is named asX, and turns a
-// cty value into a Go value. Its error tells the user what to write instead.
+// This file has the converters for the values of attributes, which callers pass to the function
+// read. Each is named asX, and turns a cty value into a Go value. Its error tells the user what to
+// write instead.
 
-// convertValue converts a value to the cty type t, and then to the Go type T. If that fails, the error is "use
-// " followed by use.
+// convertValue converts a value to the cty type t, and then to the Go type T. If that fails, the
+// error tells the user what to write instead. The last argument describes that, such as "a string".
 func convertValue[T any](v cty.Value, t cty.Type, use string) (out T, err error) {
 	v, err = convert.Convert(v, t)
 	if err == nil {
@@ -159,7 +160,8 @@ func parseID(text string) (id int32, ok bool) {
 	return int32(n), err == nil && strconv.FormatUint(n, 10) == text
 }
 
-// joinFirstErrors returns one error with a line for each of the first five, or nil.
+// joinFirstErrors joins errors into one, which lists the first five on separate lines. It returns
+// nil if there are none.
 func joinFirstErrors(errs []error) error {
 	if len(errs) == 0 {
 		return nil
@@ -171,8 +173,8 @@ func joinFirstErrors(errs []error) error {
 	return errors.New(phrase.Lines(lines, 5))
 }
 
-// asFields accepts an object that has no attributes other than names. It returns the values that are not null,
-// as text.
+// asFields accepts an object whose attributes all have one of the given names. It returns the
+// values that are not null, as text.
 func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	out, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+english.WordSeries(names, "and"))
 	if err != nil {
@@ -190,7 +192,8 @@ func asFields(v cty.Value, names ...string) (map[string]string, error) {
 	return texts, nil
 }
 
-// asEach returns a converter for lists of strings that are not empty. It calls convert on each string.
+// asEach returns a converter for a list of one or more strings. It converts each string with the
+// given function.
 func asEach[T any](convert func(string) (T, error)) func(cty.Value) ([]T, error) {
 	return func(v cty.Value) (out []T, err error) {
 		texts, err := asStrings(v)

@@ -86,7 +86,7 @@ func (d *Desired) patternsOf(topic string) patterns {
 	return matches
 }
 
-// overlayOn returns the settings of below, overridden by those of the patterns.
+// overlayOn returns the given settings, overridden by those of the patterns.
 func (matches patterns) overlayOn(below Topic) Topic {
 	var layers []*layer
 	for _, p := range matches {
@@ -132,9 +132,9 @@ func (c conflict) diagnostic(topic string) diag.Diagnostic {
 	return diag.ErrorAt("defaults_conflict", summary, detail, second.Range()).About(topic)
 }
 
-// DefaultsOf returns the settings that an empty block for a topic would inherit. ambiguous has the attributes
-// on which the matching defaults blocks disagree, so that the topic's block must set them itself. They are
-// named like the keys of Topic.Lines.
+// DefaultsOf returns the settings that an empty block for a topic would inherit. The second result
+// has the attributes on which the matching defaults blocks disagree, named like the keys of
+// Topic.Lines. The topic's block must set these itself.
 func (d *Desired) DefaultsOf(topic string) (defaults Topic, ambiguous []string) {
 	matches := d.patternsOf(topic)
 	for _, c := range matches.conflicts() {
@@ -170,9 +170,10 @@ func (p *Pattern) matchesUndeclared(topic string) bool {
 
 // UndeclaredRules returns the rules for an existing topic that is not declared, or nil if there are none.
 //
-// The rules come from the named defaults that have undeclared = true. If the unmanaged block has replicas =
-// "place", the placement of the defaults block without a name applies below those. The rules never have a
-// number of partitions or pins, and their only config can be min.insync.replicas.
+// The rules come from the named defaults that have undeclared = true. If the unmanaged block has
+// replicas = "place", the placement rules of the unnamed defaults block also apply, with lower
+// priority. The rules never have a number of partitions or pins, and the only config that they can
+// have is min.insync.replicas.
 //
 // The diagnostics are errors about this topic, such as defaults that disagree.
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {

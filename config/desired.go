@@ -60,11 +60,12 @@ type Desired struct {
 
 	// AbsentPrincipals are sorted by name. Principals and Values have no grants or quotas for them.
 	AbsentPrincipals []AbsentPrincipal `json:",omitempty"`
-	// Values has the blocks of plain values, such as quotas, sorted by entity.
+	// Values has the blocks of simple key-value settings, such as quota and broker_defaults, sorted
+	// by entity.
 	Values []ValueBlock `json:",omitempty"`
 }
 
-// Topic returns the declared topic with a name, or nil.
+// Topic returns the declared topic with the given name, or nil.
 func (d *Desired) Topic(name string) *Topic {
 	i, ok := slices.BinarySearchFunc(d.Topics, name, func(t Topic, name string) int { return strings.Compare(t.Name, name) })
 	if !ok {
@@ -241,7 +242,8 @@ type Topic struct {
 	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
 	Partitions        int
 	ReplicationFactor int
-	// Keyed means that all records of the topic have keys. Plans then warn that new partitions remap them.
+	// Keyed means that all records of the topic have keys. Plans then warn that adding partitions
+	// sends keys to different partitions.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
 	AllowDataLoss bool
@@ -394,7 +396,8 @@ type Journal struct {
 type Apply struct {
 	Throttle
 	ThrottleSide ThrottleSide `json:"throttle_side"`
-	// MaxWriteDelay is how much copying can add to the write delay of a broker. 0 means no limit.
+	// MaxWriteDelay is the most delay that copies can add to the writes on a broker. 0 means no
+	// limit.
 	MaxWriteDelay Seconds `json:"max_write_delay_seconds"`
 	// MaxMovesPerBroker limits the replicas that are copied to one broker at a time, and also those that are
 	// copied from one broker.
@@ -439,8 +442,8 @@ const (
 // Elections limits leader changes, so that they do not disturb all clients at
 // once.
 type Elections struct {
-	// Count is how many partitions change their leader at a time, and Every is the time between two such
-	// groups.
+	// Count is how many partitions change their leader at a time, and Every is the time between two
+	// such batches.
 	Count int     `json:"elections_count"`
 	Every Seconds `json:"elections_every_seconds"`
 }

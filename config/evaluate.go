@@ -28,7 +28,8 @@ type scope struct {
 	// topic is the topic that diagnostics are about, or "".
 	topic   string
 	secrets secretAccess
-	// seesOutsideValues allows variables whose values are not in the commit. See Options.Commit.
+	// seesOutsideValues allows variables whose values come from flags or the environment instead of
+	// the commit. See Options.Commit.
 	seesOutsideValues bool
 	// allowsUnknown means that an unknown value is expected here, and is not an error.
 	allowsUnknown bool
@@ -117,9 +118,9 @@ func unknownName[V any](names map[string]V, what, block, name string, at hcl.Ran
 	return &d
 }
 
-// evaluateCondition evaluates the condition of a policy or validation block. If it is false, the result is the
-// block's error_message. The result is "" if the condition is true, and also if it has an error, which is then
-// reported as a diagnostic.
+// evaluateCondition evaluates the condition of a policy or validation block. It returns the block's
+// error_message if the condition is false, and "" if it is true. If the condition has an error, it
+// adds a diagnostic and also returns "".
 func (l *loader) evaluateCondition(evaluateCondition, message hclsyntax.Expression, in scope) string {
 	if evaluateCondition == nil {
 		return "" // checkNames has reported the missing attribute.
@@ -168,17 +169,17 @@ func (l *loader) reportBudget(at hcl.Range) {
 	l.budget.Reported = true
 }
 
-// functions returns all functions of the language except env, which only the cluster block has. The function
-// file can read only within folder.
+// functions returns all functions of the language except env, which only the cluster block has.
+// file() can read only within the given folder.
 func (l *loader) functions(folder string) map[string]function.Function {
 	out := pureFunctions(l.budget)
 	out["file"] = l.fileFunction(folder, noSecrets)
 	return out
 }
 
-// fileFunction returns the language's function file, which reads a text file. It reads only within folder,
-// which is "teams/NAME/" for a team and "" for the whole configuration. Paths are always relative to the
-// configuration's directory.
+// fileFunction returns the language's file(), which reads a text file. It reads only within the
+// given folder, which is "teams/NAME/" for a team and "" for the whole configuration. Paths are
+// always relative to the configuration's directory.
 func (l *loader) fileFunction(folder string, r secretAccess) function.Function {
 	dir := l.source
 	if r == allSecrets && !l.options.Offline {

@@ -69,11 +69,12 @@ func conversionCost(args []cty.Value) int {
 	return countElements(args[0])*countElements(args[0])/comparisonsPerUnit + budget.UnificationCost(args[0])
 }
 
-// setCost is the cost of combining sets: cty hashes and sorts each element several times.
+// setCost is the cost of combining sets. It is high because cty hashes and sorts each element
+// several times.
 func setCost(args []cty.Value) int { return 3 * budget.SetElementCost * countElements(args...) }
 
-// formatCost is the cost of the function format. Each verb, such as %s, can repeat the largest argument or pad
-// it.
+// formatCost is the cost of a call of format(). Each verb, such as %s, can repeat the largest
+// argument or pad it.
 func formatCost(args []cty.Value) int {
 	layout := budget.TextOf(args[0])
 	verbCost := budget.CostOf(largestElement(cty.TupleVal(args[1:])))
@@ -109,7 +110,7 @@ func largestElement(v cty.Value) cty.Value {
 }
 
 const (
-	// maxPadding is the most spaces that format and indent can add at one place.
+	// maxPadding is the most spaces that format() and indent() can add at one place.
 	maxPadding = 1000
 	// maxCombinations is the most elements that setproduct can return.
 	maxCombinations = 100_000

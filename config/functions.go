@@ -84,7 +84,8 @@ var standardFunctions = map[string]function.Function{
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
 }
 
-// pureFunctions returns all functions of the language except file and env. Expensive calls are charged to b.
+// pureFunctions returns all functions of the language except file() and env(). Expensive calls are
+// charged to the given budget.
 func pureFunctions(b *budget.Budget) map[string]function.Function {
 	out := map[string]function.Function{
 		"partitions_for": partitionsFor,
@@ -185,8 +186,8 @@ func withCheck(f function.Function, check func([]cty.Value) error) function.Func
 	})
 }
 
-// withCost is like withCheck, but calls pay exactly once per call. It is meant for checks that are expensive
-// themselves.
+// withCost is like withCheck, but runs the check, pay, exactly once per call. It is meant for
+// checks that are expensive themselves.
 func withCost(f function.Function, pay func([]cty.Value) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   f.Params(),

@@ -27,8 +27,8 @@ func (c *Cluster) HostedLine() string {
 	return "place_replicas = false (" + c.HostedSource.Place() + ")"
 }
 
-// NotHostedAdvice is the advice that ends such errors. The setting can be wrong, because import also writes it
-// if ballast only lacked a permission.
+// NotHostedAdvice is the advice that ends the errors that place_replicas = false causes. That
+// setting can be wrong, because import also writes it if ballast merely lacks a permission.
 const NotHostedAdvice = "If the cluster lets ballast place replicas, remove that line instead."
 
 // needsPlacement returns the error for a declaration that needs a move, an election or a cordon.

@@ -13,8 +13,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file evaluates the attributes name and for_each. Every block that names something in Kafka, such as a
-// topic or a principal, can have them.
+// This file evaluates the attributes "name" and "for_each". Every block that names something in
+// Kafka, such as a topic or a principal, can have them.
 
 // maxForEach is how many instances one block can have.
 const maxForEach = 100_000
@@ -24,12 +24,13 @@ type instance struct {
 	// name is the name in Kafka, and nameAt is where the files give it.
 	name   string
 	nameAt hcl.Range
-	// nameUnknown means that name or for_each has an error. That error has no address, so it stops the whole
-	// folder. Such an instance declares nothing, but its block can still be read to find more errors.
+	// nameUnknown means that the attribute "name" or "for_each" has an error. That stops all plans
+	// for the block's folder. Such an instance declares nothing, but its block can still be read to
+	// find more errors.
 	nameUnknown bool
 
 	syntax *hcl.Block
-	// ctx includes the variable each if the block has for_each.
+	// ctx includes each.key and each.value if the block has for_each.
 	ctx *hcl.EvalContext
 }
 
@@ -78,8 +79,8 @@ func (l *loader) expandForEach(syntax *hcl.Block, forEach *hclsyntax.Attribute) 
 	return all
 }
 
-// instanceOf returns the instance that a block declares in a context. Its name is the block's attribute name,
-// or else the block's label.
+// instanceOf returns the instance that a block declares in a context. Its name is the value of the
+// block's "name" attribute, or else the block's label.
 func (l *loader) instanceOf(syntax *hcl.Block, ctx *hcl.EvalContext) instance {
 	in := instance{name: syntax.Labels[0], nameAt: syntax.LabelRanges[0], syntax: syntax, ctx: ctx}
 	if name := syntax.Body.(*hclsyntax.Body).Attributes["name"]; name != nil {
@@ -100,7 +101,8 @@ func (l *loader) openInstance(in instance) *block {
 	return b
 }
 
-// duplicateAdvice returns the detail of the error for an instance that has the same name as first.
+// duplicateAdvice returns the detail of the error for an instance that has the same name as an
+// earlier one.
 func (in instance) duplicateAdvice(first instance) string {
 	if first.syntax == in.syntax {
 		return "for_each declares it for several elements. Use each.key in its name."
@@ -111,7 +113,7 @@ func (in instance) duplicateAdvice(first instance) string {
 // forEachElement is each.key and each.value of one instance.
 type forEachElement struct{ key, value cty.Value }
 
-// context returns a context that also has the variable each.
+// context returns a child context that also has each.key and each.value.
 func (e forEachElement) context(parent *hcl.EvalContext) *hcl.EvalContext {
 	ctx := parent.NewChild()
 	each := cty.ObjectVal(map[string]cty.Value{"key": e.key, "value": e.value})

@@ -86,8 +86,8 @@ func readLayers(b *block) *layer {
 		return merged
 	}
 	failedBefore := *b.failed
-	// The on block must not count as broken because of an invalid value in the block around it. Such a value
-	// breaks only the topics that inherit it.
+	// Clear the flag, so that an invalid value in the outer block does not mark the whole on block
+	// as broken. Such a value must break only the topics that inherit it.
 	*b.failed = false
 	top := readLayer(override)
 	*b.failed = *b.failed || failedBefore
@@ -149,8 +149,8 @@ func readLayer(b *block) *layer {
 	return out
 }
 
-// overlay returns the settings of below, overridden by those of layers. The layers have equal rank: each hides
-// attributes of below, but none hides those of another layer.
+// overlay returns the settings of the first argument, overridden by those of the layers. The layers
+// have equal rank: each can hide attributes of the first argument, but not those of another layer.
 func overlay(below Topic, layers ...*layer) Topic {
 	t := below
 	t.Config = map[string]string{}

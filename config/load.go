@@ -24,9 +24,10 @@ type Options struct {
 	// Cluster is the label of the cluster block to evaluate the files for. It can be "" unless
 	// there are several.
 	Cluster string
-	// EarlierThan replaces Cluster if the files are an earlier version of a configuration. It points to the
-	// later version. The files are evaluated for the same cluster as that version, and declare nothing if they
-	// lack this cluster. If neither version has several clusters, their labels do not have to match.
+	// EarlierThan is set if the files are an earlier version of a configuration, and points to the
+	// later version. The field Cluster is then ignored. The files are evaluated for the same
+	// cluster as the later version, and declare nothing if they lack this cluster. If neither
+	// version has several clusters, their labels do not have to match.
 	EarlierThan *Desired
 
 	// Vars has values of variables as NAME=VALUE. If a name occurs twice, the last value wins.
@@ -44,8 +45,8 @@ type Options struct {
 	// decide what is declared. Vars, VarFiles, Env and the files on the disk affect only the cluster block.
 	Commit hclfile.Dir
 
-	// Only limits which teams and topics are read. TopicIndex is optional. It makes repeated loads with
-	// Only.Topic faster.
+	// The field Only limits which teams and topics are read. TopicIndex is optional. It makes
+	// repeated loads with Only.Topic faster.
 	Only       Part
 	TopicIndex *hclfile.TopicIndex
 
@@ -108,7 +109,8 @@ func (l *Loaded) Text(name string) []byte {
 // Load reads all *.hcl files of a directory and of its teams' folders as one configuration. It does not stop
 // at the first error, but returns all of them in Loaded.Diagnostics.
 //
-// The comments of this package call dir the top folder, as opposed to the folders of teams.
+// In the comments of this package, "top folder" means the given directory itself, as opposed to the
+// folders of teams.
 func Load(dir string, o Options) *Loaded {
 	l := newLoader(dir, o)
 	names, err := hclfile.List(l.source)
@@ -135,8 +137,8 @@ func Load(dir string, o Options) *Loaded {
 	return l.load(files)
 }
 
-// withEdited adds to names the files of Edited that it lacks. inSubfolders says whether names lists the files
-// in subfolders, or those in the top folder.
+// withEdited adds the files of Options.Edited that are missing from a list of names. The argument
+// inSubfolders says whether the list has the files in subfolders, or those in the top folder.
 func (o Options) withEdited(names []string, inSubfolders bool) []string {
 	added := lists.Filter(slices.Collect(maps.Keys(o.Edited)), func(name string) bool {
 		return strings.Contains(name, "/") == inSubfolders && !slices.Contains(names, name)
@@ -168,7 +170,8 @@ type loader struct {
 	diag.Set
 	// team is the team whose folder is read. It is nil for the top folder.
 	team *Team
-	// address is that of the principal block that is being read, or "". Diagnostics get it by default.
+	// address is the address of the principal block that is being read, or "". Diagnostics without
+	// their own address get this one.
 	address string
 	// blocks has the top-level blocks of all files, keyed by block type.
 	blocks map[string][]*hcl.Block

@@ -57,9 +57,9 @@ func (l *loader) readLocals() {
 	l.ctx.Variables["local"] = l.withoutHidden("local", values)
 }
 
-// evaluateLocal evaluates the locals that current uses, and then current itself. path has the chain of locals
-// whose evaluation led here. At most one cycle is reported per local, because a few locals can form very many
-// cycles.
+// evaluateLocal evaluates a local, after the locals that it uses. The argument path has the chain
+// of locals whose evaluation led here. At most one cycle is reported per local, because a few
+// locals can form very many cycles.
 func (l *loader) evaluateLocal(current *local, path []string) {
 	if current.started || l.budget.Err != nil {
 		return
@@ -69,7 +69,8 @@ func (l *loader) evaluateLocal(current *local, path []string) {
 	path = append(path, "local."+current.name)
 	needs := map[string]cty.Value{}
 	for _, t := range current.attr.Expr.Variables() {
-		// A reference to the whole object local includes the current local, and is therefore a cycle.
+		// A bare reference to "local" means all locals. It includes the current one, and is
+		// therefore a cycle.
 		other := l.locals[cmp.Or(hclfile.ReferencedName(t), current.name)]
 		if t.RootName() != "local" || other == nil {
 			continue

@@ -294,8 +294,9 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	return entity
 }
 
-// quotaEntityOf returns the entity that the attributes principal, client_id and ip choose. selectors has the
-// values of those that are set. With an error, it also returns the name of the invalid attribute.
+// quotaEntityOf returns the entity that the attributes principal, client_id and ip choose. The
+// argument maps each of these attributes that is set to its value. With an error, it also returns
+// the name of the invalid attribute.
 func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid string, _ error) {
 	entity := state.QuotaEntity{}
 	for _, attribute := range slices.Sorted(maps.Keys(selectors)) {

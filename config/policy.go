@@ -22,7 +22,7 @@ type Policy struct {
 	Topics []string
 	// Severity is that of the diagnostic for a false condition.
 	Severity diag.Severity
-	// OfPlan means that the policy uses neither the variable topic nor the variable change. It is then
+	// OfPlan means that the policy uses neither of the variables "topic" and "change". It is then
 	// evaluated once per plan, and its diagnostic names no topic.
 	OfPlan bool
 	// Condition is the source text of the expression.
@@ -101,8 +101,8 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		*l.budget = outer
 	}()
 	if p.usesEdits && in.Plan.Edits != nil {
-		// The limits grow with the list, because a large drain has more edits than any declared value has
-		// elements.
+		// Raise the limits in proportion to the length of plan.edits. A large drain can have more
+		// edits than the usual limits allow.
 		l.budget.Slack = in.Plan.Edits.AddTo(ctx.Variables)
 		l.budget.Left += l.budget.Slack
 	}

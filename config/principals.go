@@ -30,8 +30,8 @@ type Principal struct {
 	Source diag.Source `json:"-"`
 }
 
-// Activity is an attribute of a principal block, such as writes. Each name in its list grants one ACL.
-// Describe needs no ACL of its own, since Kafka allows it with each of these operations.
+// Activity is an attribute of a principal block, such as "writes". Each name in its list grants one
+// ACL. Describe needs no ACL of its own, since Kafka allows it with each of these operations.
 type Activity struct {
 	Attribute string
 	Operation state.Operation
@@ -66,7 +66,8 @@ func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	return state.ACL{Principal: principal, Resource: resource, Operation: a.Operation, Host: state.Wildcard}, isName(name, syntax)
 }
 
-// isName reports whether a name matches syntax, is not too long, and stays the same when HCL reads it.
+// isName reports whether a name matches the given pattern, is not too long, and stays the same when
+// HCL reads it.
 func isName(name string, syntax *regexp.Regexp) bool {
 	const longest = 1000
 	return name != "" && len(name) <= longest && name == strings.TrimSpace(name) && isRepresentable(name) && syntax.MatchString(name)
@@ -123,8 +124,8 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	hasActivity := slices.ContainsFunc(Activities, func(a Activity) bool { return b.attribute(a.Attribute) != nil })
 	switch {
-	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as writes, an
-	// unusual name is more likely a mistake.
+	// Kafka accepts any name, and so do allow and deny blocks. In a block with attributes such as
+	// "writes", an unusual name is more likely a mistake.
 	case !strings.Contains(p.Name, ":") || (hasActivity && !isName(p.Name, principalName)):
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)

@@ -29,7 +29,7 @@ type block struct {
 	labels []string
 	// path has the types of the block and of the blocks around it, such as "topic.replicas".
 	path string
-	// prefix begins the keys that this block adds to lines, such as "replicas.".
+	// prefix, such as "replicas.", begins each key that this block adds to the field lines.
 	prefix string
 	// lines records the place of each attribute that was read and is not null.
 	lines map[string]diag.Source
@@ -104,8 +104,8 @@ func (b *block) innerBlock(name string) *block {
 	return all[0]
 }
 
-// innerBlocks opens the inner blocks of a type. If there is none, it returns a list of one empty block, for
-// which exists is false.
+// innerBlocks opens the inner blocks of a type. If there is none, it returns a list of one empty
+// block, whose method exists returns false.
 func (b *block) innerBlocks(name string) []*block {
 	var out []*block
 	for _, syntax := range b.body.Blocks {
@@ -153,7 +153,7 @@ func (b *block) fail(code, summary, detail string, at hcl.Range) {
 	b.loader.add(diag.ErrorAt(code, summary, detail, at).About(b.topic))
 }
 
-// attribute returns the attribute with a name, or nil.
+// attribute returns the attribute with the given name, or nil.
 func (b *block) attribute(name string) *hclsyntax.Attribute {
 	return b.body.Attributes[name]
 }
@@ -216,8 +216,8 @@ func place(at hcl.Range) string { return sourceOf(at).Place() }
 
 func sourceOf(at hcl.Range) diag.Source { return diag.Source{File: at.Filename, Line: at.Start.Line} }
 
-// withHint replaces hcl's message about an unknown attribute or block, if there is a better
-// hint. path is that of the surrounding block, or "" at the top of a file.
+// withHint replaces hcl's message about an unknown attribute or block, if there is a better hint.
+// The argument path is the path of the surrounding block, or "" at the top of a file.
 func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	if d.Code != "unknown_attribute" && d.Code != "unknown_block" {
 		return d

@@ -13,8 +13,9 @@ import (
 	"ballast/config/hclfile"
 )
 
-// Some edits in a pull request change no topic, but a reviewer must still see them: for instance, a removed
-// policy or another bootstrap address. This file finds such edits, and describes them without secrets.
+// Some edits in a pull request change no topic, but a reviewer must still see them: for instance, a
+// removed policy or a changed bootstrap address. This file finds such edits, and describes them
+// without secrets.
 
 // reviewedBlocks are the types of blocks that decide where and how changes are applied, or which changes are
 // allowed.

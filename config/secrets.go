@@ -19,17 +19,18 @@ import (
 	"ballast/internal/phrase"
 )
 
-// An expression that can see a secret can reveal it, for instance letter by letter with the functions can and
-// regex. So most expressions cannot see secrets at all. Only the cluster block has access to the environment,
-// to sensitive variables and to files with credentials. This file makes the scopes of that block, and keeps
-// secrets out of diagnostics.
+// An expression that can see a secret can reveal it, for instance letter by letter with can() and
+// regex(). So most expressions cannot see secrets at all. Only the cluster block has access to the
+// environment, to sensitive variables and to files with credentials. This file makes the scopes of
+// that block, and keeps secrets out of diagnostics.
 
 // secretAccess says which secrets an expression can use.
 type secretAccess int
 
 const (
 	noSecrets secretAccess = iota
-	// environmentOnly allows env(), except for variables with credentials, because messages show the value.
+	// environmentOnly allows env(). Messages show the value, so variables with credentials are
+	// refused.
 	environmentOnly
 	// allSecrets allows everything. Messages then show neither the value nor the reason for an error.
 	allSecrets
@@ -44,9 +45,9 @@ var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCES
 // credentialAttributes are the attributes of the tls and sasl blocks whose values have the type Secret.
 var credentialAttributes = []string{"password", "token", "cert_pem", "key_pem", "key_password"}
 
-// clusterScopes returns the two scopes of the cluster block. shown is for the attributes whose values appear
-// in messages, such as bootstrap. private is for the others. An environment variable that private has read
-// counts as a credential, and shown refuses it.
+// clusterScopes returns the two scopes of the cluster block. The first is for the attributes whose
+// values appear in messages, such as bootstrap. The second is for the others. Once the second has
+// read an environment variable, that variable counts as a credential, and the first refuses it.
 func (l *loader) clusterScopes() (shown, private scope) {
 	isCredential := map[string]bool{}
 	variables := map[string]cty.Value{}
@@ -84,8 +85,9 @@ func (l *loader) clusterScopes() (shown, private scope) {
 	return shown, private
 }
 
-// envFunction returns the language's function env(name) or env(name, default). It calls check before it reads
-// a variable. With Options.Offline it reads no variable, and its result is the default or else unknown.
+// envFunction returns the language's function env(name) or env(name, default). It calls the
+// function check before it reads a variable. With Options.Offline it reads no variable, and its
+// result is the default or else unknown.
 func (l *loader) envFunction(check func(name string) error) function.Function {
 	return function.New(&function.Spec{
 		Params:   []function.Parameter{{Name: "name", Type: cty.String}},
@@ -116,9 +118,9 @@ func (l *loader) envFunction(check func(name string) error) function.Function {
 	})
 }
 
-// checkSecretAccess reports whether an expression uses only the secrets that its scope allows, and adds an
-// error if not. This is not what protects the secrets, because the scope's context lacks them anyway. Its
-// purpose is a clear error that the function try cannot hide.
+// checkSecretAccess reports whether an expression uses only the secrets that its scope allows, and
+// adds an error if not. This is not what protects the secrets, because the scope's context lacks
+// them anyway. Its purpose is a clear error that HCL's try() cannot hide.
 func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Traversal, in scope) bool {
 	ok := true
 	refuse := func(code, summary, detail string, at hcl.Range) {
@@ -275,9 +277,9 @@ func (l *loader) withoutHidden(object string, values map[string]cty.Value) cty.V
 	return cty.ObjectVal(values)
 }
 
-// CanShowVariable reports whether a message can show the value of a variable. It cannot if the
-// variable is sensitive, is named like a password, or goes into credentials. Nor can it if the
-// top folder cannot be read, because its uses are then unknown.
+// CanShowVariable reports whether a message can show the value of a variable. It returns false if
+// the variable is sensitive, is named like a password, or is used in credentials. It also returns
+// false if a file of the top folder cannot be read, because the variable's uses are then unknown.
 func (l *Loaded) CanShowVariable(name string) bool {
 	if l.loader == nil || l.loader.isIncomplete {
 		return false

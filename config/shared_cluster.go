@@ -23,14 +23,15 @@ import (
 // them.
 type Neighbors struct {
 	Labels []string
-	// Topics includes the topics with errors.
+	// Topics has the names of the neighbors' topics, including those with errors.
 	Topics map[string]bool
 	ACLs   map[state.ACL]bool
 	// Values has the entities, such as quotas, that have a block.
 	Values map[state.Entity]bool
 }
 
-// SeparateClusters returns the other labels that do not state the cluster_id of the chosen one.
+// SeparateClusters returns the labels of all cluster blocks except the chosen one and its
+// neighbors.
 func (d *Desired) SeparateClusters() []string {
 	return lists.Filter(d.Clusters, func(label string) bool { return d.IsOtherCluster(label) && !slices.Contains(d.Neighbors.Labels, label) })
 }
@@ -58,8 +59,8 @@ func (l *loader) readClusterIDs() map[string]string {
 	return ids
 }
 
-// loadOther evaluates the same files for another cluster block, without secrets. blocks is as in
-// Options.Blocks.
+// loadOther evaluates the same files for another cluster block, without secrets. The second
+// argument becomes Options.Blocks.
 func (l *loader) loadOther(label string, blocks []string) *Loaded {
 	o := l.options
 	o.Cluster, o.EarlierThan, o.Offline, o.Blocks, o.ignoresNeighbors = label, nil, true, blocks, true
@@ -103,14 +104,15 @@ func (l *loader) readNeighbors(d *Desired) {
 	}
 }
 
-// adoptErrors makes the errors that a neighbor has count for d, too. They hide what the neighbor declares, so
-// d could otherwise delete the neighbor's topics and revoke its ACLs unnoticed.
+// adoptErrors reports a neighbor's errors as errors of d, too. Errors hide what the neighbor
+// declares, so d could otherwise delete the neighbor's topics and revoke its ACLs unnoticed.
 func (l *loader) adoptErrors(d *Desired, label string, neighbor *Loaded) {
 	errs := lists.Filter(neighbor.Diagnostics, func(e diag.Diagnostic) bool { return e.Severity == diag.SeverityError })
 	if len(errs) == 0 {
 		return
 	}
-	// An error in the neighbor's connection hides nothing. A job usually lacks the variables for it.
+	// Skip errors in the neighbor's cluster block. They hide no declarations, and they are common,
+	// because a CI job usually has only the variables of its own cluster.
 	ofConnection := lists.Set(lists.Map(l.loadOther(label, []string{"cluster"}).Diagnostics, diag.Diagnostic.Key))
 	addresses := map[string]bool{}
 	for _, e := range errs {
@@ -139,15 +141,16 @@ func (l *loader) adoptErrors(d *Desired, label string, neighbor *Loaded) {
 	}
 }
 
-// breakTopics moves some declared or absent topics to d.Broken.
+// breakTopics moves the named declared or absent topics to d.Broken.
 func (d *Desired) breakTopics(names map[string]bool) {
 	d.Topics = lists.Filter(d.Topics, func(t Topic) bool { return !names[t.Name] })
 	d.Absent = lists.Filter(d.Absent, func(t AbsentTopic) bool { return !names[t.Name] })
 	d.Broken = lists.SortedUnique(slices.Concat(d.Broken, slices.Collect(maps.Keys(names))))
 }
 
-// breakPrincipal marks the blocks of a grantee as Broken, and adds such a block if it has none. Other grantees
-// of the principal go on, so that a team cannot stop the principal's block at the top.
+// breakPrincipal marks the blocks of a grantee as Broken, or adds a Broken block if it has none.
+// The principal's blocks in other folders stay valid, so that a team's error cannot stop the block
+// in the top folder.
 func (d *Desired) breakPrincipal(g Grantee, at diag.Source) {
 	d.Principals = slices.Clone(d.Principals)
 	hasBlock := false
@@ -170,8 +173,9 @@ func differentlyDeclared(what string, own, other *Desired, at hcl.Range) diag.Di
 			"A topic or principal can also have cluster.name in its name.", at)
 }
 
-// compareBrokersAndSites reports the brokers and sites for which d and other have different blocks. These blocks
-// affect every topic, so the errors have no address and stop all plans.
+// compareBrokersAndSites reports the brokers and sites for which the two configurations have
+// different blocks. These blocks affect every topic, so the errors have no address and stop all
+// plans.
 func (l *loader) compareBrokersAndSites(d, other *Desired) {
 	ours := d.brokerAndSiteTexts()
 	for _, what := range ours.differingFrom(other.brokerAndSiteTexts()) {
@@ -179,8 +183,8 @@ func (l *loader) compareBrokersAndSites(d, other *Desired) {
 	}
 }
 
-// compareTopics reports the topics that own and other declare differently, and moves them to d.Broken. own is
-// d as it was before any comparison.
+// compareTopics reports the topics that d and the neighbor declare differently, and moves them to
+// d.Broken. The argument own is d as it was before any comparison.
 func (l *loader) compareTopics(d, own, other *Desired) {
 	ours := own.topicTexts()
 	differing := ours.differingFrom(other.topicTexts())
@@ -215,8 +219,8 @@ func (texts declaredTexts) differingFrom(other declaredTexts) (names []string) {
 	return names
 }
 
-// topicTexts returns the topics and the absent topics. A topic includes its broker class, because the same
-// name can stand for other brokers in a neighbor.
+// topicTexts returns the topics and the absent topics. A topic includes its broker class, because
+// the same name can stand for different brokers in a neighbor.
 func (d *Desired) topicTexts() declaredTexts {
 	texts := declaredTexts{}
 	for _, t := range d.Topics {
@@ -241,9 +245,10 @@ func (d *Desired) brokerAndSiteTexts() declaredTexts {
 	return texts
 }
 
-// comparePrincipals reports the grantees for which own and other declare different ACLs, and marks their
-// blocks in d as Broken. own is d as it was before any comparison. A block in the top folder also manages the
-// ACLs that only the neighbor's teams grant, so these count as differences.
+// comparePrincipals reports the grantees for which d and the neighbor declare different ACLs, and
+// marks their blocks in d as Broken. The argument own is d as it was before any comparison. A block
+// in the top folder also manages the ACLs that only the neighbor's teams grant, so these count as
+// differences.
 func (l *loader) comparePrincipals(d, own, other *Desired) {
 	all := slices.Concat(own.declaredACLs(), other.declaredACLs())
 	theirs := map[Grantee]*Access{}

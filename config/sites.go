@@ -30,7 +30,7 @@ func (all Sites) Of(rack string) string {
 	return ""
 }
 
-// Named returns the site with a name, or nil.
+// Named returns the site with the given name, or nil.
 func (all Sites) Named(name string) *Site {
 	i, found := slices.BinarySearchFunc(all, name, func(s Site, name string) int { return strings.Compare(s.Name, name) })
 	if !found {

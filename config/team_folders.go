@@ -28,8 +28,8 @@ var teamBlocks = []string{"topic", "absent_topic", "principal", "locals"}
 // maxTeamErrors is how many errors are reported for a folder that cannot be read.
 const maxTeamErrors = 20
 
-// readTeamFolder returns the topics that a team's files declare, and adds the team's principals to d. hidden
-// has the variables and locals that the team cannot use.
+// readTeamFolder returns the topics that a team's files declare, and adds the team's principals to
+// d. The argument hidden has the variables and locals that the team cannot use.
 //
 // An error that is not about one topic or principal makes the whole team Broken. The team then declares
 // nothing.
@@ -49,7 +49,7 @@ func (l *loader) readTeamFolder(d *Desired, team *Team, hidden map[string]bool) 
 	l.dropSyntax(names, topics)
 
 	found := own.Sorted()
-	if own.budget.Err != nil { // The exhausted budget can have caused the other errors, so only it is reported.
+	if own.budget.Err != nil { // The exhausted budget can have caused the other errors, so they are dropped.
 		own.reportBudget(team.Source.Range())
 		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
 	}
@@ -173,8 +173,9 @@ func (l *loader) checkTeamFolder(folder string) {
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
 
-// checkOwner reports whether a team can declare a topic, and adds an error if not. The error does not name the
-// topic as its subject, because it must stop this team and not the topic's owner.
+// checkOwner reports whether a team can declare a topic, and adds an error if not. The error is not
+// attributed to the topic, because it must stop the plans of this team and not those of the topic's
+// owner.
 func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if team.Topics == nil { // The team block has an error, which is already reported.
 		t.broken = true

@@ -82,7 +82,7 @@ func (d *Desired) TeamOf(topic string) string {
 	return ""
 }
 
-// Team returns the team with a name, or an error that suggests another name.
+// Team returns the team with the given name, or an error that suggests a similar name.
 func (d *Desired) Team(name string) (*Team, error) {
 	var names []string
 	for i := range d.Teams {

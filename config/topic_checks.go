@@ -28,7 +28,8 @@ var topicChecks = []func(c *topicCheck){
 type topicCheck struct {
 	*Topic
 	desired *Desired
-	// allowed has the brokers that the attributes replicas.brokers and replicas.class allow. Nil means all.
+	// allowed has the brokers that the attributes replicas.brokers and replicas.class allow. Nil
+	// means all.
 	allowed []state.BrokerID
 	// allowedBy names these attributes with their lines, for messages.
 	allowedBy string
@@ -46,9 +47,10 @@ func checkTopic(t *Topic, d *Desired) []diag.Diagnostic {
 	return c.found
 }
 
-// rulesFor returns the configuration that a topic's block is checked against. For a commit, it leaves out the
-// broker blocks, so that a drain does not break the topics that cannot leave the broker. A merge leaves such
-// topics in place, and the planner still checks the topics that change.
+// rulesFor returns the configuration that a topic's block is checked against. When a git commit is
+// loaded, it leaves out the broker blocks. Otherwise a drain would cause errors in all topics that
+// cannot leave the broker. A merge leaves such topics in place, and the planner still checks the
+// topics that change.
 func (l *loader) rulesFor(d *Desired) *Desired {
 	if l.options.Commit == nil {
 		return d

@@ -29,8 +29,8 @@ type configValue struct {
 	at      hcl.Range
 }
 
-// readConfig reads config and min_insync_replicas of a block. It returns false if config
-// is invalid as a whole, so that its keys are unknown.
+// readConfig reads the attributes "config" and "min_insync_replicas" of a block. It returns false
+// if "config" is invalid as a whole, so that its keys are unknown.
 func readConfig(original *block) (configs map[string]configValue, keysKnown bool) {
 	b := *original
 	b.lines = map[string]diag.Source{} // Topic.Lines gets an entry for each config key, but none for these two attributes.
@@ -81,8 +81,8 @@ func (b *block) asConfigs(v cty.Value) (map[string]configValue, error) {
 	return configs, nil
 }
 
-// keyPlaces returns the range of each entry of an object literal, and reports duplicate keys. It returns no
-// ranges if the object is computed, for instance by the function merge.
+// keyPlaces returns the range of each entry of an object literal, and reports duplicate keys. It
+// returns no ranges if the object is computed, for instance by merge().
 func (b *block) keyPlaces(e hclsyntax.Expression) map[string]hcl.Range {
 	out := map[string]hcl.Range{}
 	object, ok := e.(*hclsyntax.ObjectConsExpr)

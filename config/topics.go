@@ -57,7 +57,8 @@ func (l *loader) readDeclarations(d *Desired) []*declaration {
 	return all
 }
 
-// openTopic starts to read a topic or absent_topic block. Errors in its values are about that topic.
+// openTopic starts to read a topic or absent_topic block. Errors in its values are attributed to
+// that topic.
 func (l *loader) openTopic(in instance) *declaration {
 	t := &declaration{instance: in, block: l.openInstance(in)}
 	t.block.topic = in.name

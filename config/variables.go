@@ -31,15 +31,15 @@ type variable struct {
 	declaredType cty.Type
 	// defaults has the default values of the type's optional attributes.
 	defaults *typeexpr.Defaults
-	// defaultExpr is the expression of the attribute default, or nil.
+	// defaultExpr is the expression of the attribute "default", or nil.
 	defaultExpr hclsyntax.Expression
 	sensitive   bool
 	validations []*block
 	// input is nil unless a value is given from outside of the block.
 	input  *input
 	failed bool
-	// unset means that the variable has no value, but only the blocks of other clusters use it. That is an
-	// error only if an expression refers to it.
+	// The field unset is true if the variable has no value, and the only cluster blocks that use it
+	// are those of other clusters. That is an error only if an expression refers to it.
 	unset bool
 	// value is unknown if there is an error.
 	value cty.Value
@@ -50,7 +50,7 @@ type variable struct {
 type input struct {
 	expr hclsyntax.Expression
 	text string
-	// from says where the value came from, for messages.
+	// The field from names the origin of the value, such as "-var", for messages.
 	from string
 }
 
@@ -135,9 +135,9 @@ func (l *loader) isOutsideOfCommit(v *variable) bool {
 	return l.options.Commit != nil && !v.sensitive && (v.input != nil || v.defaultExpr == nil)
 }
 
-// evaluateOutsideOfCommit handles a variable whose value is not in the commit. It sets v.value, which only the
-// cluster block sees. It returns the default, which is the most that other blocks can see, so that they mean
-// the same in every job.
+// evaluateOutsideOfCommit handles a variable whose value is not in the commit. It sets v.value,
+// which only the cluster block sees. It returns the variable's default. Other blocks can see only
+// that default, so that they mean the same in every CI job.
 func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	if v.defaultExpr != nil {
 		inCommit = l.evaluateInput(v, &input{expr: v.defaultExpr, from: "default"})

@@ -86,7 +86,7 @@ func (r Resource) Prefix() (string, bool) {
 	return r.Name, r.Prefixed
 }
 
-// Covers reports whether r matches every name that other matches.
+// Covers reports whether r matches every name that the other resource matches.
 func (r Resource) Covers(other Resource) bool {
 	prefix, isPrefix := r.Prefix()
 	otherPrefix, _ := other.Prefix()
@@ -173,8 +173,8 @@ func SortedACLs(lists ...[]ACL) []ACL {
 	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(lists...)), ACL.Compare))
 }
 
-// ACLsWithout returns the ACLs of list that are not in sorted, or nil if there are none. The second
-// argument must be sorted by ACL.Compare.
+// ACLsWithout returns the ACLs of the first list that are not in the second, or nil if there are
+// none. The second list must be sorted by ACL.Compare.
 func ACLsWithout(list, sorted []ACL) []ACL {
 	var left []ACL
 	for _, acl := range list {
@@ -192,14 +192,14 @@ var impliedBy = map[Operation][]Operation{
 	OpDescribeConfigs: {OpAlterConfigs},
 }
 
-// Allows reports whether the rule allows its principal an operation on all of a resource,
-// from some host. Another rule can still deny it.
+// Allows reports whether the rule allows its principal an operation on every name that a resource
+// matches, from at least one host. Another rule can still deny it.
 func (a ACL) Allows(op Operation, r Resource) bool {
 	includesOperation := a.Operation == op || a.Operation == OpAll || slices.Contains(impliedBy[op], a.Operation)
 	return !a.Deny && a.Covers(r) && includesOperation
 }
 
-// Admins returns the principals that ACLs allow to change ACLs.
+// Admins returns the principals that have the right to change ACLs.
 func (a *Access) Admins() []string {
 	var admins []string
 	for _, acl := range a.ACLs {

@@ -44,7 +44,7 @@ func Encode(w io.Writer, s *Snapshot) error {
 // snapshots can be compared line by line. json.Indent would give every number a line.
 func writeLines(w io.Writer, text []byte) error {
 	out := bufio.NewWriter(w)
-	const partitionDepth = 5 // brackets around the fields of a partition
+	const partitionDepth = 5 // This many brackets enclose the fields of a partition.
 	depth := 0
 	inString := false
 	for i := 0; i < len(text); i++ {
@@ -88,8 +88,8 @@ func ReadFile(path string) (*Snapshot, []string, error) {
 }
 
 // Decode reads a snapshot document, and returns the normalized snapshot and any warnings. Errors
-// and warnings call the document by name, which is usually its path. An unknown field only causes a
-// warning, since a newer version of ballast may have written it.
+// and warnings refer to the document by the given name, which is usually its path. An unknown field
+// only causes a warning, since a newer version of ballast may have written it.
 func Decode(r io.Reader, name string) (*Snapshot, []string, error) {
 	var text bytes.Buffer
 	if f, ok := r.(*os.File); ok {

@@ -47,7 +47,7 @@ func IsRetentionKey(key string) bool {
 // ConfigLookup returns the effective value of one topic's config, or false if it is unknown.
 type ConfigLookup func(key string) (value string, known bool)
 
-// Is reports whether a boolean config is known to have the value want.
+// Is reports whether a boolean config is known to have the given value.
 func (lookup ConfigLookup) Is(key string, want bool) bool {
 	value, known := lookup(key)
 	return known && strings.EqualFold(strings.TrimSpace(value), strconv.FormatBool(want))

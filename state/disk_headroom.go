@@ -1,14 +1,14 @@
 package state
 
 // DiskNeeded returns the free bytes that a disk must have before a replica of the given size is
-// copied to it. headroom is the value of the attribute disk_headroom, a multiple of the replica's
-// size. A headroom below 1 counts as 1.
+// copied to it. The headroom is the value of the attribute disk_headroom, a multiple of the
+// replica's size. A headroom below 1 counts as 1.
 func DiskNeeded[Bytes int64 | float64](size Bytes, headroom float64) Bytes {
 	return Bytes(float64(size) * max(1, headroom))
 }
 
-// LargestCopy returns the size of the largest replica that fits into free bytes. It is the inverse
-// of DiskNeeded.
+// LargestCopy returns the size of the largest replica that fits into the given free space. It is
+// the inverse of DiskNeeded.
 func LargestCopy(free int64, headroom float64) int64 {
 	return int64(float64(free) / max(1, headroom))
 }

@@ -46,9 +46,9 @@ func (s *Snapshot) hasEnoughRates() bool {
 }
 
 // Failover returns the worst failures of the cluster. It takes the brokers and the rates from s,
-// and the placement of the partitions from layout, which can be s itself. siteOf returns the site
-// of a rack, or "". The result is nil if too many rates are unknown, or if fewer than two brokers
-// are alive.
+// and the placement of the partitions from the argument layout, which can be s itself. The function
+// siteOf returns the site of a rack, or "". The result is nil if too many rates are unknown, or if
+// fewer than two brokers are alive.
 func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *Failover {
 	if !s.hasEnoughRates() {
 		return nil
@@ -129,8 +129,8 @@ func higher(a, b *Peak) *Peak {
 	return a
 }
 
-// NetworkOutWithout returns the bytes per second that each live broker sends once some others have
-// failed. It returns nil if too many rates are unknown.
+// NetworkOutWithout returns the bytes per second that each live broker sends after the given
+// brokers have failed. It returns nil if too many rates are unknown.
 func (s *Snapshot) NetworkOutWithout(failed []BrokerID) map[BrokerID]int64 {
 	if !s.hasEnoughRates() {
 		return nil
@@ -174,8 +174,8 @@ type partitionTraffic struct {
 	electable int
 }
 
-// partitions yields each partition of layout that has a leader, with its rates from measured. All
-// yielded values share one slice of replicas, so a caller must clone it to keep it.
+// partitions yields each partition of the second snapshot that has a leader, with its rates from
+// the first. All yielded values share one slice of replicas, so a caller must clone it to keep it.
 func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
 	return func(yield func(partitionTraffic) bool) {
 		var s partitionTraffic
@@ -197,9 +197,9 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 	}
 }
 
-// addReplicas fills s.replicas with the replicas that p has after any move in flight. was is the
-// same partition at the time of the measurement. A follower that was lagging at that time counts as
-// still lagging, so that a plan gets no credit for its catching up.
+// addReplicas fills s.replicas with the replicas that p has after any move in flight. The argument
+// was is the same partition at the time of the measurement. A follower that was lagging at that
+// time counts as still lagging, so that a plan gets no credit for its catching up.
 func (live *liveBrokers) addReplicas(s *partitionTraffic, was, p *Partition) {
 	for _, id := range p.Target() {
 		at := live.numberOf.Get(id) - 1
@@ -267,8 +267,9 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 	return sends
 }
 
-// addTo adds the partition's rate to the entry in sends of the broker that leads it while the
-// brokers marked in down have failed. With a sign of -1, it subtracts the rate instead.
+// addTo finds the broker that leads the partition while the marked brokers are down, and adds the
+// partition's rate to that broker's entry in the first argument. With a sign of -1, it subtracts
+// the rate instead.
 func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 	leader, left := int32(-1), 0
 	for i, at := range s.replicas {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Inheritance finds the config values that topics get from the brokers. A snapshot has
-// only effective values, so the value below an override must come from the brokers'
-// configs, or from topics without that override. It is safe for concurrent use.
+// Inheritance finds the config values that topics get from the brokers. A snapshot has only
+// effective values, so the value that an override hides must come from the brokers' configs, or
+// from topics without that override. It is safe for concurrent use.
 type Inheritance struct {
 	snapshot *Snapshot
 	// inherited caches the results of find by key. A nil *ConfigValue means unknown.
@@ -34,7 +34,7 @@ func (in *Inheritance) Inherited(key string) (value ConfigValue, known bool) {
 }
 
 // Effective returns the value of a key for a topic with the given configs. If the topic inherits
-// the value, configs shows the default of whichever broker answered the request. Such a value is
+// the value, its configs show the default of whichever broker answered the request. Such a value is
 // therefore unknown if the live brokers have different defaults. If configs is nil, every value is
 // unknown.
 func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (value string, known bool) {
@@ -66,8 +66,9 @@ func (in *Inheritance) find(key string) *ConfigValue {
 	ofBrokers := in.brokerValues(key)
 	var seen []ConfigValue
 	for i := range in.snapshot.Topics {
-		// An override that a hosted cluster has fixed suggests what new topics get, but does not
-		// prove it. Retention keys need proof, because they decide whether records are deleted.
+		// A hosted cluster can force an override on a topic (see ConfigValue.Fixed). New topics
+		// probably get the same value, but that is not certain. So it is not used for retention
+		// keys, which decide whether records are deleted.
 		if v, ok := in.snapshot.Topics[i].Config[key]; ok && v.Source != SourceTopic && (!v.Fixed || !IsRetentionKey(key)) {
 			seen = append(seen, v)
 			if len(ofBrokers) > 0 {
@@ -108,8 +109,8 @@ func allHave(values []ConfigValue, value string) bool {
 	return !slices.ContainsFunc(values, func(v ConfigValue) bool { return v.Value != value || v.Source == "" })
 }
 
-// retentionUnits are the broker configs that count if log.retention.ms is not set, in
-// this order (KafkaConfig.logRetentionTimeMillis).
+// retentionUnits are the broker configs that apply if log.retention.ms is not set, in this order
+// (KafkaConfig.logRetentionTimeMillis).
 var retentionUnits = []struct {
 	key  string
 	unit time.Duration

@@ -66,10 +66,11 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return s.dayLog(t, p, day).needsSample() })
 }
 
-// MeasureLastDay sets the rates of all partitions to their mean over the last day. day and recent
-// are the answers to DayQueries and RecentQueries. If a log covers less than a day, its rates are
-// approximate, and Partition.TrafficPeriod says how much they cover. If an answer is missing, the
-// rates are unknown. Each consumer group that keeps up counts as reading all that is written.
+// MeasureLastDay sets the rates of all partitions to their mean over the last day. The first two
+// arguments are the answers to DayQueries and RecentQueries. If a log covers less than a day, its
+// rates are approximate, and Partition.TrafficPeriod says how much they cover. If an answer is
+// missing, the rates are unknown. Each consumer group that keeps up counts as reading all that is
+// written.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
 	for i := range s.Topics {
@@ -173,9 +174,9 @@ func (l dayLog) isAtByteLimit() bool {
 // retentionSeconds returns how long records stay on the brokers' disks, which can be infinite.
 func (t *Topic) retentionSeconds() float64 { return t.localLimit(RetentionMs, LocalRetentionMs) / 1000 }
 
-// localLimit returns a limit on the log on a broker's disk. It reads the config localKey if the
-// topic is tiered and sets a local limit (KIP-405), and otherwise key. A missing or unknown limit
-// is infinite.
+// localLimit returns a limit on the log on a broker's disk. It reads the second of the two configs
+// if the topic is tiered and sets a local limit (KIP-405), and otherwise the first. A missing or
+// unknown limit is infinite.
 func (t *Topic) localLimit(key, localKey string) float64 {
 	if local := t.Config[localKey].Value; t.Tiered() && local != strconv.Itoa(sameAsTotal) {
 		key = localKey
@@ -238,13 +239,13 @@ func (l dayLog) partialWrites() writes {
 	case l.age < time.Minute && isWritten:
 		return l.sampledWrites()
 	case l.age < time.Minute, l.age < time.Hour && l.hasRemovedRecords() && !l.topic.Compacted() && !isWritten:
-		w.period = Day // So few records do not show a steady rate.
+		w.period = Day // The log covers too little time to show a steady rate.
 	}
 	return w
 }
 
-// idleWrites returns the writes of a log that has no record of the last day. Usually that is no
-// writes, over the period for which the log is known to have been idle.
+// idleWrites returns the writes of a log that has no record of the last day. The result is usually
+// zero records, with the period for which the log is known to have been idle.
 func (l dayLog) idleWrites() writes {
 	switch retention := l.topic.retentionSeconds(); {
 	case l.Earliest < l.Latest:

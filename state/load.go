@@ -60,10 +60,10 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	}
 }
 
-// DiskPercent returns how full the broker's working disks are together after added more bytes are
-// stored on them, to a tenth of a percent. If the broker does not report its disks, as before Kafka
-// 3.3, the load is compared with declared, the capacity in bytes from the configuration. The result
-// is nil if the capacity is unknown.
+// DiskPercent returns how full the broker's working disks are together once the given number of
+// bytes is added to them, to a tenth of a percent. Before Kafka 3.3, brokers do not report their
+// disks. The load is then compared with the declared capacity, which is in bytes and comes from the
+// configuration. The result is nil if the capacity is unknown.
 func (b *Broker) DiskPercent(load Load, added, declared int64) *float64 {
 	used, capacity := b.DiskUse(load, declared)
 	return PercentOf(used+added, capacity)
@@ -79,8 +79,8 @@ func (b *Broker) DiskUse(load Load, declared int64) (used, capacity int64) {
 	return used, capacity
 }
 
-// PercentOf returns used as a percentage of capacity, rounded to a tenth. It returns nil if
-// the capacity is 0.
+// PercentOf returns the used bytes as a percentage of the capacity, rounded to a tenth. It returns
+// nil if the capacity is 0.
 func PercentOf(used, capacity int64) *float64 {
 	if capacity <= 0 {
 		return nil
@@ -105,9 +105,9 @@ func (b *Broker) reportedDiskUse() (used, capacity int64) {
 	return used, capacity
 }
 
-// NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in
-// layout, which can be s itself. Every replica receives the writes. The leader sends them to
-// each follower, and the reads to consumers. The copying of moves in flight is not included.
+// NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in the
+// snapshot layout, which can be s itself. Every replica receives the writes. The leader sends them
+// to each follower, and the reads to consumers. The copying of moves in flight is not included.
 //
 // A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
 // result is nil.
@@ -140,7 +140,7 @@ func (s *Snapshot) NetworkUsage(layout *Snapshot) map[BrokerID]Usage {
 	return usage
 }
 
-// HasRates reports whether the write rate of some partition was measured.
+// HasRates reports whether the write rate of any partition was measured.
 func (t Topic) HasRates() bool {
 	return slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.WriteRate.Known })
 }
@@ -150,8 +150,8 @@ type networkSums map[BrokerID]*networkSum
 
 type networkSum struct{ in, out rateSum }
 
-// add adds the traffic of one partition. It takes the rates from measured, and the brokers from
-// placed.
+// add adds the traffic of one partition. It takes the rates from the first argument, and the
+// brokers from the second.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
 		return sums[id] == nil || slices.Contains(placed.Offline, id)

@@ -106,8 +106,8 @@ type AlterLogDir struct {
 	Path   string   `json:"path"`
 }
 
-// AddReplica records what a broker reports about its replica. logDirs is the number of that
-// broker's log dirs: with only one, the path is not stored.
+// AddReplica records what a broker reports about its replica. The second argument is the number of
+// that broker's log dirs. If there is only one, the path is not stored.
 func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
 		return // The broker is about to delete this replica.

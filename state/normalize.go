@@ -163,8 +163,8 @@ func (p *Partition) checkFigures() error {
 	return nil
 }
 
-// sortSet sorts a set of brokers, and checks that it has no duplicates and only brokers from among.
-// An empty set becomes nil. name is the set's name in errors.
+// sortSet sorts a set of brokers, and checks that it has no duplicates and no broker that the last
+// argument lacks. An empty set becomes nil. Errors call the set by the given name.
 func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
 	if len(*set) == 0 {
 		if *set != nil {

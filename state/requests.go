@@ -84,8 +84,8 @@ type ConfigChange struct {
 	Value *string
 }
 
-// AlterConfigs asks to change some configs of one resource. Kafka applies all of the changes or
-// none (IncrementalAlterConfigs, KIP-339).
+// AlterConfigs asks to change configs of one resource. Kafka applies all of the changes or none
+// (IncrementalAlterConfigs, KIP-339).
 type AlterConfigs struct {
 	Resource ConfigResource
 	Changes  []ConfigChange

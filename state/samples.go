@@ -25,8 +25,8 @@ type logGrowth struct {
 }
 
 // recordSize returns the mean size of the new records in bytes. If there were none, it returns the
-// mean size in log. It returns 0 if records were written, but compaction or retention shrank the
-// log at the same time and so hid their size.
+// mean size of the records in the given log. It returns 0 if records were written, but compaction
+// or retention shrank the log at the same time and so hid their size.
 func (g logGrowth) recordSize(log LogReading) float64 {
 	switch {
 	case g.bytes > 0 && g.records > 0:
@@ -37,8 +37,8 @@ func (g logGrowth) recordSize(log LogReading) float64 {
 	return log.meanRecordSize()
 }
 
-// NewSamples starts samples of the partitions in queries. The first readings are the offsets and
-// sizes in the snapshot.
+// NewSamples starts samples of the partitions that the queries name. The first readings are the
+// offsets and sizes in the snapshot.
 func (s *Snapshot) NewSamples(queries []OffsetQuery) *Samples {
 	samples := &Samples{logs: map[TopicPartition]sample{}, topics: map[string]logGrowth{}}
 	for _, q := range queries {

@@ -79,7 +79,7 @@ type Snapshot struct {
 
 	// LastApplied starts with the last commit that a merge has applied. It is nil if that commit is
 	// unknown. If parts of that commit have errors, older commits follow, the latest first. They
-	// are the versions of those parts that still count.
+	// have the last valid versions of those parts, which stay in effect.
 	LastApplied []AppliedCommit
 
 	NotOffered NotOffered
@@ -356,8 +356,8 @@ func (p *Partition) Target() []BrokerID {
 // InFlight reports whether the partition is being reassigned.
 func (p *Partition) InFlight() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
-// Without returns the brokers of a list that are not in other, in their order. It is never
-// nil.
+// Without returns the brokers of the first list that are not in the second list, in their order. It
+// is never nil.
 func Without(list, other []BrokerID) []BrokerID {
 	left := []BrokerID{}
 	for _, b := range list {
@@ -397,8 +397,8 @@ func TopicID(id [16]byte) string {
 	return base64.RawURLEncoding.EncodeToString(id[:])
 }
 
-// ShownConfigKeys returns the config keys that any topic shows, sorted. It returns nil if
-// they are too few to be all that the brokers have: some services show only a selection.
+// ShownConfigKeys returns the config keys that any topic shows, sorted. Some services show only a
+// selection, so it returns nil if there are too few keys to be the complete list.
 func (s *Snapshot) ShownConfigKeys() []string {
 	const minKafkaKeys = 20 // Every release since Kafka 1.0 has more topic configs.
 	keys := map[string]bool{}

@@ -15,7 +15,7 @@ func (t *Topic) Tiered() bool { return isTrue(t.Config[RemoteStorage]) }
 func isTrue(v ConfigValue) bool { return strings.EqualFold(strings.TrimSpace(v.Value), "true") }
 
 // SkipsTiered reports whether all live brokers are known to have SkipTieredConfig turned on. If
-// only some have, ballast assumes that every new replica copies the whole local log.
+// only some brokers have it, ballast assumes that every new replica copies the whole local log.
 func (s *Snapshot) SkipsTiered() bool {
 	return !slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Alive && !isTrue(b.Config[SkipTieredConfig]) })
 }

@@ -37,10 +37,10 @@ type ValidValues struct {
 	Words []string
 	// Min and Max are the bounds of a number. They apply only if they differ. Max can be infinite.
 	Min, Max float64
-	// Also is one more valid number outside of the bounds, or "".
+	// The field Also is one more valid number outside of the bounds, or "".
 	Also string
-	// MinBefore4 is the lower Min of releases before Kafka 4.0 (KIP-1030), or 0 if Min is
-	// unchanged.
+	// MinBefore4 is the minimum in releases before Kafka 4.0, which raised it (KIP-1030). It is 0
+	// if the minimum has not changed.
 	MinBefore4 float64
 }
 
@@ -92,7 +92,8 @@ var TopicConfigs = []TopicConfig{
 // MaxConfigBytes is the longest config value that Kafka stores.
 const MaxConfigBytes = 32767
 
-// TopicConfigNamed returns the topic config with a name, if Kafka has it.
+// TopicConfigNamed returns the topic config with the given name, or false if Kafka does not have
+// it.
 func TopicConfigNamed(name string) (TopicConfig, bool) {
 	i, ok := slices.BinarySearchFunc(TopicConfigs, name, func(k TopicConfig, name string) int { return strings.Compare(k.Name, name) })
 	if !ok {

@@ -62,8 +62,8 @@ func (s *Snapshot) CompactedQueries() []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return p.Offsets != nil && t.Compacted() })
 }
 
-// queriesWhere makes a query for each partition, and returns those for which keep returns true.
-// keep can also fill in more fields of the query.
+// queriesWhere makes a query for each partition, and returns those for which the function keep
+// returns true. That function can also fill in more fields of the query.
 func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool) (queries []OffsetQuery) {
 	var q OffsetQuery
 	for i := range s.Topics {
@@ -127,9 +127,9 @@ func WriteRate(before, after LogReading) Rate {
 	return rateOf(after.Latest-before.Latest, recordSize(before, after), after.At.Sub(before.At))
 }
 
-// rateOf converts a number of records in a period to bytes per second. size is the bytes per
-// record, or 0 if that is unknown. The rate is at least 1 if there are records, so that 0 always
-// means idle.
+// rateOf converts a number of records in a period to bytes per second. The argument size is the
+// bytes per record, or 0 if that is unknown. The rate is at least 1 if there are records, so that 0
+// always means idle.
 func rateOf(records int64, size float64, period time.Duration) Rate {
 	switch {
 	case period <= 0 || records < 0:
@@ -229,7 +229,7 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		switch {
 		case to <= from: // The group is idle, or was rewound.
 		case keepsUp:
-			records += written // This is exact, whenever the group happened to commit.
+			records += written // This is exact, no matter when the group committed.
 		default:
 			records += to - from
 		}

@@ -162,15 +162,15 @@ const (
 
 // partInfo describes a Part.
 type partInfo struct {
-	// noun and of are the results of Part.Noun and Part.Of.
+	// The first two fields are the results of Part.Noun and Part.Of.
 	noun string
 	of   string
-	// needs is the right that the read requires. For a part of one topic or group,
+	// The field needs is the right that the read requires. For a part of one topic or group,
 	// Unread.MissingRight replaces Wildcard with its name.
 	needs Right
 }
 
-// parts describes each Part, except those of plain values.
+// parts describes each Part, except those that stand for one of ValueKinds.
 var parts = map[Part]partInfo{
 	PartTopic:         {"the partitions", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartTopicList:     {"the list of all topics", "", Right{Operation: OpDescribe, Topic: Wildcard}},
@@ -216,7 +216,7 @@ type Unread struct {
 	// Name is the name of the topic or group, the broker's id, or "" for the whole cluster.
 	Name string `json:"name"`
 	// Reason is a text for people, such as "TOPIC_AUTHORIZATION_FAILED: needs Describe on the
-	// topic". Code makes its decisions by Cause instead.
+	// topic". Programs must check the field Cause instead of this text.
 	Reason string `json:"reason"`
 	Cause  Cause  `json:"cause,omitempty"`
 	// Address is set if a broker did not answer. It is the address that ballast tried.
@@ -287,7 +287,7 @@ func (s *Snapshot) AddUnread(list ...Unread) {
 	}
 }
 
-// FindUnread returns the entry with a part and a name, or false.
+// FindUnread returns the entry with the given part and name, or false.
 func (s *Snapshot) FindUnread(what Part, name string) (Unread, bool) {
 	for _, u := range s.Unread {
 		if u.What == what && u.Name == name {

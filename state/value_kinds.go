@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// ValueKinds are all kinds of plain values. docs/architecture.md says how to add one.
+// ValueKinds are all kinds of plain values, which are settings that are only a key with a value.
+// docs/architecture.md says how to add one.
 var ValueKinds = []*ValueKind{BrokerDefaults, Quotas}
 
 // Quotas are the limits of clients (KIP-546). QuotaEntity has the syntax of their names.
@@ -27,7 +28,8 @@ var Quotas = &ValueKind{
 	SelectorsOf: func(name string) map[string]string { return ParseQuotaEntity(name).selectors() },
 }
 
-// ConnectionRate is the only quota that an IP address can have, and that nothing else can have.
+// ConnectionRate is the only quota that an IP address can have. Users and client ids cannot have
+// it.
 const ConnectionRate = "connection_creation_rate"
 
 // These are the parts of a QuotaEntity. Each is also the HCL attribute that selects the part.
@@ -122,7 +124,8 @@ var BrokerDefaults = &ValueKind{
 	LeavesUndeclaredKey: func(k *ValueKey) bool { return k.Topic == "" },
 }
 
-// ThreadCounts are the broker configs that one change can at most double or halve (DynamicThreadPool).
+// ThreadCounts are the broker configs for numbers of threads. One change can at most double or
+// halve them (DynamicThreadPool).
 var ThreadCounts = []string{
 	"background.threads", "log.cleaner.threads", "num.io.threads", "num.network.threads",
 	"num.recovery.threads.per.data.dir", "num.replica.fetchers",

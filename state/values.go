@@ -72,7 +72,7 @@ func ValueKindOf(block string) *ValueKind {
 	return nil
 }
 
-// Key returns the key with a name, or nil if ballast does not manage it.
+// Key returns the key with the given name, or nil if ballast does not manage it.
 func (k *ValueKind) Key(name string) *ValueKey {
 	if i := slices.IndexFunc(k.Keys, func(key ValueKey) bool { return key.Name == name }); i >= 0 {
 		return &k.Keys[i]
@@ -80,7 +80,7 @@ func (k *ValueKind) Key(name string) *ValueKey {
 	return nil
 }
 
-// Removes reports whether a block that does not declare a key removes it from the cluster.
+// Removes reports whether a key is removed from the cluster if the block does not declare it.
 func (k *ValueKind) Removes(name string) bool {
 	key := k.Key(name)
 	return key != nil && (k.LeavesUndeclaredKey == nil || !k.LeavesUndeclaredKey(key))
@@ -147,8 +147,8 @@ type ValueSet struct {
 // IsKnown reports whether the set has all values of its kind. A nil set was not read.
 func (set *ValueSet) IsKnown() bool { return set != nil && set.Unreadable == "" && !set.NotOffered }
 
-// ValuesOf returns the values of an entity by key. If known is false, they can be incomplete. The caller
-// must not change them.
+// ValuesOf returns the values of an entity by key. If the second result is false, they can be
+// incomplete. The caller must not change them.
 func (s *Snapshot) ValuesOf(e Entity) (values map[string]string, known bool) {
 	set := s.Values[e.Block]
 	switch {
@@ -189,7 +189,7 @@ func (s *Snapshot) shownDefaults() map[string]string {
 	return shown
 }
 
-// AlterValues asks to set and delete some values of an entity.
+// AlterValues asks to set and delete values of an entity.
 type AlterValues struct {
 	Entity
 	Changes []ConfigChange

@@ -19,8 +19,8 @@ type Request struct {
 	// Desired supplies what is declared about brokers, classes and sites.
 	Desired  *config.Desired
 	Snapshot *state.Snapshot
-	// Topic has the name and the placement rules. Its Partitions is the total, including those that exist. Its
-	// ReplicationFactor counts only for a new topic.
+	// Topic has the name and the placement rules. Its Partitions is the total, including those that
+	// exist. Its ReplicationFactor is used only for a new topic.
 	Topic     config.Topic
 	Allocator Allocator
 	// Start is the start index of the classic allocator. Nil means 0 for a new topic. For an existing one, nil
@@ -102,8 +102,9 @@ func Make(r Request) *Document {
 	return d
 }
 
-// placeByBallast plans this topic alone, and returns the replicas that it has after that plan. It sets
-// d.Brokers. If the plan has errors, it adds them to d.Diagnostics and returns existing.
+// placeByBallast plans this topic alone, and returns the replicas that it has after that plan. It
+// sets d.Brokers. If the plan has errors, it adds them to d.Diagnostics and returns the existing
+// replicas.
 func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	t := r.Topic
 	t.Config = map[string]string{}

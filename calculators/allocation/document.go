@@ -30,7 +30,7 @@ type Document struct {
 	Tool      string `json:"tool"`
 	ClusterID string `json:"cluster_id,omitempty"`
 	Topic     string `json:"topic"`
-	// Existing is the present number of partitions, which is 0 for a new topic.
+	// Existing is the current number of partitions, which is 0 for a new topic.
 	Existing   int `json:"partitions_before"`
 	Partitions int `json:"partitions"`
 	// RF is the replication factor that Kafka gives the new partitions.
@@ -97,13 +97,15 @@ type Figures struct {
 	AboveShare float64 `json:"replicas_above_share"`
 	// Unused counts the eligible brokers without a replica.
 	Unused int `json:"brokers_unused"`
-	// UnevenRacks counts the new partitions that are not spread evenly. It is nil if a rack is unknown.
+	// UnevenRacks counts the new partitions that are not spread evenly over the racks. It is nil if
+	// a rack is unknown.
 	UnevenRacks *int `json:"partitions_uneven_over_racks,omitempty"`
 	Dead        int  `json:"replicas_on_dead_brokers"`
 	Draining    int  `json:"replicas_on_draining_brokers"`
 	// Outside counts the replicas on live brokers that are neither eligible nor draining.
 	Outside int `json:"replicas_outside_the_rules"`
-	// AllReplicas and AllLeaders include the other topics. They are nil if there are none.
+	// AllReplicas and AllLeaders are like Replicas and Leaders, but include the other topics. They
+	// are nil if the cluster has no other topic.
 	AllReplicas *Span `json:"replicas_per_broker_all_topics,omitempty"`
 	AllLeaders  *Span `json:"leaders_per_broker_all_topics,omitempty"`
 }

@@ -37,7 +37,7 @@ func placeByKafka(r *Request, d *Document, existing replicas) (replicas, error) 
 	return slices.Concat(existing, added), err
 }
 
-// summarizeDraws calls random n times, and returns how even its placements are.
+// summarizeDraws makes n random placements with the given function, and returns how even they are.
 func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw int) (replicas, error)) *Draws {
 	draws := &Draws{Count: n}
 	var mostReplicas, mostLeaders []int

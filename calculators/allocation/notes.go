@@ -44,7 +44,7 @@ func notes(r *Request, d *Document, existing, ballast replicas) []string {
 	return out
 }
 
-// brokerNotes says how the two sides treat brokers that are down, drain or have weights.
+// brokerNotes says how Kafka and ballast treat brokers that are down, drain or have weights.
 func brokerNotes(brokers []Broker, allocator Allocator) (notes []string) {
 	ids := func(matches func(Broker) bool) (list []state.BrokerID) {
 		for _, b := range brokers {

@@ -7,8 +7,9 @@ import (
 	"ballast/state"
 )
 
-// advice returns sentences that say what would improve a group. own is the group's assignor, or "" if ballast
-// cannot predict it. spread describes the group's assignment after the plan.
+// advice returns sentences that say what would improve a group. The argument own is the group's
+// assignor, or "" if ballast cannot predict it. The argument spread describes the group's
+// assignment after the plan.
 func advice(g *state.Group, own Assignor, spread Spread) []string {
 	out := []string{}
 	if len(g.Members) < 2 {

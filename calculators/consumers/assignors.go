@@ -124,8 +124,9 @@ func (g *indexedGroup) sameSubscriptions() bool {
 // maxRebalances limits how many rebalances in a row are simulated. Two are usual.
 const maxRebalances = 20
 
-// cooperative follows Kafka's CooperativeStickyAssignor (KIP-429). It is like sticky, but a partition moves in
-// two steps. Its owner gives it up in one rebalance, and the new owner gets it in the next.
+// cooperative follows Kafka's CooperativeStickyAssignor (KIP-429). It is like the sticky assignor,
+// but a partition moves in two steps. Its owner gives it up in one rebalance, and the new owner
+// gets it in the next.
 func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	for rebalances = 1; ; rebalances++ {
 		owners = g.sticky()
@@ -143,8 +144,8 @@ func (g *indexedGroup) cooperative() (owners []int, rebalances int) {
 	}
 }
 
-// withhold sets the owner to nobody for each partition that changes its owner. It reports whether another
-// rebalance follows, which happens if any member has to give up a partition.
+// withhold leaves each partition that changes its owner unassigned for this rebalance. It reports
+// whether another rebalance follows, which happens if any member has to give up a partition.
 func (g *indexedGroup) withhold(owners []int) (again bool) {
 	again = g.hasStaleClaims
 	sameSubscriptions := g.sameSubscriptions()

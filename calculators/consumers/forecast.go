@@ -47,7 +47,7 @@ type Spread struct {
 // Assignment maps the id of each member to its partitions, sorted by topic and number.
 type Assignment map[string][]state.TopicPartition
 
-// Predict returns the result of a group's next rebalance, if the cluster has the topics of a snapshot. It
+// Predict returns the result of a group's next rebalance, given the topics of a snapshot. It
 // assumes that all present members join again, and report the partitions that they have now.
 func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 	members := make([]member, len(g.Members))
@@ -123,7 +123,7 @@ func sorted(list []state.TopicPartition) []state.TopicPartition {
 	return out
 }
 
-// without returns the elements of a that are not in b. Both are sorted.
+// without returns the elements of the first list that are not in the second. Both must be sorted.
 func without(a, b []state.TopicPartition) []state.TopicPartition {
 	out := []state.TopicPartition{}
 	for _, tp := range a {

@@ -37,7 +37,7 @@ type indexedGroup struct {
 	subscribers [][]int
 	// claims[p] has the members that report that they own partition p.
 	claims [][]int
-	// presentOwners[p] is the member whose claim to partition p counts, or nobody.
+	// presentOwners[p] is the member with the latest claim to partition p, or the constant nobody.
 	presentOwners []int
 	// hasStaleClaims means that a member claims a partition that does not exist, or that nobody subscribes to.
 	hasStaleClaims bool
@@ -95,8 +95,8 @@ func (g *indexedGroup) addClaims(m int) {
 
 func (g *indexedGroup) partitionCount(topic int) int { return g.first[topic+1] - g.first[topic] }
 
-// latestClaim returns the member with the highest generation among those that claim a partition. It returns
-// nobody if there is no claim, or if two members tie.
+// latestClaim returns the member with the highest generation among those that claim a partition. It
+// returns the constant nobody if there is no claim, or if two members tie.
 func (g *indexedGroup) latestClaim(claims []int) int {
 	latest := nobody
 	generation := int32(math.MinInt32)
@@ -115,7 +115,7 @@ func (g *indexedGroup) latestClaim(claims []int) int {
 // number returns a partition's number within its topic.
 func (g *indexedGroup) number(p int) int { return p - g.first[g.topicOf[p]] }
 
-// unowned returns a list of owners, indexed by partition, in which every owner is nobody.
+// unowned returns a list of owners, indexed by partition, in which no partition has an owner.
 func (g *indexedGroup) unowned() []int { return slices.Repeat([]int{nobody}, len(g.topicOf)) }
 
 // assignment converts a list of owners, indexed by partition, to an Assignment.

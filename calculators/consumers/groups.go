@@ -26,7 +26,7 @@ type Cluster interface {
 // Without globs, it keeps all groups if there is no plan. With a plan, it keeps those that the plan can
 // affect, and those with partitions that no member reads yet.
 //
-// missed reports whether a group that globs names exactly could not be read.
+// The result missed is true if a group that was asked for by its exact name could not be read.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resized := Resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
@@ -59,8 +59,9 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	return missed, nil
 }
 
-// matchGroups returns the listed groups that match globs, or all of them if there are no globs. It also
-// returns an exact name that is not listed, because ballast may only lack the permission to list that group.
+// matchGroups returns the listed groups that match globs, or all of them if there are no globs. A
+// name without wildcards is returned even if it is not listed, because ballast may only lack the
+// permission to list that group.
 func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupListing, error) {
 	if len(globs) == 0 {
 		return listed, nil

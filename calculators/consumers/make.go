@@ -67,8 +67,8 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	g.Members = slices.SortedStableFunc(slices.Values(g.Members), CompareMembers)
 	for _, m := range g.Members {
 		m.Topics = state.NotNil(m.Topics)
-		// The members of a Streams group have tasks. A task can have a number for which one of its topics has
-		// no partition.
+		// The members of a Streams group have tasks instead of partitions. A topic can lack a
+		// partition with the task's number, so drop the partitions that do not exist.
 		if g.Type == state.StreamsGroup {
 			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil })
 		}
@@ -85,8 +85,8 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	r.predict(out, &g, resized)
 }
 
-// predict adds the requested forecasts and the advice to out. If a forecast is impossible, it adds a note that
-// says why.
+// predict adds the requested forecasts and the advice to the group's entry in the document. If a
+// forecast is impossible, it adds a note that says why.
 func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	own, why := ownAssignor(g)
 	assignors := r.Assignors

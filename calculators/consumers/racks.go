@@ -7,10 +7,10 @@ import (
 	"ballast/state"
 )
 
-// LooksAtRacks reports whether an assignor would consider the racks of members and replicas (KIP-881,
-// AbstractPartitionAssignor.useRackAwareAssignment). Predict does not simulate that, so its result would be
-// wrong. roundrobin never considers racks. range decides for each topic, and the sticky assignors decide for
-// all topics together.
+// LooksAtRacks reports whether an assignor would consider the racks of members and replicas
+// (KIP-881, AbstractPartitionAssignor.useRackAwareAssignment). Predict does not simulate that, so
+// its result would be wrong. The roundrobin assignor never considers racks. The range assignor
+// decides for each topic, and the sticky assignors decide for all topics together.
 func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	reportsRack := func(m state.GroupMember) bool { return m.Rack != "" }
 	if a == RoundRobin || !slices.ContainsFunc(g.Members, reportsRack) {
@@ -34,9 +34,9 @@ func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	return racksMatter(memberRacks, rackOf, s, topics...)
 }
 
-// racksMatter reports whether a rack-aware assignment can differ for these topics. Two things must hold for
-// that. A member must be in a rack that has one of their replicas. And some partition must lack a replica in
-// one of the racks that the topics use.
+// racksMatter reports whether a rack-aware assignment can differ for these topics. That needs two
+// things. A member must be in a rack that has a replica of the topics. And at least one partition
+// must be missing from one of the racks that the topics use.
 func racksMatter(memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
 	all := map[string]bool{}
 	shared := false

@@ -10,7 +10,7 @@ type mixedShares struct {
 	*indexedGroup
 	// owners[p] is the member that gets partition p.
 	owners []int
-	// initial is owners as it was before evenOut moved any partition.
+	// initial is a copy of the field owners from before evenOut moved any partition.
 	initial []int
 	// count[m] is how many partitions member m has.
 	count []int

@@ -29,9 +29,9 @@ type brokerLimit struct {
 	unit Unit
 	// unchecked is the reason why the limit cannot be checked at all, or "".
 	unchecked string
-	// missing is the reason to give if measure returns nil for some broker.
+	// missing is the reason to report if the limit of any broker is unknown.
 	missing string
-	// measure returns what a broker would carry with its share, or nil if its limit is unknown.
+	// measure returns a broker's load with its share of the topic, or nil if its limit is unknown.
 	measure func(b *Broker, s share) *Measure
 }
 
@@ -193,8 +193,8 @@ func (m *Measure) isTighterThan(other *Measure) bool {
 	return float64(m.Value)*float64(max(other.Limit, 1)) > float64(other.Value)*float64(max(m.Limit, 1))
 }
 
-// afterFailure returns the brokers that are left if the one at index dead fails. Its replicas of other topics
-// are divided among them.
+// afterFailure returns the brokers that are left if the one at the given index fails. Its replicas
+// of other topics are divided among them.
 func afterFailure(brokers []Broker, dead int) []Broker {
 	left := slices.Delete(slices.Clone(brokers), dead, dead+1)
 	for i := range left {

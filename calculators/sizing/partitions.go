@@ -64,8 +64,9 @@ func gcd(a, b int64) int64 {
 // ceilDiv returns a/b rounded up, for a >= 0 and b > 0.
 func ceilDiv(a, b int64) int64 { return a/b + min(a%b, 1) }
 
-// consumersNeeded returns how many members a group needs so that no member gets more traffic than it can read.
-// demand is the topic's throughput and rate is what one member reads, both in bytes per second.
+// consumersNeeded returns how many members a group needs so that no member gets more traffic than
+// it can read. The argument demand is the topic's throughput, and the argument rate is what one
+// member reads. Both are in bytes per second.
 func consumersNeeded(partitions int, demand, rate int64) int {
 	perMember := int64(float64(rate) * float64(partitions) / float64(demand))
 	return int(ceilDiv(int64(partitions), min(max(perMember, 1), int64(partitions))))

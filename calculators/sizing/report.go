@@ -160,8 +160,8 @@ const (
 	Unchecked Verdict = "unchecked"
 )
 
-// Measure is a figure with its limit. For a limit of brokers, it is the figure of the broker that is worst
-// off.
+// Measure is a figure with its limit. If the limit applies to each broker, it is the figure of the
+// broker that is worst off.
 type Measure struct {
 	Value  int64           `json:"value"`
 	Limit  int64           `json:"limit"`

@@ -15,7 +15,7 @@ import (
 type share struct {
 	replicas int64
 	leaders  int64
-	// followers is how many followers each partition has that the broker leads.
+	// followers is the number of followers per partition that the broker leads.
 	followers int
 }
 
@@ -50,7 +50,7 @@ func evenDomains(brokers []Broker, rf int) domain {
 	return cluster
 }
 
-// split groups the brokers of a domain into parts by name.
+// split groups the brokers of a domain into parts, by the name of their site or rack.
 func (d *domain) split(nameOf func(broker int) string) {
 	groups := lists.GroupBy(d.brokers, nameOf)
 	for _, group := range groups {

@@ -51,8 +51,9 @@ func addEligibleBrokers(in *Input, d *config.Desired, snap *state.Snapshot, t *c
 	}
 }
 
-// tallyReplicas adds a partition to the load of its brokers. A partition of the topic that is being sized, for
-// which own is true, adds its bytes. Any other partition adds a replica.
+// tallyReplicas adds a partition to the load of its brokers. If the argument own is true, the
+// partition belongs to the topic that is being sized, and adds its bytes. Any other partition adds
+// a replica.
 func tallyReplicas(byID map[state.BrokerID]*Broker, p *state.Partition, own bool) {
 	for _, id := range p.Target() {
 		switch b := byID[id]; {

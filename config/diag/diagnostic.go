@@ -53,8 +53,8 @@ type Diagnostic struct {
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
 
-	// Clusters is set if several clusters were checked, and the diagnostic applies to only some. It has their
-	// labels.
+	// Clusters has the labels of the clusters that the diagnostic applies to. It is set only if
+	// several clusters were checked, and it does not apply to all of them.
 	Clusters []string `json:"-"`
 
 	// At is the part of the line to mark, if that is known.
@@ -92,7 +92,8 @@ func New(severity Severity, code, summary, detail string, at hcl.Range) Diagnost
 	}
 }
 
-// About returns a copy of the diagnostic with the Topic and Address of a topic. For "", the Address stays.
+// About returns a copy of the diagnostic with the Topic and Address of a topic. If the topic is "",
+// the Address is not changed.
 func (d Diagnostic) About(topic string) Diagnostic {
 	d.Topic = topic
 	if topic != "" {

@@ -17,7 +17,8 @@ func (e *Failure) Error() string { return strings.TrimSpace(e.Summary + "\n\n" +
 // ErrShown ends a command whose errors are already printed.
 var ErrShown = errors.New("the errors are shown above")
 
-// Fail returns a Failure. detail is a format string for args, and should end with what to do.
+// Fail returns a Failure. The argument detail is a format string for args, and should end with what
+// to do.
 func Fail(summary, detail string, args ...any) error {
 	return FailAt(Source{}, "", summary, detail, args...)
 }
@@ -46,8 +47,8 @@ func WithCode(code string, err error) error {
 	return &Failure{FromError(err, code)}
 }
 
-// FromError converts an error to a diagnostic. The first line of a plain error becomes the summary, and the
-// rest becomes the detail. code is used if the error has no code of its own.
+// FromError converts an error to a diagnostic. The first line of a plain error becomes the summary,
+// and the rest becomes the detail. An error without a code of its own gets the given code.
 func FromError(err error, code string) Diagnostic {
 	if f, ok := errors.AsType[*Failure](err); ok {
 		d := f.Diagnostic

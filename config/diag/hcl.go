@@ -52,9 +52,9 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 	return out
 }
 
-// withoutStackTrace shortens the error of a language function that panicked, as log does for a negative
-// number. It has to search the message, because the function try keeps only the text of the errors in its
-// arguments.
+// withoutStackTrace shortens the error of a language function that panicked, as log does for a
+// negative number. It has to search the message, because HCL's try() keeps only the text of the
+// errors in its arguments.
 func withoutStackTrace(detail string) string {
 	if call, _, panicked := strings.Cut(detail, "panic in function implementation"); panicked {
 		return call + "an argument is out of range."

@@ -16,7 +16,7 @@ var clientCodes = []string{
 	"special_topic", "streams_input_grows", "timestamps_change", "timestamps_refused", "unread_records_deleted", "writes_refused",
 }
 
-// alwaysShown are the other warnings that a configuration cannot turn off.
+// alwaysShown are warnings that a configuration cannot turn off. The same is true of lossCodes.
 var alwaysShown = []string{
 	// These report lost records.
 	"partitions_lost", "unread_records_deleted",

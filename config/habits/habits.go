@@ -19,8 +19,8 @@ const (
 	Command
 )
 
-// habits has what users of Terraform, topicctl and Kafka's own tools write, and what ballast
-// has in its place. A pattern matches the whole word. The first match counts.
+// habits has what users of Terraform, topicctl and Kafka's own tools write, and what ballast has in
+// its place. A pattern matches the whole word. The first match wins.
 var habits = []struct {
 	kind    Kind
 	pattern string

@@ -66,7 +66,8 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 // nesting estimates from tokens how deeply the parser will recurse. Each open bracket is one level. So is each
 // operator since the last comma or line break inside that bracket.
 type nesting struct {
-	// top is the innermost open bracket, and open has the brackets around it.
+	// The field top is the innermost bracket that is not closed yet. The field open has the
+	// brackets around it.
 	open  []bracket
 	top   bracket
 	depth int

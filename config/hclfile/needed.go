@@ -25,11 +25,11 @@ func CouldBeOneOf(kinds []string, word string) bool {
 // variables, and "local." for all locals.
 type NameSet map[string]bool
 
-// Has reports whether the set includes a name. object is "var" or "local".
+// Has reports whether the set includes a name. The first argument is "var" or "local".
 func (s NameSet) Has(object, name string) bool { return s[object+"."+name] || s[object+"."] }
 
-// UsedNames returns the variables and locals that the blocks of some kinds use, directly or through other
-// variables and locals.
+// UsedNames returns the variables and locals that the blocks of the given kinds use, directly or
+// through other variables and locals.
 func UsedNames(blocks []*hclsyntax.Block, kinds []string) NameSet {
 	used := NameSet{}
 	note := func(node hclsyntax.Node) hcl.Diagnostics {
@@ -63,9 +63,9 @@ var (
 	blockLimit = regexp.MustCompile(`(?m)^(?:[a-z_]+[ \t]*["{]|\}.*\n)`)
 )
 
-// RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that are valid.
-// If an invalid part could contain a block of one of the kinds, it changes nothing, so that the errors are
-// still reported.
+// RecoverBlocks parses a file with syntax errors block by block, and sets Body to the blocks that
+// are valid. If an invalid part could contain a block of one of the given kinds, it changes
+// nothing, so that the errors are still reported.
 func (f *File) RecoverBlocks(kinds []string) {
 	hasNeededBlock := func(text []byte) bool {
 		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), func(m [][]byte) bool { return CouldBeOneOf(kinds, string(m[1])) })

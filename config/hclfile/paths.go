@@ -16,7 +16,7 @@ import (
 // Dir is the directory of a configuration, on a disk or in a commit. Names are relative to it and have
 // slashes, and "." is the directory itself. List and Stat describe a symbolic link itself, and not its target.
 //
-// Dir is used instead of fs.FS because that refuses names that are not UTF-8, which git and most disks allow.
+// Git and most disks allow names that are not UTF-8. fs.FS refuses them, so Dir is used instead.
 type Dir interface {
 	// List returns the entries of a folder, sorted by name. It does not have to set their Size.
 	List(folder string) ([]Entry, error)
@@ -70,9 +70,10 @@ func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(
 // ReadLink implements Dir.
 func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
 
-// ReadWithin reads a file that must be within a folder of the configuration. folder is "teams/NAME/", or ""
-// for the whole directory. Any other file is an error, because a configuration can come from a stranger. An
-// absolute path is also an error, because the configuration could then differ from machine to machine.
+// ReadWithin reads a file that must be within a folder of the configuration. The folder is
+// "teams/NAME/", or "" for the whole directory. Any other file is an error, because a configuration
+// can come from a stranger. An absolute path is also an error, because the configuration could then
+// differ from machine to machine.
 func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 	file, size, err := resolve(dir, folder, name)
 	if err != nil {
@@ -106,9 +107,9 @@ func teamFolderOf(file string) string {
 // maxLinks is how many links one name can lead through. It is the limit of Linux.
 const maxLinks = 40
 
-// resolve follows the symbolic links in a name, and returns the regular file that it leads to with its size.
-// Every step must stay within folder. Otherwise a link in a pull request could lead to any file of the
-// machine, which error messages would then quote.
+// resolve follows the symbolic links in a name, and returns the regular file that it leads to with
+// its size. Every link must stay within the given folder. Otherwise a link in a pull request could
+// lead to any file of the machine, which error messages would then quote.
 func resolve(dir Dir, folder, name string) (file string, size int64, err error) {
 	file = path.Clean(filepath.ToSlash(name))
 	if !isVisibleWithin(folder, file) {

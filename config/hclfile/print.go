@@ -21,7 +21,8 @@ type PrintOptions struct {
 	Width int
 }
 
-// Print writes diagnostics with the source lines that they point at. files is keyed by Diagnostic.File.
+// Print writes diagnostics with the source lines that they point at. The map of files is keyed by
+// Diagnostic.File.
 func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o PrintOptions) error {
 	out := bufio.NewWriter(w)
 	parsed := maps.Clone(files)

@@ -33,9 +33,9 @@ func (f *File) isPrintable(line int) bool {
 
 var firstWord = regexp.MustCompile(`^\s*([A-Za-z][\w-]*)`)
 
-// looksPrintable decides for isPrintable if the file has syntax errors, so that its blocks are unknown. It
-// scans upwards from the line until it finds the header of a public block. It returns false as soon as a line
-// begins with a word that no public block has.
+// looksPrintable is the fallback of isPrintable for a file with syntax errors, whose blocks are
+// unknown. It scans upwards from the line until it finds the header of a public block. It returns
+// false as soon as a line begins with a word that no public block has.
 func (f *File) looksPrintable(line int) bool {
 	for ; line > 0; line-- {
 		m := firstWord.FindSubmatch(f.line(line))

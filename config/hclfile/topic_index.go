@@ -18,8 +18,9 @@ type TopicIndex struct {
 // blockStart matches the lines that can begin a top-level block in a formatted file.
 var blockStart = regexp.MustCompile(`\n[a-z_]+ ["{]`)
 
-// Filter returns the text of a file without the topic blocks for which keep is false. It keeps every block
-// with the attribute name, because only evaluation shows which topic such a block declares.
+// Filter returns the text of a file without the topic blocks that the function keep rejects. It
+// keeps every block that has a "name" attribute, because only evaluation shows which topic such a
+// block declares.
 func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered []byte) {
 	for rest := src; len(rest) > 0; {
 		part := rest

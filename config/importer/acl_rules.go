@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// This file writes the allow and deny blocks inside a principal block. They hold the ACLs that attributes such
-// as writes and reads cannot express.
+// This file writes the allow and deny blocks inside a principal block. They hold the ACLs that
+// attributes such as "writes" and "reads" cannot express.
 
 // withoutAttribute returns the ACLs that no attribute of a principal block can express.
 func withoutAttribute(acls []state.ACL) []state.ACL {
@@ -79,8 +79,8 @@ func joinRules(rules []aclRule, list int) (joined []aclRule) {
 	return joined
 }
 
-// An edit with one of these paths changes allow and deny blocks instead of an attribute. The values appear in
-// warnings.
+// An edit with one of these paths changes allow and deny blocks instead of an attribute. The paths
+// are phrases because warnings quote them.
 const (
 	addedRules    = "more allow and deny blocks"
 	replacedRules = "the allow and deny blocks"

@@ -114,9 +114,9 @@ func (im *importer) warnOfLateTeams() {
 			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
 }
 
-// undeclaredTopics returns the topics to import, sorted by name. It also returns globs for the topics that it
-// leaves to the applications that manage them. Such a topic is imported anyway if Options.Topics has its exact
-// name.
+// undeclaredTopics returns the topics to import, sorted by name. It skips the topics that
+// applications manage, and returns globs for them. Such a topic is imported anyway if
+// Options.Topics has its exact name.
 func (im *importer) undeclaredTopics() (topics []*importedTopic, expected []string) {
 	d, s, o := im.desired(), im.snapshot, im.options
 	describe := im.topicDescriber()
@@ -149,8 +149,8 @@ func hasTopicsOrDefaults(d *config.Desired) bool {
 	return hasRules || d.Defaults.Source.File != ""
 }
 
-// majorityFactor returns the replication factor that more than half of the topics have, and at least two. It
-// returns 0 if there is none.
+// majorityFactor returns the replication factor that more than half of the topics share. It returns
+// 0 if there is none, or if there is only one topic.
 func majorityFactor(topics []*importedTopic) int {
 	counts := map[int]int{}
 	for _, t := range topics {

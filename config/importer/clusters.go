@@ -104,8 +104,8 @@ func (im *importer) shareBlocksOf(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// excludeBlocks removes the imported cluster from the shared blocks that do not fit it. If a block's fit is
-// unknown, only a cluster that is being added is removed from it.
+// excludeBlocks removes the imported cluster from the shared blocks that do not fit it. If it is
+// unknown whether a block fits, the cluster is removed only if this import adds the cluster.
 func (im *importer) excludeBlocks() {
 	edits := map[*block][]edit{}
 	for _, instances := range lists.GroupBy(im.declarations(im.desired()), func(d declaration) diag.Source { return d.at }) {
@@ -123,8 +123,9 @@ func (im *importer) excludeBlocks() {
 	im.edit(edits)
 }
 
-// exclusionEdits returns the edit that removes the imported cluster from a block. It returns none if the block
-// is for this cluster alone, because such a block declares something that is just not applied yet.
+// exclusionEdits returns the edit that removes the imported cluster from a block. It returns none
+// if the block is for this cluster alone, because the difference is then a change that has not been
+// applied yet.
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {

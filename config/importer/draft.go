@@ -21,7 +21,8 @@ import (
 // that the next step of the import sees the result.
 type draft struct {
 	dir string
-	// inputs are the options for loading the draft. inputs.Edited has the texts of the files that changed.
+	// The field inputs has the options for loading the draft. inputs.Edited has the texts of the
+	// files that changed.
 	inputs config.Options
 
 	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
@@ -65,7 +66,8 @@ type newBlock struct {
 	// text includes the comments above the block.
 	text string
 	file string
-	// after is nil, or the block that the new one is inserted after. file is then ignored.
+	// If the field after is set, the new block is inserted after that block, and the field file is
+	// ignored.
 	after *block
 }
 
@@ -104,8 +106,9 @@ func (d *draft) desired() *config.Desired {
 
 func (d *draft) hasOtherClusters() bool { return len(d.loaded.Clusters) > 1 }
 
-// otherClusters returns what the draft declares for each cluster except the imported one. If the files have
-// errors for one of these clusters, it returns only that load, as invalid.
+// otherClusters returns what the draft declares for each cluster except the imported one. If the
+// files have errors for one of these clusters, it returns only that cluster's load, as the second
+// result.
 func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loaded) {
 	if !d.hasOtherClusters() {
 		return nil, nil
@@ -172,8 +175,8 @@ func (d *draft) edit(edits map[*block][]edit) {
 	d.change(edited, nil)
 }
 
-// editIfValid tries edits on a copy of the draft, and applies them only if they cause no general error. See
-// diag.IsGeneralError.
+// editIfValid tries edits on a copy of the draft, and applies them only if the copy then has no
+// error that stops all plans. See diag.IsGeneralError.
 func (d *draft) editIfValid(edits map[*block][]edit) {
 	trial := *d
 	trial.inputs.Edited, trial.changed = maps.Clone(d.inputs.Edited), map[string]map[string]bool{}

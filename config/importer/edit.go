@@ -22,18 +22,19 @@ import (
 type edit struct {
 	// subject names the block in warnings, such as `topic "orders"`.
 	subject string
-	// on is "" to edit the block itself. Otherwise it is the label of the on block to edit, which is added if
-	// it is missing.
+	// The field on is the cluster whose "on" block is edited. That block is added if it is missing.
+	// If the field is empty, the outer block itself is edited.
 	on string
 	// path names the attribute, like a key of config.Topic.Lines. It can also be addedRules or replacedRules.
 	path string
-	// value is the new value. Null removes the attribute, unless inherited is set.
+	// value is the new value. Null removes the attribute, unless the field inherited is true.
 	value cty.Value
-	// rules takes the place of value for the paths addedRules and replacedRules.
+	// rules has the ACLs to write. It is used instead of the field value for the paths addedRules
+	// and replacedRules.
 	rules []state.ACL
 	// inherited means that the defaults set the attribute, so null must be written out to undo them.
 	inherited bool
-	// at is where the present value is declared.
+	// at is where the current value is declared.
 	at diag.Source
 
 	// isPlainValue marks the edit of a block such as broker_defaults. Unlike a topic, such a block has no
@@ -162,7 +163,7 @@ func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labe
 // emptyBlock matches a block that states nothing and has no comments.
 var emptyBlock = regexp.MustCompile(`^[^{]*\{\s*(config\s*=\s*\{\s*\}\s*)?\}$`)
 
-// innerBlock returns the block with a header inside of another, or nil.
+// innerBlock returns the inner block with the given type and labels, or nil.
 func innerBlock(outer *hclsyntax.Block, kind string, labels ...string) *hclsyntax.Block {
 	for _, b := range outer.Body.Blocks {
 		if b.Type == kind && slices.Equal(b.Labels, labels) {
@@ -211,9 +212,9 @@ func isLiteral(e hclsyntax.Expression, text string) bool {
 	return false
 }
 
-// replace rewrites the assignment NAME = VALUE, whose parts are at the ranges name and value. If the new value
-// is null and no default needs to be undone, it removes the assignment instead, and the line if nothing else
-// is on it.
+// replace rewrites the assignment NAME = VALUE, given the ranges of its two parts. If the new value
+// is null and no default needs to be undone, it removes the assignment instead, and the line if
+// nothing else is on it.
 func (e edit) replace(text string, name, value hcl.Range) string {
 	if !e.value.IsNull() || e.inherited {
 		return text[:value.Start.Byte] + hclfile.ValueText(e.value) + text[value.End.Byte:]
@@ -260,9 +261,9 @@ func insert(text string, braces hcl.Range, line string) string {
 	return head + content + "\n" + line + "\n" + tail
 }
 
-// splitAtBraces cuts a text into three parts. head ends after the opening brace and a comment on its line, and
-// tail begins with the closing brace. content is empty or begins with a line break, because a block on one
-// line can have only one attribute.
+// splitAtBraces cuts a text into three parts. The head ends after the opening brace and any comment
+// on its line. The tail begins with the closing brace. The content between them is empty or begins
+// with a line break, because a block on one line can have only one attribute.
 func splitAtBraces(text string, braces hcl.Range) (head, content, tail string) {
 	start, end := braces.Start.Byte+1, braces.End.Byte-1
 	start += len(trailingComment.FindString(text[start:end]))

@@ -135,8 +135,9 @@ type unit struct {
 	size int64
 }
 
-// withUnit returns a number in the largest unit that divides it, such as "7d". It uses the smallest unit, "ms"
-// or "B", only below minBare, because validate warns of such small numbers if they have no unit.
+// withUnit returns a number in the largest unit that divides it, such as "7d". It uses the smallest
+// unit, "ms" or "B", only below minBare, because `ballast validate` warns of such small numbers if
+// they have no unit.
 func withUnit(n, minBare int64, units []unit) cty.Value {
 	for _, u := range units {
 		fits := n >= u.size && n%u.size == 0

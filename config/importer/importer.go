@@ -32,8 +32,8 @@ type Options struct {
 	Internal bool
 	// Update writes live values into existing blocks, instead of adding blocks.
 	Update bool
-	// NewCluster is a cluster block to add. Its addresses are filled up to three from the live brokers. It is
-	// nil if the configuration already has the block, or needs none.
+	// NewCluster is a cluster block to add. Addresses of live brokers are added to it until it has
+	// three. It is nil if the configuration already has the block, or needs none.
 	NewCluster *config.Cluster
 	// Separator splits topics into files by the part of their names before it. With "",
 	// they share one file.
@@ -47,7 +47,8 @@ type Result struct {
 	// Topics and Principals count the blocks of these types that were added or changed.
 	Topics     int
 	Principals int
-	// Values counts the blocks of plain values that were added or changed, keyed by block type.
+	// Values counts the blocks of key-value settings, such as quotas, that were added or changed,
+	// keyed by block type.
 	Values map[string]int
 	// Matches reports whether the next plan has neither changes nor errors.
 	Matches bool
@@ -70,9 +71,9 @@ type File struct {
 // instance, a topic inherits a default once its own value is removed.
 const maxChanges = 30
 
-// Import returns the files to write so that the configuration in dir describes the cluster in the snapshot. It
-// writes nothing itself, and dir does not have to exist. inputs chooses the cluster and has the values of
-// variables.
+// Import returns the files to write so that the configuration in dir describes the cluster in the
+// snapshot. It writes nothing itself, and dir does not have to exist. The argument inputs chooses
+// the cluster and has the values of variables.
 //
 // With one cluster, it either adds files or, with Options.Update, edits existing blocks. With several,
 // the existing blocks can describe another cluster, so it always does both. It never changes what
@@ -161,8 +162,9 @@ func (im *importer) selects(topic string) bool {
 	return ofTeam && (im.options.Topics == nil || wildcard.MatchAny(im.options.Topics, topic))
 }
 
-// result checks the edited configuration for all of its clusters, and returns the outcome. before is what the
-// other clusters declared before the import. It is an error if that has changed.
+// result checks the edited configuration for all of its clusters, and returns the outcome. The
+// argument is what the files declared for the other clusters before the import. It is an error if
+// that has changed.
 func (im *importer) result(before []*config.Desired) (Result, error) {
 	loaded := im.load(im.inputs.Cluster, false)
 	others, invalid := im.otherClusters()
@@ -203,8 +205,8 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 	return r, nil
 }
 
-// errorResult returns a Result with only the errors of the imported cluster. If that has none, it returns the
-// errors of the other cluster.
+// errorResult returns a Result that has only errors: those of the imported cluster, or else those
+// of the other cluster.
 func errorResult(imported, other *config.Loaded) Result {
 	l := imported
 	if !diag.HasErrors(l.Diagnostics) {

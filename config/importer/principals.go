@@ -17,9 +17,9 @@ import (
 
 // This file imports ACLs as principal blocks.
 
-// selectsAccess reports whether the options ask for the ACLs on a team's resources. team is "" for the
-// resources of no team. With Options.Topics, no ACLs are imported, because a block with only some of a
-// principal's ACLs would revoke the others.
+// selectsAccess reports whether the options ask for the ACLs on a team's resources. The team ""
+// stands for the resources that no team owns. With Options.Topics, no ACLs are imported, because a
+// block with only some of a principal's ACLs would revoke the others.
 func (im *importer) selectsAccess(team string) bool {
 	return im.options.Topics == nil && (im.team == nil || im.team.Name == team)
 }
@@ -75,7 +75,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	d, s := im.desired(), im.snapshot
 	managed := managedGrantees(d, s)
 	own := s.Access.OwnPrincipals()
-	// The key of blocks is the principal, with the team whose folder gets the block.
+	// Each key has a principal, and the team whose folder gets the principal's block.
 	blocks := map[config.Grantee][]state.ACL{}
 	var inexpressible, ofBallast []string
 	for _, acl := range s.ACLs() {
@@ -144,7 +144,8 @@ func (im *importer) listACLs(lines []string, which string) {
 	}
 }
 
-// namesIn returns the names that an attribute such as writes must list for its share of the ACLs, or nil.
+// namesIn returns the names that an attribute such as "writes" must list to grant the ACLs that it
+// can express. It returns nil if there are none.
 func namesIn(activity config.Activity, acls []state.ACL) []string {
 	var names []string
 	for _, acl := range acls {
@@ -186,7 +187,8 @@ func (im *importer) updatePrincipals() {
 	im.edit(edits)
 }
 
-// editsOf returns the edits that take the missing ACLs out of a block, and add others to it.
+// editsOf returns the edits that take the missing ACLs out of a block, and put the added ones into
+// it.
 func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 	subject := fmt.Sprintf("principal %q", p.Name)
 	inAttributes, inRules := p.ACLs[:len(p.ACLs)-p.InRules], p.ACLs[len(p.ACLs)-p.InRules:]

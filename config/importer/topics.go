@@ -114,8 +114,9 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 	return fewest
 }
 
-// readConfig sorts the overrides into those that can be declared and those that must be ignored. overrides is
-// nil if the configs could not be read. replicas is the highest min ISR that can be declared.
+// readConfig sorts the overrides into those that can be declared and those that must be ignored.
+// The map is nil if the configs could not be read. A min ISR above the given number of replicas
+// cannot be declared.
 func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 	if overrides == nil {
 		t.ignored = []string{"*"}
@@ -138,11 +139,11 @@ func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 
 // racks describes the racks of a cluster.
 type racks struct {
-	// of has the rack of each broker. It is "" for a broker without one.
+	// The field of maps each broker to its rack, or to "" if it has none.
 	of map[state.BrokerID]string
 	// live has the racks that have a live broker.
 	live map[string]bool
-	// missing means that some live broker has no rack.
+	// missing means that at least one live broker has no rack.
 	missing bool
 	sites   config.Sites
 }
@@ -212,7 +213,7 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 	return values
 }
 
-// number returns a count, or null for 0.
+// number returns n as an HCL value, or null if n is 0.
 func number(n int) cty.Value {
 	if n == 0 {
 		return null

@@ -98,8 +98,8 @@ func (im *importer) placementConflicts() map[string]conflict {
 	return conflicts
 }
 
-// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it is. spread
-// is the rack_spread that a newly imported block for the topic would have.
+// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it
+// is. The argument spread is the rack_spread that a newly imported block for the topic would have.
 func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
 	add := func(path string, value cty.Value) {
 		edits = append(edits, edit{subject: fmt.Sprintf("topic %q", want.Name), path: path, value: value, inherited: true, at: want.At(path)})
@@ -129,9 +129,9 @@ func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (e
 	return edits
 }
 
-// spareUndeclaredTopics keeps some defaults and unmanaged blocks from changing the undeclared topics of the
-// imported cluster. It removes the cluster from each block, and gives it a copy without the attribute that
-// makes the block apply to undeclared topics.
+// spareUndeclaredTopics keeps the given defaults and unmanaged blocks from changing the undeclared
+// topics of the imported cluster. It removes the cluster from each block. The cluster gets its own
+// copy of the block, without the attribute that makes it apply to undeclared topics.
 func (im *importer) spareUndeclaredTopics(blocks []*block) {
 	edited := map[*block]string{}
 	var copies []newBlock

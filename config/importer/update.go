@@ -96,7 +96,8 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(d.Defaults.Lines)) {
 		inheriting := lists.Filter(d.Topics, func(t config.Topic) bool { return t.Lines[path] == d.Defaults.Lines[path] })
-		// A single topic can be an exception, so it changes only a default that the cluster has too few brokers for.
+		// A single topic can be an exception, so at least two must need the edit. One is enough if
+		// the default replication factor is higher than the cluster's number of brokers.
 		needed := len(inheriting)/2 + 1
 		if path != "replication_factor" || d.Defaults.ReplicationFactor <= len(im.snapshot.Brokers) {
 			needed = max(2, needed)

@@ -18,7 +18,8 @@ import (
 	"ballast/state"
 )
 
-// This file imports plain values, such as quotas. A cluster shares a block only if it has exactly its values.
+// This file imports plain values: simple key-value settings such as quotas. The imported cluster
+// shares a block with other clusters only if it has exactly the block's values.
 
 // selectsValues reports whether the options ask for plain values. They belong to no topic and no team.
 func (im *importer) selectsValues() bool { return im.options.Topics == nil && im.team == nil }

@@ -72,7 +72,8 @@ var specialTopics = []Kind{
 	}, {
 		Owner: ownerStreams, Globs: []string{
 			"*-repartition",
-			// A foreign-key join has the next two topics if it has a name, and the last two if it has none.
+			// A foreign-key join uses the next two names if the application has named the join, and
+			// otherwise the last two.
 			"*-subscription-registration-topic", "*-subscription-response-topic",
 			"*-SUBSCRIPTION-REGISTRATION-*-topic", "*-SUBSCRIPTION-RESPONSE-*-topic",
 		},
@@ -80,7 +81,7 @@ var specialTopics = []Kind{
 		LostRecords:    "The Kafka Streams application loses records that it has not processed yet.",
 	},
 
-	// These are only known so that import leaves them to their owners.
+	// These are listed only so that import leaves them to their owners.
 	{Owner: "MirrorMaker", Globs: []string{"heartbeats", "*.checkpoints.internal", "mm2-offset-syncs.*.internal"}},
 	{Owner: "Cruise Control", Globs: []string{"__CruiseControlMetrics", "__KafkaCruiseControl*", "strimzi.cruisecontrol.*"}},
 	{Owner: "Debezium", Globs: []string{"__debezium-heartbeat.*"}},

@@ -55,8 +55,8 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// MinBareMs and MinBareBytes are the lowest duration and size that CheckBareNumber accepts for every config
-// without a unit.
+// MinBareMs and MinBareBytes are the lowest duration and size that can be written without a unit in
+// any config, and get no warning from CheckBareNumber.
 const (
 	MinBareMs    = 10_000
 	MinBareBytes = 1 << 20

@@ -190,9 +190,9 @@ func IntValue(s string) int {
 	return n
 }
 
-// IsForeignKey reports whether another tool owns a config key, so that a plan keeps an override that is not
-// declared. That is true for the lists of throttled replicas, for the configs of vendors, and for keys that
-// match the globs in ignored.
+// IsForeignKey reports whether another tool owns a config key, so that a plan keeps an override
+// that is not declared. That is true for the lists of throttled replicas, for the configs of
+// vendors, and for keys that match one of the given globs.
 func IsForeignKey(key string, ignored []string) bool {
 	return IsThrottleKey(key) || IsVendorKey(key) || wildcard.MatchAny(ignored, key)
 }

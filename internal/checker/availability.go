@@ -40,8 +40,8 @@ func acceptsWritesWithoutFaults(r sandbox.Replication) bool {
 	return r.Replicas-len(r.Copying) >= r.Required
 }
 
-// checkWrite returns an error if one request has made a partition of a topic refuse writes. No fault can
-// happen between before and after, so the request is the cause.
+// checkWrite returns an error if one request has made a partition of a topic refuse writes. No
+// fault can happen between the two given states, so the request is the cause.
 //
 // mayLackTemporaryMinISR means that a fault can have kept ballast from lowering the topic's min ISR. A move is
 // then allowed to prolong an existing outage, as docs/safety.md says.
@@ -55,7 +55,7 @@ func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bo
 			return refusesWrites(tp, now)
 		}
 		if cancelled := was.InFlight && !now.InFlight; cancelled && !acceptsWrites(was) {
-			continue // The partition has its original replicas again, and it already refused writes.
+			continue // A cancellation only restores the original replicas, and writes already failed before it.
 		}
 		if repair := !was.InFlight && now.InFlight && !acceptsWrites(was); repair && mayLackTemporaryMinISR {
 			continue
@@ -78,8 +78,8 @@ func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
 	return false
 }
 
-// checkWithoutFaults returns an error if a change leaves a partition unable to accept writes even after all
-// faults have healed, although it could before.
+// checkWithoutFaults compares a partition before and after a change, as if all faults had healed.
+// It returns an error if the partition would accept writes before the change, but not after it.
 func checkWithoutFaults(tp state.TopicPartition, was, now sandbox.Replication) error {
 	if acceptsWritesWithoutFaults(was) && !acceptsWritesWithoutFaults(now) {
 		return refusesWrites(tp, now)

@@ -59,7 +59,8 @@ type Checker struct {
 	// progress is the last time that a copy or a step made progress.
 	progress time.Time
 
-	// throttledSince says since when ballast has throttled each replica whose partition is not moving.
+	// throttledSince has the replicas that ballast throttles although their partition is not
+	// moving, with the time at which that began.
 	throttledSince map[replica]time.Time
 
 	// livenessChanged is the last time that a broker stopped or started.
@@ -68,11 +69,13 @@ type Checker struct {
 	runStopped time.Time
 }
 
-// inTransit is how long something that happened before a run can take to have its effect during the run.
+// inTransit is the longest delay between an event, such as a request or a broker's stop, and its
+// effect. An event that long before a run can still affect the run.
 const inTransit = 2 * time.Second
 
-// Start starts an embedded cluster under a checker. It calls report with the first violation of each promise.
-// report can be called from any goroutine, and must not call the sandbox. The caller must close the sandbox.
+// Start starts an embedded cluster under a checker. It calls report with the first violation of
+// each promise. That function can be called from any goroutine, and must not call the sandbox. The
+// caller must close the sandbox.
 func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 	c := &Checker{
 		report:     report,

@@ -19,8 +19,8 @@ var protections = map[string][]string{
 	"compact": {"min.compaction.lag.ms", "delete.retention.ms"},
 }
 
-// checkConsent returns an error if one request has deleted a topic, or made its records deletable, without
-// consent in the approved change. A nil topic does not exist.
+// checkConsent returns an error if one request has deleted a topic, or made its records deletable,
+// without consent in the approved change. Nil stands for a topic that does not exist.
 func checkConsent(before, after *state.Topic, approved change) error {
 	if before == nil {
 		return nil

@@ -33,13 +33,13 @@ type copyMeter struct {
 	recent map[throttle][]copySample
 	// spaceTaken is the last time that a fault took disk space away.
 	spaceTaken time.Time
-	// unwatched means that a run started a copy before it could know of that fault, and ended before it could
-	// react. Disks are then no longer checked.
+	// unwatched means that a run started a copy before it could know that a fault had taken disk
+	// space, and ended before it could react. Disks are then no longer checked.
 	unwatched bool
 }
 
-// throttle identifies one rate limit of a broker. key is the config: the one for copies from other brokers, or
-// the one for copies between its log dirs.
+// throttle identifies one rate limit of a broker. The field key names the config: either the one
+// for copies from other brokers, or the one for copies between its log dirs.
 type throttle struct {
 	broker state.BrokerID
 	key    string
@@ -48,7 +48,7 @@ type throttle struct {
 // copySample is what one broker copied in one tick.
 type copySample struct {
 	from, to time.Time
-	// needs is how many seconds the copied bytes take at the announced rate.
+	// The field needs is how many seconds the copied bytes take at the announced rate.
 	needs float64
 }
 
@@ -61,8 +61,8 @@ func (m *copyMeter) announce(limit int64) {
 	m.recent = map[throttle][]copySample{}
 }
 
-// addCopied adds to copied the bytes by which the new replicas of a partition have reduced their lag. Newly
-// produced records do not count, because every replica must fetch those anyway.
+// addCopied adds to the given map the bytes by which the new replicas of a partition have reduced
+// their lag. Newly produced records do not count, because every replica must fetch those anyway.
 func addCopied(copied map[throttle]int64, was, now sandbox.Replication) {
 	add := func(key string, before, after map[state.BrokerID]int64) {
 		for id, had := range before {

@@ -39,7 +39,7 @@ type write struct {
 	factor int16
 	acl    state.ACL
 	logDir string
-	// address is set for a plain value, such as a quota.
+	// address is set if the write changes one of state.ValueKinds, such as a quota.
 	address string
 
 	setting setting
@@ -149,7 +149,8 @@ func writesOf(request kmsg.Request) writeList {
 	return list
 }
 
-// addOther adds the plain values that a request changes, or else the request as a whole.
+// addOther adds a write for each value, such as a quota, that a request changes. Any other request
+// becomes a single write.
 func (list *writeList) addOther(request kmsg.Request) {
 	alters := sandbox.ValueWrites(request)
 	if alters == nil {

@@ -68,8 +68,8 @@ func (c *Checker) Begin(o RunOptions) *Run {
 	return r
 }
 
-// Approve tells the checker that a plan was approved, so that the run can now make its writes. document is the
-// plan as JSON. Approve returns an error if that is invalid.
+// Approve tells the checker that a plan was approved, so that the run can now make its writes. The
+// argument is the plan as JSON. Approve returns an error if it cannot be parsed.
 func (r *Run) Approve(document []byte) error {
 	p := &plan{}
 	if err := json.Unmarshal(document, p); err != nil {

@@ -34,9 +34,10 @@ type replica struct {
 	broker state.BrokerID
 }
 
-// checkBystanders returns an error if ballast has throttled a follower for longer than listTime although its
-// partition is not moving. It judges the tick that started at began. It checks nothing without an active run,
-// or shortly after a fault, because ballast cannot update its throttle lists then.
+// checkBystanders returns an error if ballast has throttled a follower for longer than listTime
+// although its partition is not moving. The argument began is the start of the tick to judge. It
+// checks nothing without an active run, or shortly after a fault, because ballast cannot update its
+// throttle lists then.
 func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []sandbox.Follower) error {
 	before := c.throttledSince
 	c.throttledSince = map[replica]time.Time{}
@@ -97,7 +98,7 @@ func (r *Run) matchesEstimate(v sandbox.View) bool {
 }
 
 // checkEstimate returns an error if a run takes much longer than its estimate, and neither a fault
-// nor a write delay explains that. followers are those of the tick that has just ended.
+// nor a write delay explains that. The given followers are those of the tick that has just ended.
 func (r *Run) checkEstimate(v sandbox.View, followers []sandbox.Follower) error {
 	if !r.isTimed() || r.slowed {
 		return nil

@@ -46,7 +46,7 @@ func (t temporarySettings) record(v sandbox.View, w write, p *plan) {
 	}
 }
 
-// addsTo reports whether a value, which can be a list, has an entry that prior lacks.
+// addsTo reports whether a value, which can be a list, has an entry that the prior value lacks.
 func addsTo(prior, value string) bool {
 	known := strings.Split(prior, ",")
 	for entry := range strings.SplitSeq(value, ",") {
@@ -70,7 +70,8 @@ func (t temporarySettings) dropDeclared(p *plan) {
 	}
 }
 
-// movesBetweenLogDirs reports whether a broker is moving one of some partitions to another log dir.
+// movesBetweenLogDirs reports whether a broker is moving one of the given partitions to another log
+// dir.
 func movesBetweenLogDirs(v sandbox.View, id state.BrokerID, moving map[state.TopicPartition]bool) bool {
 	for tp := range moving {
 		r, _ := v.Replication(tp)
@@ -81,8 +82,9 @@ func movesBetweenLogDirs(v sandbox.View, id state.BrokerID, moving map[state.Top
 	return false
 }
 
-// checkRestored returns an error if a temporary value is still set on a topic or a reachable broker. targeted
-// means that the run used -target. Moves that it left in flight can then keep their settings.
+// checkRestored returns an error if a temporary value is still set on a topic or a reachable
+// broker. The argument targeted means that the run used -target. Moves that the run left in flight
+// can then keep their settings.
 func (t temporarySettings) checkRestored(v sandbox.View, targeted bool, moving map[state.TopicPartition]bool) error {
 	inUse := map[state.ConfigResource]bool{}
 	for s := range t {

@@ -50,8 +50,8 @@ func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
 	return snap, diags, nil
 }
 
-// Open opens a document for reading. If the file does not exist, the error says what it should be, such as "a
-// plan", and suggests the command create.
+// Open opens a document for reading. If the file does not exist, the error says what it should be,
+// such as "a plan", and suggests the given command to create it.
 func Open(file, what, create string) (*os.File, error) {
 	f, err := os.Open(file)
 	if err == nil {

@@ -103,7 +103,8 @@ func (o Output) MatchesFile(file string) (bool, error) {
 	return o.prefix.MatchReader(bufio.NewReader(f)), nil
 }
 
-// Write writes a document, which encode produces. It does nothing if the name is empty.
+// Write writes the document that the function encode produces. It does nothing if the name is
+// empty.
 func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) error) error {
 	if file == StandardOutput {
 		return encode(stdout)
@@ -178,8 +179,9 @@ func Create(file string, text []byte) error {
 	return nil
 }
 
-// UnusedName returns a name for a new file within a directory. That is name itself, or "imported-N-" before
-// its base name if the file already exists. Names are relative to dir, with slashes.
+// UnusedName returns a name for a new file within a directory. That is the given name, unless such
+// a file already exists. In that case, "imported-N-" is put before its base name. Names are
+// relative to dir, with slashes.
 func UnusedName(dir, name string) string {
 	unused := name
 	for n := 1; ; n++ {

@@ -6,8 +6,9 @@ import (
 	"sync/atomic"
 )
 
-// InParallel calls do with each number from 0 to n-1, on as many goroutines as there are processors. It
-// returns when all calls have ended. A call must not write data that another call uses.
+// InParallel calls a function with each number from 0 to n-1, on as many goroutines as there are
+// processors. It returns when all calls have ended. A call must not write data that another call
+// uses.
 func InParallel(n int, do func(i int)) {
 	var taken atomic.Int64
 	var workers sync.WaitGroup

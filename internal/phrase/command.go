@@ -30,8 +30,9 @@ var adviceCommands = []string{
 	ClearThrottlesCommand, DriftCommand, ElectCommand, PlanCommand, StatusCommand, FullStatusCommand,
 }
 
-// CompleteCommands replaces each of the constants above in advice with the result of complete. Other
-// commands stay as they are, because they are examples or already have their arguments.
+// CompleteCommands finds the commands above in a text of advice, and replaces each with what the
+// given function returns for it. Other commands stay as they are, because they are examples or
+// already have their arguments.
 func CompleteCommands(advice string, complete func(command string) string) string {
 	return ReplaceCommands(advice, func(command string) string {
 		if slices.Contains(adviceCommands, command) {
@@ -41,8 +42,8 @@ func CompleteCommands(advice string, complete func(command string) string) strin
 	})
 }
 
-// ReplaceCommands replaces each ballast command in advice with the result of replace. A command is in
-// backticks, or reaches from a colon to the end of its line.
+// ReplaceCommands replaces each ballast command in a text of advice with what the given function
+// returns for it. A command is in backticks, or reaches from a colon to the end of its line.
 func ReplaceCommands(advice string, replace func(command string) string) string {
 	lines := strings.Split(advice, "\n")
 	for i, line := range lines {

@@ -13,13 +13,13 @@ import (
 // Count returns a number with its noun, such as "1 partition" or "3 partitions".
 func Count(n int, noun string) string { return english.Plural(n, noun, "") }
 
-// List joins the first ten items of a list, and counts the rest as Fold does. verb is the fmt verb for one
-// item, such as %q for names.
+// List joins the first ten items of a list, and counts the rest as Fold does. The first argument is
+// the fmt verb for one item, such as %q for names.
 func List[T any](verb string, items []T) string {
 	return Fold(items, 10, func(item T) string { return fmt.Sprintf(verb, item) })
 }
 
-// Fold names at most limit items of a list, and counts the rest: "a, b and 1,200 more".
+// Fold names the items of a list up to a limit, and counts the rest: "a, b and 1,200 more".
 func Fold[T any](items []T, limit int, name func(T) string) string {
 	return fold(items, limit, name, ", ", " ")
 }
@@ -44,7 +44,8 @@ func fold[T any](items []T, limit int, name func(T) string, separator, beforeRes
 // Bytes returns a size in decimal units, such as "2.9 MB". A negative size counts as 0.
 func Bytes(n int64) string { return humanize.Bytes(uint64(max(n, 0))) }
 
-// NounAndList returns a noun followed by a list, such as "broker 1" or "brokers 1, 2". verb is as in List.
+// NounAndList returns a noun followed by a list, such as "broker 1" or "brokers 1, 2". The fmt verb
+// is used as in List.
 func NounAndList[T any](noun, verb string, items []T) string {
 	return english.PluralWord(len(items), noun, "") + " " + List(verb, items)
 }

@@ -31,7 +31,7 @@ type packageResult struct {
 	raced       bool
 	failures    []string            // tests and subtests
 	onKafka     []string            // tests and subtests that got a real cluster
-	output      map[string][]string // has only tests that have not passed
+	output      map[string][]string // the output of each test that has not passed
 }
 
 // readResults reads the events of `go test -json`, and prints what plain `go test` prints.

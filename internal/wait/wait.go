@@ -18,9 +18,8 @@ const (
 	maxInterval   = 100 * time.Millisecond
 )
 
-// Until calls condition until it returns true, and fails the test after three
-// minutes. what completes the sentence "waited until …". Call it from the test's own
-// goroutine.
+// Until calls a function until it returns true, and fails the test after three minutes. The
+// argument what completes the sentence "waited until …". Call it from the test's own goroutine.
 func Until(t testing.TB, what string, condition func() bool) {
 	t.Helper()
 	UntilNil(t, what, func() error {

@@ -76,9 +76,9 @@ var numberedUser = regexp.MustCompile(`^User:[0-9]+$`)
 
 func isNumbered(acl state.ACL) bool { return numberedUser.MatchString(acl.Principal) }
 
-// withNames merges the two answers of a cluster that numbers its principals: acls, which is sorted
-// and has the numbers, and named, which has the names. The answers do not say which number belongs
-// to which name. So withNames compares rules, that is, ACLs without their principals. It drops the
+// withNames merges the two answers of a cluster that numbers its principals. The first is sorted
+// and has the numbers, and the second has the names. The answers do not say which number belongs to
+// which name. So withNames compares rules, that is, ACLs without their principals. It drops the
 // numbered ACLs of a rule only if the rule has at least as many new names as numbers.
 func withNames(acls, named []state.ACL) []state.ACL {
 	rule := func(acl state.ACL) state.ACL {
@@ -90,7 +90,7 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	}
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	added := state.ACLsWithout(named, acls)
-	// For each rule, names holds the count of its new names minus the count of its numbers.
+	// For each rule, this map holds the count of its new names minus the count of its numbers.
 	names := map[state.ACL]int{}
 	for _, acl := range added {
 		names[rule(acl)]++

@@ -35,7 +35,8 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		}
 		place := firstDifference(s, other, moves)
 		// If leaders change all the time, no two answers are ever equal. A stale broker would
-		// differ in the same place each time, so a third difference in a new place is accepted.
+		// differ in the same place each time, so accept the answer once the brokers have differed
+		// in three different places.
 		keepsChanging := len(differedAt) >= 2 && !differedAt[place]
 		if place == "" || keepsChanging {
 			return s, nil
@@ -54,9 +55,9 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 }
 
 // topicsFromTwo reads all topics from two brokers at once, and from a third if one fails or is much
-// slower. from is the broker that sent first. second is nil if only one broker answers. Unlike
-// MetadataFromTwo, it does not cancel a slow request, since reading all topics of a large cluster
-// can take a long time.
+// slower. It returns the first answer, the broker that gave it, and the second answer, which is nil
+// if only one broker answers. Unlike MetadataFromTwo, it does not cancel a slow request, since
+// reading all topics of a large cluster can take a long time.
 func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
 	if _, _, err := c.liveBrokers(ctx); err != nil {
 		return nil, 0, nil, err

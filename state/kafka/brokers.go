@@ -95,7 +95,7 @@ func (d *directory) ranked() []*connection.Broker {
 	return slices.Concat(byHealth[connection.Answering], byHealth[connection.Untried], byHealth[connection.Failing])
 }
 
-// rankedAlive is ranked without the bootstrap address.
+// rankedAlive is like the method ranked, but leaves out the bootstrap address.
 func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }

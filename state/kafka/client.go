@@ -82,7 +82,7 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 }
 
 // findCluster returns the first bootstrap address that answers, with its list of brokers. The other
-// addresses are not used again. They could lead to another cluster, and most answers have no
+// addresses are not used again. They could lead to a different cluster, and most answers have no
 // cluster id that would reveal that.
 func findCluster(ctx context.Context, dialer *connection.Dialer, o Options) (found *connection.Broker, _ *kmsg.MetadataResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
@@ -149,8 +149,9 @@ func (c *Client) supports(key int16) bool {
 	return ok
 }
 
-// capsMinISR returns the value for state.Snapshot.MinISRCapped. Brokers report neither the cap nor
-// their release. However, the cap came with Kafka 3.7, and so did version 10 of Produce (KIP-951).
+// capsMinISR returns the value for state.Snapshot.MinISRCapped. Brokers report neither their
+// release, nor whether they cap the min ISR at the number of replicas. However, the cap came with
+// Kafka 3.7, and so did version 10 of Produce (KIP-951).
 func (c *Client) capsMinISR() bool { return c.versions[kmsg.Produce.Int16()].MaxVersion >= 10 }
 
 // dialResponsive returns a dial function for kafka-go. It fails at once for a broker that is known

@@ -19,7 +19,8 @@ const configBatchSize = 250
 
 // Configs reads the effective configs of each resource: the named keys, or all keys if keys is nil.
 // It leaves out the configs that Kafka marks as sensitive. It returns the configs and an error for
-// each resource. The last result is set if a request failed that any broker could have served.
+// each resource. The last result is set if a whole request failed, unless that request was for the
+// configs of one particular broker.
 func (c *Client) Configs(
 	ctx context.Context, resources []state.ConfigResource, keys []string,
 ) ([]map[string]state.ConfigValue, []error, error) {

@@ -1,13 +1,14 @@
 // Package kafka reads and changes a real cluster. Client implements apply.Cluster, and Log
 // keeps a journal in a topic.
 //
-// It uses two libraries. kafka-go authenticates every connection, and writes the journal's records
-// and holds the journal's lock. All other requests are built with franz-go's package kmsg, and sent
-// by package connection.
+// It uses two libraries. kafka-go authenticates every connection, writes the journal's records, and
+// holds the journal's lock. All other requests are built with franz-go's package kmsg, and sent by
+// package connection.
 //
 // A read ends with an answer, a refusal or a *state.NoAnswerError. To add one, send it with a
 // requester of read.go, and check the error codes in its answer. If a snapshot can do without it,
-// add a state.Part, and record the error with state.NewUnread. Never decide by an error's text.
+// add a state.Part, and record the error with state.NewUnread. Never base a decision on the text of
+// an error.
 //
 // Reads are retried. A write is retried only if it is known to have changed nothing.
 //

@@ -98,8 +98,8 @@ func (c *Client) describeGroup(ctx context.Context, from requester, listing stat
 		return classicGroup(group), nil
 	}
 	if listing.Type == "" && errors.Is(err, kerr.GroupIDNotFound) && c.supports(kmsg.ConsumerGroupDescribe.Int16()) {
-		// Brokers that have the new protocol turned off refuse this request. The first error is
-		// then the better one.
+		// Brokers that have the new protocol turned off refuse this request. The error of the first
+		// request is then more useful.
 		if other, otherErr := describeConsumerGroup(ctx, from, listing.Name); otherErr == nil || isUnanswered(otherErr) {
 			return other, otherErr
 		}

@@ -45,7 +45,8 @@ func addPlaceholderReplicas(s *state.Snapshot) {
 	}
 	for _, p := range s.Partitions {
 		s.NotOffered.Replicas = true
-		// With the cap, the single placeholder replica never counts as below the min ISR.
+		// Cap the min ISR at the number of replicas, so that a partition with only the placeholder
+		// never counts as below its min ISR.
 		s.MinISRCapped = new(true)
 		p.Replicas, p.ISR, p.Offline = []state.BrokerID{s.Brokers[0].ID}, nil, nil
 		if p.Leader != state.NoLeader {
@@ -72,9 +73,9 @@ func inferMoves(s *state.Snapshot) {
 }
 
 // ReassignmentDenial finds out whether the cluster denies reassignments regardless of the client's
-// rights. If so, denial is the cluster's refusal. If the answer is unknown, err says why. Kafka
-// cannot validate a reassignment without starting it, so ReassignmentDenial sends an empty request,
-// which changes nothing.
+// rights. If so, the first result is the cluster's refusal. If that cannot be found out, the second
+// result says why. Kafka cannot validate a reassignment without starting it, so ReassignmentDenial
+// sends an empty request, which changes nothing.
 func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	denial = c.readFromController(ctx, func(from requester) error {
 		_, err := c.sendReassignments(ctx, from, nil)
@@ -89,7 +90,7 @@ func (c *Client) ReassignmentDenial(ctx context.Context) (denial, err error) {
 	switch allowed, err := c.clusterOperations(ctx); {
 	case err != nil && !state.CauseOf(err).IsDenial():
 		return nil, err
-	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka would have accepted it.
+	case allowed != nil && allowed.has(state.OpAlter): // With this right, Apache Kafka accepts the request.
 		return denial, nil
 	}
 	return nil, nil

@@ -36,7 +36,7 @@ type Log struct {
 	// a request as too large.
 	batchBytes int
 
-	// avoid, siteOf and hosted are the arguments of PlaceTopic.
+	// The next three fields are the arguments of PlaceTopic.
 	avoid  []state.BrokerID
 	siteOf func(rack string) string
 	hosted bool
@@ -48,22 +48,24 @@ type Log struct {
 
 	// lock is nil while this Log does not hold the lock.
 	lock *groupLock
-	// member and generation are this Log's member id and the group's generation at the time when
-	// the lock was last confirmed.
+	// The next two fields are this Log's member id and the group's generation at the time when the
+	// lock was last confirmed.
 	member     string
 	generation int64
-	// newestEpoch is the highest epoch number that this Log expects in the topic: the highest
-	// before Lock, or its own. A higher one means that another holder has written.
+	// newestEpoch is the highest epoch number that this Log expects in the topic: either the
+	// highest before Lock was called, or that of its own epoch. A higher one means that another
+	// holder has written.
 	newestEpoch int64
 
 	// epoch is the last epoch that this Log has started.
 	epoch epochID
-	// epochIsOpen means that the next record can be written in epoch. Otherwise it needs a new one.
+	// epochIsOpen means that the next record can be written in that epoch. Otherwise the record
+	// needs a new epoch.
 	epochIsOpen bool
 	// start is the offset that new messages name as the place for readers to start.
 	start int64
-	// last is the record that the next record follows. It is zero if there is none, or if it is
-	// unknown.
+	// last is the latest record, which the next one will follow. It is zero if there is none, or if
+	// it is unknown.
 	last recordID
 }
 
@@ -144,7 +146,7 @@ func (l *Log) Topic() string { return l.opts.Topic }
 func (l *Log) Session() time.Duration { return l.opts.Session }
 
 // Lock creates the topic if it is missing, and takes the lock without waiting. If another run holds
-// the lock, the error is a *LogHeldError. holder describes this run to other runs.
+// the lock, the error is a *LogHeldError. The argument holder describes this run to other runs.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
 	if err := l.prepareTopic(ctx); err != nil {
 		return err

@@ -10,11 +10,11 @@ import (
 )
 
 // This file rebuilds the journal's records from the messages in its topic, and decides which
-// records count. It sends no requests. The comment on Log explains the design.
+// records are valid. It sends no requests. The comment on Log explains the design.
 
 // epochID identifies an epoch: a series of records that one holder of the lock has written without
-// interruption. The epoch with the highest number counts. The random nonce keeps the message keys
-// of two epochs apart, even if their numbers are equal.
+// interruption. The epoch with the highest number wins. The random nonce keeps the message keys of
+// two epochs apart, even if their numbers are equal.
 type epochID struct {
 	number int64
 	nonce  string
@@ -69,7 +69,7 @@ type logContents struct {
 }
 
 // add records a message or applies a tombstone. Callers must add messages in the order of their
-// offsets. If two messages have the same key, the first counts. A message with a foreign key is
+// offsets. If two messages have the same key, the first wins. A message with a foreign key is
 // skipped, so ballast never deletes it.
 func (c *logContents) add(m message) {
 	c.end = m.offset + 1
@@ -104,7 +104,8 @@ func (c *logContents) start() int64 {
 	return start
 }
 
-// isFenced reports whether another epoch has a number that is at least as high as that of id.
+// isFenced reports whether another epoch has a number that is at least as high as that of the given
+// epoch.
 func (c *logContents) isFenced(id epochID) bool {
 	for p := range c.messages {
 		if p.epoch != id && p.epoch.number >= id.number {
@@ -115,15 +116,15 @@ func (c *logContents) isFenced(id epochID) bool {
 }
 
 // latest returns the last record of the highest epoch, and the contents of the chain of records
-// from the checkpoint up to that record. A record counts only if it is complete, and so are all
-// records before it in its chain.
+// from the checkpoint up to that record. A record is valid only if it and all earlier records of
+// its chain are complete.
 func (c *logContents) latest() (last recordID, texts [][]byte) {
 	type record struct {
 		pieces   [][]byte
 		previous recordID
 	}
 	// Two epochs have the same number only if Kafka has lost the group and its generation. In that
-	// case, the epoch that wrote first counts.
+	// case, the epoch that wrote first wins.
 	began := map[epochID]int64{}
 	for p, m := range c.messages {
 		if offset, ok := began[p.epoch]; !ok || m.offset < offset {

@@ -42,9 +42,10 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 	}
 }
 
-// isPermanent reports whether waiting for a failover will not end an error. Kafka replaces a dead
-// leader within nine seconds. It never replaces a leader that only this machine cannot reach, for
-// example because of a firewall. After such an error, fetch retries only if it holds the lock.
+// isPermanent reports whether an error will persist even if the caller waits for a failover. Kafka
+// replaces a dead leader within nine seconds. It never replaces a leader that only this machine
+// cannot reach, for example because of a firewall. After a permanent error, fetch retries only if
+// this Log holds the lock.
 func (l *Log) isPermanent(err error) bool {
 	noAnswer, ok := errors.AsType[*state.NoAnswerError](err)
 	if !ok {

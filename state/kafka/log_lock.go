@@ -30,7 +30,7 @@ type groupLock struct {
 	generation *kafka.Generation
 	// lost is the reason why the lock was lost, or nil.
 	lost error
-	// changed is closed and replaced whenever generation or lost changes.
+	// changed is closed and replaced whenever one of the two fields above changes.
 	changed chan struct{}
 	// done is closed once this member has left the group.
 	done chan struct{}

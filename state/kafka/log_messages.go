@@ -36,8 +36,8 @@ type message struct {
 	// offset is set once the message has been read or written.
 	offset int64
 
-	// start is the offset from which a reader finds every message that still counts. start and
-	// follows are stored as headers. Messages of journal version 3 have neither.
+	// start is the offset from which a reader finds every message that is still needed. This field
+	// and the next are stored as headers. Messages of journal version 3 have neither.
 	start int64
 	// follows is the epoch of the previous record. It is the zero value if that is the message's
 	// own epoch.
@@ -137,7 +137,7 @@ func visitMessages(records kafka.RecordReader, from int64, visit func(message) b
 		if err != nil {
 			return 0, false, err
 		}
-		if record.Offset >= from { // Kafka returns whole batches, which can begin before from.
+		if record.Offset >= from { // Kafka returns whole batches, which can begin before the requested offset.
 			next = record.Offset + 1
 			stopped = !visit(m)
 		}

@@ -64,8 +64,8 @@ func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	}
 	l.start = l.contents.start()
 	if replaced > maxItems+len(record)/messageOverhead {
-		// Readers start at the checkpoint, so they would have to fetch all these tombstones. A
-		// second checkpoint after the tombstones saves them that.
+		// Readers start at the checkpoint, so they would have to fetch all these tombstones. Write
+		// a second checkpoint after the tombstones, so that readers can skip them.
 		return l.Checkpoint(ctx, record)
 	}
 	return nil
@@ -94,8 +94,8 @@ func (l *Log) tombstones() (list []message) {
 // one can still arrive. So the write must be repeated in a higher epoch.
 var errRejoined = errors.New("the lock was taken again")
 
-// writeRecord writes a record that follows previous. If previous is the zero value, the record is a
-// checkpoint.
+// writeRecord writes a record that follows the given previous one. If that is the zero value, the
+// new record is a checkpoint.
 func (l *Log) writeRecord(ctx context.Context, previous recordID, record []byte) error {
 	l.last = recordID{}
 	return l.retry(func() error {
@@ -133,7 +133,7 @@ func (l *Log) retry(write func() error) error {
 	}
 }
 
-// startEpoch starts a new epoch, whose first record will follow previous.
+// startEpoch starts a new epoch, whose first record will follow the given record.
 //
 // The epoch's number is a fencing token: the highest number in the topic plus the group's
 // generation. A later holder has read at least the same epochs and has a later generation, so its
@@ -157,8 +157,8 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	return nil
 }
 
-// split cuts a record into messages that each fit into a request. follows is the epoch of the
-// previous record.
+// split cuts a record into messages that each fit into a request. The argument follows is the epoch
+// of the previous record.
 func (l *Log) split(id recordID, follows epochID, record []byte) []message {
 	pieces := slices.Collect(slices.Chunk(record, l.batchBytes))
 	if len(pieces) == 0 {

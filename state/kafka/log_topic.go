@@ -24,8 +24,8 @@ const logReplicas = 3
 const logMinISR = 2
 
 // PlaceTopic configures how Lock creates the topic if it is missing. The topic gets no replicas on
-// the brokers in avoid, unless no others are alive. siteOf returns the site of a rack, or "". If
-// hosted is set, the cluster chooses the brokers itself.
+// the given brokers, unless no others are alive. The function siteOf returns the site of a rack, or
+// "". If the argument hosted is true, the cluster chooses the brokers itself.
 func (l *Log) PlaceTopic(avoid []state.BrokerID, siteOf func(rack string) string, hosted bool) {
 	l.avoid = avoid
 	l.siteOf = siteOf

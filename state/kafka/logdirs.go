@@ -22,7 +22,7 @@ func (c *Client) LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state
 	return out, errs, ctx.Err()
 }
 
-// ReplicaSizes reads the log dirs of each broker in partitions, with the sizes of only the
+// ReplicaSizes reads the log dirs of each broker in the given map, with the sizes of only the
 // partitions that are listed for it. A broker that does not answer within Options.Timeout is
 // missing from the result.
 func (c *Client) ReplicaSizes(
@@ -44,7 +44,7 @@ func (c *Client) ReplicaSizes(
 	return out
 }
 
-// logDirsOf asks one broker about some partitions, or about all if none are given.
+// logDirsOf asks one broker about the given partitions, or about all if none are given.
 func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state.TopicPartition) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {

@@ -36,20 +36,21 @@ func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot
 // in flight just before the call.
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
-// withMoves calls read, and adds the moves in flight and the dead brokers to its snapshot. If the
-// topics contradict the moves, it reads again, for up to about three seconds. If the moves or the
-// dead brokers cannot be read, the errors are both in the snapshot's Unread and in partErrs.
+// withMoves calls the given topicReader, and adds the moves in flight and the dead brokers to its
+// snapshot. If the topics contradict the moves, it reads again, for up to about three seconds. If
+// the moves or the dead brokers cannot be read, the errors are both in the snapshot's Unread and in
+// partErrs.
 func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snapshot, partErrs []error, _ error) {
 	before, movesErr := c.movesIfOffered(ctx)
 	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
-		taken := time.Now().UTC().Truncate(time.Second) // The read itself is no more precise.
+		taken := time.Now().UTC().Truncate(time.Second) // The read takes time, so more precision would mean nothing.
 		s, err := read(ctx, before)
 		if err != nil {
 			return nil, nil, err
 		}
 		s.TakenAt = taken
 		var after []state.OngoingReassignment
-		if state.CauseOf(movesErr) != state.CauseTimeout { // One timeout is enough to wait for.
+		if state.CauseOf(movesErr) != state.CauseTimeout { // Do not wait for a second timeout.
 			after, movesErr = c.movesIfOffered(ctx)
 		}
 		if movesErr != nil {
@@ -135,8 +136,8 @@ func metadataRequest(topics []string) *kmsg.MetadataRequest {
 	return req
 }
 
-// checkCluster returns the error in a response, or an *OtherClusterError. If want is "", any
-// cluster is accepted.
+// checkCluster returns the error in a response, or an *OtherClusterError. If the wanted id is "",
+// any cluster is accepted.
 func checkCluster(m *kmsg.MetadataResponse, want string) error {
 	if err := kafkaError(m.ErrorCode, nil); err != nil {
 		return fmt.Errorf("reading metadata: %w", err)

@@ -52,9 +52,9 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 	return c.Reassignments(ctx)
 }
 
-// addMoves adds the moves in flight to a snapshot. before and after are the controller's lists of
-// moves from before and after the snapshot's metadata was read. The controller is ahead of the
-// brokers, so its replica lists replace those of the metadata. addMoves reports whether the
+// addMoves adds the moves in flight to a snapshot. The other two arguments are the controller's
+// lists of moves from before and after the snapshot's metadata was read. The controller is ahead of
+// the brokers, so its replica lists replace those of the metadata. addMoves reports whether the
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true

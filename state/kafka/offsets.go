@@ -63,8 +63,8 @@ func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQue
 	return offsets, errs
 }
 
-// askLeaders groups the queries by leader, and calls ask with the sorted queries of each leader.
-// The calls run in parallel. It returns their errors by leader.
+// askLeaders groups the queries by leader, and calls the given function with the sorted queries of
+// each leader. The calls run in parallel. It returns their errors by leader.
 func askLeaders(queries []state.OffsetQuery, ask func([]state.OffsetQuery) error) map[state.BrokerID]error {
 	led := lists.Filter(queries, func(q state.OffsetQuery) bool { return q.Leader != state.NoLeader })
 	byLeader := lists.GroupBy(led, func(q state.OffsetQuery) state.BrokerID { return q.Leader })
@@ -90,7 +90,7 @@ func missingOffsets(err error, answered, asked int) error {
 	return cmp.Or(err, fmt.Errorf("it returns none for %d of the %d partitions that it leads", asked-answered, asked))
 }
 
-// addUnreadOffsets lists each leader that has an error in the snapshot's Unread.
+// addUnreadOffsets adds an entry to the snapshot's Unread for each leader that has an error.
 func addUnreadOffsets(s *state.Snapshot, errs map[state.BrokerID]error) {
 	for _, leader := range slices.Sorted(maps.Keys(errs)) {
 		s.AddUnread(state.NewUnread(state.PartOffsets, fmt.Sprint(leader), errs[leader]))
@@ -122,8 +122,9 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 	return found
 }
 
-// ReadLogs reads the latest offsets and the sizes of some partitions from their leaders. Leaders that do not
-// return all offsets are listed in the snapshot's Unread. Sizes that cannot be read are unknown.
+// ReadLogs reads the latest offsets and the sizes of the given partitions from their leaders.
+// Leaders that do not return all offsets are listed in the snapshot's Unread. Sizes that cannot be
+// read are unknown.
 func (c *Client) ReadLogs(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) map[state.TopicPartition]state.LogReading {
 	logs := make(map[state.TopicPartition]state.LogReading, len(queries))
 	var mu sync.Mutex

@@ -27,7 +27,8 @@ func (send requester) Request(ctx context.Context, req kmsg.Request) (kmsg.Respo
 	return send(ctx, req)
 }
 
-// readTimeout returns how long a read waits for a broker that answers other requests.
+// readTimeout returns how long a read waits for a slow broker, as long as that broker still answers
+// other requests.
 func (c *Client) readTimeout() time.Duration { return 3 * c.opts.Timeout }
 
 // readFrom returns a requester that reads from one broker, or from any broker if id is anyBroker.
@@ -180,7 +181,8 @@ func (c *Client) findCoordinator(ctx context.Context, group string) (state.Broke
 // cluster meanwhile, and has its own retries.
 const resendTimeout = 5 * time.Second
 
-// retryOn repeats send while it fails with one of the temporary errors, for resendTimeout at most.
+// retryOn repeats the function send while it fails with one of the temporary errors, for
+// resendTimeout at most.
 func retryOn(ctx context.Context, temporary []error, send func(isRetry bool) error) error {
 	began := time.Now()
 	for pause := time.Duration(0); ; pause = min(2*pause+50*time.Millisecond, time.Second) {

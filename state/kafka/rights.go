@@ -19,8 +19,8 @@ import (
 func (c *Client) Supports(api state.API) bool { return c.supports(api.Key) }
 
 // MissingRights returns those of the needed rights that the client does not have. If the cluster
-// does not report on a right, the right does not count as missing. The request that needs it will
-// then fail instead.
+// does not say whether the client has a right, the right is assumed to be granted. A wrong
+// assumption shows later, when the request that needs the right fails.
 func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]state.Right, error) {
 	onCluster, err := c.clusterOperations(ctx)
 	if err != nil && !state.CauseOf(err).IsDenial() {
@@ -127,7 +127,7 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 
 // hiddenTopics returns Unread entries for the topics that the client has no right to describe, and
 // for the brokers that hold their replicas. Metadata leaves such topics out, but log dirs show
-// them. onDisk maps each topic that only the log dirs show to its brokers.
+// them. The argument onDisk has the topics that appear only in log dirs, each with its brokers.
 func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) []state.Unread {
 	names := slices.Sorted(maps.Keys(onDisk))
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })

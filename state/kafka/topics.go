@@ -83,9 +83,9 @@ func (c *Client) sendCreateTopics(ctx context.Context, to requester, topics []st
 	return errs, nil
 }
 
-// checkFactor returns an error if the cluster would give a new topic another replication factor
-// than the requested one. given is the factor in the broker's answer, which brokers report since
-// Kafka 2.4 (KIP-525).
+// checkFactor returns an error if the cluster would give a new topic a replication factor other
+// than the requested one. The second argument is the factor in the broker's answer, which brokers
+// report since Kafka 2.4 (KIP-525).
 func checkFactor(t state.NewTopic, given int16) error {
 	wanted := t.ReplicationFactor
 	if len(t.Assignments) > 0 {

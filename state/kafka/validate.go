@@ -24,13 +24,13 @@ type Trial struct {
 	Configs []state.AlterConfigs
 }
 
-// Refusals asks the brokers whether they would accept some changes, without making them
+// Refusals asks the brokers whether they would accept the given changes, without making them
 // (validate_only). It returns Kafka's error for each topic whose change is invalid or against the
 // cluster's policy.
 //
 // A topic that is missing from the result is not proven valid, because validation needs the same
-// rights as the change itself. noAnswer is set if a request got no answer within the client's
-// timeout.
+// rights as the change itself. The second result is set if a request got no answer within the
+// client's timeout.
 func (c *Client) Refusals(ctx context.Context, trial Trial) (refusals map[string]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()

@@ -13,7 +13,8 @@ import (
 	"ballast/state"
 )
 
-// entityValues has plain values by the name of their entity, and by key.
+// entityValues has plain values, which are key-value settings such as quotas. It maps the name of
+// an entity, such as a user, to its keys and values.
 type entityValues = map[string]map[string]string
 
 // valueRequests has the functions that read and write each kind of plain value; see
@@ -28,9 +29,9 @@ var valueRequests = map[*state.ValueKind]struct {
 }
 
 // AddValues reads the plain values of the given kinds into a snapshot. If a read fails, the kind's
-// state.ValueSet says why. The failure is also listed in Unread, unless it is a denial. A denial
-// matters only to a configuration that declares such values. AddValues returns an error only if ctx
-// has ended.
+// state.ValueSet says why. The failure is also listed in Unread, unless the cluster denied the
+// read. A denial matters only to a configuration that declares such values. AddValues returns an
+// error only if ctx has ended.
 func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error {
 	s.Values = map[string]*state.ValueSet{}
 	for _, kind := range kinds {

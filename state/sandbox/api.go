@@ -9,7 +9,7 @@ import (
 )
 
 // call is the context of one request, which every handler receives. The cluster is already locked
-// and advanced to the present, unless the request's api has waits set.
+// and advanced to the present, unless api.waits is true for the request.
 type call struct {
 	*cluster
 	sandbox *Sandbox
@@ -33,7 +33,8 @@ type api struct {
 	waits bool
 }
 
-// on adapts a handler with concrete request and response types to the type of api.handle.
+// The function on adapts a handler with concrete request and response types to the type of
+// api.handle.
 func on[Request kmsg.Request, Response kmsg.Response](f func(*call, Request, Response)) func(*call, kmsg.Request, kmsg.Response) {
 	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
 }
@@ -98,7 +99,7 @@ func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 func apiVersions(c *call, _ *kmsg.ApiVersionsRequest, resp *kmsg.ApiVersionsResponse) {
 	for _, versions := range servedVersions() {
 		if versions.ApiKey == kmsg.Produce.Int16() && !c.Snapshot.CapsMinISR() {
-			versions.MaxVersion = 9 // Clients take this for Kafka 3.6, which has no cap.
+			versions.MaxVersion = 9 // Clients take this for Kafka 3.6, which does not cap the min ISR.
 		}
 		if !c.sandbox.isUnsupported(versions.ApiKey) {
 			resp.ApiKeys = append(resp.ApiKeys, versions)

@@ -16,7 +16,7 @@ import (
 // the sending and the receiving broker, and to each replication throttle that lists the replica. If
 // no throttle applies, it is subject to the Options.CopyRate of both brokers instead.
 type limit struct {
-	// left is the bytes per second that are not yet given to any copy.
+	// The field left is the bytes per second that are not yet given to any copy.
 	left float64
 	// copies is the number of copies under this limit that have no rate yet.
 	copies int

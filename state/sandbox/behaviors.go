@@ -141,7 +141,7 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 	return (key == fixedKey && c.behaves(FixSegmentBytes)) || (key == state.MinISRConfig && value != nil && c.behaves(RefuseMinISR))
 }
 
-// listedReplicas returns the replicas of a partition as answers list them.
+// listedReplicas returns the replicas of a partition as the cluster lists them in its responses.
 func (c *cluster) listedReplicas(p *partition, replicas []int32) []int32 {
 	if c.behaves(ListTargets) && len(p.removing) > 0 && slices.Equal(replicas, p.replicas) {
 		return without(replicas, p.removing)

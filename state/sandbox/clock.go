@@ -14,8 +14,8 @@ type Clock interface {
 	Sleep(ctx context.Context, d time.Duration) error
 }
 
-// NewScaled returns a clock that starts at the present and runs speed times
-// as fast as the wall clock. A speed of 0 or less is 1.
+// NewScaled returns a clock that starts at the present and runs faster than the wall clock by the
+// given factor. A factor of 0 or less counts as 1.
 func NewScaled(speed float64) Clock {
 	if speed <= 0 {
 		speed = 1
@@ -51,7 +51,7 @@ type Manual struct {
 	waiting map[chan struct{}]time.Time
 }
 
-// NewManual returns a manual clock that shows start.
+// NewManual returns a manual clock that shows the given time.
 func NewManual(start time.Time) *Manual {
 	return &Manual{now: start, waiting: map[chan struct{}]time.Time{}}
 }
@@ -107,7 +107,7 @@ func (c *Manual) Sleep(ctx context.Context, d time.Duration) error {
 // share one, hours pass at once, and every run gives the same result.
 type Virtual struct{ Manual }
 
-// NewVirtual returns a virtual clock that shows start.
+// NewVirtual returns a virtual clock that shows the given time.
 func NewVirtual(start time.Time) *Virtual {
 	return &Virtual{Manual{now: start, waiting: map[chan struct{}]time.Time{}}}
 }

@@ -68,8 +68,9 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
 }
 
-// checkOwnID returns an error if name is not the id of the broker that received the request. text
-// is the error's format, and gets that id and name.
+// checkOwnID returns an error if a resource's name is not the id of the broker that received the
+// request. The second argument is the error's format string, whose arguments are that id and the
+// name.
 func (c *call) checkOwnID(name, text string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {
@@ -139,7 +140,8 @@ func brokerEntry(name string, set []setting) configEntry {
 	return e
 }
 
-// entry describes a config for a response. set has its values, the effective one first.
+// entry describes a config for a response. The last argument has the config's values, the effective
+// one first.
 func entry(name string, kind state.ConfigType, set []setting) configEntry {
 	e := kmsg.NewDescribeConfigsResponseResourceConfig()
 	e.Name = name
@@ -278,8 +280,8 @@ func checkNames(r *kmsg.IncrementalAlterConfigsRequestResource) error {
 	return nil
 }
 
-// altered returns a config's value after a change, or nil if the change deletes it. base is the
-// value before.
+// altered returns a config's value after a change, or nil if the change deletes it. The argument
+// base is the value before the change.
 func altered(change configChange, base string, kind state.ConfigType) (*string, error) {
 	switch change.Op {
 	case kmsg.IncrementalAlterConfigOpDelete:

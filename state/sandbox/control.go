@@ -154,7 +154,7 @@ func (s *Sandbox) ForeignDelete(topic string) error {
 	return nil
 }
 
-// ForeignPartitions adds partitions to a topic until it has count.
+// ForeignPartitions adds partitions to a topic until it has the given number.
 func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
 	c, unlock := s.lock()
 	defer unlock()

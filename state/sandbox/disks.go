@@ -19,11 +19,12 @@ type logDir struct {
 	path   string
 	// total is the size of the volume in bytes, or -1 if it is unknown.
 	total int64
-	// usable is the free space at the last time that it was set, or -1 if it is unknown. base is
-	// the value of used at that time. free computes the current space from both.
+	// The field usable is the free space at the time when it was last set, or -1 if it is unknown.
+	// The field base is the value of the field used at that time. The method free computes the
+	// current space from both.
 	usable int64
 	base   float64
-	// used is the bytes of the replicas in this directory.
+	// The field used is the total bytes of the replicas in this directory.
 	used float64
 	// inflow is the bytes per second that copies write here. allocateBandwidth sets it.
 	inflow float64
@@ -122,7 +123,8 @@ func (c *cluster) dropLog(p *partition, id int32) {
 	c.ratesStale = true
 }
 
-// failDir takes a log directory offline. The broker keeps running, even if it has no other.
+// failDir takes a log directory offline. The broker keeps running, even if it has no other log
+// directory.
 func (c *cluster) failDir(d *logDir) {
 	b := d.broker
 	d.offline = true
@@ -190,8 +192,8 @@ func (c *cluster) shareDirRate(b *broker) {
 	}
 }
 
-// copyFutures advances a broker's future replicas by some seconds. A future replica that has caught
-// up replaces the original replica.
+// copyFutures advances a broker's future replicas by the given number of seconds. A future replica
+// that has caught up replaces the original replica.
 func (c *cluster) copyFutures(b *broker, seconds float64) {
 	for _, f := range slices.Clone(b.futures) {
 		got := min(f.rate*seconds, f.missing())

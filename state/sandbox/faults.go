@@ -21,7 +21,8 @@ type Fault struct {
 	Key int16
 	// Brokers limits the fault to requests that these brokers receive. Nil means all brokers.
 	Brokers []state.BrokerID
-	// Only limits the fault to the requests for which it returns true. Nil means all requests.
+	// The function Only limits the fault to the requests for which it returns true. Nil means all
+	// requests.
 	Only func(kmsg.Request) bool
 	// Times is how many requests the fault affects. 0 means no limit.
 	Times int
@@ -38,8 +39,8 @@ type Fault struct {
 	Unknown bool
 	// Throttle is the throttle time in the answer, as if a quota were exceeded.
 	Throttle time.Duration
-	// Outage starts at the addresses of all Brokers when a request matches. It needs
-	// Options.Network.
+	// Outage is a network failure that starts when a request matches. It affects all brokers that
+	// the field Brokers selects. It needs Options.Network.
 	Outage Outage
 
 	// Rewrite changes the answer, as a broker with a stale or partial view would. It must not
@@ -111,7 +112,7 @@ func (f *Fault) matches(broker state.BrokerID, r received) bool {
 	return rightKey && rightBroker && !usedUp && (f.Only == nil || f.Only(r.request))
 }
 
-// isUnsupported reports whether a fault makes brokers not know a request.
+// isUnsupported reports whether a fault makes the brokers act as if they did not support a request.
 func (s *Sandbox) isUnsupported(key int16) bool {
 	return slices.ContainsFunc(s.faults, func(f *Fault) bool { return f.Key == key && f.Unknown })
 }

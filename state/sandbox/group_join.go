@@ -12,8 +12,9 @@ import (
 // This file answers the requests with which members join, stay in and leave a classic consumer
 // group. groups.go has the group's state.
 
-// await polls ready with the sandbox locked. It returns false if the sandbox is closed first. The
-// caller must not hold the lock before the call, and holds it afterwards.
+// await polls the given function, with the sandbox locked, until it returns true. It returns false
+// if the sandbox is closed first. The caller must not hold the lock before the call, and holds it
+// afterwards.
 func (c *call) await(ready func() bool) bool {
 	for {
 		c.sandbox.mu.Lock()

@@ -147,8 +147,8 @@ func (g *group) advance(now time.Time) {
 	}
 }
 
-// leave removes the members for which who returns true, and starts a rebalance for the others. It
-// reports whether it removed any.
+// leave removes the members for which the given function returns true, and starts a rebalance for
+// the others. It reports whether it removed any.
 func (g *group) leave(who func(*member) bool) bool {
 	leaving := slices.DeleteFunc(slices.Clone(g.members), func(m *member) bool { return !who(m) })
 	g.members = slices.DeleteFunc(g.members, func(m *member) bool { return slices.Contains(leaving, m) })

@@ -64,8 +64,9 @@ func (c *cluster) clearELR(p *partition) {
 	}
 }
 
-// effectiveMinISR returns how many replicas must be in sync for a write with acks=all.
-// Replicas that are being added count towards the cap (Partition.effectiveMinIsr).
+// effectiveMinISR returns how many replicas must be in sync for a write with acks=all. The result
+// can be capped at the number of replicas, which includes those that are being added
+// (Partition.effectiveMinIsr).
 func (c *cluster) effectiveMinISR(p *partition) int {
 	if c.Snapshot.CapsMinISR() {
 		return min(c.minISR(p.topic), len(p.replicas))

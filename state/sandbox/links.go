@@ -30,9 +30,9 @@ const (
 // direction holds the traffic and the limits of either what a broker sends or what it receives.
 // Rates are in bytes per second.
 type direction struct {
-	// clients is the traffic of producers, consumers and in-sync followers.
+	// The field clients is the traffic of producers, consumers and in-sync followers.
 	clients float64
-	// copies is the traffic of the replicas that are out of sync.
+	// The field copies is the traffic of the replicas that are out of sync.
 	copies float64
 	// link is the bandwidth that clients leave for copies.
 	link limit

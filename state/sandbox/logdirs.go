@@ -33,8 +33,8 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 }
 
 // replicasIn returns the replicas in a log directory that belong to the wanted partitions, or all
-// if wanted is nil. A replica that is copying from its leader shows an offset lag of 0, as it did
-// in every measurement on real Kafka.
+// replicas if that list is nil. A replica that is copying from its leader shows an offset lag of 0,
+// as it did in every measurement on real Kafka.
 func (c *call) replicasIn(d *logDir, wanted []kmsg.DescribeLogDirsRequestTopic) (out []kmsg.DescribeLogDirsResponseDirTopic) {
 	asked := map[string][]int32{}
 	for _, t := range wanted {
@@ -72,8 +72,8 @@ func (d *logDir) withFutures() []*partition {
 	return all
 }
 
-// describeReplica returns the replica or future replica of a partition in a log directory. here is
-// false if the directory has neither, or does not show it yet.
+// describeReplica returns the replica or future replica of a partition in a log directory. The
+// second result is false if the directory has neither, or does not show it yet.
 func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDirsResponseDirTopicPartition, here bool) {
 	out.Partition = p.id
 	if f := d.broker.future(p); f != nil && f.to == d {
@@ -97,9 +97,9 @@ func alterLogDirs(c *call, req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.Alte
 	answerLogDirs(req, resp, c.alterLogDir)
 }
 
-// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that the function
-// code returns for each item. The request groups the items by log directory, and the response by
-// topic.
+// answerLogDirs fills the response to AlterReplicaLogDirs with the error code that the given
+// function returns for each item. The request groups the items by log directory, and the response
+// by topic.
 func answerLogDirs(
 	req *kmsg.AlterReplicaLogDirsRequest,
 	resp *kmsg.AlterReplicaLogDirsResponse,

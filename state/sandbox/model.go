@@ -17,8 +17,8 @@ import (
 // noEvent is the time of something that is not going to happen.
 var noEvent time.Time
 
-// broker is a node of the cluster. running is the state of its process, and fenced is the
-// controller's view of it. After a crash, that view lags by the session timeout.
+// broker is a node of the cluster. The field running is the state of its process, and the field
+// fenced is the controller's view of it. After a crash, that view lags by the session timeout.
 type broker struct {
 	id      int32
 	rack    string
@@ -48,7 +48,8 @@ type broker struct {
 	outdated *outdatedMetadata
 
 	listener net.Listener
-	// connected ends when disconnect cuts all of the broker's connections.
+	// The context connected lasts as long as the broker's connections. Calling disconnect cuts them
+	// all.
 	connected  context.Context
 	disconnect context.CancelFunc
 
@@ -92,12 +93,13 @@ type partition struct {
 	log       log
 	// size is the bytes of an in-sync replica.
 	size int64
-	// skipped is the part of size that a new replica does not copy; see tiered.go.
+	// skipped is the part of the partition's size that a new replica does not copy; see tiered.go.
 	skipped int64
 	// growth is the bytes per second by which producers make the partition grow; see
 	// Sandbox.Traffic.
 	growth float64
-	// grown is the fraction of a byte of growth that is not yet part of size.
+	// grown is the fraction of a byte that producers have added, and that the field size does not
+	// include yet.
 	grown float64
 	// turnover is the bytes per second that producers add and retention deletes; see traffic.go.
 	turnover float64
@@ -109,18 +111,20 @@ type partition struct {
 	committed int64
 	// pending has the writes that are not committed yet, oldest first.
 	pending []write
-	// past has the earlier states that the metadata still shows; see Options.MetadataLag.
+	// The field past has the earlier states that the metadata still shows; see Options.MetadataLag.
 	past []pastView
 }
 
 // follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas
-// in the ISR have no follower value.
+// in the ISR are not represented by this type.
 type follower struct {
 	p      *partition
 	broker int32
-	// bytes is how much of the partition the replica has. It is not updated once caughtUp is set.
+	// The field bytes is how much of the partition the replica has. It is not updated once caughtUp
+	// is set.
 	bytes float64
-	// skipped is the part of bytes that the replica skipped, and that is therefore not on its disk.
+	// skipped is how many of those bytes the replica did not copy, because they are in tiered
+	// storage. They are not on its disk.
 	skipped float64
 	// caughtUp means that the replica has all bytes, and joins the ISR at joinAt.
 	caughtUp bool
@@ -167,7 +171,7 @@ func (p *partition) bytesAt(id int32) int64 {
 	return p.size
 }
 
-// without returns the ids of list that are not in drop, in order. It is never nil.
+// without returns the ids of the first list that are not in the second, in order. It is never nil.
 func without(list, drop []int32) []int32 {
 	out := make([]int32, 0, len(list))
 	for _, x := range list {
@@ -178,10 +182,10 @@ func without(list, drop []int32) []int32 {
 	return out
 }
 
-// with returns list with id at its end.
+// with returns a new list that has an id appended.
 func with(list []int32, id int32) []int32 { return append(slices.Clip(list), id) }
 
-// intersect returns the ids of list that are also in other, in order.
+// intersect returns the ids of the first list that are also in the second, in order.
 func intersect(list, other []int32) []int32 { return without(list, without(list, other)) }
 
 func containsAll(list, want []int32) bool { return len(without(want, list)) == 0 }
@@ -204,7 +208,7 @@ type cluster struct {
 	// defaults has the cluster-wide dynamic broker configs (DYNAMIC_DEFAULT_BROKER_CONFIG).
 	defaults map[string]string
 	// values has the plain values, such as quotas. The entry for the broker defaults is the same
-	// map as defaults.
+	// map as the field defaults.
 	values map[state.Entity]map[string]string
 	// static has the static configs that all brokers share (STATIC_BROKER_CONFIG).
 	static map[string]string
@@ -213,7 +217,8 @@ type cluster struct {
 	// moved has the partitions with a move in flight, and some whose move has ended; see
 	// movesInFlight.
 	moved []*partition
-	// growing has the partitions with growth, and steady has those with turnover.
+	// The field growing has the partitions that producers make grow. The field steady has those in
+	// which retention deletes as much as producers add; see partition.turnover.
 	growing []*partition
 	steady  []*partition
 	now     time.Time

@@ -41,8 +41,8 @@ func (n *Network) outage(address string) Outage {
 	return o
 }
 
-// Forward makes address lead to the broker that listens on to, like a forwarded port. An outage of
-// to does not affect connections to address.
+// Forward makes the first address lead to the broker that listens on the second, like a forwarded
+// port. An outage of the second address does not affect connections to the first.
 func (n *Network) Forward(address, to string) { n.forwards.Store(address, to) }
 
 // Dial connects to a broker, like net.Dialer's DialContext.

@@ -84,7 +84,8 @@ func (v View) Override(r state.ConfigResource, key string) string {
 // TopicNames returns the names of all topics, sorted.
 func (v View) TopicNames() []string { return slices.Clone(v.cluster.names) }
 
-// Value returns a plain value of the entity with an address, or "".
+// Value returns a plain value, such as a quota, of the entity with the given address. It returns ""
+// if the value is not set.
 func (v View) Value(address, key string) string {
 	block, name, _ := strings.Cut(address, ".")
 	return v.cluster.values[state.Entity{Block: block, Name: name}][key]

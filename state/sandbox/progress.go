@@ -54,7 +54,8 @@ func (s *Sandbox) UntilNextEvent() time.Duration {
 	return 0
 }
 
-// nextEvent returns the time of the next event at the current rates, or to if that is sooner.
+// nextEvent returns the time of the next event at the current rates, or the given moment if that is
+// sooner.
 func (c *cluster) nextEvent(to time.Time) time.Time {
 	next := to
 	consider := func(t time.Time) {
@@ -90,8 +91,8 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 	return next
 }
 
-// after returns the time that is some seconds from now, and at least minEventInterval from now. It
-// returns noEvent for a time that is decades away.
+// after returns the time that is the given number of seconds from now, but no sooner than
+// minEventInterval. It returns noEvent for a time that is decades away.
 func (c *cluster) after(seconds float64) time.Time {
 	if seconds > 1e9 || math.IsNaN(seconds) {
 		return noEvent

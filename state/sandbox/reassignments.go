@@ -90,9 +90,10 @@ func (c *cluster) movesInFlight() []*partition {
 }
 
 // reassign starts a reassignment, or cancels one if target is nil
-// (ReplicationControlManager.changePartitionReassignment). As in Kafka, an empty set of adding or
-// removing replicas does not replace the previous set. So a second reassignment of a moving
-// partition can end with other replicas than it asked for.
+// (ReplicationControlManager.changePartitionReassignment). As in Kafka, a reassignment that adds no
+// replicas keeps the adding replicas of the move in flight, and the same goes for removing
+// replicas. So a second reassignment of a moving partition can end with replicas that it did not
+// ask for.
 func (c *cluster) reassign(p *partition, target []int32) error {
 	if target == nil {
 		replicas, isr, err := c.reverted(p)
@@ -203,8 +204,8 @@ func (c *cluster) checkTarget(list []int32, rf int) error {
 	return nil
 }
 
-// checkAssignment checks that a list has distinct, registered brokers, and rf of them. It follows
-// Kafka's validateManualPartitionAssignment.
+// checkAssignment checks that a list has exactly rf brokers, which are distinct and registered. It
+// follows Kafka's validateManualPartitionAssignment.
 func (c *cluster) checkAssignment(list []int32, rf int) error {
 	if len(list) == 0 {
 		return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes an empty replica list.")

@@ -16,9 +16,9 @@ import (
 // bytes and offsets.
 const maxStoredBytes = 256 << 20
 
-// batchHeader is the size of a record batch's header (magic 2). The others are the byte positions
-// of its fields. The producer id, epoch and first sequence number lie between atProducer and
-// atRecords.
+// batchHeader is the size of a record batch's header (magic 2). The other constants are the byte
+// positions of the header's fields. The producer id, epoch and first sequence number lie between
+// atProducer and atRecords.
 const (
 	batchHeader = 61
 	atEpoch     = 12
@@ -237,9 +237,8 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 // bytes without records, such as from a snapshot or Fill.
 const recordBytes = 1000
 
-// log holds a partition's offsets and the batches that were really produced.
-// Where bytes came without records, consumers meet a gap in the offsets, as
-// they do in a compacted topic.
+// log holds a partition's offsets and the batches that were really produced. If bytes were added
+// without records, consumers meet a gap in the offsets, as they do in a compacted topic.
 type log struct {
 	start, end int64
 	batches    []batch
@@ -267,8 +266,8 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate shortens the offsets in the same proportion as the log's bytes, which shrink from before
-// to size.
+// truncate shortens the offsets in the same proportion as the log's bytes, given their new and
+// their old number.
 func (l *log) truncate(size, before int64) {
 	l.end = l.start + int64(float64(l.end-l.start)*float64(size)/float64(before))
 	l.batches = l.batches[:l.batchIndex(l.end)]
@@ -311,7 +310,7 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 	return offset, recordTime
 }
 
-// offsetAt is like log.offsetAt, for the records of one batch from the offset start on. It does not
+// offsetAt is like log.offsetAt, for the records of one batch from a given offset on. It does not
 // decode the records, and assumes that their times are evenly spread between the batch's first and
 // highest timestamp.
 func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {

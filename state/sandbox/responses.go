@@ -50,7 +50,7 @@ var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": 
 
 // mirror fills a response struct from its request struct. It copies the fields with the same name
 // and type, gives each slice of structs one element per element in the request, and sets every
-// ErrorCode to code.
+// ErrorCode to the given code.
 func mirror(req, resp reflect.Value, code int16) {
 	if d, ok := resp.Addr().Interface().(interface{ Default() }); ok {
 		d.Default()

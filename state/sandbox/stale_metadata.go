@@ -15,10 +15,10 @@ import (
 
 // outdatedMetadata is the frozen metadata of a broker that is cut off.
 type outdatedMetadata struct {
-	// answer has all topics.
+	// The field answer is the frozen response, with all topics.
 	answer kmsg.MetadataResponse
-	// left is how many more times the broker gives this answer. If it is not positive, there is no
-	// limit.
+	// The field left is how many more times the broker gives this answer. If it is not positive,
+	// there is no limit.
 	left int
 }
 

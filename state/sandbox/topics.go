@@ -262,9 +262,9 @@ func (s *Sandbox) deleteTopic(t *topic) {
 	}
 }
 
-// autoAssign chooses the replicas for count new partitions of a topic. Like Kafka, it takes the
-// brokers round-robin, alternating between racks. Kafka starts at a random broker, but autoAssign
-// always starts at the same one.
+// autoAssign chooses the replicas for the given number of new partitions of a topic. Like Kafka, it
+// takes the brokers round-robin, alternating between racks. Kafka starts at a random broker, but
+// autoAssign always starts at the same one.
 func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	live := c.live()
 	switch {
@@ -323,8 +323,8 @@ func nameProblem(name string) string {
 	return ""
 }
 
-// collision returns an existing topic whose name differs from name only in "." and "_", or "".
-// Kafka refuses such a pair, because their metric names would be equal.
+// collision returns an existing topic whose name differs from the given one only in "." and "_", or
+// "". Kafka refuses such a pair, because their metric names would be equal.
 func (c *cluster) collision(name string) string {
 	if !strings.ContainsAny(name, "._") {
 		return ""

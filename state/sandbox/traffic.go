@@ -50,7 +50,8 @@ func (p *partition) applyTurnover(now time.Time) {
 // timestamps. A lookup by time does not find records outside of all spans, such as those of a
 // snapshot without rates.
 type span struct {
-	// first and end are offsets. end and to are zero until the span has ended.
+	// The first two fields are the span's offsets, and the other two are its times. The second
+	// field of each pair is zero until the span has ended.
 	first, end int64
 	from, to   time.Time
 }
@@ -79,8 +80,8 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 }
 
 // simulatedOffsetAt is like offsetAt, for the records of simulated producers. Clients use the wall
-// clock, so it shifts the times until a record has the same age on the wall clock as on the
-// cluster's clock.
+// clock, so it converts the times. A record has the same age on the wall clock as on the cluster's
+// clock.
 func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
 	ahead := now.Sub(time.Now().Round(0))
 	since := time.UnixMilli(timestamp).Add(ahead)

@@ -13,8 +13,9 @@ import (
 	"ballast/state"
 )
 
-// This file stores plain values, and answers the requests for quotas. The sandbox does not enforce
-// these quotas. Broker defaults are configs, so configs.go answers their requests.
+// This file stores plain values, which are key-value settings such as quotas, and answers the
+// requests for quotas. The sandbox does not enforce these quotas. Broker defaults are configs, so
+// configs.go answers their requests.
 
 // valueAPIs are the requests for plain values.
 var valueAPIs = []api{

@@ -23,7 +23,8 @@ type Classic struct {
 	// Shift is how many brokers of the list are skipped between a partition's leader and its second replica.
 	// It grows by one after each pass over the brokers.
 	Shift int
-	// First is the number of partitions that already exist.
+	// First is the id of the first partition to place, which is the number of partitions that
+	// already exist.
 	First int
 }
 
@@ -105,8 +106,8 @@ func alternateRacks(brokers []state.Broker) []state.Broker {
 	return sorted
 }
 
-// follower returns the index of a partition's i-th follower among n brokers. first is the index of the leader,
-// which is never returned.
+// follower returns the index of a partition's i-th follower among n brokers. The argument first is
+// the index of the leader, which is never returned.
 func follower(first, shift, i, n int) int {
 	return (first + 1 + (shift+i)%(n-1)) % n
 }

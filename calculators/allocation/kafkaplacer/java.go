@@ -33,7 +33,8 @@ func (r *javaRandom) intN(n int) int {
 	if bound&(bound-1) == 0 {
 		return int(int64(bound) * int64(bits) >> 31)
 	}
-	// An overflow means that bits is above the last multiple of n. Using it would favor the low results.
+	// An overflow means that the random number is above the last multiple of n. Using it would
+	// favor the low results.
 	for bits-bits%bound+(bound-1) < 0 {
 		bits = r.next31()
 	}

@@ -109,7 +109,7 @@ func (p *placer) place(rf int) []state.BrokerID {
 	list := []state.BrokerID{leader}
 	for at := p.first; len(list) < rf; at = (at + 1) % len(p.inTurn) {
 		if at == leaderRack {
-			leaderRack = -1 // The leader is this rack's replica of the first round.
+			leaderRack = -1 // Skip this rack in the first round, because it already has the leader.
 		} else if id, ok := p.inTurn[at].next(p.placed); ok {
 			list = append(list, id)
 		}
@@ -136,8 +136,8 @@ func (p *placer) shuffle() {
 	}
 }
 
-// next returns the rack's next broker for a partition, with fenced brokers last. ok is false if the partition
-// already has all of the rack's brokers.
+// next returns the rack's next broker for a partition, with fenced brokers last. It returns false
+// if the partition already has all of the rack's brokers.
 func (r *rack) next(partition int) (id state.BrokerID, ok bool) {
 	if id, ok := r.alive.next(partition); ok {
 		return id, true

@@ -40,7 +40,7 @@ const (
 	TeamACLCost = 100
 	// DiagnosticCost is charged per error or warning.
 	DiagnosticCost = 400
-	// FileCost is charged per call of the function file, in addition to the file's size.
+	// FileCost is charged per call of file(), in addition to the file's size.
 	FileCost = 1000
 	// InstanceCost is charged per element of a for_each.
 	InstanceCost = 40
@@ -59,8 +59,8 @@ type Budget struct {
 	Left int
 	// Slack is how much a single value can exceed maxValueCost.
 	Slack int
-	// Err says why evaluation must stop. It is never cleared, so that the functions try and can cannot hide
-	// it.
+	// Err says why evaluation must stop. It is never cleared, so that HCL's try() and can() cannot
+	// hide it.
 	Err error
 	// Reported means that a diagnostic already reports Err.
 	Reported bool

@@ -28,9 +28,9 @@ func (e meteredExpr) Value(ctx *hcl.EvalContext) (cty.Value, hcl.Diagnostics) {
 // UnwrapExpression lets hcl read the expression as a type, as in list(string).
 func (e meteredExpr) UnwrapExpression() hcl.Expression { return e.Expression }
 
-// Meter makes every expression below root charge its operands to the budget. The hcl library has no hook for
-// that, so Meter changes the syntax tree and wraps each operand in a meteredExpr. It also raises the budget in
-// proportion to the length of the source.
+// Meter makes every expression in a syntax tree charge its operands to the budget. The hcl library
+// has no hook for that, so Meter changes the syntax tree and wraps each operand in a meteredExpr.
+// It also raises the budget in proportion to the length of the source.
 func (b *Budget) Meter(root hclsyntax.Node) {
 	b.Left += sourceAllowance * LengthOf(root)
 	_ = hclsyntax.VisitAll(root, func(node hclsyntax.Node) hcl.Diagnostics {

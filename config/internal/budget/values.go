@@ -22,8 +22,9 @@ type valueSize struct {
 	conversion int
 }
 
-// add adds the cost of a value and of all its elements. It returns an error as soon as a limit is exceeded.
-// Values can share elements, so walking one to its end can take far longer than its memory suggests.
+// add adds the cost of a value and of all its elements. It returns an error as soon as a limit is
+// exceeded. Values can share elements, so walking a whole value can take far longer than its size
+// in memory suggests.
 func (s *valueSize) add(v cty.Value, depth int) error {
 	s.cost += 1 + len(TextOf(v))/BytesPerUnit
 	switch {

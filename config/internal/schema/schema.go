@@ -19,8 +19,8 @@ type BlockSchema struct {
 	Optional []string
 	Blocks   []BlockSchema
 
-	// Named is set for a top-level block whose label names something in Kafka. It also has the
-	// attributes name and for_each.
+	// Named is set for a top-level block whose label names something in Kafka. Such a block also
+	// has the attributes "name" and "for_each".
 	Named bool
 	// Clusters says whether a top-level block has the attribute clusters.
 	Clusters ClustersAttribute
@@ -122,7 +122,7 @@ var Language = withCommonAttributes(append([]BlockSchema{
 	{Name: "journal", Optional: []string{"backend", "topic"}},
 }, valueBlocks()...))
 
-// valueBlocks returns a block for each kind of plain value.
+// valueBlocks returns a block for each of state.ValueKinds, such as quota.
 func valueBlocks() (blocks []BlockSchema) {
 	for _, kind := range state.ValueKinds {
 		b := BlockSchema{Name: kind.Block, Optional: slices.Clone(kind.Selectors)}

@@ -41,7 +41,8 @@ func runOptions(o apply.Options) checker.RunOptions {
 	return checker.RunOptions{Journal: o.Journal.Name(), Throttle: o.Throttle, OwnPace: o.Rate != nil || o.Settings != nil}
 }
 
-// run calls apply.Run, and passes the approved plan, the throttle events and the exit code to checked.
+// run calls apply.Run, and passes the approved plan, the throttle events and the exit code to the
+// checker.
 func run(ctx context.Context, checked checkedRun, o apply.Options) (apply.Result, error) {
 	watched := o
 	watched.Approve = func(p *plans.Plan, live *state.Snapshot) error {

@@ -62,8 +62,9 @@ func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 	})
 }
 
-// Reset prepares the cluster for another story. It restarts the brokers that have ended, deletes all ACLs and
-// all topics but Kafka's own, and waits until every broker knows that. Groups, quotas and broker configs stay.
+// Reset prepares the cluster for another test. It restarts the brokers that have ended, deletes all
+// ACLs and all topics but Kafka's own, and waits until every broker knows that. Groups, quotas and
+// broker configs stay.
 func (c *Cluster) Reset(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

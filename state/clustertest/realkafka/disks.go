@@ -11,7 +11,8 @@ import (
 	"ballast/state"
 )
 
-// LogDir returns the path of one of a broker's log dirs. disk is an index into Options.Disks.
+// LogDir returns the path of one of a broker's log dirs. The argument disk is an index into
+// Options.Disks.
 func (c *Cluster) LogDir(id state.BrokerID, disk int) string { return diskPath(c.nodes[id].dir, disk) }
 
 func diskPath(nodeDir string, disk int) string {

@@ -119,7 +119,7 @@ func (n *node) end(sig syscall.Signal) error {
 	}
 }
 
-// tail returns the last size bytes of the node's log.
+// tail returns the end of the node's log, up to the given number of bytes.
 func (n *node) tail(size int) string {
 	data, err := os.ReadFile(n.log())
 	if err != nil {

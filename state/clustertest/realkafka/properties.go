@@ -11,8 +11,8 @@ import (
 // sessionMillis is how long a dead broker counts as alive.
 const sessionMillis = 6000
 
-// properties returns the server properties of a node. controller is the address
-// of the KRaft controller, or of ZooKeeper.
+// properties returns the server properties of a node. The argument controller is the address of the
+// KRaft controller, or of ZooKeeper.
 func properties(n *node, o Options, controller string) map[string]string {
 	if o.ZooKeeper() && n.id == ControllerID {
 		return map[string]string{

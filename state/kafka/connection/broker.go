@@ -24,9 +24,9 @@ const (
 	// is slow or silent.
 	probeAfter = 2 * time.Second
 
-	// closesToRefuse is how many times in a row a broker must close the connection at a request
-	// before that counts as a refusal. The first connection can be stale, and the second can break
-	// by chance.
+	// closesToRefuse is how many times in a row a broker must close the connection in response to a
+	// request before that counts as a refusal. The first connection can be stale, and the second
+	// can break by chance.
 	closesToRefuse = 3
 
 	// A broker enforces a quota by muting the connection: it reads no request for a while
@@ -57,7 +57,8 @@ type Broker struct {
 	mu sync.Mutex
 	// changed is closed and replaced whenever a connection is opened, is released or fails.
 	changed chan struct{}
-	// idle has the unused connections, the most recently used last. busy counts the others.
+	// The field idle has the unused connections, the most recently used last. The field busy counts
+	// those in use.
 	idle []*conn
 	busy int
 	// versions is nil until the broker has answered.
@@ -72,7 +73,7 @@ type Broker struct {
 	silent       bool
 	// lastAnswerAt is when bytes of an answer last arrived.
 	lastAnswerAt time.Time
-	// refuses has the API keys of the requests at which the broker closes the connection.
+	// refuses has the API keys of the requests that the broker refuses by closing the connection.
 	refuses map[int16]bool
 }
 
@@ -121,8 +122,8 @@ func (b *Broker) Versions() Versions {
 }
 
 // Read sends a request that changes nothing, and repeats it if the connection breaks. It gives up
-// if no byte of the answer arrives for the duration of timeout, or earlier if the broker turns out
-// to be silent.
+// if no byte of the answer arrives within the timeout, or earlier if the broker turns out to be
+// silent.
 //
 // The error is a refusal (a *state.Error or state.ErrClosedOnRequest), a *state.NoAnswerError,
 // ErrClientClosed, or the error of a cancelled ctx. The caller checks the error codes in the
@@ -206,7 +207,7 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 }
 
 // exchange sends a request on a connection, and reads the answer. It gives up if no byte arrives
-// for the duration of timeout.
+// within the timeout.
 func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	req, err := c.versions.negotiate(req)
 	if err != nil {
@@ -439,9 +440,9 @@ func (b *Broker) noAnswer(cause state.Cause, why error) *state.NoAnswerError {
 	return &state.NoAnswerError{Broker: b.ID, Address: b.Address, Cause: cause, Err: why}
 }
 
-// unlessStopped returns err, unless ballast itself has ended the request by Close, by cancelling
-// ctx, or because the broker is silent. In those cases it returns that reason. A deadline of ctx
-// does not replace err.
+// unlessStopped returns why ballast itself has ended a request: Close was called, ctx was
+// cancelled, or the broker is silent. In any other case, including an expired deadline of ctx, it
+// returns err.
 func (b *Broker) unlessStopped(ctx context.Context, err error) error {
 	switch cause := context.Cause(ctx); {
 	case b.lifetime.Err() != nil:

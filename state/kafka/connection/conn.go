@@ -63,8 +63,8 @@ type conn struct {
 // Versions has the range of versions of each request that a broker supports, by API key.
 type Versions map[int16]kmsg.ApiVersionsResponseApiKey
 
-// ourVersions are the newest versions that ballast sends. Three requests are held back, because
-// their later versions identify groups and topics by other fields.
+// ourVersions are the newest versions that ballast sends. Three requests stay at older versions,
+// because their later versions identify groups and topics by other fields.
 var ourVersions = func() *kversion.Versions {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)

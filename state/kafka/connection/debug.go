@@ -85,7 +85,7 @@ type frameScanner struct {
 	seen int64
 }
 
-// scan takes the next piece, and calls complete for each frame that ends in it.
+// scan takes the next piece, and calls the given function for each frame that ends in it.
 func (s *frameScanner) scan(piece []byte, complete func(frameHeader)) {
 	const headerSize = int64(len(frameHeader{}))
 	for len(piece) > 0 {

@@ -34,7 +34,8 @@ const (
 type TokenSource = func(context.Context) (string, error)
 
 // TokenFile returns a TokenSource that reads the token from a file. It reads the file again for
-// each connection, since tokens expire. setting is the name that errors use for the file.
+// each connection, since tokens expire. The argument setting is the name that errors use for the
+// file.
 func TokenFile(setting, path string) TokenSource {
 	return func(context.Context) (string, error) {
 		content, err := readFile(setting, path)
@@ -46,8 +47,8 @@ func TokenFile(setting, path string) TokenSource {
 	}
 }
 
-// tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe. login has
-// the options in sasl.jaas.config, which apply if a property is not set.
+// tokenSource returns the TokenSource that the sasl.oauthbearer.* properties describe. The argument
+// has the options in sasl.jaas.config, which apply if a property is not set.
 func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	endpoint, err := url.Parse(p.values[oauthEndpoint])
 	if err == nil && endpoint.Scheme == "file" {
@@ -74,7 +75,7 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 }
 
 // tokenSource sets up the proxy and TLS for the token endpoint, and returns the client as a
-// TokenSource. It takes the ssl.* options from login.
+// TokenSource. It takes the ssl.* options from the given login options.
 func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	c.transport.Proxy = http.ProxyFromEnvironment
 	if c.transport.DialContext, err = connection.ProxyFromEnvironment(); err != nil {

@@ -111,8 +111,9 @@ type derivation struct {
 	Iterations int
 }
 
-// derive derives size bytes from a password, as in RFC 7292, appendix B.2, with SHA-1. purpose says
-// whether the bytes are for the key or for the initialization vector.
+// derive derives the given number of bytes from a password, as in RFC 7292, appendix B.2, with
+// SHA-1. The argument purpose says whether the bytes are for the key or for the initialization
+// vector.
 func (d derivation) derive(password string, purpose byte, size int) []byte {
 	var wide []byte
 	for _, unit := range utf16.Encode([]rune(password + "\x00")) {

@@ -17,7 +17,8 @@ import (
 )
 
 // ReadProperties reads a file with the properties of Kafka's Java client, and returns its
-// addresses, TLS and SASL. setting is the flag or attribute that names the file, for use in errors.
+// addresses, TLS and SASL. The argument setting is the flag or attribute that names the file, for
+// use in errors.
 //
 // A security property that ballast does not support is an error. Other unknown properties are
 // ignored. Errors are of type *SettingError.
@@ -113,8 +114,8 @@ var (
 )
 
 // check returns an error for the first property with an unsupported value. If there is none, it
-// returns one error for all unsupported properties. It skips the properties for which exempt
-// returns true.
+// returns one error for all unsupported properties. It skips the properties for which the function
+// exempt returns true.
 func (p *settings) check(supported map[string][]string, exempt func(name string) bool) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(p.values)) {
