@@ -39,8 +39,8 @@ type CancelResult struct {
 }
 
 // Cancel cancels the moves that ballast has started according to the journal, and restores the throttles.
-// If all is true, it also cancels the moves of other tools. An error means that nothing was written. A
-// later failure is reported in the result.
+// If the argument all is true, it also cancels the moves of other tools. An error means that nothing was
+// written. A later failure is reported in the result.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()

@@ -18,7 +18,7 @@ import (
 )
 
 // ClearThrottles removes replication throttles that other tools, or a run with a lost journal, have left
-// behind. It returns the removed throttles, even together with an error.
+// behind. If it fails partway, it returns the throttles that it has removed along with the error.
 //
 // It calls choose for each throttle that can be removed. A cluster-wide default is passed once, as a
 // broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because

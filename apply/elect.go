@@ -23,9 +23,9 @@ type ElectResult struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// Elect elects the preferred leader of every partition that has another leader, in the topics for which
-// wanted returns true. pace limits how many leaders change per interval. The elections are never unclean
-// (KIP-460). An error means that nothing was written.
+// Elect elects the preferred leader of every partition that has another leader. It covers the topics for
+// which the function wanted returns true. The argument pace limits how many leaders change per interval.
+// The elections are never unclean (KIP-460). An error means that nothing was written.
 func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace config.Elections) (ElectResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()

@@ -49,8 +49,8 @@ type queue struct {
 	tasks []*step.Task
 }
 
-// newLoop splits the plan into tasks. answers has the outcomes of the requests that earlier runs of the
-// plan have sent. A task whose request may have been carried out starts as submitted.
+// newLoop splits the plan into tasks. The map answers has the outcomes of the requests that earlier runs
+// of the plan have sent. A task whose request may have been carried out starts as submitted.
 func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Outcome) *loop {
 	l := &loop{
 		session:        r.session,
@@ -159,8 +159,9 @@ func (l *loop) finish() error {
 	return nil
 }
 
-// check compares a task with the cluster. It adds two rules to Kind.Check: a topic whose deletion is
-// unconfirmed is unreadable, and a topic that was deleted and created again is a conflict.
+// check compares a task with the cluster. It adds two rules to Kind.Check. If the topic is missing, but
+// the brokers do not confirm its deletion, the task's state is unknown. If the topic was deleted and
+// created again, the task has a conflict.
 func (l *loop) check(t *step.Task) step.Observation {
 	if l.session.View.Unconfirmed[t.Topic] {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
@@ -379,8 +380,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 const quotaPoll = 2 * time.Second
 
 // waitForQuota schedules a retry of the tasks that exceed the quota for creating and deleting partitions
-// (KIP-599). If other tasks of the same request have passed, the run is still making progress, so
-// gate_timeout starts again.
+// (KIP-599). If the quota has let other tasks of the same request through, the run is still making
+// progress, so gate_timeout starts again.
 func (l *loop) waitForQuota(tasks []*step.Task, othersPassed bool) {
 	now := l.session.Clock.Now()
 	for _, t := range tasks {

@@ -28,7 +28,8 @@ type Options struct {
 	// Principal is ballast's own principal, as "User:NAME" and quoted for a shell. It appears in the
 	// suggested command that grants a missing right.
 	Principal string
-	// Rate delivers factors by which the user changes the throttle during the run. It can be nil.
+	// Rate lets the user change the speed during the run. The throttle is multiplied by each value that
+	// arrives. The channel can be nil.
 	Rate <-chan float64
 	// Throttle replaces the plan's throttle, unless it is nil. It is in bytes per second, and 0 turns the
 	// throttle off.
@@ -95,7 +96,8 @@ type Result struct {
 	InFlight []state.OngoingReassignment `json:"in_flight,omitempty"`
 	// LogDirMoves lists ballast's moves between log dirs that continue after the run.
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
-	// Deferred lists the parts of the plan that were postponed, or that need a part which was not done.
+	// Deferred lists the parts of the plan that were postponed, or that depend on a part that was not
+	// done.
 	Deferred []Left `json:"deferred,omitempty"`
 	// Failed lists the parts of the plan that the run gave up on.
 	Failed []Left `json:"failed,omitempty"`

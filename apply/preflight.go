@@ -55,8 +55,8 @@ func (p preflight) check() error {
 }
 
 // CheckCluster returns a *Refusal if the cluster lacks an API, a right or a precondition that o.Plan
-// needs. These are the checks of Run's preflight that the planner cannot make. live is the snapshot that
-// the plan was made from. CheckCluster needs no lock and writes nothing.
+// needs. These are the checks of Run's preflight that the planner cannot make. The argument live is the
+// snapshot that the plan was made from. CheckCluster needs no lock and writes nothing.
 func CheckCluster(ctx context.Context, o Options, live *state.Snapshot) error {
 	s := session.New(ctx, o.Env)
 	defer s.End()
@@ -133,7 +133,8 @@ func (p preflight) approved() error {
 
 // noContradictingMoves refuses a plan that sends a partition to other brokers than an unfinished move of
 // ballast does. If only the order of the replicas differs, the run waits for that move instead. A plan
-// with a limited scope is never refused: it adds to the earlier plan, and also waits.
+// with a limited scope, such as -target, is never refused here: its run also waits for the earlier move to
+// end.
 func (p preflight) noContradictingMoves() error {
 	if p.job.Plan.Scope.Limited {
 		return nil
@@ -152,9 +153,9 @@ func (p preflight) noContradictingMoves() error {
 		"Finish them with `"+phrase.ResumeCommand+"`, or cancel them with `"+phrase.CancelCommand+"`. Then plan again.")
 }
 
-// notStale refuses a plan if the cluster has changed in a way that matters to it. A min ISR that ballast
-// has lowered temporarily is compared with its earlier value. The exception is a plan that was made from a
-// snapshot with the lowered value.
+// notStale refuses a plan if the cluster has changed in a way that matters to it. If ballast has lowered a
+// min ISR temporarily, the plan is compared with the value from before, unless the plan itself assumes the
+// lowered value.
 func (p preflight) notStale() error {
 	unknownToPlan := lists.Filter(p.session.Recorded.SortedSettings(), func(s temporary.Setting) bool {
 		return !s.IsOurs(new(p.job.Plan.Assumptions.Overrides[s.Of][s.Name]))
@@ -210,8 +211,8 @@ func (p preflight) movesReadable() error {
 		"Nothing was written. "+plans.HostedAdvice+".")
 }
 
-// warnOfSkippedGates warns of the safety checks that moves go without, because the cluster does not offer
-// the data for them.
+// warnOfSkippedGates warns of the safety checks that are skipped for moves, because the cluster does not
+// offer the data that they need.
 func (p preflight) warnOfSkippedGates() {
 	if len(p.job.StepsOf(plans.Reassign)) == 0 {
 		return

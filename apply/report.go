@@ -19,8 +19,8 @@ import (
 
 // This file turns the progress of the loop into events: which tasks start, end or wait.
 
-// reportSent reports that a request was sent for some tasks. transient is an error of that request after
-// which the run continues, or nil.
+// reportSent reports that a request was sent for the given tasks. If the request had an error that the run
+// will retry, pass it as transient.
 func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transient error) {
 	if transient != nil {
 		s.Emit(event.Event{
@@ -41,7 +41,7 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 }
 
 // reportDone reports the ended tasks that have succeeded. It distinguishes between tasks that ballast
-// carried out and tasks that were already done. steps is the number of steps in the plan.
+// carried out and tasks that were already done. The argument steps is the number of steps in the plan.
 func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Task) {
 	ours := map[string][]*step.Task{}
 	already := map[string][]*step.Task{}
@@ -143,8 +143,8 @@ func (w *waitReporter) report(s *session.Session, timeout config.Seconds, tasks 
 	w.blockers = lists.Set(lists.Map(blockers, event.Blocker.Key))
 }
 
-// blockersOf returns the distinct blockers of some blocked tasks. Each has the number of tasks that wait
-// for it, and their longest wait.
+// blockersOf returns the distinct blockers of the given tasks, which must all be blocked. Each has the
+// number of tasks that wait for it, and their longest wait.
 func blockersOf(now time.Time, tasks []*step.Task) []event.Blocker {
 	index := map[string]int{}
 	out := []event.Blocker{}

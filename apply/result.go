@@ -21,7 +21,7 @@ import (
 )
 
 // finishRun ends a run after its loop. It restores the temporary settings, records in the journal how the
-// run ended, and returns the result. stop is the reason why the loop ended early, or nil.
+// run ended, and returns the result. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, stop error) Result {
 	l.session.Stopping = true
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
@@ -166,7 +166,7 @@ type topicOutcome struct {
 	unfinished      bool // At least one task has not succeeded.
 	ours            bool // A run of this plan has sent a request for the topic.
 	partitionsAdded bool // The topic's new partitions exist.
-	configs         int  // This many configs have their planned values.
+	configs         int  // The number of configs that have their planned values.
 }
 
 // count fills in Counts and Already, in the same units as the plan's summary. If ballast has carried out

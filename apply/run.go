@@ -64,8 +64,8 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 	return newLoop(r, kinds, s.Recorded.Outcomes), nil
 }
 
-// resume sets o.Plan to the unfinished plan in the journal. Unless o.Throttle is set, it also reuses the
-// -throttle of the earlier run, but only if that is lower than the configured throttle.
+// resume sets o.Plan to the unfinished plan in the journal. If this run has no -throttle, it reuses that
+// of the earlier run, provided that it is lower than the configured throttle.
 func resume(s *session.Session, o *Options) (err error) {
 	begin := s.Recorded.Begin
 	where := []string{"journal: " + s.Journal.Name()}

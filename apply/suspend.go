@@ -15,8 +15,8 @@ import (
 // plan. This file makes that possible. The journal keeps the long plan as suspended while the small one
 // runs, and makes it the current plan again afterwards.
 
-// suspendedPlans returns the unfinished plans in the journal that must be kept while plan runs, oldest
-// first. A plan without a limited scope replaces all of them.
+// suspendedPlans returns the unfinished plans in the journal that must be kept while the given plan runs,
+// oldest first. A plan without a limited scope replaces all of them.
 func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	if !plan.Scope.Limited || !s.Recorded.Unfinished() {
 		return nil
@@ -37,8 +37,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 		}
 		for _, c := range p.Changes {
 			if len(c.Config) == 0 && changes[c.Topic] {
-				// The new plan can change this topic's configs. That must not make the suspended plan
-				// stale, since it changes none of them.
+				// The new plan can change this topic's configs. The suspended plan changes none of them,
+				// so it must not become stale because of that.
 				delete(p.Assumptions.Overrides, c.Topic)
 			}
 		}
@@ -49,8 +49,9 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 	return kept
 }
 
-// replaces reports whether plan covers all the work of an earlier plan. The plan of a merge replaces the
-// plan of an earlier merge, because the pending changes in the journal carry over what is left of it.
+// replaces reports whether the new plan covers all the work of an earlier plan. The plan of a merge
+// replaces the plan of an earlier merge, because the pending changes in the journal carry over what is
+// left of it.
 func replaces(plan, earlier *plans.Plan) bool {
 	if plan.Scope.ByKeys {
 		return earlier.Scope.ByKeys

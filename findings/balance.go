@@ -13,13 +13,14 @@ import (
 	"ballast/state"
 )
 
-// Balance is the planner's account of why the balance block does less than it declares.
+// Balance has the planner's reasons why a plan does not achieve all that the balance block asks for.
 type Balance struct {
 	// UnknownCapacity are the brokers whose disk capacity is unknown, while that of other brokers is known.
 	UnknownCapacity []state.BrokerID
 	// Unmeasured has at most one entry for disk and one for network.
 	Unmeasured []UnmeasuredLoad
-	// Down and Refilling are the brokers for which the balance is paused.
+	// Down and Refilling are the brokers that pause the balance, because they are down or fetch their
+	// replicas again.
 	Down, Refilling []state.BrokerID
 	// Imbalances has an entry for each measure that stays beyond the tolerance.
 	Imbalances []Imbalance

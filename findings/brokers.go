@@ -157,8 +157,8 @@ func lostPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir that the
-// configuration has given up.
+// isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir
+// that the configuration declares dead or draining.
 func (c *cluster) isLost(p *state.Partition) bool {
 	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
 		block := c.config.DeclaredBroker(id)

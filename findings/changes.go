@@ -125,7 +125,8 @@ func (t *topicChange) isKeyed() bool {
 }
 
 // harmToOwner says what a change breaks for the program that keeps its state in the topic, such as Kafka Connect.
-// Package specialtopics has these consequences. They were only read in the programs' sources and documentation.
+// Package specialtopics has these consequences. They come from the programs' sources and documentation,
+// and were not tested.
 func harmToOwner(t *topicChange) {
 	kind, _ := specialtopics.Of(t.Topic)
 	if kind == nil || kind.LostRecords == "" {
@@ -160,8 +161,8 @@ func singlePartition(t *topicChange) {
 
 // newPartitions says what new partitions mean for consumers. A consumer with auto.offset.reset=latest notices a
 // new partition late, and skips the records that were written until then. Records with keys go to other partitions
-// than before, because producers choose by hash(key) modulo the number of partitions. Both claims were only read
-// in Kafka's documentation.
+// than before, because producers choose by hash(key) modulo the number of partitions. Both claims come
+// from Kafka's documentation, and were not tested.
 func newPartitions(t *topicChange) {
 	if !t.grows() {
 		return
@@ -180,8 +181,8 @@ func newPartitions(t *topicChange) {
 		latest)
 }
 
-// lowerMinISR says that a lower min.insync.replicas weakens acks=all. Package clustertest tries that config on
-// real Kafka.
+// lowerMinISR says that a lower min.insync.replicas weakens acks=all. Package clustertest tests that
+// config on real Kafka.
 func lowerMinISR(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
@@ -192,8 +193,8 @@ func lowerMinISR(t *topicChange) {
 	}
 }
 
-// temporaryMinISR says that apply lowers min.insync.replicas while it copies. Package clustertest tries on real
-// Kafka that the replicas which a move adds count for that config.
+// temporaryMinISR says that apply lowers min.insync.replicas while it copies. That is needed because Kafka
+// counts a move's new replicas when it caps that config. Package clustertest tests this on real Kafka.
 func temporaryMinISR(t *topicChange) {
 	if h := t.temporaryMinISR; h != nil {
 		t.describe("min_isr_held", fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before),
@@ -203,7 +204,8 @@ func temporaryMinISR(t *topicChange) {
 	}
 }
 
-// dataLoss names the records that each changed config deletes. plans.ConfigTransition has decided which those are.
+// dataLoss names the records that each changed config deletes. plans.ConfigTransition has worked out these
+// losses.
 func dataLoss(t *topicChange) {
 	for i := range t.Config {
 		if k := &t.Config[i]; k.LosesData() {
@@ -300,7 +302,7 @@ func lowerRackDiversity(t *topicChange) {
 }
 
 // mayNotComplete names the moves that keep a replica that is down or out of sync. Such a move hangs before Kafka
-// 4.3, which was tried on Kafka 4.0. Since 4.3, it can end with fewer live replicas than the partition should
+// 4.3, as seen on Kafka 4.0. Since 4.3, it can end with fewer live replicas than the partition should
 // have.
 func mayNotComplete(t *topicChange) {
 	broker := state.NoLeader
@@ -326,7 +328,7 @@ func mayNotComplete(t *topicChange) {
 }
 
 // copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader,
-// which was tried on Kafka 4.3.
+// as seen on Kafka 4.3.
 func copiesWithoutLeader(t *topicChange) {
 	which := t.countPartitions(func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) })
 	if which != "" {
@@ -336,7 +338,7 @@ func copiesWithoutLeader(t *topicChange) {
 }
 
 // otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
-// Trials on Kafka 4.3 indicate that they must have as many replicas as partition 0.
+// Trials on Kafka 4.3 indicate that new partitions must have as many replicas as partition 0.
 func otherFactorOfNewPartitions(t *topicChange) {
 	if !t.grows() {
 		return

@@ -14,9 +14,9 @@ import (
 	"ballast/state"
 )
 
-// This file says what the change of a topic does to its clients. TestClientsOnRealKafka tries each claim on real
-// Kafka, unless the rule's comment says otherwise. TestEveryTopicConfigIsJudgedForClients gives the reason for
-// each topic config that has no rule.
+// This file says what the change of a topic does to its clients. TestClientsOnRealKafka tests each claim
+// on real Kafka, unless the rule's comment says otherwise. TestEveryTopicConfigIsJudgedForClients gives
+// the reason for each topic config that has no rule.
 
 // The topic configs that decide which records Kafka accepts from producers.
 const (
@@ -60,8 +60,8 @@ func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
 // users returns the clients of the topic, which must exist.
 func (t *topicChange) users() Users { return t.cluster.usage().Of(t.before) }
 
-// deletedInUse names the users of a topic that is deleted. That a Streams application stops without
-// its input was only read in Kafka's source (MissingSourceTopicException).
+// deletedInUse names the users of a topic that is deleted. According to Kafka's source, a Streams
+// application stops without its input (MissingSourceTopicException). This was not tested.
 func deletedInUse(t *topicChange) {
 	if t.Action != plans.Delete {
 		return
@@ -151,8 +151,8 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 				kept = math.Min(kept, ofAge(max(float64(lost.To), cleanerDelay)))
 			case plans.LossUnknown:
 				kept = 0
-			// The loss of tiered storage spares the local records, and catching up does not protect a consumer
-			// from an election.
+			// These two losses do not lower the share. The loss of tiered storage spares the local
+			// records, and catching up does not protect a consumer from an election.
 			case plans.LossOfTieredStorage, plans.LossByElection:
 			}
 		}
@@ -177,8 +177,8 @@ func keylessRecords(t *topicChange) {
 	}
 }
 
-// lowerBatchLimit warns if Kafka will refuse batches that it accepts now. The limit after
-// decompression was only read in Kafka's documentation.
+// lowerBatchLimit warns if Kafka will refuse batches that it accepts now. The limit after decompression
+// comes from Kafka's documentation, and was not tested.
 func lowerBatchLimit(t *topicChange) {
 	for _, key := range []string{maxBatchBytes, "max.decompressed.message.bytes"} {
 		if before, after, isLower := t.lowers(key); isLower {
@@ -200,7 +200,7 @@ func uncompressedBatches(t *topicChange) {
 }
 
 // tooFewInSync warns if min.insync.replicas rises above the number of replicas that are in sync. Package
-// clustertest tries on real Kafka which writes are then refused.
+// clustertest tests on real Kafka which writes are then refused.
 func tooFewInSync(t *topicChange) {
 	if !t.updates(state.MinISRConfig) {
 		return
@@ -231,8 +231,9 @@ func copiesOfLargeBatches(t *topicChange) {
 }
 
 // refusedTimestamps warns of a narrower range for the timestamps that producers set (Kafka's class LogValidator).
-// Kafka 4.0 has removed message.timestamp.difference.max.ms, so its effect was only read in the documentation. So
-// was the claim that Streams and MirrorMaker keep the timestamps of their input.
+// Two claims come from the documentation, and were not tested: the effect of
+// message.timestamp.difference.max.ms, which Kafka 4.0 has removed, and that Streams and MirrorMaker keep
+// the timestamps of their input.
 func refusedTimestamps(t *topicChange) {
 	if t.configs.After.Has(timestampType, brokersSetTime) {
 		return
@@ -251,7 +252,7 @@ func refusedTimestamps(t *topicChange) {
 }
 
 // otherTimestamps warns if consumers get the broker's time instead of the producer's, or the reverse.
-// That Streams builds its windows from these timestamps was only read in its documentation.
+// According to its documentation, Streams builds its windows from these timestamps. This was not tested.
 func otherTimestamps(t *topicChange) {
 	byBroker := t.configs.After.Has(timestampType, brokersSetTime)
 	if !t.updates(timestampType) || byBroker == t.configs.Before.Has(timestampType, brokersSetTime) {
@@ -267,9 +268,10 @@ func otherTimestamps(t *topicChange) {
 	}
 }
 
-// changedMirror warns of changed configs on a topic that MirrorMaker copies from another cluster. That MirrorMaker
-// copies the source's configs was tried on Kafka 4.3. That it does so again every ten minutes, and so undoes the
-// change, was only read in its source (MirrorSourceConnector.syncTopicConfigs).
+// changedMirror warns of changed configs on a topic that MirrorMaker copies from another cluster.
+// MirrorMaker copies the source topic's configs, as seen on Kafka 4.3. According to its code, it does so
+// again every ten minutes, which undoes the change (MirrorSourceConnector.syncTopicConfigs). That was not
+// tested.
 func changedMirror(t *topicChange) {
 	isCopied := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
 	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isCopied) {

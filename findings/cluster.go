@@ -16,13 +16,15 @@ type cluster struct {
 	config *config.Desired
 	// snapshot is the state to diagnose. For a plan, it is the predicted state with or without the plan.
 	snapshot *state.Snapshot
-	// live is the state that was read, in which sizes and rates were measured. Without a plan, it is snapshot.
+	// live is the state that was read, in which sizes and rates were measured. Without a plan, both fields
+	// are the same.
 	live *state.Snapshot
 
 	inheritance *state.Inheritance
 	alive       state.ByBroker[bool]
 	racks       state.ByBroker[string]
-	// usage combines the clients of the live state with the ACLs of snapshot. It is worked out on first use.
+	// usage combines the clients of the live state with the ACLs of the state to diagnose. It is worked
+	// out on first use.
 	usage func() *Usage
 }
 

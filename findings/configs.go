@@ -16,10 +16,12 @@ import (
 // This file names the topic configs that have no effect, do not fit together, or block an upgrade of Kafka.
 
 // configConditions lists the configs that Kafka uses only if another config has a certain value.
-// TestClientsOnRealKafka tries the first entry. The others were only read in Kafka's documentation.
+// TestClientsOnRealKafka tests the first entry. The others come from Kafka's documentation, and were not
+// tested.
 var configConditions = []struct {
 	keys []string
-	// on is the config that decides, and holds reports whether its value lets the keys take effect.
+	// The field on names the config that the keys depend on. The function holds reports whether that
+	// config's value lets them take effect.
 	on     string
 	holds  func(value string) bool
 	advice string
@@ -76,9 +78,9 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 	return found
 }
 
-// expectsEffect reports whether the author of a topic's block expects a config to do something. That is not so if
-// the value is Kafka's default, or negative for "no limit". Nor is it so for a line in defaults, which is also
-// meant for other topics.
+// expectsEffect reports whether the author of a topic's block expects a config to do something. It returns
+// false if the value is Kafka's default, or negative for "no limit". It also returns false for a line in
+// the defaults block, which may be meant for other topics.
 func (c *cluster) expectsEffect(block *config.Topic, t *state.Topic, key string) bool {
 	value, isDeclared := block.Config[key]
 	if !isDeclared || t.Config[key].Source != state.SourceTopic || strings.HasPrefix(value, "-") {
@@ -101,8 +103,8 @@ func smallSegments(c *cluster) (found []Finding) {
 }
 
 // smallSegment returns a finding if a topic's segments cannot hold its largest batch, and nil otherwise. The
-// leader refuses a batch that is larger than a segment, which TestClientsOnRealKafka tries. A follower also
-// refuses to copy such a batch, which was only read in Kafka's source (UnifiedLog.append).
+// leader refuses a batch that is larger than a segment, as TestClientsOnRealKafka shows. According to
+// Kafka's source, a follower also refuses to copy such a batch (UnifiedLog.append). That was not tested.
 func smallSegment(c *cluster, t *state.Topic) *Finding {
 	// Kafka's default for max.message.bytes exceeds its smallest segment by these bytes, which must not cause a
 	// finding.
@@ -119,9 +121,9 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	return f
 }
 
-// configsOfKafka3 names the overrides that Kafka 3 accepts and Kafka 4 does not. It was tried on Kafka 4.3 that a
-// broker does not start if a topic's segment.bytes is too small. The removed keys were only read in Kafka's
-// upgrade notes.
+// configsOfKafka3 names the overrides that Kafka 3 accepts and Kafka 4 does not. A broker does not start
+// if a topic's segment.bytes is too small, as seen on Kafka 4.3. The removed keys come from Kafka's
+// upgrade notes, and were not tested.
 func configsOfKafka3(c *cluster) (found []Finding) {
 	for i := range c.snapshot.Topics {
 		t := &c.snapshot.Topics[i]

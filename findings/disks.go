@@ -27,7 +27,8 @@ type disk struct {
 // spare.
 func (d *disk) missingBytes() float64 { return d.growth - max(0, d.free) }
 
-// secondsLeft returns the time until the disk is full, to the minute. The disk must have missingBytes.
+// secondsLeft returns the time until the disk is full, to the minute. Call it only if missingBytes is
+// positive.
 func (d *disk) secondsLeft() int {
 	const step = 60
 	return step * sort.Search(forecastSeconds/step, func(i int) bool {

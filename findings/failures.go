@@ -100,7 +100,7 @@ func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(na
 }
 
 // addPartition adds a partition to the impact of each domain whose failure harms it, and returns the worst effect.
-// needed is how many replicas must be in sync for acks=all.
+// The argument needed is how many replicas must be in sync for acks=all.
 func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID, needed int) effect {
 	if len(d.impacts) == 0 {
 		return survives
@@ -171,8 +171,8 @@ func failureRisks(c *cluster) (found []Finding) {
 	return found
 }
 
-// finding describes the failure that has one effect on the most partitions. It returns nil if no failure has that
-// effect.
+// finding describes the failure that has the given effect on the most partitions. It returns nil if no
+// failure has that effect.
 func (d *domains) finding(e effect, noun, advice string) []Finding {
 	if len(d.impacts) < 2 {
 		return nil

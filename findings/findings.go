@@ -67,12 +67,12 @@ type Finding struct {
 
 	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
 	topic string
-	// subject distinguishes findings with the same code. Compare matches the findings with and without a plan by
-	// both.
+	// subject distinguishes findings with the same code. Compare uses the code and the subject to
+	// recognize the same finding before and after a plan.
 	subject string
 	figure  figure
-	// detailOf returns a Detail that names some partitions. If it is set, the finding is shown only if it has
-	// Partitions. A plan then shows it only for the partitions that are newly affected.
+	// detailOf returns a Detail that names the given partitions. If it is set, the finding is shown only
+	// if it has Partitions. A plan then shows it only for the partitions that are newly affected.
 	detailOf func([]state.TopicPartition) string
 }
 
@@ -97,8 +97,8 @@ type figure struct {
 	value int64
 	// words is the value as the summary shows it.
 	words string
-	// none replaces words for a cluster without the problem, such as "0". If it is "", the summary shows no old
-	// value.
+	// none is the text for the size in a cluster without the problem, such as "0". If it is "", the
+	// summary shows no old value.
 	none string
 }
 

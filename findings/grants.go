@@ -61,8 +61,8 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 }
 
 // readersWithoutGroup names the declared principals that can read a topic, but cannot join any group. Only a
-// consumer that assigns itself partitions and commits no offsets works like that. TestAccessOnRealKafka tries a
-// consumer without the right to its group.
+// consumer that assigns itself partitions and commits no offsets works like that. TestAccessOnRealKafka
+// tests a consumer without the right to its group.
 func readersWithoutGroup(c *cluster) (found []Finding) {
 	hasGroup := map[string]bool{}
 	reads := map[string]state.ACL{}
@@ -95,8 +95,8 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 }
 
 // denies reports whether a rule is a DENY that cancels everything that another ACL allows. A DENY of an operation
-// does not extend to the operations that it implies. This was only read in Kafka's source
-// (StandardAuthorizerData).
+// does not extend to the operations that it implies. This comes from Kafka's source
+// (StandardAuthorizerData), and was not tested.
 func denies(rule, allowed state.ACL) bool {
 	return rule.Deny &&
 		(rule.Principal == allowed.Principal || rule.Principal == state.AnyUser) &&
@@ -150,8 +150,9 @@ func undeclaredPrincipals(c *cluster) map[string]string {
 var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
 
 // usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
-// is named as in RFC 2253, with upper-case keys and no spaces around commas. This was only read in Kafka's source
-// (DefaultKafkaPrincipalBuilder). If a principal in others differs only in case, its spelling is returned.
+// is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
+// source (DefaultKafkaPrincipalBuilder), and was not tested. If a principal in the map others differs only
+// in case, its spelling is returned.
 func usualSpelling(principal string, others map[string]string) string {
 	kind, name, _ := strings.Cut(principal, ":")
 	if strings.EqualFold(kind, "User") {

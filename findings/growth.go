@@ -9,8 +9,8 @@ import (
 	"ballast/state"
 )
 
-// This file forecasts the size of partitions from their write rates and their retention. How Kafka applies
-// retention to compacted and tiered topics was only read in its documentation.
+// This file forecasts the size of partitions from their write rates and their retention. The rules for
+// compacted and tiered topics come from Kafka's documentation, and were not tested.
 
 // forecastSeconds is how far a forecast looks ahead: one year.
 const forecastSeconds = 365 * 24 * 60 * 60
@@ -52,7 +52,8 @@ type growth struct {
 	isUncertain bool
 }
 
-// after returns the change in bytes after some seconds. Without a rate, the whole change happens at once.
+// after returns the change in bytes after the given number of seconds. Without a rate, the whole change
+// happens at once.
 func (g growth) after(seconds float64) float64 {
 	if g.rate == 0 {
 		return g.bytes
@@ -60,7 +61,8 @@ func (g growth) after(seconds float64) float64 {
 	return min(g.bytes, g.rate*seconds)
 }
 
-// growthOf forecasts an existing partition. It was measured under the retention was, and gets the retention now.
+// growthOf forecasts an existing partition. Its last two arguments are the retention under which the
+// partition was measured, and the retention that it will have.
 // Without a steady write rate, the forecast assumes that the partition has reached the size that the old retention
 // allows. If the retention is raised, a rate that implies more than that size is used anyway, and marked as
 // uncertain: a short log does not prove that an application purges it.
@@ -124,8 +126,8 @@ func (r retention) hasSteadyRate(p *state.Partition) bool {
 func (r retention) isReachedBy(p *state.Partition) bool { return float64(p.Size.Bytes) >= 0.9*r.bytes }
 
 // growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from
-// the existing ones. So the topic as a whole grows only if those, represented by sibling, are at their limit of
-// bytes.
+// the existing ones. So the topic as a whole grows only if the existing partitions are at their limit of
+// bytes. The argument sibling is one of them.
 func growthOfNew(sibling *state.Partition, was, now retention) growth {
 	if !was.isReachedBy(sibling) || math.IsInf(now.bytes, 1) {
 		return growth{}
@@ -137,8 +139,8 @@ func growthOfNew(sibling *state.Partition, was, now retention) growth {
 }
 
 // growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to
-// reach its limit of bytes. The exception is a limit that is only the cluster's default, if records also expire by
-// age.
+// reach its limit of bytes. But no growth is forecast if that limit is only the cluster's default, and
+// records also expire by age.
 func growthOfNewTopic(t *state.Topic, r retention) growth {
 	isOwnLimit := t.Config[state.RetentionBytes].Source == state.SourceTopic || t.Config[state.LocalRetentionBytes].Source == state.SourceTopic
 	if math.IsInf(r.bytes, 1) || (!isOwnLimit && !math.IsInf(r.seconds, 1)) {
@@ -187,6 +189,6 @@ func forecast(c *cluster) (all []topicGrowth) {
 }
 
 // isPurgedByStreams reports whether a topic has the name of a repartition topic. Kafka Streams deletes the records
-// of such a topic once it has processed them, which was only read in KIP-204. The name also identifies a topic
-// that is too young for its offsets to show that.
+// of such a topic once it has processed them (KIP-204, not tested). The name is used because a young
+// topic's offsets do not show such deletions yet.
 func isPurgedByStreams(t *state.Topic) bool { return strings.HasSuffix(t.Name, "-repartition") }

@@ -11,7 +11,7 @@ import (
 
 // This file says what a new broker default does to the clients of the topics that inherit it.
 
-// inheritedRules are the changeRules about clients that a config alone can affect.
+// inheritedRules are the changeRules that say what a changed config does to clients.
 var inheritedRules = []func(t *topicChange){
 	lowerMinISR,
 	lowerBatchLimit,
@@ -24,7 +24,8 @@ var inheritedRules = []func(t *topicChange){
 }
 
 // internalRules are the inheritedRules that matter for Kafka's internal topics. The brokers write these topics
-// with acks=all, and choose the keys, timestamps and compression themselves. That was only read in Kafka's source.
+// with acks=all, and choose the keys, timestamps and compression themselves. That comes from Kafka's
+// source, and was not tested.
 var internalRules = []func(t *topicChange){lowerMinISR, lowerBatchLimit, tooFewInSync}
 
 // diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c is the

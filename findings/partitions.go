@@ -22,8 +22,8 @@ const (
 	NotPreferred    = "leader_not_preferred"
 )
 
-// healthRules judge a partition. one and many continue the summary after "1 partition" and "2 partitions". minISR
-// is the topic's min.insync.replicas, or 0 if it is unknown.
+// healthRules judge a partition. The fields one and many continue the summary after "1 partition" and "2
+// partitions". The argument minISR is the topic's min.insync.replicas, or 0 if it is unknown.
 var healthRules = []struct {
 	code      string
 	kind      Kind
@@ -90,7 +90,7 @@ func countFigure(n int) figure {
 	return figure{value: int64(n), words: humanize.Comma(int64(n)), none: "0"}
 }
 
-// PartitionsOf returns the partitions of the first finding with a code. It is never nil.
+// PartitionsOf returns the partitions of the first finding with the given code. It is never nil.
 func PartitionsOf(found []Finding, code string) []state.TopicPartition {
 	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Code == code }); i >= 0 {
 		return state.NotNil(found[i].Partitions)

@@ -31,7 +31,7 @@ var placementRules = []func(p *placedPlan) []Finding{
 	filledLogDirs,
 }
 
-// Placement is what the planner knows about a plan, and the plan document does not show.
+// Placement has the facts about a plan that the planner knows, but the plan document does not show.
 type Placement struct {
 	// Brokers has an entry for each of the plan's brokers, in the same order.
 	Brokers []PlacedBroker
@@ -73,7 +73,8 @@ type PlacedBroker struct {
 // RemainingTopics are the topics that keep a replica on a draining broker after the plan.
 type RemainingTopics struct {
 	All []string
-	// WithErrors and OutOfScope are the topics of All that stay for these reasons.
+	// WithErrors and OutOfScope are the topics that stay because they have errors, or because the plan
+	// does not cover them.
 	WithErrors, OutOfScope []string
 	// HasUndeclared is set if a topic stays because it has no block.
 	HasUndeclared bool
@@ -91,7 +92,8 @@ const (
 	Cordoned                         // The broker is cordoned, but does not drain.
 )
 
-// PlacedLogDirs is what a plan means for the log dirs of a broker. It is zero if the plan's broker lists none.
+// PlacedLogDirs is what a plan means for the log dirs of a broker. It is zero if the plan lists no log
+// dirs for that broker.
 type PlacedLogDirs struct {
 	// PeakGrowth is the most bytes that each log dir gains during apply, in the order of the snapshot.
 	PeakGrowth []int64
@@ -142,9 +144,9 @@ type placedPlan struct {
 	plan   *plans.Plan
 }
 
-// DiagnosePlacement returns the findings about the placement and the copies of a plan that was made from
-// the snapshot live. The plan's summary and broker table must be complete. Like Compare, it includes the
-// findings that the configuration turns off.
+// DiagnosePlacement returns the findings about the placement and the copies of a plan. The argument live
+// is the snapshot that the plan was made from. The plan's summary and broker table must be complete. Like
+// Compare, it includes the findings that the configuration turns off.
 func DiagnosePlacement(d *config.Desired, live *state.Snapshot, plan *plans.Plan, facts Placement) (found []Finding) {
 	p := &placedPlan{Placement: facts, config: d, live: live, plan: plan}
 	for _, rule := range placementRules {

@@ -116,8 +116,8 @@ func unknownDiskSpace(p *placedPlan) []Finding {
 		"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")}
 }
 
-// fixedLogDirs warns if a plan would choose log dirs, but the cluster does not allow that. How Kafka chooses
-// instead was tried on Kafka 4.3.
+// fixedLogDirs warns if a plan would choose log dirs, but the cluster does not allow that. The message
+// describes how Kafka chooses instead, as seen on Kafka 4.3.
 func fixedLogDirs(p *placedPlan) []Finding {
 	balancesDisks := p.plan.Scope.Has(plans.BalanceAddress) && p.config.Balance.Uses(config.ByDisk)
 	if !p.live.FixedLogDirs || (p.plan.Summary.ReplicasAdded == 0 && !balancesDisks) {
@@ -129,7 +129,7 @@ func fixedLogDirs(p *placedPlan) []Finding {
 }
 
 // sharedFileSystems names the brokers whose copies fit only if log dirs with identical figures are separate disks.
-// Two log dirs on one file system each report all of its space, which was tried on Kafka 4.3.
+// Two log dirs on one file system each report all of its space, as seen on Kafka 4.3.
 func sharedFileSystems(p *placedPlan) (found []Finding) {
 	for i, row := range p.plan.Brokers {
 		growth := p.Brokers[i].LogDirs.PeakGrowth

@@ -50,7 +50,8 @@ func waitingPartitions(p *placedPlan) (found []Finding) {
 	return found
 }
 
-// about returns a Limitation that points to an attribute of the topic. problem is a format for the number of partitions.
+// about returns a Limitation that points to an attribute of the topic. The argument problem is a format
+// with one %s, for a text such as "3 partitions".
 func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.TopicPartition, detail string) Finding {
 	f := Finding{
 		Code:       code,

@@ -15,7 +15,7 @@ import (
 
 // revokedInUse names the consumer groups and the producers that lose their access to a topic. Kafka does not say
 // which principal a client uses, so the rule assumes the principal whose ACLs fit the client best.
-// TestAccessOnRealKafka tries what clients can do without each right.
+// TestAccessOnRealKafka tests what clients can do without each right.
 func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	grants, revocations := plans.ChangedACLs(changes)
 	if !takesAccess(grants, revocations) {
@@ -80,8 +80,8 @@ func transactionalPrincipals(acls []state.ACL) []string {
 	return lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal }))
 }
 
-// lockedOutPrincipal guesses the principal of a client that needs an operation on all of some resources. It
-// returns that principal if it loses the right, and "" otherwise.
+// lockedOutPrincipal guesses the principal of a client that needs an operation on all of the given
+// resources. It returns that principal if it loses the right, and "" otherwise.
 //
 // A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
 // weigh more than earlier ones. If an equally good candidate keeps the right, the client may use that one, and the
@@ -111,7 +111,8 @@ func lockedOutPrincipal(before, after *Permissions, op state.Operation, resource
 	return likeliest
 }
 
-// causeOf returns the change that takes a principal's access to a topic. It prefers the one of the topic's team.
+// causeOf returns the change that takes away a principal's access to a topic. It prefers the change that
+// the topic's team has made.
 func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic state.Resource) (cause *plans.AccessChange) {
 	for i := range changes {
 		switch change := &changes[i]; {
@@ -125,7 +126,7 @@ func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic s
 }
 
 // firstACLs names the existing resources that get their first ACL. With allow.everyone.if.no.acl.found=true, that
-// locks out all other clients. This was only read in Kafka's documentation.
+// locks out all other clients. This comes from Kafka's documentation, and was not tested.
 func firstACLs(c *cluster, changes []plans.AccessChange) []Finding {
 	if c.live.Access == nil || len(changes) == 0 {
 		return nil

@@ -65,7 +65,7 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 }
 
 // noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7, a
-// write needs at most as many replicas as the partition has. Package clustertest tries that on real Kafka.
+// write needs at most as many replicas as the partition has. Package clustertest tests that on real Kafka.
 func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const attribute = "config." + state.MinISRConfig
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
@@ -93,8 +93,8 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	return f
 }
 
-// uncleanElection warns of unclean.leader.election.enable. The loss of records was only read in Kafka's
-// documentation.
+// uncleanElection warns of unclean.leader.election.enable. The loss of records comes from Kafka's
+// documentation, and was not tested.
 func uncleanElection(c *cluster, t *state.Topic) *Finding {
 	if !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
 		return nil

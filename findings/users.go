@@ -17,8 +17,8 @@ import (
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
-	// Groups are the consumer groups with committed offsets, the furthest behind first. It is empty if the topic
-	// has none, and nil if none was found but some offsets could not be read.
+	// Groups are the consumer groups with committed offsets, the furthest behind first. An empty list
+	// means that the topic has none. Nil means that none was found, but some offsets could not be read.
 	Groups []Group
 
 	// Writers and Readers are the principals whose ACLs name the topic or a prefix of it, sorted. Only Usage.Of
@@ -91,7 +91,7 @@ func (u Users) describeConsumers() string {
 	streams := lists.Map(u.Streams, func(app StreamsApplication) string { return app.ID })
 	var connectors []string
 	for _, g := range u.Groups {
-		// Kafka Connect names the group of a sink connector like this. That was only read in its documentation.
+		// According to its documentation, Kafka Connect names the group of a sink connector like this.
 		if name, isSink := strings.CutPrefix(g.Name, "connect-"); isSink {
 			connectors = append(connectors, name)
 		}
@@ -126,7 +126,7 @@ func NewPermissions(acls []state.ACL) *Permissions {
 	return p
 }
 
-// Allowed returns the principals that ACLs allow an operation on a topic from some host, sorted.
+// Allowed returns the principals that are allowed an operation on a topic from at least one host, sorted.
 func (p *Permissions) Allowed(op state.Operation, topic string) []string {
 	return state.NotNil(slices.Sorted(maps.Keys(p.allowedPrincipals(op, state.Resource{Kind: state.OnTopic, Name: topic}))))
 }

@@ -15,8 +15,8 @@ import (
 // This file names the mistakes in quotas and broker defaults that Kafka accepts without an error.
 
 // ineffectiveQuotas names the quotas that limit no client: those that another quota hides, and those for a user
-// named "User:…". Both mistakes were tried on Kafka 4.3. The rule reports nothing unless the configuration
-// declares a quota.
+// named "User:…". Both mistakes were reproduced on Kafka 4.3. The rule reports nothing unless the
+// configuration declares a quota.
 func ineffectiveQuotas(c *cluster) (found []Finding) {
 	quotas := map[state.Entity]map[string]string{}
 	for _, b := range c.config.Values {
@@ -75,7 +75,7 @@ func overridingQuotas(e state.Entity) []state.Entity {
 }
 
 // hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has its
-// own value. This order was only read in Kafka's source.
+// own value. This precedence comes from Kafka's source, and was not tested.
 func hiddenDefaults(c *cluster) (found []Finding) {
 	b := c.config.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
 	if b == nil {

@@ -89,7 +89,7 @@ func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*c
 			byGrantee[a.Grantee] = &config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
 		}
 	}
-	// A scope by keys can revoke an ACL whose principal no longer has a block.
+	// The plan of a merge can revoke an ACL whose principal no longer has a block.
 	for _, acl := range slices.DeleteFunc(slices.Clone(s.ACLs()), isOutside) {
 		g := d.GranteeOf(acl)
 		if byGrantee[g] == nil {

@@ -40,7 +40,8 @@ func balanceCanMove(c *clusterModel, t *topicModel) bool {
 	if c.config.Balance == nil || !t.planned() || t.want == nil {
 		return false
 	}
-	// A topic outside of the scope has another role, but its block still lets the balance move it.
+	// A topic outside of the scope does not have roleDeclared, but its block still lets the balance move
+	// it.
 	hasBlock := t.role == roleDeclared || c.config.Topic(t.name) != nil
 	return hasBlock || c.config.Unmanaged.Replicas == config.UnmanagedPlace
 }
@@ -58,7 +59,8 @@ func isMeasured(p *state.Partition, list ...placement.Measure) bool {
 }
 
 // balanceGoal returns what the balance block asks of placement, or nil without such a block. It leaves out a
-// measure that is unknown for too many partitions, and records the unknown loads in shortfall.
+// measure that is unknown for too many partitions, and records the unknown loads in the argument
+// shortfall.
 func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balance {
 	block := c.config.Balance
 	if block == nil {
@@ -104,8 +106,8 @@ func unmeasuredPartitions(s *state.Snapshot, m placement.Measure) (unmeasured []
 	return unmeasured, all
 }
 
-// summarizeBalance returns what the plan does for the balance block, or nil without such a block.
-// topics are the topics of the placement's problem.
+// summarizeBalance returns what the plan does for the balance block, or nil without such a block. Pass the
+// topics in the order in which package placement got them.
 func summarizeBalance(c *clusterModel, topics []*topicModel, result *placement.BalanceReport) *plans.Balance {
 	if result == nil {
 		return nil
@@ -149,8 +151,8 @@ func unknownCapacities(c *clusterModel) []state.BrokerID {
 	return c.ids(unknown)
 }
 
-// addObstacles records in shortfall why the balance is paused, or why it leaves brokers beyond the tolerance.
-// topics are the topics of the placement's problem.
+// addObstacles records in the argument shortfall why the balance is paused, or why it leaves brokers
+// beyond the tolerance. Pass the topics in the order in which package placement got them.
 func addObstacles(c *clusterModel, topics []*topicModel, result *placement.BalanceReport, shortfall *findings.Balance) {
 	if result == nil {
 		return

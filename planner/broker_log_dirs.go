@@ -17,8 +17,8 @@ func (b *brokerModel) uncordon() {
 	b.LogDirs = slices.Clone(b.LogDirs) // The snapshot must not change.
 	for i := range b.LogDirs {
 		// A drain appends to the list of log dirs that were already cordoned, and apply restores that list
-		// afterwards. Only the journal knows how long the old list was. But if the value has several entries, the
-		// first one belonged to it.
+		// afterwards. Only the journal knows how long the old list was. But if the config has several
+		// entries, the first one was in the old list, so that log dir stays cordoned.
 		b.LogDirs[i].Cordoned = strings.HasPrefix(b.Config[state.CordonConfig].Value, b.LogDirs[i].Path+",")
 	}
 }

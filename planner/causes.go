@@ -11,9 +11,10 @@ import (
 // change, such as "broker.3". Scopes and merges use causes. A reason names the rule behind a change, such as
 // "rack", for the readers of a plan.
 
-// causesOf attributes each copy of an assignment to one cause. Brokers that must be left come first, then the
-// balance block, and the remaining copies belong to the topic itself. An assignment without copies counts as one
-// copy. The topic's own copies are usually not listed, as plans.Assignment describes.
+// causesOf attributes each copy of an assignment to one cause. Brokers that replicas must leave come
+// first, then the balance block, and the remaining copies belong to the topic itself. An assignment
+// without copies counts as one copy. The topic's own copies are usually not listed, as plans.Assignment
+// describes.
 func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Address {
 	var causes []plans.Address
 	for _, id := range state.Without(a.Before, a.After) {
@@ -41,8 +42,8 @@ func causesOf(c *clusterModel, t *topicModel, a *plans.Assignment) []plans.Addre
 	return causes[:min(len(causes), charges)]
 }
 
-// otherCause returns the cause of a further copy, for a topic whose own declaration starts no moves. known are the
-// causes of the assignment's other copies.
+// otherCause returns the cause of a further copy, for a topic whose own declaration starts no moves. The
+// argument known has the causes of the assignment's other copies.
 func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Address {
 	switch {
 	case len(known) > 0:
@@ -54,7 +55,7 @@ func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Add
 }
 
 // causeInFlight returns the address of the declaration in scope that asks for a move in flight, or "". Apply waits
-// only for moves that have such a cause. ours says whether ballast started the move.
+// only for moves that have such a cause. The argument ours says whether ballast started the move.
 func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool) plans.Address {
 	if !t.planned() || !slices.Equal(p.Target(), t.after[p.ID]) {
 		return ""

@@ -12,8 +12,8 @@ import (
 
 // This file turns the topics and their placement into the changes of the plan document.
 
-// planChanges compares every topic with its declaration and its placement, and returns the changes. It also sets
-// each topic's change.
+// planChanges compares every topic with its declaration and its placement, and returns the changes. It
+// also sets the field change of each topic.
 func planChanges(c *clusterModel, topics []*topicModel) []plans.Change {
 	found := make([]*plans.Change, len(topics))
 	lists.InParallel(len(topics), func(i int) {

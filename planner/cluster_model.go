@@ -14,8 +14,8 @@ import (
 // describe them. Its methods say which brokers a topic can use.
 type clusterModel struct {
 	*topology
-	// config is the configuration without the drains, the leaders = false and the balance block that are outside
-	// of the scope.
+	// config is the configuration as far as the plan can act on it. It lacks a drain, a leaders = false or
+	// a balance block if that is outside of the scope.
 	config *config.Desired
 	// declared is the whole configuration.
 	declared *config.Desired
@@ -38,8 +38,8 @@ func newClusterModel(d *config.Desired, s *state.Snapshot) *clusterModel {
 	}
 }
 
-// allows reports whether a topic's racks, brokers and class include a broker. If want is nil, every broker is
-// allowed.
+// allows reports whether a topic's racks, brokers and class include a broker. A nil declaration allows
+// every broker.
 func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
 	if want == nil {
 		return true
@@ -61,7 +61,8 @@ func (c *clusterModel) allows(want *config.Topic, b *brokerModel) bool {
 // ineligibility is why a topic cannot get new replicas on a broker. It completes the sentence "The broker is …".
 type ineligibility string
 
-// These are the reasons for which a broker is not eligible. usable means that there is none.
+// These are the reasons for which a broker is not eligible. The constant usable means that the broker is
+// eligible.
 const (
 	usable         ineligibility = ""
 	notRegistered  ineligibility = "not registered"
@@ -73,7 +74,7 @@ const (
 	notAllowed     ineligibility = "outside of the topic's racks, brokers or class"
 )
 
-// whyIneligible returns why a topic cannot get new replicas on a broker, or usable if it can.
+// whyIneligible returns why a topic cannot get new replicas on a broker, or the constant usable if it can.
 func (c *clusterModel) whyIneligible(want *config.Topic, b *brokerModel) ineligibility {
 	switch {
 	case b.Unregistered:

@@ -97,7 +97,7 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 	return out
 }
 
-// after returns a topic's configs after some changes.
+// after returns the configs that a topic has after the given changes.
 func (r configResolver) after(t *topicModel, changes []plans.ConfigChange) map[string]state.ConfigValue {
 	live := map[string]state.ConfigValue{}
 	if t.live != nil {

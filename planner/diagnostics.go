@@ -45,8 +45,8 @@ func newDiagnostic(severity diag.Severity, code, topic string, at diag.Source, s
 	return d
 }
 
-// supersedes reports whether a warning of package config about an unknown config key is redundant. That is so if
-// the planner has its own diagnostic for the same line, which is based on what the brokers know.
+// supersedes reports whether a warning of package config about an unknown config key is redundant. It is
+// redundant if the planner, which knows the brokers' keys, has its own diagnostic for the same line.
 func (r *diagnostics) supersedes(warning *diag.Diagnostic) bool {
 	isAboutKey := warning.Code == "unknown_config_key" || warning.Code == "vendor_config_key"
 	return isAboutKey && slices.ContainsFunc(r.list, func(d diag.Diagnostic) bool {

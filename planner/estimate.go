@@ -208,8 +208,9 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 	return out
 }
 
-// slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It first
-// measures their write delay for baseline seconds, and then raises the rate over at most ramp seconds.
+// slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It
+// first measures their write delay, and then raises the rate gradually. The two constants are the
+// durations of these phases in seconds.
 func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	const baseline, ramp = 1.5, 8
 	isWritten := func(m *move) bool { return len(m.To) > 0 && m.WriteRate > 0 }
@@ -219,8 +220,8 @@ func slowStartSeconds(p *plans.Plan, sim *simulation) float64 {
 	return baseline + min(ramp, ramp*sim.Seconds)
 }
 
-// slowCopies returns the partitions whose copies may never catch up with their producers. throttle is the
-// declared one in bytes per second, or 0 for none.
+// slowCopies returns the partitions whose copies may never catch up with their producers. The argument is
+// the declared throttle in bytes per second, or 0 for none.
 func (sim *simulation) slowCopies(throttle int64) (slow []state.TopicPartition) {
 	for _, m := range sim.moves {
 		if len(m.To) > 0 && sim.mayNeverCatchUp(m, throttle) {

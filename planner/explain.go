@@ -28,7 +28,7 @@ type Explanation struct {
 	// Rules describe the rules that the partition must follow.
 	Rules    []string           `json:"rules"`
 	Replicas []ExplainedReplica `json:"replicas"`
-	// Failed has the errors for which nothing is planned for the topic.
+	// Failed has the errors that keep the plan from changing the topic.
 	Failed []diag.Diagnostic `json:"failed,omitempty"`
 }
 
@@ -211,7 +211,7 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	return rules
 }
 
-// replicasAfter counts the replicas of some topics on each broker after the plan.
+// replicasAfter counts the replicas of the given topics on each broker after the plan.
 func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 	out := map[state.BrokerID]int{}
 	for _, t := range topics {
@@ -224,7 +224,8 @@ func replicasAfter(topics ...*topicModel) map[state.BrokerID]int {
 	return out
 }
 
-// alternativeOn returns what another broker for the replica on b would cost, or the rule against it.
+// alternativeOn returns what it would cost to put the replica on the other broker instead of on b, or the
+// rule that forbids that.
 func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) Alternative {
 	a := Alternative{Broker: other.ID, Rack: other.Rack, Verdict: ruleAgainst(c, t, e, b, other)}
 	a.Allowed = a.Verdict == ""
@@ -249,7 +250,8 @@ func alternativeOn(c *clusterModel, t *topicModel, e *Explanation, b state.Broke
 	return a
 }
 
-// ruleAgainst returns the rule against another broker for the replica on b, or "".
+// ruleAgainst returns the rule that forbids putting the replica on the other broker instead of on b, or
+// "".
 func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerID, other *brokerModel) string {
 	p := &t.rules.Partitions[e.Partition]
 	if p.Pin != nil {

@@ -14,7 +14,7 @@ import (
 // This file connects the planner with package findings, which has the warnings about a cluster or a change.
 
 // compareFindings returns the findings about what the plan does and makes worse, and about what is broken in
-// its scope. after is the cluster once the plan is applied.
+// its scope. The argument after is the cluster once the plan is applied.
 func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []findings.Finding {
 	changes := changesByAddress(p)
 	// Every broker matters to a plan that chooses brokers for new replicas.
@@ -89,8 +89,8 @@ func riskCodesOf(p *plans.Plan, diagnostics []diag.Diagnostic) []string {
 	return lists.Filter(diag.WarningCodes(), func(code string) bool { return codes[code] })
 }
 
-// withAccess returns a snapshot whose ACLs have some changes applied. If the snapshot's ACLs are unknown, they
-// stay unknown.
+// withAccess returns a snapshot whose ACLs have the given changes applied. If the snapshot's ACLs are
+// unknown, they stay unknown.
 func withAccess(s *state.Snapshot, changes []plans.AccessChange) *state.Snapshot {
 	if s.Access == nil || len(changes) == 0 {
 		return s

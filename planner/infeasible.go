@@ -174,8 +174,9 @@ func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel,
 	return c.ids(candidates)
 }
 
-// isFeasibleWith reports whether a topic could be placed if some more brokers were eligible. If the rack of one of
-// them is unknown, it may be any rack that the topic needs, so rules about racks are ignored.
+// isFeasibleWith reports whether a topic could be placed if the given brokers were also eligible. If the
+// rack of one of them is unknown, it may be any rack that the topic needs, so rules about racks are
+// ignored.
 func isFeasibleWith(c *clusterModel, problem *placement.Problem, t *topicModel, more []int16) bool {
 	if len(more) == 0 {
 		return false

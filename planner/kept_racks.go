@@ -44,8 +44,9 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	return widenToInclude(bounds, evenest)
 }
 
-// mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is unknown. Moving
-// another replica to a different rack could then put two replicas into the same rack.
+// mustKeepRacks reports whether a partition needs no new replicas, and has a replica whose rack is
+// unknown. Its replicas must then stay in their racks, because a move could put one into that unknown
+// rack.
 func mustKeepRacks(topo *topology, p *placement.Partition, eligible []int16) bool {
 	mustLeave := func(at int16) bool { return !canStayOn(topo, p, eligible, at) }
 	isComplete := len(p.Replicas) == int(p.RF) && !slices.ContainsFunc(p.Replicas, mustLeave)
@@ -58,7 +59,8 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 	return (isExempt || slices.Contains(eligible, at)) && !slices.Contains(p.Lost, at)
 }
 
-// evenestSpread returns how many replicas of a partition each rack and site holds if every replica stays that can.
+// evenestSpread returns how many replicas of a partition each rack and site holds if as few replicas as
+// possible move.
 // New replicas go to the emptiest rack of the emptiest site. Surplus replicas leave the fullest rack of the
 // fullest site.
 func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
@@ -84,7 +86,7 @@ func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []i
 }
 
 // compareReplicas orders two racks by the number of replicas in their sites, and then by the number in the racks
-// themselves. held counts the replicas of one partition in each domain.
+// themselves. The argument held counts the replicas of one partition in each domain.
 func (t *topology) compareReplicas(held []int16, a, b int16) int {
 	return cmp.Or(cmp.Compare(held[t.domains.SiteOf(a)], held[t.domains.SiteOf(b)]), cmp.Compare(held[a], held[b]))
 }

@@ -10,9 +10,10 @@ import (
 
 // This file decides which replica leads a partition, as far as package placement has not done that.
 
-// withAllowedLeader returns a replica list for a partition, reordered if its leader would be wrong. That is so if
-// a broker with leaders = false would lead, or if a new list begins with a replica that Kafka cannot elect. A list
-// that names an unregistered broker is returned unchanged, since Kafka would refuse any new order.
+// withAllowedLeader returns a replica list for a partition, reordered if necessary. It reorders the list
+// if a broker with leaders = false would lead, or if a new list begins with a replica that Kafka cannot
+// elect. A list that names an unregistered broker is returned unchanged, since Kafka would refuse any new
+// order.
 func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	first := topo.broker(topo.firstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())

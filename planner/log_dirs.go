@@ -21,7 +21,7 @@ type layout struct {
 	owner *brokerModel
 	// stored has the bytes of the replicas that are in each log dir now.
 	stored map[*logdirs.Dir]int64
-	// stays are the replicas in draining log dirs that cannot be moved.
+	// stays lists the replicas in draining log dirs that cannot be moved.
 	stays []state.TopicPartition
 	// unplaced are the copies that fit into no log dir.
 	unplaced []*logdirs.Replica
@@ -29,9 +29,9 @@ type layout struct {
 	inFlight []plans.LogDirMove
 }
 
-// newLayouts returns a layout for each wanted broker, with the replicas that the broker has after the plan. The
-// result is indexed like the brokers, and has nil for the other brokers. No replica has been given a new log dir
-// yet.
+// newLayouts returns a layout for each broker for which the function wanted returns true. A layout has the
+// replicas that its broker has after the plan. The result is indexed like the brokers, and has nil for the
+// other brokers. No replica has been given a new log dir yet.
 func newLayouts(c *clusterModel, topics []*topicModel, wanted func(*brokerModel) bool) []*layout {
 	chosen := c.brokersWhere(wanted)
 	if len(chosen) == 0 {
@@ -172,8 +172,8 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 }
 
 // placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets the
-// log dirs of the plan's assignments, and the plan's moves between log dirs. ours reports whether ballast started
-// such a move, and can be nil.
+// log dirs of the plan's assignments, and the plan's moves between log dirs. The function ours reports
+// whether ballast started such a move. It can be nil.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) []*layout {
 	layouts := newLayouts(c, topics, func(b *brokerModel) bool { return b.Alive && (len(b.LogDirs) > 1 || b.drainsLogDir()) })
 	layouts = slices.DeleteFunc(layouts, func(l *layout) bool { return l == nil })

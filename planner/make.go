@@ -108,7 +108,8 @@ func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 type Options struct {
 	// Tool names the program and its version, such as "ballast 0.1.0".
 	Tool string
-	// Journal is the declared journal. Only Errored uses it, because that function has no configuration.
+	// Journal is the declared journal. Only the function Errored uses it, because it gets no
+	// configuration.
 	Journal config.Journal
 	// Scope is what the plan can change.
 	Scope plans.Scope
@@ -214,7 +215,7 @@ func checkSites(c *clusterModel, topics []*topicModel, r *diagnostics) bool {
 	return len(outside) == 0
 }
 
-// finish completes a plan with its sorted diagnostics and its digest. desired is nil if the configuration could
+// finish completes a plan with its sorted diagnostics and its digest. The configuration is nil if it could
 // not be read.
 func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *plans.Plan {
 	for _, d := range DiagnosticsIn(p.Scope, desired, o.ConfigDiagnostics) {

@@ -28,8 +28,8 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 		t.after = unmovedReplicas(c.topology, t)
 	}
 	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
-	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to its
-	// leavesCordons or awaitsSync.
+	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to a
+	// topic's field leavesCordons or awaitsSync.
 	for {
 		placing := slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool { return !countsAsLoad(t) })
 		problem.Topics = make([]placement.Topic, len(placing))

@@ -109,9 +109,9 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 	return in
 }
 
-// hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. That is so if the topic is
-// restricted to racks, brokers have different weights, and a restarting broker's rack is unknown. The topic is
-// then not evened out, because a restart must not start moves.
+// hasUnknownShares reports whether the brokers' shares of a topic are unknown for now. They are unknown if
+// the topic is restricted to racks, brokers have different weights, and a restarting broker's rack is
+// unknown. The topic is then not evened out, because a restart must not start moves.
 func hasUnknownShares(c *clusterModel, want *config.Topic) bool {
 	class := classOf(c.config, want)
 	if want.Replicas.Racks == nil && (class == nil || class.Racks == nil) {
@@ -253,7 +253,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 func (in *topicInput) blocksChanges(at int16) bool {
 	b := &in.cluster.brokers[at]
 	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
-	// leaveCordons takes such a partition off the cordoned broker.
+	// If the cordon is for a drain outside of the scope, the partition can still change: leaveCordons
+	// takes it off that broker.
 	canLeave := b.noNewReplicas && in.topic.startsMoves()
 	cordoned := b.Cordoned && !canLeave
 	return !b.drains && (cordoned || (needsRacks && b.hasUnknownRack()))
@@ -294,8 +295,8 @@ func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	return bounds
 }
 
-// livePartition returns the state and the load of an existing partition, as if its replicas were on the brokers in
-// on.
+// livePartition returns the state and the load of an existing partition, as if its replicas were on the
+// given brokers.
 func livePartition(topo *topology, p *state.Partition, on []state.BrokerID) placement.Partition {
 	out := placement.Partition{
 		RF:        int16(len(on)),

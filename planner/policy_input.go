@@ -36,8 +36,8 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)
 }
 
-// evaluatePolicies returns the diagnostics of all policies for a plan and some of its topics.
-// warnings are the plan's diagnostics so far.
+// evaluatePolicies returns the diagnostics of all policies for a plan and the given topics. The argument
+// warnings has the plan's diagnostics so far.
 func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
 	totals.Risks = riskCodesOf(p, warnings)

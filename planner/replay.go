@@ -129,8 +129,8 @@ func addUnplaced(t *state.Topic, s *plans.Step) {
 	}
 }
 
-// setReplicas ends a move of a partition to the brokers in on. The leader stays if it can. Otherwise the first
-// online replica leads (KIP-455).
+// setReplicas ends a move of a partition to the given brokers. The leader stays if it can. Otherwise the
+// first online replica leads (KIP-455).
 func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	p.Replicas = on
 	p.ISR = on

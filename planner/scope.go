@@ -96,7 +96,7 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 }
 
 // DiagnosticsIn returns the diagnostics of a configuration that matter to a plan with a scope.
-// d is nil if it could not be read.
+// d is nil if the configuration could not be read.
 func DiagnosticsIn(scope plans.Scope, d *config.Desired, diags []diag.Diagnostic) []diag.Diagnostic {
 	affected := affectedBy(d, scope)
 	return slices.DeleteFunc(slices.Clone(diags), func(diag diag.Diagnostic) bool {

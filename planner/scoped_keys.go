@@ -12,7 +12,7 @@ import (
 // merge has the keys that its commits changed. All other settings keep their live values, even in a topic that
 // changes.
 
-// topicKeys says which settings of an existing topic are in a scope by keys.
+// topicKeys says which settings of an existing topic a plan can change, if its scope is limited to keys.
 type topicKeys struct {
 	configs map[string]bool
 	// factor has the partitions that get the declared replication factor.

@@ -74,7 +74,7 @@ func onlyRackRulePrevents(c *clusterModel, m *move, receiver *brokerModel) bool 
 	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.rules.Eligible, inOtherRack)
 }
 
-// fewerRacksAdvice says how some topics can do without the rack of a full broker, or returns "".
+// fewerRacksAdvice says how the given topics can do without the rack of a full broker, or returns "".
 func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
 	if len(topics) == 0 {
 		return ""

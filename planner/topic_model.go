@@ -31,12 +31,13 @@ type topicModel struct {
 	// keys is nil if the scope has the topic's whole declaration.
 	keys *topicKeys
 
-	// errors keep the plan from changing the topic. validateTopics sets them, and later stages can add more.
+	// errors lists the errors that keep the plan from changing the topic. validateTopics sets them, and
+	// later stages can add more.
 	errors []diag.Diagnostic
 	// awaitsRack is set if the topic's rules name a rack that may be down. Its replicas then stay.
 	awaitsRack bool
 
-	// place sets these fields.
+	// The function place sets these fields.
 	topicPlacement
 
 	// change is nil if nothing changes. planChanges sets it.
@@ -80,7 +81,8 @@ func (t *topicModel) changeable() bool {
 	return t.planned() || (t.live != nil && onlyLeadersMove)
 }
 
-// followsDeclaration reports whether the plan brings the topic's replication factor and configs in line with want.
+// followsDeclaration reports whether the plan brings the topic's replication factor and configs in line
+// with t.want.
 func (t *topicModel) followsDeclaration() bool {
 	return t.role == roleDeclared || t.role == roleFollowsDefaults
 }
@@ -249,7 +251,7 @@ type topicPlacement struct {
 	after [][]state.BrokerID
 	// balanced says for each partition what the balance block changes.
 	balanced map[int32]placement.Balanced
-	// noSpace are the indexes of the brokers that lack the disk space for their share of the topic.
+	// noSpace has the indexes of the brokers that lack the disk space for their share of the topic.
 	noSpace []int16
 }
 

@@ -153,8 +153,8 @@ const maxNewPartitions = 10_000
 // The limit keeps a short configuration from exhausting the memory.
 const maxNewReplicas = 600_000
 
-// maxNewReplicasOfTeam is one team's share of maxNewReplicas. Every run places the topics that are merged but
-// could not be created, and all other teams have to wait for that.
+// maxNewReplicasOfTeam is one team's share of maxNewReplicas. Without this limit, one team's huge topics
+// would slow down every run for all teams, because each run plans a merged topic again until it exists.
 const maxNewReplicasOfTeam = maxNewReplicas / 20
 
 // newReplicas returns the topics that get new partitions, and the total number of their new replicas.
@@ -373,9 +373,9 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 	}
 }
 
-// checkMinISRWithBrokersDown refuses to raise min.insync.replicas above the replicas of a partition that cannot
-// get more while one of its brokers is down. Apply could never set that value. The check needs the result of
-// placement.
+// checkMinISRWithBrokersDown refuses to raise min.insync.replicas above a partition's number of replicas,
+// if a broker that is down keeps the partition from getting more. Apply could never set that value. The
+// check needs the result of placement.
 func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 	if !t.planned() || !t.followsDeclaration() || t.live == nil {
 		return

@@ -68,8 +68,8 @@ func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostic
 	return set.IsKnown()
 }
 
-// addValueChange adds the differences between a block and the cluster to a plan. If cause is not "", the change
-// belongs to that address, and all its keys count as in scope.
+// addValueChange adds the differences between a block and the cluster to a plan. If the argument cause is
+// not "", the change belongs to that address, and all its keys count as in scope.
 func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, cause plans.Address) {
 	live, _ := s.ValuesOf(b.Entity)
 	c := plans.ValueChange{Entity: b.Entity, Source: b.Source, Cause: cause}
@@ -106,8 +106,9 @@ func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPr
 	}
 }
 
-// checkValueRefusals reports the edits that Kafka is known to refuse. If there are none, it reports refusal, which
-// is the answer of a live cluster to a trial of the whole change, or "".
+// checkValueRefusals reports the edits that Kafka is known to refuse. The argument refusal is the reason
+// for which a live cluster has refused a trial of the whole change, or "". It is reported only if no
+// single edit has an error.
 func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal string, r *diagnostics) {
 	reported := len(r.list)
 	for _, v := range c.Values {
@@ -152,8 +153,8 @@ func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.Valu
 	}
 }
 
-// withValues returns a snapshot after some changes of plain values. Topics get the new defaults that they inherit,
-// and lose the values whose defaults are reset. It does not modify its arguments.
+// withValues returns a snapshot after the given changes of plain values. Topics get the new defaults that
+// they inherit, and lose the values whose defaults are reset. It does not modify its arguments.
 func withValues(s *state.Snapshot, changes []plans.ValueChange) *state.Snapshot {
 	if len(changes) == 0 {
 		return s
@@ -203,8 +204,8 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 }
 
 // checkDefaultMinISR refuses a default min.insync.replicas that is higher than the number of replicas of a topic
-// that inherits it. after is the cluster once the plan is applied. Apply separately checks how many replicas are
-// in sync.
+// that inherits it. The argument after is the cluster once the plan is applied. Apply separately checks
+// how many replicas are in sync.
 func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot, r *diagnostics) {
 	for i := range p.Values {
 		c := &p.Values[i]

@@ -34,8 +34,8 @@ func verify(c *clusterModel, topics []*topicModel, steps []plans.Step, r *diagno
 	return replayed.snapshot()
 }
 
-// remainingDifference says how a topic differs from its declaration after the plan, or returns "". end is the
-// topic after the replay.
+// remainingDifference says how a topic differs from its declaration after the plan, or returns "". The
+// argument end is the topic after the replay.
 func remainingDifference(c *clusterModel, t *topicModel, end *state.Topic) string {
 	switch {
 	case t.isDeleted() && end != nil:

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// withFutureBrokers returns a copy of a snapshot that also has the futureBrokers, alive and empty. It also returns
-// their ids.
+// withFutureBrokers returns a copy of a snapshot that also has the brokers which are declared but do not
+// exist yet, alive and empty. It also returns their ids.
 func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, []state.BrokerID) {
 	out := *s
 	out.Brokers = slices.Clone(s.Brokers)
@@ -28,8 +28,8 @@ func withFutureBrokers(d *config.Desired, s *state.Snapshot) (*state.Snapshot, [
 	return &out, ids
 }
 
-// checkWhatIf warns that a plan with Options.WhatIf assumes some brokers. If there are none to assume, it reports
-// an error.
+// checkWhatIf warns that a plan with Options.WhatIf assumes the given brokers. If there are none to
+// assume, it reports an error.
 func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	if len(assumed) == 0 {
 		r.fail("what_if_no_brokers", "", diag.Source{}, "-what-if has no new brokers to assume",

@@ -4,10 +4,10 @@
 //
 //	monitor.go  the delay of each broker over time, and its limit; read it first
 //	probe.go    one measurement of some partitions
-//	sample.go   which partitions are measured, and which broker a delay is put down to
+//	sample.go   which partitions are measured, and which broker causes a delay
 //
 // Each leader is asked on its own, so a slow one does not raise the delay of the others.
 //
-// The signal cannot see idle partitions, partitions without a follower, delays below the round
-// trip to the brokers, or anything that consumers feel.
+// The measurement does not cover idle partitions, partitions without a follower, delays below the round
+// trip to the brokers, or effects on consumers.
 package delay

@@ -41,26 +41,27 @@ type Monitor struct {
 	probedAt time.Time
 
 	baseline   map[state.BrokerID]time.Duration
-	usual      time.Duration                    // the median of the baseline, for brokers without one
-	roundTrips map[state.BrokerID]time.Duration // the shortest one to each leader so far
+	usual      time.Duration                    // the median baseline, used for brokers without their own
+	roundTrips map[state.BrokerID]time.Duration // the shortest round trip to each leader so far
 	last       map[state.BrokerID]Reading
 }
 
 const (
-	probeEvery     = 230 * time.Millisecond // not in step with producers or Kafka's quotas
+	probeEvery     = 230 * time.Millisecond // an odd period, to avoid running in step with producers or quotas
 	idleProbeEvery = 5 * time.Second
 	baselineProbes = 7
-	idleProbes     = 3 // without any write in so many probes, the baseline is 0
-	// confirmFor is how long a delay must stay above its limit. Throttled copies run in bursts of half a
-	// second, and a JVM pauses, so one probe says little.
+	idleProbes     = 3 // the baseline ends early if this many probes see no write
+	// confirmFor is how long a delay above its limit must stay high before it counts. Throttled copies run
+	// in bursts of half a second, and a JVM pauses, so one probe says little.
 	confirmFor = 1200 * time.Millisecond
 )
 
 // ErrNoFollowers means that the brokers have no partition whose delay could be measured.
 var ErrNoFollowers = errors.New("no partition on these brokers has all of its followers in sync")
 
-// NewMonitor returns a monitor whose limit for each broker is its baseline plus allowed. RealTime is
-// false for a simulated clock, which advances when somebody sleeps on it.
+// NewMonitor returns a monitor. The argument allowed is how far a broker's delay can rise above its
+// baseline. Pass false for realTime if the clock is simulated, and advances only when somebody sleeps on
+// it.
 func NewMonitor(cluster Cluster, clock Clock, realTime bool, allowed time.Duration) *Monitor {
 	return &Monitor{
 		cluster:    cluster,
@@ -100,11 +101,11 @@ func (m *Monitor) MeasureBaseline(ctx context.Context, cluster *state.Snapshot, 
 	return nil
 }
 
-// median returns the middle of a sorted list, or the lower of the two.
+// median returns the middle value of a sorted list. If there are two, it returns the lower one.
 func median(sorted []time.Duration) time.Duration { return sorted[(len(sorted)-1)/2] }
 
-// mean leaves out the highest delay of a sorted list, which can be a pause. The median would be 0
-// if producers write less often than probes are taken.
+// mean returns the mean of a sorted list without its highest delay, which can come from a pause of the
+// broker. A median would not do: it is 0 if producers write less often than probes are taken.
 func mean(sorted []time.Duration) (sum time.Duration) {
 	sorted = sorted[:max(len(sorted)-1, 1)]
 	for _, delay := range sorted {
@@ -113,7 +114,7 @@ func mean(sorted []time.Duration) (sum time.Duration) {
 	return sum / time.Duration(len(sorted))
 }
 
-// Baseline returns the delay of a usual broker before the copies.
+// Baseline returns the median of the brokers' delays before the copies.
 func (m *Monitor) Baseline() time.Duration { return m.usual }
 
 // SeesProducers reports whether a measured partition was written to in the last minute.
@@ -171,7 +172,7 @@ func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []
 	for tp, p := range partitions {
 		byLeader[p.Leader] = append(byLeader[p.Leader], tp)
 	}
-	// Far above all limits, the exact delay changes nothing.
+	// Stop waiting once a delay is far above all limits, because its exact value no longer matters.
 	longest := time.Second
 	for _, id := range brokers {
 		longest = max(longest, 4*(m.before(id)+m.allowed))

@@ -9,10 +9,11 @@ import (
 )
 
 const (
-	// sampleSize is how many partitions with producers are measured for one broker. As many
-	// others are tried in turn, to find those with producers.
+	// sampleSize is how many partitions with known producers are measured per broker. A rotating sample of
+	// the same size is measured too, to find more partitions with producers.
 	sampleSize = 24
-	// turnEvery is how long the same others are tried. It takes two readings to see a write.
+	// turnEvery is how long the rotating sample stays the same. It must last for two readings to see a
+	// write.
 	turnEvery = 2 * time.Second
 	// idleAfter is the time without a write after which a partition counts as idle.
 	idleAfter = time.Minute
@@ -21,13 +22,13 @@ const (
 // sampler chooses the partitions to measure. Only those with producers show a delay.
 type sampler struct {
 	ends      map[state.TopicPartition]int64     // the last log end of each partition
-	written   map[state.TopicPartition]time.Time // when it last differed from the one before
+	written   map[state.TopicPartition]time.Time // when each partition last had a write
 	lastWrite time.Time                          // when any partition last had a write
 	turn      int
 	turnedAt  time.Time
 }
 
-// choose returns some partitions of each broker, which it leads or follows.
+// choose returns a sample of the partitions that each of the brokers leads or follows.
 func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.TopicPartition]*state.Partition {
 	if now.Sub(s.turnedAt) >= turnEvery {
 		s.turn++
@@ -57,8 +58,8 @@ func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state
 	return chosen
 }
 
-// showsDelay reports whether a partition has followers, and all of them are in sync. Below its
-// min ISR, a partition's high watermark can stand still whatever the copies do (KIP-966).
+// showsDelay reports whether a partition has followers, and all of them are in sync. Other partitions
+// could mislead: below the min ISR, the high watermark can stand still even without any copy (KIP-966).
 func showsDelay(p *state.Partition) bool {
 	return p.Leader != state.NoLeader && len(p.ISR) > 1 && len(p.ISR) >= len(p.Replicas)-len(p.Adding)
 }
@@ -91,7 +92,8 @@ func (s *sampler) note(now time.Time, m measurement) {
 type attribution map[state.BrokerID]time.Duration
 
 // byBroker adds the delays of one probe, and returns the longest delay among the partitions of each broker.
-// If a partition's delay is above harmless, only the replicas with about the highest sum are charged with it.
+// A partition's full delay counts only for its brokers with about the highest sum. For its other brokers,
+// the delay is capped at the argument harmless.
 func (excess attribution) byBroker(
 	delays map[state.TopicPartition]time.Duration, partitions map[state.TopicPartition]*state.Partition, harmless time.Duration,
 ) map[state.BrokerID]time.Duration {

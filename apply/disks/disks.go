@@ -102,8 +102,8 @@ func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
 	return nil
 }
 
-// Store updates a broker's log dirs, replicas and claims from its answer. asked lists the partitions in
-// the request. If the answer lacks one of them, the broker does not have that replica.
+// Store updates a broker's log dirs, replicas and claims from its answer. The argument asked lists the
+// partitions in the request. If the answer lacks one of them, the broker does not have that replica.
 func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
 	id := answer.Broker
 	for _, dir := range d.Dirs[id] {
@@ -139,9 +139,9 @@ func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) 
 	}
 }
 
-// Read asks each broker in ask for its log dirs and the sizes of the listed partitions, and stores the
-// answers. It adds the partitions that the broker is still copying or catching up on to ask. A broker that
-// does not answer is missing from the result.
+// Read asks each broker in the map for its log dirs and the sizes of the listed partitions, and stores the
+// answers. It first extends the map's lists with the partitions that each broker is still copying or
+// catching up on. A broker that does not answer is missing from the result.
 func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
 	for r := range d.Claims {
 		if ask[r.Broker] != nil {
@@ -162,8 +162,8 @@ func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.Br
 	return answers
 }
 
-// Claim reserves space in a log dir for a copy, and replaces the replica's earlier claim. size is that of
-// the whole replica, in bytes. If dir is nil, the log dir is unknown, and nothing is reserved.
+// Claim reserves space in a log dir for a copy, and replaces the replica's earlier claim. The size is that
+// of the whole replica, in bytes. If dir is nil, the log dir is unknown, and nothing is reserved.
 func (d *Disks) Claim(r Replica, dir *LogDir, size int64) {
 	d.Release(r)
 	if dir == nil {
@@ -303,8 +303,8 @@ func (d *Disks) PlannedDirs(tp state.TopicPartition) state.ReplicaDirs {
 	return d.Assignment(tp).LogDirs
 }
 
-// AssignLogDirs sends the chosen log dirs of some replicas to brokers. It returns the partitions for which
-// a broker has refused that. The error is set only if the run must stop writing.
+// AssignLogDirs sends the chosen log dirs of replicas to their brokers. It returns the partitions for
+// which a broker has refused the choice. The error is set only if the run must stop writing.
 func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
 	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
 	failed := map[state.TopicPartition]bool{}
@@ -332,7 +332,7 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 	return failed, err
 }
 
-// AssignNewPartitions sends the planned log dirs for the partitions that some tasks create. If a
+// AssignNewPartitions sends the planned log dirs for the partitions that the given tasks create. If a
 // broker refuses, the tasks continue and Kafka chooses, because an empty replica cannot fill a disk.
 func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
 	var choices []state.AlterLogDir

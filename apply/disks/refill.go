@@ -26,8 +26,9 @@ func (d *Disks) lagging() map[state.BrokerID][]state.TopicPartition {
 	return lagging
 }
 
-// countRefill sets the refill of each log dir of a broker, from the partitions that lag there. A replica
-// that the broker has not created yet counts for the log dir with the most unclaimed space.
+// countRefill computes LogDir.refill for each log dir of a broker: the bytes that its lagging replicas
+// must still fetch. A replica that the broker has not created yet counts for the log dir with the most
+// unclaimed space.
 func (d *Disks) countRefill(id state.BrokerID, lagging []state.TopicPartition) {
 	for _, dir := range d.Dirs[id] {
 		dir.refill = 0

@@ -17,7 +17,7 @@ type Blocker struct {
 	Partition int32  `json:"partition"`
 	// Broker is the broker with the problem, or NoBroker.
 	Broker state.BrokerID `json:"broker"`
-	// Why says what is wrong, and Do says what an operator can do about it.
+	// The field Why says what is wrong, and Do says what an operator can do about it.
 	Why string `json:"why"`
 	Do  string `json:"do"`
 	// Seconds is how long the run has waited for the blocker.
@@ -42,8 +42,8 @@ const (
 	WaitForReplica = "Wait, or check why it does not catch up."
 )
 
-// PartitionBlocker returns a blocker that is about a partition. advice says what an operator can do, and
-// why is a format for args.
+// PartitionBlocker returns a blocker that is about a partition. The advice says what an operator can do.
+// The last arguments are a format and its values, which say what is wrong.
 func PartitionBlocker(gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any) *Blocker {
 	return &Blocker{Gate: gate, Topic: tp.Topic, Partition: tp.Partition, Broker: broker, Why: fmt.Sprintf(why, args...), Do: advice}
 }

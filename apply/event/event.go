@@ -65,8 +65,8 @@ type Progress struct {
 	InFlight  int     `json:"in_flight"`
 	Bytes     int64   `json:"bytes"` // This is the total to copy, without replicas of unknown size.
 	BytesDone int64   `json:"bytes_done"`
-	Left      float64 `json:"left"`    // This many seconds remain, or -1 if that is unknown.
-	Elapsed   float64 `json:"elapsed"` // This run has taken this many seconds.
+	Left      float64 `json:"left"`    // The remaining time in seconds, or -1 if it is unknown.
+	Elapsed   float64 `json:"elapsed"` // The duration of this run so far, in seconds.
 	throttle.Pace
 }
 

@@ -46,7 +46,8 @@ type Health struct {
 	CatchingUp map[state.BrokerID]*event.Blocker
 }
 
-// New returns the Health for a job. before lists the problems that existed before the plan's first write.
+// New returns the Health for a job. The argument before lists the problems that existed before the plan's
+// first write.
 func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
 	v := job.Initial
 	h := &Health{
@@ -86,8 +87,8 @@ func Baseline(v *session.View) (b journal.Baseline) {
 	return b
 }
 
-// Update recomputes the cluster's problems from a new view. A problem that has ended keeps its gate closed
-// for another gate_settle.
+// Update recomputes the cluster's problems from a new view. After a problem has ended, its gate stays
+// closed for the time in gate_settle.
 func (h *Health) Update(v *session.View) {
 	h.View = v
 	h.UnderReplicated = 0

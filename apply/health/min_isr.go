@@ -17,11 +17,11 @@ import (
 
 const minISRChangeGate = "min_isr_change"
 
-// MinISRGate returns what a change of a topic's min ISR must wait for, or nil. If before or after is 0,
-// the value is unknown, and the gate is closed.
+// MinISRGate returns what a change of a topic's min ISR must wait for, or nil. A 0 for the old or the new
+// value means that it is unknown, which closes the gate.
 //
 // The change must not make a partition refuse writes that it accepts now. Every change also clears the
-// eligible leader replicas (KIP-966), so it waits while a partition without a leader has any.
+// eligible leader replicas (KIP-966), so it waits while a partition without a leader has such replicas.
 func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 	t := h.session.View.Topic(topic)
 	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {

@@ -12,7 +12,7 @@ import (
 )
 
 // Checkpoint is the first record of a journal. It holds the State that all earlier records added up to, so
-// that they can be dropped. State describes the fields of the same names.
+// that they can be dropped. Most fields are documented on the type State.
 type Checkpoint struct {
 	// Version is the format of this record and of all records after it.
 	Version int `json:"version"`

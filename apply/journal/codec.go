@@ -128,7 +128,7 @@ func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 }
 
 // DecodePlan decodes b.Plan with the same checks as a plan file, so a plan that was edited is refused.
-// name is the journal's name, for error messages.
+// Pass the journal's name for error messages.
 func (b *Begin) DecodePlan(name string) (*plans.Plan, error) {
 	return plans.Decode(bytes.NewReader(b.Plan), "the plan in "+name)
 }

@@ -26,8 +26,8 @@ type Cursor struct {
 
 	// Commit is the last applied commit. Each of its changes is either in the cluster or in Pending.
 	Commit string `json:"commit"`
-	// Behind lists older commits, latest first. They still count for the parts of the configuration that
-	// have errors in Commit.
+	// Behind lists older commits, latest first. A part of the configuration that has errors in Commit was
+	// last applied from one of them.
 	Behind []state.AppliedCommit `json:"behind,omitempty"`
 	// Earlier lists the last few values of Commit, latest first. After a force push, they help to suggest
 	// a commit for -since.
@@ -66,7 +66,7 @@ type PendingChange struct {
 	// Reason says why the last run did not apply the change.
 	Reason string `json:"reason,omitempty"`
 
-	// TopicID is set for a deletion. It is the id of the only topic that the change can delete.
+	// TopicID is set for a deletion. The change deletes the topic only if it still has this id.
 	TopicID string `json:"topic_id,omitempty"`
 	// Closed is set for a change of the replication factor. It lists the partitions that are done.
 	Closed []int32 `json:"closed,omitempty"`
@@ -80,7 +80,7 @@ type PendingChange struct {
 	// The remaining fields refer to the plan that Cursor.Plan names. Started is true if that plan includes
 	// the change.
 	Started bool `json:"started,omitempty"`
-	// Partial is true if the plan applies only a part of the change, so that it stays pending.
+	// Partial is true if the plan applies only a part of the change. The change then stays pending.
 	Partial bool `json:"partial,omitempty"`
 	// Awaits lists the plan's requests for the change that have not succeeded yet. The change is done when
 	// the last of them succeeds, unless it is Partial.
@@ -116,7 +116,7 @@ type cursorChange struct {
 	Closed []plans.Key `json:"closed,omitempty"`
 }
 
-// applyTo returns the cursor that results from applying c to before.
+// applyTo returns the cursor that results from applying c to the given cursor.
 func (c *cursorChange) applyTo(before Cursor) Cursor {
 	removed := lists.Set(c.Closed)
 	for _, key := range c.To.Pending {
@@ -173,8 +173,8 @@ func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now tim
 	return j.Append(ctx, Record{At: now.UTC(), Kind: KindCursor, Cursor: change})
 }
 
-// changeBetween returns the difference between two cursors, or nil if they are equal. It carries the
-// unknown fields of before, and of its pending changes, over to the result.
+// changeBetween returns the difference between two cursors, or nil if they are equal. The result keeps the
+// unknown fields of the old cursor and of its pending changes.
 func changeBetween(before, after Cursor) *cursorChange {
 	left := map[plans.Key]PendingChange{}
 	for _, key := range before.Pending {
@@ -227,9 +227,9 @@ func (s *State) addCursors(r Record) {
 	}
 }
 
-// requestsIn returns what a record says about requests. sent has the requests that it is about to send.
-// succeeded has an entry for each request that is now over, which is true if the request has succeeded. A
-// request without an answer is not over, and an accepted move is over only when it has ended.
+// requestsIn returns what a record says about requests. The first map has the requests that are about to
+// be sent. The second has an entry for each request that is now over: true if it has succeeded, and false
+// if not. A request without an answer is not over, and an accepted move is over only when it has ended.
 func (s *State) requestsIn(r Record) (sent, succeeded map[Request]bool) {
 	sent, succeeded = map[Request]bool{}, map[Request]bool{}
 	switch w := s.Last.Write; {
@@ -264,8 +264,9 @@ func (k *PendingChange) countCopies(sent map[Request]bool) {
 	k.Copies = left
 }
 
-// noteSent adds the awaited requests that are being sent to Sent, and removes those that are over. Sent
-// only serves to judge the live value, so a change without expected values does not record any.
+// noteSent updates k.Sent: it adds the awaited requests that are being sent, and removes those that are
+// over. The list only helps to compare the live value with k.Expected, so nothing is added if k.Expected
+// is empty.
 func (k *PendingChange) noteSent(sent, over map[Request]bool, at time.Time) {
 	k.Sent = slices.DeleteFunc(slices.Clone(k.Sent), func(s Sent) bool {
 		_, isOver := over[s.Request]

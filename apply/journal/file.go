@@ -81,7 +81,8 @@ func (f *file) checkPaths() error {
 	return nil
 }
 
-// heldBy is the error that Lock returns if another process holds the lock. It contains the holder.
+// heldBy is the error that Lock returns if another process holds the lock. Its bytes describe that
+// process.
 type heldBy []byte
 
 func (h heldBy) Error() string  { return "another run holds the lock" }

@@ -39,8 +39,8 @@ func (s *State) noteFinished(r Record) {
 	s.finished = append(s.finished, f)
 }
 
-// WithFinishedSince returns a copy of the state that still has the moves that ended, and the settings that
-// were released, after since. Pass the time at which a read of the cluster began, to get a state that
+// WithFinishedSince returns a copy of the state that still has the moves and temporary settings that were
+// removed after the given time. Pass the time at which a read of the cluster began, to get a state that
 // matches that read. Use the copy only for reports.
 func (s *State) WithFinishedSince(since time.Time) *State {
 	with := *s

@@ -82,8 +82,8 @@ func (o Outline) MarshalJSON() ([]byte, error) {
 	return marshal(outlineFields(o))
 }
 
-// OutlineOf returns the outline of a plan. leftOut is added to the addresses that the plan itself leaves
-// out.
+// OutlineOf returns the outline of a plan. Its LeftOut has the given addresses, and those that the plan
+// itself leaves out.
 func OutlineOf(p *plans.Plan, leftOut ...plans.Address) *Outline {
 	all := state.NotNil(slices.Sorted(maps.Keys(p.Work())))
 	leftOut = slices.Sorted(slices.Values(slices.Concat(leftOut, p.LeftOut)))

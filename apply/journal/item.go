@@ -80,8 +80,8 @@ func (s storedItem) item(op Op) Item {
 	}
 }
 
-// storedRequest is the stored form of Request, and of the types that add one field to it. The
-// pointers refer to that field, for encoding and for decoding.
+// storedRequest is the stored form of Request, and of the types that add one field to it. Each such type
+// points one of the pointers below at its extra field, for encoding and for decoding.
 type storedRequest struct {
 	Op Op `json:"op"`
 	storedItem

@@ -167,7 +167,7 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 			version = r.Checkpoint.Version
 		}
 		// A newer version can have settings that this one does not know. The check after the loop makes
-		// sure that it has restored them.
+		// sure that none of them is still set.
 		if err == nil && version <= Version {
 			err = checkSettings(r)
 		}
@@ -266,9 +266,9 @@ func (j *Journal) append(ctx context.Context, r Record) error {
 // minSaving is the number of bytes that a checkpoint must save to be worth writing.
 const minSaving = 64 << 10
 
-// checkpoint replaces all records with one checkpoint. Unless force is true, it does so only if that
-// shortens the log by a third and by minSaving. A large state is therefore rewritten only after many small
-// records.
+// checkpoint replaces all records with one checkpoint. Unless force is true, it does so only if that saves
+// at least a third of the log, and at least minSaving bytes. A large state is therefore rewritten only
+// after many small records.
 func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	text, err := Encode(j.state.checkpoint(j.cluster))
 	if err != nil {

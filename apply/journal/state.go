@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// State is what a journal's records add up to. A run adds every record that it writes, so it always knows
-// exactly what the next run would read.
+// State is what a journal's records add up to. A run updates its State with every record that it writes,
+// so it always knows exactly what the next run would read.
 type State struct {
 	// The first group of fields outlasts a plan. Moves and LogDirMoves hold the moves that ballast has
 	// started, and that may still be in progress.
@@ -205,8 +205,8 @@ func (s *State) addAnswer(w *Write, a *Answer) {
 		}
 	}
 	for i, written := range w.Settings {
-		// If Kafka has refused the first value of a setting, there is nothing to restore. Kafka could also
-		// refuse the restore, and the setting would then stay in the journal forever.
+		// If Kafka has refused the first value of a setting, there is nothing to restore, so forget the
+		// setting. Otherwise it would stay in the journal forever if Kafka refused the restore too.
 		neverSet := w.Op == OpSet && a.of(i) == Refused && s.firstWrites[written.Key]
 		switch {
 		case neverSet:

@@ -94,8 +94,8 @@ func (k *ChangeACLs) Read(tasks []*step.Task) error {
 	return cmp.Or(readers.Wait(), k.session.StopReason())
 }
 
-// Check completes a task once all answering brokers show it. If only some of them do for too long, the
-// task waits for the others instead of sending its request again.
+// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
+// too long, the task keeps waiting for them instead of sending its request again.
 func (k *ChangeACLs) Check(t *step.Task) step.Observation {
 	answers := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
 	behind := lists.Filter(answers, func(b brokerACLs) bool { return !k.isDone(t.Step, b.acls) })
@@ -112,8 +112,8 @@ func (k *ChangeACLs) Check(t *step.Task) step.Observation {
 	return step.NotStarted
 }
 
-// isDone reports whether a broker has all ACLs that a step grants, or none that it revokes. live must be
-// sorted.
+// isDone reports whether a broker has all ACLs that a step grants, or none that it revokes. The broker's
+// ACLs must be sorted.
 func (k *ChangeACLs) isDone(s *plans.Step, live []state.ACL) bool {
 	absent := len(state.ACLsWithout(s.ACLs, live))
 	if k.revokes {

@@ -71,7 +71,7 @@ func (k *SetConfig) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-// configKeys returns the configs that some tasks set or delete.
+// configKeys returns the configs that the given tasks set or delete.
 func configKeys(tasks []*step.Task) (keys []temporary.Key) {
 	for _, t := range tasks {
 		for _, c := range t.Step.Config {
@@ -94,7 +94,7 @@ func configsUnknown(topic string) step.Observation {
 }
 
 // droppedConfig returns the observation for a config change that the cluster has accepted, but does not
-// show. own is the topic's override, or nil.
+// show. The argument own is the topic's override, or nil.
 func droppedConfig(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
@@ -110,8 +110,8 @@ func (k *SetConfig) wasRead(t *step.Task) bool {
 	return asked
 }
 
-// Check compares each config with its values before and after the step. A min ISR that ballast has lowered
-// temporarily also matches the value that it had before.
+// Check compares each config with its values before and after the step. If ballast has lowered a min ISR
+// temporarily, both the lowered and the earlier value count as the live one.
 func (k *SetConfig) Check(t *step.Task) step.Observation {
 	if k.session.View.Topic(t.Topic) == nil {
 		return step.TopicMissing

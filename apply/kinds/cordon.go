@@ -66,8 +66,8 @@ func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
 //
 // Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
 // single log dirs. A cordon then appends the other log dirs to that list, and an uncordon restores the
-// list from the journal. known is false if all log dirs are listed, and the journal lacks the earlier
-// list.
+// list from the journal. The second result is false for an uncordon if all log dirs are listed, and the
+// journal lacks the earlier list.
 func (k *Cordon) value(t *step.Task) (value *string, known bool) {
 	own := k.shown[cordonKey(t)].Own
 	namesPaths := own != nil && *own != "" && *own != allLogDirs
@@ -107,8 +107,8 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 	return err
 }
 
-// Check compares the broker's config with value. If something removes an accepted cordon again, the task
-// still completes with a warning, because a drain works without its cordon.
+// Check compares the broker's config with the result of k.value. If something removes an accepted cordon
+// again, the task still completes with a warning, because a drain works without its cordon.
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)

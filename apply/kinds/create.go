@@ -111,9 +111,9 @@ func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error,
 	}))
 }
 
-// differsFrom compares a live topic with a step that creates it or adds partitions to it. why describes
-// the first difference, and is empty if there is none. advice is set if the cluster itself may have caused
-// the difference, as a hosted cluster does when it overrides the request.
+// differsFrom compares a live topic with a step that creates it or adds partitions to it. The first result
+// describes a difference, and is empty if there is none. The second has advice if the cluster itself may
+// have caused the difference, as a hosted cluster does when it overrides the request.
 func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice string) {
 	n := s.Growth()
 	if len(t.Partitions) != n.After || len(s.Moves) > n.After {

@@ -36,8 +36,7 @@ var (
 	_ step.Destroyer   = (*SetValues)(nil)
 )
 
-// brokerValues is one broker's answer about one kind of values. entities is indexed by entity, then by
-// key.
+// brokerValues is one broker's answer about one kind of values. Its map is indexed by entity, then by key.
 type brokerValues struct {
 	broker   state.BrokerID
 	entities map[string]map[string]string
@@ -160,8 +159,8 @@ func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
 	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
 }
 
-// Check completes a task once all answering brokers show it. If only some of them do for too long, the
-// task waits for the others instead of sending its request again.
+// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
+// too long, the task keeps waiting for them instead of sending its request again.
 func (k *SetValues) Check(t *step.Task) step.Observation {
 	c := k.change(t.Step)
 	answers, wasRead := k.shown[c.Kind()]

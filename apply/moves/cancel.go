@@ -28,7 +28,7 @@ const cancelPoll = 200 * time.Millisecond
 //
 // Kafka's cancel restores the set of replicas but not their order, so Cancel restores the order with a
 // second request. Kafka 4.4 refuses that request if a replica is on a cordoned broker. Such a partition
-// counts as cancelled, and Cancel warns of its order.
+// counts as cancelled, and Cancel warns that its order has changed.
 func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
 	c := cancellation{
 		session: s,
@@ -62,8 +62,8 @@ type cancellation struct {
 
 	// sentAt is when each request was last sent.
 	sentAt map[cancelRequest]time.Time
-	// showsBy is the time by which the last request for a partition must be visible, if Kafka has carried
-	// it out.
+	// showsBy has a deadline for each partition. If Kafka has carried out the last request, the metadata
+	// must show it by then.
 	showsBy map[state.TopicPartition]time.Time
 }
 
@@ -218,8 +218,9 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 // CancelTimeout is how long to wait for a cancel to become visible.
 const CancelTimeout = 2 * time.Minute
 
-// ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If the
-// cluster denies that list and the journal has no moves, a view without the list is good enough.
+// ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If
+// ballast lacks the right to list them and the journal has no moves, a view without the list is good
+// enough.
 func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
 		err := s.Observe(0)

@@ -57,8 +57,8 @@ func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR
 	case len(after.ISR) == len(p.ISR):
 		return false
 	case len(after.ISR) == 0:
-		// No replica would be left in sync, whatever the min ISR is. Cancel or Kafka refuses such a cancel
-		// for that reason.
+		// No replica would be left in sync. The function Cancel, or Kafka itself, refuses such a cancel
+		// with a more exact reason, so it is not reported here.
 		return false
 	case minISR == 0:
 		return len(after.ISR) < len(after.Replicas)

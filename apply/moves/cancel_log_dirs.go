@@ -19,7 +19,7 @@ import (
 )
 
 // LogDirMovesToCancel returns the moves between log dirs that ballast has started, according to the
-// journal. If all is true, it adds the moves of other tools.
+// journal. If the argument all is true, it adds the moves of other tools.
 func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, error) {
 	moves := s.Recorded.SortedLogDirMoves()
 	if !all {
@@ -87,7 +87,7 @@ func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled 
 	return cancelled, refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(cancelled, over))
 }
 
-// PartitionsOfDirMoves returns the partitions of some moves between log dirs.
+// PartitionsOfDirMoves returns the partitions of the given moves between log dirs.
 func PartitionsOfDirMoves(moves []plans.LogDirMove) []state.TopicPartition {
 	return lists.Map(moves, func(m plans.LogDirMove) state.TopicPartition { return m.TopicPartition })
 }

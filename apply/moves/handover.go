@@ -40,8 +40,8 @@ func (m *move) sender(p *state.Partition) state.BrokerID {
 }
 
 // handOver elects the planned leaders of the moves that have just started and are marked for a handover.
-// It tries only once. If the election fails, the old leader sends the copy. The leader budget is not used
-// here, because Admit has counted the change when the move started.
+// It tries only once. If the election fails, the old leader sends the copy. It does not check the limit on
+// leader changes, because Admit counted the change when the move started.
 func (k *Reassign) handOver() error {
 	var due []plans.Move
 	for _, m := range k.moves {

@@ -62,7 +62,7 @@ type dirMove struct {
 	size int64
 	// arrived is how many bytes are in the target log dir.
 	arrived int64
-	// source is the size of the replica at the start of the current trafficWindow.
+	// source is the size of the original replica at the start of the current trafficWindow.
 	source sample
 	// writeRate is how many bytes per second producers write to the replica. Retention stops during the
 	// move, so the growth of the replica shows this rate.

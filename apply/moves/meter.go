@@ -168,9 +168,9 @@ func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
 	return out
 }
 
-// measure reads the log dirs if a reading is due, and reports whether it did. If often is true, a reading
-// is due every second on a small cluster. Partition sizes change slowly, so on a large cluster the leaders
-// are asked less often than the receivers.
+// measure reads the log dirs if a reading is due, and reports whether it did. If the argument often is
+// true, a reading is due every second on a small cluster. Partition sizes change slowly, so on a large
+// cluster the leaders are asked less often than the receivers.
 func (m *meter) measure(often bool) bool {
 	now := m.session.Clock.Now()
 	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
@@ -211,7 +211,8 @@ func (m *meter) measure(often bool) bool {
 
 // copied returns how many bytes each broker has received and sent in this run, up to the last reading.
 // Received bytes are under the key of the follower throttle, and sent bytes under that of the leader
-// throttle. If the receiver of a copy has not answered, the values for it and for the leader are -1.
+// throttle. If the receiver of a copy has not answered, its values and those of the partition's leader are
+// -1, for unknown.
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.moves {
@@ -360,8 +361,8 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	}
 }
 
-// hasAdvanced reports whether the copy on a broker has made progress since the last reading. copied is its
-// size now, and previousSize is the partition's size at the last reading.
+// hasAdvanced reports whether the copy on a broker has made progress since the last reading. The argument
+// copied is the copy's size now, and previousSize is the partition's size at the last reading.
 func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool, previousSize int64) bool {
 	hasGrown := copied > c.onDisk[id]
 	if !slices.Contains(c.joined, id) {
@@ -378,8 +379,8 @@ const stallGate = "stall"
 func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
 
 // stall returns a blocker if a move in progress is not expected to finish, and otherwise nil. That is the
-// case if it has not advanced for stall_timeout, or has been falling behind its producers for longer. The
-// run does not wait for such a move.
+// case if it has not advanced for stall_timeout, or has been falling behind its producers for at least
+// twice as long. The run does not wait for such a move.
 func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	now := m.session.View.At
 	timeout := m.session.Poll.Every(m.job.Limits.StallTimeout.Duration(), 4)
@@ -410,7 +411,7 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	return blocker.LastingIf(true)
 }
 
-// noteBacklog samples the bytes that are left to copy, once per period every, and updates behindSince.
+// noteBacklog samples the bytes that are left to copy, at the given interval, and updates behindSince.
 // This detects a copy that grows, but no faster than its leader.
 func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
 	if now.Sub(c.backlog.at) < every {

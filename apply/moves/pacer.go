@@ -140,8 +140,8 @@ func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.Br
 	p.atLowest = brokers
 }
 
-// report adds readings to the write delay in the run's result. lasted is the time since the previous
-// readings. Readings without any producers are left out.
+// report adds readings to the write delay in the run's result. The argument lasted is the time since the
+// previous readings. Readings without any producers are left out.
 func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
 	p.delay = nil
 	if len(readings) == 0 || !p.monitor.SeesProducers() {
@@ -159,8 +159,8 @@ func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Du
 	p.writeDelay.Add(slowest, lasted, slowed)
 }
 
-// brokersOf returns the live brokers that take part in some moves, as a receiver, as a possible sender, or
-// with a move between their log dirs.
+// brokersOf returns the live brokers that take part in the given moves, as a receiver, as a possible
+// sender, or with a move between their log dirs.
 func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.BrokerID) {
 	for _, m := range dirMoves {
 		brokers = state.Union(brokers, m.replica.Broker)

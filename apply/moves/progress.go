@@ -11,8 +11,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// addProgress adds one move to p. total is the number of bytes that the move copies, and arrived is how
-// many of them are done.
+// addProgress adds one move to p. The last two arguments are the bytes that the move copies in total, and
+// the bytes that have arrived so far.
 func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
 	p.Moves++
 	p.Bytes += total

@@ -244,8 +244,9 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 	return nil
 }
 
-// Admit returns the moves that fit into the window, and whose temporary settings are in place. For the
-// other moves that fit, it requests the settings, so that they can start in a later round.
+// Admit returns the moves that fit into the limits on concurrent moves, and whose temporary settings are
+// in place. For the other moves that fit, it requests the settings, so that they can start in a later
+// round.
 func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err := k.handOver(); err != nil {
 		return nil, err
@@ -303,8 +304,8 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 	unsafe := lists.Filter(k.moves, func(m *move) bool { return reasons[m] != "" })
 	for _, m := range unsafe {
 		k.session.Warn("Cancelling the %s: %s", m.Task, reasons[m])
-		// The move is cancelled even so, because a full disk would stop the producers of many more
-		// partitions.
+		// Cancel the move even if producers need its new replica, because a full disk would stop the
+		// producers of many more partitions.
 		if k.space.producersNeed(m) {
 			k.session.Warn("After the cancel, %s can refuse writes with acks=all. Start its brokers %v, or lower its min.insync.replicas",
 				m.Partition(), m.sources)

@@ -124,9 +124,9 @@ func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
 	return targets, nil
 }
 
-// plannedUnchecked reports whether a move can start without a check of disk space. That requires that no
-// broker reports its log dirs, and that the plan did not know the move's size either. Such a plan warns
-// that space is not checked. With any other plan, its reviewer relies on the check.
+// plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
+// reports its log dirs, and the plan lacks the move's size too. Such a plan has warned its reviewer that
+// space is not checked. The reviewer of any other plan expects the check.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.disks.Assignment(m.Partition()).Bytes == nil
 }
@@ -162,10 +162,10 @@ func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
 	return lists.Filter(fitting, func(m *move) bool { return !failed[m.Partition()] }), err
 }
 
-// findUnsafe returns ballast's moves that would fill a disk, each with the reason. It only warns of such
-// moves that another tool has started. It first redirects the copies that are in the wrong log dir. rate
-// is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there is a new
-// reading of the log dirs.
+// findUnsafe returns ballast's moves that would fill a disk, each with the reason. If another tool has
+// started such a move, it only warns. It first redirects the copies that are in the wrong log dir. The
+// argument rate is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there
+// is a new reading of the log dirs.
 func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	if g.checked.Equal(g.meter.measured) {
 		return nil, nil

@@ -51,7 +51,7 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 		id, isRate := key.Broker()
 		value := record.Latest()
 		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
-			value = key.OwnValue(b.Config) // The journal has only the first value of a steered rate.
+			value = key.OwnValue(b.Config) // The journal lacks later adjustments of the rate.
 		}
 		if isRate && value != nil && !job.ThrottleGiven {
 			earlier[key] = int64(topicconfig.IntValue(*value))
@@ -129,8 +129,8 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 	return c
 }
 
-// prepare sets next to the chosen moves, and to the earlier chosen ones whose throttle is still late. Once
-// a move is chosen, the rates of earlier runs no longer apply.
+// prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still
+// blocked by an unconfirmed throttle. Once a move is chosen, the rates of earlier runs no longer apply.
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
@@ -156,8 +156,8 @@ func (t *throttles) listCapacity(key temporary.Key) int {
 	return state.MaxConfigBytes - used
 }
 
-// settingsOf returns the throttle settings that a listed move depends on, each with the brokers that must
-// confirm it. It returns none for a move that is not listed.
+// settingsOf returns the throttle settings that a move depends on, each with the brokers that must confirm
+// it. It returns none if the move is not in the throttled replica lists.
 func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerID] {
 	return func(yield func(temporary.Key, []state.BrokerID) bool) {
 		if t.listed[m] == nil {
@@ -200,8 +200,8 @@ func (t *throttles) gate(m *move) (blocker *event.Blocker) {
 	return blocker
 }
 
-// temporary adds the throttles of the copies in progress, and of those that start next, to wanted. A
-// broker keeps its rate until its last copy has ended.
+// temporary requests the throttles of the copies in progress, and of those that start next. A broker keeps
+// its rate until its last copy has ended.
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	for _, m := range t.moves {
@@ -270,7 +270,7 @@ func (t *throttles) choose() map[temporary.Key]string {
 	return values
 }
 
-// ThrottleKeys returns all throttles that a copy between some brokers can depend on.
+// ThrottleKeys returns all throttles that a copy between the given brokers can depend on.
 func ThrottleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
 	return append(rateKeys(brokers), temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList))
 }

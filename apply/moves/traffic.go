@@ -18,7 +18,8 @@ type writeMeter struct {
 	log state.LogReading
 	// last is the rate in the last window.
 	last state.Rate
-	// since is the time of the first reading of the run or, once it has started, of the copy.
+	// since is the time of the run's first reading. Once the copy has started, it is the time of the first
+	// reading during the copy.
 	since time.Time
 	// duringCopy is true if the last reading was taken during the copy.
 	duringCopy bool

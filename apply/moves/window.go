@@ -22,7 +22,8 @@ type window struct {
 	meter *meter
 	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// refresh computes the remaining fields once per round. countedIn is the view that it has used.
+	// The method refresh computes the remaining fields once per round. countedIn is the view that it last
+	// used.
 	countedIn *session.View
 	schedule  *schedule.Window
 	// changing marks the brokers, by index, whose free space the moves in progress will change.

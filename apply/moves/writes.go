@@ -44,8 +44,8 @@ func (g *writeGuard) needsMinISRHold(m *move) bool {
 }
 
 // prolongsOutage reports whether a partition that refuses writes now would keep refusing them throughout
-// its move, even if its old replicas came back. Such a move is a repair. So if the hold is blocked,
-// prolongsOutage returns false, and the move starts without it.
+// its move, even if its old replicas came back. Such a move is a repair, which must not wait for its hold.
+// So the result is false if the hold is blocked, and the move starts without one.
 func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
 	// Kafka caps the min ISR at the number of replicas, and a move raises that number at once.
 	losesCap := len(m.receivers) > 0 && len(m.sources) < minISR

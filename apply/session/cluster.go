@@ -45,8 +45,8 @@ type Cluster interface {
 	Access(ctx context.Context) (*state.Access, error)
 	// ACLsFrom reads the ACLs that one broker enforces, sorted.
 	ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.ACL, error)
-	// AddValues reads the plain values of some kinds, such as quotas, into a snapshot. If a kind cannot be
-	// read, the snapshot says why.
+	// AddValues reads the plain values of the given kinds, such as quotas, into a snapshot. If a kind
+	// cannot be read, the snapshot says why.
 	AddValues(ctx context.Context, s *state.Snapshot, kinds []*state.ValueKind) error
 	// ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. The map is
 	// nil only if there is an error.

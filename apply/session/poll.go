@@ -44,8 +44,8 @@ const (
 	skipsPerRehearsal = 500
 )
 
-// NewPoller returns the poller for a plan, on a cluster of the view's size. foresee is nil unless the run
-// is a rehearsal.
+// NewPoller returns the poller for a plan, on a cluster of the view's size. The function foresee is nil
+// unless the run is a rehearsal.
 func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	partitions := 0
 	for i := range v.Topics {
@@ -61,7 +61,8 @@ func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
 	return poll
 }
 
-// Next returns how long to wait before the next round. changed is when something last happened in the run.
+// Next returns how long to wait before the next round. The argument changed is when something last
+// happened in the run.
 // The longer ago that is, the longer the wait.
 func (p *Poller) Next(now, changed time.Time) time.Duration {
 	quiet := now.Sub(changed)
@@ -80,8 +81,8 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
-// Every scales a period or a timeout to the size of the cluster. It returns least, or the time that the
-// given number of rounds takes if that is longer.
+// Every scales a period or a timeout to the size of the cluster. It returns the given duration, or the
+// time that the given number of rounds takes, whichever is longer.
 func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
 	return max(least, time.Duration(rounds)*p.Interval)
 }

@@ -195,8 +195,9 @@ func (s *Session) SomeBrokers() []state.BrokerID {
 // RepeatEvery is the time between two messages about the same problem.
 const RepeatEvery = 30 * time.Second
 
-// RetryRead calls ask until it succeeds or the timeout has passed. It gives up at once if Kafka answers
-// with a permanent error. what names the data for messages, such as "the cluster's metadata".
+// RetryRead calls the function ask until it succeeds or the timeout has passed. It gives up at once if
+// Kafka answers with a permanent error. The first argument names the data for messages, such as "the
+// cluster's metadata".
 func (s *Session) RetryRead(what string, timeout time.Duration, ask func(ctx context.Context) error) error {
 	began := s.Clock.Now()
 	var reported time.Time

@@ -177,8 +177,9 @@ func (s *Session) TimeLeft() time.Duration {
 	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond)
 }
 
-// LimitTo calls work with a time limit, which counts from s.Began. A limit of 0 means none. Once it has
-// passed, StopReason returns an error. With the wall clock, the limit also interrupts requests that hang.
+// LimitTo calls the function work with a time limit, which counts from s.Began. A limit of 0 means none.
+// Once it has passed, StopReason returns an error. With the wall clock, the limit also interrupts requests
+// that hang.
 func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 	s.MaxDuration = maxDuration
 	defer func() { s.MaxDuration = 0 }()
@@ -189,7 +190,7 @@ func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
 }
 
 // AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
-// its temporary settings. Call done afterwards.
+// its temporary settings. Call the returned function afterwards.
 func (s *Session) AllowCleanUp() (done func()) {
 	if s.ReadCtx.Err() == nil {
 		return func() {}
@@ -206,7 +207,8 @@ func (s *Session) Sleep(d time.Duration) error {
 	return s.StopReason()
 }
 
-// RecordMoves writes a record of the given kind about some moves. It writes nothing if there are none.
+// RecordMoves writes a record of the given kind about the given moves. It writes nothing if there are
+// none.
 func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
 	if len(moves) == 0 {
 		return nil
@@ -237,8 +239,8 @@ func (s *Session) append(r journal.Record) error {
 	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
 }
 
-// Write sends a write with n items to the cluster, by calling send. It checks the lock and records w
-// before that, and records the answer afterwards.
+// Write sends a write with n items to the cluster, by calling the function send. Before the call, it
+// checks the lock and records w in the journal. Afterwards, it records the answer.
 //
 // The first result has one error per item, which OutcomeOf classifies. The second result is set if the run
 // must stop writing, because it lost the journal or was interrupted.

@@ -11,8 +11,8 @@ import (
 const slowAfter = 10 * time.Second
 
 // reportIfSlow starts to watch a request, and warns repeatedly if it takes long. Without that, the run
-// would be silent until a hanging broker times out. Call done right after the request. The warnings come
-// from another goroutine, so the caller must not emit events before it has called done.
+// would be silent until a hanging broker times out. Call the returned function right after the request.
+// The warnings come from another goroutine, so the caller must not emit events until then.
 func (s *Session) reportIfSlow(what string) (done func()) {
 	if !s.IsRealTime() {
 		return func() {}

@@ -35,7 +35,7 @@ type View struct {
 	BrokerConfigs map[temporary.Key]Reading
 }
 
-// NewView returns the view of a snapshot. at is when the snapshot was read.
+// NewView returns the view of a snapshot that was read at the given time.
 func NewView(snap *state.Snapshot, at time.Time) *View {
 	v := &View{
 		Snapshot:      snap,

@@ -22,7 +22,7 @@ import (
 // that value.
 func PriorValue(record temporary.Setting) *string { return record.Prior }
 
-// KeysOf returns the keys of some records.
+// KeysOf returns the keys of the given records.
 func KeysOf(records []temporary.Setting) []temporary.Key {
 	return lists.Map(records, func(r temporary.Setting) temporary.Key { return r.Key })
 }
@@ -124,9 +124,9 @@ func (s *Settings) markReturnedBrokers() {
 	}
 }
 
-// release does the next step of restoring some settings. It reads their current values, and writes the
-// earlier value where ballast's is still set. It drops the records of settings that are restored, or that
-// somebody else has changed.
+// release does the next step of restoring the given settings. It reads their current values, and writes
+// the earlier value where ballast's is still set. It drops the records of settings that are restored, or
+// that somebody else has changed.
 func (s *Settings) release(records []temporary.Setting) error {
 	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
 	if err != nil {

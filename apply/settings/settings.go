@@ -43,7 +43,7 @@ type Settings struct {
 	inherited map[string]int
 	// ours has the values that this run has written.
 	ours temporary.History
-	// suffix is the last digits of this run's steered rates. See temporary.NewSuffix.
+	// suffix has the last digits of every rate that this run keeps adjusting. See temporary.NewSuffix.
 	suffix string
 	// skipped has the brokers that are down, and whose remaining throttle was already reported.
 	skipped map[state.BrokerID]bool
@@ -103,9 +103,9 @@ const (
 	restoreTimeout = 30 * time.Second
 )
 
-// ResendAfter returns how long to wait for a write to become visible before sending it again. answer is
-// the write's error. An accepted write gets a minute, because after a large change it can take well over
-// ten seconds.
+// ResendAfter returns how long to wait for a write to become visible before sending it again. The argument
+// is the write's error. An accepted write gets a minute, because after a large change it can take well
+// over ten seconds.
 func ResendAfter(answer error) time.Duration {
 	if answer == nil {
 		return time.Minute
@@ -138,7 +138,7 @@ func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.Bro
 }
 
 // Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
-// to confirm it. name is the gate's name in the blocker. During the usual short wait, Gate returns nil, so
+// to confirm it. The blocker's gate gets the given name. During the usual short wait, Gate returns nil, so
 // callers must also check InPlace.
 func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
 	v := s.inUse[key]
@@ -157,8 +157,8 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
 }
 
-// Prior returns the override that a config would have without ballast's temporary value. own is the
-// override that the cluster shows, or nil.
+// Prior returns the override that a config would have without ballast's temporary value. The argument own
+// is the override that the cluster shows, or nil.
 func (s *Settings) Prior(key temporary.Key, own *string) *string {
 	if record := s.recordOf(key); record != nil && record.IsOurs(own) {
 		return record.Prior
@@ -255,8 +255,8 @@ func (s *Settings) track(wanted temporary.Wanted) {
 	}
 }
 
-// decision says what to do with a value that is not in place. next is the record to write, and shown is
-// what the brokers have answered.
+// decision says what to do with a value that is not in place. The field next is the record to write, and
+// shown is what the brokers have answered.
 type decision struct {
 	key    temporary.Key
 	action temporary.Action
@@ -381,9 +381,9 @@ func (s *Settings) write(values []temporary.Setting) error {
 	return nil
 }
 
-// noteAccepted notes that Kafka has accepted the value. If the value is not visible after patience, Gate
-// treats it as dropped by the cluster. A throttle is written a second time before that, which restarts the
-// wait, because another tool may have removed the first write.
+// noteAccepted notes that Kafka has accepted the value. The argument patience is how long the value can
+// stay invisible before Gate treats it as dropped by the cluster. Another tool may have removed a
+// throttle, so a throttle is written once more halfway through, which restarts the wait.
 func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
 	switch {
 	case v.accepted.IsZero():
@@ -447,9 +447,9 @@ func (v *wantedValue) giveUp(why string, args ...any) {
 		LastingIf(true)
 }
 
-// Alter writes one value for each record, and returns one error per record. The function value picks what
-// to write, such as PriorValue. The records must be sorted by key. Every write of a temporary setting goes
-// through Alter, which refuses configs that cannot be temporary.
+// Alter writes one value for each record, and returns one error per record. The last argument is a
+// function that picks the value from a record, such as PriorValue. The records must be sorted by key.
+// Every write of a temporary setting goes through Alter, which refuses configs that cannot be temporary.
 func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string) ([]error, error) {
 	if len(records) == 0 {
 		return nil, nil
@@ -484,7 +484,7 @@ func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(
 }
 
 // needsRecord reports whether a setting must be recorded in the journal before its latest value is
-// written. A new value of a steered rate usually need not be.
+// written. A rate that the run keeps adjusting usually needs a record only for its first value.
 func (s *Settings) needsRecord(next temporary.Setting) bool {
 	recorded := s.session.Recorded.Setting(next.Key)
 	return recorded == nil || !recorded.Covers(next)

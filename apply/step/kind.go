@@ -38,8 +38,8 @@ type Kind interface {
 	Admit(ready []*Task) ([]*Task, error)
 	// Request sends one request for the tasks, and returns an error for each of them.
 	Request(ctx context.Context, tasks []*Task) ([]error, error)
-	// Temporary adds the temporary settings that the tasks need now to wanted. The loop restores every
-	// setting that no kind adds.
+	// Temporary adds to its argument the temporary settings that the tasks need now. The loop restores
+	// every setting that no kind adds.
 	Temporary(wanted temporary.Wanted)
 }
 

@@ -11,7 +11,7 @@ import (
 // change. Elections and moves share one budget.
 type LeaderBudget struct {
 	Limit   config.Elections
-	Used    int                           // This many changes were counted in the current interval.
+	Used    int                           // The number of changes in the current interval.
 	began   time.Time                     // The current interval began at this time.
 	counted map[state.TopicPartition]bool // Count was called for these partitions in the current interval.
 }

@@ -35,22 +35,22 @@ var (
 	TopicMissing = Conflict("it no longer exists")
 )
 
-// InProgress returns an observation with StageInProgress. blocker is nil if the task is advancing.
+// InProgress returns an observation with StageInProgress. Pass a nil blocker if the task is advancing.
 func InProgress(blocker *event.Blocker) Observation {
 	return Observation{Stage: StageInProgress, Blocker: blocker}
 }
 
-// Conflict returns an observation with StageConflict. why is a format for args.
+// Conflict returns an observation with StageConflict. It formats the explanation like fmt.Sprintf.
 func Conflict(why string, args ...any) Observation {
 	return Observation{Stage: StageConflict, Why: fmt.Sprintf(why, args...)}
 }
 
-// Altered returns an observation with StageAltered. why is a format for args.
+// Altered returns an observation with StageAltered. It formats the explanation like fmt.Sprintf.
 func Altered(why string, args ...any) Observation {
 	return Observation{Stage: StageAltered, Why: fmt.Sprintf(why, args...)}
 }
 
-// Unreadable returns an observation with StageUnknown. why is a format for args.
+// Unreadable returns an observation with StageUnknown. It formats the explanation like fmt.Sprintf.
 func Unreadable(why string, args ...any) Observation {
 	return Observation{Stage: StageUnknown, Why: fmt.Sprintf(why, args...)}
 }

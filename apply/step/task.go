@@ -88,8 +88,8 @@ var transitions = map[Status][]Status{
 	Failed:    {},
 }
 
-// SetStatus changes the task's status, and clears its blocker and its mismatch. It does nothing if
-// transitions does not allow the change.
+// SetStatus changes the task's status, and clears Blocker and MismatchSince. It does nothing if the table
+// of transitions does not allow the change.
 func (t *Task) SetStatus(to Status) {
 	if !slices.Contains(transitions[t.Status], to) {
 		return

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// History remembers all values that the current run has written, except for steered rates. A Setting keeps
-// only the last few values, but a throttled replica list can change every second. Without History, an
-// older value on a lagging broker would look like somebody else's change. The zero value is ready to use.
+// History remembers all values that the current run has written, except for rates that are marked by a
+// suffix (see suffix.go). A Setting keeps only the last few values, but a throttled replica list can
+// change every second. Without History, an older value on a lagging broker would look like somebody else's
+// change. The zero value is ready to use.
 type History struct {
 	written map[writtenValue]bool
 }
@@ -33,8 +34,9 @@ func (h *History) Add(record Setting) {
 	}
 }
 
-// WithShown returns a copy of record that also lists shown as one of ballast's values, if this run has
-// written that value. Otherwise it returns record itself. Both arguments can be nil.
+// WithShown checks whether this run has written the value that a broker shows. If so, it returns a copy of
+// the record that has this value in Ours. Otherwise it returns the record itself. Both arguments can be
+// nil.
 func (h *History) WithShown(record *Setting, shown *string) *Setting {
 	if record == nil || shown == nil || slices.Contains(record.Ours, *shown) || !h.written[valueOf(record.Key, *shown)] {
 		return record

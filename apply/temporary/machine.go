@@ -46,7 +46,8 @@ type Attempt struct {
 	InTransit bool
 	// Corrected is true if the run has already overwritten somebody else's change once.
 	Corrected bool
-	// Suffix is the run's suffix if the wanted value is a steered rate. Otherwise it is empty.
+	// Suffix is set if the wanted value is a rate that the run keeps adjusting. It has the last digits
+	// that mark such rates as ballast's. See suffix.go.
 	Suffix string
 }
 
@@ -54,9 +55,9 @@ type Attempt struct {
 // that lags still shows an older one.
 const keptValues = 4
 
-// Set decides what to do so that a config gets the wanted value. record is nil if the journal has no
-// record of the config. For Write, PutBack and Correct, Set also returns the new record, whose Latest is
-// the value to write.
+// Set decides what to do so that a config gets the wanted value. Pass a nil record if the journal has none
+// for the config. For Write, PutBack and Correct, Set also returns the new record, whose Latest is the
+// value to write.
 //
 // A throttled replica list keeps the entries that it had before. A min ISR is only ever lowered, and is
 // left alone once somebody else has changed it.
@@ -141,7 +142,7 @@ func (s Setting) withoutOurs(value *string) *string {
 	return new(strings.Join(theirs, ","))
 }
 
-// entriesOf returns the set of entries in some throttled replica lists.
+// entriesOf returns the set of entries in the given throttled replica lists.
 func entriesOf(lists ...string) map[string]bool {
 	entries := map[string]bool{}
 	for entry := range strings.SplitSeq(strings.Join(lists, ","), ",") {
@@ -150,9 +151,9 @@ func entriesOf(lists ...string) map[string]bool {
 	return entries
 }
 
-// with returns the record as it will be after writing the wanted value. If suffix is set, the value is a
-// steered rate and gets that suffix. shown is the value that brokers show now. If it is one of ballast's,
-// it stays in Ours, however many writes have failed since.
+// with returns the record as it will be after writing the wanted value. A suffix that is not empty
+// replaces the last digits of that value. The argument shown is the value that brokers show now. If it is
+// one of ballast's, it stays in Ours, however many writes have failed since.
 func (s Setting) with(want, suffix string, shown *string) Setting {
 	if s.isList() {
 		want = mergeLists(s.Prior, want)
@@ -187,11 +188,11 @@ func mergeLists(prior *string, entries string) string {
 	return strings.Join(append([]string{*prior}, added...), ",")
 }
 
-// Release decides what to do so that a config which no copy needs gets its earlier value back.
+// Release decides how to restore the earlier value of a config that no copy needs any more.
 //
-// For a min ISR, inherited is the value that the topic would have without an override, or 0 if that is
-// unknown. It must come from the cluster and not from the journal. That way a restore never lowers a min
-// ISR, even if the record was forged.
+// For a min ISR, the argument inherited is the value that the topic would have without an override, or 0
+// if that is unknown. It must come from the cluster and not from the journal. That way a restore never
+// lowers a min ISR, even if the record was forged.
 func Release(record Setting, seen Observed, inherited int) Action {
 	asBefore := state.SameOverride(seen.Own, record.Prior)
 	switch {
@@ -218,8 +219,8 @@ func Release(record Setting, seen Observed, inherited int) Action {
 	return Restore
 }
 
-// PriorMinISR returns the min ISR that the topic will have after a restore. That is inherited if the topic
-// had no override.
+// PriorMinISR returns the min ISR that the topic will have after a restore. If the topic had no override,
+// that is the given inherited value.
 func (s Setting) PriorMinISR(inherited int) int {
 	if s.Prior == nil {
 		return inherited

@@ -103,14 +103,15 @@ type Setting struct {
 	Inherited *state.ConfigValue `json:"inherited,omitempty"`
 	// Ours lists the last few values that ballast has written, oldest first.
 	Ours []string `json:"ours"`
-	// Suffix is set for a steered rate. Every value that ends in these digits also counts as ballast's.
+	// Suffix is set for a rate that the run keeps adjusting. Every value that ends in these digits also
+	// counts as ballast's.
 	Suffix string `json:"suffix,omitempty"`
 	// Restored is true once Kafka has accepted the restore of Prior. Brokers may not show it yet.
 	Restored bool `json:"-"`
 }
 
-// Latest returns the last value in Ours, or nil if there is none. For a steered rate from an earlier run,
-// the broker can have a newer value, because the journal does not record each of them.
+// Latest returns the last value in Ours, or nil if there is none. If an earlier run kept adjusting the
+// rate, the broker can have a newer value, because the journal does not record each adjustment.
 func (s Setting) Latest() *string {
 	if len(s.Ours) == 0 {
 		return nil
@@ -119,7 +120,7 @@ func (s Setting) Latest() *string {
 }
 
 // IsOfDeletedTopic reports whether the setting belongs to a deleted topic that had the same name as the
-// live one. It compares their ids (KIP-516). It returns false if live is nil.
+// live one. It compares their ids (KIP-516). It returns false if there is no live topic.
 func (s Setting) IsOfDeletedTopic(live *state.Topic) bool {
 	return live != nil && live.HasDifferentID(&state.Topic{ID: s.TopicID})
 }

@@ -1,7 +1,8 @@
 // Package throttle chooses the throttles of copies, between brokers (KIP-73) and between log dirs
 // (KIP-113). It has no I/O and no clock.
 //
-// Each broker has a rate, which the gate steers by its write delay, like delay-based congestion control:
+// Each broker has a rate, which follows the broker's write delay, as in delay-based congestion control.
+// This package calls that control the gate. The ceiling is the configured throttle.
 //
 //  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
 //  2. Congestion avoidance: every 20 s, it rises in proportion to the distance from a target delay, or falls
@@ -14,11 +15,11 @@
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the
 // listed replicas that are out of sync, but it charges all replication of a listed partition to the
-// rate. So only copies in flight are listed, and their producers' rate comes on top.
+// rate. So only copies in flight are listed, and the rate of their producers is added to the throttle.
 //
 //	gate.go   the method above; read it first
 //	lists.go  a copy, and its entries in the lists
-//	rates.go  what must pass each throttle, from the brokers' rates and the copies that run
+//	rates.go  how many bytes per second each throttle must let through
 //	quota.go  the value of one throttle, and when it is worth a write
 //	pace.go   the speed and its limit, as progress and the summary show them
 package throttle

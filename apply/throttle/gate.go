@@ -9,24 +9,25 @@ import (
 	"ballast/state"
 )
 
-// broker is the gate's state of one broker. Rates are bytes per second.
+// broker is the state of one broker's rate control. Rates are bytes per second.
 //
-// A broker is either on a ramp or at rest. On a ramp, its rate changes every second: at the start of a run,
-// in slow start and after a pause. At rest, its rate changes at most every 20 seconds, apart from cuts.
+// A broker is either on a ramp or at rest. It is on a ramp at the start of a run, in slow start and after
+// a pause. Its rate then changes every second. At rest, its rate changes at most every 20 seconds, apart
+// from cuts.
 type broker struct {
 	rate      float64 // how fast it can copy its backlog; +Inf if only the ceiling limits it
 	threshold float64 // the rate at which slow start ends
-	highest   float64 // the most that it has copied within its limit
+	highest   float64 // its highest throughput while its delay was within the limit
 	isRising  bool    // the last adjustment has raised the rate noticeably
 
 	delayRatio float64 // the moving average of [delay.Reading.Ratio]
-	deviation  float64 // the moving average of its distance from that
+	deviation  float64 // the moving average of a reading's distance from delayRatio
 	isHigh     bool    // the last reading was above the limit
 	paused     bool
 
-	share        float64 // the part of rate that the other ends of its copies between brokers can match
-	isBottleneck bool    // its share was about all of its rate, which can have grown since
-	waitsForPeer bool    // it is calm, and its share is less than half of its rate
+	share        float64 // how much of its rate it can use, given the rates of the brokers it copies with
+	isBottleneck bool    // its share was about its whole rate when shares were last computed
+	waitsForPeer bool    // its delay is low, and slower brokers hold it below half of its rate
 	movesLogDir  bool    // it moves replicas between its log dirs
 
 	measuredAt, adjustedAt, cutAt, writtenAt time.Time
@@ -39,15 +40,15 @@ type broker struct {
 // Rates are bytes per second.
 const (
 	firstRate = 2_000_000
-	minRate   = 100_000 // unless the ceiling is lower. Live writes come on top, so every copy ends
+	minRate   = 100_000 // the lowest rate, unless the ceiling is lower; producers' writes come on top
 )
 
 const (
-	rampInterval = time.Second      // between two adjustments in the start period, in slow start and after a pause
-	restInterval = 20 * time.Second // between two others. That leaves room for one cut among four writes a minute
-	cutInterval  = 2 * time.Second  // in which a cut reaches the broker, and its queues drain
+	rampInterval = time.Second      // the time between two adjustments on a ramp
+	restInterval = 20 * time.Second // the same at rest; with one cut, that makes four writes per minute
+	cutInterval  = 2 * time.Second  // the time for a cut to reach the broker, and for its queues to drain
 	relapseTime  = 30 * time.Second // a second cut within this time pauses the copies
-	startPeriod  = 90 * time.Second // from the first copy. Many runs are no longer
+	startPeriod  = 90 * time.Second // the length of the first ramp; many runs end within it
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
@@ -56,7 +57,7 @@ const (
 const (
 	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
 	easingDelay = delay.NearLimit // above this, a rate falls
-	deviations  = 2.5             // at rest, the dead band reaches this many mean deviations below easingDelay
+	deviations  = 2.5             // at rest, a rate stops growing this many mean deviations below easingDelay
 )
 
 // The largest change of a rate in one adjustment, and the factors of a cut.
@@ -70,13 +71,13 @@ const (
 func (r *Rates) StartSlowly() {
 	r.isSlowStart = true
 	r.usual = firstRate
-	r.inherited = nil // the gate can have lowered them
+	r.inherited = nil // the earlier run may have lowered its throttles for a delay that is over
 	clear(r.brokers)
 	clear(r.quotas)
 }
 
-// Steer adapts the rate of each broker that copies to its write delay. A broker without a
-// reading has no producers that the gate could see.
+// Steer adapts the rate of each broker that copies to its write delay. A broker without a reading counts
+// as having no delay.
 func (r *Rates) Steer(now time.Time, readings map[state.BrokerID]delay.Reading) {
 	for id, b := range r.brokers {
 		if b.paused || (b.isRamping(b.measuredAt) && b.isRising) {
@@ -164,7 +165,8 @@ func (b *broker) isCalm() bool { return b.delayRatio < rampTarget/2 }
 // cut lowers the rate of a broker whose delay is above its limit.
 //
 // A single cut at rest needs no pause, and only one write: Kafka stops the copies by itself until their
-// average is below the new throttle. WasHigh is true if the previous reading was above the limit, too.
+// average is below the new throttle. The argument wasHigh is true if the previous reading was above the
+// limit, too.
 func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b := r.brokers[id]
 	sinceCut := now.Sub(b.cutAt)
@@ -172,7 +174,7 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	case sinceCut >= quotaWindow:
 		r.lower(b, min(b.used(), r.achieved(now, id)), cutFactor)
 		b.threshold = b.rate
-	case wasHigh: // the broker itself can have stalled, which says nothing about its threshold
+	case wasHigh: // the broker itself may have stalled, so keep its threshold
 		r.lower(b, b.rate, deepCutFactor)
 	default:
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
@@ -186,7 +188,8 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 	b.isRising = false
 }
 
-// lower sets a broker's rate to factor times the rate that its copies really use, but not below the floor.
+// lower multiplies the rate that a broker's copies really use by a factor, and makes that the broker's
+// rate. The rate does not fall below r.floor().
 func (r *Rates) lower(b *broker, inUse, factor float64) {
 	b.rate = max(factor*min(inUse, r.rateOf(b)), r.floor())
 }
@@ -204,13 +207,15 @@ func (r *Rates) adjust(now time.Time, id state.BrokerID) {
 			b.threshold = b.rate
 		}
 	case b.used() >= b.rate/2 && b.rate < float64(r.ceiling):
-		// A broker that is calm well above its threshold, but far below what brokers have copied, is past an incident.
+		// If the delay is low although the rate is well above the threshold, the cause of the last cut is
+		// over. If the rate is also far below the best one of this run, return to slow start.
 		if b.isCalm() && b.rate > b.threshold/cutFactor && b.rate < r.highest*2/3 {
 			b.threshold = cutFactor * r.highest
 			b.ramp(now)
 		}
-		// A rate far beyond the achieved one would prove nothing, and arrive all at once later. The
-		// square root allows for a queue that grows faster than its load.
+		// Keep the rate near the achieved one. A much higher rate would be untested, and would hit the
+		// broker all at once when the copies can use it. The square root allows for a delay that grows
+		// faster than the load.
 		const mostUnused = 8
 		usable := r.achieved(now, id) * min(math.Sqrt(rampTarget/b.delayRatio), mostUnused)
 		b.rate = max(b.rate, min(r.raised(now, b), usable))
@@ -227,8 +232,9 @@ func (r *Rates) raised(now time.Time, b *broker) float64 {
 	headroom := max(1-b.delayRatio/rampTarget, 0)
 	switch {
 	case !b.isRamping(now):
-		// Bursts cause cuts, so a delay that varies counts as higher. A broker far below the fastest
-		// one takes larger steps, or those that share its producers would leave it no room.
+		// Bursts cause cuts, so a delay that varies counts as higher. A broker far below the fastest one
+		// takes larger steps. Otherwise faster brokers that share its producers would use up the allowed
+		// delay.
 		headroom = max(1-(b.delayRatio+deviations*b.deviation)/easingDelay, 0)
 		step := restStep * math.Sqrt(b.rate*max(b.rate, r.highest))
 		return b.rate + step*headroom*min(now.Sub(b.cutAt).Seconds()/cooldown.Seconds(), 1)
@@ -240,7 +246,7 @@ func (r *Rates) raised(now time.Time, b *broker) float64 {
 	return b.rate // the ramp ends
 }
 
-// noteLowest follows for how long a broker has been at the lowest rate. Short rises do not count.
+// noteLowest tracks how long a broker has been at the lowest rate. A small rise does not reset that time.
 func (r *Rates) noteLowest(now time.Time, b *broker) {
 	const shortRise = 4 * minRate
 	switch {
@@ -265,8 +271,9 @@ func (r *Rates) updateUsual(now time.Time) {
 	}
 }
 
-// SingleCopyRate returns the bytes per second that a broker copies, if the gate limits it to one large copy
-// in each direction. It returns 0 if the broker can have more copies.
+// SingleCopyRate returns the bytes per second that a broker copies, if its write delay keeps it below the
+// ceiling. Such a broker should have only one large copy in each direction. For any other broker, it
+// returns 0.
 //
 // A second copy would not make a limited broker faster. It would add its live writes, and enlarge every
 // fetch that producers wait for.

@@ -15,7 +15,7 @@ type Copy struct {
 	Leader    state.BrokerID   // sends the copy; state.NoLeader if there is none
 	Sources   []state.BrokerID // the leader, and the replicas that can take its place
 	Receivers []state.BrokerID // new replicas that are not in sync yet
-	Stalled   []state.BrokerID // those of them that are down or make no progress
+	Stalled   []state.BrokerID // the receivers that are down or make no progress
 	Followers int              // how many other followers are alive, whether in sync or not
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
@@ -28,7 +28,8 @@ type Side struct {
 	Brokers []state.BrokerID
 }
 
-// Sides returns the throttle of the receivers. If both is true, it also returns the throttle of the sources.
+// Sides returns the throttle of the receivers. If its argument is true, it also returns the throttle of
+// the sources.
 func (c *Copy) Sides(both bool) []Side {
 	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
 	if both {
@@ -38,7 +39,8 @@ func (c *Copy) Sides(both bool) []Side {
 }
 
 // Lists returns the lists of throttled replicas for copies, in the form PARTITION:BROKER,…. It
-// also returns the copies that fit into them, in their order. Capacity is how many bytes a list can have.
+// also returns the copies that fit into them, in their order. The function capacity returns how many bytes
+// a list can have.
 func Lists(copies []*Copy, bothSides bool, capacity func(temporary.Key) int) (lists map[temporary.Key]string, listed []*Copy) {
 	entries := map[temporary.Key][]string{}
 	length := map[temporary.Key]int{}

@@ -65,7 +65,8 @@ func (p Pace) Reason() string {
 }
 
 // Limit returns what limits the copies that run now. With [ByProducers], it also returns the brokers. It
-// returns "" if neither the gate nor the ceiling does, as when links or disks are slower than both.
+// returns "" if neither the write delay nor the ceiling limits them, as when links or disks are the
+// bottleneck.
 func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	const delivered = 0.7 // Kafka delivers about three quarters of a throttle or more
 	for id, b := range r.brokers {
@@ -86,7 +87,7 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 	return limit, nil
 }
 
-// Gated reports whether the gate keeps some copy below the ceiling.
+// Gated reports whether the control of the write delay keeps any copy below the ceiling.
 func (r *Rates) Gated() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(r.brokers)), r.isGated)
 }
@@ -96,7 +97,8 @@ func (r *Rates) isGated(b *broker) bool {
 	return b.rate < float64(r.ceiling) && (b.isBottleneck || b.movesLogDir)
 }
 
-// AtLowestRate returns the brokers whose write delay has kept their copies at the lowest rate for some time.
+// AtLowestRate returns the brokers whose write delay has kept their copies at the lowest rate for at least
+// the given time.
 func (r *Rates) AtLowestRate(now time.Time, atLeast time.Duration) (ids []state.BrokerID) {
 	for id, b := range r.brokers {
 		if !b.lowestSince.IsZero() && now.Sub(b.lowestSince) >= atLeast {
@@ -117,7 +119,7 @@ type Report struct {
 	Slowed        []state.BrokerID `json:"slowed_brokers,omitempty"`
 }
 
-// Add counts a delay that has lasted for some time, and the brokers that were slowed for it.
+// Add counts a delay that has lasted for the given time, and the brokers that were slowed because of it.
 func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 	r.Highest = max(r.Highest, delay.Seconds())
 	if r.Seconds += lasted.Seconds(); r.Seconds > 0 {

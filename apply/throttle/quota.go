@@ -13,13 +13,13 @@ const leastChange = 0.03
 
 // demand is what should pass a throttle, in bytes per second.
 type demand struct {
-	backlog float64 // the records that the partitions already have
-	live    float64 // the records that producers write meanwhile
+	backlog float64 // the rate for the records that the partitions already have
+	live    float64 // the rate at which producers write new records
 
 	standby bool      // the broker would only send if it became a leader
 	paused  bool      // nothing should pass for now
-	ramping bool      // the backlog changes every second
-	cutAt   time.Time // when the gate last cut the backlog
+	ramping bool      // the rate for the backlog changes every second
+	cutAt   time.Time // when a high write delay last cut the rate for the backlog
 }
 
 func (d demand) total() float64 {
@@ -29,7 +29,8 @@ func (d demand) total() float64 {
 	return d.backlog + d.live
 }
 
-// lowest returns the lowest throttle with which the copies end. A run can be killed at any value.
+// lowest returns the lowest throttle with which the copies still finish. No throttle is set lower, because
+// a run that is killed leaves its last value in place.
 func (d demand) lowest() float64 { return min(d.backlog, minRate) + d.live }
 
 // quota is one throttle of one broker.
@@ -45,8 +46,8 @@ type quota struct {
 //
 // A throttle that steps up releases eleven seconds of the difference at once. One that steps down
 // stops its copies for seconds, and then lets them run at the old rate. Both patterns come back with
-// every window, so only small steps are harmless. On a ramp, the value is therefore the mean
-// demand of the window, with which the copies run at the demanded rate.
+// every window, so only small steps are harmless. So while the rate changes every second, the value is the
+// mean demand over the window. With that value, the copies run at the demanded rate.
 func (q *quota) next(now time.Time, want demand) float64 {
 	if n := len(q.demanded); n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow {
 		last := q.demanded[n-1]
@@ -74,14 +75,14 @@ func (q *quota) onRamp(now time.Time, want demand) float64 {
 		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)
 		if copied, _ := q.copied.lastOf(before - unmeasured); copied > 0 { // otherwise Kafka's window begins anew
 			passed := copied + (unmeasured.Seconds()+creditSeconds)*want.backlog + seconds*want.live
-			bytes = min(bytes, max(passed, bytes/2)) // Kafka can have counted live writes that nobody has measured
+			bytes = min(bytes, max(passed, bytes/2)) // Kafka may have counted live writes that were not measured
 		}
 	}
 	return (bytes + want.total()*rampInterval.Seconds()) / (seconds + rampInterval.Seconds())
 }
 
-// isUrgent reports whether a new value cannot wait: the copies would not end, the gate has cut or
-// paused them, or they would run at a very different rate.
+// isUrgent reports whether a new value cannot wait: the copies would not end, a high write delay has cut
+// or paused them, or they would run at a very different rate.
 func (q *quota) isUrgent(value float64, want demand) bool {
 	isCut := (want.paused || want.cutAt.After(q.writtenAt)) && value < q.value && q.isWorthWriting(value, want)
 	isFarOff := q.value > 1.5*value || q.value-want.live < (value-want.live)/2
@@ -112,8 +113,8 @@ func (s *series) add(next sample) {
 	}
 }
 
-// lastOf returns the bytes in a span that ends with the last sample, and its seconds. The span is shorter
-// if the series is. The series must not be empty.
+// lastOf returns the bytes in a span that ends with the last sample, and the span's length in seconds. If
+// the series is shorter than the span, it covers the whole series. The series must not be empty.
 func (s series) lastOf(span time.Duration) (bytes, seconds float64) {
 	last := s[len(s)-1]
 	start := last.at.Add(-span)

@@ -11,22 +11,25 @@ import (
 
 // Rates chooses the rates of throttles. All rates are bytes per second.
 //
-// Each broker has one rate for its backlog: the ceiling, or less if the gate has lowered it. Each of its
-// throttles is that rate, with the live writes of the copied partitions on top. So the start or the end
-// of a copy seldom changes a throttle. If senders have no throttle, their receivers share their rate instead.
+// Each broker has one rate for its backlog, the records that its copies still lack. That rate is the
+// ceiling, or less if the write delay is too high (see gate.go). Each of its throttles is that rate, with
+// the live writes of the copied partitions on top. So the start or the end of a copy seldom changes a
+// throttle. If senders have no throttle, a sender's rate is divided among its receivers' throttles
+// instead.
 type Rates struct {
 	ceiling     int64
 	bothSides   bool
 	isSlowStart bool
 	usual       float64   // the rate of a broker that has not copied yet
-	highest     float64   // the highest rate at which any broker has copied within its limit
+	highest     float64   // the best throughput of any broker while its delay was within the limit
 	began       time.Time // when the first copy was about to start
 	brokers     map[state.BrokerID]*broker
 	quotas      map[temporary.Key]*quota
 	inherited   map[temporary.Key]int64
 }
 
-// NewRates returns rates up to a ceiling, which is above 0. Without bothSides, senders get no throttle.
+// NewRates returns rates up to a ceiling, which must be above 0. If bothSides is false, senders get no
+// throttle.
 func NewRates(ceiling int64, bothSides bool) *Rates {
 	return &Rates{
 		ceiling:   ceiling,
@@ -96,7 +99,8 @@ func (r *Rates) Throttles(now time.Time, copies []*Copy) map[temporary.Key]int64
 }
 
 // LogDirThrottles returns the throttle of each broker that moves replicas between its log dirs, or is
-// about to. WriteRates has these brokers, with what producers write to the moving replicas.
+// about to. The map writeRates has an entry for each such broker: the rate at which producers write to its
+// moving replicas.
 func (r *Rates) LogDirThrottles(now time.Time, writeRates map[state.BrokerID]int64) map[temporary.Key]int64 {
 	demands := map[temporary.Key]demand{}
 	for id, writeRate := range writeRates {
@@ -149,7 +153,7 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 	return values
 }
 
-// flow is the copies from one broker to another, with their part of both rates.
+// flow stands for all copies from one broker to another, and has the rate that they get together.
 type flow struct {
 	from, to state.BrokerID
 	rate     float64

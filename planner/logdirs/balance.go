@@ -21,8 +21,8 @@ const (
 
 // Balance moves replicas between the log dirs of each broker that is not even (see IsEven). A log
 // dir's share of the broker's data is proportional to its capacity, and tolerance is a fraction of
-// that share. All brokers together copy at most budget bytes. They take turns, so that one broker
-// cannot use up the budget. Call Place on each broker first.
+// that share. The budget is the most bytes that all brokers together can copy. They take turns, so that
+// one broker cannot use up the budget. Call Place on each broker first.
 func Balance(brokers []*Broker, tolerance float64, budget int64) {
 	var uneven []*balancer
 	for _, b := range brokers {
@@ -49,8 +49,8 @@ func (b *Broker) IsEven(tolerance float64) bool {
 	return !slices.ContainsFunc(s.dirs, func(d *Dir) bool { return s.isOutside(d, tolerance) })
 }
 
-// shares has the log dirs of a broker that take part in balancing. mean is the used fraction of
-// their total capacity, which each of them should have.
+// shares has the log dirs of a broker that take part in balancing. The field mean is the used fraction of
+// their total capacity. Each of them should be that full.
 type shares struct {
 	dirs []*Dir
 	mean float64
@@ -98,8 +98,8 @@ func newBalancer(b *Broker) *balancer {
 }
 
 // improve moves one replica from a fuller log dir to an emptier one. At least one of the two must
-// be outside of the tolerance. It subtracts the copied bytes from budget, and reports whether it
-// found such a move.
+// be outside of the tolerance. It subtracts the copied bytes from the budget, and reports whether it found
+// such a move.
 func (b *balancer) improve(tolerance float64, budget *int64) bool {
 	slices.SortStableFunc(b.dirs, func(x, y *Dir) int { return cmp.Compare(y.utilization(), x.utilization()) })
 	for i, from := range b.dirs {

@@ -133,7 +133,7 @@ func (p *partition) afterPlan() Partition {
 	return out
 }
 
-// adopt copies into m the changes that were made in next, a model that afterPlan returned.
+// adopt copies into m the changes that were made in another model, which must come from m.afterPlan.
 func (m *model) adopt(next *model) {
 	for i := range m.partitions {
 		p := &m.partitions[i]

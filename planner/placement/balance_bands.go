@@ -84,8 +84,8 @@ var (
 	widestWidths = loads{DiskUse: 0.99, NetworkIn: 0.95, ReplicaCount: 0.99, NetworkOut: 0.95, LeaderCount: 0.99}
 )
 
-// widen returns the widths to try next, after a search has failed to reach the bands. excess says
-// by how much it failed in each measure. Traffic is the noisiest measure and needs its gap most, so
+// widen returns the widths to try next, after a search has failed to reach the bands. The argument excess
+// says by how much it failed in each measure. Traffic is the noisiest measure and needs its gap most, so
 // its bands widen only if traffic itself is outside of them.
 func widen(widths, excess loads) loads {
 	for m := range Measure(measureCount) {
@@ -117,8 +117,8 @@ func (b *balancer) center(c *constraint, m Measure) float64 {
 	return min(max(c.share, c.reachable-slack), c.reachable+slack)
 }
 
-// bandAround returns a range around a constraint's center. On each side it extends by part times
-// the tolerance, but at least by minWidth, which is in the unit of the measure.
+// bandAround returns a range around a constraint's center. The argument part is its width on each side, as
+// a fraction of the tolerance. That width is at least minWidth, which is in the unit of the measure.
 func (b *balancer) bandAround(c *constraint, m Measure, part, minWidth float64) band {
 	if c.fraction == 0 {
 		return anyLoad
@@ -195,8 +195,8 @@ func (b *balancer) isWithinBands() bool {
 	return !b.isBeyondLimits(0)
 }
 
-// isBeyondLimits reports whether some load is outside of its limit by more than margin, which is a
-// fraction of the broker's share.
+// isBeyondLimits reports whether some load is outside of its limit by more than the given margin, which is
+// a fraction of the broker's share.
 func (b *balancer) isBeyondLimits(margin float64) bool {
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {

@@ -43,7 +43,7 @@ func (p *Partition) loadWith(replicas int) loads {
 }
 
 // networkOut returns the bytes per second that a leader sends to its consumers and followers.
-// replicas counts the live replicas, including the leader.
+// The argument replicas counts the live replicas, including the leader.
 func networkOut(read, write float64, replicas int) float64 { return read + write*float64(replicas-1) }
 
 // LoadOn returns the load that the partition puts on a broker if it has the given replica list. The
@@ -221,7 +221,7 @@ func (b *balancer) setReachableShares() {
 	}
 }
 
-// pools groups the items by their rules.
+// pools groups the partitions that the search can change by their rules.
 func (b *balancer) pools() []loadPool {
 	type rules struct {
 		brokers *brokerSet

@@ -19,7 +19,7 @@ type MeasureReport struct {
 	Measure Measure
 	// Before and After are the largest deviation of any broker, without and with the plan.
 	Before, After Deviation
-	// Obstacle is the reason why After is beyond the tolerance. It is "" if After does not matter.
+	// Obstacle is the reason why After is beyond the tolerance. It is "" if After.Matters is false.
 	Obstacle Obstacle
 	// Topic and Partition name the partition that is too heavy, if Obstacle is HeavyPartition.
 	Topic     int

@@ -146,7 +146,7 @@ func (p *partition) canBalance() bool {
 	return !lags && (p.Movable || p.ruleCopies > 0)
 }
 
-// run balances the load, and copies at most budget bytes for that. It reports whether a larger
+// run balances the load, and copies at most the bytes in the budget for that. It reports whether a larger
 // budget would achieve more.
 //
 // It first searches without a limit, and searches again within the budget only if that result
@@ -190,8 +190,8 @@ func (b *balancer) sortItems() {
 	}
 }
 
-// searchWithin searches again from start, and spends the budget on the steps that gain most per
-// byte. It keeps even a small gain, since the next plans continue the work with a new budget.
+// searchWithin searches again from the given checkpoint, and spends the budget on the steps that gain most
+// per byte. It keeps even a small gain, since the next plans continue the work with a new budget.
 func (b *balancer) searchWithin(budget int64, start checkpoint) {
 	b.restore(start)
 	b.budget = budget
@@ -238,8 +238,8 @@ func (b *balancer) search(start checkpoint) {
 	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
-// restart searches again from start several times, with the items in other orders. It reports
-// whether one of the searches reaches the bands. It does so only if there are few partitions: a
+// restart searches again from the given checkpoint several times, with the items in other orders. It
+// reports whether one of the searches reaches the bands. It does so only if there are few partitions: a
 // search then often ends in a local optimum, and another try is cheap.
 func (b *balancer) restart(start checkpoint) bool {
 	const tries = 12
@@ -260,8 +260,8 @@ func (b *balancer) restart(start checkpoint) bool {
 	return false
 }
 
-// isWorthwhile reports whether the placement improves enough on start to justify its moves. If
-// small gains were accepted, noise in the measured traffic would cause one plan after the other.
+// isWorthwhile reports whether the placement improves enough on the given checkpoint to justify its moves.
+// If small gains were accepted, noise in the measured traffic would cause one plan after the other.
 func (b *balancer) isWorthwhile(start checkpoint) bool {
 	if start.clearlyUneven && !b.isBeyondLimits(0) {
 		return true
@@ -293,7 +293,8 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	return false
 }
 
-// isCloserToLimits reports whether the brokers exceed their limits by less in total than at start.
+// isCloserToLimits reports whether the brokers exceed their limits by less in total than at the given
+// checkpoint.
 // Comparing the distances from the bands is not enough, since the bands depend on which measures
 // are triggered. Each of two placements could look better than the other, and successive plans
 // would move the same replicas back and forth.
@@ -352,7 +353,8 @@ func (b *balancer) restore(c checkpoint) {
 	b.spent = c.spent
 }
 
-// markBalanced sets balanced for the partitions whose brokers or leader differ from the checkpoint.
+// markBalanced sets the field balanced of the partitions whose brokers or leader differ from the
+// checkpoint.
 func (b *balancer) markBalanced(c checkpoint) {
 	for i := range b.items {
 		it := &b.items[i]

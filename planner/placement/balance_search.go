@@ -61,8 +61,8 @@ func (c *constraint) slope() float64 {
 	return math.Copysign(c.multiplier*(2*d+linearPenalty)*c.perShare, c.load-c.band.low)
 }
 
-// descend resets the multipliers to firstMultiplier, and searches while it raises them up to
-// ceiling. It reports whether all loads end within their bands.
+// descend resets the multipliers to firstMultiplier, and searches while it raises them up to the ceiling.
+// It reports whether all loads end within their bands.
 func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
 	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 { return min(firstMultiplier, ceiling*importance[m]) })
 	return b.takeSteps(ceiling)
@@ -97,7 +97,7 @@ func (b *balancer) takeSteps(ceiling float64) (withinBands bool) {
 }
 
 // stepAll takes the best step of each item that this round visits. The heaviest items come first,
-// unless shuffled is set.
+// unless b.shuffled is set.
 func (b *balancer) stepAll() {
 	b.round++
 	b.findUnderloaded()
@@ -115,9 +115,9 @@ func (b *balancer) stepAll() {
 	}
 }
 
-// prefetch reads the memory that the steps of some items will need, to load it into the processor's
-// cache. The data is scattered, and the processor can wait for many independent reads at once. This
-// saves a large search a quarter of its time.
+// prefetch reads the memory that the steps of the given items will need, to load it into the processor's
+// cache. The data is scattered, and the processor can wait for many independent reads at once. This saves
+// a large search a quarter of its time.
 func (b *balancer) prefetch(items []*item) {
 	for _, it := range items {
 		b.prefetched += int(it.brokers[0])

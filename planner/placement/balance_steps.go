@@ -12,7 +12,8 @@ import (
 // step changes one partition: it moves a replica, changes the preferred leader, or both.
 type step struct {
 	*item
-	// from and to are the brokers between which a replica moves. Both are none if no replica moves.
+	// The fields from and to are the brokers between which a replica moves. Both have the value none if no
+	// replica moves.
 	from, to int16
 	// newLeader is the preferred leader after the step, which can be the present one.
 	newLeader int16
@@ -195,7 +196,7 @@ func (f *stepFinder) lowestArrivalDelta(slopes *loads) float64 {
 	return replica
 }
 
-// considerTargets tries some brokers as the target of a copy. In a large cluster, a light partition
+// considerTargets tries the given brokers as the target of a copy. In a large cluster, a light partition
 // tries only a few brokers per round, and different ones in the next round.
 func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta float64) {
 	// A partition is light if it has less than this fraction of an average broker's load.
@@ -222,9 +223,9 @@ func (f *stepFinder) considerTargets(from int16, brokers []int16, copyDelta floa
 // manyItems is the number of items above which light partitions try only a few brokers per round.
 const manyItems = 1000
 
-// considerMove tries moving a replica, combined with each possible leader. delta must include the
-// cost of the copy and the penalty change of the source. considerMove adds the penalty change of
-// the target.
+// considerMove tries moving a replica, combined with each possible leader. The given delta must include
+// the cost of the copy and the penalty change of the source. considerMove adds the penalty change of the
+// target.
 func (f *stepFinder) considerMove(from, to int16, delta float64) {
 	it := f.it
 	if has(it.brokers, to) {

@@ -84,7 +84,7 @@ func (b *balancer) swappableItems() [][]*item {
 }
 
 // bestSwap returns the swap of a broker that gains most. If no swap gains, the result's partner is
-// none. items has the items that each broker offers.
+// none. The second argument has the items that each broker offers.
 func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	best := swap{partner: none, delta: -roundingError}
 	pieces := rotated(b.usable, b.round<<16+int32(broker))
@@ -114,8 +114,9 @@ func (b *balancer) bestSwap(broker int16, items [][]*item) swap {
 	return best
 }
 
-// halfSwaps returns, for each item, the step that gives the role of the broker from to the broker
-// to, if that step is allowed. If to already has a replica, only the leadership can move.
+// halfSwaps returns, for each item, the step that hands the first broker's replica and leadership to the
+// second broker, if that step is allowed. If the second broker already has a replica, only the leadership
+// can move.
 func (b *balancer) halfSwaps(items []*item, from, to int16) (out []halfSwap) {
 	for _, it := range items {
 		s := step{item: it, from: from, to: to, newLeader: it.leader}

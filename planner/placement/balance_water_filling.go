@@ -13,8 +13,8 @@ type waterFillBroker struct{ share, load float64 }
 // waterFillNode is a part of the cluster that carries the load of one loadPool. The root is the whole
 // cluster, and the leaves are racks. Sites are in between, if there are any.
 type waterFillNode struct {
-	// least and most bound the load that the node gets. They are equal in the root, which must take
-	// the whole load of the pool.
+	// The fields least and most are the limits of the load that the node gets. They are equal in the root,
+	// which must take the whole load of the pool.
 	least, most float64
 	children    []waterFillNode
 
@@ -35,9 +35,9 @@ func (n *waterFillNode) addBroker(b *waterFillBroker) {
 
 func (n waterFillNode) isEmpty() bool { return len(n.brokers)+len(n.children) == 0 }
 
-// waterFill adds the load of some pools to their brokers. roots has the tree of each pool. It
-// redistributes one pool at a time while the others stay fixed, and repeats that until the loads
-// converge (coordinate descent).
+// waterFill adds the load of pools to their brokers. It takes the root of each pool's tree. It
+// redistributes one pool at a time while the others stay fixed, and repeats that until the loads converge
+// (coordinate descent).
 func waterFill(roots []waterFillNode) {
 	const maxSweeps = 20
 	// The loads have converged once a sweep changes them by less than this fraction of a share.
@@ -93,8 +93,8 @@ func (n *waterFillNode) boundedIntake(level float64) float64 {
 	return min(max(n.intake(level), n.least), n.most)
 }
 
-// findLevel returns the level at which intake reaches amount. It uses bisection, so intake must
-// never fall as the level rises.
+// findLevel returns the level at which the function intake reaches the given amount. It uses bisection, so
+// that function must never fall as the level rises.
 func findLevel(amount float64, intake func(level float64) float64) float64 {
 	const steps = 40
 	low, high := 0.0, float64(1<<16)

@@ -25,9 +25,9 @@ const (
 // their sums are exact.
 const fixedPoint = 1 << 30
 
-// marginalSkew returns how much the skew grows if broker b, which has count replicas or leaders,
-// gets one more. The skew is the sum of count² / weight over all brokers. It is lowest if the
-// counts are proportional to the weights (the Sainte-Laguë method).
+// marginalSkew returns how much the skew grows if broker b gets one more replica or leader. The argument
+// count is how many it has now. The skew is the sum of count² / weight over all brokers. It is lowest if
+// the counts are proportional to the weights (the Sainte-Laguë method).
 func (m *model) marginalSkew(b int16, count int32) int64 {
 	// The growth of the square is (count+1)² - count² = 2·count + 1.
 	skew := (2*int64(count) + 1) * fixedPoint
@@ -62,7 +62,7 @@ func (m *model) skewChange(totals topicTotals, counts []int32, from, to int16) i
 }
 
 // marginalCost returns the cost of one more replica or leader on broker b. ofTopic is how many of
-// them the broker has of this topic, and total is how many it has of all topics.
+// them the broker has of this topic, and the argument total is how many it has of all topics.
 func (m *model) marginalCost(totals topicTotals, b int16, ofTopic, total int32) cost {
 	return cost{topicSkew: m.marginalTopicSkew(totals, b, ofTopic), clusterSkew: m.marginalSkew(b, total)}
 }

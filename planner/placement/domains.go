@@ -25,8 +25,8 @@ type site struct {
 	racks  []int16
 }
 
-// NewDomains returns the domains of a cluster with the given number of racks. sites lists the racks
-// of each site.
+// NewDomains returns the domains of a cluster with the given number of racks. The second argument lists
+// the racks of each site.
 func NewDomains(racks int, sites [][]int16) *Domains {
 	d := &Domains{siteOf: make([]int16, racks+1), sites: make([]site, len(sites)+1)}
 	for i := range d.sites {

@@ -51,7 +51,7 @@ func (m *model) orderChangedLists() []int16 {
 	return lists
 }
 
-// orderByCounts orders the lists of some partitions for an even number of leaders after a failure.
+// orderByCounts orders the lists of the given partitions for an even number of leaders after a failure.
 // To get out of a local optimum, it then also tries orders that are equally good. It keeps those
 // only if they lead to a real gain.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
@@ -67,8 +67,8 @@ func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	copy(lists, best)
 }
 
-// forFailover returns the partition as the search sees it, for NetworkOut or LeaderCount. The
-// result shares its list with lists.
+// forFailover returns the partition as the search sees it, for NetworkOut or LeaderCount. The result's
+// replica list is a slice of the given array, not a copy.
 func (p *partition) forFailover(measure Measure, lists []int16) failoverPartition {
 	out := failoverPartition{id: p.firstSlot, list: p.slotsIn(lists), offline: p.Offline, read: 1}
 	if measure == NetworkOut {

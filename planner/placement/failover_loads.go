@@ -27,8 +27,8 @@ type failoverBroker struct {
 	leads bool
 }
 
-// loadsAfterFailures returns the loads after each failure. measure is NetworkOut or LeaderCount.
-// lists has the replica lists of all partitions, indexed by slot.
+// loadsAfterFailures returns the loads after each failure. The measure must be NetworkOut or LeaderCount.
+// The second argument has the replica lists of all partitions, indexed by slot.
 func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoads {
 	f := &failoverLoads{
 		rank:     func(slot int32, b int16) int32 { return m.successorRank(m.partitionAt(slot), b) },
@@ -64,8 +64,8 @@ func (m *model) loadsAfterFailures(measure Measure, lists []int16) *failoverLoad
 	return f
 }
 
-// failoverPartition is a replica list with its traffic. To count leaders instead, set read to 1 and
-// write to 0.
+// failoverPartition is a replica list with its traffic. To count leaders instead of traffic, set the field
+// read to 1 and the field write to 0.
 type failoverPartition struct {
 	// list has the preferred leader, and then the followers. Searches reorder the followers in place.
 	list []int16
@@ -92,7 +92,7 @@ type failoverLoads struct {
 	failures []failure
 	// meanPartition is the load of an average partition, as a fraction of an average broker's load.
 	meanPartition float64
-	// tried and best are buffers for takeBestOrder.
+	// These are buffers for takeBestOrder.
 	tried, best []int16
 }
 
@@ -182,7 +182,8 @@ type successors struct {
 	loads   [failureKinds]float64
 }
 
-// successorsOf returns the successors that a partition has if its replicas are in the order of list.
+// successorsOf returns the successors that a partition has if its replicas are in the order of the given
+// list.
 func (f *failoverLoads) successorsOf(p *failoverPartition, list []int16) successors {
 	next := successors{brokers: [failureKinds]int16{none, none, none}}
 	ofLeader := &f.brokers[list[0]].failures
@@ -213,8 +214,8 @@ func (s successors) replace(from, to int16) successors {
 	return s
 }
 
-// relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. more
-// is added to the load first.
+// relativeLoadAfter returns a broker's load after a failure, as a multiple of its even share. The last
+// argument is extra load to assume on the broker.
 func (f *failoverLoads) relativeLoadAfter(failure *failure, b int16, more float64) float64 {
 	return (f.baseline[b] + failure.added[b] + more) / (failure.even * f.brokers[b].weight)
 }
@@ -227,8 +228,8 @@ func (f *failoverLoads) penalty(failure *failure, b int16, more float64) float64
 	return cube * cube * cube * cube * f.brokers[b].weight
 }
 
-// penaltyChange returns how the sum of penalties changes if a partition with the given leader gets
-// the successors in next instead of those in present.
+// penaltyChange returns how the sum of penalties changes if a partition with the given leader gets other
+// successors. The last two arguments are its present and its new successors.
 func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (sum float64) {
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
@@ -250,8 +251,8 @@ func (f *failoverLoads) replaceSuccessors(leader int16, present, next successors
 	}
 }
 
-// overloads reports whether a failure of the partition's leader leaves its successor with more than
-// level times its even share.
+// overloads reports whether a failure of the partition's leader leaves its successor with more than the
+// given multiple of its even share.
 func (f *failoverLoads) overloads(p *failoverPartition, level float64) bool {
 	for kind, b := range f.successorsOf(p, p.list).brokers {
 		if b != none && f.relativeLoadAfter(f.failureOf(p.list[0], kind), b, 0) > level {

@@ -40,8 +40,9 @@ func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (g
 }
 
 // takeBestOrder gives a partition the order with the lowest sum of penalty and cost, and reports
-// whether that was a gain. An order costs fixedCost unless its successors are those in first. If
-// takesTies is set, an equally good order also replaces the present one.
+// whether that was a gain. The argument first has the successors at the start of the search. An order with
+// any other successors costs fixedCost. If takesTies is set, an equally good order also replaces the
+// present one.
 func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool) bool {
 	list := p.list
 	present := f.successorsOf(p, list)

@@ -33,7 +33,7 @@ type flow struct {
 	// relaxed is true if a label has improved in the current pass of Bellman-Ford.
 	relaxed bool
 	// visited has, for each broker, the stamp of the last walk along the labels that reached it. Each
-	// walk gets a new stamp, so visited never needs to be cleared.
+	// walk gets a new stamp, so the list never needs to be cleared.
 	visited []int32
 	stamp   int32
 	// path is the result of tracePath.
@@ -46,8 +46,8 @@ type arc struct {
 	from, to int16
 }
 
-// pathLabel has the last arc of a path, and the cost of the whole path. Following from through the
-// labels gives the earlier arcs.
+// pathLabel has the last arc of a path, and the cost of the whole path. The arc before it is in the label
+// of the broker that this arc comes from.
 type pathLabel struct {
 	cost cost
 	// unit is none if the path begins at this broker, and so has no arc.
@@ -237,7 +237,7 @@ func (f *flow) augmentDisjointPaths(n flowNetwork) {
 	}
 }
 
-// stampPath marks the brokers of path as visited.
+// stampPath marks the brokers of f.path as visited.
 func (f *flow) stampPath() {
 	for _, a := range f.path {
 		f.visited[a.from] = f.stamp

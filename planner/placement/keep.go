@@ -34,7 +34,7 @@ type keeper struct {
 	// replicasBefore has the number of replicas on each broker before the plan.
 	replicasBefore []int32
 	// The remaining fields are buffers that are reused for each partition. inDomain counts its kept
-	// replicas in each rack, and chosen holds the brokers of its selections.
+	// replicas in each rack, and the field chosen holds the brokers of its selections.
 	inDomain   []int16
 	candidates []presentReplica
 	chosen     []int16
@@ -174,8 +174,8 @@ func (k *keeper) selectWithinBounds(p *partition, replicas []presentReplica, res
 }
 
 // selectWithRank is like selectWithinBounds, but ensures a replica on a broker of the given leader
-// rank or a better one. It either keeps such a replica, or leaves room for a new one. ok is false
-// if neither is possible.
+// rank or a better one. It either keeps such a replica, or leaves room for a new one. The second result is
+// false if neither is possible.
 func (k *keeper) selectWithRank(p *partition, replicas []presentReplica, rank int16) (best selection, ok bool) {
 	rackAdmits := func(rack int16) bool {
 		clear(k.inDomain)

@@ -35,8 +35,8 @@ func (m *model) chooseLeaders() {
 }
 
 // leaderChooser moves the leadership between the replicas of each partition. It implements
-// flowNetwork (see flow.go). A unit is the leadership of one partition, identified by its index in
-// open.
+// flowNetwork (see flow.go). A unit is the leadership of one partition, identified by its index in the
+// field open.
 type leaderChooser struct {
 	*model
 	flow *flow
@@ -87,9 +87,9 @@ func (p *partition) hasReplicaInSync() bool {
 }
 
 // keepLeader lets a partition keep its preferred leader if it can, or else makes its live leader
-// the preferred one. Neither stays if another replica has a better rank. Being down is not a reason by
-// itself to replace a preferred leader. keepLeader also sets the leadCost of the partition's slots,
-// and reports whether the flow should still choose the leader.
+// the preferred one. It does neither if another replica has a better rank. Being down is not a reason by
+// itself to replace a preferred leader. keepLeader also sets the leadCost of the partition's slots, and
+// reports whether the flow should still choose the leader.
 func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 	if p.fixed {
 		if len(p.brokers) > 0 {

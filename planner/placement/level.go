@@ -122,8 +122,8 @@ func (m *model) level(choices []openChoice, kind unitKind) {
 	}
 }
 
-// roundsFor returns how many rounds a search over n items gets, at most limit. More items get fewer
-// rounds. Each item then carries little load, and the first rounds bring almost all of the gain.
+// roundsFor returns how many rounds a search over n items gets, up to the given limit. More items get
+// fewer rounds. Each item then carries little load, and the first rounds bring almost all of the gain.
 func roundsFor(n, limit int) int {
 	const visits, fewest = 200_000, 2
 	return min(limit, max(fewest, visits/max(1, n)))
@@ -237,8 +237,8 @@ func (l *leveler) setShares(m Measure) {
 	}
 }
 
-// gain returns how much more even the brokers become if the load in moved goes from one to the
-// other. The gain is positive only if the brokers differ by more than a small threshold.
+// gain returns how much more even the brokers become if the given load goes from one to the other. The
+// gain is positive only if the brokers differ by more than a small threshold.
 func (l *leveler) gain(from, to int16, moved *loads) (sum float64) {
 	// closeEnough is that threshold, as a fraction of a share.
 	const closeEnough = 0.005
@@ -304,8 +304,8 @@ func (l *leveler) keepsTopicEven(u *openChoice, to int16) bool {
 	return l.skewChange(l.totals(u.topic), l.countsOf(u.topic), *u.broker, to) <= 0
 }
 
-// countsOf returns the number of a topic's replicas or leaders on each broker. put keeps the counts
-// up to date.
+// countsOf returns the number of a topic's replicas or leaders on each broker. The method put keeps the
+// counts up to date.
 func (l *leveler) countsOf(t *topic) []int32 {
 	if l.ofTopic[t.index] == nil {
 		l.ofTopic[t.index] = make([]int32, len(l.Brokers))

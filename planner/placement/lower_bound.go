@@ -67,9 +67,9 @@ func (m *model) forcedCopies(p *partition) int {
 }
 
 // forcedArrivals returns how many replicas must arrive at brokers in any placement that is as even
-// as this one. before and after count the topic's replicas on each broker. Equally even placements
-// differ only in which of several brokers gets a last replica, where that replica adds the same
-// skew on each of them.
+// as this one. The two lists count the topic's replicas on each broker, before and after the plan. Equally
+// even placements differ only in ties: if a last replica adds the same skew on several brokers, any of
+// them can get it.
 //
 // Take three brokers and 7 replicas. If they hold 3, 2 and 2 and end with 2, 3 and 2, no replica
 // must arrive: the first broker could as well keep its third replica. If they hold 4, 3 and 0 and

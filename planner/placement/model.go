@@ -220,8 +220,8 @@ func (m *model) addFixedSlots(p *partition, list []int16) {
 	m.assignAll(p, list)
 }
 
-// assign puts replica i of a partition on a broker. If to is none, it takes the replica off its
-// broker. Every change of the placement must go through assign, which keeps the counts and the disk
+// assign puts replica i of a partition on a broker. Pass none as the broker to take the replica off its
+// present one. Every change of the placement must go through assign, which keeps the counts and the disk
 // space up to date.
 func (m *model) assign(p *partition, i int, to int16) {
 	from := p.brokers[i]
@@ -254,7 +254,7 @@ func (m *model) partitionAt(slot int32) *partition { return &m.partitions[m.part
 // weight returns a broker's weight, which is at least 1.
 func (m *model) weight(b int16) float64 { return float64(max(1, m.Brokers[b].Weight)) }
 
-// firstAlive returns the first live broker of a list other than except, or none.
+// firstAlive returns the first live broker of a list, or none. It skips the broker in the last argument.
 func (m *model) firstAlive(list []int16, except int16) int16 {
 	for _, b := range list {
 		if b != except && m.Brokers[b].Alive {
@@ -304,7 +304,7 @@ func (s *brokerSet) rank(b int16) int16 {
 	return s.ranks[b]
 }
 
-// countReplicas sets counts to the number of the topic's replicas on each broker.
+// countReplicas fills the given list with the number of the topic's replicas on each broker.
 func (t *topic) countReplicas(counts []int32) {
 	clear(counts)
 	for i := range t.partitions {
@@ -316,7 +316,7 @@ func (t *topic) countReplicas(counts []int32) {
 	}
 }
 
-// countLeaders sets counts to the number of the topic's preferred leaders on each broker.
+// countLeaders fills the given list with the number of the topic's preferred leaders on each broker.
 func (t *topic) countLeaders(counts []int32) {
 	clear(counts)
 	for i := range t.partitions {
@@ -343,8 +343,8 @@ func (p *partition) copies() int {
 	return p.arrivals()
 }
 
-// arrivals counts the replicas on brokers that did not have the partition before. Unlike copies, it
-// also counts those of a new partition.
+// arrivals counts the replicas on brokers that did not have the partition before. Unlike the method
+// copies, it also counts those of a new partition.
 func (p *partition) arrivals() (n int) {
 	for _, b := range p.brokers {
 		if !p.wasOn(b) {

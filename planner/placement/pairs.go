@@ -1,7 +1,7 @@
 package placement
 
 // canCountPairs reports whether a cluster is small enough to keep a number for each pair of brokers
-// in memory. That is so up to 2,048 brokers.
+// in memory. The limit is 2,048 brokers.
 func canCountPairs(brokers int) bool {
 	const maxPairs = 4 << 20
 	return brokers*brokers <= maxPairs
@@ -43,7 +43,8 @@ func (s *pairCounts) addBothWays(b int16, list []int16, n int32) {
 	}
 }
 
-// sharesFewer reports whether a shares fewer partitions with the brokers of a list than b does.
+// sharesFewer reports whether broker a shares fewer partitions with the brokers of a list than broker b
+// does.
 func (s *pairCounts) sharesFewer(a, b int16, list []int16) bool {
 	difference := int32(0)
 	for _, other := range list {

@@ -21,8 +21,7 @@ func (m *model) canKeep(p *partition, b int16) bool { return p.allows(b) || m.is
 // canAdd reports whether a broker is eligible for the partition and has no replica of it yet.
 func (p *partition) canAdd(b int16) bool { return !has(p.brokers, b) && p.allows(b) }
 
-// boundsAllow reports whether a partition's bounds let the replica on broker from move to the rack
-// toRack.
+// boundsAllow reports whether a partition's bounds let the replica on a broker move to the given rack.
 func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	fromRack := m.rackOf[from]
 	if fromRack == toRack {
@@ -32,9 +31,8 @@ func (m *model) boundsAllow(p *partition, from, toRack int16) bool {
 	return p.canShift(m.rackOf, fromRack, toRack) && (fromSite == toSite || p.canShift(m.siteOf, fromSite, toSite))
 }
 
-// canShift reports whether a replica can leave the domain from and enter the domain to without
-// breaking their bounds. Both are racks or both are sites, and domainOf has each broker's domain of
-// that kind.
+// canShift reports whether a replica can move from one domain to another without breaking their bounds.
+// Both are racks or both are sites, and domainOf has each broker's domain of that kind.
 func (p *partition) canShift(domainOf []int16, from, to int16) bool {
 	var inSource, inTarget int16
 	for _, b := range p.brokers {
@@ -48,9 +46,9 @@ func (p *partition) canShift(domainOf []int16, from, to int16) bool {
 	return inSource > p.bounds[from].Min && inTarget < p.bounds[to].Max
 }
 
-// rulesAllow reports whether the replica on broker from can move to a broker with the rack toRack
-// and the leader rank toRank. The bounds must allow that, and some replica must still have the
-// partition's neededRank afterwards.
+// rulesAllow reports whether the replica on a broker can move to a broker with the given rack and leader
+// rank. The bounds must allow that, and some replica must still have the partition's neededRank
+// afterwards.
 func (m *model) rulesAllow(p *partition, from, toRack, toRank int16) bool {
 	if !m.boundsAllow(p, from, toRack) {
 		return false
@@ -64,7 +62,8 @@ func (m *model) canMove(p *partition, from, to int16) bool {
 	return p.canAdd(to) && m.rulesAllow(p, from, m.rackOf[to], p.topic.rank(to))
 }
 
-// bestRank returns the best leader rank among a partition's brokers other than except.
+// bestRank returns the best leader rank among a partition's brokers, apart from the given one. Pass none
+// to include all.
 func (p *partition) bestRank(except int16) int16 {
 	best := int16(anyRank)
 	for _, b := range p.brokers {
@@ -81,7 +80,7 @@ func (m *model) fitsInRack(p *partition, inRack []int16, rack int16) bool {
 	return m.domains.fitsOneMore(p.bounds, len(p.brokers), inRack, rack)
 }
 
-// countByDomain sets counts to the number of a partition's replicas in each domain.
+// countByDomain fills the given list with the number of a partition's replicas in each domain.
 func (m *model) countByDomain(p *partition, counts []int16) {
 	clear(counts)
 	for _, b := range p.brokers {
@@ -95,7 +94,7 @@ func (m *model) countByDomain(p *partition, counts []int16) {
 func (m *model) isDown(b int16) bool { return !m.Brokers[b].Alive && !m.Brokers[b].Drains }
 
 // isExempt reports whether a present replica can stay on its broker even if the broker is not
-// eligible. That is so if the broker is only down for a while, or is listed in Stays.
+// eligible. It can stay if the broker is only down for a while, or is listed in Stays.
 func (m *model) isExempt(p *Partition, b int16) bool {
 	return (m.isDown(b) || has(p.Stays, b)) && !has(p.Lost, b)
 }
@@ -167,7 +166,7 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 }
 
 // reachableBounds returns the bounds of a partition, with each rack's maximum lowered to its number
-// of usable brokers. usual caches the bounds that most partitions of the topic share, by
+// of usable brokers. The map usual caches the bounds that most partitions of the topic share, by
 // replication factor.
 func (m *model) reachableBounds(t *topic, p *Partition, usual map[int16][]Bound) []Bound {
 	isUsual := !m.hasOwnBounds(p)

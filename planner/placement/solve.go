@@ -50,9 +50,9 @@ func (m *model) followRules() {
 	}
 }
 
-// appendOrdered appends the partition's new replica list to out, which must be empty. The preferred
-// leader comes first. The replicas that stay follow in their old order, and the new replicas come
-// last.
+// appendOrdered appends the partition's new replica list to the given slice, which must be empty. The
+// preferred leader comes first. The replicas that stay follow in their old order, and the new replicas
+// come last.
 func (p *partition) appendOrdered(out []int16) []int16 {
 	if p.pinned {
 		return append(out, p.Pin...)

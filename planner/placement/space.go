@@ -60,7 +60,7 @@ const (
 	peakReservePercent = 5
 )
 
-// newDisks returns the disks as they would be without any replica of the problem. assign then
+// newDisks returns the disks as they would be without any replica of the problem. model.assign then
 // charges each replica to its disk as it is placed.
 func newDisks(in *Problem) []disk {
 	disks := make([]disk, len(in.Brokers))
@@ -96,7 +96,7 @@ func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 	}
 }
 
-// pressureAtEnd grades the disk as it is after the plan, with added more bytes on it.
+// pressureAtEnd grades the disk as it is after the plan, with the given number of extra bytes on it.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):
@@ -166,8 +166,8 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 }
 
 // onlySpacePrevents reports whether moving a replica of the partition to a broker would make the
-// topic more even and meet the rules, but fails for lack of space. counts has the topic's replicas
-// per broker.
+// topic more even and meet the rules, but fails for lack of space. The argument counts has the topic's
+// replicas per broker.
 func (m *model) onlySpacePrevents(p *partition, to int16, counts []int32) bool {
 	return slices.ContainsFunc(p.brokers, func(from int16) bool {
 		evensOut := p.allows(from) && m.skewChange(p.topic.replicaTotals, counts, from, to) < 0

@@ -24,7 +24,7 @@ type spreader struct {
 	// displaced lists the partitions that have left one of their old brokers. Returning a replica to
 	// that broker would save a copy.
 	displaced []*partition
-	// isDisplaced says for each partition of the topic whether it is in displaced.
+	// isDisplaced says for each partition of the topic whether it is in the list displaced.
 	isDisplaced []bool
 	// returnBudget is how many more times a displaced partition can be tested for a return.
 	returnBudget int
@@ -163,12 +163,12 @@ func (s *spreader) updateCosts(b int16) {
 	s.invalidateHeads(b)
 }
 
-// accepts reports whether the broker to can take the partition's replica from the broker from. The
-// caller must have checked that the rules allow the group of to.
+// accepts reports whether the second broker can take the partition's replica from the first. The caller
+// must have checked that the rules allow the second broker's group.
 //
 // With EvenReplicas, the replica only has to fit once the plan is applied, and apply must order the
-// moves so that disks do not fill up in between. If the peak counted here, the next plan would find
-// more to move.
+// moves so that disks do not fill up in between. If it also had to fit at the peak, some moves would be
+// left for the next plan, which should be empty.
 func (s *spreader) accepts(p *partition, from, to int16) bool {
 	if !p.canAdd(to) {
 		return false

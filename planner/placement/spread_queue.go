@@ -72,8 +72,8 @@ func sortKey(c cost, slot int32) uint64 {
 	return uint64(c[changeCount])<<63 | uint64(sizeClass)<<48 | uint64(c[disruption])<<32 | hash(uint64(slot))>>32
 }
 
-// canGive reports whether the replica in a slot is still on the broker from, and the rules let it
-// move to group g.
+// canGive reports whether the replica in a slot is still on the given broker, and the rules let it move to
+// group g.
 func (s *spreader) canGive(g int, from int16, slot int32) bool {
 	to := &s.topic.groups[g]
 	return s.brokerOf[slot] == from && s.rulesAllow(s.partitionAt(slot), from, to.rack, to.rank)
@@ -109,9 +109,9 @@ func (s *spreader) findHead(g int, from int16) {
 	}
 }
 
-// scanQueue returns the cheapest slot of a queue that the flow has not blocked, or none. Unless to
-// is none, that broker must also accept the replica. scanQueue reads the whole queue, but is seldom
-// needed.
+// scanQueue returns the cheapest slot of a queue that the flow has not blocked, or none. If the last
+// argument names a target broker, that broker must also accept the replica. scanQueue reads the whole
+// queue, but is seldom needed.
 func (s *spreader) scanQueue(g int, from, to int16) int32 {
 	best := entry{slot: none}
 	for _, e := range s.queue(g, from).entries {

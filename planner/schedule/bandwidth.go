@@ -18,8 +18,8 @@ type link struct {
 	flows float64
 }
 
-// ShareBandwidth sets the rate of each flow. in and out are the bytes per second that each
-// broker can receive and send.
+// ShareBandwidth sets the rate of each flow. The two lists have the bytes per second that each broker can
+// receive and send.
 //
 // A broker's rate is divided equally among its flows. A flow cannot use its whole part if its other
 // end is slower. The next pass divides what is left among the other flows. A few passes come close

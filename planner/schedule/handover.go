@@ -12,7 +12,7 @@ const (
 // Handovers returns the indexes of the moves whose Successor should become the leader before the
 // copy starts. The leader sends the data, so without handovers a draining broker must send all
 // partitions that it leads. A handover adds no leader change: it only makes a planned change
-// earlier. throttle is in bytes per second, and 0 means no throttle.
+// earlier. The throttle is in bytes per second, and 0 means no throttle.
 func Handovers(moves []*Move, brokers int, throttle int64) (chosen []int) {
 	t := trafficOf(moves, brokers)
 	before := t.minSeconds(throttle)

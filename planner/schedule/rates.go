@@ -51,8 +51,8 @@ func deliveredRate(throttle int64) float64 {
 
 // catchUpRate returns the bytes per second by which a copy gains on its leader while producers
 // write at writeRate. Apply raises a throttle by the producers' rate, so producers slow down only
-// unthrottled copies. The result is at least a tenth of rate, so that a copy that may never catch
-// up still gets a finite estimate.
+// unthrottled copies. The result is at least a tenth of the given rate, so that a copy that may never
+// catch up still gets a finite estimate.
 func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	if throttled {
 		return rate
@@ -60,8 +60,8 @@ func catchUpRate(rate float64, writeRate int64, throttled bool) float64 {
 	return max(rate-float64(writeRate), rate/10)
 }
 
-// CopySeconds returns how long one copy takes if nothing else is copied. throttle and writeRate are
-// in bytes per second, and a throttle of 0 means no throttle.
+// CopySeconds returns how long one copy takes if nothing else is copied. The throttle and writeRate are in
+// bytes per second, and a throttle of 0 means no throttle.
 func CopySeconds(bytes, throttle, writeRate int64) float64 {
 	return float64(bytes) / catchUpRate(deliveredRate(throttle), writeRate, throttle > 0)
 }

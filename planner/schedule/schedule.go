@@ -113,7 +113,7 @@ type Window struct {
 
 	// free has the free bytes on each broker's disks, or -1 if they are unknown.
 	free []int64
-	// in and out have the copies that each broker receives and sends.
+	// These have the copies that each broker receives and sends.
 	in, out []transfers
 	// partitions counts the moves in flight.
 	partitions int
@@ -160,7 +160,7 @@ func (t *transfers) wouldStarve(m *Move, rate float64) bool {
 	return share <= float64(max(t.maxWriteRate, m.WriteRate))
 }
 
-// NewWindow returns a window with nothing in flight. free has the free bytes on each broker's disks,
+// NewWindow returns a window with nothing in flight. The list has the free bytes on each broker's disks,
 // or -1 if they are unknown.
 func NewWindow(l Limits, free []int64) *Window {
 	w := &Window{Limits: l, in: make([]transfers, len(free)), out: make([]transfers, len(free))}

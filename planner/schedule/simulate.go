@@ -88,13 +88,13 @@ type simulator struct {
 	minStep   float64
 
 	// candidates has the moves that are considered in this round, and indexes has their positions in
-	// moves.
+	// s.moves.
 	candidates []*Move
 	indexes    []int
 
 	// The following lists have one entry per broker.
 	brokers []Broker
-	// in and out are the bytes per second that the broker can receive and send.
+	// These are the bytes per second that the broker can receive and send.
 	in, out []float64
 	// addedBytes and addedReplicas are how much more the broker holds than at the start.
 	addedBytes    []int64
@@ -320,7 +320,7 @@ func (s *simulator) advance() {
 	s.active = stillActive
 }
 
-// copyFor advances the copies of a move by some seconds, and removes those that end. It
+// copyFor advances the copies of a move by the given number of seconds, and removes those that end. It
 // reports whether the move has ended.
 func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
 	for i := len(m.copies) - 1; i >= 0; i-- {
