@@ -15,8 +15,8 @@ import (
 )
 
 // This file has the merge rules for plain values, such as quotas and broker defaults, and for absent
-// principals. Both are declared in the top folder, which must have no errors. So they never have to be taken
-// from an earlier commit.
+// principals. A topic that has errors is taken from an earlier commit (see versions.go), but these two always
+// come from the head. They need no such fallback, since an invalid block of either kind stops the whole merge.
 
 // addValues adds the keys of plain values and absent principals.
 func (d *declarations) addValues() {
@@ -78,7 +78,9 @@ func (c *change) judgeValue(live *state.Snapshot) {
 	default:
 		c.compare(strconv.Quote(values[c.Item]), target)
 	}
-	if c.conflict != "" && c.isRemovedWithBlock() { // Without a block, drift does not show the value, and -target cannot select it.
+	// The usual advice for a conflict is that it is now drift, and that `apply -target` overwrites it. Neither
+	// is true without a block, so this conflict needs its own advice.
+	if c.conflict != "" && c.isRemovedWithBlock() {
 		c.conflict += ". It stays, and is no longer managed. To overwrite it, first declare its block again, empty"
 	}
 }
@@ -113,10 +115,12 @@ func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.V
 // inheritedLoss describes the records that topics lose because they inherit a changed default, or returns "".
 // The change c is about either a plain value or allow_data_loss in its block.
 //
-// A changed value is compared with its value in the base, since the merge expects that one. All changed
-// values of the block are evaluated together. For a new allow_data_loss, the result has the losses of all
-// unchanged values that differ from the snapshot, because a pending change of an earlier merge can be waiting
-// for that consent.
+// If c is about a value, the result is the loss from that value, with the block's other changes also applied.
+// The old value is the one in the base, because the merge expects to find it in the cluster. If the base sets
+// none, the old value is the one in the snapshot.
+//
+// If c adds allow_data_loss, the result is the loss from the values that the pull request does not edit, but
+// that the cluster does not have yet. An earlier merge may have left them pending until this consent is given.
 func (r *reviewer) inheritedLoss(c *change) string {
 	e := entityOf(c.Key)
 	b := r.head.ValueBlock(e)

@@ -56,7 +56,9 @@ func seemsToLack(c *clusterModel, key string) bool {
 }
 
 // checkConfigConflicts reports changes after which a topic's configs do not fit together, or do not fit the
-// cluster. The states between steps need no check, since one step changes all keys that matter here.
+// cluster. It checks only the final configs, although apply can change some before the topic's moves and others
+// afterwards. That is enough, since only retention keys ([state.IsRetentionKey]) can conflict, and they always
+// change together.
 func checkConfigConflicts(c *clusterModel, t *topicModel) {
 	changes := c.configs.changes(t)
 	if len(changes) == 0 {

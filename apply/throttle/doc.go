@@ -5,12 +5,16 @@
 // This package calls that control the gate. The ceiling is the configured throttle.
 //
 //  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
-//  2. Congestion avoidance: every 20 s, it rises in proportion to the distance from a target delay, or falls
-//     above it. Below the target is a dead band as wide as the delay's jitter, in which nothing is written.
-//  3. Multiplicative decrease: a delay above the limit cuts the rate at once, by a fifth.
-//  4. If the delay stays there or comes back soon, the copies pause until the queues have drained, and the
-//     rate halves every 2 s. Slow start then returns to the rate after the first cut (its threshold).
-//     For 30 s after a cut, a broker that copies much less than before aims at a lower delay.
+//  2. Congestion avoidance: the rate is adjusted every 20 s. It rises if the delay is below a target, and
+//     falls if the delay is above it, in proportion to the difference. Just below the target is a dead band,
+//     as wide as the delay's jitter, in which the rate stays the same.
+//  3. Multiplicative decrease: the limit is the delay before the copies plus max_write_delay, and is higher
+//     than the target. A delay above the limit cuts the rate at once, by a fifth.
+//  4. If the delay stays above the limit, or exceeds it again within 30 s, the copies pause until the queues
+//     have drained. Meanwhile the rate halves every 2 s. Afterwards, slow start raises the rate to its
+//     threshold, which is normally the rate that the first cut had set.
+//     If a broker's rate is far below its best, clients are probably filling its links. So for 30 s after a
+//     cut, such a broker aims at a lower delay, which lets their backlog drain.
 //  5. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the

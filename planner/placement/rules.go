@@ -9,7 +9,9 @@ import (
 // all. The rules for racks and sites are turned into bounds: the fewest and the most replicas of a
 // partition in each rack and site.
 
-// anyRank is worse than every leader rank. As a partition's neededRank, it requires nothing.
+// A broker's leader rank is its place in the topic's leader preference, where 0 is the best. A partition
+// must have a replica on a broker whose rank is its neededRank or better. anyRank is worse than all real
+// ranks, so every broker meets a neededRank of anyRank.
 const anyRank = math.MaxInt16
 
 // allows reports whether a broker is eligible for a replica of the partition.
@@ -155,8 +157,9 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 			}
 		}
 	}
-	// A broker with a lost replica cannot be used. If the replica is rebuilt elsewhere, the broker's
-	// rack still counts for the bounds, so that broker is subtracted only after they are computed.
+	// Brokers whose replica is lost cannot be used, so both calls of leaveOutLost subtract them from brokersIn.
+	// If the replica is dropped, its broker is subtracted first, and does not count for the bounds. If the
+	// replica will be rebuilt elsewhere, its broker is subtracted last, so the loss does not change the bounds.
 	leaveOutLost(true)
 	if bounds = slices.Clone(p.Bounds); bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
