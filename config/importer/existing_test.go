@@ -205,6 +205,10 @@ func TestLiveValuesOfDeclaredTopics(t *testing.T) {
 			want: split + `topic "a" { clusters = ["dev"] partitions = 1 replication_factor = 1 }
 				topic "b" { clusters = ["dev"] partitions = 2 replication_factor = 1 min_insync_replicas = 1 }`,
 		},
+		{
+			name: "a warning about an inherited value points to the for_each", clusters: onlyDev, topics: onlyADiffers, options: update,
+			main: "defaults { partitions = 2 }\n" + strings.Replace(both, " partitions = 2\n", "", 1), warnings: []string{"main.hcl:3 Cannot update partitions"},
+		},
 		{name: "an update splits no for_each", clusters: devAndProd, main: both, topics: onlyADiffers, options: update, warnings: []string{forEachOfA}},
 		{
 			name: "a partial import splits no for_each", clusters: devAndProd, main: both, topics: onlyADiffers, options: Options{Topics: []string{"a"}},
@@ -352,6 +356,11 @@ func TestWhichACLsAreImported(t *testing.T) {
 			main: shopTeam + readsA, shop: `principal "User:app" { clusters = ["dev"] }`,
 			want: "main.hcl: " + shopTeam + readsA + ` principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
 		},
+		{
+			name: "a block that cannot be left keeps its ACLs for the other cluster", clusters: devAndProd, access: readers(),
+			main:     "principal \"User:app\" {\n clusters = [cluster.name]\n reads = [\"a\"]\n}",
+			warnings: []string{`Cannot update the clusters of principal "User:app"`},
+		},
 		{name: "with one cluster, only an update adds to a principal", clusters: onlyDev, main: readsA, access: readers("User:app a", "User:app b")},
 		{
 			name: "an update adds no principal", clusters: devAndProd, main: readsA, access: readers("User:app a", "User:new a"), options: update,
@@ -489,12 +498,28 @@ func TestWhichRulesAreTurnedOff(t *testing.T) {
 			main: "site \"east\" { racks = [\"r1\"] }\ndefaults {\n leaders { sites = [\"east\"] }\n}",
 			want: `main.hcl: site "east" { clusters = ["prod"] racks = ["r1"] } defaults { leaders { sites = ["east"] } on "dev" { leaders { sites = null } } }`,
 		},
+		{
+			name: "a pin that asks for another leader", clusters: devAndProd, topics: topicsOn([]state.BrokerID{3, 1}, "a"), warnings: []string{turnsOff},
+			main: "topic \"a\" {\n replicas { pin = { \"0\" = [1, 3] } }\n}",
+			want: `main.hcl: topic "a" { replicas { pin = { "0" = [1, 3] } } on "dev" { replicas { pin = null } } }`,
+		},
+		{
+			name: "one uneven topic of a for_each keeps the racks of all", clusters: devAndProd, warnings: []string{`those of topics "a", "c".`},
+			topics: slices.Concat(fourReplicas, topicsOn([]state.BrokerID{1, 2}, "b"), topicsOn([]state.BrokerID{1, 2, 3, 5}, "c")),
+			main:   "topic \"x\" {\n for_each = [\"a\", \"b\", \"c\"]\n name = each.key\n replicas { rack_spread = \"distinct\" }\n}",
+			want: `main.hcl: topic "x" { for_each = ["a", "b", "c"] name = each.key replicas { rack_spread = "distinct" }
+				on "dev" { replicas { rack_spread = "keep" } } }`,
+		},
 		{name: "valid rules in the defaults stay", clusters: onlyProd, main: "defaults {\n replicas { racks = [\"r1\"] }\n}"},
 		{
 			name: "a new cluster's undeclared topics do not follow a pattern", clusters: onlyProd, main: streams, topics: changelogs,
 			want: `main.hcl: defaults "streams" { clusters = ["prod"] topics = ["*-changelog"] undeclared = true replication_factor = 3 }
 				defaults "streams" { clusters = ["dev"] topics = ["*-changelog"] replication_factor = 3 } unmanaged { expected = ["*-changelog"] }`,
 			warnings: []string{`In cluster "dev", defaults "streams" leaves undeclared topics alone`},
+		},
+		{
+			name: "a pattern with computed clusters is not copied", clusters: onlyProd, topics: changelogs,
+			main: strings.Replace(streams, "{", "{\n clusters = [cluster.name]", 1), warnings: []string{`Cannot update the clusters of defaults "streams"`},
 		},
 		{name: "a declared cluster keeps the pattern", clusters: devAndProd, main: streams, topics: changelogs},
 		{
@@ -525,6 +550,25 @@ func TestAFailedImportWritesNothing(t *testing.T) {
 		r, err := Import(dir.path, config.Options{Cluster: "dev"}, cluster(smallTopics("a", "b")...), Options{})
 		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Summary+r.Diagnostics[0].Detail, c.want) {
 			t.Errorf("%s gives %d files, %v and %+v", c.name, len(r.Files), err, r.Diagnostics)
+		}
+	}
+}
+
+// No known input makes an import harm another cluster, so this test makes the harmful edit itself.
+func TestAnEditThatReachesAnotherClusterIsRefused(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", devAndProd+`topic "a" { partitions = 1 }`)
+	for partitions, wantFiles := range map[string]int{
+		`cluster.name == "dev" ? 2 : 1`: 1,
+		`2`:                             0,
+		`{ dev = 2 }[cluster.name]`:     0,
+	} {
+		im := &importer{draft: newDraft(dir.path, config.Options{Cluster: "dev"}), snapshot: cluster()}
+		others, _ := im.otherClusters()
+		im.change(map[*block]string{im.blockAt(im.desired().Topic("a").Source): `topic "a" { partitions = ` + partitions + ` }`}, nil)
+		r, err := im.result(others)
+		if isRefused := err != nil || diag.HasErrors(r.Diagnostics); len(r.Files) != wantFiles || isRefused != (wantFiles == 0) {
+			t.Errorf("%s gives %d files, %v and %+v", partitions, len(r.Files), err, r.Diagnostics)
 		}
 	}
 }

@@ -283,7 +283,7 @@ func TestATopicThatIsUnevenOverSitesKeepsItsReplicas(t *testing.T) {
 	sites := fmt.Sprintf("site \"east\" { racks = [%q, %q] }\nsite \"west\" { racks = [%q] }\n", s.Broker(1).Rack, s.Broker(3).Rack, s.Broker(5).Rack)
 	for existing, keeps := range map[string]bool{sites: true, "defaults {}\n": false} {
 		text := string(imported(t, existing, s, Options{})[0].Text)
-		if strings.Contains(text, `rack_spread = "keep"`) != keeps {
+		if strings.Contains(text, `rack_spread = "keep"`) != keeps || strings.Contains(text, "over the sites and their racks") != keeps {
 			t.Errorf("%s\ngives\n%s", existing, text)
 		}
 	}
