@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -175,5 +176,27 @@ func TestARackBelongsToTheSiteThatListsIt(t *testing.T) {
 func TestTwoBlocksWithOneLabelBreakTheCluster(t *testing.T) {
 	if l := load(t, "cluster \"a\" {}\ncluster \"a\" {}"); !l.Desired.Cluster.Broken {
 		t.Error("one could connect with the first block")
+	}
+}
+
+func TestAPropertiesFileExcludesTLSAndSASLBlocks(t *testing.T) {
+	for block, want := range map[string]string{
+		"": "", "tls {}": "unused_attribute main.hcl:2", `sasl { mechanism = "AWS_MSK_IAM" }`: "unused_attribute main.hcl:2",
+	} {
+		if got := codesAt(load(t, "cluster \"a\" {\n properties_file = \"client.properties\"\n"+block+"\n}")); got != want {
+			t.Errorf("%q gives %q", block, got)
+		}
+	}
+}
+
+func TestACommitAloneDecidesWhatTheFunctionFileReturnsToATopic(t *testing.T) {
+	const text = `topic "a" { partitions = file("count") }`
+	disk, commit := write(t, "main.hcl", text, "count", "1"), write(t, "main.hcl", text, "count", "2")
+	if l := Load(disk, Options{Commit: hclfile.Disk(commit)}); len(l.Diagnostics) > 0 || l.Desired.Topic("a").Partitions != 2 {
+		t.Errorf("%+v\n%s", l.Desired.Topics, printed(t, l))
+	}
+	withoutFile := hclfile.Disk(write(t, "main.hcl", text))
+	if got := codesAt(Load(disk, Options{Commit: withoutFile, Offline: true})); got != "invalid_call main.hcl:1" {
+		t.Errorf("a review of a commit without the file gives %q", got)
 	}
 }

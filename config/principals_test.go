@@ -182,3 +182,20 @@ func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanLeavesAloneAnACLThatNoBlockCanDeclare(t *testing.T) {
+	const decomposed = "cafe\u0301" // HCL would turn the letter and its accent into one character.
+	for name, change := range map[string]func(*state.ACL){
+		"an unknown operation":       func(a *state.ACL) { a.Operation = "Teleport" },
+		"an empty name":              func(a *state.ACL) { a.Name = "" },
+		"a principal that HCL edits": func(a *state.ACL) { a.Principal = "User:" + decomposed },
+		"a name that HCL edits":      func(a *state.ACL) { a.Name = decomposed },
+		"a host that HCL edits":      func(a *state.ACL) { a.Host = decomposed },
+	} {
+		acl, _ := Activities[1].acl("User:a", "orders")
+		before := CanDeclare(acl)
+		if change(&acl); !before || CanDeclare(acl) {
+			t.Errorf("%s: got %t before the change, and %t after it", name, before, CanDeclare(acl))
+		}
+	}
+}

@@ -317,3 +317,12 @@ func TestANameWithAnErrorCausesNoOtherError(t *testing.T) {
 		}
 	}
 }
+
+func TestAnErrorInNamedDefaultsOrAClassLeavesTheirTopicsAlone(t *testing.T) {
+	for _, line := range []string{"replication_factor = 0", `replicas { class = "broken" }`} {
+		d := load(t, "broker_class \"broken\" {}\ntopic \"a.x\" {}\ntopic \"b.x\" {}\ndefaults \"a\" {\n topics = [\"a.*\"]\n undeclared = true\n"+line+"\n}").Desired
+		if rules, _ := d.UndeclaredRules("a.y"); rules != nil || !slices.Equal(d.Broken, []string{"a.x"}) {
+			t.Errorf("%s breaks %v, and an undeclared topic gets %+v", line, d.Broken, rules)
+		}
+	}
+}

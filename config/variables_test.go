@@ -163,3 +163,41 @@ func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 		}
 	}
 }
+
+func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
+	const plain = "variable \"v\" { default = 1 }\n"
+	for name, c := range map[string]struct {
+		files []string
+		want  bool
+	}{
+		"a plain variable":            {[]string{"main.hcl", plain}, true},
+		"a sensitive variable":        {[]string{"main.hcl", `variable "v" { sensitive = true }`}, false},
+		"a file that is not parsable": {[]string{"main.hcl", plain, "cluster.hcl", "cluster {"}, false},
+		"no files":                    {nil, false},
+	} {
+		if got := Load(write(t, c.files...), Options{}).CanShowVariable("v"); got != c.want {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
+}
+
+func TestWhichValueAVariableGetsAndWhoSeesIt(t *testing.T) {
+	const (
+		forProd = "cluster \"dev\" {}\ncluster \"prod\" { cluster_id = \"id-${var.n}\" }\ntopic \"a\" { partitions = var.n }\n"
+		secret  = "variable \"n\" { sensitive = true }\n"
+	)
+	given := func(string) (string, bool) { return "2", true }
+	for name, c := range map[string]struct {
+		text    string
+		options Options
+		want    int
+	}{
+		"a default that another cluster uses": {forProd + `variable "n" { default = 3 }`, Options{Cluster: "dev"}, 3},
+		"a value that another cluster uses":   {forProd + `variable "n" {}`, Options{Cluster: "dev", Env: given}, 2},
+		"a local with the name of a secret":   {secret + "locals { n = 4 }\ntopic \"a\" { partitions = local.n }", Options{Env: given}, 4},
+	} {
+		if l := Load(write(t, "main.hcl", c.text), c.options); len(l.Diagnostics) > 0 || l.Desired.Topic("a").Partitions != c.want {
+			t.Errorf("%s: %s", name, printed(t, l))
+		}
+	}
+}

@@ -439,3 +439,56 @@ func TestABrokerWhoseCopiesHaveEndedIsNeitherSlowedNorAtTheLowestRate(t *testing
 		t.Errorf("afterwards it is limited by %q, and %v are at the lowest rate", limit, r.AtLowestRate(at(61), 0))
 	}
 }
+
+func TestADelayCutsNothingBeforeABrokerCopies(t *testing.T) {
+	r := NewRates(50*mb, true)
+	c := copyOf(0, 1, 2)
+	steer(r, 0, 1, nil, c)
+	steer(r, 1, 2, nil)
+	steer(r, 2, 30, map[state.BrokerID]int{2: 900})
+	if got := r.Throttles(at(30), []*Copy{c})[receiving(2)]; got != 50*mb || r.Gated() || r.SingleCopyRate(2) != 0 {
+		t.Errorf("the throttle is %d; gated: %t; one copy at %d", got, r.Gated(), r.SingleCopyRate(2))
+	}
+}
+
+func TestACutGetsTimeToTakeEffectBeforeTheNextOne(t *testing.T) {
+	r := NewRates(50*mb, true)
+	for second, want := range []int64{40 * mb, 40 * mb, 20 * mb} {
+		if steer(r, second, second+1, map[state.BrokerID]int{2: 900}, copyOf(0, 1, 2)); r.Of(2) != want {
+			t.Errorf("after %d s, the rate is %d", second+1, r.Of(2))
+		}
+	}
+}
+
+func TestACutStartsFromTheFastestKindOfCopyThatIsMeasured(t *testing.T) {
+	for name, c := range map[string]struct {
+		// These are the bytes per second of each kind of copy. A negative number means that they are unknown.
+		received, betweenLogDirs, want int64
+	}{
+		"from another broker": {10 * mb, mb, 8_800_000},
+		"between log dirs":    {mb, 20 * mb, 17_600_000},
+		"one is unknown":      {10 * mb, -1, 40 * mb},
+	} {
+		r := NewRates(50*mb, true)
+		for second := range 20 {
+			r.Throttles(at(second), []*Copy{copyOf(0, 1, 2)})
+			r.LogDirThrottles(at(second), map[state.BrokerID]int64{2: 0})
+			passed := int64(second + 1)
+			r.NoteCopied(at(second+1), map[temporary.Key]int64{
+				receiving(2): c.received * passed, sending(2): 0, temporary.LogDirRateKey(2): c.betweenLogDirs * passed,
+			})
+		}
+		if r.Steer(at(20), map[state.BrokerID]delay.Reading{2: delayOf(900)}); math.Abs(float64(r.Of(2)-c.want)) > 1000 {
+			t.Errorf("%s: the rate is cut to %d", name, r.Of(2))
+		}
+	}
+}
+
+func TestADelayNearTheLimitLowersTheRateWithoutACut(t *testing.T) {
+	for milliseconds, falls := range map[int]bool{70: false, 100: true} {
+		r := NewRates(50*mb, true)
+		if steer(r, 0, 100, map[state.BrokerID]int{2: milliseconds}, copyOf(0, 1, 2)); (r.Of(2) < 50*mb) != falls {
+			t.Errorf("at %d ms, the rate is %d", milliseconds, r.Of(2))
+		}
+	}
+}
