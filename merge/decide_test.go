@@ -113,6 +113,7 @@ func TestWhichKeysDiffer(t *testing.T) {
 		{`topic "d" {}`, `topic "d" { allow_data_loss = true }`, "topic.d consent allow_data_loss"},
 		{"", `topic "d" {}`, "topic.d exists, topic.d leaders, topic.d replicas"},
 		{withSegment(1), `topic "a" { ignore_config = ["segment.ms"] }`, "topic.a config segment.ms"},
+		{`topic "a" { config = { "min.cleanable.dirty.ratio" = "0.5" } }`, `topic "a" { config = { "min.cleanable.dirty.ratio" = "0.50" } }`, ""},
 		{`broker_class "fast" { brokers = [2] }`, `broker_class "fast" { brokers = [3] }`, ""},
 		{inClass + `broker_class "fast" { racks = ["x"] }`, inClass + `broker_class "fast" { racks = ["y"] }`, "topic.d replicas"},
 		{grant, grant + `team "t" { topics = ["b"] }`, ""},
@@ -461,6 +462,8 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 		"one in a snapshot of no ACLs": {"", &state.Snapshot{}, []journal.PendingChange{revocation}, "acl"},
 		"one beside unreadable ACLs":   {"", &state.Snapshot{Access: &state.Access{Unreadable: "denied"}}, []journal.PendingChange{revocation}, "acl"},
 		"a config of a broken topic":   {brokenTopic, cluster("1"), []journal.PendingChange{segment}, "config"},
+		"a grant of a broken block":    {`principal "User:app" { reads = 1 }`, cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
+		"one beside a team":            {"team \"u\" { topics = [\"a*\"] }\n" + `principal "User:app" { reads = 1 }`, cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
 		"a grant of a broken team":     {"team \"u\" { topics = [\"a*\"] }\n--- u\n{", cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
 		"the stop of a drain":          {"", cluster(""), []journal.PendingChange{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
@@ -475,6 +478,24 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 func TestARunBalancesOnlyIfThatKeyIsOpen(t *testing.T) {
 	balance := versionOf(t, "balance {}", config.Part{})
 	expectEqual(t, "new", Balances(Versions{versionOf(t, "", config.Part{})}, balance, nil), true)
+	expectEqual(t, "without a base", Balances(nil, versionOf(t, "", config.Part{}), nil), true)
 	expectEqual(t, "still open", Balances(Versions{balance}, balance, []journal.PendingChange{{Key: plans.BalanceKey}}), true)
 	expectEqual(t, "unchanged", Balances(Versions{balance}, balance, []journal.PendingChange{{Key: segmentKey}}), false)
+}
+
+func TestTheCursorRemembersEachEarlierCommitOnce(t *testing.T) {
+	expectEqual(t, "a new commit", decide(t, withSegment(1), withSegment(2), cluster("1"), acceptAll).Cursor.Earlier, []string{withSegment(1)})
+	expectEqual(t, "the same commit", decide(t, withSegment(1), withSegment(1), cluster("1"), acceptAll).Cursor.Earlier, nil)
+	expectEqual(t, "the first commit", decide(t, "", withSegment(1), cluster("1"), acceptAll).Cursor.Earlier, nil)
+}
+
+func TestCancelKeepsAStartedChangeThatCopiesNothing(t *testing.T) {
+	for _, key := range []journal.PendingChange{{Key: factorKey, SinceDir: ".", Started: true}, {Key: factorKey}} {
+		_, closed := Cancelled(journal.Cursor{Pending: []journal.PendingChange{key}})
+		expectEqual(t, "closed", closed, nil)
+	}
+	const drain = `broker "1" { drain = true }` + "\n"
+	waiting := decide(t, "", drain, cluster(""), acceptAll).Cursor
+	_, closed := Cancelled(mustDecide(t, mergeOf(t, drain+`unmanaged { replicas = "drain" }`, waiting, cluster("")), acceptAll).Cursor)
+	expectEqual(t, "a drain that has copied nothing yet", closed, nil)
 }

@@ -70,6 +70,7 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 	}{
 		"a new topic gets its whole declaration": {"", partitions(2), without(), "topic.a exists, topic.a leaders, topic.a partitions, topic.a replicas"},
 		"an adopted topic is not created":        {"", partitions(1), cluster(""), "topic.a leaders, topic.a replicas"},
+		"consent is not part of a new topic":     {"", `topic "a" { allow_data_loss = true }`, without(), "topic.a exists, topic.a leaders, topic.a replicas"},
 		"a removed block changes nothing":        {partitions(2), "", cluster(""), ""},
 		"a topic is deleted":                     {partitions(1), deleted, cluster(""), "topic.a exists"},
 		"an undeclared topic is deleted":         {"", deleted, cluster(""), "topic.a exists"},

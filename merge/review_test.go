@@ -238,6 +238,8 @@ func TestTheWarningsAndErrorsOfAReview(t *testing.T) {
 		"a top folder that is fixed":       {"{", plain, "base_unreadable at "},
 		"a grant that must wait":           {brokenFolder, reads + brokenFolder, "awaits_repair at "},
 		"a folder that is readable again":  {brokenFolder, "---\n", "base_unreadable at "},
+		"a topic that is readable again":   {brokenTopic, plain, "base_unreadable at "},
+		"a removed attribute":              {withFactor(2), plain, ""},
 	} {
 		p := review(t, test.base, test.head, cluster(""))
 		var got []string
@@ -305,6 +307,8 @@ func TestALongerRetentionLosesNothingOfATopicThatWasRaisedByHand(t *testing.T) {
 	if p := review(t, withRetention(7), withRetention(14), live); p.Errored || len(p.Scope.Keys) > 0 || p.Review.Keys[0].Conflict == "" {
 		t.Errorf("got %+v", p)
 	}
+	live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+	expectEqual(t, "without that", formatKeys(review(t, withRetention(7), withRetention(14), live).Scope.Keys), "topic.a config retention.ms")
 }
 
 func TestOutsideCountsWhatAPlanLeavesAlone(t *testing.T) {
@@ -313,7 +317,42 @@ func TestOutsideCountsWhatAPlanLeavesAlone(t *testing.T) {
 	p := &plans.Plan{Scope: plans.OnlyKeys([]plans.Key{segmentKey}), Diagnostics: []diag.Diagnostic{own}}
 	drift := &plans.Plan{
 		Changes:     []plans.Change{{Topic: "a", Config: configs[:1]}, {Topic: "b", Config: configs}, {Topic: "c", Config: configs}},
-		Diagnostics: []diag.Diagnostic{own, errorAt("topic.d", "No")},
+		Diagnostics: []diag.Diagnostic{own, errorAt("topic.d", "No"), {Severity: diag.SeverityWarning, Address: "topic.e"}},
 	}
 	expectEqual(t, "outside", Outside(p, drift), plans.Outside{Drifted: 2, Errors: 1})
+}
+
+func TestWhenConsentHasItsOwnLineInAReview(t *testing.T) {
+	const consent, day, all = "allow_data_loss = true", "records older than 1 day", "all of its records"
+	block := func(lines ...string) string { return "topic \"a\" {\n" + strings.Join(lines, "\n") + "\n}" }
+	days := func(n int) string { return fmt.Sprintf(`config = { "retention.ms" = "%dd" }`, n) }
+	week := cluster("")
+	week.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+	for name, test := range map[string]struct {
+		base, head string
+		live       *state.Snapshot
+		// want has the item and the loss of each listed key.
+		want string
+	}{
+		"it comes with its loss":       {block(days(7)), block(days(1), consent), week, "retention.ms: " + day},
+		"it comes with a new topic":    {"", block(consent), &state.Snapshot{}, ": "},
+		"its topic is missing":         {block(), block(consent), &state.Snapshot{}, "allow_data_loss: "},
+		"it comes with an adoption":    {"", block(days(1), consent), week, "allow_data_loss: " + day + "; retention.ms: ; : "},
+		"it comes with its deletion":   {block(), `absent_topic "a" { max_bytes = 5 }`, week, ": " + all},
+		"the base cannot be read":      {brokenTopic, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all + "; : " + all},
+		"the size is unknown":          {`absent_topic "a" {}`, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all},
+		"the snapshot lacks the topic": {`absent_topic "a" {}`, `absent_topic "a" { max_bytes = 5 }`, &state.Snapshot{}, "max_bytes: " + all},
+		"a harmless config is pending": {
+			block(`config = { "retention.ms" = "1d", "segment.ms" = 1 }`), block(`config = { "retention.ms" = "1d", "segment.ms" = 1 }`, consent), week,
+			"allow_data_loss: " + day,
+		},
+	} {
+		listed := lists.Map(review(t, test.base, test.head, test.live).Review.Keys, func(k plans.KeyChange) string { return k.Item + ": " + k.Loss })
+		expectEqual(t, name, strings.Join(listed, "; "), test.want)
+	}
+}
+
+func TestAReviewSaysIfItComparesWithAnotherCommitAlthoughNothingDiffers(t *testing.T) {
+	p := pullRequest(t, "{", withFactor(2), cluster(""), state.AppliedCommit{Commit: withFactor(2)}).Review(acceptAll)
+	expectEqual(t, "warnings", lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), []string{"base_replaced"})
 }

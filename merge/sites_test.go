@@ -44,6 +44,8 @@ func TestWhichChangesOfSitesAMergeFollows(t *testing.T) {
 		"a topic that ignores racks":      {"", two, rules(`rack_spread = "none"`), "", ""},
 		"exact numbers per rack":          {"", two, rules(`per_rack = { e1 = 2 }`), "", ""},
 		"a preferred site":                {two, "east:e1 west:e2,w1", ledEast, "topic.a leaders", ""},
+		"sites that do not change":        {"east:e1 west:w1", "east:e1 west:w1", plain, "", ""},
+		"a hosted cluster":                {two, "east:e1 west:w1", plain + "\ncluster \"c\" { place_replicas = false }", "", ""},
 	} {
 		base, head := sitesOf(test.before)+test.topic, sitesOf(test.after)+test.topic
 		p := review(t, base, head, live)
@@ -52,4 +54,8 @@ func TestWhichChangesOfSitesAMergeFollows(t *testing.T) {
 		expectEqual(t, name, strings.Join(lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), " "), test.codes)
 		expectEqual(t, name+": it fails", p.Errored, test.codes == "rack_without_site")
 	}
+}
+
+func TestNewSitesCanCopyNothingInAClusterWithoutTopics(t *testing.T) {
+	expectEqual(t, "warnings", len(review(t, "", sitesOf("east:e1 west:w1"), &state.Snapshot{}).Diagnostics), 0)
 }

@@ -33,3 +33,21 @@ func TestWhichTopicsADrainLeavesInPlace(t *testing.T) {
 		expectEqual(t, name+": warns", p.Diagnostics[0].Code == "topic_cannot_move" && p.Diagnostics[0].Detail == "Too few brokers.", test.stays)
 	}
 }
+
+func TestADrainSkipsOnlyExistingTopicsWithErrors(t *testing.T) {
+	warning := diag.Diagnostic{Severity: diag.SeverityWarning, Address: "topic.a"}
+	for d, want := range map[*diag.Diagnostic][]string{
+		new(errorAt("topic.a", "No")): {"a"}, new(errorAt("topic.new", "No")): nil, new(errorAt("a", "No")): nil, &warning: nil,
+	} {
+		alwaysReports := func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+			return &plans.Plan{Scope: scope, Diagnostics: []diag.Diagnostic{*d}}
+		}
+		p := skippingStuckTopics(alwaysReports, cluster(""))(nil, plans.OnlyKeys([]plans.Key{plans.BalanceKey}))
+		expectEqual(t, d.Address, p.Scope.Unmoved, want)
+	}
+}
+
+func TestTheFactorOfOneTopicLeavesNoOtherInPlace(t *testing.T) {
+	scope := plans.OnlyKeys([]plans.Key{plans.TopicKey("b", plans.FieldReplicationFactor, "")})
+	expectEqual(t, "unmoved", skippingStuckTopics(plannerRefusing("topic.a", ""), cluster(""))(nil, scope).Scope.Unmoved, nil)
+}

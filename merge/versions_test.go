@@ -75,30 +75,36 @@ func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 		// commits and the teams that it is kept for.
 		behind string
 	}{
-		"a folder breaks":                {[]string{"t: t1=1 +t1 u: u1=1", "t: t1=2 ! u: u1=2"}, "u1 replicas", "0[t]"},
-		"it stays broken":                {[]string{"t: t1=1 u:", "t: ! u:", "t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", "0[t]"},
-		"a run without a new commit":     {[]string{"t: t1=1", "t: !", "t: !"}, "", "0[t]"},
-		"its fix opens only its diff":    {[]string{"t: t1=1 t2=1 +t1", "t: !", "a=1 t: !", "a=1 t: t1=1 t2=2"}, "app Read t1, t2 replicas", ""},
-		"two folders break one by one":   {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !"}, "", "1[u] 0[t]"},
-		"one of them is fixed":           {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !", "t: ! u: u1=2"}, "", "0[t]"},
-		"a topic breaks":                 {[]string{"t: t1=1 t2=1", "t: t1=! t2=2"}, "t2 replicas", "0[t]"},
-		"each topic has its own commit":  {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: t1=! t2=!", "t: t1=2 t2=2"}, "t1 replicas", ""},
-		"a topic, and then its folder":   {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: !", "t: t1=1 t2=2"}, "", ""},
-		"a topic of the top folder":      {[]string{"a=1 t: t1=1", "a=! t: t1=2"}, "t1 replicas", "0[]"},
-		"a topic that had been removed":  {[]string{"t: t1=1 t2=1", "t: t1=!", "t: t1=! t2=!", "t: t1=1 t2=1"}, "t2 leaders, t2 replicas", ""},
-		"a principal breaks":             {[]string{"t: +t1", "t: +! +t2"}, "", "0[t]"},
-		"it is fixed":                    {[]string{"t: +t1", "t: +!", "t: +t2"}, "app Read t1, app Read t2", ""},
-		"a new principal is fixed":       {[]string{"t:", "t: +!", "a=1 t: +!", "a=1 t: +t2"}, "app Read t2", ""},
-		"a team is broken when it's new": {[]string{"", "t: !", "a=1 t: !"}, "a leaders, a replicas", "0[]"},
-		"then it is fixed":               {[]string{"", "t: !", "t: +t2"}, "app Read t2", ""},
-		"a broken team is renamed":       {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "a=1 v/t: !"}, "a leaders, a replicas", "0[t]"},
-		"one without topics is renamed":  {[]string{"t:", "v/t: !", "v/t: +t2"}, "app Read t2", ""},
-		"then that is fixed":             {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "v/t: t1=1"}, "app Read t1", ""},
-		"it is renamed by its fix":       {[]string{"t: t1=1 +t1", "t: !", "v/t: t1=2 +t1"}, "t1 replicas", ""},
-		"it is renamed as it breaks":     {[]string{"t: +t1", "v/t: +!"}, "", "0[t v]"},
-		"a broken team is removed":       {[]string{"t: +t1", "t: !", ""}, "app Read t1", ""},
-		"it loses its topics":            {[]string{"t: +t1", "t/x: !"}, "", "0[t]"},
-		"a topic moves into the folder":  {[]string{"t1=1 t:", "t1=2 t: !", "t: !", "t: t1=2"}, "", ""},
+		"a folder breaks":                  {[]string{"t: t1=1 +t1 u: u1=1", "t: t1=2 ! u: u1=2"}, "u1 replicas", "0[t]"},
+		"it stays broken":                  {[]string{"t: t1=1 u:", "t: ! u:", "t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", "0[t]"},
+		"a run without a new commit":       {[]string{"t: t1=1", "t: !", "t: !"}, "", "0[t]"},
+		"its fix opens only its diff":      {[]string{"t: t1=1 t2=1 +t1", "t: !", "a=1 t: !", "a=1 t: t1=1 t2=2"}, "app Read t1, t2 replicas", ""},
+		"two folders break one by one":     {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !"}, "", "1[u] 0[t]"},
+		"one of them is fixed":             {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !", "t: ! u: u1=2"}, "", "0[t]"},
+		"a topic breaks":                   {[]string{"t: t1=1 t2=1", "t: t1=! t2=2"}, "t2 replicas", "0[t]"},
+		"each topic has its own commit":    {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: t1=! t2=!", "t: t1=2 t2=2"}, "t1 replicas", ""},
+		"a topic, and then its folder":     {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: !", "t: t1=1 t2=2"}, "", ""},
+		"a topic of the top folder":        {[]string{"a=1 t: t1=1", "a=! t: t1=2"}, "t1 replicas", "0[]"},
+		"a topic that had been removed":    {[]string{"t: t1=1 t2=1", "t: t1=!", "t: t1=! t2=!", "t: t1=1 t2=1"}, "t2 leaders, t2 replicas", ""},
+		"a principal breaks":               {[]string{"t: +t1", "t: +! +t2"}, "", "0[t]"},
+		"it is fixed":                      {[]string{"t: +t1", "t: +!", "t: +t2"}, "app Read t1, app Read t2", ""},
+		"a new principal is fixed":         {[]string{"t:", "t: +!", "a=1 t: +!", "a=1 t: +t2"}, "app Read t2", ""},
+		"a team is broken when it's new":   {[]string{"", "t: !", "a=1 t: !"}, "a leaders, a replicas", "0[]"},
+		"then it is fixed":                 {[]string{"", "t: !", "t: +t2"}, "app Read t2", ""},
+		"a broken team is renamed":         {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "a=1 v/t: !"}, "a leaders, a replicas", "0[t]"},
+		"one without topics is renamed":    {[]string{"t:", "v/t: !", "v/t: +t2"}, "app Read t2", ""},
+		"then that is fixed":               {[]string{"t: t1=1 +t1", "t: !", "v/t: !", "v/t: t1=1"}, "app Read t1", ""},
+		"it is renamed by its fix":         {[]string{"t: t1=1 +t1", "t: !", "v/t: t1=2 +t1"}, "t1 replicas", ""},
+		"it is renamed as it breaks":       {[]string{"t: +t1", "v/t: +!"}, "", "0[t v]"},
+		"a broken team is removed":         {[]string{"t: +t1", "t: !", ""}, "app Read t1", ""},
+		"it loses its topics":              {[]string{"t: +t1", "t/x: !"}, "", "0[t]"},
+		"a topic moves into the folder":    {[]string{"t1=1 t:", "t1=2 t: !", "t: !", "t: t1=2"}, "", ""},
+		"other teams are not kept":         {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=1"}, "", "0[t]"},
+		"a broken team gets other topics":  {[]string{"t: t1=1", "t/x: !"}, "", "0[t]"},
+		"a topic was always broken":        {[]string{"t: t1=! t2=1", "t: t1=! t2=2"}, "t2 replicas", ""},
+		"a folder was always broken":       {[]string{"t: ! u: u1=1", "t: ! u: u1=2"}, "u1 replicas", ""},
+		"a grant was always broken":        {[]string{"t: +! u: u1=1", "t: +! u: u1=2"}, "u1 replicas", ""},
+		"a grant of the top folder breaks": {[]string{"+a t: +t1", "+! t: +t1 +t2"}, "app Read t2", "0[]"},
 	} {
 		d := playRuns(t, test.commits)
 		expectEqual(t, name+": written", formatKeysShort(d.Plan.Scope.Keys), test.written)
@@ -171,9 +177,37 @@ func TestAnErrorBelongsToTheCommitThatAddsItOrChangesItsFolder(t *testing.T) {
 		{"t: t1=1", "t/x: t1=1", "[team.t]"},
 		{"! t: !", "t: !", "[]"},
 		{"! t: !", "t: t1=1 !", "[team.t]"},
+		{"! a=!", "a=!", "[topic.a]"},
+		{"t: t1=!", "a=1 t: t1=!", "[]"},
+		{"t: t1=!", "t/x: t1=!", "[team.t]"},
+		{"t/x: t1=!", "t: t1=!", "[]"},
 	} {
 		own := ownErrors(versionOf(t, commitOf(test.base), config.Part{}), versionOf(t, commitOf(test.head), config.Part{}))
 		got := lists.SortedUnique(lists.Map(own, func(d diag.Diagnostic) string { return d.Address }))
 		expectEqual(t, test.base+" to "+test.head, fmt.Sprint(got), test.want)
+	}
+}
+
+func TestWhichCommitsABaseConsistsOf(t *testing.T) {
+	const sound, broken, older, unusable = "t: t1=1", "t: !", "t: t1=2", "!"
+	for name, test := range map[string]struct {
+		// first is "" if the commit to compare with is unusable.
+		first             string
+		lastApplied, want []string
+	}{
+		"a commit without errors needs no other":      {sound, []string{older}, []string{sound}},
+		"one with errors needs the applied ones":      {broken, []string{sound, older}, []string{broken, sound, older}},
+		"it is not read twice":                        {broken, []string{broken, older}, []string{broken, older}},
+		"the last applied commit replaces it":         {"", []string{sound, older}, []string{sound}},
+		"an older commit cannot replace it":           {"", []string{unusable, older}, nil},
+		"an unusable commit is skipped among the old": {broken, []string{unusable, older}, []string{broken, older}},
+	} {
+		var first *Version
+		if test.first != "" {
+			first = versionOf(t, commitOf(test.first), config.Part{})
+		}
+		applied := lists.Map(test.lastApplied, func(short string) state.AppliedCommit { return state.AppliedCommit{Commit: commitOf(short)} })
+		base, _ := ReadBase(first, applied, func(commit, _ string, only config.Part) (*Version, error) { return versionOf(t, commit, only), nil })
+		expectEqual(t, name, lists.Map(base, func(v *Version) string { return v.Commit }), lists.Map(test.want, commitOf))
 	}
 }

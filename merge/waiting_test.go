@@ -46,23 +46,27 @@ func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
 		commits          []string
 		written, waiting string
 	}{
-		"a deletion":              {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists"},
-		"one that can be read":    {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
-		"a config":                {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "", "t1 config segment.ms"},
-		"only its topic is wrong": {[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)}, "", "t1 config segment.ms"},
-		"after the fix":           {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)}, "t1 config segment.ms", ""},
-		"a grant":                 {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
-		"a revocation":            {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
-		"only its block is wrong": {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
-		"a topic that is new":     {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
-		"a team has no veto":      {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
-		"not on its own topics":   {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
-		"nor by naming it before": {[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"}, "app Read t1", ""},
-		"a grant of the top":      {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
-		"a block that moves":      {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
-		"one that moves up":       {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
-		"it was never readable":   {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
-		"what that grant narrows": {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
+		"a deletion":                         {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists"},
+		"one that can be read":               {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
+		"a config":                           {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "", "t1 config segment.ms"},
+		"only its topic is wrong":            {[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)}, "", "t1 config segment.ms"},
+		"after the fix":                      {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)}, "t1 config segment.ms", ""},
+		"a grant":                            {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
+		"a revocation":                       {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
+		"only its block is wrong":            {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
+		"a topic that is new":                {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
+		"a team has no veto":                 {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
+		"not on its own topics":              {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
+		"nor by naming it before":            {[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"}, "app Read t1", ""},
+		"a grant of the top":                 {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
+		"a block that moves":                 {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
+		"one that moves up":                  {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
+		"it was never readable":              {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
+		"what that grant narrows":            {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
+		"a top block was never readable":     {[]string{wrong + folder, wrong + folder + reads}, "", "app Read t1"},
+		"a team changes its grants":          {[]string{reads + folder, folder + `principal "User:app" { writes = ["t2"] }`}, "app Read t1, app Write t2", ""},
+		"the name is in another folder":      {[]string{reads + folder, "# User:app\n" + unreadable}, "app Read t1", ""},
+		"a grant that a broken folder names": {[]string{folder, reads + folder + wrong + "{"}, "app Read t1", ""},
 	} {
 		written, waiting := decideOver(t, acceptAll, test.commits...)
 		expectEqual(t, name+": written", written, test.written)
@@ -156,4 +160,17 @@ func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 	live.NotOffered.Replicas = true
 	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, acceptAll)
 	expectEqual(t, "notes", d.Lines(), []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`})
+}
+
+func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
+	const unknown = `Conflict: topic "a": no applied commit can read it, so this run only creates its missing topics.`
+	expectEqual(t, "it is as declared", outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), unknown)
+	expectEqual(t, "it differs", len(decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Conflicts), 2)
+}
+
+func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
+	pending := journal.PendingChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}}
+	for live, want := range map[string]int{"1": 1, "2": 0} {
+		expectEqual(t, "pending with "+live, len(decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Pending), want)
+	}
 }

@@ -86,3 +86,10 @@ func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {
 		expectEqual(t, "expected", open[0].Expected, []string{plans.Present, plans.Absent})
 	}
 }
+
+func TestABrokerThatGivesUpItsLeadersCopiesNothing(t *testing.T) {
+	p := &plans.Plan{LogDirMoves: []plans.LogDirMove{{Cause: "broker.1"}}}
+	for field, want := range map[plans.Field]bool{plans.FieldDrain: true, plans.FieldLeaders: false} {
+		expectEqual(t, string(field), started(plans.BrokerKey(1, field, ""), p).Copying, want)
+	}
+}

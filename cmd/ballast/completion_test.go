@@ -90,3 +90,16 @@ func TestUnknownShellsAreRefused(t *testing.T) {
 		t.Errorf("exit %d: %s", code, errOut)
 	}
 }
+
+func TestCompletionOffersOnlyWhatFitsOnItsLine(t *testing.T) {
+	dir := t.TempDir()
+	const labels = `cluster "prod" {}` + "\n" + `cluster "p\tq" {}` + "\n" + `cluster "p\nq" {}` + "\n" + `cluster "p\u001b[2J" {}`
+	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(labels), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	for current, want := range map[string]string{"-cluster=": "-cluster=prod\t\n", "cluster=": ""} {
+		if _, out, _ := ballast(completeRequest, current, "plan", dir); out != want {
+			t.Errorf("%q is completed to %q, want %q", current, out, want)
+		}
+	}
+}

@@ -122,3 +122,14 @@ func TestAnInterruptAtThePromptWritesNothing(t *testing.T) {
 		t.Error("moves are in flight")
 	}
 }
+
+func TestADumbTerminalGetsNoColours(t *testing.T) {
+	_, theirs := pty(t)
+	defer theirs.Close()
+	t.Setenv("NO_COLOR", "")
+	for name, want := range map[string]bool{"xterm": true, "dumb": false} {
+		if t.Setenv("TERM", name); usesColor(theirs) != want {
+			t.Errorf("with TERM=%s, the use of colours is not %t", name, want)
+		}
+	}
+}

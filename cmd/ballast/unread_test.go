@@ -503,3 +503,29 @@ func TestMissingRightsAreNamedWithTheirCommands(t *testing.T) {
 		}
 	})
 }
+
+func TestAStrictExitCodeFailsOnlyIfAFactIsMissing(t *testing.T) {
+	t.Parallel()
+	withPlain := func(o *sandbox.Options) {
+		plain := topicOn("plain", "", "", []state.BrokerID{1, 2, 3})
+		clear(plain.Config)
+		o.Snapshot.Topics = append(o.Snapshot.Topics, plain)
+	}
+	onRemote(t, scene{before: withPlain, hcl: `topic "plain" {}`}, func(r *remote) {
+		r.expect(exitDone, "drift -include transient")
+		r.expect(exitDone, "plan -detailed-exitcode")
+		r.DenyConfigs("plain")
+		r.expect(exitDone, "plan")
+		r.expect(exitError, "plan -detailed-exitcode", "It is unknown whether there are changes")
+	})
+}
+
+func TestCancelNeedsNoConfirmationOnlyIfItKnowsThatNothingMoves(t *testing.T) {
+	t.Parallel()
+	for answer, want := range map[*kerr.Error]int{kerr.ClusterAuthorizationFailed: exitDone, kerr.UnknownServerError: exitError} {
+		onRemote(t, scene{}, func(r *remote) {
+			r.InjectFault(sandbox.Fault{Key: kmsg.ListPartitionReassignments.Int16(), Code: answer.Code})
+			r.expect(want, "cancel")
+		})
+	}
+}

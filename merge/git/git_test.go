@@ -150,6 +150,9 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	r.expectError(c.CheckAncestor(t.Context(), r.commit(nil)), "is newer than the checkout", true)
 	r.expectError(c.CheckAncestor(t.Context(), "HEAD~2"), "is not a commit", true)
 	r.expectError(c.CheckAncestor(t.Context(), unknown), "is not an ancestor", true)
+	if newer := r.git("rev-parse", "HEAD"); !c.IsOlderThan(t.Context(), newer) || c.IsOlderThan(t.Context(), head) || c.IsOlderThan(t.Context(), "HEAD") {
+		t.Error("the checkout must be older than the id of a later commit, and than nothing else")
+	}
 
 	interrupted, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -230,20 +233,25 @@ func TestWhereAConfigurationWas(t *testing.T) {
 		// want is the directory of the configuration in the base commit, or "" if it is unknown.
 		want string
 	}{
-		"it has not moved":             {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
-		"it has moved":                 {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},
-		"from the top":                 {before: files{"main.hcl": prod, "teams/t/main.hcl": ""}, want: "."},
-		"it was copied first":          {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, lastApplied: "old", want: "old"},
-		"another has taken its place":  {before: files{"old/main.hcl": prod}, stays: files{"old/main.hcl": other}, lastApplied: "old", want: "old"},
-		"it has joined another one":    {before: files{"kafka/main.hcl": other, "old/main.hcl": prod}, stays: files{"kafka/other.hcl": other}, want: "old"},
-		"it is new":                    {before: files{"terraform/main.hcl": ""}, want: "kafka"},
-		"it is a copy":                 {before: files{"old/main.hcl": prod, "old/x.hcl": ""}, stays: files{"old/main.hcl": prod}, want: "kafka"},
-		"it was applied, but is gone":  {lastApplied: "kafka"},
-		"its label can have changed":   {before: files{"old/main.hcl": other}},
-		"two labels are possible":      {before: files{"kafka/main.hcl": `cluster "a" {}` + "\n" + `cluster "b" {}`}, stays: files{"kafka/other.hcl": other}},
-		"two directories are possible": {before: files{"a/main.hcl": prod, "b/main.hcl": prod}},
-		"a journal names another one":  {before: files{"kafka/main.hcl": prod, "old/main.hcl": other}, lastApplied: "old", want: "kafka"},
-		"or no directory at all":       {before: files{"kafka/main.hcl": prod}, lastApplied: "../x", want: "kafka"},
+		"it has not moved":                 {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
+		"it has moved":                     {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},
+		"from the top":                     {before: files{"main.hcl": prod, "teams/t/main.hcl": ""}, want: "."},
+		"it was copied first":              {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, lastApplied: "old", want: "old"},
+		"another has taken its place":      {before: files{"old/main.hcl": prod}, stays: files{"old/main.hcl": other}, lastApplied: "old", want: "old"},
+		"it has joined another one":        {before: files{"kafka/main.hcl": other, "old/main.hcl": prod}, stays: files{"kafka/other.hcl": other}, want: "old"},
+		"it is new":                        {before: files{"terraform/main.hcl": ""}, want: "kafka"},
+		"it is a copy":                     {before: files{"old/main.hcl": prod, "old/x.hcl": ""}, stays: files{"old/main.hcl": prod}, want: "kafka"},
+		"it was applied, but is gone":      {lastApplied: "kafka"},
+		"its label can have changed":       {before: files{"old/main.hcl": other}},
+		"two labels are possible":          {before: files{"kafka/main.hcl": `cluster "a" {}` + "\n" + `cluster "b" {}`}, stays: files{"kafka/other.hcl": other}},
+		"two directories are possible":     {before: files{"a/main.hcl": prod, "b/main.hcl": prod}},
+		"a journal names another one":      {before: files{"kafka/main.hcl": prod, "old/main.hcl": other}, lastApplied: "old", want: "kafka"},
+		"or no directory at all":           {before: files{"kafka/main.hcl": prod}, lastApplied: "../x", want: "kafka"},
+		"or its own in another form":       {before: files{"kafka/main.hcl": prod}, lastApplied: "./kafka", want: "kafka"},
+		"or a file":                        {before: files{"kafka/main.hcl": prod, "README": ""}, lastApplied: "README", want: "kafka"},
+		"it was renamed in place":          {before: files{"kafka/main.hcl": `cluster "a" {}`}, stays: files{"kafka/other.hcl": other}, lastApplied: "kafka", want: "kafka"},
+		"it was renamed while a copy went": {before: files{"kafka/main.hcl": other, "old/main.hcl": prod}, want: "kafka"},
+		"it stays beside another one":      {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, stays: files{"kafka/other.hcl": other}, want: "kafka"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRepository(t)
@@ -317,4 +325,73 @@ func TestOpenSaysWhatIsMissing(t *testing.T) {
 	t.Setenv("PATH", r.root)
 	_, err = Open(t.Context(), r.root)
 	r.expectError(err, "the program git is not installed", false)
+}
+
+func TestWhichLabelAClusterHadBefore(t *testing.T) {
+	blocks := func(labels string) (hcl string) {
+		for label := range strings.FieldsSeq(labels) {
+			hcl += fmt.Sprintf("cluster %q {}\n", label)
+		}
+		return hcl + topic("a", 1)
+	}
+	r := newRepository(t)
+	r.cluster = "prod"
+	tests := []struct{ labels, want, topics string }{
+		{"prod dev gone", "prod", "a=1"},
+		{"old dev", "old", "a=1"},
+		{"", "", "a=1"},
+		{"dev", "prod", ""},
+		{"one two", "prod", ""},
+	}
+	var commits []string
+	for _, test := range tests {
+		commits = append(commits, r.commit(files{"kafka/main.hcl": blocks(test.labels)}))
+	}
+	r.commit(files{"kafka/main.hcl": blocks("prod dev")})
+	h := r.history()
+	for i, test := range tests {
+		if got, err := h.EarlierLabel(t.Context(), commits[i]); err != nil || got != test.want {
+			t.Errorf("of %q: got %q, %v", test.labels, got, err)
+		}
+		r.expectTopics(h, commits[i], test.topics)
+	}
+}
+
+func TestTheHeadIsReadOnlyFromItsOwnDirectory(t *testing.T) {
+	r := newRepository(t)
+	r.commit(files{"kafka/README": "", "other/main.hcl": ""})
+	_, err := r.open().ReadHead(t.Context(), r.path("kafka"), config.Options{})
+	r.expectError(err, `has no configuration in "kafka"`, false)
+
+	head := r.commit(files{"kafka/main.hcl": ""})
+	_, err = r.history().Read(t.Context(), head, "other", config.Part{})
+	r.expectError(err, "is not an earlier directory", true)
+}
+
+func TestAConfigurationWithoutALabelIsFollowedOnlyOnTheWordOfTheJournal(t *testing.T) {
+	r := newRepository(t)
+	base := r.commit(files{"old/main.hcl": topic("a", 1)})
+	r.git("mv", "old", "kafka")
+	r.commit(nil)
+	h := r.history()
+	_, err := h.Find(t.Context(), base, "")
+	r.expectError(err, `It can be one in "old"`, true)
+	if got, err := h.Find(t.Context(), base, "old"); err != nil || got != "old" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	_, err = h.Read(t.Context(), base, "old/", config.Part{})
+	r.expectError(err, "is not an earlier directory", true)
+}
+
+func TestALinkThatIsLongerThanAnyPathIsNotRead(t *testing.T) {
+	r := newRepository(t)
+	r.commit(files{"kafka/main.hcl": "", "target": strings.Repeat("./", 3000) + "main.hcl"})
+	r.git("update-index", "--add", "--cacheinfo", "120000,"+r.git("rev-parse", "HEAD:target")+",kafka/link")
+	r.git("commit", "-m", "change")
+	c := r.open()
+	defer c.Close()
+	dir, err := c.tree(t.Context(), c.Head, c.Dir)
+	r.must(err)
+	_, err = dir.ReadLink("link")
+	r.expectError(err, "is too long", false)
 }

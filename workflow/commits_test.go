@@ -1,0 +1,198 @@
+package workflow
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/config/diag"
+	"ballast/state"
+)
+
+// repository is a temporary git repository.
+type repository struct {
+	*testing.T
+	root string
+}
+
+// configs maps the directories of a repository to the text of their main.hcl.
+type configs map[string]string
+
+func newRepository(t *testing.T) *repository {
+	r := &repository{T: t, root: t.TempDir()}
+	r.git("init", "--template=")
+	return r
+}
+
+func (r *repository) git(args ...string) string {
+	r.Helper()
+	options := []string{"-C", r.root, "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "core.fsync=none", "-c", "maintenance.auto=false"}
+	cmd := exec.Command("git", append(options, args...)...)
+	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		r.Fatalf("git %v: %v\n%s", args, err, out)
+	}
+	return strings.TrimSpace(string(out))
+}
+
+// commit makes a commit that has only the given configurations, and returns its id.
+func (r *repository) commit(all configs) string {
+	r.Helper()
+	r.git("rm", "-r", "--ignore-unmatch", ".")
+	for dir, hcl := range all {
+		writeConfig(r.T, filepath.Join(r.root, dir), hcl)
+	}
+	r.git("add", "--all")
+	r.git("commit", "--allow-empty", "-m", "change")
+	return r.git("rev-parse", "HEAD")
+}
+
+// workspace returns a workspace for the cluster "prod" in the directory "kafka".
+func (r *repository) workspace() *Workspace {
+	ws := newWorkspace(r.T, filepath.Join(r.root, "kafka"))
+	ws.Options.Config.Cluster = "prod"
+	return ws
+}
+
+// merge returns a Merge that has loaded the head, but has not read the journal.
+func (r *repository) merge() *Merge {
+	r.Helper()
+	ws := r.workspace()
+	h, _, err := loadHead(r.Context(), ws)
+	must(r.T, err)
+	r.Cleanup(h.Close)
+	return &Merge{ws: ws, history: h}
+}
+
+const prodBlock, devBlock = "cluster \"prod\" {}\n", "cluster \"dev\" {}\n"
+
+func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
+	t.Parallel()
+	const taken, rewritten = "that label belongs to the directory", "Cannot compare with the commit that was applied last"
+	r := newRepository(t)
+	first := r.commit(configs{"kafka": `cluster "old" {}`, "moved": prodBlock, "other": prodBlock})
+	head := r.commit(configs{"kafka": prodBlock, "other": prodBlock})
+	m := r.merge()
+	newer, foreign := r.commit(nil), strings.Repeat("1", 40)
+	prod := func(dir, commit, firstCommit string) journal.Cursor {
+		return journal.Cursor{Cluster: "prod", Dir: dir, Commit: commit, FirstCommit: firstCommit}
+	}
+	for name, test := range map[string]struct {
+		cursor journal.Cursor
+		since  string
+		// continues is false if the merge starts with a new cursor, or fails with the error want.
+		continues bool
+		want      string
+	}{
+		"its own":                            {cursor: prod("kafka", first, first), continues: true},
+		"that of its earlier directory":      {cursor: prod("moved", first, first), continues: true},
+		"that of another directory":          {cursor: prod("other", first, first), want: taken},
+		"that of another repository":         {cursor: prod("kafka", foreign, foreign), since: "HEAD", want: "belongs to another repository"},
+		"after a force push":                 {cursor: prod("kafka", foreign, first), want: rewritten},
+		"the repository was not recorded":    {cursor: prod("kafka", foreign, ""), want: rewritten},
+		"after a force push, with -since":    {cursor: prod("kafka", foreign, first), since: "HEAD", continues: true},
+		"another directory's force push":     {cursor: prod("other", foreign, first), want: taken},
+		"an old job from before a move":      {cursor: prod("later", newer, first), want: "is newer than the checkout"},
+		"that of its earlier label":          {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: first}, continues: true},
+		"that label in another directory":    {cursor: journal.Cursor{Cluster: "old", Dir: "other", Commit: first}},
+		"that label in another repository":   {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign}},
+		"that of another label":              {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: head}},
+		"that of an earlier version":         {cursor: journal.Cursor{Commit: first}, continues: true},
+		"one that may be another repository": {cursor: journal.Cursor{Commit: foreign}, since: "HEAD"},
+	} {
+		m.options.Since = test.since
+		// Earlier versions named a cursor after its directory.
+		got, c, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": test.cursor})
+		expectError(t, name, err, test.want)
+		if err == nil && ((got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
+			t.Errorf("%s: got %q, %+v", name, got, c)
+		}
+	}
+}
+
+func TestAMergeNeedsAUsableCommitToCompareWith(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	empty, broken, sound := r.commit(nil), r.commit(configs{"kafka": "{"}), r.commit(configs{"kafka": prodBlock})
+	m := r.merge()
+	for name, test := range map[string]struct{ lastApplied, since, want string }{
+		"the last applied commit":          {lastApplied: sound},
+		"none is known":                    {want: "does not say which commit was applied last"},
+		"it has errors":                    {lastApplied: broken, want: "has errors"},
+		"-since replaces it":               {lastApplied: broken, since: sound},
+		"it lacks the configuration":       {lastApplied: empty, want: "does not have this cluster"},
+		"a first merge starts before that": {since: empty},
+	} {
+		m.options.Since, m.cursor = test.since, journal.Cursor{}
+		if test.lastApplied != "" {
+			m.cursor = journal.Cursor{Commit: test.lastApplied, Dir: "kafka"}
+		}
+		_, err := m.readBase(t.Context())
+		expectError(t, name, err, test.want)
+	}
+}
+
+func TestALabelWithoutAnIDMustNotHaveMergedIntoTheSameCluster(t *testing.T) {
+	t.Parallel()
+	const shared = `Clusters "prod" and "dev" are one Kafka cluster`
+	r := newRepository(t)
+	for dev, refusal := range map[string]string{devBlock: shared, `cluster "dev" { cluster_id = "other" }`: ""} {
+		r.commit(configs{"kafka": prodBlock + dev})
+		m := r.merge()
+		useCluster(t, m.ws, snapshotOf())
+		must(t, m.ws.dial(t.Context()))
+		expectError(t, "without a cursor", m.checkNeighbors(nil), "")
+		m.cursor.Dir = "earlier"
+		for dir, want := range map[string]string{"kafka": refusal, "earlier": refusal, "other": ""} {
+			expectError(t, dir, m.checkNeighbors(map[string]journal.Cursor{"dev": {Cluster: "dev", Dir: dir}}), want)
+		}
+	}
+}
+
+func TestASnapshotNamesTheCommitThatAnEarlierVersionHasApplied(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	head := r.commit(configs{"kafka": prodBlock})
+	ws := r.workspace()
+	useCluster(t, ws, snapshotOf())
+	must(t, ws.Open(t.Context()))
+	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	must(t, ws.Journal.SaveCursor(t.Context(), "kafka", journal.Cursor{Commit: head}, time.Now()))
+	var snap state.Snapshot
+	must(t, ws.AddLastApplied(t.Context(), &snap))
+	if len(snap.LastApplied) != 1 || snap.LastApplied[0].Commit != head || snap.LastApplied[0].Dir != "kafka" {
+		t.Errorf("got %+v", snap.LastApplied)
+	}
+}
+
+func TestAMergeSaysHowToContinueAfterADamagedJournal(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	r.commit(configs{"kafka": prodBlock})
+	for failure, needsSince := range map[error]bool{&journal.DamagedError{}: true, diag.Fail("Locked", "Wait."): false} {
+		ws := r.workspace()
+		useCluster(t, ws, snapshotOf())
+		planned, m := PlanMerge(t.Context(), ws, MergeOptions{Lock: func(context.Context, string) (*journal.State, error) { return nil, failure }})
+		if p := planned.Plan; m != nil || !p.Errored || strings.Contains(errorsOf(p)[0].Detail, "needs -since") != needsSince {
+			t.Errorf("after %v: %+v", failure, p.Diagnostics)
+		}
+	}
+}
+
+func TestARunRecordsThatItsFilesWereNotCommitted(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	head := r.commit(configs{"kafka": prodBlock})
+	ws := r.workspace()
+	clean := ws.Commit(t.Context())
+	writeConfig(t, ws.Options.Dir, devBlock)
+	if edited := ws.Commit(t.Context()); clean != head || edited != head+"-dirty" {
+		t.Errorf("got %q, and %q after an edit", clean, edited)
+	}
+}

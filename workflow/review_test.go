@@ -1,0 +1,89 @@
+package workflow
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/plans"
+	"ballast/state"
+)
+
+// summarize returns the codes of a review's diagnostics, followed by the addresses of its changed keys.
+func summarize(p *plans.Plan) string {
+	isAboutInputs := func(d diag.Diagnostic) bool { return d.Code != "snapshot_field" && d.Address == "" }
+	codes := lists.SortedUnique(lists.Map(lists.Filter(p.Diagnostics, isAboutInputs), func(d diag.Diagnostic) string { return d.Code }))
+	return strings.Join(append(codes, lists.Map(p.ReviewedKeys(), func(k plans.KeyChange) string { return string(k.Address) })...), " ")
+}
+
+func TestWhatAReviewComparesWith(t *testing.T) {
+	t.Parallel()
+	const withA, withB = prodBlock + "topic \"a\" {}\n", "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}\n"
+	// Each of these functions gives a workspace its source. applied is the commit before the base.
+	type source func(t *testing.T, ws *Workspace, applied string)
+	nothing := func(*testing.T, *Workspace, string) {}
+	live := func(t *testing.T, ws *Workspace, _ string) { useCluster(t, ws, snapshotOf("a")) }
+	missing := func(t *testing.T, ws *Workspace, _ string) {
+		ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
+	}
+	saved := func(label, dir string, age time.Duration) source {
+		return func(t *testing.T, ws *Workspace, applied string) {
+			snap := snapshotOf("a")
+			snap.ClusterName, snap.TakenAt, snap.LastApplied = label, time.Now().Add(-age), []state.AppliedCommit{{Commit: applied, Dir: dir}}
+			ws.Options.MaxSnapshotAge = time.Hour
+			useSnapshot(t, ws, snap)
+		}
+	}
+	fresh, old := saved("prod", "kafka", 0), saved("prod", "kafka", 2*time.Hour)
+	sound, broken, moved := configs{"kafka": withA}, configs{"kafka": "{"}, configs{"old": withA}
+	for name, test := range map[string]struct {
+		// The head has the topics a and b in the directory "kafka".
+		applied, base configs
+		source        source
+		want          string
+	}{
+		"the base":                            {sound, sound, fresh, "topic.b"},
+		"a snapshot is too old":               {sound, sound, old, "snapshot_too_old"},
+		"its age does not block a fix":        {sound, broken, old, "base_replaced topic.b"},
+		"a snapshot is missing":               {sound, sound, missing, "snapshot_unreadable"},
+		"that does not block a fix":           {sound, broken, missing, "base_unreadable no_snapshot topic.a topic.b"},
+		"nor a new configuration":             {nil, nil, missing, "no_snapshot topic.a topic.b"},
+		"a new cluster is not contacted":      {nil, nil, nothing, "no_snapshot topic.a topic.b"},
+		"unless the flags name it":            {nil, nil, live, "topic.a topic.b"},
+		"a known cluster is contacted":        {sound, sound, nothing, "cluster_unreachable"},
+		"also if the base has errors":         {sound, broken, nothing, "cluster_unreachable"},
+		"and if its directory has moved":      {moved, moved, nothing, "cluster_unreachable"},
+		"the base has another directory":      {moved, moved, saved("prod", "old", 0), "topic.b"},
+		"the journal chooses between two":     {moved, configs{"old": withA, "copy": prodBlock}, saved("prod", "old", 0), "topic.b"},
+		"the base has lost the configuration": {sound, nil, fresh, "base_replaced topic.b"},
+		"the base has lost the cluster":       {sound, configs{"kafka": devBlock + `cluster "test" {}`}, fresh, "base_replaced topic.b"},
+		"the snapshot is of another one":      {sound, nil, saved("other", "kafka", 0), "topic.a topic.b"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRepository(t)
+			applied, base := r.commit(test.applied), r.commit(test.base)
+			r.commit(configs{"kafka": withA + withB})
+			ws := r.workspace()
+			test.source(t, ws, applied)
+			if p := Review(t.Context(), ws, base).Plan; summarize(p) != test.want {
+				t.Errorf("got %q, want %q\n%+v", summarize(p), test.want, p.Diagnostics)
+			}
+		})
+	}
+}
+
+func TestAReviewDoesNotConnectWithoutItsSecrets(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	r.commit(configs{"kafka": "cluster \"prod\" {\n sasl {\n mechanism = \"PLAIN\"\n username = \"u\"\n password = env(\"BALLAST_TEST_UNSET\")\n }\n}\n"})
+	ws := r.workspace()
+	useCluster(t, ws, snapshotOf())
+	errs := errorsOf(Review(t.Context(), ws, "HEAD").Plan)
+	if ws.Client != nil || len(errs) != 1 || !strings.Contains(errs[0].Summary+errs[0].Detail, "BALLAST_TEST_UNSET") {
+		t.Errorf("got %+v", errs)
+	}
+}

@@ -1,0 +1,104 @@
+package workflow
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/plans"
+	"ballast/state"
+	"ballast/state/kafka"
+	"ballast/state/sandbox"
+)
+
+// silentView is a View that shows nothing.
+type silentView struct{}
+
+func (silentView) Notice(string)                                        {}
+func (silentView) Diagnostics(*config.Loaded, []diag.Diagnostic)        {}
+func (silentView) GroupedDiagnostics(*config.Loaded, []diag.Diagnostic) {}
+func (silentView) Resuming(*plans.Plan)                                 {}
+
+// Wait must only be called on the simulated clock of package synctest.
+func (silentView) Wait(_ context.Context, _ string, length time.Duration) error {
+	time.Sleep(length)
+	return nil
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// expectError checks that the text of an error contains want. If want is "", there must be no error.
+func expectError(t *testing.T, name string, err error, want string) {
+	t.Helper()
+	if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+		t.Errorf("%s: got the error %v, want %q", name, err, want)
+	}
+}
+
+// newWorkspace returns a workspace for a directory. It is closed at the end of the test.
+func newWorkspace(t *testing.T, dir string) *Workspace {
+	ws := &Workspace{View: silentView{}, Options: Options{Dir: dir, HasFlag: func(string, string) bool { return false }}}
+	t.Cleanup(ws.Close)
+	return ws
+}
+
+// writeConfig writes main.hcl into a directory, which it creates if necessary.
+func writeConfig(t *testing.T, dir, hcl string) {
+	t.Helper()
+	must(t, os.MkdirAll(dir, 0o755))
+	must(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
+}
+
+// snapshotOf returns a cluster with the id "id" and one broker. Each of the topics has one partition.
+func snapshotOf(topics ...string) *state.Snapshot {
+	snap := &state.Snapshot{ClusterID: "id", TakenAt: time.Now(), Brokers: []state.Broker{{ID: 1, Host: "kafka-1", Port: 9092, Alive: true}}}
+	for _, name := range topics {
+		partition := state.Partition{Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}, Leader: 1}
+		snap.Topics = append(snap.Topics, state.Topic{Name: name, Config: map[string]state.ConfigValue{}, Partitions: []state.Partition{partition}})
+	}
+	return snap
+}
+
+// useSnapshot makes a workspace read snap from a file.
+func useSnapshot(t *testing.T, ws *Workspace, snap *state.Snapshot) {
+	t.Helper()
+	ws.Options.Snapshot = filepath.Join(t.TempDir(), "snapshot.json")
+	must(t, state.WriteFile(ws.Options.Snapshot, snap))
+}
+
+// useCluster starts an embedded cluster from snap, and gives the workspace the flags to reach it in memory.
+func useCluster(t *testing.T, ws *Workspace, snap *state.Snapshot) *sandbox.Sandbox {
+	t.Helper()
+	network := &sandbox.Network{}
+	box, err := sandbox.Start(sandbox.Options{Snapshot: snap, Network: network})
+	must(t, err)
+	t.Cleanup(func() { box.Close() })
+	ws.Options.Connect = ConnectFlags{Bootstrap: box.Bootstrap(), Embedded: true, Dial: network.Dial}
+	return box
+}
+
+func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
+	noAnswer := func(cause state.Cause) error { return &state.NoAnswerError{Cause: cause, Err: errors.New("no")} }
+	for err, want := range map[error]string{
+		noAnswer(state.CauseDNS): "Cannot connect to the brokers",
+		&kafka.AddressError{Failures: []state.Unread{{Cause: state.CauseDNS}}}: "Cannot connect to the brokers",
+		noAnswer(state.CauseTimeout): "Cannot read the cluster",
+		diag.Fail("Explained", "no"): "Explained",
+	} {
+		summary, isTemporary := checkObstacle(nil, ReadError(t.Context(), err))
+		if summary != want || isTemporary != strings.Contains(want, "connect") {
+			t.Errorf("%v: got %q, temporary: %t", err, summary, isTemporary)
+		}
+	}
+}
