@@ -118,6 +118,9 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 	busy := func(configs string) state.Topic {
 		return consumed(withWriteRate(topicWithDefaults(configs), 200_000), offsets{"fast": 1000})
 	}
+	// The records that this topic's group has not read are already gone.
+	purged := consumed(topicWithDefaults(""), offsets{"late": 10})
+	purged.Partitions[0].Offsets.Earliest = 500
 	for _, test := range []struct {
 		topic      state.Topic
 		block      config.Topic
@@ -133,6 +136,7 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1}, Leader: 1}), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
 		{topic: busy(""), key: "segment.bytes", value: "1048576"},
+		{topic: purged, key: "retention.bytes", value: "200000000000"},
 		{topic: busy(""), key: "retention.ms", value: "1000"},
 		{topic: busy(""), key: "message.timestamp.type", value: "CreateTime"},
 		{topic: busy(""), key: "message.timestamp.after.max.ms", value: "7200000"},
@@ -143,6 +147,13 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 			t.Errorf("%s = %s: %+v", test.key, test.value, found)
 		}
 	}
+}
+
+func TestTheConfigsOfANewTopicAffectNoClient(t *testing.T) {
+	creation := setting("a", state.CleanupPolicy, "compact")
+	creation.Action, creation.Partitions, creation.ReplicationFactor = plans.Create, &plans.BeforeAfter{After: 1}, &plans.BeforeAfter{After: 3}
+	d := granting(config.Desired{}, acl("User:w", state.OpWrite, "a"))
+	expect(t, each(findingsOfChanges(d, cluster(), cluster(topicWithDefaults("cleanup.policy compact")), creation), summary))
 }
 
 func TestWhichSignsSuggestProducers(t *testing.T) {

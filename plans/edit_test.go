@@ -1,10 +1,32 @@
 package plans
 
 import (
+	"slices"
 	"testing"
 
 	"ballast/config/diag"
 )
+
+func TestTheEditsOfATopic(t *testing.T) {
+	all := Change{Partitions: &BeforeAfter{1, 2}, ReplicationFactor: &BeforeAfter{2, 3}, Config: retention("1", "2", "")}
+	for name, test := range map[string]struct {
+		plan *Plan
+		want []Field
+	}{
+		"a creation":   {planOf(Create, all), []Field{FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig}},
+		"an update":    {planOf(Update, all), []Field{FieldPartitions, FieldReplicationFactor, FieldConfig}},
+		"only configs": {planOf(Update, Change{Config: slices.Repeat(all.Config, 2)}), []Field{FieldConfig, FieldConfig}},
+		"a deletion":   {planOf(Delete, Change{}), []Field{FieldExists}},
+	} {
+		var got []Field
+		for e := range test.plan.Edits() {
+			got = append(got, e.Field)
+		}
+		if !slices.Equal(got, test.want) || test.plan.Empty() {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
+	}
+}
 
 func TestTheWordsForAKey(t *testing.T) {
 	for key, want := range map[Key]string{

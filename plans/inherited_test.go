@@ -84,6 +84,15 @@ func TestTopicsThatCannotBeListedAreAssumedToInherit(t *testing.T) {
 	}
 }
 
+func TestAnUnreadableTopicCanOverrideTheDefaultPolicy(t *testing.T) {
+	s := inheriting("2000", "compacted")
+	s.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceCluster}
+	s.Topics = append(s.Topics, state.Topic{Name: "unreadable"})
+	if got := shorterDefault(s).Values[0].LossWords(); got != `records older than 1 second in topic "unreadable"` {
+		t.Errorf("the default deletes %q", got)
+	}
+}
+
 func TestOnlyADefaultThatDeletesRecordsNeedsConsent(t *testing.T) {
 	allowed := shorterDefault(inheriting("2000", "a"))
 	allowed.AllowDataLoss = true

@@ -124,6 +124,7 @@ func TestReasons(t *testing.T) {
 	claim("the refusing broker stops", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"), stop(3))
 	claim("a silent broker stops with hidden topics", "unknown", unread("log_dirs", "3"), unreadBecause("", state.PartReplicas, "3"), stop(3))
 	claim("a silent broker disagrees", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartMetadata, "3"))
+	claim("a topic is named like a silent broker", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartTopic, "3"))
 	claim("a broker that answers is not dead", "", dead(3), stop(1))
 	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/plans"
@@ -260,6 +261,19 @@ func TestOnlyTopicsThatNobodyAccountsForAreUndeclared(t *testing.T) {
 		r := &Report{}
 		if r.AddOwners(d, s, []string{target}); !slices.Equal(r.Undeclared, want) {
 			t.Errorf("%s: got %+v", target, r.Undeclared)
+		}
+	}
+}
+
+func TestAMisplacedPartitionIsPendingOnlyIfAllOfItsCausesAre(t *testing.T) {
+	for cause, drifted := range map[plans.Address]bool{"topic.a": false, plans.BalanceAddress: false, "broker.2": true} {
+		move := plans.Assignment{Before: list(1, 2), After: list(3, 4), Causes: []plans.Address{cause}}
+		r := Make("", &plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{move}}}}, nil, &config.Desired{})
+		if !r.Drifted {
+			t.Errorf("a move for %s and its topic is no drift", cause)
+		}
+		if r.MarkPending([]journal.PendingChange{{Key: plans.TopicKey("a", plans.FieldReplicas, "")}}, time.Time{}); r.Drifted != drifted {
+			t.Errorf("%s: got %+v", cause, r.Durable)
 		}
 	}
 }
