@@ -155,3 +155,39 @@ func TestACopyCountsOnFreedSpaceOnlyIfItCanUseIt(t *testing.T) {
 		}
 	}
 }
+
+// The topic is pinned to broker 2, so the error says why that broker gets no replica.
+func TestABrokerThatIsBeingEmptiedGetsNoReplicasInAnyScope(t *testing.T) {
+	const closed = "closed by a log_dir block"
+	for name, test := range map[string]struct {
+		block  config.Broker
+		failed bool
+		why    string
+	}{
+		"one log dir drains":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}},
+		"all log dirs drain":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}, {Path: "/b", Drain: true}}}, why: closed},
+		"one log dir is dead": {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Dead: true}}}, failed: true, why: closed},
+		"the broker drains":   {block: config.Broker{Drain: true}, why: "draining"},
+		"it is declared dead": {block: config.Broker{Dead: true}, why: "Cannot pin t-0 to broker 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withLogDirs(cluster(2, 0), 2, 900, 900)
+			s.Broker(2).LogDirs[0].Offline = test.failed
+			w := declaredTopic("t", 1, 1)
+			w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2)}
+			test.block.ID = 2
+			d := declareBroker(desired(w), test.block)
+			scopes := []plans.Scope{plans.Only("topic.t")}
+			if !test.block.Dead { // In scope, dead = true for a live broker is an error of its own.
+				scopes = append(scopes, plans.Scope{})
+			}
+			for _, scope := range scopes {
+				if p := planner.Make(d, s, planner.Options{Scope: scope}); test.why == "" {
+					noErrors(t, p)
+				} else {
+					mentions(t, diagnostic(t, p, "pin_not_eligible"), test.why)
+				}
+			}
+		})
+	}
+}

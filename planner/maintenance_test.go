@@ -330,3 +330,19 @@ func TestABrokerIsNamedOnlyForWhatKeepsItsPartitions(t *testing.T) {
 		t.Error(codes(p))
 	}
 }
+
+// Only t-0 is both managed by the plan and on the unhealthy broker.
+func TestOnlyPartitionsThatABrokerHoldsBackAreNamed(t *testing.T) {
+	for code, fault := range map[string]func(*state.Snapshot, state.BrokerID){
+		"rack_unknown":        takeDownAndHideRack,
+		"broker_unregistered": brokerFaults["unregistered"],
+		"broker_cordoned":     brokerFaults["cordoned"],
+	} {
+		s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)), topic("theirs", on(1, 2)))
+		fault(s, 1)
+		p := planOf(desired(declaredTopic("t", 2, 2)), s)
+		if mentions(t, diagnostic(t, p, code), "1 partition", "t-0"); codesAmong(p, code, "leaders_stay") != code {
+			t.Error(codes(p))
+		}
+	}
+}

@@ -170,3 +170,16 @@ func TestATargetWithoutItsKindGetsASuggestion(t *testing.T) {
 		mentions(t, diagnostic(t, planner.Make(d, cluster(2, 0), planner.Options{Targets: []string{target}}), "target_unknown"), "Did you mean "+want+"?")
 	}
 }
+
+func TestAMergeCreatesWholeTopicsAndFollowsChangedRules(t *testing.T) {
+	moved := declaredTopic("t", 1, 1)
+	moved.Replicas.Brokers = on(2)
+	d := desired(declaredTopic("new", 3, 2, "flush.ms", "5"), moved)
+	p := merged(d, cluster(2, 0, topic("t", on(1))), plans.TopicKey("new", plans.FieldExists, ""), plans.TopicKey("t", plans.FieldReplicas, ""))
+	if c := change(t, p, "new"); len(c.Assignments) != 3 || len(c.Config) != 1 {
+		t.Errorf("%+v", c)
+	}
+	if after := change(t, p, "t").Assignments[0].After; !slices.Equal(after, on(2)) {
+		t.Errorf("t-0 ends on %v", after)
+	}
+}

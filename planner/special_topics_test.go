@@ -101,3 +101,11 @@ func TestAVendorsConstraintIsIgnoredIfNoBrokerHasARack(t *testing.T) {
 	noErrors(t, p)
 	change(t, p, "t")
 }
+
+func TestANewTopicFollowsTheConstraintThatItDeclares(t *testing.T) {
+	const inRackB = `{"version":1,"replicas":[{"count":2,"constraints":{"rack":"b"}}]}`
+	p := planOf(desired(declaredTopic("t", 1, 2, "confluent.placement.constraints", inRackB)), cluster(4, 2))
+	if after := change(t, p, "t").Assignments[0].After; !state.SameSet(after, on(2, 4)) {
+		t.Errorf("it is on %v", after)
+	}
+}

@@ -580,3 +580,21 @@ func TestEachMoveNamesOnlyTheRulesBehindIt(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicWithRecordsIsNotEmpty(t *testing.T) {
+	for maxBytes, problem := range map[int64]string{0: "is not empty", 1: "is too large"} {
+		d := desired()
+		d.Absent = []config.AbsentTopic{{Name: "t", MaxBytes: maxBytes}}
+		mentions(t, diagnostic(t, planOf(d, cluster(1, 0, topic("t", on(1)))), "absent_topic_too_large"), problem)
+	}
+}
+
+// Brokers 1 and 4 are in rack a, and broker 2 is in rack b.
+func TestKeptRacksLoseAReplicaOfTheFullestRack(t *testing.T) {
+	w := declaredTopic("t", 1, 2)
+	w.Replicas.RackSpread = config.SpreadKeep
+	a := change(t, planOf(desired(w), cluster(6, 3, topic("t", on(1, 4, 2)))), "t").Assignments[0]
+	if !state.SameSet(a.After, on(1, 2)) {
+		t.Errorf("it ends on %v", a.After)
+	}
+}

@@ -181,3 +181,18 @@ func TestABalanceThatWorsensTheSpreadIsNotSafe(t *testing.T) {
 		}
 	}
 }
+
+func TestAPlanWithALeaderThatLagsIsNotSafe(t *testing.T) {
+	s := &state.Snapshot{Brokers: []state.Broker{{ID: 0, Alive: true}, {ID: 1, Alive: true}}}
+	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{0, 1}, ISR: []state.BrokerID{0}}}}}
+	d := &config.Desired{Apply: config.DefaultApply(), Topics: []config.Topic{{Name: "t", ReplicationFactor: 1}}}
+	c := newClusterModel(d, s)
+	topics := selectTopics(d, s)
+	place(c, topics)
+	topics[0].after[0] = []state.BrokerID{1} // as if placement had a bug
+	found := &diagnostics{}
+	verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
+	if !strings.Contains(fmt.Sprint(found.list), "led by a replica that is out of sync") {
+		t.Errorf("it passes: %+v", found.list)
+	}
+}
