@@ -121,17 +121,17 @@ func unknownName[V any](names map[string]V, what, block, name string, at hcl.Ran
 // evaluateCondition evaluates the condition of a policy or validation block. It returns the block's
 // error_message if the condition is false, and "" if it is true. If the condition has an error, it
 // adds a diagnostic and also returns "".
-func (l *loader) evaluateCondition(evaluateCondition, message hclsyntax.Expression, in scope) string {
-	if evaluateCondition == nil {
+func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in scope) string {
+	if condition == nil {
 		return "" // checkNames has reported the missing attribute.
 	}
-	v, ok := l.evaluate(evaluateCondition, in)
+	v, ok := l.evaluate(condition, in)
 	if !ok {
 		return ""
 	}
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
-		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", evaluateCondition.Range()).About(in.topic))
+		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
 		return ""
 	}
 	if holds.True() {

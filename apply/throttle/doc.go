@@ -5,17 +5,13 @@
 // This package calls that control the gate. The ceiling is the configured throttle.
 //
 //  1. Slow start: from 2 MB/s, the rate grows every second while the delay stays low.
-//  2. Congestion avoidance: the rate is adjusted every 20 s. It rises if the delay is below a target, and
-//     falls if the delay is above it, in proportion to the difference. Just below the target is a dead band,
-//     as wide as the delay's jitter, in which the rate stays the same.
-//  3. Multiplicative decrease: the limit is the delay before the copies plus max_write_delay, and is higher
-//     than the target. A delay above the limit cuts the rate at once, by a fifth.
-//  4. If the delay stays above the limit, or exceeds it again within 30 s, the copies pause until the queues
-//     have drained. Meanwhile the rate halves every 2 s. Afterwards, slow start raises the rate to its
-//     threshold, which is normally the rate that the first cut had set.
-//     If a broker's rate is far below its best, clients are probably filling its links. So for 30 s after a
-//     cut, such a broker aims at a lower delay, which lets their backlog drain.
-//  5. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
+//  2. Congestion avoidance: every 20 s, the rate rises if the delay is below a target, and falls if it is
+//     above. Just below the target is a dead band, in which the rate stays the same.
+//  3. Multiplicative decrease: if the delay grows by more than max_write_delay, the rate is cut at once.
+//  4. If the delay stays that high, or returns within 30 s, the copies pause until the producers' queues have
+//     drained. Meanwhile the rate halves every 2 s. Slow start then raises it again.
+//  5. For 30 s after a cut, a broker whose rate is far below its best aims at a lower delay.
+//  6. A rate only grows while it is in use, and stays between 100 kB/s and the ceiling.
 //
 // A throttle is a list of replicas on a topic, and a rate on each broker. Kafka holds back only the
 // listed replicas that are out of sync, but it charges all replication of a listed partition to the
