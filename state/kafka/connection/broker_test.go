@@ -276,3 +276,48 @@ func TestABrokerThatRefusesEveryVersionIsGivenUpOn(t *testing.T) {
 		}
 	})
 }
+
+func TestABrokerThatClosesAtMetadataIsFailingAndRefusesNothing(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
+		l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), NoRequest: true, Times: closesToRefuse})
+		if err := l.read(); state.CauseOf(err) != state.CauseSilent {
+			l.Error(err)
+		}
+	})
+}
+
+func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.mustRead()
+		l.box.ForgetRequests()
+		ctx, cancel := context.WithTimeout(l.Context(), 0)
+		defer cancel()
+		_, err := l.Read(ctx, kmsg.NewPtrDescribeLogDirsRequest(), time.Minute)
+		if noAnswer, ok := errors.AsType[*state.NoAnswerError](err); !ok || noAnswer.Cause != state.CauseTimeout || noAnswer.Sent {
+			l.Errorf("after the deadline: %v", err)
+		}
+		l.Close()
+		if err := l.read(); !errors.Is(err, ErrClientClosed) || len(l.box.Requests()) > 0 {
+			l.Errorf("after Close: %v", err)
+		}
+	})
+}
+
+func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
+	for answer, want := range map[string]error{
+		"\x00\x00\x00\x0a\x00\x00\x00\x01\x00\x00\x00\x00\x00\x00": nil,
+		"\x00\x00\x00\x0a\x00\x00\x00\x07\x00\x00\x00\x00\x00\x00": errNotKafka,
+		"\x00\x00\x00\x06\x00\x00\x00\x01\x00\x00":                 errNotKafka,
+	} {
+		client, server := net.Pipe()
+		go func() {
+			defer server.Close()
+			readFrame(server)
+			server.Write([]byte(answer))
+		}()
+		if _, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, want) {
+			t.Errorf("%q: %v", answer, err)
+		}
+	}
+}
