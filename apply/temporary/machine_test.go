@@ -216,7 +216,7 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 func TestASuffixIsValidAndEndsNoCommonRate(t *testing.T) {
 	for random := range uint64(1000) {
 		record := Setting{Key: rate, Suffix: NewSuffix(random)}
-		for _, common := range []string{"5000000", "10485760", "99999999", "7777777", "1250000", "1000001"} {
+		for _, common := range []string{"5000000", "10485760", "99999999", "7777777", "1250000", "1000001", "1953125", "1048599"} {
 			if record.Validate() != nil || record.IsOurs(&common) {
 				t.Fatalf("the suffix is %q", record.Suffix)
 			}
@@ -225,6 +225,31 @@ func TestASuffixIsValidAndEndsNoCommonRate(t *testing.T) {
 	for _, forged := range []Setting{{Key: rate, Suffix: "000"}, {Key: rate, Suffix: "7"}, {Key: minISR, Suffix: "137"}} {
 		if forged.Validate() == nil {
 			t.Errorf("%+v is valid", forged)
+		}
+	}
+}
+
+func TestAHoldOfADeletedTopicHidesNothingOfItsSuccessor(t *testing.T) {
+	record := Setting{Key: minISR, TopicID: "first", Prior: new("3"), Ours: []string{"1"}}
+	for id, want := range map[string]string{"first": "3", "second": "1"} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}}}
+		if got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value; got != want {
+			t.Errorf("in the %s topic, a plan sees %s", id, got)
+		}
+	}
+	if record.IsOfDeletedTopic(nil) {
+		t.Error("a topic that was not read counts as created again")
+	}
+}
+
+func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
+	record := Setting{Key: rate, Ours: []string{"5000000"}}
+	for _, values := range [][]string{{"100000", "200000", "300000", "400000"}, {"900", "900", "900", "900"}} {
+		for _, value := range values {
+			record = record.with(value, "137", nil)
+		}
+		if !record.IsOurs(new("5000000")) {
+			t.Errorf("after %v, the record has %v", values, record.Ours)
 		}
 	}
 }
