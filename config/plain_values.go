@@ -101,9 +101,14 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 	}
 	for i := 0; i < len(kind.Keys) && !kind.InConfig; i++ {
 		key, text := &kind.Keys[i], ""
-		if read(b, key.Name, &text, func(given cty.Value) (string, error) { return asValue(kind, key, given) }); text != "" {
+		read(b, key.Name, &text, func(given cty.Value) (string, error) {
+			if key.Unit == state.BytesPerSecond {
+				warnOfBareRate(b, e, key.Name, given)
+			}
+			return asValue(kind, key, given)
+		})
+		if text != "" {
 			v.Values[key.Name] = text
-			warnOfBareRate(b, e, key, text)
 		}
 	}
 	if kind.IsInherited() {
@@ -118,13 +123,13 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 	return append(blocks, v)
 }
 
-// warnOfBareRate warns of a rate that is so low that its unit was probably forgotten. Kafka accepts such a
-// quota, which all but stops the clients.
-func warnOfBareRate(b *block, e state.Entity, key *state.ValueKey, rate string) {
+// warnOfBareRate warns of a rate without a unit that is so low that the unit was probably forgotten. Kafka
+// accepts such a quota, which all but stops the clients.
+func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value) {
 	const lowestUsual = 1000 // bytes per second
-	if n, err := strconv.Atoi(rate); err == nil && key.Unit == state.BytesPerSecond && n < lowestUsual {
-		warning := diag.WarningAt("suspicious_unit", fmt.Sprintf("Very small %s in %s", key.Name, e.Words()),
-			fmt.Sprintf(`%d bytes per second all but stop a client. Megabytes are written as "%[1]dMB/s".`, n), b.expression(key.Name).Range())
+	if n, err := asInteger(1, lowestUsual-1)(given); err == nil {
+		warning := diag.WarningAt("suspicious_unit", fmt.Sprintf("Very small %s in %s", attribute, e.Words()),
+			fmt.Sprintf(`%d bytes per second all but stop a client. Megabytes are written as "%[1]dMB/s".`, n), b.expression(attribute).Range())
 		warning.Address = e.Address()
 		b.loader.add(warning)
 	}

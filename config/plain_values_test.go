@@ -93,6 +93,7 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 func TestAValueThatProbablyLacksItsUnitIsDeclaredWithAWarning(t *testing.T) {
 	for text, want := range map[string]string{
 		quotaWith(`producer_byte_rate = 999`):        "suspicious_unit main.hcl:2",
+		quotaWith(`producer_byte_rate = "999B/s"`):   "",
 		brokerDefaultsWith(`"log.retention.ms" = 7`): "suspicious_unit main.hcl:3",
 	} {
 		if l := load(t, text); codesAt(l) != want || len(l.Desired.Values) != 1 {

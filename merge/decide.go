@@ -142,9 +142,9 @@ func Done(c journal.Cursor) journal.Cursor {
 	for _, key := range c.Pending {
 		if key.Partial {
 			after.Pending = append(after.Pending, leftPending(key, key.Reason))
+		} else if !key.Started {
 			// The plan did not include this change, so it is kept as it is. In particular, Copying stays set,
 			// because the copies of an earlier run can still be in progress.
-		} else if !key.Started {
 			after.Pending = append(after.Pending, key)
 		}
 	}
