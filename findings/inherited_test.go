@@ -21,7 +21,7 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 		"a lower limit":                   {"max.message.bytes", "9000", "1000", state.SourceCluster, false, "max_message_bytes_lowered", `Topic "a": max.message.bytes is lowered from 9000 to 1000`},
 		"a higher limit":                  {"max.message.bytes", "1000", "9000", state.SourceCluster, false, "", ""},
 		"an override":                     {"max.message.bytes", "9000", "1000", state.SourceTopic, false, "", ""},
-		"an internal topic":               {"max.message.bytes", "9000", "1000", state.SourceCluster, true, "max_message_bytes_lowered", "groups or transactions"},
+		"an internal topic":               {"max.message.bytes", "9000", "1000", state.SourceCluster, true, "max_message_bytes_lowered", `Topic "a": max.message.bytes is lowered`},
 		"compaction of an internal topic": {"cleanup.policy", "delete", "compact", state.SourceCluster, true, "", ""},
 		"compaction":                      {"cleanup.policy", "delete", "compact", state.SourceCluster, false, "keyless_records_refused", `Topic "a" becomes compacted`},
 	} {
