@@ -71,7 +71,7 @@ func countWords(s plans.Summary) string {
 }
 
 func writeStopped(t *layout.Writer, r apply.Result) {
-	t.Paragraph(layout.Red, "Stopped: "+r.Reason)
+	t.Paragraph(layout.Red, "Stopped: "+t.CompleteAdvice(r.Reason))
 	if done := countWords(r.Counts); done != "" {
 		t.Wrapped("  ", "Done so far, in "+runTime(r)+": "+done+".")
 	}
@@ -256,7 +256,7 @@ func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 
 func writeReason(t *layout.Writer, reason string) {
 	if reason != "" {
-		t.Paragraph(layout.Red, "Stopped: "+reason)
+		t.Paragraph(layout.Red, "Stopped: "+t.CompleteAdvice(reason))
 	}
 }
 

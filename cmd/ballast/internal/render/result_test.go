@@ -29,6 +29,15 @@ func TestCommandsToCopyAreNotWrapped(t *testing.T) {
 	}
 }
 
+func TestTheReasonOfAStopNamesTheCluster(t *testing.T) {
+	r := apply.Result{Exit: apply.ExitStopped, Reason: "1 value could not be removed. To see what is left: ballast status -full"}
+	o := layout.Options{Width: 200, CompleteCommand: func(command string) string { return command + " -cluster prod" }}
+	var b strings.Builder
+	if err := Result(&b, r, o); err != nil || !strings.Contains(b.String(), "ballast status -full -cluster prod") {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}
+
 func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 	for want, r := range map[string]apply.Result{
 		"ballast apply -resume":         {},
