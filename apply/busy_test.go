@@ -306,10 +306,10 @@ func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 
 func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
 	t.Parallel()
-	orders := liveTopic("orders", 200*mb, list(2, 1), list(2, 1))
+	orders := liveTopic("orders", 400*mb, list(2, 1))
 	orders.Partitions[0].WriteRate = state.KnownRate(mb / 10)
 	l := newLabWith(t, twoDisks, orders)
-	d := desiredState(10*mb, pinnedTopic("orders", list(2, 1), list(2, 1)))
+	d := desiredState(10*mb, pinnedTopic("orders", list(2, 1)))
 	d.Brokers = []config.Broker{{ID: 2, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}}
 	var rates []int
 	noteRate := func() {
@@ -328,7 +328,7 @@ func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
 		t.Errorf("the rates were %v, and it took %.0f s\n%s", rates, res.Elapsed, l.eventLog())
 	}
 	l.expectMessage("slowed for the producers of broker 2")
-	l.expectLogDirs("orders", "/b /b")
+	l.expectLogDirs("orders", "/b")
 }
 
 func TestProgressBlamesTheThrottleOnlyAtTheCeiling(t *testing.T) {

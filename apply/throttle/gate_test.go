@@ -310,6 +310,27 @@ func TestProducersThatAlwaysWaitLeaveTheLowestRate(t *testing.T) {
 	}
 }
 
+func TestShortRecoveriesDoNotRestartTheTimeAtTheLowestRate(t *testing.T) {
+	l := newLink(30 * mb)
+	l.run(300)
+	l.added = time.Second
+	l.run(60)
+	for range 6 {
+		l.added = 0
+		for began := l.second; l.Of(2) <= minRate && l.second-began < 60; {
+			l.step()
+		}
+		if l.Of(2) <= minRate {
+			t.Fatal("the rate does not rise")
+		}
+		l.added = time.Second
+		l.run(50)
+	}
+	if lowest := l.AtLowestRate(at(l.second), 5*time.Minute); len(lowest) != 1 {
+		t.Errorf("at the lowest rate: %v", lowest)
+	}
+}
+
 func TestASlowCopyDoesNotRaiseItsRateFarBeyondWhatItAchieves(t *testing.T) {
 	l := newLink(1000 * mb)
 	l.speed, l.added = 10*mb, 20*time.Millisecond
