@@ -222,3 +222,13 @@ defaults "dlq" {
 		}
 	}
 }
+
+// Kafka does not know the racks, and gives each of the three brokers four of the six partitions.
+func TestFiguresCountThePartitionsThatMissARack(t *testing.T) {
+	r := threeBrokers()
+	r.Allocator, r.Topic.ReplicationFactor = Classic, 2
+	r.Desired.Brokers = []config.Broker{{ID: 0, Rack: "a", Weight: 1}, {ID: 1, Rack: "b", Weight: 1}, {ID: 2, Rack: "b", Weight: 1}}
+	if d := Make(r); *d.Kafka.UnevenRacks != 2 || *d.Ballast.UnevenRacks != 0 {
+		t.Errorf("Kafka has %d uneven partitions, and ballast %d", *d.Kafka.UnevenRacks, *d.Ballast.UnevenRacks)
+	}
+}

@@ -129,3 +129,18 @@ func TestANoteForAllAssignorsIsShownOnce(t *testing.T) {
 		t.Errorf("%q", notes)
 	}
 }
+
+func TestATaskOfAStreamsGroupHasOnlyPartitionsThatExist(t *testing.T) {
+	for groupType, want := range map[state.GroupType]int{state.StreamsGroup: 1, state.ShareGroup: 2} {
+		g := group(func(g *state.Group) {
+			g.Type = groupType
+			g.Members[0].Assigned = []state.TopicPartition{{Topic: "t", Partition: 2}, {Topic: "t", Partition: 0}}
+		})
+		if got := describeGroup(g, nil).Members[0].Assigned; len(got) != want || got[want-1].Partition != 0 {
+			t.Errorf("a member of a %s group has %v", groupType, got)
+		}
+		if g.Members[0].Assigned[0].Partition != 2 {
+			t.Errorf("the group was changed: %+v", g)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package sizing
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -269,6 +270,32 @@ func TestSharesDependOnlyOnTheRatioOfWeights(t *testing.T) {
 		shares, _ := spread(list, oneDomain(list, 1), 12, 1)
 		if shares[0].replicas != 3 || shares[1].replicas != 3 || shares[2].replicas != 6 {
 			t.Errorf("weights %v: %+v, want 3, 3 and 6 replicas", weights, shares)
+		}
+	}
+}
+
+// Each letter is the rack of one broker, and a dash is a broker without a rack.
+func TestAnEvenSpreadGivesEachRackItsMinimum(t *testing.T) {
+	for _, c := range []struct {
+		racks   string
+		rf      int
+		fits    bool
+		onFirst int64
+	}{
+		{"abbbbcccc", 4, true, 9},
+		{"aabbbccc", 7, true, 9},
+		{"abbbccc", 7, false, 0},
+		{"bbbccca", 7, false, 0},
+		{"-ab", 2, true, 0},
+		{"", 0, false, 0},
+	} {
+		list := brokers(len(c.racks), 0)
+		for i := range list {
+			list[i].Rack = strings.Trim(c.racks[i:i+1], "-")
+		}
+		shares, fits := spread(list, evenDomains(list, c.rf), 9, c.rf)
+		if fits != c.fits || (fits && shares[0].replicas != c.onFirst) {
+			t.Errorf("9 partitions of %d replicas on %q: %t, %+v", c.rf, c.racks, fits, shares)
 		}
 	}
 }

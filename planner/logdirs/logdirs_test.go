@@ -2,6 +2,7 @@ package logdirs
 
 import (
 	"math"
+	"slices"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -41,6 +42,32 @@ func TestANewDiskGetsItsShareWithTheFewestBytes(t *testing.T) {
 	}
 }
 
+func TestOneUnevenLogDirIsEvenedOutWithThoseThatAreEven(t *testing.T) {
+	for name, replicas := range map[string]struct{ uneven, others int }{"too full": {60, 49}, "too empty": {40, 51}} {
+		b := &Broker{Headroom: 1.2}
+		uneven := b.add(1000, slices.Repeat([]int64{10}, replicas.uneven)...)
+		for range 10 {
+			b.add(1000, slices.Repeat([]int64{10}, replicas.others)...)
+		}
+		// The share is 500, and half of the tolerance is 25.
+		if copied := b.balance(math.MaxInt64); copied != 80 || !b.IsEven(0.05) {
+			t.Errorf("%s: copied %d, and it ends with %d", name, copied, uneven.Used)
+		}
+	}
+}
+
+// Place chooses the log dir with the most free bytes, and Balance then prefers the emptier one.
+func TestAReplicaThatGetsAnotherTargetCountsOnceAtThePeak(t *testing.T) {
+	b := &Broker{Headroom: 1.2}
+	drains := b.add(1000, 100, 100)
+	drains.Closed, drains.Drains = true, true
+	large, small := b.add(10_000, 5000), b.add(1000)
+	b.balance(math.MaxInt64)
+	if drains.Peak() != 200 || large.Peak() != 5000 || small.Peak() != 200 {
+		t.Errorf("the peaks are %d, %d and %d", drains.Peak(), large.Peak(), small.Peak())
+	}
+}
+
 func TestEmptyReplicasAreSpread(t *testing.T) {
 	b := &Broker{Headroom: 1.2, Replicas: []*Replica{{}, {}}}
 	b.add(1e9)
@@ -58,6 +85,8 @@ func TestACopyPrefersALogDirThatHasTheSpaceNow(t *testing.T) {
 	}{
 		"less space, but now":       {[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 800}}, "/now"},
 		"once a replica has left":   {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/later", Total: 1000, Leaving: 950}}, "/later"},
+		"just enough space now":     {[]*Dir{{Path: "/later", Total: 1000, Leaving: 950}, {Path: "/now", Total: 1000, Used: 880}}, "/now"},
+		"just enough space later":   {[]*Dir{{Path: "/later", Total: 1000, Used: 880, Leaving: 50}}, "/later"},
 		"an unknown capacity":       {[]*Dir{{Path: "/full", Total: 1000, Used: 950}, {Path: "/unknown"}}, "/unknown"},
 		"no space for the headroom": {[]*Dir{{Path: "/full", Total: 1000, Used: 890}}, ""},
 	} {

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"maps"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -286,6 +287,118 @@ func TestFewPartitionsEndWithAGapToTheTolerance(t *testing.T) {
 			if math.Abs(m.After.Fraction) > 0.075 {
 				t.Errorf("try %d: %+v", try, m)
 			}
+		}
+	}
+}
+
+// balancing returns a problem that balances one measure of one topic, on brokers in the given racks.
+// The partitions are movable, and their first replica leads.
+func balancing(m Measure, racks []int16, partitions ...Partition) *Problem {
+	p := newTopicsProblem(len(racks), int(slices.Max(racks))+1, 1, 0)
+	for b, rack := range racks {
+		p.Brokers[b].Rack = rack
+	}
+	p.Balance = &Balance{Measures: []Measure{m}, Tolerance: 0.1, MaxCopy: math.MaxInt64}
+	for _, part := range partitions {
+		part.RF, part.Leader, part.Movable = int16(len(part.Replicas)), part.Replicas[0], true
+		p.Topics[0].Partitions = append(p.Topics[0].Partitions, part)
+	}
+	return p
+}
+
+// gigabytesOn returns n partitions of 1 GB on the given brokers.
+func gigabytesOn(n int, brokers ...int16) []Partition {
+	return slices.Repeat([]Partition{{Replicas: brokers, Size: 1e9}}, n)
+}
+
+func TestTheObstacleIsWhatKeepsTheWorstBrokerFromItsShare(t *testing.T) {
+	for name, test := range map[string]struct {
+		racks      []int16
+		sites      [][]int16
+		partitions []Partition
+		full       int // This broker has no free space.
+		want       Obstacle
+	}{
+		"three partitions on two brokers": {[]int16{0, 0}, nil, gigabytesOn(3, 0), none, NoUsefulStep},
+		"the fuller of the two is full":   {[]int16{0, 0}, nil, append(gigabytesOn(2, 0), gigabytesOn(1, 1)...), 0, NoUsefulStep},
+		"the empty one is full":           {[]int16{0, 0}, nil, gigabytesOn(4, 0), 1, DiskSpace},
+		"a small rack needs a replica":    {[]int16{0, 1, 1, 1, 1, 2, 2, 2, 2}, nil, gigabytesOn(24, 0, 1, 2, 5), none, UnequalRacks},
+		"unequal racks in equal sites":    {[]int16{0, 1, 1, 2, 3, 3}, [][]int16{{0, 1}, {2, 3}}, gigabytesOn(12, 0, 1, 3, 4), none, UnequalRacks},
+		"unequal sites":                   {[]int16{0, 1, 1}, [][]int16{{0}, {1}}, gigabytesOn(12, 0, 1), none, UnequalSites},
+		"a full disk beside unequal sites": {
+			[]int16{0, 0, 1, 1, 1, 2, 2, 2, 2}, [][]int16{{0}, {1}, {2}}, gigabytesOn(12, 0, 2, 5), 4, DiskSpace,
+		},
+	} {
+		p := balancing(DiskUse, test.racks, test.partitions...)
+		p.Sites = test.sites
+		for b := range p.Brokers {
+			p.Brokers[b].Disk = &Disk{Capacity: 40e9, Free: 30e9}
+			if b == test.full {
+				p.Brokers[b].Disk.Free = 0
+			}
+		}
+		if got := Solve(p).Balance.Measures[0]; got.Obstacle != test.want {
+			t.Errorf("%s: %+v, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestAChangeNamesTheMeasureThatItServes(t *testing.T) {
+	on := func(brokers []int16, written, read int64) Partition {
+		return Partition{Replicas: brokers, Size: 1e9, WriteRate: written, ReadRate: read}
+	}
+	busy, idle := on([]int16{0}, 1e7, 0), on([]int16{1}, 0, 0)
+	read := on([]int16{0, 1}, 0, 1e7)
+	for name, test := range map[string]struct {
+		partitions []Partition
+		even       bool
+		changes    int
+		want       Balanced
+	}{
+		"a new leader": {[]Partition{read, read}, false, 1, Balanced{Serves: NetworkOut}},
+		"a swap":       {[]Partition{busy, busy, idle, idle}, true, 2, Balanced{Serves: NetworkIn, Copies: 1}},
+	} {
+		p := balancing(DiskUse, []int16{0, 0}, test.partitions...)
+		p.Balance.Measures = []Measure{DiskUse, NetworkIn, NetworkOut}
+		p.Topics[0].EvenReplicas = test.even
+		got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced))
+		if !slices.Equal(got, slices.Repeat([]Balanced{test.want}, test.changes)) {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}
+
+// Broker 0 leads all four partitions of a topic that cannot change.
+func TestBalanceKeepsTheLeadersOfATopicEvenIfItAsksForThat(t *testing.T) {
+	for even, want := range map[bool][]int{true: {2, 2}, false: {0, 4}} {
+		p := balancing(LeaderCount, []int16{0, 0}, append(gigabytesOn(2, 0, 1), gigabytesOn(2, 1, 0)...)...)
+		p.Topics[0].EvenLeaders = even
+		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(4, 0, 1)})
+		if got := leadersOn(2, Solve(p).Topics[0]); !slices.Equal(got, want) {
+			t.Errorf("with even leaders %t, the brokers lead %v", even, got)
+		}
+	}
+}
+
+func TestBalanceMovesAnEvenTopicIfItStaysAsEven(t *testing.T) {
+	p := balancing(DiskUse, []int16{0, 0}, gigabytesOn(1, 0)...)
+	p.Topics[0].EvenReplicas = true
+	p.Topics = slices.Repeat(p.Topics, 4)
+	if s := Solve(p); s.Copies != 2 {
+		t.Errorf("it ends on %v", listsOf(s))
+	}
+}
+
+// Broker 0 drains, and broker 1 has a replica of all six partitions. Its share is four.
+func TestBalanceAddsCopiesToADrainOnlyForMovablePartitions(t *testing.T) {
+	for movable, want := range map[bool]int{true: 4, false: 6} {
+		p := balancing(DiskUse, []int16{0, 0, 0, 0}, gigabytesOn(6, 1, 0)...)
+		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2, 3}
+		for i := range p.Topics[0].Partitions {
+			p.Topics[0].Partitions[i].Movable = movable
+		}
+		if got := replicasOn(4, Solve(p).Topics[0]); got[1] != want {
+			t.Errorf("with movable %t, the brokers end with %v replicas", movable, got)
 		}
 	}
 }

@@ -1,10 +1,14 @@
 package placement
 
-import "testing"
+import (
+	"math"
+	"slices"
+	"testing"
+)
 
-// failoverLoadsOf returns the loads of three brokers without racks. Broker 0 leads all partitions.
+// failoverLoadsOf returns the loads of brokers without racks. There are three, unless a list names more.
 func failoverLoadsOf(rank func(int32, int16) int32, lists ...[]int16) (*failoverLoads, []failoverPartition) {
-	p := newTopicsProblem(3, 0, 1, 0)
+	p := newTopicsProblem(max(3, int(slices.Max(slices.Concat(lists...)))+1), 0, 1, 0)
 	for _, list := range lists {
 		p.Topics[0].Partitions = append(p.Topics[0].Partitions, Partition{Replicas: list, Frozen: true, ReadRate: 10})
 	}
@@ -42,5 +46,67 @@ func TestACopyGoesToTheBrokerThatTakesOverLeast(t *testing.T) {
 	}
 	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return true }); to != 2 || p.list[1] != 2 || f.overloads(p, 1.1) {
 		t.Errorf("it goes to broker %d: %v", to, p.list)
+	}
+}
+
+// Broker 1 takes over four partitions, broker 2 one, and broker 3 none.
+func TestACopyGoesToTheBestCandidateThatRanksNoWorse(t *testing.T) {
+	lastIsWorse := func(_ int32, b int16) int32 { return int32(b / 3) }
+	for want, rank := range map[int16]func(int32, int16) int32{3: equalRanks, 2: lastIsWorse} {
+		for _, candidates := range [][]int16{{2, 3}, {3, 2}} {
+			f, partitions := failoverLoadsOf(rank, []int16{0, 1}, []int16{0, 1}, []int16{0, 1}, []int16{0, 1}, []int16{0, 2, 3})
+			if to := f.redirect(&partitions[0], candidates, 0, func(int16) bool { return true }); to != want {
+				t.Errorf("of %v, it goes to broker %d, want %d", candidates, to, want)
+			}
+		}
+	}
+}
+
+func TestAListIsReorderedOnlyForAGainAboveTheFixedCost(t *testing.T) {
+	for cost, want := range map[float64]int16{fixedReorderCost: 2, 1e6: 1} {
+		f, partitions := failoverLoadsOf(equalRanks, []int16{0, 1, 2}, []int16{0, 1, 2})
+		f.search(partitions, cost, 10)
+		if got := partitions[0].list; got[1] != want {
+			t.Errorf("at a cost of %g, the list is %v", cost, got)
+		}
+	}
+}
+
+// Each of the first three brokers leads one partition, and broker 3 has none. After a failure, a
+// broker leads two of the three.
+func TestThePeakIsRelativeToTheBrokersThatShouldLead(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(brokers []Broker)
+		want   failoverPeak
+	}{
+		"three survivors":                    {func([]Broker) {}, failoverPeak{relativeLoad: 2, share: 1}},
+		"one is down":                        {func(b []Broker) { b[3].Alive = false }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
+		"one drains":                         {func(b []Broker) { b[3].Drains = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
+		"one should not lead":                {func(b []Broker) { b[3].NoLeaders = true }, failoverPeak{relativeLoad: 2 / 1.5, share: 1.5}},
+		"only the empty one is not draining": {func(b []Broker) { b[0].Drains, b[1].Drains, b[2].Drains = true, true, true }, failoverPeak{}},
+	} {
+		p := newTopicsProblem(4, 0, 0, 0)
+		p.Topics = []Topic{{Fixed: true, Partitions: []Partition{{Replicas: []int16{0, 1}}, {Replicas: []int16{1, 2}}, {Replicas: []int16{2, 0}}}}}
+		test.change(p.Brokers)
+		m := newModel(p)
+		got := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()[brokerFails]
+		if math.Abs(got.relativeLoad-test.want.relativeLoad) > 1e-9 || got.share != test.want.share {
+			t.Errorf("%s: %+v, want %+v", name, got, test.want)
+		}
+	}
+}
+
+// Brokers 0 and 1 are in one rack, and 2 and 3 in the other. Whichever rack fails, the leader has
+// one follower left to send the writes to.
+func TestAFailedRackLeavesOnlyTheTrafficToTheOtherFollowers(t *testing.T) {
+	p := balancing(NetworkOut, []int16{0, 0, 1, 1}, Partition{Replicas: upTo(4), WriteRate: 100, ReadRate: 1000})
+	p.Topics[0].Fixed = true
+	m := newModel(p)
+	f := m.loadsAfterFailures(NetworkOut, m.brokerOf)
+	for _, leader := range []int16{0, 2} {
+		failed := f.failureOf(2-leader, rackFails)
+		if got := f.relativeLoadAfter(failed, leader, 0); got != 2 {
+			t.Errorf("broker %d sends %g times its share, want all of the traffic of its rack", leader, got)
+		}
 	}
 }

@@ -199,6 +199,33 @@ func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
 	}
 }
 
+// Brokers 0 and 1 are in one rack. Each leads one topic, whose preference keeps the other one second.
+func TestTheThirdReplicaIsChosenEvenIfTheSecondMustStay(t *testing.T) {
+	p := balancing(NetworkOut, []int16{0, 0, 1, 1})
+	p.Topics = slices.Repeat(p.Topics, 2)
+	for leader := range int16(2) {
+		part := Partition{RF: 4, Replicas: []int16{leader, 1 - leader, 2, 3}, Leader: leader, Movable: true, ReadRate: 1e6}
+		topic := &p.Topics[leader]
+		topic.Partitions = []Partition{part, part}
+		topic.LeaderRank, topic.LeaderRanks = []int16{leader, 1 - leader, 2, 2}, 2
+	}
+	if s := Solve(p); worstAfterRackLoss(p, s) != 1 {
+		t.Errorf("it ends on %v", listsOf(s))
+	}
+}
+
+// A drain changes all lists, and broker 1 leads them. By counts alone, one follower could take over
+// both busy partitions.
+func TestListsThatChangeAnywayAreOrderedByTraffic(t *testing.T) {
+	for other := 1; other < 4; other++ {
+		partitions := slices.Repeat([]Partition{{Replicas: []int16{1, 2, 0}}}, 4)
+		partitions[0].ReadRate, partitions[other].ReadRate = 1e7, 1e7
+		if s := Solve(draining(4, partitions...)); s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
+			t.Errorf("with traffic in topics 0 and %d, it ends on %v", other, listsOf(s))
+		}
+	}
+}
+
 // Each broker has a rack of its own, and all lists name the other site's brokers in the same order.
 func TestTheOtherSiteSharesTheLeadersOfASiteThatFails(t *testing.T) {
 	for _, perSite := range []int{2, 3} {

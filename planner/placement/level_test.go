@@ -74,3 +74,15 @@ func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 		}
 	}
 }
+
+// Broker 2 holds no partition, but other data can fill its disk.
+func TestADrainSharesBytesOnlyWithBrokersThatHaveTheSpace(t *testing.T) {
+	drained := Partition{Replicas: []int16{0}, Size: 10e9}
+	for free, want := range map[int64]int16{900e9: 2, 5e9: 1} {
+		p := draining(3, drained, Partition{Replicas: []int16{1}, Size: 100e9})
+		p.Brokers[2].Disk = &Disk{Capacity: 1000e9, Free: free}
+		if got := Solve(p).Topics[0].Replicas[0]; got[0] != want {
+			t.Errorf("with %d free bytes, it ends on %v", free, got)
+		}
+	}
+}

@@ -122,3 +122,40 @@ func TestANewPartitionHasOneReplicaInEachSite(t *testing.T) {
 		t.Errorf("it is on %v", list)
 	}
 }
+
+func TestARackWithTooFewBrokersIsNamed(t *testing.T) {
+	p := inThreeSites(Partition{RF: 3})
+	p.Topics[0].RackSpread, p.Topics[0].PerRack = SpreadPerRack, []int16{1, 2}
+	want := Infeasible{Rule: RulePerRack, RF: 3, Domain: 1, Need: 2, Have: 1}
+	if got := Solve(p).Topics[0].Infeasible; got == nil || *got != want {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestAnEvenTopicMovesWithinAndBetweenSites(t *testing.T) {
+	for _, before := range [][]int16{{0, 3, 6}, {0, 3}} {
+		p := inThreeSites(slices.Repeat([]Partition{{RF: int16(len(before)), Replicas: before}}, 9)...)
+		p.Topics[0].EvenReplicas = true
+		s := Solve(p)
+		if got := replicasOn(9, s.Topics[0]); slices.Min(got) != slices.Max(got) {
+			t.Errorf("from %v, the brokers end with %v replicas", before, got)
+		}
+	}
+}
+
+// Each of three racks must have one or two of the four replicas, and broker 0 is alone in its rack.
+func TestASmallRackKeepsItsReplicaOfEachPartition(t *testing.T) {
+	p := layout{racks: []int{1, 4, 4}, topics: 1, partitions: 9, rf: 4, even: true}.problem()
+	if got := replicasOn(9, Solve(p).Topics[0]); got[0] != 9 || slices.Max(got[1:]) != 4 {
+		t.Errorf("the brokers end with %v replicas", got)
+	}
+}
+
+// replicasOn returns the number of a topic's replicas on each broker.
+func replicasOn(brokers int, topic TopicSolution) []int {
+	counts := make([]int, brokers)
+	for _, b := range slices.Concat(topic.Replicas...) {
+		counts[b]++
+	}
+	return counts
+}

@@ -34,6 +34,8 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 	}{
 		"plenty of space":           {[]int16{0, 0, 0}, []int64{500, 500, 500}, 2, nil},
 		"one disk is low":           {[]int16{0, 0, 0}, []int64{500, 500, 60}, 1, []int16{2}},
+		"just the reserve is left":  {[]int16{0, 0, 0}, []int64{500, 500, 110}, 2, nil},
+		"a byte less is left":       {[]int16{0, 0, 0}, []int64{500, 500, 109}, 1, []int16{2}},
 		"all disks are low":         {[]int16{0, 0, 0}, []int64{60, 60, 60}, 2, nil},
 		"one disk is full":          {[]int16{0, 0, 0}, []int64{5, 60, 5}, 1, []int16{2}},
 		"a full disk has its share": {[]int16{0, 0, 1}, []int64{500, 5, 5}, 0, []int16{2}},
@@ -50,5 +52,33 @@ func TestAnEvenTopicUsesTheSpaceThatALaterOneFrees(t *testing.T) {
 	s := Solve(withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1)))
 	if first := s.Topics[0]; s.Copies != 3 || first.NoSpace != nil {
 		t.Errorf("it ends on %v, and brokers %v lack space", first.Replicas, first.NoSpace)
+	}
+}
+
+// The disks of brokers 2 and 3 are full. Broker 2 has no replica of the topic, and broker 3 has one.
+func TestABrokerLacksSpaceOnlyIfItWouldOtherwiseGetAReplica(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*Problem, *Topic)
+		want   []int16
+	}{
+		"both would get one": {func(*Problem, *Topic) {}, []int16{2, 3}},
+		"the fullest broker is down": {func(p *Problem, topic *Topic) {
+			p.Brokers[0].Alive, topic.Eligible = false, []int16{1, 2, 3}
+		}, []int16{2}},
+		"the rules exclude one": {func(_ *Problem, topic *Topic) {
+			for i := range 3 {
+				topic.Partitions[i].Lost = []int16{3}
+			}
+		}, []int16{2}},
+		"a drain of a topic that need not be even": {func(p *Problem, topic *Topic) {
+			p.Brokers[0].Drains, topic.Eligible, topic.EvenReplicas = true, []int16{1, 2, 3}, false
+		}, nil},
+	} {
+		p := withFreeBytes([]int64{500, 500, 5, 5}, evenTopicOn(0, 0, 0, 1, 1, 3))
+		p.Topics[0].Eligible = upTo(4)
+		test.change(p, &p.Topics[0])
+		if got := Solve(p).Topics[0]; !slices.Equal(got.NoSpace, test.want) {
+			t.Errorf("%s: it ends on %v, and brokers %v lack space", name, got.Replicas, got.NoSpace)
+		}
 	}
 }

@@ -104,6 +104,41 @@ func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 	}
 }
 
+func TestACopyNeedsExactlyItsSizeWithHeadroom(t *testing.T) {
+	for free, want := range map[int64]int{6 * gb: 1, 6*gb - 1: 0} {
+		if got := len(NewWindow(limits, []int64{-1, free}).Start([]*Move{copyOf(5*gb, 0, 1)})); got != want {
+			t.Errorf("with %d free bytes, %d moves start, want %d", free, got, want)
+		}
+	}
+}
+
+func TestAReplicaThatLeavesFreesOnlyKnownSpaceThatIsReused(t *testing.T) {
+	away := &Move{Bytes: 2 * gb, Skipped: gb, To: []int32{1}, From: []int32{0}}
+	for source, want := range map[Broker]int64{
+		{Free: gb, ReusesSpace: true}: 4 * gb,
+		{Free: 0, ReusesSpace: true}:  3 * gb,
+		{Free: gb}:                    gb,
+		{Free: -1, ReusesSpace: true}: -1,
+	} {
+		if got := Simulate([]*Move{away}, limits, []Broker{source, {Free: -1}}).Free[0]; got != want {
+			t.Errorf("%+v ends with %d free bytes, want %d", source, got, want)
+		}
+	}
+}
+
+// One move runs at a time. Broker 1 gets two replicas, gives both away, and then gets a small one.
+func TestThePeakIsTheMostThatABrokerHoldsBeyondItsStart(t *testing.T) {
+	l := limits
+	l.Partitions = 1
+	between := func(from, to int32, bytes int64) *Move {
+		return &Move{Bytes: bytes, Source: from, From: []int32{from}, To: []int32{to}}
+	}
+	moves := []*Move{between(0, 1, 5*gb), between(0, 1, 4*gb), between(1, 0, 3*gb), between(1, 0, 2*gb), between(0, 1, gb)}
+	if p := Simulate(moves, l, unknownDisks(2)); !slices.Equal(p.PeakBytes, []int64{0, 9 * gb}) || !slices.Equal(p.PeakReplicas, []int{0, 2}) {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestLeadersChangeAFewAtATime(t *testing.T) {
 	l := limits
 	l.Leaders, l.Every = 2, 10
@@ -187,7 +222,7 @@ func TestTheNextSingleCopyStartsInTheLastRound(t *testing.T) {
 }
 
 func TestNoCopyStartsThatWouldStarveABusyOne(t *testing.T) {
-	for writeRate, want := range map[int64]int{10_000_000: 3, 80_000_000: 1} {
+	for writeRate, want := range map[int64]int{10_000_000: 3, limits.Rate: 1, 80_000_000: 1} {
 		busy := copyOf(gb, 0, 1)
 		busy.WriteRate = writeRate
 		w := NewWindow(limits, []int64{-1, -1, -1, -1})

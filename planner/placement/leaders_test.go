@@ -1,0 +1,94 @@
+package placement
+
+import (
+	"slices"
+	"testing"
+)
+
+// leadersOn returns the number of preferred leaders on each broker.
+func leadersOn(brokers int, topics ...TopicSolution) []int {
+	counts := make([]int, brokers)
+	for _, topic := range topics {
+		for _, list := range topic.Replicas {
+			counts[list[0]]++
+		}
+	}
+	return counts
+}
+
+// Brokers 0 and 2 are in one rack, and 1 and 3 in the other. The preference does not name brokers of rank 2.
+func TestARequiredLeaderCostsAsFewHealthyReplicasAsPossible(t *testing.T) {
+	for name, test := range map[string]struct {
+		ranks, outOfISR, want []int16
+		rf                    int16
+	}{
+		"the best rank if both are in sync":   {[]int16{2, 2, 0, 1}, nil, []int16{2, 1}, 2},
+		"a worse rank replaces one that lags": {[]int16{2, 2, 0, 1}, []int16{1}, []int16{3, 0}, 2},
+		"equal ranks, and the first lags":     {[]int16{2, 2, 0, 0}, []int16{0}, []int16{2, 1}, 2},
+		"equal ranks, and the second lags":    {[]int16{2, 2, 0, 0}, []int16{1}, []int16{3, 0}, 2},
+		"a follower is preferred":             {[]int16{2, 0, 0, 2}, nil, []int16{1, 0}, 2},
+		"only the preferred follower stays":   {[]int16{2, 0, 0, 2}, nil, []int16{1}, 1},
+	} {
+		p := newTopicsProblem(4, 2, 1, 0)
+		topic := &p.Topics[0]
+		topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = test.ranks, 2, true
+		topic.Partitions = []Partition{{RF: test.rf, Replicas: []int16{0, 1}, OutOfISR: test.outOfISR}}
+		if has(test.outOfISR, 0) {
+			topic.Partitions[0].Leader = 1
+		}
+		if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, test.want) {
+			t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+func TestACopyGoesToAPreferredLeaderEvenIfAnotherBrokerIsEmptier(t *testing.T) {
+	p := draining(4, Partition{Replicas: []int16{0, 1}}, Partition{Replicas: []int16{3}})
+	p.Topics[0].LeaderRank, p.Topics[0].LeaderRanks = []int16{1, 1, 1, 0}, 1
+	if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, []int16{3, 1}) {
+		t.Errorf("it ends on %v", got)
+	}
+}
+
+// Broker 1 should not lead, but leads two partitions in place of broker 0.
+func TestAPreferredLeaderIsReplacedOnlyIfNoElectionCanRelieveAnExcludedBroker(t *testing.T) {
+	for name, test := range map[string]struct {
+		alive        bool
+		before, want []int16
+	}{
+		"it is alive":                {true, []int16{0, 1, 2}, []int16{0, 1, 2}},
+		"it is down":                 {false, []int16{0, 1, 2}, []int16{2, 1, 0}},
+		"no other broker could lead": {false, []int16{0, 1}, []int16{0, 1}},
+	} {
+		p := newTopicsProblem(3, 0, 1, 0)
+		p.Brokers[0].Alive, p.Brokers[1].NoLeaders = test.alive, true
+		part := Partition{RF: int16(len(test.before)), Replicas: test.before, Leader: 1}
+		if !test.alive {
+			p.Topics[0].Eligible, part.OutOfISR = []int16{1, 2}, []int16{0}
+		}
+		p.Topics[0].Partitions = []Partition{part, part}
+		for _, got := range Solve(p).Topics[0].Replicas {
+			if !slices.Equal(got, test.want) {
+				t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
+			}
+		}
+	}
+}
+
+func TestTheLeadersOfSmallTopicsFollowTheWeights(t *testing.T) {
+	p := newTopicsProblem(3, 0, 8, 1)
+	p.Brokers[2].Weight = 2
+	if got := leadersOn(3, Solve(p).Topics...); !slices.Equal(got, []int{2, 2, 4}) {
+		t.Errorf("the brokers lead %v", got)
+	}
+}
+
+func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
+	p := newTopicsProblem(3, 0, 1, 0)
+	p.Topics[0].EvenLeaders = true
+	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 3, Replicas: upTo(3)}}, 6)
+	s := Solve(p)
+	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || s.LeaderMoves != 4 {
+		t.Errorf("the brokers lead %v after %d changes", got, s.LeaderMoves)
+	}
+}
