@@ -52,6 +52,8 @@ func TestSharesOfDataFollowDeclaredCapacities(t *testing.T) {
 	unknown := planOf(d, s)
 	expectGigabytes(t, unknown, 400, 0)
 	diagnostic(t, unknown, "balance_unknown")
+	// The other measures need no capacity.
+	expectGigabytes(t, planOf(balanced(desired(declaredTopic("t", 4, 1)), config.ByDisk, config.ByReplicas), s), 200, 200)
 
 	d.Brokers = []config.Broker{{ID: 2, Disk: 3000 * gigabyte}}
 	expectGigabytes(t, planOf(d, s), 100, 300)
@@ -128,6 +130,9 @@ func TestUnknownTrafficIsNotBalanced(t *testing.T) {
 	if d := diagnostic(t, p, "balance_unknown"); !strings.Contains(d.Detail, "-traffic") || len(p.Balance.Measures) != 3 {
 		t.Errorf("%+v %+v", d, p.Balance)
 	}
+	if codesAmong(p, "balance_unknown") != "balance_unknown" {
+		t.Errorf("it is said more than once: %v", codes(p))
+	}
 }
 
 func TestBalancePausesWhileABrokerIsDown(t *testing.T) {
@@ -138,6 +143,8 @@ func TestBalancePausesWhileABrokerIsDown(t *testing.T) {
 	expectGigabytes(t, paused, 18, 0, 0)
 	diagnostic(t, paused, "balance_paused")
 	expectGigabytes(t, planOf(drain(d, 3), s), 9, 9, 0)
+	// A broker that drains is not awaited, even if its drain is outside of the scope.
+	expectGigabytes(t, planner.Make(d, s, planner.Options{Scope: plans.Only("balance")}), 9, 9, 0)
 }
 
 func TestUndeclaredTopicsMoveOnlyIfTheyArePlaced(t *testing.T) {
@@ -215,6 +222,16 @@ func TestBytesThatAreAlreadyCopiedCountOnce(t *testing.T) {
 	// Without the copied bytes, the planner infers them from the broker's free space.
 	moving.Copied = nil
 	expectGigabytes(t, planOf(d, s), 0, 700)
+
+	// The copy can explain all of its 600 GB, but no more. Beyond that, the disk holds other data.
+	expectGigabytes(t, planOf(d, withFreeSpace(s, 300, 400)), 0, 700)
+	diagnostic(t, planOf(d, withFreeSpace(s, 300, 399)), "disk_full")
+}
+
+// A file system that compresses can have more space free than the sizes of its replicas suggest.
+func TestTheFreeSpaceThatABrokerReportsCounts(t *testing.T) {
+	s := withFreeSpace(cluster(2, 0, storedOn("t", 1, 300), storedOn("u", 2, 900)), 700, 600)
+	expectGigabytes(t, planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s), 0, 1200)
 }
 
 func TestADeclaredCapacityIsChecked(t *testing.T) {
@@ -259,4 +276,74 @@ func TestAnEvenTopicWaitsOnlyWhileItsSharesAreUnknown(t *testing.T) {
 
 func TestABalanceWithoutUsableBrokersDoesNothing(t *testing.T) {
 	unchanged(t, planOf(balanced(drain(desired(), 1)), cluster(1, 0, topic("t", on(1)))), "t")
+}
+
+func TestBalancePausesForABrokerThatLacksMoreThanATenthOfItsData(t *testing.T) {
+	for name, test := range map[string]struct {
+		fetched        int64
+		drains, pauses bool
+	}{
+		"it lacks a tenth":  {fetched: 90},
+		"it lacks more":     {fetched: 89, pauses: true},
+		"it drains, anyway": {fetched: 89, drains: true},
+	} {
+		s := cluster(3, 0, topic("theirs", on(1, 2)))
+		fallBehind(s, 2)
+		s.Topics[0].Partitions[0].Copied = map[state.BrokerID]int64{2: test.fetched}
+		d := declareBroker(balanced(desired(), config.ByDisk), config.Broker{ID: 2, Drain: test.drains})
+		if p := planOf(d, s); reports(p, "balance_paused") != test.pauses {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestAPartitionThatExceedsAShareIsNamed(t *testing.T) {
+	s := cluster(3, 0, storedOn("a", 2, 10), storedOn("b", 1, 10, 10, 500))
+	p := planOf(balanced(desired(declaredTopic("a", 1, 1), declaredTopic("b", 3, 1)), config.ByDisk), s)
+	mentions(t, diagnostic(t, p, "balance_out_of_reach"), "partition b-2 alone")
+}
+
+// Three partitions of the same size cannot be split evenly between two brokers.
+func TestABalanceBlamesEvenTopicsOnlyIfThereAreAny(t *testing.T) {
+	for name, test := range map[string]struct {
+		replicas config.Replicas
+		leaders  config.Leaders
+		blames   bool
+	}{
+		"no even topic": {},
+		"even replicas": {replicas: config.Replicas{Balance: config.BalanceTopic}, blames: true},
+		"even leaders":  {leaders: config.Leaders{Balance: config.BalanceTopic}, blames: true},
+	} {
+		a := declaredTopic("a", 2, 1)
+		a.Replicas, a.Leaders = test.replicas, test.leaders
+		s := cluster(2, 0, withSize(topic("a", on(1), on(2)), 100), storedOn("b", 1, 100))
+		d := diagnostic(t, planOf(balanced(desired(a, declaredTopic("b", 1, 1)), config.ByDisk), s), "balance_out_of_reach")
+		if strings.Contains(d.Detail, `balance = "topic"`) != test.blames {
+			t.Errorf("%s: %+v", name, d)
+		}
+	}
+}
+
+// Broker 3 is owed one of the topic's two replicas, unless the large weight of broker 4 counts, too.
+func TestOnlyBrokersThatATopicCouldUseCountForItsShares(t *testing.T) {
+	for name, test := range map[string]struct {
+		fault   string
+		allowed []state.BrokerID
+		copies  int
+	}{
+		"down":                  {fault: "down"},
+		"cordoned":              {fault: "cordoned"},
+		"down, and not allowed": {fault: "down", allowed: on(1, 2, 3), copies: 1},
+		"unregistered":          {fault: "unregistered", copies: 1},
+	} {
+		s := cluster(4, 0, topic("t", on(1), on(2)))
+		brokerFaults[test.fault](s, 4)
+		w := declaredTopic("t", 2, 1)
+		w.Replicas = config.Replicas{Balance: config.BalanceTopic, Brokers: test.allowed}
+		d := desired(w)
+		d.Brokers = []config.Broker{{ID: 3, Weight: 3}, {ID: 4, Weight: 10}}
+		if p := planOf(d, s); p.Errored || p.Summary.ReplicasAdded != test.copies {
+			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
 }

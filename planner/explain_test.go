@@ -190,3 +190,32 @@ func TestExplainSaysWhyATopicIsNotPlaced(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARackRuleLimitsRacksInAnExplanation(t *testing.T) {
+	s := clusterInRacks("a b a", topic("t", on(1)))
+	w := declaredTopic("t", 1, 1)
+	if got := strings.Join(explained(t, desired(w), s, "t", 0).Rules[1:], "; "); got != `0 to 1 replicas in rack "a"; 0 to 1 replicas in rack "b"` {
+		t.Errorf("an even spread: %s", got)
+	}
+	w.Replicas.RackSpread = config.SpreadNone
+	for _, targets := range [][]string{nil, {"broker.1"}} {
+		e, err := planner.Explain(drain(desired(w), 1), s, planner.Options{Targets: targets}, "t", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		other := state.Without(on(2, 3), e.After)[0]
+		if len(e.Rules) != 1 || !alternativeFor(t, e.Replicas[0], int(other)).Allowed {
+			t.Errorf("no spread, with the targets %v: %+v", targets, e)
+		}
+	}
+}
+
+// Rack b has no replica, because the partition keeps the one in rack c while that rack is down.
+func TestAnAlternativeInTheSameRackIsAllowedWhileAnotherRackIsDown(t *testing.T) {
+	s := clusterInRacks("a b c a", topic("t", on(1, 3)))
+	takeDown(s, 3)
+	e := explained(t, desired(declaredTopic("t", 1, 2)), s, "t", 0)
+	if a := alternativeFor(t, e.Replicas[0], 4); !a.Allowed {
+		t.Errorf("%+v", a)
+	}
+}

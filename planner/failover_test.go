@@ -51,3 +51,15 @@ func TestAMinISRAboveTheReplicationFactorIsCapped(t *testing.T) {
 		}
 	}
 }
+
+// The second replica of each partition lets one broker take over all consumers.
+func TestAPlanComparesTheTrafficAfterAFailure(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1), on(2)))
+	for _, p := range s.Partitions {
+		p.WriteRate, p.ReadRate = state.KnownRate(0), state.KnownRate(1000)
+	}
+	takeover := planOf(desired(declaredTopic("t", 2, 2)), s).Takeover
+	if before, after := takeover.TrafficBefore.Broker.NetworkOut, takeover.TrafficAfter.Broker.NetworkOut; before != 1000 || after != 2000 {
+		t.Errorf("a broker sends %d bytes per second without the plan, and %d with it", before, after)
+	}
+}

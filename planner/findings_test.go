@@ -60,3 +60,9 @@ func TestANewNameCannotCollideWithALiveOne(t *testing.T) {
 		t.Errorf("%+v", e)
 	}
 }
+
+func TestAnAbsentNameCollidesWithNothing(t *testing.T) {
+	d := desired(declaredTopic("new", 1, 1))
+	d.Absent = []config.AbsentTopic{{Name: "a.b"}}
+	noErrors(t, planOf(d, cluster(1, 0, topic("a_b", on(1)))))
+}

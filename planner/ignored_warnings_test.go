@@ -61,6 +61,33 @@ policy "durable" {
 	}
 }
 
+func TestPoliciesSeeInheritedWarningsThatAreShown(t *testing.T) {
+	d := loadHCL(t, `
+broker_defaults { config = { "min.insync.replicas" = 1 } }
+topic "heir" {}
+policy "durable" {
+  condition     = !contains(change.risks, "min_isr_lowered")
+  error_message = topic.name
+}
+`)
+	s := withPlainValues(cluster(3, 0, topic("heir", on(1, 2, 3))), state.MinISRConfig, "2")
+	s.Topic("heir").Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
+	if p := planOf(d, s); policyFailures(p.Diagnostics) != "heir" || len(p.IgnoredWarnings)+len(p.IgnoredByTopic) > 0 {
+		t.Errorf("%v, and turned off: %v %v", codes(p), p.IgnoredWarnings, p.IgnoredByTopic)
+	}
+}
+
+// Codes are listed by topic only for topics that inherit a new default.
+func TestAPlanListsEachWarningThatIsTurnedOffOnce(t *testing.T) {
+	s := cluster(1, 0, topic("a", on(1)), topic("b", on(1)))
+	s.Topic("a").Config, s.Topic("b").Config = nil, nil
+	d := desired(declaredTopic("a", 1, 1), declaredTopic("b", 1, 1))
+	d.IgnoredWarnings[plans.ConfigUnreadable] = nil
+	if p := planOf(d, s); !slices.Equal(p.IgnoredWarnings, []string{plans.ConfigUnreadable}) || len(p.IgnoredByTopic) > 0 {
+		t.Errorf("%v %v", p.IgnoredWarnings, p.IgnoredByTopic)
+	}
+}
+
 func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 	d := loadHCL(t, `topic "a" { config = { "segment.bytes" = 100000 } }`)
 	for keys, isRefused := range map[string]bool{"message.format.version segment.bytes": false, "segment.bytes": true, "": false} {
@@ -72,6 +99,17 @@ func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 		if p := planOf(d, s); p.Errored != isRefused {
 			t.Errorf("%s: %+v", keys, p.Diagnostics)
 		}
+	}
+}
+
+func TestTheLimitsOfKafka4ApplyOnlyToValuesThatAPlanSets(t *testing.T) {
+	s := cluster(1, 0, withOverrides(topic("a", on(1)), "segment.bytes", "5000000"))
+	s.TopicConfigKeys = []string{"segment.bytes"}
+	noErrors(t, planOf(desired(declaredTopic("a", 1, 1)), s))
+
+	p := planOf(desired(declaredTopic("a", 1, 1, "message.format.version", "2.8")), s)
+	if got := codesAmong(p, "config_key_unknown", "invalid_config_value"); got != "config_key_unknown" {
+		t.Errorf("a key that Kafka 4 has removed: %v", codes(p))
 	}
 }
 

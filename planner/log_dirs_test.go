@@ -167,7 +167,8 @@ func TestABrokerThatIsBeingEmptiedGetsNoReplicasInAnyScope(t *testing.T) {
 		"one log dir drains":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}},
 		"all log dirs drain":  {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Drain: true}, {Path: "/b", Drain: true}}}, why: closed},
 		"one log dir is dead": {block: config.Broker{LogDirs: config.LogDirs{{Path: "/a", Dead: true}}}, failed: true, why: closed},
-		"the broker drains":   {block: config.Broker{Drain: true}, why: "draining"},
+		"the broker drains":   {block: config.Broker{Drain: true}, why: "which is draining"},
+		"it and a dir drain":  {block: config.Broker{Drain: true, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}}, why: "Cannot pin t-0 to broker 2"},
 		"it is declared dead": {block: config.Broker{Dead: true}, why: "Cannot pin t-0 to broker 2"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -189,5 +190,75 @@ func TestABrokerThatIsBeingEmptiedGetsNoReplicasInAnyScope(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestALogDirBlockIsComparedWithItsBroker(t *testing.T) {
+	drains := config.LogDir{Path: "/a", Drain: true}
+	for name, test := range map[string]struct {
+		block  config.LogDir
+		change func(s *state.Snapshot)
+		code   string
+		moves  int
+	}{
+		"it drains":             {block: drains, moves: 1},
+		"its broker is down":    {block: drains, change: func(s *state.Snapshot) { takeDown(s, 1) }},
+		"log dirs are unknown":  {block: drains, change: func(s *state.Snapshot) { s.Broker(1).LogDirs = nil }, code: "log_dirs_unknown"},
+		"its path is wrong":     {block: config.LogDir{Path: "/c", Drain: true}, code: "log_dir_not_found"},
+		"it empties nothing":    {block: config.LogDir{Path: "/c"}},
+		"it is dead, but works": {block: config.LogDir{Path: "/a", Dead: true}, code: "log_dir_alive"},
+		"its content is unknown": {
+			block: drains, change: func(s *state.Snapshot) { s.Topics[0].Partitions[0].LogDirs = nil }, code: "drain_incomplete",
+		},
+		"its broker is empty": {block: drains, change: func(s *state.Snapshot) { s.Topics[0] = storedOn("t", 2, 100) }},
+	} {
+		s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000)
+		if test.change != nil {
+			test.change(s)
+		}
+		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), config.Broker{ID: 1, LogDirs: config.LogDirs{test.block}}), s)
+		got := codesAmong(p, "log_dirs_unknown", "log_dir_not_found", "log_dir_alive", "drain_incomplete")
+		if got != test.code || len(p.LogDirMoves) != test.moves {
+			t.Errorf("%s: %+v; %v", name, p.LogDirMoves, codes(p))
+		}
+	}
+}
+
+func TestTheEstimateCoversCopiesBetweenBrokersAndBetweenLogDirs(t *testing.T) {
+	for name, block := range map[string]config.Broker{
+		"a broker":  {ID: 1, Drain: true},
+		"a log dir": {ID: 1, LogDirs: config.LogDirs{{Path: "/a", Drain: true}}},
+	} {
+		d := declareBroker(desired(declaredTopic("t", 1, 1)), block)
+		d.Apply.BytesPerSecond = gigabyte / 10
+		p := planOf(d, withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000))
+		if p.Estimate.Bytes != 100*gigabyte || p.Estimate.Seconds < 1000 || p.Estimate.Seconds > 1200 {
+			t.Errorf("%s drains: %+v", name, p.Estimate)
+		}
+	}
+}
+
+func TestLogDirsThatABalanceLeavesUnevenAreNamed(t *testing.T) {
+	for name, test := range map[string]struct {
+		d      *config.Desired
+		uneven bool
+	}{
+		"the topic moves":        {d: balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk)},
+		"the topic cannot move":  {d: balanced(desired(), config.ByDisk), uneven: true},
+		"disks are not balanced": {d: balanced(desired(), config.ByReplicas)},
+	} {
+		if p := planOf(test.d, withLogDirs(cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000)); reports(p, "log_dirs_uneven") != test.uneven {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+// The copies need 600 GB. Two log dirs on one file system would report the same free space.
+func TestCopiesThatNeedTwoIdenticalLogDirsGetAWarning(t *testing.T) {
+	for free, warns := range map[[2]int64]bool{{500, 500}: true, {500, 501}: false, {600, 600}: false} {
+		s := withLogDirs(cluster(2, 0, storedOn("t", 1, 300, 300)), 2, free[0], free[1])
+		if p := planOf(drain(desired(declaredTopic("t", 2, 1)), 1), s); p.Errored || reports(p, "log_dirs_may_share") != warns {
+			t.Errorf("%v GB free: %v", free, codes(p))
+		}
 	}
 }

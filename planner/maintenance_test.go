@@ -346,3 +346,46 @@ func TestOnlyPartitionsThatABrokerHoldsBackAreNamed(t *testing.T) {
 		}
 	}
 }
+
+// Broker 1 is down and its rack is unknown. It has a replica of t-0.
+func TestAnUnknownRackIsBlamedOnlyIfARuleNeedsIt(t *testing.T) {
+	unspread := declaredTopic("t", 2, 2)
+	unspread.Replicas.RackSpread = config.SpreadNone
+	undeclared := desired()
+	undeclared.Unmanaged.Replicas = config.UnmanagedDrain
+	for name, d := range map[string]*config.Desired{
+		"no rack rule":          desired(unspread),
+		"the topic only drains": undeclared,
+		"the topic has errors":  desired(declaredTopic("t", 2, 9)),
+	} {
+		s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)))
+		takeDownAndHideRack(s, 1)
+		if p := planOf(d, s); reports(p, "rack_unknown") {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
+func TestAPartitionThatACordonHoldsBackIsNotBlamedOnARack(t *testing.T) {
+	s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)))
+	takeDownAndHideRack(s, 1)
+	s.Broker(3).Cordoned = true
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 2, 2)), s), "rack_unknown"), "1 partition", "t-0")
+
+	s = cluster(2, 0, topic("t", on(1)))
+	s.Broker(1).Cordoned = true
+	if p := planOf(desired(declaredTopic("t", 1, 1)), s); codesAmong(p, "rack_unknown", "broker_cordoned") != "broker_cordoned" {
+		t.Errorf("without racks: %v", codes(p))
+	}
+}
+
+func TestEvenLeadersAreElectedEvenIfNoListChanges(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1, 2), on(2, 1)))
+	s.Topics[0].Partitions[0].Leader = 2
+	w := declaredTopic("t", 2, 2)
+	unchanged(t, planOf(desired(w), s), "t")
+	w.Leaders.Balance = config.BalanceTopic
+	if got := formatSteps(planOf(desired(w), s)); !strings.HasPrefix(got, string(plans.ElectLeaders)) {
+		t.Errorf("the steps are %q", got)
+	}
+}

@@ -313,3 +313,49 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 		t.Errorf("%+v", diags)
 	}
 }
+
+func TestPoliciesSeeATopicAsItWasAndTheRisksOfAllChanges(t *testing.T) {
+	p := planOfText(t, `
+topic "a" {
+  partitions         = 2
+  replication_factor = 4
+}
+policy "everything" {
+  condition     = false
+  error_message = "${change.partitions_before} ${change.replication_factor_before} ${contains(plan.risks, "new_partitions")}"
+}`, cluster(4, 0, topic("a", on(1, 2, 3))))
+	if got := policyFailures(p.Diagnostics); got != "1 3 true" {
+		t.Errorf("the policy sees %q", got)
+	}
+}
+
+func TestPoliciesJudgeATopicOutsideOfTheScopeOnlyIfItChanges(t *testing.T) {
+	d := loadHCL(t, `
+broker "1" { drain = true }
+topic "moved" {}
+topic "untouched" {}
+policy "no copies" {
+  condition     = plan.replicas_added == 0
+  error_message = topic.name
+}`)
+	p := planner.Make(d, cluster(2, 0, topic("moved", on(1)), topic("untouched", on(2))), planner.Options{Scope: plans.Only("broker.1")})
+	if got := policyFailures(p.Diagnostics); got != "moved" {
+		t.Errorf("the policy fails for %q", got)
+	}
+}
+
+func TestAPlanForAHostedClusterHasRisksPoliciesAndAssumptions(t *testing.T) {
+	p := planOfText(t, `
+cluster "lab" { place_replicas = false }
+topic "a" { config = { "retention.ms" = 5 } }
+policy "keep records" {
+  condition     = !change.deletes_records
+  error_message = topic.name
+}`, cluster(3, 0, withOverrides(topic("a", on(1, 2, 3)), "retention.ms", "1000")))
+	if got := riskCodes(change(t, p, "a")); got != "retention_lowered" || policyFailures(p.Diagnostics) != "a" {
+		t.Errorf("the risks are %q; %v", got, codes(p))
+	}
+	if got := p.Assumptions.Overrides["a"]["retention.ms"]; got != "1000" {
+		t.Errorf("the plan assumes a retention of %q", got)
+	}
+}

@@ -111,6 +111,33 @@ func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
 	diagnostic(t, p, "leaders_no_replica")
 }
 
+func TestADrainNamesOnlyPartitionsThatLoseARequiredLeader(t *testing.T) {
+	drains := plans.BrokerKey(1, plans.FieldDrain, "")
+	for name, test := range map[string]struct {
+		leaders config.Leaders
+		keys    []plans.Key
+		want    string
+	}{
+		"it is lost":           {leaders: config.Leaders{Brokers: on(1), Required: true}, want: "leaders_no_replica"},
+		"it is only preferred": {leaders: config.Leaders{Brokers: on(1)}},
+		"another one stays":    {leaders: config.Leaders{Brokers: on(1, 2), Required: true}},
+		"there was none":       {leaders: config.Leaders{Brokers: on(4), Required: true}},
+		"a config changes, too": {
+			leaders: config.Leaders{Brokers: on(1), Required: true},
+			keys:    []plans.Key{plans.TopicKey("a", plans.FieldConfig, "flush.ms")},
+			want:    "leaders_no_replica",
+		},
+	} {
+		a := declaredTopic("a", 1, 2, "flush.ms", "5")
+		a.Leaders = test.leaders
+		s := cluster(4, 0, topic("a", on(1, 2)))
+		s.Broker(4).Cordoned = true
+		if p := merged(drain(desired(a), 1), s, append(test.keys, drains)...); p.Errored || codesAmong(p, "leaders_no_replica") != test.want {
+			t.Errorf("%s: %v", name, codes(p))
+		}
+	}
+}
+
 func TestADiagnosticHasTheAddressOfItsBlock(t *testing.T) {
 	d := desired(declaredTopic("a", 1, 9))
 	d.Brokers = []config.Broker{{ID: 1, Dead: true, Weight: 1}}
@@ -137,13 +164,14 @@ func TestAMergeChangesOnlyTheConfigsAndFactorsOfItsKeys(t *testing.T) {
 func TestADrainStaysPendingWhileAMergeCannotMoveAllReplicas(t *testing.T) {
 	key := plans.BrokerKey(1, plans.FieldDrain, "")
 	for name, test := range map[string]struct {
-		pin     map[int32][]state.BrokerID
-		unmoved []string
-		moves   int
+		pin       map[int32][]state.BrokerID
+		unmoved   []string
+		moves     int
+		blamesPin bool
 	}{
 		"all can move":           {moves: 2},
 		"the topic must stay":    {unmoved: []string{"t"}},
-		"a pin names the broker": {pin: map[int32][]state.BrokerID{0: on(1)}, moves: 1},
+		"a pin names the broker": {pin: map[int32][]state.BrokerID{0: on(1)}, moves: 1, blamesPin: true},
 		"a pin names another":    {pin: map[int32][]state.BrokerID{0: on(2)}, moves: 2},
 	} {
 		w := declaredTopic("t", 2, 1)
@@ -153,6 +181,9 @@ func TestADrainStaysPendingWhileAMergeCannotMoveAllReplicas(t *testing.T) {
 		p := planner.Make(drain(desired(w), 1), cluster(2, 0, topic("t", on(1), on(1))), planner.Options{Scope: scope})
 		if isPending := len(p.Scope.Unfinished) > 0; p.Errored || p.Summary.ReplicasAdded != test.moves || isPending != (test.moves < 2) {
 			t.Errorf("%s: %d moves, pending %v; %v", name, p.Summary.ReplicasAdded, p.Scope.Unfinished, codes(p))
+		}
+		if reports(p, "pin_outside_scope") != test.blamesPin {
+			t.Errorf("%s: %v", name, codes(p))
 		}
 	}
 }
@@ -181,5 +212,15 @@ func TestAMergeCreatesWholeTopicsAndFollowsChangedRules(t *testing.T) {
 	}
 	if after := change(t, p, "t").Assignments[0].After; !slices.Equal(after, on(2)) {
 		t.Errorf("t-0 ends on %v", after)
+	}
+}
+
+func TestAMergeOfTheReplicasBlockEvensOutTheTopic(t *testing.T) {
+	w := declaredTopic("t", 2, 1)
+	w.Replicas.Balance = config.BalanceTopic
+	for field, copies := range map[plans.Field]int{plans.FieldReplicas: 1, plans.FieldLeaders: 0} {
+		if p := merged(desired(w), cluster(2, 0, topic("t", on(1), on(1))), plans.TopicKey("t", field, "")); p.Summary.ReplicasAdded != copies {
+			t.Errorf("%s: %d copies; %v", field, p.Summary.ReplicasAdded, codes(p))
+		}
 	}
 }

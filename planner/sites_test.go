@@ -87,7 +87,8 @@ func TestEveryChangeLeavesTwoReplicasInEachSite(t *testing.T) {
 			p := planner.Make(withSites(test.d), s, planner.Options{Targets: test.targets})
 			noErrors(t, p)
 			for _, a := range change(t, p, "t").Assignments {
-				if len(a.After) != 4 || inEast(s, a.After) != 2 || !slices.Contains(a.Reasons, test.reason) {
+				blamesBoth := slices.Contains(a.Reasons, plans.ReasonSite) && slices.Contains(a.Reasons, plans.ReasonRack)
+				if len(a.After) != 4 || inEast(s, a.After) != 2 || !slices.Contains(a.Reasons, test.reason) || blamesBoth {
 					t.Errorf("%v -> %v, for %v", a.Before, a.After, a.Reasons)
 				}
 			}
@@ -138,12 +139,28 @@ func TestDrainingAWholeSiteShowsWhatItsLossWouldDo(t *testing.T) {
 }
 
 func TestFewerReplicasDropTheOneThatIsDownInTheFullerSite(t *testing.T) {
-	s := clusterInRacks(twoSites, topic("t", on(1, 2, 3, 5, 6)))
-	takeDown(s, 3)
-	takeDown(s, 6)
-	p := planOf(withSites(desired(declaredTopic("t", 0, 4))), s)
-	if after := change(t, p, "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 5, 6)) {
-		t.Errorf("it ends on %v", after)
+	for _, before := range [][]state.BrokerID{on(1, 2, 3, 5, 6), on(5, 6, 1, 2, 3)} {
+		s := clusterInRacks(twoSites, topic("t", before))
+		takeDown(s, 3)
+		takeDown(s, 6)
+		p := planOf(withSites(desired(declaredTopic("t", 0, 4))), s)
+		if after := change(t, p, "t").Assignments[0].After; !state.SameSet(after, on(1, 2, 5, 6)) {
+			t.Errorf("%v ends on %v", before, after)
+		}
+	}
+}
+
+func TestLeadersPreferRacksAndThenSitesInTheirOrder(t *testing.T) {
+	for want, leaders := range map[state.BrokerID]config.Leaders{
+		5: {Sites: []string{"west", "east"}},
+		2: {Racks: []string{"e3", "e2"}, Sites: []string{"east"}},
+	} {
+		w := declaredTopic("t", 0, 0)
+		w.Leaders = leaders
+		a := change(t, planOf(withSites(desired(w)), clusterInRacks(twoSites, topic("t", on(1, 2, 5)))), "t").Assignments[0]
+		if a.LeaderAfter != want {
+			t.Errorf("%+v: broker %d leads", leaders, a.LeaderAfter)
+		}
 	}
 }
 
@@ -430,6 +447,17 @@ func TestAnEvenTopicWaitsOnlyForARackThatComesBack(t *testing.T) {
 		}
 		if p := planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")}); p.Errored || (p.Summary.ReplicasAdded == 0) != test.waits {
 			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
+}
+
+func TestAnEvenTopicDoesNotWaitForARackThatThePlanDrains(t *testing.T) {
+	w := declaredTopic("t", 0, 2)
+	w.Replicas.Balance = config.BalanceTopic
+	s := clusterInRacks("e1 e1 e2 w1 w1 w2 e3", topic("t", append(times(5, 1, 4), on(7, 4))...))
+	for _, b := range planOf(withSites(drain(desired(w), 7)), s).Brokers[:6] {
+		if b.After.Replicas != 2 {
+			t.Errorf("broker %d ends with %d of 12 replicas", b.ID, b.After.Replicas)
 		}
 	}
 }

@@ -109,3 +109,11 @@ func TestANewTopicFollowsTheConstraintThatItDeclares(t *testing.T) {
 		t.Errorf("it is on %v", after)
 	}
 }
+
+func TestAVendorsConstraintDoesNotStopAConfigWhileARackIsUnknown(t *testing.T) {
+	s := cluster(4, 2, withOverrides(topic("t", on(1, 2)), "confluent.placement.constraints", "a newer format"))
+	takeDownAndHideRack(s, 2)
+	if p := planOf(desired(declaredTopic("t", 1, 2, "flush.ms", "5")), s); p.Errored || formatSteps(p) != "set_config(t flush.ms)" {
+		t.Errorf("%s: %v", formatSteps(p), codes(p))
+	}
+}

@@ -328,6 +328,30 @@ func TestUnevenBytesGetAHintAtTheBalanceBlock(t *testing.T) {
 	}
 }
 
+// Topic a is copied to broker 3 in each case, and broker 1 keeps nearly all bytes.
+func TestUnevenBytesGetAHintOnlyIfReplicasAreEvenedOutOverAllBrokers(t *testing.T) {
+	even := config.Replicas{Balance: config.BalanceTopic}
+	for name, test := range map[string]struct {
+		a, b  config.Replicas
+		scope plans.Scope
+		hints bool
+	}{
+		"one topic is even":           {a: even, hints: true},
+		"no topic is even":            {},
+		"it is outside of the scope":  {a: even, scope: plans.Only("broker.4")},
+		"a later topic is restricted": {a: even, b: config.Replicas{Brokers: on(1)}},
+		"an earlier one is":           {a: config.Replicas{Brokers: on(3)}, b: even},
+	} {
+		a, b := declaredTopic("a", 1, 1), declaredTopic("b", 1, 1)
+		a.Replicas, b.Replicas = test.a, test.b
+		s := cluster(4, 0, topic("a", on(4)), storedOn("b", 1, 100), topic("theirs", on(2)))
+		p := planner.Make(drain(desired(a, b), 4), s, planner.Options{Scope: test.scope})
+		if p.Summary.ReplicasAdded != 1 || reports(p, "bytes_uneven") != test.hints {
+			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
+}
+
 func TestACordonedBrokerGetsNoNewReplicasAndKeepsItsOwn(t *testing.T) {
 	s := cluster(4, 2, topic("there", on(1, 4)), topic("elsewhere", on(1, 2)))
 	s.Brokers[3].Cordoned = true
@@ -596,5 +620,115 @@ func TestKeptRacksLoseAReplicaOfTheFullestRack(t *testing.T) {
 	a := change(t, planOf(desired(w), cluster(6, 3, topic("t", on(1, 4, 2)))), "t").Assignments[0]
 	if !state.SameSet(a.After, on(1, 2)) {
 		t.Errorf("it ends on %v", a.After)
+	}
+}
+
+// Broker 7 is down. If it is the only one of its rack, that rack still counts for the spread.
+func TestKeptRacksLetAnEvenTopicChangeRacksUnlessOneIsDown(t *testing.T) {
+	for rack, wantInB := range map[string]int{"a": 9, "c": 6} {
+		s := clusterInRacks("a a a b b b "+rack, topic("t", times(6, 1, 2, 4)...))
+		takeDown(s, 7)
+		w := declaredTopic("t", 6, 3)
+		w.Replicas = config.Replicas{RackSpread: config.SpreadKeep, Balance: config.BalanceTopic}
+		inB := 0
+		for _, b := range planOf(desired(w), s).Brokers[3:6] {
+			inB += b.After.Replicas
+		}
+		if inB != wantInB {
+			t.Errorf("with a broker down in rack %s, rack b ends with %d of 18 replicas", rack, inB)
+		}
+	}
+}
+
+func TestKeptRacksDoNotApplyIfABrokerHasNoRack(t *testing.T) {
+	s := clusterInRacks("a b c", topic("t", times(3, 1, 2)...))
+	s.Broker(3).Rack = ""
+	w := declaredTopic("t", 3, 2)
+	w.Replicas = config.Replicas{RackSpread: config.SpreadKeep, Balance: config.BalanceTopic}
+	if p := planOf(desired(w), s); p.Brokers[2].After.Replicas != 2 {
+		t.Errorf("%+v; %v", p.Brokers[2], codes(p))
+	}
+}
+
+func TestKeptRacksSpreadADrainBesideAReplicaOfUnknownRack(t *testing.T) {
+	s := clusterInRacks("a b c d e", topic("t", times(3, 1, 2)...))
+	takeDownAndHideRack(s, 2)
+	w := declaredTopic("t", 3, 2)
+	w.Replicas.RackSpread = config.SpreadKeep
+	for _, b := range planOf(drain(desired(w), 1), s).Brokers[2:] {
+		if b.After.Replicas != 1 {
+			t.Errorf("broker %d gets %d of 3 copies", b.ID, b.After.Replicas)
+		}
+	}
+}
+
+// Broker 9 is the only one in rack c, so an even load alone would leave that rack out of some partitions.
+func TestNewPartitionsUseEveryRack(t *testing.T) {
+	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadKeep} {
+		w := declaredTopic("t", 9, 4)
+		w.Replicas.RackSpread = spread
+		s := clusterInRacks("a a a a b b b b c", topic("t", on(1, 2, 5, 9)))
+		for _, p := range []*plans.Plan{planOf(desired(w), s), merged(desired(w), s, plans.TopicKey("t", plans.FieldPartitions, ""))} {
+			if got := p.Brokers[8].After.Replicas; got != 9 {
+				t.Errorf("%s: rack c has %d of 9 partitions; %v", spread, got, codes(p))
+			}
+		}
+	}
+}
+
+func TestARackWithFewBrokersIsNamed(t *testing.T) {
+	for _, spread := range []config.RackSpread{config.SpreadEven, config.SpreadDistinct} {
+		w := declaredTopic("t", 6, 3)
+		w.Replicas.RackSpread = spread
+		p := planOf(desired(w), clusterInRacks("a a a b b b c", topic("t", times(6, 1, 2, 4)...)))
+		mentions(t, diagnostic(t, p, "small_rack"), "Broker 7", `6 replicas in rack "c"`)
+	}
+}
+
+// Brokers 1 and 4 are in rack a, 2 and 5 in b, and 3 and 6 in c.
+func TestAnEmptyRackIsAReasonOnlyIfThePartitionHasAllItsReplicas(t *testing.T) {
+	a := change(t, planOf(desired(declaredTopic("t", 1, 4)), cluster(6, 3, topic("t", on(1, 4, 2, 5)))), "t").Assignments[0]
+	if !slices.Equal(a.Reasons, []plans.Reason{plans.ReasonRack}) {
+		t.Errorf("%v -> %v for %v", a.Before, a.After, a.Reasons)
+	}
+	w := declaredTopic("t", 2, 3)
+	w.Replicas.Balance = config.BalanceTopic
+	for _, a := range change(t, planOf(desired(w), cluster(6, 3, topic("t", on(1), on(1)))), "t").Assignments {
+		if slices.Contains(a.Reasons, plans.ReasonRack) || slices.Contains(a.Reasons, plans.ReasonBalance) == slices.Contains(a.After, 1) {
+			t.Errorf("%v -> %v for %v", a.Before, a.After, a.Reasons)
+		}
+	}
+}
+
+func TestAChangeShowsTheNewFactorAndTheDeclaredRules(t *testing.T) {
+	w := declaredTopic("t", 1, 2)
+	w.Replicas.Racks = []string{"a", "b"}
+	c := change(t, planOf(desired(w), cluster(3, 3, topic("t", on(1)))), "t")
+	if rf := c.ReplicationFactor; rf == nil || *rf != (plans.BeforeAfter{Before: 1, After: 2}) || c.Rules["replicas.racks"] != `["a","b"]` {
+		t.Errorf("%+v, %v", rf, c.Rules)
+	}
+}
+
+func TestChangesAreSortedByTopic(t *testing.T) {
+	d := desired()
+	for _, name := range strings.Fields("q w e r t y u i o p") {
+		d.Topics = append(d.Topics, declaredTopic(name, 1, 1))
+	}
+	got := ""
+	for _, c := range planOf(d, cluster(1, 0)).Changes {
+		got += c.Topic
+	}
+	if got != "eiopqrtuwy" {
+		t.Errorf("the order is %s", got)
+	}
+}
+
+func TestMinISRIsLoweredOnlyForCopiesOfAPartitionWithFewerReplicas(t *testing.T) {
+	d := desired(declaredTopic("enough", 1, 3, "min.insync.replicas", "2"), declaredTopic("short", 1, 3, "min.insync.replicas", "2"))
+	s := cluster(3, 0,
+		withOverrides(topic("enough", on(1, 2)), "min.insync.replicas", "2"),
+		withOverrides(topic("short", on(1)), "min.insync.replicas", "2"))
+	if got := planOf(d, s).TemporaryMinISRs; !slices.Equal(got, []plans.TemporaryMinISR{{Topic: "short", Value: 1, Before: 2}}) {
+		t.Errorf("%+v", got)
 	}
 }

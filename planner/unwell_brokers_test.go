@@ -193,6 +193,13 @@ func TestAdviceNamesOnlyBrokersThatHelp(t *testing.T) {
 	spread.Replicas.RackSpread = config.SpreadDistinct
 	mentions(t, diagnostic(t, planOf(desired(spread), s), "infeasible_rack_spread_distinct"), "Wait for brokers 3, 6 ")
 
+	// A broker whose rack is unknown may be in the rack that lacks one.
+	s = clusterInRacks("a b a")
+	takeDownAndHideRack(s, 3)
+	perRack := declaredTopic("t", 1, 2)
+	perRack.Replicas.PerRack = map[string]int{"a": 2}
+	mentions(t, diagnostic(t, planOf(desired(perRack), s), "infeasible_per_rack"), "Wait for broker 3 ")
+
 	s = cluster(3, 3)
 	brokerFaults["cordoned"](s, 3)
 	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 3)), s), "infeasible_enough_brokers"), "lift the cordon of broker 3")
@@ -260,6 +267,28 @@ func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
 	}
 }
 
+func TestAPinCanReplaceABrokerThatOnlyAReplicaListNames(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1, 90)))
+	s.Topics[0].Partitions[0].ISR = on(1)
+	w := declaredTopic("t", 1, 2)
+	mentions(t, diagnostic(t, planOf(desired(w), s), "broker_unregistered"), "Broker 90", "t-0")
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2)}
+	if after := change(t, planOf(desired(w), s), "t").Assignments[0].After; !slices.Equal(after, on(1, 2)) {
+		t.Errorf("t-0 ends on %v", after)
+	}
+}
+
+func TestAPinReordersNothingWhileOneOfItsBrokersIsDown(t *testing.T) {
+	s := cluster(3, 0, topic("t", on(1, 2, 3)))
+	w := declaredTopic("t", 1, 3)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1, 3)}
+	change(t, planOf(desired(w), s), "t")
+	takeDown(s, 3)
+	p := planOf(desired(w), s)
+	noErrors(t, p)
+	unchanged(t, p, "t")
+}
+
 func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
 	s := withFreeSpace(cluster(6, 3, withSize(topic("t", on(1, 2, 3), on(2, 3, 1)), 200)), 600, 600, 600, 300, 1000, 1000)
 	takeDown(s, 1)
@@ -289,6 +318,17 @@ func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
 		if open := merged.Scope.Unfinished; len(open) != 1 || open[0].Key != key {
 			t.Errorf("a merge of %v leaves open: %v", key, open)
 		}
+	}
+}
+
+func TestOnlyADeclaredLeaderThatLagsIsAwaited(t *testing.T) {
+	s := cluster(3, 0, topic("t", on(1, 3), on(2, 1)))
+	fallBehind(s, 2)
+	w := declaredTopic("t", 2, 2)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(3, 1)}
+	// Broker 3 is in sync but must not lead, and t-1 has no declared leader.
+	if p := planOf(declareBroker(desired(w), config.Broker{ID: 3, NoLeaders: true}), s); p.Errored || reports(p, "leader_lags") {
+		t.Error(codes(p))
 	}
 }
 
@@ -329,6 +369,11 @@ func TestTheErrorNamesTheFullBrokerAmongThoseThatReceive(t *testing.T) {
 	w := declaredTopic("t", 1, 4)
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2, 3, 4)}
 	mentions(t, diagnostic(t, planOf(desired(w), s), "disk_full"), "Broker 4 has too little")
+
+	// The copy just fits on broker 3.
+	d := desired(w)
+	d.Apply.DiskHeadroom = 1
+	mentions(t, diagnostic(t, planOf(d, withFreeSpace(s, 800, 1000, 200, 199)), "disk_full"), "Broker 4 has too little")
 }
 
 func TestAdviceToUseFewerRacksFitsTheTopicsRules(t *testing.T) {

@@ -66,7 +66,11 @@ func TestOnlyDeclaredValuesInScopeChange(t *testing.T) {
 		"the address of the quota":       {raised + absent, plans.Only("quota.User:a"), ofA},
 		"the key of the principal":       {raised + absent, onlyKey(plans.AbsentKey("User:b")), removed},
 		"one key of the quota":           {raised, onlyKey(plans.ValueKey(quotaOf("User:a"), "producer_byte_rate")), "quota.User:a producer_byte_rate=5000"},
-		"only inherited defaults reset":  {hcl: defaultsBlock(`"max.connections" = 9`, false), want: "broker_defaults log.segment.bytes=null max.connections=9"},
+		"sorted by their entities": {
+			hcl:  "quota \"User:c\" { producer_byte_rate = 5000 }\n" + absent,
+			want: removed + "; quota.User:c producer_byte_rate=5000",
+		},
+		"only inherited defaults reset": {hcl: defaultsBlock(`"max.connections" = 9`, false), want: "broker_defaults log.segment.bytes=null max.connections=9"},
 	} {
 		d := loadHCL(t, test.hcl)
 		s := withPlainValues(cluster(1, 0), "log.segment.bytes", "5000000", "num.io.threads", "8")
@@ -293,5 +297,50 @@ topic "b" { config = { "retention.ms" = "1d" } }`
 	s := withPlainValues(cluster(1, 0, topic("a", on(1)), topic("b", on(1))))
 	if got := policyFailures(planOfText(t, defaultsBlock(`"log.segment.bytes" = 5000000`, false)+rest, s).Diagnostics); got != "b" {
 		t.Errorf("the policy fails for %q", got)
+	}
+}
+
+// A merge keeps an empty block for each quota that its commit has removed.
+func TestTheQuotaOfAnAbsentPrincipalIsRemovedOnce(t *testing.T) {
+	d := loadHCL(t, `absent_principal "User:b" {}`)
+	d.Values = []config.ValueBlock{{Entity: quotaOf("User:b")}}
+	p := merged(d, withPlainValues(cluster(1, 0)), plans.AbsentKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
+	if got := changedValues(p); got != "quota.User:b producer_byte_rate=null" {
+		t.Error(got)
+	}
+}
+
+func TestOnlyAPrincipalThatLosesAQuotaIsSaidToKeepItsPassword(t *testing.T) {
+	for principal, warns := range map[string]bool{"User:b": true, "User:c": false} {
+		p := planOfText(t, fmt.Sprintf("absent_principal %q {}", principal), withPlainValues(cluster(1, 0)))
+		if reports(p, "password_stays") != warns {
+			t.Errorf("%s: %v", principal, codes(p))
+		}
+	}
+}
+
+func TestANewQuotaThatAnUndeclaredOneHidesGetsAWarning(t *testing.T) {
+	s := withPlainValues(cluster(1, 0))
+	withAnyClient := state.QuotaEntity{state.QuotaPrincipal: new("c"), state.QuotaClientID: nil}
+	s.Values[state.Quotas.Block].Entities[withAnyClient.String()] = map[string]string{"producer_byte_rate": "1000"}
+	diagnostic(t, planOfText(t, `quota "User:c" { producer_byte_rate = 5000 }`, s), "quota_hidden")
+}
+
+// Topic hidden cannot be described, so a policy cannot judge it. A number of threads is not a topic config.
+func TestPoliciesSeeOnlyTopicConfigsOfTopicsThatCanBeRead(t *testing.T) {
+	d := loadHCL(t, defaultsBlock(`"log.retention.ms" = "9d", "num.io.threads" = 8`, false)+`
+topic "hidden" {}
+topic "seen" {}
+policy "everything" {
+  condition     = change.action == "none"
+  error_message = "${topic.name} ${topic.config["retention.ms"]} ${contains(keys(topic.config), "")}"
+}`)
+	s := withPlainValues(cluster(1, 0, topic("seen", on(1))), "log.retention.ms", days(7))
+	s.AddUnread(state.Unread{What: state.PartTopic, Name: "hidden"})
+	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
+	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
+		if got != "seen "+days(9)+" false" {
+			t.Error(got)
+		}
 	}
 }
