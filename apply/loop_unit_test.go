@@ -2,6 +2,8 @@ package apply
 
 import (
 	"errors"
+	"fmt"
+	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"ballast/apply/moves"
 	"ballast/apply/session"
 	"ballast/apply/step"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -365,5 +368,160 @@ func TestATaskWaitsForEarlierOnes(t *testing.T) {
 		newDependencies(steps, []*step.Task{&c.earlier, after, needs}).update()
 		Expect(t, name+", comes after it", after.Blocked, c.ifAfter)
 		Expect(t, name+", needs it", needs.Blocked, c.ifNeeded)
+	}
+}
+
+func TestWhichRefusalsGetTheAdviceForHostedClusters(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer      *kerr.Error
+		hasReplicas bool
+		advised     bool
+	}{
+		"replicas are refused":    {kerr.InvalidReplicaAssignment, true, true},
+		"replicas are denied":     {kerr.ClusterAuthorizationFailed, true, true},
+		"a step without replicas": {kerr.ClusterAuthorizationFailed, false, false},
+		"another error":           {kerr.InvalidTopicException, true, false},
+	} {
+		f := NewFixture(t, "1,2")
+		f.Stub.Answer = KafkaError(c.answer)
+		s := StepOf(plans.DeleteTopic)
+		if !c.hasReplicas {
+			s.Moves = nil
+		}
+		l := loopOf(f, s)
+		f.Must(l.send(l.tasks[0].Kind, l.tasks))
+		ExpectText(t, name, l.tasks[0].Failure, c.answer.Message)
+		Expect(t, name, strings.Contains(l.tasks[0].Failure, plans.HostedAdvice), c.advised)
+	}
+}
+
+func TestATaskOverTheQuotaIsRetriedOftenAndReportedSeldom(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.Stub.Answer = KafkaError(kerr.ThrottlingQuotaExceeded)
+	l := loopOf(f, StepOf(plans.DeleteTopic))
+	for _, c := range []struct {
+		after  time.Duration
+		writes int
+		report string
+	}{{0, 1, "controller_mutation_rate"}, {quotaPoll - 1, 1, ""}, {1, 2, ""}, {session.RepeatEvery - quotaPoll, 3, "controller_mutation_rate"}} {
+		f.Advance(c.after)
+		f.Must(l.finish())
+		f.Must(l.start())
+		Expect(t, "writes", f.Stub.Writes, c.writes)
+		ExpectText(t, "report", f.Said(event.Retry), c.report)
+	}
+}
+
+func TestAWaitIsReportedWhenItBeginsOrEndsAndNowAndThen(t *testing.T) {
+	f := NewFixture(t, "1")
+	full, down := &event.Blocker{Gate: "disk", Why: "it is full"}, &event.Blocker{Gate: "targets_alive", Why: "it is down"}
+	waiting, postponed := &step.Task{}, &step.Task{Blocker: down, Postponed: true}
+	var reporter waitReporter
+	for _, c := range []struct {
+		name         string
+		after        time.Duration
+		blocker      *event.Blocker
+		waits, opens string
+	}{
+		{"without a wait", 0, nil, "", ""},
+		{"at first", 0, full, "", ""},
+		{"once it lasts", reportWaitsAfter, full, "Waiting: it is full", ""},
+		{"soon after", session.RepeatEvery - 1, full, "", ""},
+		{"later", 1, full, "Waiting: it is full", ""},
+		{"for another reason", 1, down, "Waiting: it is down", ""},
+		{"at its end", 1, nil, "", "No longer waiting"},
+		{"after its end", time.Hour, nil, "", ""},
+	} {
+		f.Advance(c.after)
+		waiting.WaitFor(c.blocker, f.View.At)
+		reporter.report(f.Session, f.Limits.GateTimeout, []*step.Task{waiting, postponed})
+		Expect(t, c.name, f.Said(event.GateWaiting), c.waits)
+		Expect(t, c.name, f.Said(event.GateOpen), c.opens)
+	}
+}
+
+// gatedKind is a kind of step whose gate always returns the same blocker.
+type gatedKind struct {
+	step.Kind
+	blocker *event.Blocker
+}
+
+func (k gatedKind) Gate(*step.Task) *event.Blocker { return k.blocker }
+
+func TestTheDebugLogHasEachChangeOfAGate(t *testing.T) {
+	var logged strings.Builder
+	defer slog.SetDefault(slog.Default())
+	slog.SetDefault(slog.New(slog.NewTextHandler(&logged, &slog.HandlerOptions{Level: slog.LevelDebug})))
+	f := NewFixture(t, "1,2 isr=2,1")
+	l := loopOf(f, StepOf(plans.ElectLeaders))
+	f.Must(l.finish())
+	disk, offline := &event.Blocker{Gate: "disk"}, &event.Blocker{Gate: "offline"}
+	for _, c := range []struct {
+		blocker *event.Blocker
+		want    string
+	}{{nil, ""}, {disk, "gate closed"}, {disk, ""}, {offline, "gate=offline"}, {nil, "gate opened"}} {
+		logged.Reset()
+		l.ready(&queue{gatedKind{blocker: c.blocker}, l.tasks})
+		ExpectText(t, GateOf(c.blocker), logged.String(), c.want)
+	}
+}
+
+func TestAStoppedRunSaysWhatItWaitedForAndWhetherItCanBeCancelled(t *testing.T) {
+	for name, c := range map[string]struct {
+		moving   bool
+		stop     error
+		reason   string
+		blockers string
+	}{
+		"at its end":           {reason: "1 part of the plan was not applied"},
+		"interrupted":          {stop: errors.New("interrupted"), reason: "interrupted", blockers: "disk for 60 s"},
+		"with a move going on": {moving: true, reason: "1 part of the plan was not applied"},
+	} {
+		f := NewFixture(t, "1,2 isr=2,1", "1,2,3 isr=1,2 adding=3")
+		f.Limits.BytesPerSecond = 0
+		l := loopOf(f, StepOf(plans.ElectLeaders))
+		if c.moving {
+			m := plans.Move{Topic: "orders", Partition: 1, Before: ParseBrokers("1,2"), After: ParseBrokers("1,2,3")}
+			f.Recorded.Moves[m.Key()] = m
+		}
+		l.tasks[0].WaitFor(&event.Blocker{Gate: "disk"}, f.View.At)
+		f.Advance(time.Minute)
+		res := finishRun(l, c.stop)
+		blockers := lists.Map(res.Blockers, func(b event.Blocker) string { return fmt.Sprintf("%s for %.0f s", b.Gate, b.Seconds) })
+		Expect(t, name, res.Reason, c.reason)
+		Expect(t, name+", event", f.Said(event.Stopped), c.reason)
+		Expect(t, name+", blockers", strings.Join(blockers, ", "), c.blockers)
+		Expect(t, name+", can be cancelled", res.CanCancel, c.moving)
+	}
+}
+
+func TestARunIsNotDoneWhileItsMovesGoOn(t *testing.T) {
+	f := NewFixture(t, "1,2,3 isr=1,2 adding=3")
+	f.Limits.BytesPerSecond = 0
+	f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,3").Moves[0]
+	res := finishRun(loopOf(f), nil)
+	Expect(t, "reason", res.Reason, "1 move makes no progress")
+	Expect(t, "exit", res.Exit, ExitStopped)
+}
+
+func TestNewPartitionsOfAHostedClusterCountOnceTheyExist(t *testing.T) {
+	task := func(kind plans.Kind, status step.Status) *step.Task {
+		return &step.Task{Step: &plans.Step{Kind: kind}, Topic: "orders", Status: status, Ours: true}
+	}
+	added := task(plans.AddPartitions, step.Succeeded)
+	configured, refused := task(plans.SetConfig, step.Succeeded), task(plans.SetConfig, step.Failed)
+	for name, c := range map[string]struct {
+		tasks              []*step.Task
+		partitions, topics int
+	}{
+		"all is done":         {[]*step.Task{added, configured}, 2, 1},
+		"another step failed": {[]*step.Task{added, configured, refused}, 2, 0},
+		"they were not added": {[]*step.Task{configured, task(plans.AddPartitions, step.Failed)}, 0, 0},
+	} {
+		change := plans.Change{Topic: "orders", Action: plans.Update, Hosted: true, Partitions: &plans.BeforeAfter{Before: 1, After: 3}}
+		res := Result{Plan: &plans.Plan{Changes: []plans.Change{change}}}
+		res.count(NewFixture(t, "1").View, c.tasks)
+		Expect(t, name+", partitions", res.Counts.PartitionsAdded, c.partitions)
+		Expect(t, name+", topics", res.Counts.TopicsUpdate, c.topics)
 	}
 }

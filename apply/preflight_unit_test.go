@@ -29,6 +29,9 @@ func TestPreflight(t *testing.T) {
 			f.Plan.TemporaryMinISRs = shown
 		}
 	}
+	movesUnread := func(cause state.Cause) func(*Fixture) {
+		return func(f *Fixture) { f.View.Unread = []state.Unread{{What: state.PartReassignments, Cause: cause}} }
+	}
 	for name, c := range map[string]struct {
 		change  func(*Fixture)
 		refusal string
@@ -47,6 +50,8 @@ func TestPreflight(t *testing.T) {
 		"hold is shown":         {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 1}), ""},
 		"hold is not shown":     {needsHold(plans.TemporaryMinISR{Topic: "other", Value: 1}), "stale_plan"},
 		"hold is lower now":     {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 2}), "stale_plan"},
+		"moves are denied":      {movesUnread(state.CauseUnauthorized), "unsupported"},
+		"moves are unread":      {movesUnread(state.CauseError), ""},
 		"old brokers":           {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
 		"missing right":         {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
 	} {

@@ -406,7 +406,7 @@ func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
 }
 
 func TestOnlyADelayThatHasJustExceededItsLimitIsMeasuredAgain(t *testing.T) {
-	for delay, again := range map[time.Duration]bool{50 * ms: false, 150 * ms: true} {
+	for delay, again := range map[time.Duration]bool{50 * ms: false, 80 * ms: false, 150 * ms: true} {
 		f := newFakeCluster(12)
 		m := f.monitor(t)
 		f.delays[3] = delay
@@ -457,5 +457,70 @@ func TestWhenAMeasurementIsDue(t *testing.T) {
 		if m.Due() != c.due {
 			t.Error(name)
 		}
+	}
+}
+
+func TestAReadingHasTheLatestDelayAboveTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var began time.Time
+		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration {
+			switch {
+			case began.IsZero():
+				return ms
+			case time.Since(began) < 100*ms:
+				return ms + 150*ms
+			}
+			return ms + 300*ms
+		}}
+		m := NewMonitor(w, w, true, 100*ms)
+		if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
+			t.Fatal(err)
+		}
+		began = time.Now()
+		if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || readings[3].Delay != 300*ms {
+			t.Errorf("%v, %v", readings[3], err)
+		}
+	})
+}
+
+func TestAnAnswerIsLateComparedWithTheQuickestOneSoFar(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		answerTime := 90 * ms
+		w := latentCluster{newFakeCluster(12), func(state.BrokerID) time.Duration { return answerTime }}
+		m := NewMonitor(w, w, true, 100*ms)
+		if err := m.MeasureBaseline(t.Context(), w.Snapshot, allBrokers); err != nil {
+			t.Fatal(err)
+		}
+		for _, late := range []time.Duration{0, 60 * ms} {
+			answerTime = 10*ms + late
+			if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || readings[3].Delay != late {
+				t.Errorf("%s late: %v, %v", late, readings[3], err)
+			}
+		}
+	})
+}
+
+// leavingCluster is a cluster in which broker 3 refuses to report its log ends after the time until.
+type leavingCluster struct {
+	*fakeCluster
+	until time.Time
+}
+
+func (l leavingCluster) LogEnds(
+	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
+	if leader == 3 && l.Now().After(l.until) {
+		return nil, errDenied
+	}
+	return l.fakeCluster.LogEnds(ctx, leader, partitions)
+}
+
+func TestAHighDelayCountsIfItCannotBeMeasuredAgain(t *testing.T) {
+	f := newFakeCluster(4)
+	f.Topics[0].Partitions[1].ISR, f.Topics[0].Partitions[2].ISR = nil, nil // Only orders-3 measures brokers 3 to 5.
+	f.delays[3] = 200 * ms
+	m := NewMonitor(leavingCluster{f, f.now.Add(100 * ms)}, f, false, 100*ms)
+	if got := f.slowBrokers(t, m); got != "[3 4 5]" {
+		t.Error(got)
 	}
 }

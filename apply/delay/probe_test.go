@@ -117,3 +117,12 @@ func TestAnInterruptedProbeFails(t *testing.T) {
 		t.Errorf("during its requests: %v", err)
 	}
 }
+
+func TestAProbeEndsAtOnceIfItsWaitIsInterrupted(t *testing.T) {
+	f := newFakeCluster(6)
+	f.delays[0] = time.Hour
+	m, err := probe{f, cancelledClock{f}, false, time.Millisecond}.run(t.Context(), twoLeaders)
+	if _, isMeasured := m.delays[orders(0)]; isMeasured || err != nil {
+		t.Errorf("%v, %v", m, err)
+	}
+}

@@ -316,3 +316,119 @@ func TestAReportSeesTheLatestMoveOfAPartition(t *testing.T) {
 		t.Errorf("it sees %+v", got)
 	}
 }
+
+func TestAReportSeesFinishedLogDirMovesAlsoAfterACheckpoint(t *testing.T) {
+	moves := []plans.LogDirMove{{TopicPartition: state.TopicPartition{Topic: "a"}, Broker: 1, To: "/b"}}
+	running := stateAfter(
+		planOf(1),
+		Record{Kind: KindWrite, Write: &Write{Op: Op(plans.MoveLogDir), LogDirMoves: moves}},
+		Record{Kind: KindEnded, At: noon.Add(time.Second), LogDirMoves: moves},
+	)
+	for name, s := range map[string]*State{"before": running, "after": read(t, logOf(t, running.checkpoint("c1")))} {
+		if seen := s.WithFinishedSince(noon); !seen.HasLogDirMove(moves[0].Request()) || s.Outstanding() {
+			t.Errorf("%s the checkpoint, it sees %v of %v", name, seen.LogDirMoves, s.LogDirMoves)
+		}
+	}
+}
+
+func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
+	moves := []plans.Move{{Topic: "a"}}
+	first := planOf(1)
+	first.At = noon
+	records := []Record{
+		first,
+		{Kind: KindWrite, Write: &Write{Op: OpCancel, Moves: moves}},
+		{Kind: KindEnded, At: noon.Add(time.Second), Moves: moves},
+		{Kind: KindStop, At: noon.Add(time.Minute), Note: "interrupted"},
+		{Kind: KindResume, At: noon.Add(time.Hour)},
+	}
+	for want, s := range map[string]*State{
+		`"interrupted" after 1m0s, 1 cancelled, 1 finished`: stateAfter(records...),
+		`"" after 0s, 0 cancelled, 0 finished`:              stateAfter(append(records, planOf(1))...),
+	} {
+		got := fmt.Sprintf("%q after %s, %d cancelled, %d finished", s.Note, s.Spent, len(s.Cancels), len(s.WithFinishedSince(noon).Moves))
+		if got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}
+
+func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
+	large := Cursor{Commit: "a", Pending: []PendingChange{{Key: plans.BalanceKey, Reason: strings.Repeat("x", 2*minSaving)}}}
+	for name, write := range map[string]func(*Journal) error{
+		"a small plan replaces a large one": func(j *Journal) error {
+			return errors.Join(j.Append(t.Context(), planOf(2*minSaving)), j.Append(t.Context(), planOf(1)))
+		},
+		"a large change is no longer pending": func(j *Journal) error {
+			return errors.Join(j.SaveCursor(t.Context(), "prod", large, noon), j.SaveCursor(t.Context(), "prod", Cursor{Commit: "a"}, noon))
+		},
+	} {
+		log := &memoryLog{}
+		j := Open(log, "c1")
+		must(t, write(j))
+		must(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
+		if size := len(log.text()); size > 2000 || read(t, log).Note != "interrupted" {
+			t.Errorf("%s: %d bytes are left", name, size)
+		}
+	}
+}
+
+func TestAReaderNoticesOtherRecordsOfTheSameSize(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	for _, note := range []string{"one", "two"} {
+		log.records = logOf(t, Empty().checkpoint("c1"), Record{Kind: KindStop, Note: note}).records
+		if s, err := j.Read(t.Context()); err != nil || s.Note != note {
+			t.Errorf("got %q, want %q: %v", s.Note, note, err)
+		}
+	}
+}
+
+func TestNothingIsAppendedToAJournalThatWasFoundDamaged(t *testing.T) {
+	log := &memoryLog{}
+	j := Open(log, "c1")
+	must(t, j.Append(t.Context(), planOf(1)))
+	log.records = append(log.records, []byte("garbage"))
+	if _, err := j.Read(t.Context()); err == nil {
+		t.Fatal("it reads garbage")
+	}
+	written := log.written
+	if err := j.Append(t.Context(), Record{Kind: KindEnd}); !errors.As(err, new(*DamagedError)) || log.written != written {
+		t.Errorf("%d bytes were appended: %v", log.written-written, err)
+	}
+}
+
+func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
+	hold := temporary.Setting{Key: temporary.MinISRKey("a"), Prior: new("3"), Ours: []string{"1"}}
+	log := logOf(t, Empty().checkpoint("c1"), Record{Kind: KindWrite, Write: &Write{Op: OpSet, Settings: []temporary.Setting{hold}}})
+	for name, c := range map[string]struct {
+		declared state.ConfigValue
+		want     *string
+	}{
+		"not declared":     {state.ConfigValue{}, new("3")},
+		"a higher one":     {state.ConfigValue{Value: "4", Source: state.SourceTopic}, new("3")},
+		"a lower one":      {state.ConfigValue{Value: "2", Source: state.SourceTopic}, new("2")},
+		"an equal default": {state.ConfigValue{Value: "3", Source: state.SourceCluster}, new("3")},
+		"a lower default":  {state.ConfigValue{Value: "2", Source: state.SourceCluster}, nil},
+	} {
+		j := Open(log, "c1")
+		j.LimitRestores(func(context.Context, string) (state.ConfigValue, bool) { return c.declared, c.declared.Value != "" })
+		s, err := j.Read(t.Context())
+		must(t, err)
+		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {
+			t.Errorf("%s: it restores %s", name, state.QuoteValue(got))
+		}
+	}
+}
+
+func TestACheckpointCanLackItsPlanOrItsHistory(t *testing.T) {
+	for name, c := range map[string]Checkpoint{
+		"no plan":    {History: []historyEntry{{}}, Progress: &progress{}},
+		"no history": {Progress: &progress{Begin: planOf(1).Begin}},
+	} {
+		c.Version, c.Cluster = Version, "c1"
+		if s := read(t, logOf(t, Record{Kind: KindCheckpoint, Checkpoint: &c}, Record{Kind: KindEnd})); !s.Complete() {
+			t.Errorf("%s: %+v", name, s)
+		}
+	}
+}

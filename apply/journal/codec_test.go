@@ -98,3 +98,13 @@ func TestATimeThatCannotBeWrittenAgainIsRefused(t *testing.T) {
 		t.Error("no error")
 	}
 }
+
+func TestOnlyTheBeginRecordOfAnOldVersionIsAlsoACheckpoint(t *testing.T) {
+	for field, isOld := range map[string]bool{"version": true, "new_in_begin": false} {
+		r, err := Decode(withRightChecksums(fmt.Appendf(nil, `{"sum":"00000000","seq":1,"kind":"begin","begin":{%q:3}}`, field)))
+		must(t, err)
+		if _, isKept := r.Begin.Unknown[field]; (r.Checkpoint != nil) != isOld || isKept == isOld {
+			t.Errorf("with %s: %+v and %+v", field, r.Begin, r.Checkpoint)
+		}
+	}
+}

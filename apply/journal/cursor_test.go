@@ -1,8 +1,10 @@
 package journal
 
 import (
+	"slices"
 	"testing"
 
+	"ballast/internal/lists"
 	"ballast/plans"
 )
 
@@ -23,6 +25,34 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		s.addCursors(Record{Answer: &test.answer})
 		if open := s.cursors["prod"].Pending; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
 			t.Errorf("%s: %+v", name, open)
+		}
+	}
+}
+
+func TestPendingChangesStaySortedAsTheyComeAndGo(t *testing.T) {
+	log := &memoryLog{}
+	for _, topics := range [][]string{{"b"}, {"a", "b"}, {"a"}} {
+		want := lists.Map(topics, func(topic string) plans.Key { return plans.TopicKey(topic, plans.FieldExists, "") })
+		pending := lists.Map(want, func(key plans.Key) PendingChange { return PendingChange{Key: key} })
+		must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Pending: pending}, noon))
+		got := lists.Map(read(t, log).Cursors()["prod"].Pending, func(k PendingChange) plans.Key { return k.Key })
+		if !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+	}
+}
+
+func TestAChangeOfTheReplicationFactorKeepsWhichPartitionsAreDone(t *testing.T) {
+	awaits := []Request{MoveRequest(plans.Reassign, "a", 0), MoveRequest(plans.Reassign, "a", 1), MoveRequest(plans.Reassign, "a", 2)}
+	for key, want := range map[plans.Key][]int32{plans.TopicKey("a", plans.FieldReplicationFactor, ""): {1}, plans.BalanceKey: nil} {
+		s := stateAfter(
+			planOf(1),
+			Record{Kind: KindCursor, Cursors: map[string]Cursor{"prod": {Plan: "d", Pending: []PendingChange{{Key: key, Awaits: awaits}}}}},
+			Record{Kind: KindEnded, Moves: []plans.Move{{Topic: "a", Partition: 1}}},
+			Record{Kind: KindLost, Moves: []plans.Move{{Topic: "a", Partition: 2}}},
+		)
+		if got := s.Cursors()["prod"].Pending[0]; !slices.Equal(got.Closed, want) || len(got.Awaits) != 2 {
+			t.Errorf("%+v", got)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	. "ballast/apply/internal/fixture"
@@ -29,6 +30,8 @@ type withDefaults struct {
 	reads []state.ValueSet
 	// shown has the default retention on brokers 1, 2 and so on. The remaining brokers do not answer.
 	shown []string
+	// asked counts the calls of ValuesFrom.
+	asked atomic.Int32
 }
 
 func (c *withDefaults) AddValues(_ context.Context, s *state.Snapshot, _ []*state.ValueKind) error {
@@ -40,6 +43,7 @@ func (c *withDefaults) AddValues(_ context.Context, s *state.Snapshot, _ []*stat
 }
 
 func (c *withDefaults) ValuesFrom(_ context.Context, id state.BrokerID, _ *state.ValueKind) (map[string]map[string]string, error) {
+	c.asked.Add(1)
 	if int(id) > len(c.shown) {
 		return nil, errors.New("no answer")
 	}
@@ -118,5 +122,25 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 		}
 		Expect(t, name, refusal.Code, c.refusal)
 		ExpectText(t, name+", before its request", k.Unconsented(change.Step, f.Stub.Live), c.unconsented)
+	}
+}
+
+func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
+	f := NewFixture(t, "1")
+	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
+	change.Status, change.MismatchSince = step.Submitted, f.View.At
+	f.Advance(session.MetadataGracePeriod)
+	f.Must(k.Read([]*step.Task{change}))
+	ExpectText(t, "reason", k.Check(change).Why, "broker 2 does not show")
+}
+
+func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {
+	for blocked, want := range map[bool]int32{false: 5, true: 0} {
+		f := NewFixture(t, "1")
+		cluster := &withDefaults{}
+		k, change := lowerRetention(f, cluster)
+		change.Blocked = blocked
+		f.Must(k.Read([]*step.Task{change, change}))
+		Expect(t, "requests", cluster.asked.Load(), want)
 	}
 }

@@ -152,3 +152,32 @@ func TestGuardsCopeWithMissingTopicsAndBrokers(t *testing.T) {
 	Expect(t, "stops writes", k.writes.stopsWrites(m, 2), false)
 	Expect(t, "in sync", k.space.inSync(disks.ReplicaOf(Orders0, 3)), false)
 }
+
+func TestAReplicaThatIsStillToBeCreatedNeedsRoomInTheEmptiestLogDir(t *testing.T) {
+	f := NewFixture(t, "1,3 isr=1")
+	a, b := f.AddLogDir(3)
+	f.Stub.Live.Broker(3).LogDirs[1].Usable = state.KnownSize(2000)
+	f.Disks.Read(map[state.BrokerID][]state.TopicPartition{3: nil})
+	Expect(t, "room in /a", f.Disks.Unclaimed(a), 1000)
+	Expect(t, "room in /b", f.Disks.Unclaimed(b), 1900)
+}
+
+func TestTheMinISROfAMoveThatHasEndedIsNotReadAgain(t *testing.T) {
+	for status, want := range map[step.Status]string{step.Pending: "unknown", step.Failed: "open"} {
+		f := NewFixture(t, "1,2")
+		k, m := planMove(f, "1,2", "1,3")
+		f.Stub.Silent = ParseBrokers("1")
+		f.Must(k.writes.askLeaders(k.moves))
+		m.Status = status
+		f.Must(k.writes.refresh())
+		Expect(t, "gate", GateOf(k.writes.gate(m)), want)
+	}
+}
+
+func TestACancelOfAMoveThatHasEndedReportsNothing(t *testing.T) {
+	f := NewFixture(t, "1,3")
+	cancelled, refused, err := Cancel(f.Session, StepTo("1,2", "1,3").Moves)
+	f.Must(err)
+	Expect(t, "cancelled or refused", len(cancelled)+len(refused), 0)
+	Expect(t, "report", f.Said(event.Canceled), "")
+}

@@ -335,3 +335,48 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 		}
 	}
 }
+
+func TestAnUnthrottledLogDirMoveEndsBeforeItsSourceIsFull(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.first.writeRate = 1000
+	ExpectText(t, "with the throttle", f.kind.whyUnsafe(f.first), "stops retention")
+	f.setThrottle(0)
+	ExpectText(t, "without it", f.kind.whyUnsafe(f.first), "")
+}
+
+func TestAReplicaThatNoLogDirHasCannotMove(t *testing.T) {
+	f := newDirFixture(t)
+	f.Stub.Logs = nil
+	f.readAfter(time.Second)
+	ExpectText(t, "conflict", f.kind.Check(f.first.Task).Why, "no working log dir")
+}
+
+func TestANewLogDirMoveEndsTheRateOfAnEarlierRun(t *testing.T) {
+	f := newDirFixture(t)
+	f.kind.reassign.throttles.rates.Inherit(map[temporary.Key]int64{temporary.LogDirRateKey(1): 4})
+	f.Admitted(f.kind, f.first.Task)
+	Expect(t, "throttle", WantedBy(f.kind, temporary.LogDirRateKey(1)), "10")
+}
+
+func TestALogDirRateDoesNotChangeWhileAMoveWaitsForItToShow(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second step.Status
+		silent, want  string
+	}{
+		"the first waits":  {step.Pending, step.Submitted, "1", "10"},
+		"the second waits": {step.Submitted, step.Pending, "1", "10"},
+		"it has shown":     {step.Submitted, step.Pending, "", "20"},
+		"none waits":       {step.Submitted, step.Submitted, "1", "20"},
+	} {
+		f := newDirFixture(t)
+		f.Admitted(f.kind, f.first.Task)
+		f.Send(f.kind, f.first.Task)
+		f.Send(f.kind, f.second.Task)
+		f.first.Status, f.second.Status = c.first, c.second
+		f.Stub.Silent = ParseBrokers(c.silent)
+		f.Provide(f.kind)
+		f.kind.reassign.throttles.rates.SetCeiling(20)
+		Expect(t, name, WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
+	}
+}

@@ -238,3 +238,90 @@ func TestTheJournalGetsThePaceNowAndThenWhileMovesAreLeft(t *testing.T) {
 	f.move.Status = step.Succeeded
 	Expect(t, "after the last move", recordsAfter(paceEvery), false)
 }
+
+func TestARunWarnsOnceOfABrokerThatStaysAtTheLowestRate(t *testing.T) {
+	f := newPacerFixture(t)
+	f.start()
+	f.producers.delay = time.Hour
+	for range 10 {
+		f.measureAfter(2 * time.Second)
+	}
+	ExpectText(t, "at first", f.Said(event.Warning), "")
+	for _, want := range []string{"Broker 1 has copied at the lowest rate for 5 minutes", ""} {
+		f.measureAfter(lowestRateFor)
+		ExpectText(t, "warning", f.Said(event.Warning), want)
+		Expect(t, "in the pace", fmt.Sprint(f.pacer.pace().AtLowestRate), "[1]")
+	}
+	f.move.Status = step.Succeeded
+	f.kind.throttles.choose()
+	f.measureAfter(time.Minute)
+	Expect(t, "after the copy", len(f.pacer.pace().AtLowestRate), 0)
+}
+
+func TestTheJournalGetsThePaceOfLogDirMoves(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	for _, want := range []bool{false, true} {
+		f.Must(f.kind.reassign.pacer.recordPace(throttle.Pace{}))
+		Expect(t, "recorded", f.Recorded.Pace != nil, want)
+		f.Advance(paceEvery)
+	}
+}
+
+// withoutOffsets is a stub cluster that reports the offsets of no partition.
+type withoutOffsets struct{ *StubCluster }
+
+func (withoutOffsets) PartitionOffsets(context.Context, []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
+	return nil, errors.New("no offsets")
+}
+
+// cutFor returns the rate of a broker after a write delay far above its limit.
+func cutFor(f *Fixture, rates *throttle.Rates, id state.BrokerID) int64 {
+	rates.Steer(f.View.At, map[state.BrokerID]delay.Reading{id: {Delay: time.Hour, Limit: time.Second}})
+	return rates.Of(id)
+}
+
+// The copy gets 1 MB/s, far less than its throttle.
+func TestACutStartsFromTheSpeedOfACopyIfItsReceiverReportsIt(t *testing.T) {
+	for silent, isKnown := range map[string]bool{"": true, "3": false} {
+		for _, id := range ParseBrokers("1,3") {
+			f := NewFixture(t, "1,2")
+			f.Cluster = withoutOffsets{f.Stub}
+			f.Limits.MaxWriteDelay = 0
+			k, m := planMove(f, "1,2", "1,3")
+			submit(f, m)
+			f.SetPartitions(movingTo3)
+			k.throttles.choose()
+			for second := range int64(15) {
+				if second == 10 {
+					f.Stub.Silent = ParseBrokers(silent)
+				}
+				f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 3, Dir: "/a", Bytes: second * 1e6}}
+				f.Advance(time.Second)
+				f.Must(k.Read(nil))
+			}
+			rate := cutFor(f, k.throttles.rates, id)
+			Expect(t, fmt.Sprintf("broker %d is cut to %d", id, rate), rate > 5e5 && rate < 1e6, isKnown)
+			Expect(t, fmt.Sprintf("broker %d is cut to %d", id, rate), rate > 1e7, !isKnown)
+		}
+	}
+}
+
+// The move copies 1 MB/s, far less than its throttle.
+func TestACutStartsFromTheSpeedOfALogDirMoveIfItsBrokerReportsIt(t *testing.T) {
+	for silent, isKnown := range map[string]bool{"": true, "1": false} {
+		f := newDirFixture(t)
+		f.setThrottle(5e7)
+		f.start()
+		f.Provide(f.kind)
+		for second := range int64(15) {
+			if second == 14 {
+				f.Stub.Silent = ParseBrokers(silent)
+			}
+			f.copiedAfter(time.Second, second*1e6, 1e9)
+		}
+		rate := cutFor(f.Fixture, f.kind.reassign.throttles.rates, 1)
+		Expect(t, fmt.Sprint("it is cut to ", rate), rate > 5e5 && rate < 1e6, isKnown)
+		Expect(t, fmt.Sprint("it is cut to ", rate), rate > 1e7, !isKnown)
+	}
+}

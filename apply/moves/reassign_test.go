@@ -397,3 +397,16 @@ func planMove(f *Fixture, before, after string) (*Reassign, *move) {
 func newReassign(f *Fixture) *Reassign {
 	return NewReassign(f.Session, f.Job, f.Health, f.Disks, f.Settings, f.LeaderChanges, nil)
 }
+
+func TestProgressIsReportedAtMostOncePerSecond(t *testing.T) {
+	f := newCopyFixture(t)
+	f.start()
+	for _, c := range []struct {
+		after time.Duration
+		want  string
+	}{{0, "0 of 1 move"}, {time.Second - 1, ""}, {1, "0 of 1 move"}} {
+		f.Advance(c.after)
+		f.Must(f.kind.Ended(nil))
+		ExpectText(t, c.after.String(), f.Said(event.Progressed), c.want)
+	}
+}

@@ -97,7 +97,7 @@ func TestAMoveWithoutACopyNeedsNoThrottle(t *testing.T) {
 func TestWhatAMoveStillHasToCopy(t *testing.T) {
 	for name, c := range map[string]struct {
 		live, down string
-		stalled    bool
+		gate       string
 		want       string // It lists the leader, sources, receivers, stalled receivers and followers.
 	}{
 		"not started":        {live: "1,2", want: "1 [1 2] [3 4] [] 1"},
@@ -106,7 +106,8 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 		"a new one leads":    {live: "1,3,4,2 isr=3,1,2", want: "3 [1 2 3] [4] [] 2"},
 		"a follower is down": {live: "1,3,4,2 isr=1", down: "2", want: "1 [1 2] [3 4] [] 0"},
 		"a receiver is down": {live: "1,3,4,2 isr=1,2", down: "4", want: "1 [1 2] [3 4] [4] 1"},
-		"no progress":        {live: "1,3,4,2 isr=1,2", stalled: true, want: "1 [1 2] [3 4] [3 4] 1"},
+		"no progress":        {live: "1,3,4,2 isr=1,2", gate: stallGate, want: "1 [1 2] [3 4] [3 4] 1"},
+		"at another gate":    {live: "1,2", gate: throttleGate, want: "1 [1 2] [3 4] [] 1"},
 		"no leader":          {live: "1,3,4,2 isr=", down: "1,2", want: "-1 [1 2] [3 4] [] 0"},
 	} {
 		f := NewFixture(t, "1,2")
@@ -115,8 +116,8 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 		for _, id := range ParseBrokers(c.down) {
 			f.View.Alive[id] = false
 		}
-		if c.stalled {
-			m.Blocker = &event.Blocker{Gate: stallGate}
+		if c.gate != "" {
+			m.Blocker = &event.Blocker{Gate: c.gate}
 		}
 		m.writeRate = 7
 		got := k.throttles.copyOf(m)
@@ -296,5 +297,32 @@ func TestASignalNeitherAddsNorRemovesAThrottle(t *testing.T) {
 		Expect(t, "throttle", k.throttles.ceiling(), throttle)
 		ExpectText(t, "skipped", f.Said(event.Skipped), want.skipped)
 		ExpectText(t, "warning", f.Said(event.Warning), want.warning)
+	}
+}
+
+func TestAnEarlierRateIsTakenFromItsBrokerOnlyIfItIsBallasts(t *testing.T) {
+	for shown, want := range map[string]string{"2137": "2137", "3000": "1137"} {
+		f := NewFixture(t, movingTo3)
+		f.Recorded.Moves[Orders0] = StepTo("1,2", "1,3").Moves[0]
+		f.Recorded.Settings[receiverRate] = temporary.Setting{Key: receiverRate, Ours: []string{"1137"}, Suffix: "137"}
+		ofRemovedBroker := temporary.BrokerKey(9, state.FollowerRate)
+		f.Recorded.Settings[ofRemovedBroker] = temporary.Setting{Key: ofRemovedBroker, Ours: []string{"5"}}
+		f.Show(receiverRate, shown)
+		Expect(t, "at "+shown, WantedBy(planMoves(f), receiverRate), want)
+	}
+}
+
+func TestOnlyARateOtherThanTheThrottleIsSteered(t *testing.T) {
+	for _, slowly := range []bool{false, true} {
+		f := NewFixture(t, "1,2")
+		k := planMoves(f, "1,3")
+		if slowly {
+			k.throttles.rates.StartSlowly()
+		}
+		k.throttles.prepare(k.moves)
+		wanted := temporary.Wanted{}
+		k.Temporary(wanted)
+		Expect(t, "the rate", wanted[receiverRate].Steered, slowly)
+		Expect(t, "the list", wanted[followerList].Steered, false)
 	}
 }

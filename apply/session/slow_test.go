@@ -23,6 +23,22 @@ func (slowLog) Append(context.Context, []byte) error {
 	return nil
 }
 
+// stoppedClock is a simulated clock on which no time passes.
+type stoppedClock struct{ Clock }
+
+func (stoppedClock) Now() time.Time { return time.Unix(1e9, 0) }
+
+func TestRealTimeDoesNotCountOnASimulatedClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(t.Context(), Env{Clock: stoppedClock{}, Journal: journal.Open(slowLog{}, ""), Events: func(e event.Event) { t.Error(e.Message) }})
+		defer s.End()
+		err := s.LimitTo(time.Second, func() error { return s.Record(journal.Record{Kind: journal.KindStop}) })
+		if err != nil || s.ReadCtx.Err() != nil {
+			t.Errorf("%v; reads end with %v", err, s.ReadCtx.Err())
+		}
+	})
+}
+
 func TestARunSaysThatItWaitsForItsJournal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var said []string

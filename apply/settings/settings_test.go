@@ -1,6 +1,8 @@
 package settings_test
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -320,4 +322,71 @@ func TestSettingsBelongToTheIDOfTheirTopic(t *testing.T) {
 		Expect(t, name+", restores", f.Stub.Writes, c.restores)
 		Expect(t, name+", records", len(f.Recorded.Settings), c.left)
 	}
+}
+
+// lastValue returns the first value of the last write of configs, or "removed".
+func lastValue(f *Fixture) string {
+	return *cmp.Or(f.Stub.Last.([]state.AlterConfigs)[0].Changes[0].Value, new("removed"))
+}
+
+func TestOnlyASteeredRateGetsASuffix(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	for _, want := range []temporary.Want{{Value: "5000000", Steered: true}, {Value: "9000000"}} {
+		f.Must(f.Settings.Reconcile(temporary.Wanted{leaderRate: want}))
+		Expect(t, want.Value+" is written as it is", lastValue(f) == want.Value, !want.Steered)
+		f.Show(leaderRate, lastValue(f))
+	}
+}
+
+func TestTheRestoreOfASteeredRateIsRecorded(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.Must(f.Settings.Reconcile(temporary.Wanted{leaderRate: {Value: "5000000", Steered: true}}))
+	f.Show(leaderRate, lastValue(f))
+	f.Advance(time.Minute)
+	f.Must(f.Settings.Reconcile(nil))
+	Expect(t, "value", lastValue(f), "removed")
+	Expect(t, "restored in the journal", f.Recorded.Settings[leaderRate].Restored, true)
+}
+
+func TestATopicDoesNotGetTheEarlierListOfItsPredecessor(t *testing.T) {
+	list := temporary.TopicKey("orders", state.LeaderList)
+	for id, c := range map[string]struct{ value, report string }{"first": {"0:2", "Restored"}, "deleted": {"removed", ""}} {
+		f := NewFixture(t, "1,2")
+		f.Show(list, "0:1,0:2")
+		f.Recorded.Settings[list] = temporary.Setting{Key: list, TopicID: id, Prior: new("0:2"), Ours: []string{"0:1,0:2"}}
+		f.Stub.Effect = func() { f.Show(list, "0:2") }
+		f.Must(f.Settings.ReleaseAll(nil))
+		Expect(t, id, lastValue(f), c.value)
+		Expect(t, id+", records", len(f.Recorded.Settings), 0)
+		ExpectText(t, id, f.Said(event.ThrottleRestored), c.report)
+	}
+}
+
+func TestTheHoldOfADeletedTopicDoesNotPreventOneOfItsSuccessor(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.Recorded.Settings[OrdersMinISR] = temporary.Setting{Key: OrdersMinISR, TopicID: "deleted", Prior: new("3"), Ours: []string{"1"}}
+	f.Must(f.Settings.Reconcile(wanting(OrdersMinISR, "1")))
+	record := f.Recorded.Settings[OrdersMinISR]
+	Expect(t, "writes", f.Stub.Writes, 1)
+	Expect(t, "id", record.TopicID, "first")
+	Expect(t, "earlier value", *record.Prior, "2")
+}
+
+// withoutTopics is a cluster in which a second opinion on the metadata has no topics.
+type withoutTopics struct{ session.Cluster }
+
+func (withoutTopics) MetadataFromTwo(context.Context, []state.BrokerID, []string) []*state.Snapshot {
+	return []*state.Snapshot{{}, {}}
+}
+
+func TestARemovedListIsPutBackEvenIfOtherBrokersLackItsTopic(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	list := temporary.TopicKey("orders", state.LeaderList)
+	f.LeftBehind(list, "0:1")
+	f.Must(f.Settings.Reconcile(wanting(list, "0:1")))
+	delete(f.Orders.Config, list.Name)
+	f.Cluster = withoutTopics{f.Stub}
+	f.Advance(settings.VerifyEvery)
+	f.Must(f.Settings.Reconcile(wanting(list, "0:1")))
+	Expect(t, "writes", f.Stub.Writes, 1)
 }

@@ -199,6 +199,8 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 		"too low for a suffix":     {first, "900", "137", "4999137", false},
 		"somebody has changed it":  {first, "2500900", "137", "3000000", false},
 		"after a restore was sent": {restored, "2500900", "137", "4999137", false},
+		"the lowest with a suffix": {first, "50000", "137", "4999137", true},
+		"a fixed rate again":       {Setting{Key: rate, Ours: []string{"5000000", "900"}}, "5000000", "", "900", false},
 		"a rate that was fixed":    {Setting{Key: rate, Ours: []string{"5000000"}}, "2500900", "137", "5000000", false},
 	} {
 		_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
@@ -250,6 +252,24 @@ func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
 		}
 		if !record.IsOurs(new("5000000")) {
 			t.Errorf("after %v, the record has %v", values, record.Ours)
+		}
+	}
+}
+
+func TestAPlanSeesThroughOnlyAMinISRThatBallastHasLowered(t *testing.T) {
+	for name, c := range map[string]struct {
+		key         Key
+		prior, want string
+		temporary   int
+	}{
+		"lowered":        {minISR, "3", "3", 2},
+		"raised":         {minISR, "1", "2", 0},
+		"another config": {TopicKey("orders", "x"), "3", "2", 0},
+	} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: ownValue("2").Effective}}}}
+		got := WithoutHolds(s, []Setting{{Key: c.key, Prior: &c.prior, Ours: []string{"2"}}}).Topics[0]
+		if got.Config[c.key.Name].Value != c.want || got.TemporaryMinISR != c.temporary || s.Topics[0].Config[c.key.Name].Value != "2" {
+			t.Errorf("%s: a plan sees %+v of %+v", name, got, s.Topics[0])
 		}
 	}
 }
