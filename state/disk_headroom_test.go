@@ -19,6 +19,8 @@ func TestALogDirIsNearlyFullOnlyIfItsSizesAreKnown(t *testing.T) {
 		want bool
 	}{
 		"full":               {LogDir{Total: KnownSize(1e12), Usable: KnownSize(1000)}, true},
+		"below its reserve":  {LogDir{Total: KnownSize(1000), Usable: KnownSize(99)}, true},
+		"at its reserve":     {LogDir{Total: KnownSize(1000), Usable: KnownSize(100)}, false},
 		"half full":          {LogDir{Total: KnownSize(1e12), Usable: KnownSize(5e11)}, false},
 		"unknown free space": {LogDir{Total: KnownSize(1e12)}, false},
 		"unknown total":      {LogDir{Usable: KnownSize(0)}, false},

@@ -95,6 +95,7 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 		"idle":                  {dayScene{latest: day, bytes: 100 * day}, KnownRate(0), Day, "day sample"},
 		"expired":               {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"expired early":         {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
+		"expired after a day":   {dayScene{config: "retention.ms 86400000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"no limit of time":      {dayScene{config: "retention.ms -1", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"an unused local limit": {dayScene{config: "local.retention.ms 3600000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"just purged":           {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
@@ -180,6 +181,7 @@ func TestGroupsThatKeepUpReadWhatIsWritten(t *testing.T) {
 		"unknown":            {nil, Rate{}},
 		"none":               {commits{}, KnownRate(0)},
 		"live and nightly":   {commits{"live": 3 * day, "nightly": 2*day + 1}, KnownRate(2000)},
+		"exactly a day":      {commits{"nightly": 2 * day}, KnownRate(1000)},
 		"more than a day":    {commits{"stopped": 2*day - 1}, KnownRate(0)},
 		"it has not started": {commits{"new": 0}, KnownRate(0)},
 	} {
@@ -230,5 +232,14 @@ func TestAPartitionWithoutOffsetsHasNoRates(t *testing.T) {
 	s.MeasureLastDay(nil, nil, s.NewSamples(append(s.OffsetQueries(), unknown)))
 	if p := s.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
 		t.Errorf("got %v and %v", p.WriteRate, p.ReadRate)
+	}
+}
+
+func TestLookupsAskForTheLastDayAndThenForTheLastQuarterOfWhatALogCovers(t *testing.T) {
+	s := compacted(logAt(1e9, 0, 1000, 100_000, nil))
+	day := s.DayQueries(s.TakenAt)
+	recent := s.RecentQueries(FirstRecords{{Topic: "t"}: {At: s.TakenAt.Add(-8 * time.Hour)}})
+	if len(day) != 1 || s.TakenAt.Sub(day[0].Since) != Day || len(recent) != 1 || s.TakenAt.Sub(recent[0].Since) != 2*time.Hour {
+		t.Errorf("at %s, it asks for %v and %v", s.TakenAt, day, recent)
 	}
 }

@@ -147,9 +147,68 @@ func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
 func TestTrafficIsCopiedOnlyToPartitionsThatWereMeasured(t *testing.T) {
 	measured, s := logAt(0, 0, 1000, 100_000, nil), logAt(60, 0, 1000, 100_000, nil)
 	measured.Topics[0].Partitions[0].WriteRate = KnownRate(7)
+	measured.TrafficPeriod, measured.Topics[0].Partitions[0].TrafficPeriod = Day, time.Hour
 	s.Topics[0].Partitions = append(s.Topics[0].Partitions, Partition{ID: 1})
 	s.CopyTraffic(measured)
 	if p := s.Topics[0].Partitions; p[0].WriteRate != KnownRate(7) || p[1].WriteRate.Known {
 		t.Errorf("got %v and %v", p[0].WriteRate, p[1].WriteRate)
+	}
+	if own := s.Topics[0].Partitions[0].TrafficPeriod; s.TrafficPeriod != Day || own != time.Hour {
+		t.Errorf("the snapshot's rates cover %s, and the partition's cover %s", s.TrafficPeriod, own)
+	}
+}
+
+func TestAMeasurementReplacesOlderRatesAndTheirPeriod(t *testing.T) {
+	for name, c := range map[string]struct {
+		earlier *Snapshot
+		write   Rate
+		period  time.Duration
+	}{
+		"measured":     {logAt(0, 0, 1000, 100_000, nil), KnownRate(1000), time.Minute},
+		"not measured": {withoutOffsets(logAt(0, 0, 1000, 100_000, nil)), Rate{}, 0},
+	} {
+		now := logAt(60, 0, 1600, 160_000, nil)
+		p := &now.Topics[0].Partitions[0]
+		p.WriteRate, p.ReadRate, p.TrafficPeriod = KnownRate(7), KnownRate(7), Day
+		now.MeasureTraffic(c.earlier, nil)
+		if p.WriteRate != c.write || p.ReadRate.Known || p.TrafficPeriod != c.period {
+			t.Errorf("%s: got %v and %v for %s", name, p.WriteRate, p.ReadRate, p.TrafficPeriod)
+		}
+	}
+}
+
+func TestAnUnknownRateIsNotApproximate(t *testing.T) {
+	now := compacted(logAt(60, 0, 1000, 100_000, nil))
+	p := &now.Topics[0].Partitions[0]
+	p.markApproximate(true)
+	if p.WriteRate != (Rate{}) || p.ReadRate != (Rate{}) {
+		t.Errorf("got %+v and %+v", p.WriteRate, p.ReadRate)
+	}
+}
+
+func TestASampleIsWrittenIfAnyOfItsLogsIs(t *testing.T) {
+	s := logAt(0, 0, 1000, 100_000, nil)
+	for id := range int32(9) {
+		p := s.Topics[0].Partitions[0]
+		p.ID = id + 1
+		s.Topics[0].Partitions = append(s.Topics[0].Partitions, p)
+	}
+	for tp := range s.Partitions {
+		if !s.NewSamples(s.OffsetQueries()).Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1001}}}) {
+			t.Errorf("a record in %v is not noticed", tp)
+		}
+	}
+}
+
+func TestALogWhoseSizeBecomesUnknownHasNotShrunk(t *testing.T) {
+	tp := TopicPartition{Topic: "t"}
+	earlier := logAt(0, 0, 1000, 100_000, nil)
+	samples := earlier.NewSamples(earlier.OffsetQueries())
+	samples.Add(map[TopicPartition]LogReading{tp: {At: time.Unix(1, 0), Offsets: Offsets{Latest: 1010}}})
+	now := compacted(logAt(60, 0, 1600, 160_000, nil))
+	earlier.Partition(tp).Size = Size{}
+	now.MeasureTraffic(earlier, samples)
+	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 1000 {
+		t.Errorf("ten records of 100 bytes per second give %v", got)
 	}
 }

@@ -2,6 +2,8 @@ package state
 
 import (
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 )
 
@@ -76,5 +78,11 @@ func TestUnreadDefaultsAreTakenFromTheBrokersAndTopicsThatInheritThem(t *testing
 	want := map[string]string{MinISRConfig: "2", "log.retention.ms": "1000"}
 	if got, known := s.ValuesOf(Entity{Block: BrokerDefaults.Block}); known || !maps.Equal(got, want) {
 		t.Errorf("%v, known: %t", got, known)
+	}
+}
+
+func TestTheKeysOfBrokerDefaultsAreSorted(t *testing.T) {
+	if !slices.IsSortedFunc(BrokerDefaults.Keys, func(a, b ValueKey) int { return strings.Compare(a.Name, b.Name) }) {
+		t.Error(BrokerDefaults.Keys)
 	}
 }

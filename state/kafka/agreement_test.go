@@ -151,3 +151,13 @@ func TestASnapshotDoesNotWaitLongForASecondOpinion(t *testing.T) {
 		})
 	}
 }
+
+func TestASlowAnswerIsKeptIfTheSecondOpinionTimesOut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(2, 2))
+		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{1}, Delay: time.Minute})
+		s.InjectFault(sandbox.Fault{Key: metadataKey, Only: asksForAllTopics, Brokers: []state.BrokerID{2}, Delay: time.Hour})
+		_, err := dial(t, options).Snapshot(t.Context())
+		must(t, err)
+	})
+}

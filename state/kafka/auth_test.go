@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"ballast/state"
@@ -135,5 +136,20 @@ func TestOlderBrokersAreReadInTheirVersions(t *testing.T) {
 	s, err := dial(t, kafka.Options{Bootstrap: c.ListenAddrs()}).Snapshot(t.Context())
 	if err != nil || len(s.Brokers) != 3 || len(s.Topic("a").Partitions) != 2 {
 		t.Fatal(s, err)
+	}
+}
+
+func TestAClientThatHasAuthenticatedIsNotToldToAddSASL(t *testing.T) {
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.EnableSASL(), kfake.Superuser(connection.Plain, "me", "s3cret"))
+	must(t, err)
+	t.Cleanup(c.Close)
+	c.ControlKey(metadataKey, func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		return nil, errors.New("this closes the connection"), true
+	})
+	who := &connection.SASL{Mechanism: connection.Plain, Username: "me", Password: "s3cret"}
+	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.ListenAddrs(), SASL: who})
+	if err == nil || !strings.HasSuffix(err.Error(), ": it closes the connection") {
+		t.Error(err)
 	}
 }

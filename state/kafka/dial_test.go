@@ -1,11 +1,13 @@
 package kafka_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,6 +70,9 @@ func TestAClosedClientSaysSo(t *testing.T) {
 	if _, err := c.Snapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
 		t.Fatal(err)
 	}
+	if _, err := c.ACLsFrom(t.Context(), 1); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
+		t.Fatal(err)
+	}
 }
 
 func TestABootstrapAddressOfAnotherClusterIsNotUsed(t *testing.T) {
@@ -117,4 +122,29 @@ func TestAListenerThatGivesNoMetadataIsExplained(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestDialConnectsToEveryBrokerAndGivesUpTheOtherBootstrapAddresses(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		const silent = "silent:9092"
+		var attempts atomic.Int32
+		n.network.Fail(silent, sandbox.Dropped)
+		n.options.Bootstrap = append(n.options.Bootstrap, silent)
+		n.options.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address == silent {
+				attempts.Add(1)
+			}
+			return n.network.Dial(ctx, network, address)
+		}
+		n.InjectFault(sandbox.Fault{Key: metadataKey, Delay: time.Second})
+		dial(t, n.options)
+		time.Sleep(time.Minute) // The clock is fake.
+		greeted := map[state.BrokerID]bool{}
+		for _, r := range n.Requests(apiVersionsKey) {
+			greeted[r.Broker] = true
+		}
+		if len(greeted) != 6 || attempts.Load() != 1 {
+			t.Errorf("it has connected to %v, and tried the silent address %d times", greeted, attempts.Load())
+		}
+	})
 }

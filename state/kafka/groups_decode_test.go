@@ -116,3 +116,15 @@ func TestAShareOrStreamsGroupThatTheAnswerLeavesOutIsAnError(t *testing.T) {
 		t.Errorf("%v, and %v", ofShare, ofStreams)
 	}
 }
+
+func TestAShareOrStreamsGroupHasTheStateThatItsCoordinatorReports(t *testing.T) {
+	listing := state.GroupListing{Name: "g", State: "Empty"}
+	share := &kmsg.ShareGroupDescribeResponse{Groups: []kmsg.ShareGroupDescribeResponseGroup{{GroupState: state.GroupStable}}}
+	if g, err := describeShareGroup(t.Context(), answerWith(share), listing); err != nil || g.Name != "g" || g.State != state.GroupStable {
+		t.Errorf("a share group: %+v, %v", g, err)
+	}
+	streams := &kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{{State: state.GroupStable}}}
+	if g, err := describeStreamsGroup(t.Context(), answerWith(streams), listing); err != nil || g.Name != "g" || g.State != state.GroupStable {
+		t.Errorf("a streams group: %+v, %v", g, err)
+	}
+}

@@ -124,6 +124,7 @@ func TestAGroupIsMissingOnlyIfBothProtocolsSaySo(t *testing.T) {
 		return rewrite(func(r *kmsg.DescribeGroupsResponse) { r.Groups = []kmsg.DescribeGroupsResponseGroup{g} })
 	}
 	dead := classic(kmsg.DescribeGroupsResponseGroup{State: "Dead"})
+	dying := kmsg.DescribeGroupsResponseGroup{State: "Dead", Members: make([]kmsg.DescribeGroupsResponseGroupMember, 1)}
 	exists := rewrite(func(r *kmsg.ConsumerGroupDescribeResponse) {
 		r.Groups = []kmsg.ConsumerGroupDescribeResponseGroup{{Group: "g"}}
 	})
@@ -133,6 +134,7 @@ func TestAGroupIsMissingOnlyIfBothProtocolsSaySo(t *testing.T) {
 		want   string
 	}{
 		"classic and empty":       {faults{classic(kmsg.DescribeGroupsResponseGroup{State: "Empty"}), exists}, "", "classic"},
+		"dead, with a member":     {faults{classic(dying), exists}, "", "classic"},
 		"of the new protocol":     {faults{dead, exists}, "", "consumer"},
 		"listed as classic":       {faults{dead, exists}, state.ClassicGroup, "GROUP_ID_NOT_FOUND"},
 		"the new protocol is off": {faults{dead, refuse(kmsg.ConsumerGroupDescribe, kerr.UnsupportedVersion)}, "", "GROUP_ID_NOT_FOUND"},
@@ -153,6 +155,25 @@ func TestAGroupIsMissingOnlyIfBothProtocolsSaySo(t *testing.T) {
 			}
 			if !strings.Contains(got, c.want) {
 				t.Errorf("%s: got %q, want %q", name, got, c.want)
+			}
+		})
+	}
+}
+
+func TestAGroupIsReadFromTheBrokerThatListedItUntilItMoves(t *testing.T) {
+	listed := listGroup
+	listed.Brokers = []state.BrokerID{2}
+	found := rewrite(func(r *kmsg.FindCoordinatorResponse) {
+		r.Coordinators = []kmsg.FindCoordinatorResponseCoordinator{{NodeID: 5}}
+	})
+	for coordinator, lookups := range map[state.BrokerID]int{2: 0, 5: 1} {
+		others := refuse(kmsg.DescribeGroups, kerr.NotCoordinator)
+		others.Brokers = state.Without([]state.BrokerID{1, 2, 3, 4, 5, 6}, []state.BrokerID{coordinator})
+		described := rewrite(func(r *kmsg.DescribeGroupsResponse) { r.Groups = []kmsg.DescribeGroupsResponseGroup{{State: "Empty"}} })
+		described.Brokers = []state.BrokerID{coordinator}
+		withFaults(t, faults{listed, found, others, described}, func(t *testing.T, n networked, c *kafka.Client) {
+			if _, errs := describe(t, c, "g"); errs[0] != nil || len(n.Requests(findCoordinatorKey)) != lookups {
+				t.Errorf("at broker %d: %v, after %d lookups", coordinator, errs[0], len(n.Requests(findCoordinatorKey)))
 			}
 		})
 	}

@@ -157,3 +157,15 @@ func failNamedTopics(err *kerr.Error) sandbox.Fault {
 	f.Only = func(r kmsg.Request) bool { return !asksForAllTopics(r) }
 	return f
 }
+
+// limitVersion makes the brokers offer a request only up to a version.
+func limitVersion(key kmsg.Key, newest int16) sandbox.Fault {
+	return rewrite(func(r *kmsg.ApiVersionsResponse) {
+		r.ApiKeys = slices.Clone(r.ApiKeys)
+		for i := range r.ApiKeys {
+			if r.ApiKeys[i].ApiKey == key.Int16() {
+				r.ApiKeys[i].MaxVersion = newest
+			}
+		}
+	})
+}

@@ -132,9 +132,11 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 	for name, c := range map[string]struct {
 		faults faults
 		want   []string
+		unread bool
 	}{
-		"accepted": {nil, nil},
-		"refused":  {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)}, []string{"segment.bytes", "vendor.retention.ms"}},
+		"accepted":  {nil, nil, false},
+		"no answer": {faults{hang(kmsg.IncrementalAlterConfigs)}, nil, true},
+		"refused":   {faults{refuse(kmsg.IncrementalAlterConfigs, kerr.PolicyViolation)}, []string{"segment.bytes", "vendor.retention.ms"}, false},
 	} {
 		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
 			snap := n.Snapshot()
@@ -143,6 +145,9 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 			}
 			if found := client.AddFixedOverrides(t.Context(), snap); found != (c.want != nil) || !slices.Equal(snap.NotOffered.ConfigResets, c.want) {
 				t.Errorf("%s: %t, %v", name, found, snap.NotOffered.ConfigResets)
+			}
+			if snap.IsUnread(state.PartValidation) != c.unread {
+				t.Errorf("%s: unread: %v", name, snap.Unread)
 			}
 		})
 	}
@@ -197,6 +202,19 @@ func TestAMoveIsInferredIfTheClusterDoesNotListIt(t *testing.T) {
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{2}) || !slices.Equal(p.Removing, []state.BrokerID{3}) {
 			t.Errorf("%+v", p)
+		}
+	})
+}
+
+func TestTheLeaderStandsInForReplicasThatAreHidden(t *testing.T) {
+	simulate(t, []sandbox.Behavior{sandbox.HideReplicas}, func(t *testing.T, _ *sandbox.Sandbox, client *kafka.Client) {
+		errs, err := client.CreateTopics(t.Context(), []state.NewTopic{{Name: "a", Assignments: [][]state.BrokerID{{3, 1}}}})
+		must(t, errors.Join(err, errs[0]))
+		snap, err := client.Metadata(t.Context(), nil)
+		must(t, err)
+		leader := []state.BrokerID{3}
+		if p := snap.Topics[0].Partitions[0]; !snap.NotOffered.Replicas || !slices.Equal(p.Replicas, leader) || !slices.Equal(p.ISR, leader) {
+			t.Errorf("%+v, not offered: %+v", p, snap.NotOffered)
 		}
 	})
 }

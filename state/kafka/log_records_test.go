@@ -290,6 +290,9 @@ func TestReadersStartAtTheCheckpointAndThenFetchOnlyWhatIsNew(t *testing.T) {
 		if fetched := lab.want(lab.open(), "["+checkpoint+" b]"); fetched > 55_000 {
 			lab.Errorf("another reader has fetched %d bytes", fetched)
 		}
+		if lab.want(reader, "["+checkpoint+" b]"); len(lab.box.Requests(kmsg.Fetch.Int16())) > 1 {
+			lab.Error("without new messages, it has fetched more than the topic's bounds")
+		}
 	})
 }
 
@@ -358,7 +361,10 @@ func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
 		// The checkpoint's tombstones need smaller batches, too.
 		lab.must(l.Checkpoint(lab.Context(), []byte("b")))
 		lab.want(lab.open(), "[b]")
-		setLimit("500")
+		setLimit("1500")
+		lab.must(l.Append(lab.Context(), []byte(large[:5000])))
+		lab.want(lab.open(), "[b "+large[:5000]+"]")
+		setLimit("1000")
 		if err := l.Append(lab.Context(), []byte(large)); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "Raise max.message.bytes") {
 			lab.Error(err)
 		}
@@ -432,5 +438,68 @@ func TestAReaderForgetsRecordsThatWereDeleted(t *testing.T) {
 			p.LogStartOffset, p.RecordBatches = p.HighWatermark, nil
 		}})
 		lab.want(reader, "[]")
+	})
+}
+
+func TestAHolderThatLocksAgainAddsToWhatAnotherHasWritten(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		first := lab.lock()
+		lab.must(errors.Join(first.Checkpoint(ctx, []byte("a")), first.Close()))
+		second := lab.lock()
+		lab.must(errors.Join(second.Append(ctx, []byte("b")), second.Close(), first.Lock(ctx, nil)))
+		lab.want(first, "[a b]")
+		lab.must(first.Append(ctx, []byte("c")))
+		lab.want(lab.open(), "[a b c]")
+	})
+}
+
+func TestAfterAnErrorNothingIsAppendedUntilTheRecordsAreRead(t *testing.T) {
+	for key, fail := range map[kmsg.Key]func(context.Context, *Log) error{
+		kmsg.Produce: func(ctx context.Context, l *Log) error { return l.Append(ctx, []byte("failed")) },
+		kmsg.Fetch: func(ctx context.Context, l *Log) error {
+			_, err := l.Records(ctx)
+			return err
+		},
+	} {
+		inLogLab(t, func(lab *logLab) {
+			ctx := lab.Context()
+			l := lab.lock()
+			lab.must(l.Checkpoint(ctx, []byte("a")))
+			lab.box.InjectFault(sandbox.Fault{Key: key.Int16(), Code: kerr.UnknownServerError.Code, Times: 1})
+			if first, next := fail(ctx, l), l.Append(ctx, []byte("too early")); first == nil || next == nil {
+				lab.Errorf("%s: %v, and then %v", key.Name(), first, next)
+			}
+			lab.want(l, "[a]")
+			lab.must(l.Append(ctx, []byte("b")))
+		})
+	}
+}
+
+// Two holders get the same number if Kafka has lost the group and its generation.
+func TestAWriteFailsIfAnotherEpochHasTheSameNumber(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		lab.deliver(l.split(recordID{epochID{l.epoch.number, "other"}, 1}, epochID{}, []byte("other")))
+		if err := l.Append(lab.Context(), []byte("b")); err == nil || !strings.Contains(err.Error(), "another run has written") {
+			lab.Error(err)
+		}
+	})
+}
+
+func TestAppendsReadNothingAndKeepReadersAtTheCheckpoint(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		l := lab.lock()
+		lab.must(errors.Join(l.Checkpoint(ctx, make([]byte, 50_000)), l.Checkpoint(ctx, []byte("a"))))
+		lab.box.ForgetRequests()
+		lab.must(errors.Join(l.Append(ctx, []byte("b")), l.Append(ctx, []byte("c"))))
+		if fetches := len(lab.box.Requests(kmsg.Fetch.Int16())); fetches > 0 {
+			lab.Errorf("the holder has fetched %d times", fetches)
+		}
+		if fetched := lab.want(lab.open(), "[a b c]"); fetched > 5000 {
+			lab.Errorf("a reader has fetched %d bytes", fetched)
+		}
 	})
 }

@@ -111,7 +111,7 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 }
 
 func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
-	for _, otherWrites := range []bool{false, true} {
+	for _, c := range []struct{ firstWrites, otherWrites bool }{{true, false}, {true, true}, {false, false}, {false, true}} {
 		synctest.Test(t, func(t *testing.T) {
 			s, options := startInMemory(t, sandbox.Empty(1, 1))
 			var offline atomic.Bool
@@ -122,22 +122,27 @@ func TestALockSurvivesAnOutageOnlyIfNobodyElseHasWritten(t *testing.T) {
 				}
 				return options.Proxy(ctx, network, address)
 			}
+			earlier := openLog(t, dial(t, options))
+			take(t, earlier)
+			must(t, errors.Join(earlier.Checkpoint(t.Context(), []byte("earlier")), earlier.Close()))
 			first := openLog(t, dial(t, unreliable))
 			take(t, first)
-			must(t, first.Checkpoint(t.Context(), []byte("first")))
+			if c.firstWrites {
+				must(t, first.Checkpoint(t.Context(), []byte("first")))
+			}
 
 			offline.Store(true)
 			s.DropConnections(1)
 			second := openLog(t, dial(t, options))
 			take(t, second)
-			if otherWrites {
+			if c.otherWrites {
 				must(t, second.Checkpoint(t.Context(), []byte("second")))
 			}
 			second.Close()
 			offline.Store(false)
 
-			if err := first.Checkpoint(t.Context(), []byte("first again")); (err != nil) != otherWrites {
-				t.Errorf("another run has written: %t, but Checkpoint returns %v", otherWrites, err)
+			if err := first.Checkpoint(t.Context(), []byte("first again")); (err != nil) != c.otherWrites {
+				t.Errorf("%+v: Checkpoint returns %v", c, err)
 			}
 		})
 	}
@@ -410,5 +415,85 @@ func TestARecordIsSplitIfItsBatchExceedsASegment(t *testing.T) {
 		take(t, l)
 		s.InjectFault(sandbox.Fault{Key: kmsg.Produce.Int16(), Code: kerr.RecordListTooLarge.Code, Times: 1})
 		must(t, l.Checkpoint(t.Context(), []byte("a")))
+	})
+}
+
+func TestTheJournalAvoidsBrokersUnlessThereAreNoOthers(t *testing.T) {
+	for _, c := range []struct{ avoid, want []state.BrokerID }{
+		{[]state.BrokerID{2}, []state.BrokerID{1, 3, 4}},
+		{[]state.BrokerID{1, 2, 3}, []state.BrokerID{4}},
+		{[]state.BrokerID{1, 2, 3, 4}, []state.BrokerID{1, 2, 3}},
+	} {
+		withJournal(t, sandbox.Empty(4, 0), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+			l.PlaceTopic(c.avoid, nil, false)
+			take(t, l)
+			if replicas := s.Snapshot().Topic("journal").Partitions[0].Replicas; !slices.Equal(replicas, c.want) {
+				t.Errorf("it avoids %v, and is on %v", c.avoid, replicas)
+			}
+		})
+	}
+}
+
+func TestAReaderGivesUpAtOnceIfTheMetadataFailsAfterAFetch(t *testing.T) {
+	for name, c := range map[string]struct {
+		fetch, metadata sandbox.Fault
+		says            string
+	}{
+		"the topic is hidden":     {refuse(kmsg.Fetch, kerr.NotLeaderForPartition), failNamedTopics(kerr.TopicAuthorizationFailed), "needs Read"},
+		"the leader only greets":  {closeAt(kmsg.Fetch), closeAt(kmsg.Metadata), "is unavailable"},
+		"only bootstrap connects": {sandbox.Fault{Key: kmsg.Fetch.Int16(), Outage: sandbox.Refused}, closeAt(kmsg.Metadata), "is unavailable"},
+	} {
+		withFaults(t, nil, func(t *testing.T, n networked, client *kafka.Client) {
+			errs, err := client.CreateTopics(t.Context(), []state.NewTopic{newTopic("journal")})
+			must(t, errors.Join(err, errs[0]))
+			hasFetched := false
+			c.fetch.Only = func(kmsg.Request) bool {
+				hasFetched = true
+				return true
+			}
+			c.metadata.Only = func(kmsg.Request) bool { return hasFetched }
+			n.InjectFault(c.fetch)
+			n.InjectFault(c.metadata)
+			began := time.Now()
+			if _, err := openLog(t, client).Records(t.Context()); !strings.Contains(fmt.Sprint(err), c.says) || time.Since(began) > time.Second {
+				t.Errorf("%s: after %s: %v", name, time.Since(began), err)
+			}
+		})
+	}
+}
+
+func TestAReadOfTheJournalEndsWhenItsClientIsClosed(t *testing.T) {
+	withFaults(t, faults{hang(kmsg.Fetch)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("journal")})
+		must(t, errors.Join(err, errs[0]))
+		time.AfterFunc(time.Second, func() { c.Close() })
+		began := time.Now()
+		if _, err := openLog(t, c).Records(t.Context()); !errors.Is(err, connection.ErrClientClosed) || time.Since(began) != time.Second {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestADeadlineDuringTheWaitForTheQuotaNamesTheQuota(t *testing.T) {
+	withJournal(t, sandbox.Empty(1, 1), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		s.InjectFault(refuse(kmsg.CreateTopics, kerr.ThrottlingQuotaExceeded))
+		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
+		defer cancel()
+		if err := l.Lock(ctx, nil); !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAnAssignmentThatIsCutOffLeavesTheHolderUnknown(t *testing.T) {
+	withJournal(t, sandbox.Empty(1, 1), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		take(t, l)
+		s.InjectFault(rewrite(func(r *kmsg.DescribeGroupsResponse) {
+			m := &r.Groups[0].Members[0]
+			m.MemberAssignment = m.MemberAssignment[:len(m.MemberAssignment)-1]
+		}))
+		if who, held, err := l.Holder(t.Context()); held || err == nil {
+			t.Errorf("%q, %t, %v", who, held, err)
+		}
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"reflect"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -92,6 +93,76 @@ func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
 			got := snap.Topics[0].Partitions[0].Offsets.Committed
 			if !reflect.DeepEqual(got, c.want) || snap.IsUnread(state.PartGroupOffsets) != (c.want == nil) {
 				t.Errorf("%s: %#v, unread: %v", name, got, snap.Unread)
+			}
+		})
+	}
+}
+
+func TestALeaderThatReturnsNoOffsetsIsListedAsUnread(t *testing.T) {
+	oneLeader := refuse(kmsg.ListOffsets, kerr.NotLeaderForPartition)
+	oneLeader.Brokers = []state.BrokerID{3}
+	withFaults(t, faults{oneLeader}, func(t *testing.T, n networked, c *kafka.Client) {
+		snap := n.Snapshot()
+		must(t, c.AddOffsets(t.Context(), snap))
+		if _, isUnread := snap.FindUnread(state.PartOffsets, "3"); !isUnread || len(snap.Unread) != 1 {
+			t.Errorf("unread: %v", snap.Unread)
+		}
+	})
+}
+
+func TestTheSizeOfALogIsReadOnlyFromALeaderThatHasReportedLogDirs(t *testing.T) {
+	for name, forget := range map[string]func(*state.Snapshot){
+		"no log dirs":  func(s *state.Snapshot) { s.Broker(1).LogDirs = nil },
+		"a new broker": func(s *state.Snapshot) { s.Brokers = s.Brokers[1:] },
+	} {
+		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+			snap := n.Snapshot()
+			forget(snap)
+			logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
+			if len(logs) != 1 || len(n.Requests(logDirsKey)) > 0 {
+				t.Errorf("%s: %+v, after %d requests for log dirs", name, logs, len(n.Requests(logDirsKey)))
+			}
+		})
+	}
+}
+
+func TestTheGroupThatFailsIsNamedAndNotThoseThatAreGivenUp(t *testing.T) {
+	two := rewrite(func(r *kmsg.ListGroupsResponse) {
+		r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "hidden"}, {Group: "slow"}}
+	})
+	slow := hang(kmsg.OffsetFetch)
+	slow.Only = func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).Group == "slow" }
+	withFaults(t, faults{two, slow, refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed)}, func(t *testing.T, n networked, c *kafka.Client) {
+		snap := n.Snapshot()
+		must(t, c.AddOffsets(t.Context(), snap))
+		if len(snap.Unread) != 1 || snap.Unread[0].Name != "hidden" || snap.Unread[0].Cause != state.CauseUnauthorized {
+			t.Errorf("unread: %v", snap.Unread)
+		}
+	})
+}
+
+func TestASnapshotHasTheTieredBytesThatACopySkipsOnlyIfAllBrokersSkipThem(t *testing.T) {
+	const earliestLocal, latest, pendingUpload = -4, -1, -6
+	for skipping, want := range map[int]int64{6: 750, 5: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster := sandbox.Empty(6, 3)
+			topics([]string{"a"}, 1)(cluster)
+			cluster.Topics[0].Config = map[string]state.ConfigValue{state.RemoteStorage: {Value: "true", Source: state.SourceTopic}}
+			for i := range skipping {
+				cluster.Brokers[i].Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: "true", Source: state.SourceBroker}}
+			}
+			s, options := startInMemory(t, cluster)
+			for timestamp, offset := range map[int64]int64{earliestLocal: 100, pendingUpload: 175, latest: 200} {
+				answer := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = offset })
+				answer.Only = func(r kmsg.Request) bool {
+					return r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp == timestamp
+				}
+				s.InjectFault(answer)
+			}
+			snap, err := dial(t, options).Snapshot(t.Context())
+			must(t, err)
+			if got := snap.Topics[0].Partitions[0].Skipped; got != want {
+				t.Errorf("if %d brokers skip, a copy skips %d bytes, not %d", skipping, got, want)
 			}
 		})
 	}

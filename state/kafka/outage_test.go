@@ -385,3 +385,50 @@ func TestASnapshotThatIsCancelledIsAnError(t *testing.T) {
 		}
 	})
 }
+
+func TestARequestThatHangsIsWaitedForOnce(t *testing.T) {
+	ownConfigs := hang(kmsg.DescribeConfigs)
+	ownConfigs.Brokers = []state.BrokerID{3}
+	for part, fault := range map[state.Part]sandbox.Fault{
+		state.PartReassignments: hang(kmsg.ListPartitionReassignments),
+		state.PartFencedBrokers: hang(kmsg.DescribeCluster),
+		state.PartBrokerConfig:  ownConfigs,
+	} {
+		withFaults(t, faults{fault}, func(t *testing.T, _ networked, c *kafka.Client) {
+			began := time.Now()
+			snap, err := c.Snapshot(t.Context())
+			must(t, err)
+			if !snap.IsUnread(part) || time.Since(began) > 3*kafka.DefaultTimeout+silenceCost {
+				t.Errorf("%s: after %s, unread: %v", part, time.Since(began), snap.Unread)
+			}
+		})
+	}
+}
+
+func TestOnlyTheBrokerThatDoesNotAnswerAtASharedAddressIsMisrouted(t *testing.T) {
+	shared := rewrite(func(r *kmsg.MetadataResponse) {
+		r.Brokers = slices.Clone(r.Brokers)
+		r.Brokers[5].Port = r.Brokers[4].Port
+	})
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.InjectFault(shared)
+		_, err := dial(t, n.options).Snapshot(t.Context())
+		if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || len(failure.Failures) != 1 || failure.Failures[0].Name != "6" {
+			t.Error(err)
+		}
+	})
+}
+
+func TestAReadGoesOnAfterOneRefusalAndOneFailure(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		// Two brokers close the connection three times each. Only the first still answers other requests.
+		closes := 0
+		n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 6, Only: func(kmsg.Request) bool {
+			closes++
+			return true
+		}})
+		n.InjectFault(sandbox.Fault{Key: metadataKey, NoRequest: true, Times: 3, Only: func(kmsg.Request) bool { return closes == 6 }})
+		_, err := c.Voters(t.Context())
+		must(t, err)
+	})
+}

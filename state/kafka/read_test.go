@@ -207,3 +207,70 @@ func TestASnapshotKeepsABrokersOwnValuesAndThoseThatPlansNeed(t *testing.T) {
 		}
 	})
 }
+
+func TestTheMinISRIsCappedSinceKafka37(t *testing.T) {
+	for produce, want := range map[int16]bool{9: false, 10: true} {
+		withFaults(t, faults{limitVersion(kmsg.Produce, produce)}, func(t *testing.T, _ networked, c *kafka.Client) {
+			snap, err := c.Metadata(t.Context(), nil)
+			must(t, err)
+			if snap.CapsMinISR() != want {
+				t.Errorf("with version %d of Produce: %t", produce, snap.CapsMinISR())
+			}
+		})
+	}
+}
+
+func TestADeadBrokerIsUnregisteredOnlyIfTheListOfFencedBrokersLacksIt(t *testing.T) {
+	unlisted := rewrite(func(r *kmsg.DescribeClusterResponse) { r.Brokers = nil })
+	for name, c := range map[string]struct {
+		faults               faults
+		unregistered, unread bool
+	}{
+		"listed":             {},
+		"not listed":         {faults: faults{unlisted, limitVersion(kmsg.DescribeCluster, 2)}, unregistered: true},
+		"before Kafka 4.0":   {faults: faults{unlisted, limitVersion(kmsg.DescribeCluster, 1)}},
+		"an unreadable list": {faults: faults{refuse(kmsg.DescribeCluster, kerr.UnknownServerError)}, unread: true},
+	} {
+		withFaults(t, c.faults, func(t *testing.T, n networked, client *kafka.Client) {
+			must(t, n.StopBroker(6))
+			snap, err := client.Metadata(t.Context(), nil)
+			must(t, err)
+			if b := snap.Broker(6); b.Alive || b.Unregistered != c.unregistered || snap.IsUnread(state.PartFencedBrokers) != c.unread {
+				t.Errorf("%s: %+v, unread: %v", name, b, snap.Unread)
+			}
+		})
+	}
+}
+
+func TestEligibleLeadersAreNotRequestedWhileAllReplicasAreInSync(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		_, err := c.Snapshot(t.Context())
+		if sent := n.Requests(kmsg.DescribeTopicPartitions.Int16()); err != nil || len(sent) > 0 {
+			t.Errorf("%v, after %d requests", err, len(sent))
+		}
+	})
+}
+
+func TestAReadFromALiveBrokerNeedsNoMetadata(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		n.ForgetRequests()
+		_, errs, _ := c.LogDirs(t.Context(), []state.BrokerID{3})
+		if sent := n.Requests(metadataKey); errs[0] != nil || len(sent) > 0 {
+			t.Errorf("%v, after %d requests for metadata", errs[0], len(sent))
+		}
+	})
+}
+
+func TestAMoveThatBeginsWhileTheTopicsAreReadIsListed(t *testing.T) {
+	notYet := rewrite(func(r *kmsg.ListPartitionReassignmentsResponse) { r.Topics = nil })
+	notYet.Times = 1
+	withFaults(t, faults{notYet}, func(t *testing.T, n networked, c *kafka.Client) {
+		n.StallMove("a", 0)
+		must(t, n.ForeignReassignment("a", 0, 1, 3, 6))
+		snap, err := c.Metadata(t.Context(), nil)
+		must(t, err)
+		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{6}) || !slices.Equal(p.Removing, []state.BrokerID{5}) {
+			t.Errorf("%+v", p)
+		}
+	})
+}

@@ -69,3 +69,25 @@ func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *
 		})
 	}
 }
+
+func TestARightOnTheClusterIsNotLookedUpAsATopic(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		_, err := c.MissingRights(t.Context(), []state.Right{{Operation: state.OpAlter}})
+		must(t, err)
+		for _, r := range n.Requests(metadataKey) {
+			if asked := r.Message.(*kmsg.MetadataRequest).Topics; len(asked) > 0 {
+				t.Errorf("it asks for %d topics", len(asked))
+			}
+		}
+	})
+}
+
+func TestAClusterThatLeavesOutAnUnknownTopicHidesNothing(t *testing.T) {
+	leftOut := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = nil })
+	leftOut.Only = func(r kmsg.Request) bool { return !asksForAllTopics(r) }
+	withFaults(t, faults{lack(kmsg.DescribeLogDirs), leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
+		if snap, err := c.Snapshot(t.Context()); err != nil || snap.IsUnread(state.PartTopicList) {
+			t.Error(snap, err)
+		}
+	})
+}

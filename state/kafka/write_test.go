@@ -1,10 +1,12 @@
 package kafka_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -185,6 +187,47 @@ func TestAWriteForOneBrokerGoesToNoOther(t *testing.T) {
 		errs, _ := c.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: state.ConfigResource{Type: state.BrokerResource, Name: "3"}, Changes: change}})
 		if state.CauseOf(errs[0]) != state.CauseDown || len(n.Writes()) > 0 {
 			t.Errorf("%v, after %d writes", errs[0], len(n.Writes()))
+		}
+	})
+}
+
+func TestAWriteGoesToTheNamedControllerUnlessItCannotBeReached(t *testing.T) {
+	for outage, toController := range map[sandbox.Outage]bool{sandbox.NoOutage: true, sandbox.Refused: false} {
+		withFaults(t, faults{rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 3 })}, func(t *testing.T, n networked, c *kafka.Client) {
+			n.network.Fail(n.address(3), outage)
+			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+			must(t, errors.Join(err, errs[0]))
+			if writes := n.Writes(); len(writes) != 1 || (writes[0].Broker == 3) != toController {
+				t.Errorf("with outage %d: %+v", outage, writes)
+			}
+		})
+	}
+}
+
+func TestAWriteSurvivesMetadataThatBrieflyLeavesOutItsBroker(t *testing.T) {
+	withFaults(t, faults{{Key: alterConfigsKey, Delay: time.Second}}, func(t *testing.T, n networked, c *kafka.Client) {
+		written := make(chan error, 1)
+		go func() {
+			broker := state.ConfigResource{Type: state.BrokerResource, Name: "6"}
+			change := []state.ConfigChange{{Name: state.LeaderRate, Value: new("1000")}}
+			errs, err := c.AlterConfigs(t.Context(), []state.AlterConfigs{{Resource: broker, Changes: change}})
+			written <- errors.Join(err, errs[0])
+		}()
+		synctest.Wait()
+		undo := n.InjectFault(rewrite(func(r *kmsg.MetadataResponse) { r.Brokers = r.Brokers[:5] }))
+		_, without := c.Metadata(t.Context(), []string{})
+		undo()
+		_, with := c.Metadata(t.Context(), []string{})
+		must(t, errors.Join(without, with, <-written))
+	})
+}
+
+func TestADeadlineBetweenTwoAttemptsKeepsTheRefusal(t *testing.T) {
+	withFaults(t, faults{refuse(kmsg.CreateTopics, kerr.NotController)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if errs, _ := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")}); !errors.Is(errs[0], kerr.NotController) {
+			t.Error(errs[0])
 		}
 	})
 }

@@ -1,15 +1,19 @@
 package connection
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -32,6 +36,19 @@ type lab struct {
 	network sandbox.Network
 	// dials counts the attempts to connect.
 	dials atomic.Int32
+	// unclosed counts the connections that the Broker has opened and not closed.
+	unclosed atomic.Int32
+}
+
+// countedConn calls onClose when it is closed.
+type countedConn struct {
+	net.Conn
+	onClose func()
+}
+
+func (c countedConn) Close() error {
+	c.onClose()
+	return c.Conn.Close()
 }
 
 func inLab(t *testing.T, test func(*lab)) {
@@ -44,7 +61,12 @@ func inLab(t *testing.T, test func(*lab)) {
 		defer l.box.Close()
 		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 			l.dials.Add(1)
-			return l.network.Dial(ctx, network, address)
+			conn, err := l.network.Dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			l.unclosed.Add(1)
+			return countedConn{conn, sync.OnceFunc(func() { l.unclosed.Add(-1) })}, nil
 		}
 		l.Broker = (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(1, l.box.Bootstrap()[0], "")
 		defer l.Close()
@@ -61,6 +83,29 @@ func (l *lab) mustRead() {
 	l.Helper()
 	if err := l.read(); err != nil {
 		l.Fatal(err)
+	}
+}
+
+// fillPool leaves the Broker with as many idle connections as it keeps.
+func (l *lab) fillPool() {
+	l.Helper()
+	defer l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: time.Second})()
+	errs := make([]error, maxConnections)
+	var reading sync.WaitGroup
+	for i := range errs {
+		reading.Go(func() { errs[i] = l.read() })
+	}
+	reading.Wait()
+	if err := errors.Join(errs...); err != nil || l.unclosed.Load() != maxConnections {
+		l.Fatalf("%d connections: %v", l.unclosed.Load(), err)
+	}
+}
+
+// failNewConnections makes each further attempt to connect fail after a delay.
+func (l *lab) failNewConnections(after time.Duration) {
+	l.dialer.Proxy = func(ctx context.Context, _, _ string) (net.Conn, error) {
+		sleep(ctx, after)
+		return nil, errors.New("too many connections")
 	}
 }
 
@@ -186,8 +231,8 @@ func TestAConnectionIsReusedUnlessItIsOldOrMuted(t *testing.T) {
 			time.Sleep(c.pause) // The clock is fake.
 			began := time.Now()
 			l.mustRead()
-			if l.dials.Load() != c.dials || time.Since(began) != c.wait {
-				l.Errorf("%s: %d connections, and a wait of %s", name, l.dials.Load(), time.Since(began))
+			if l.dials.Load() != c.dials || l.unclosed.Load() != 1 || time.Since(began) != c.wait {
+				l.Errorf("%s: %d connections, of which %d are open, and a wait of %s", name, l.dials.Load(), l.unclosed.Load(), time.Since(began))
 			}
 		})
 	}
@@ -261,6 +306,9 @@ func TestARequestIsSentOnlyInAVersionThatBothSidesKnow(t *testing.T) {
 			if err, sent := l.read(), l.box.Requests(logDirsKey); !errors.Is(err, want) || (len(sent) == 1) != (want == nil) {
 				l.Errorf("from version %d on: %v after %d requests", oldest, err, len(sent))
 			}
+			if err := l.read(); !errors.Is(err, want) || l.dials.Load() != 1 {
+				l.Errorf("from version %d on, the second time: %v, with %d connections", oldest, err, l.dials.Load())
+			}
 		})
 	}
 }
@@ -301,6 +349,9 @@ func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
 		if err := l.read(); !errors.Is(err, ErrClientClosed) || len(l.box.Requests()) > 0 {
 			l.Errorf("after Close: %v", err)
 		}
+		if l.dials.Load() != 1 || l.unclosed.Load() != 0 {
+			l.Errorf("after %d attempts to connect, %d connections are open", l.dials.Load(), l.unclosed.Load())
+		}
 	})
 }
 
@@ -319,5 +370,248 @@ func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
 		if _, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, want) {
 			t.Errorf("%q: %v", answer, err)
 		}
+	}
+}
+
+func TestABrokerIsFailingSinceItsFirstFailedAttempt(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.network.Fail(l.Address, sandbox.Refused)
+		for _, want := range []time.Duration{0, time.Second, 2 * time.Second} {
+			if err := l.read(); err == nil || l.FailingFor() != want {
+				l.Errorf("failing for %s instead of %s: %v", l.FailingFor(), want, err)
+			}
+			time.Sleep(time.Second) // The clock is fake.
+		}
+		l.network.Fail(l.Address, sandbox.NoOutage)
+		if l.mustRead(); l.FailingFor() != 0 {
+			l.Errorf("it answers, and has been failing for %s", l.FailingFor())
+		}
+	})
+}
+
+func TestAProbeConnectsUnlessTheBrokerHasJustAnswered(t *testing.T) {
+	inLab(t, func(l *lab) {
+		for i, step := range []struct {
+			pause time.Duration
+			dials int32
+		}{{0, 1}, {probeAfter / 2, 1}, {probeAfter, 2}} {
+			time.Sleep(step.pause) // The clock is fake.
+			l.Probe()
+			synctest.Wait()
+			if l.dials.Load() != step.dials || l.Health() != Answering {
+				l.Errorf("step %d: %d connections, and the health is %d", i, l.dials.Load(), l.Health())
+			}
+		}
+	})
+}
+
+func TestOneConnectionIsOpenedAtATime(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.network.Fail(l.Address, sandbox.Dropped)
+		l.Probe()
+		l.Probe()
+		if err := l.read(); err == nil || l.dials.Load() != 1 {
+			l.Errorf("after %d attempts to connect: %v", l.dials.Load(), err)
+		}
+	})
+}
+
+func TestAProbesConnectionIsNotKeptBeyondTheLimit(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.fillPool()
+		time.Sleep(2 * probeAfter) // The clock is fake.
+		l.Probe()
+		synctest.Wait()
+		if l.dials.Load() != maxConnections+1 || l.unclosed.Load() != maxConnections {
+			l.Errorf("%d of %d connections are open", l.unclosed.Load(), l.dials.Load())
+		}
+	})
+}
+
+func TestTheIdleConnectionsOfASilentBrokerAreGivenUp(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.fillPool()
+		l.network.Fail(l.Address, sandbox.Dropped)
+		err := l.read()
+		time.Sleep(2 * time.Second) // The clock is fake.
+		if err == nil || l.unclosed.Load() != 0 {
+			l.Errorf("%d connections are open after: %v", l.unclosed.Load(), err)
+		}
+	})
+}
+
+func TestARequestSucceedsAfterAllIdleConnectionsHaveBroken(t *testing.T) {
+	for name, send := range map[string]func(*Broker, context.Context, kmsg.Request, time.Duration) (kmsg.Response, error){
+		"a read": (*Broker).Read, "a write": (*Broker).Write,
+	} {
+		inLab(t, func(l *lab) {
+			l.fillPool()
+			l.box.DropConnections(1)
+			synctest.Wait()
+			if _, err := send(l.Broker, l.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute); err != nil || l.unclosed.Load() != 1 {
+				l.Errorf("%s: %v, with %d open connections", name, err, l.unclosed.Load())
+			}
+		})
+	}
+}
+
+func TestTheCheckOfARefusalAsksForNoTopics(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
+		err := l.read()
+		// A request without a list of topics asks for all of them.
+		if sent := l.box.Requests(kmsg.Metadata.Int16()); len(sent) != 1 || sent[0].Message.(*kmsg.MetadataRequest).Topics == nil {
+			l.Errorf("%v, after %+v", err, sent)
+		}
+	})
+}
+
+func TestASlowAnswerIsAwaitedAlthoughNoNewConnectionOpens(t *testing.T) {
+	for name, c := range map[string]struct{ failsAfter, answersAfter time.Duration }{
+		"they fail at once": {time.Millisecond, 3*SilenceTimeout + 100*time.Millisecond},
+		"they fail slowly":  {probeAfter + time.Second, SilenceTimeout - 2*time.Second},
+	} {
+		inLab(t, func(l *lab) {
+			l.mustRead()
+			l.failNewConnections(c.failsAfter)
+			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: c.answersAfter})
+			if err := l.read(); err != nil || l.Health() != Answering {
+				l.Errorf("%s: %v, and the health is %d", name, err, l.Health())
+			}
+		})
+	}
+}
+
+func TestABrokerThatAnswersWhileANewConnectionHangsIsNotSilent(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.mustRead()
+		l.failNewConnections(time.Hour)
+		time.Sleep(2 * probeAfter) // The clock is fake.
+		l.Probe()
+		for range 3 {
+			time.Sleep(SilenceTimeout * 2 / 3)
+			l.mustRead()
+		}
+	})
+}
+
+// tricklingConn delivers one byte per second.
+type tricklingConn struct{ net.Conn }
+
+func (c tricklingConn) Read(p []byte) (int, error) {
+	time.Sleep(time.Second) // The clock is fake.
+	return c.Conn.Read(p[:1])
+}
+
+func TestABrokerWhoseAnswerIsStillArrivingIsNotSilent(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.dialer.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := l.network.Dial(ctx, network, address)
+			return tricklingConn{conn}, err
+		}
+		l.mustRead()
+		l.failNewConnections(time.Hour)
+		began := time.Now()
+		if err := l.read(); err != nil || time.Since(began) < 2*SilenceTimeout {
+			l.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestADialedConnectionHasOnlyTheDeadlinesOfItsCaller(t *testing.T) {
+	inLab(t, func(l *lab) {
+		conn, err := l.Dial(l.Context(), time.Second)
+		if err != nil {
+			l.Fatal(err)
+		}
+		began := time.Now()
+		time.AfterFunc(time.Minute, func() { conn.Close() })
+		if _, err := conn.Read(make([]byte, 1)); time.Since(began) != time.Minute {
+			l.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestRequestsToTheNewestBrokersStillNameTheirTopicOrGroup(t *testing.T) {
+	const name = "payments"
+	for _, req := range []kmsg.Request{
+		&kmsg.FetchRequest{Topics: []kmsg.FetchRequestTopic{{Topic: name}}},
+		&kmsg.OffsetFetchRequest{Group: name},
+		&kmsg.DeleteTopicsRequest{TopicNames: []string{name}},
+	} {
+		sent, err := Versions{req.Key(): {MaxVersion: req.MaxVersion()}}.negotiate(req)
+		if err != nil || !bytes.Contains(sent.AppendTo(nil), []byte(name)) {
+			t.Errorf("%s: %+v, %v", kmsg.NameForKey(req.Key()), sent, err)
+		}
+	}
+}
+
+// answerVersions serves ApiVersions up to a version, and reports each request. At a newer one, it
+// either closes the connection or refuses as Kafka does (KIP-511).
+func answerVersions(server net.Conn, newest int16, closes bool, report func(*kmsg.ApiVersionsRequest)) {
+	defer server.Close()
+	for {
+		frame, err := readFrame(server)
+		if err != nil {
+			return
+		}
+		header := kbin.Reader{Src: frame[2:]}
+		req := &kmsg.ApiVersionsRequest{Version: header.Int16()}
+		correlation := header.Span(4)
+		header.NullableString()
+		if req.IsFlexible() {
+			kmsg.SkipTags(&header)
+		}
+		err = req.ReadFrom(header.Src)
+		report(req)
+		if err != nil || (closes && req.Version > newest) {
+			return
+		}
+		resp := kmsg.ApiVersionsResponse{Version: req.Version, ApiKeys: []kmsg.ApiVersionsResponseApiKey{{ApiKey: apiVersionsKey, MaxVersion: newest}}}
+		if req.Version > newest {
+			resp.Version, resp.ErrorCode = 0, kerr.UnsupportedVersion.Code
+		}
+		answer := resp.AppendTo(slices.Clone(correlation))
+		server.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...))
+	}
+}
+
+func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
+	ours := newestVersion(kmsg.NewPtrApiVersionsRequest())
+	for name, c := range map[string]struct {
+		newest int16
+		closes bool
+		// want has the versions that two connections send, one after the other.
+		want []int16
+	}{
+		"a new broker":     {ours, false, []int16{ours, ours}},
+		"an older broker":  {2, false, []int16{ours, 2, 2}},
+		"a hosted service": {2, true, []int16{ours, 0, 2}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			var sent []int16
+			report := func(req *kmsg.ApiVersionsRequest) {
+				sent = append(sent, req.Version)
+				const namesItsBroker = 5 // See KIP-1242.
+				if req.Version >= namesItsBroker && (req.ClusterID == nil || *req.ClusterID != "ours" || req.NodeID != 7) {
+					t.Errorf("%s: it does not name its cluster and broker: %+v", name, req)
+				}
+			}
+			dial := func(context.Context, string, string) (net.Conn, error) {
+				client, server := net.Pipe()
+				go answerVersions(server, c.newest, c.closes, report)
+				return client, nil
+			}
+			b := (&Dialer{Timeout: SilenceTimeout, Proxy: dial}).NewBroker(7, "kafka:9092", "ours")
+			defer b.Close()
+			for range 2 {
+				b.Probe()
+				time.Sleep(2 * probeAfter) // The clock is fake.
+			}
+			synctest.Wait()
+			if !slices.Equal(sent, c.want) || b.Health() != Answering {
+				t.Errorf("%s: it sends the versions %v, and the health is %d", name, sent, b.Health())
+			}
+		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -73,5 +74,12 @@ func TestAnAnswerInAnotherProtocolIsNamed(t *testing.T) {
 		if _, err := readFrame(bytes.NewBufferString(answer)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", answer, err, want)
 		}
+	}
+}
+
+func TestAnAnswerThatStallsIsATimeoutAndNotCutOff(t *testing.T) {
+	stalled := iotest.ErrReader(&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded})
+	if _, err := readFrame(io.MultiReader(strings.NewReader("\x00\x00\x00\x02\a"), stalled)); !errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error(err)
 	}
 }
