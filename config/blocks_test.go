@@ -73,24 +73,25 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 func TestCredentialsAreComplete(t *testing.T) {
 	const user, pass = `username = "me"`, `password = "sesame1"`
 	for text, want := range map[string]string{
-		`mechanism = "PLAIN"`:                                             "missing_attribute missing_attribute",
-		`mechanism = "PLAIN"` + "\n" + user:                               "missing_attribute",
-		`mechanism = "PLAIN"` + "\n" + user + "\n" + pass:                 "",
-		`mechanism = "PLAIN"` + "\n" + user + "\npassword = env(\"NO\")":  "invalid_call",
-		`mechanism = "PLAIN"` + "\n" + user + "\npassword = \"\"":         "invalid_value",
-		`mechanism = "PLAIN"` + "\n" + user + "\npassword = null":         "missing_attribute",
-		`mechanism = "SCRAM-SHA-256"` + "\n" + user + "\n" + pass:         "",
-		`mechanism = "GSSAPI"` + "\n" + user + "\n" + pass:                "invalid_value",
-		`mechanism = "OAUTHBEARER"`:                                       "missing_attribute",
-		`mechanism = "OAUTHBEARER"` + "\ntoken = \"sesame1\"":             "",
-		`mechanism = "OAUTHBEARER"` + "\ntoken_file = \"t\"":              "",
-		`mechanism = "AWS_MSK_IAM"`:                                       "",
-		`mechanism = "AWS_MSK_IAM"` + "\nregion = \"eu-west-1\"":          "",
-		`mechanism = "AWS_MSK_IAM"` + "\n" + pass:                         "unused_attribute",
-		"mechanism = \"OAUTHBEARER\"\ntoken_file = \"t\"\ntoken = \"ab\"": "unused_attribute",
-		"mechanism = \"OAUTHBEARER\"\ntoken = \"ab\"\nregion = \"x\"":     "unused_attribute",
-		"mechanism = \"OAUTHBEARER\"\ntoken = \"ab\"\n" + pass:            "unused_attribute",
-		"mechanism = \"PLAIN\"\ntoken = \"ab\"\n" + user + "\n" + pass:    "unused_attribute",
+		`mechanism = "PLAIN"`:                                              "missing_attribute missing_attribute",
+		`mechanism = "PLAIN"` + "\n" + user:                                "missing_attribute",
+		`mechanism = "PLAIN"` + "\n" + user + "\n" + pass:                  "",
+		`mechanism = "PLAIN"` + "\n" + user + "\npassword = env(\"NO\")":   "invalid_call",
+		`mechanism = "PLAIN"` + "\n" + user + "\npassword = \"\"":          "invalid_value",
+		`mechanism = "PLAIN"` + "\n" + user + "\npassword = null":          "missing_attribute",
+		`mechanism = "SCRAM-SHA-256"` + "\n" + user + "\n" + pass:          "",
+		`mechanism = "GSSAPI"` + "\n" + user + "\n" + pass:                 "invalid_value",
+		`mechanism = "OAUTHBEARER"`:                                        "missing_attribute",
+		`mechanism = "OAUTHBEARER"` + "\ntoken = \"sesame1\"":              "",
+		`mechanism = "OAUTHBEARER"` + "\ntoken_file = \"t\"":               "",
+		`mechanism = "AWS_MSK_IAM"`:                                        "",
+		`mechanism = "AWS_MSK_IAM"` + "\nregion = \"eu-west-1\"":           "",
+		`mechanism = "AWS_MSK_IAM"` + "\n" + pass:                          "unused_attribute",
+		"mechanism = \"OAUTHBEARER\"\ntoken_file = \"t\"\ntoken = \"ab\"":  "unused_attribute",
+		"mechanism = \"OAUTHBEARER\"\ntoken = \"ab\"\nregion = \"x\"":      "unused_attribute",
+		"mechanism = \"OAUTHBEARER\"\ntoken = \"ab\"\n" + pass:             "unused_attribute",
+		"mechanism = \"PLAIN\"\ntoken = \"ab\"\n" + user + "\n" + pass:     "unused_attribute",
+		"mechanism = \"PLAIN\"\ntoken_file = \"t\"\n" + user + "\n" + pass: "unused_attribute",
 	} {
 		l := load(t, "cluster \"a\" {\n tls {}\n sasl {\n"+text+"\n }\n}\n")
 		var codes []string
@@ -161,12 +162,23 @@ func TestApplyBlock(t *testing.T) {
 	}
 }
 
+func TestOnlyAnExplicitFalseEndsADrain(t *testing.T) {
+	for line, want := range map[string]bool{"": false, "drain = null": false, "drain = true": false, "drain = false": true} {
+		if got := loadValid(t, `broker "1" { `+line+` }`).Brokers[0].Undrain; got != want {
+			t.Errorf("%q gives %t", line, got)
+		}
+	}
+}
+
 func TestARackBelongsToTheSiteThatListsIt(t *testing.T) {
 	sites := loadValid(t, "site \"west\" { racks = [\"w2\", \"w1\"] }\nsite \"east\" { racks = [\"e1\"] }").Sites
 	for rack, want := range map[string]string{"e1": "east", "w1": "west", "w2": "west", "n1": ""} {
 		if got := sites.Of(rack); got != want {
 			t.Errorf("%s is in %q", rack, got)
 		}
+	}
+	if fmt.Sprint(sites.Names()) != "[east west]" || sites.Named("east") == nil || sites.Named("west") == nil || sites.Named("north") != nil {
+		t.Errorf("the sites are not found by name: %v", sites.Names())
 	}
 	if got := codesAt(load(t, `site "east" { racks = 1 }`)); got != "invalid_value main.hcl:1" {
 		t.Errorf("invalid racks give %s", got)

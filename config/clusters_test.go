@@ -163,6 +163,27 @@ topic "ab" {}
 	}
 }
 
+func TestAConfigThatAnOnBlockClearsCausesNoConflict(t *testing.T) {
+	dir := write(t, "main.hcl", devAndProd+`
+defaults "a" {
+  topics = "a*"
+  config = { "retention.ms" = "1h" }
+  on "dev" { config = null }
+}
+defaults "b" {
+  topics = "*b"
+  config = { "retention.ms" = "1d" }
+}
+topic "ab" {}
+`)
+	if got := declaredFor(t, dir, "dev").Topic("ab").Config; got["retention.ms"] != "86400000" {
+		t.Errorf("dev has %v", got)
+	}
+	if l := Load(dir, Options{Cluster: "prod"}); !strings.HasPrefix(codesAt(l), "defaults_conflict") {
+		t.Errorf("prod has:\n%s", printed(t, l))
+	}
+}
+
 func TestAnInvalidDefaultBreaksOnlyTheTopicsThatInheritIt(t *testing.T) {
 	dir := write(t, "main.hcl", devAndProd+`
 defaults {
@@ -204,6 +225,21 @@ func TestAFileThatCannotBeParsedHidesNoCluster(t *testing.T) {
 		l := Load(dir, Options{Cluster: cluster})
 		if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "syntax_error" {
 			t.Errorf("-cluster %q gives\n%s", cluster, printed(t, l))
+		}
+	}
+}
+
+func TestAFileThatCannotBeParsedCausesNoOtherError(t *testing.T) {
+	for name, c := range map[string]struct {
+		text    string
+		options Options
+	}{
+		"no cluster is chosen":          {devAndProd, Options{}},
+		"a local can be in the file":    {`topic "a" { partitions = local.n }`, Options{}},
+		"a variable can be in the file": {`topic "a" { partitions = var.n }`, Options{Vars: []string{"n=1"}}},
+	} {
+		if got := codesAt(Load(write(t, "a.hcl", c.text, "b.hcl", "locals {"), c.options)); got != "syntax_error b.hcl:1" {
+			t.Errorf("%s: %s", name, got)
 		}
 	}
 }
@@ -345,6 +381,9 @@ func TestLabelsOnOneKafkaClusterMustAgree(t *testing.T) {
 			for _, a := range lists.Filter(l.Desired.Access(nil), func(a *Access) bool { return a.Broken }) {
 				broken = append(broken, a.Address())
 			}
+			if name, isTopic := strings.CutPrefix(c.want, "topic."); isTopic && l.Desired.Topic(name) != nil {
+				t.Errorf("%s\n%s\nin %s still declares %s", c.top, c.team, cluster, name)
+			}
 			errs := lists.Map(l.Diagnostics, func(d diag.Diagnostic) string { return d.Address })
 			if strings.Join(errs, " ") != c.want || strings.Join(broken, " ") != c.want {
 				t.Errorf("%s\n%s\nin %s breaks %q, with\n%s", c.top, c.team, cluster, broken, printed(t, l))
@@ -383,6 +422,7 @@ func TestWhatTheErrorsOfANeighborHideIsNotChanged(t *testing.T) {
 	for _, c := range []struct{ top, team, want string }{
 		{team: deletion + inTest(`topic "shop.a"`, "partitions = 0"), want: "[topic.shop.a]"},
 		{team: deletion + inTest(`topic "a"`, "name = []"), want: "[team.shop]"},
+		{team: inTest(`topic "shop.b"`, "partitions = 0") + inTest(`topic "a"`, "name = []"), want: "[team.shop] [team.shop]"},
 		{team: inTest(`principal "User:app"`, `reads = ["shop. a"]`), want: "[team.shop.principal.User:app]"},
 		{top: inTest(`topic "a"`, "name = []"), want: "[]"},
 		{team: inTest(`topic "shop.b"`, "partitions = 0")},
@@ -394,6 +434,31 @@ func TestWhatTheErrorsOfANeighborHideIsNotChanged(t *testing.T) {
 		managesAccess := slices.ContainsFunc(l.Desired.Access(nil), func(a *Access) bool { return !a.Broken })
 		if strings.Join(errs, " ") != c.want || len(l.Desired.Absent) > 0 || managesAccess {
 			t.Errorf("%s%s\ndeletes %v, with\n%s", c.top, c.team, l.Desired.Absent, printed(t, l))
+		}
+	}
+}
+
+func TestANeighborDoesNotWidenWhatABrokenFolderStops(t *testing.T) {
+	dir := write(t, "main.hcl", sharedKafka+`topic "shop.top" {}`, "teams/shop/main.hcl", "topic {")
+	for _, cluster := range []string{"dev", "prod"} {
+		if d := Load(dir, Options{Cluster: cluster}).Desired; !d.IsBrokenTeam("shop") || d.Topic("shop.top") == nil {
+			t.Errorf("%s has the teams %+v, and breaks %v", cluster, d.Teams, d.Broken)
+		}
+	}
+}
+
+func TestAClusterKnowsTheACLsAndQuotasOfItsNeighbors(t *testing.T) {
+	d := declaredFor(t, write(t, "main.hcl", sharedKafka+`
+principal "app" {
+  name  = "User:${cluster.name}"
+  reads = ["a"]
+}
+quota "app" { principal = "User:${cluster.name}" }
+`), "dev")
+	for principal, want := range map[string]bool{"User:dev": false, "User:test": true, "User:prod": false} {
+		acl, _ := Activities[1].acl(principal, "a")
+		if d.Neighbors.ACLs[acl] != want || d.Neighbors.Values[state.Entity{Block: "quota", Name: principal}] != want {
+			t.Errorf("%s: want %t in %+v", principal, want, d.Neighbors)
 		}
 	}
 }
@@ -439,6 +504,17 @@ func TestLabelsOnOneKafkaClusterMustAgreeOnQuotasAndAbsentPrincipals(t *testing.
 	declaredFor(t, write(t, "clusters.hcl", sharedKafka, "main.hcl", `principal "User:a" {`+"\n"+denial+"\n}\n"+absent), "test")
 }
 
+func TestAPrincipalCannotBeAbsentWhileATeamOfANeighborGrantsItAccess(t *testing.T) {
+	for grantedIn, want := range map[string]string{"dev": "[shared_cluster_conflict principal.User:a]", "prod": "[]"} {
+		dir := write(t, "main.hcl", sharedKafka+`absent_principal "User:a" { clusters = ["test"] }`,
+			"teams/shop/main.hcl", fmt.Sprintf("principal \"User:a\" {\n clusters = [%q]\n reads = [\"shop.a\"]\n}", grantedIn))
+		l := Load(dir, Options{Cluster: "test"})
+		if got := fmt.Sprint(lists.Map(l.Diagnostics, func(d diag.Diagnostic) string { return d.Code + " " + d.Address })); got != want {
+			t.Errorf("a grant in %s gives %s", grantedIn, got)
+		}
+	}
+}
+
 func TestAnErrorInAPrincipalIsNotAlsoAConflict(t *testing.T) {
 	dir := write(t, "main.hcl", sharedKafka+`principal "User:a" { reads = [cluster.name == "dev" ? "" : "a"] }
 principal "User:b" { reads = ["a"] }`)
@@ -446,6 +522,9 @@ principal "User:b" { reads = ["a"] }`)
 		l := Load(dir, Options{Cluster: cluster})
 		if access := l.Desired.Access(nil); codesAt(l) != "invalid_value main.hcl:7" || !access[0].Broken || access[1].Broken {
 			t.Errorf("%s has %+v, with\n%s", cluster, l.Desired.Principals, printed(t, l))
+		}
+		if got := lists.Map(l.Desired.Principals, func(p Principal) bool { return p.Broken }); !slices.Equal(got, []bool{true, false}) {
+			t.Errorf("in %s, these blocks are broken: %v", cluster, got)
 		}
 	}
 }
@@ -459,6 +538,14 @@ func TestOnlyTheOtherDeclaredLabelsAreOtherClusters(t *testing.T) {
 	}
 	if got := fmt.Sprint(d.Neighbors.Labels, d.SeparateClusters()); got != "[test] [prod]" {
 		t.Errorf("the neighbors and the separate clusters are %s", got)
+	}
+}
+
+func TestTheIDsOfClustersAreListedOnlyIfThereAreSeveral(t *testing.T) {
+	for text, want := range map[string]string{sharedKafka: "map[dev:lab prod:other test:lab]", `cluster "dev" { cluster_id = "lab" }`: "map[]"} {
+		if got := fmt.Sprint(declaredFor(t, write(t, "main.hcl", text), "dev").ClusterIDs); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
 	}
 }
 
@@ -488,6 +575,7 @@ func TestAnOnBlockKeepsTheClearedConfigAndTheErrorsOfItsBlock(t *testing.T) {
 	}
 	for _, text := range []string{
 		"topic \"a\" {\n keyed = 5\n on \"dev\" { partitions = 1 }\n}",
+		"topic \"a\" {\n on \"dev\" { keyed = 5 }\n}",
 		"topic \"a\" {}\ndefaults {\n config = 5\n on \"dev\" { partitions = 1 }\n}",
 		"topic \"a\" {}\ndefaults {\n on \"dev\" { config = 5 }\n}",
 	} {
@@ -511,6 +599,28 @@ func TestTheFileWithAPasswordIsNotPartOfACommit(t *testing.T) {
 	} {
 		if l := Load(c.dir, c.options); diag.HasErrors(l.Diagnostics) != c.fails {
 			t.Errorf("%s: %s", name, printed(t, l))
+		}
+	}
+}
+
+func TestWhereTheClusterBlockLooksForAFile(t *testing.T) {
+	const text = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = file(\"user\")\n password = \"x\"\n }\n}"
+	const missing = "invalid_call main.hcl:4"
+	disk, without := write(t, "main.hcl", text, "user", "on disk"), write(t, "main.hcl", text)
+	commit := hclfile.Disk(write(t, "main.hcl", text, "user", "in commit"))
+	for name, c := range map[string]struct {
+		dir           string
+		options       Options
+		user, problem string
+	}{
+		"a merge reads the disk":         {disk, Options{Commit: commit}, "on disk", ""},
+		"a review reads the commit":      {disk, Options{Commit: commit, Offline: true}, "in commit", ""},
+		"a review does without the file": {disk, Options{Commit: hclfile.Disk(without), Offline: true}, "", ""},
+		"a merge misses the file":        {without, Options{Commit: commit}, "", missing},
+		"a check of the disk misses it":  {without, Options{Offline: true}, "", missing},
+	} {
+		if l := Load(c.dir, c.options); l.Desired.Cluster.SASL.Username != c.user || codesAt(l) != c.problem {
+			t.Errorf("%s: the user is %q, with\n%s", name, l.Desired.Cluster.SASL.Username, printed(t, l))
 		}
 	}
 }

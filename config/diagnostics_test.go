@@ -135,6 +135,30 @@ func quoteUnlessEmpty(s string) string {
 	return phrase.Quote(s)
 }
 
+func TestAnUnknownNameGetsOnlyAdviceThatFitsItsBlock(t *testing.T) {
+	const none = "is not expected here"
+	for _, c := range []struct{ blocks, line, want string }{
+		{`defaults {`, "allow_data_loss = true", "Only topic blocks can set allow_data_loss."},
+		{`defaults {`, "nope = 1", none},
+		{"defaults {\nreplicas {", "keyed = true", none},
+		{"topic \"a\" {\non \"dev\" {", `name = "b"`, "Move it to the topic block."},
+		{"topic \"a\" {\non \"dev\" {", "nope = 1", none},
+		{"topic \"a\" {\non \"dev\" {", "replicas = 3", "replication_factor = 3"},
+		{`apply {`, `on "dev" {}`, "Write one block for each cluster"},
+		{`topic "a" {`, "on = 1", none},
+		{"topic \"a\" {\nreplicas {", `on "dev" {}`, "are not expected here"},
+		{`broker "1" {`, "config = {}", "use a broker_defaults block"},
+		{`broker "1" {`, "configs = {}", "use a broker_defaults block"},
+		{`broker_defaults {`, "nope = 1", "go into a map"},
+		{`quota "User:a" {`, "nope = 1", none},
+	} {
+		text := c.blocks + "\n" + c.line + strings.Repeat("\n}", strings.Count(c.blocks, "{"))
+		if l := load(t, "cluster \"dev\" {}\n"+text); len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, c.want) {
+			t.Errorf("%s\ngives\n%s", text, printed(t, l))
+		}
+	}
+}
+
 func TestPrintShowsTheSourceLine(t *testing.T) {
 	l := load(t, "topic \"clicks\" {\n  partitions = 3\n}\n")
 	var b strings.Builder

@@ -100,6 +100,18 @@ func TestAValueThatProbablyLacksItsUnitIsDeclaredWithAWarning(t *testing.T) {
 			t.Errorf("%s\ngives %s", text, printed(t, l))
 		}
 	}
+	if got := printed(t, load(t, brokerDefaultsWith(`"log.retention.ms" = 7`))); !strings.Contains(got, `value for config "log.retention.ms"`) {
+		t.Errorf("the warning does not name the broker's config:\n%s", got)
+	}
+}
+
+func TestTheBlockOfAnEntityIsFoundWhereverItIsDeclared(t *testing.T) {
+	d := loadValid(t, "quota \"User:c\" {}\nquota \"User:b\" {}\nquota \"User:a\" {}")
+	for name, want := range map[string]bool{"User:a": true, "User:b": true, "User:c": true, "User:d": false} {
+		if b := d.ValueBlock(state.Entity{Block: "quota", Name: name}); (b != nil && b.Name == name) != want {
+			t.Errorf("%s has %+v", name, b)
+		}
+	}
 }
 
 func TestOnlyOneBlockCanDeclareAQuota(t *testing.T) {

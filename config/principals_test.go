@@ -84,6 +84,7 @@ func TestTeamsStayInsideTheirPatternsInAllowBlocks(t *testing.T) {
 		`allow resources = ["a.x"]`:                                      "invalid_value",
 		`allow resources = ["topic:a.*.x"]`:                              "invalid_value",
 		`allow resources = null`:                                         "invalid_value",
+		`allow hosts = ["*"]`:                                            "missing_attribute",
 		"allow resources = [\"topic:a.x\"]\nhosts = [\"\"]":              "invalid_value",
 		"allow resources = [\"topic:a.x\"]\nhosts = [\"\\u001b\"]":       "invalid_value",
 		"allow resources = [\"topic:a.x\"]\nhosts = []":                  "invalid_value",
@@ -155,6 +156,15 @@ cluster "c" {
 	}
 }
 
+func TestAnAbsentPrincipalIsFoundWhereverItIsDeclared(t *testing.T) {
+	d := loadValid(t, "absent_principal \"User:c\" {}\nabsent_principal \"User:b\" {}\nabsent_principal \"User:a\" {}")
+	for name, want := range map[string]bool{"User:a": true, "User:b": true, "User:c": true, "User:d": false} {
+		if absent := d.AbsentPrincipal(name); (absent != nil && absent.Name == name) != want {
+			t.Errorf("%s has %+v", name, absent)
+		}
+	}
+}
+
 func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
 	const denial = "principal \"User:old\" {\n deny {\n resources = [\"topic:a.1\"]\n operations = [\"Read\"]\n }\n}"
 	var live []state.ACL
@@ -196,6 +206,17 @@ func TestAPlanLeavesAloneAnACLThatNoBlockCanDeclare(t *testing.T) {
 		before := CanDeclare(acl)
 		if change(&acl); !before || CanDeclare(acl) {
 			t.Errorf("%s: got %t before the change, and %t after it", name, before, CanDeclare(acl))
+		}
+	}
+}
+
+func TestOnlyAnOrdinaryNameCanBeListedInAnAttribute(t *testing.T) {
+	for name, want := range map[string]string{
+		"app": "groups", strings.Repeat("x", 1000): "groups", strings.Repeat("x", 1001): "", "app ": "", "cafe\u0301": "",
+	} {
+		acl := state.ACL{Principal: "User:a", Resource: state.Resource{Kind: state.OnGroup, Name: name}, Operation: state.OpRead, Host: "*"}
+		if got := AttributeOf(acl); got != want {
+			t.Errorf("%.20q with %d bytes belongs in %q, want %q", name, len(name), got, want)
 		}
 	}
 }

@@ -258,6 +258,16 @@ func TestAttributesThatMessagesShowRefuseCredentials(t *testing.T) {
 	}
 }
 
+func TestAnErrorDoesNotQuoteTheEnvironment(t *testing.T) {
+	o := Options{Env: func(string) (string, bool) { return "hunter2", true }}
+	for expression, isShown := range map[string]bool{`tonumber(env("ID"))`: false, `tonumber(lower("HUNTER2"))`: true} {
+		l := Load(write(t, "main.hcl", `cluster "a" { cluster_id = `+expression+` }`), o)
+		if out := printed(t, l); !diag.HasErrors(l.Diagnostics) || strings.Contains(out, "hunter2") != isShown {
+			t.Errorf("%s gives\n%s", expression, out)
+		}
+	}
+}
+
 func TestAKeyInPlaceOfItsPathIsNotShown(t *testing.T) {
 	checkHidden(t, "cluster \"a\" {\n tls {\n cert_file = \"c.pem\"\n key_file = \"-----BEGIN PRIVATE KEY----- hunter2\"\n }\n}\n")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/internal/wildcard"
 	"ballast/state"
 )
@@ -154,6 +155,14 @@ func TestInvalidTeamsAndPatterns(t *testing.T) {
 	}
 }
 
+func TestATeamHasAtMostAThousandGlobs(t *testing.T) {
+	for more, want := range map[string]string{`[]`: "", `["b"]`: "invalid_value main.hcl:1"} {
+		if got := codesAt(load(t, `team "a" { topics = concat([for i in range(1000) : "a${i}"], `+more+`) }`)); got != want {
+			t.Errorf("a thousand and %s give %q", more, got)
+		}
+	}
+}
+
 func TestNoFileIsSkippedSilently(t *testing.T) {
 	dir := write(t, "main.hcl", twoTeams, "teams/ab/x.hcl", "", "old/x.hcl", "", ".git/x.hcl", "")
 	if got := codesAt(Load(dir, Options{})); got != "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0" {
@@ -187,6 +196,22 @@ func TestTheNameOfATeamsFileForgesNoLineOfAMessage(t *testing.T) {
 	l := Load(write(t, "main.hcl", twoTeams, "teams/a/x\nDone.hcl", `topic "other" {}`), Options{})
 	if text := printed(t, l); !l.Desired.Teams[0].Broken || strings.Contains(text, "\nDone") {
 		t.Error(text)
+	}
+}
+
+func TestAnUnreadPartOfAFolderIsItsOnlyError(t *testing.T) {
+	const local = "locals { n = 1 }"
+	half := []byte("#" + strings.Repeat(" ", hclfile.MaxFileBytes/2))
+	dir := write(t, "main.hcl", twoTeams, "teams/a/a.hcl", `topic "a.x" { partitions = local.n }`)
+	for want, o := range map[string]Options{
+		"has control characters": {Edited: map[string][]byte{"teams/a/x\t.hcl": []byte(local)}},
+		"Cannot read the folder": {Submodules: []string{"teams/a/sub/"}},
+		"is too large":           {Edited: map[string][]byte{"teams/a/b.hcl": half, "teams/a/c.hcl": half, "teams/a/d.hcl": []byte(local)}},
+	} {
+		l := Load(dir, o)
+		if len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Summary, want) || !l.Desired.IsBrokenTeam("a") || l.Desired.IsBrokenTeam("b") {
+			t.Errorf("want only %q, got\n%s", want, printed(t, l))
+		}
 	}
 }
 

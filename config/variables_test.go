@@ -154,6 +154,8 @@ func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 		"a team gets the default":      {top: withDefault + cluster, team: topic, given: true, want: refused + "teams/a/x.hcl:1 [kafka:2] [1]"},
 		"it cannot tell jobs apart":    {top: withDefault + cluster, team: hidden, given: true, want: " [kafka:2] [1]"},
 		"not without a default either": {top: plain + cluster, team: hidden, given: true, want: " [kafka:2] [7]"},
+		"a review validates it":        {top: validated + cluster, given: true, offline: true, want: "invalid_variable main.hcl:3 [kafka:2] []"},
+		"a local can have its name":    {top: plain + "locals { n = 3 }\n" + strings.Replace(topic, "var.", "local.", 1), want: " [] [3]"},
 	} {
 		dir := write(t, "main.hcl", test.top+`team "a" { topics = ["a.*"] }`, "teams/a/x.hcl", test.team)
 		l := Load(dir, Options{Commit: hclfile.Disk(dir), Offline: test.offline, Env: func(string) (string, bool) { return "2", test.given }})

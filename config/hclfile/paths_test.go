@@ -65,10 +65,13 @@ func TestNoPathOrLinkLeavesItsFolder(t *testing.T) {
 	}
 }
 
-// withSubmodule is a Dir in which the folder "module" is a submodule.
+// withSubmodule is a Dir in which the folder "module" is a submodule, and the folder "locked" cannot be read.
 type withSubmodule struct{ Dir }
 
 func (d withSubmodule) List(folder string) ([]Entry, error) {
+	if folder == "locked" {
+		return nil, os.ErrPermission
+	}
 	entries, err := d.Dir.List(folder)
 	for i := range entries {
 		if entries[i].Name == "module" {
@@ -81,12 +84,12 @@ func (d withSubmodule) List(folder string) ([]Entry, error) {
 func TestAListingSortsOutWhatIsNotAConfigurationFile(t *testing.T) {
 	dir := withSubmodule{diskWith(t, map[string]string{
 		"main.hcl": "", ".main.hcl": "", "notes": "", "folder.hcl/a.hcl": "", "module/a.hcl": "", ".git/a.hcl": "",
-		"sub/notes": "", "sub/.GitAttributes": "", "sub/link.hcl": "-> ../main.hcl",
+		"locked/a.hcl": "", "sub/notes": "", "sub/.GitAttributes": "", "sub/link.hcl": "-> ../main.hcl",
 	})}
 	if top, err := List(dir); err != nil || fmt.Sprint(top) != "[main.hcl]" {
 		t.Errorf("the top folder has %v, %v", top, err)
 	}
-	const want = "{Files:[folder.hcl/a.hcl] Links:[sub/link.hcl] Attributes:[sub/.GitAttributes] Skipped:[module/]}"
+	const want = "{Files:[folder.hcl/a.hcl] Links:[sub/link.hcl] Attributes:[sub/.GitAttributes] Skipped:[locked/ module/]}"
 	if got := fmt.Sprintf("%+v", ListSubfolders(dir)); got != want {
 		t.Errorf("the subfolders have %s", got)
 	}

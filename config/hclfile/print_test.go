@@ -8,7 +8,7 @@ import (
 )
 
 func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
-	const src = "topic \"a\" {\n  partitions = 0\n  password = \"hunter2\"\n}\n"
+	const src = "topic \"a\" {\n  partitions = 0\n  password = \"hunter2\"\n}\ntopic \"b\" {}"
 	kept, dropped := Parse("kept.hcl", []byte(src)), Parse("dropped.hcl", []byte(src))
 	dropped.DropBody()
 	for _, c := range []struct {
@@ -20,6 +20,9 @@ func TestADiagnosticQuotesOnlyALineThatExistsAndHasNoPassword(t *testing.T) {
 		{"kept.hcl", 2, nil, `Error: No on kept.hcl line 2, in topic "a": 2: partitions = 0`},
 		{"dropped.hcl", 2, nil, `Error: No on dropped.hcl line 2, in topic "a": 2: partitions = 0`},
 		{"kept.hcl", 3, nil, `Error: No on kept.hcl line 3, in topic "a"`},
+		{"kept.hcl", 1, nil, `Error: No on kept.hcl line 1, in topic "a": 1: topic "a" {`},
+		{"kept.hcl", 5, nil, `Error: No on kept.hcl line 5, in topic "b": 5: topic "b" {}`},
+		{"kept.hcl", 6, nil, `Error: No on kept.hcl line 6`},
 		{"kept.hcl", 99, nil, `Error: No on kept.hcl line 99`},
 		{"unknown.hcl", 2, []string{"dev"}, `Error: No (cluster "dev") on unknown.hcl line 2`},
 	} {

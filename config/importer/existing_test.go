@@ -115,6 +115,23 @@ func TestWhichClustersShareABlock(t *testing.T) {
 			want: `main.hcl: topic "a" { clusters = ["dev", "prod"] }`,
 		},
 		{name: "an update joins no block", clusters: devAndProd, main: ofProd, topics: smallTopics("a"), options: update},
+		{
+			name: "only one of two blocks that fit is joined", clusters: devAndProd + `cluster "test" {}`, topics: smallTopics("a"),
+			main: ofProd + "\ntopic \"a\" { clusters = [\"test\"] }",
+			want: `main.hcl: topic "a" { clusters = ["dev", "prod"] } topic "a" { clusters = ["test"] }`,
+		},
+		{
+			name: "a block in the folder of another cluster's team is not joined", clusters: devAndProd, topics: smallTopics("a"),
+			main: "team \"shop\" {\n clusters = [\"prod\"]\n topics = [\"a\"]\n}", shop: `topic "a" {}`, want: "topics.hcl: " + ownBlockA,
+		},
+		{
+			name: "a shared block that names another topic here is not joined", clusters: devAndProd, topics: smallTopics("a", "b"),
+			main: `topic "x" { name = cluster.name == "prod" ? "a" : "b" }`, want: "topics.hcl: " + ownBlockA,
+		},
+		{
+			name: "a warning has its line in the new text", clusters: devAndProd, main: "topic \"b\" {}\n" + computed,
+			want: `main.hcl: topic "b" { clusters = ["prod"] } ` + computed, warnings: []string{`main.hcl:5 Cannot update the clusters of topic "a"`},
+		},
 		{name: "a block of a topic that is not selected is not joined", clusters: devAndProd, main: ofProd, topics: smallTopics("a"), options: Options{Topics: []string{"b"}}},
 		{name: "a topic that has its own block joins no other", clusters: devAndProd, main: ofProd + "\ntopic \"a\" { clusters = [\"dev\"] }", topics: smallTopics("a")},
 		{name: "a topic that is declared absent joins no block", clusters: devAndProd, main: ofProd + "\nabsent_topic \"a\" { clusters = [\"dev\"] }", topics: smallTopics("a")},
@@ -180,6 +197,28 @@ func TestLiveValuesOfDeclaredTopics(t *testing.T) {
 	checkImports(t, []importCase{
 		{name: "with one cluster, only an update edits a block", clusters: onlyDev, main: oneWeek, topics: smallTopics("a")},
 		{name: "an update adds no block", clusters: devAndProd, topics: smallTopics("a", "b"), options: update},
+		{
+			name: "an override has its attributes in the usual order", clusters: devAndProd, main: `topic "a" {}`,
+			topics: []state.Topic{liveTopic("a", map[string]string{"cleanup.policy": "compact", "min.insync.replicas": "1"}, one)},
+			want:   `main.hcl: topic "a" { on "dev" { min_insync_replicas = 1 config = { "cleanup.policy" = "compact" } } }`,
+		},
+		{
+			name: "a computed map in an override is left to a person", clusters: devAndProd, topics: topicWith("retention.ms", "86400000"),
+			main: "topic \"a\" {\n on \"dev\" { config = merge({}, {}) }\n}", warnings: []string{`main.hcl:1 Cannot update retention.ms`},
+		},
+		{
+			name: "an expression in an override stays even if the block has the live value", clusters: devAndProd, topics: smallTopics("a"),
+			main: "topic \"a\" {\n partitions = 1\n on \"dev\" { partitions = 1 + 1 }\n}", warnings: []string{`main.hcl:3 Cannot update partitions`},
+		},
+		{
+			name: "an update writes the factor and the configs that a hosted cluster shows", clusters: hostedDev, options: update,
+			main: `topic "a" { replication_factor = 2 }`, topics: topicWith("retention.ms", "86400000"),
+			want: `main.hcl: topic "a" { replication_factor = 1 config = { "retention.ms" = "1d" } }`,
+		},
+		{
+			name: "a hosted cluster's min ISR above the factor is ignored", clusters: hostedDev + onlyProd, main: `topic "a" {}`,
+			topics: topicWith("min.insync.replicas", "2"), want: `main.hcl: topic "a" { on "dev" { ignore_config = ["min.insync.replicas"] } }`,
+		},
 		{
 			name: "a shared block gets an override", clusters: devAndProd, main: oneWeek, topics: topicWith("retention.ms", "86400000"), options: update,
 			want: `main.hcl: topic "a" { config = { "retention.ms" = "7d" } on "dev" { config = { "retention.ms" = "1d" } } }`,
@@ -281,6 +320,40 @@ func TestOnlyAnImportOfAWholeClusterOverridesTheDefaults(t *testing.T) {
 	})
 }
 
+func TestWhichDefaultsAreOverridden(t *testing.T) {
+	const (
+		contradicts = "defaults {\n replication_factor = 3\n min_insync_replicas = 2\n}\n"
+		ownMinISR   = ` { min_insync_replicas = null }` + "\n"
+		overridden  = ` { min_insync_replicas = null on "dev" { replication_factor = 1 } } `
+		computed    = "defaults {\n on \"dev\" { partitions = 1 + 1 }\n}\n"
+		forEach     = "topic \"x\" {\n clusters = [\"dev\"]\n for_each = [\"a\", \"b\"]\n name = each.key\n}\n"
+	)
+	topics := smallTopics("a", "b")
+	checkImports(t, []importCase{
+		{
+			name: "not one that would contradict another default", clusters: devAndProd + contradicts, topics: topics,
+			main: `topic "a"` + ownMinISR + `topic "b"` + ownMinISR,
+			want: `main.hcl: topic "a"` + overridden + `topic "b"` + overridden,
+		},
+		{
+			name: "one topic overrides only a factor that is too high", clusters: devAndProd, topics: smallTopics("a"),
+			main: "defaults {\n partitions = 2\n replication_factor = 7\n}\ntopic \"a\" {}",
+			want: `main.hcl: defaults { partitions = 2 replication_factor = 7 on "dev" { replication_factor = 1 } }
+				topic "a" { on "dev" { partitions = 1 } }`,
+		},
+		{
+			name: "the cluster's own defaults lose a value that no topic has", clusters: devAndProd, topics: topics,
+			main: "defaults {\n clusters = [\"dev\"]\n min_insync_replicas = 1\n}\ntopic \"a\" {}\ntopic \"b\" {}",
+			want: `main.hcl: defaults { clusters = ["dev"] } topic "a" {} topic "b" {}`,
+		},
+		{
+			name: "an expression in the defaults is named among the other warnings", clusters: devAndProd, topics: topics,
+			main:     computed + forEach + `topic "c" { clusters = [cluster.name] }`,
+			warnings: []string{`clusters of topic "c"`, "main.hcl:2 Cannot update partitions of the defaults", `partitions of topic "a"`},
+		},
+	})
+}
+
 func TestWhereNewTopicsGo(t *testing.T) {
 	const (
 		settings = ` { partitions = 1 replication_factor = 1 } `
@@ -321,6 +394,18 @@ func TestWhereNewTopicsGo(t *testing.T) {
 			topics: smallTopics("shop.a"), warnings: []string{"blocks in main.hcl, and"},
 		},
 		{name: "an update does not name a late team", clusters: onlyDev, main: late, topics: smallTopics("shop.a"), options: update},
+		{
+			name: "a late team keeps the principals in its folder", clusters: onlyDev, main: late, topics: smallTopics("shop.a"),
+			access: readers("User:app shop.a"), want: `teams/shop/principals.hcl: principal "User:app" { reads = ["shop.a"] }`,
+			warnings: []string{"blocks in main.hcl, and"},
+		},
+		{name: "one topic makes no default", clusters: onlyDev, topics: smallTopics("a"), want: `topics.hcl: topic "a"` + settings},
+		{
+			name: "half of the topics make no default", clusters: onlyDev,
+			topics: append(smallTopics("a", "b"), topicsOn([]state.BrokerID{1, 3}, "c", "d")...),
+			want: `topics.hcl: topic "a"` + settings + `topic "b"` + settings +
+				`topic "c" { partitions = 1 replication_factor = 2 } topic "d" { partitions = 1 replication_factor = 2 }`,
+		},
 	})
 }
 
@@ -366,6 +451,15 @@ func TestWhichACLsAreImported(t *testing.T) {
 			name: "an update adds no principal", clusters: devAndProd, main: readsA, access: readers("User:app a", "User:new a"), options: update,
 		},
 		{name: "a cluster without an authorizer leaves the block", clusters: devAndProd, main: readsA, access: &state.Access{}, want: "main.hcl: " + ofProd},
+		{
+			name: "a cluster without an authorizer leaves a block that grants nothing", clusters: devAndProd, main: `principal "User:app" {}`,
+			access: &state.Access{}, want: `main.hcl: principal "User:app" { clusters = ["prod"] }`,
+		},
+		{
+			name: "no block is joined for an ACL that one of the cluster's blocks has", clusters: devAndProd, access: readers("User:app a"),
+			main: readsA + "\nprincipal \"User:app\" { reads = [\"a\", \"b\"] }\nprincipal \"User:app\" {\n clusters = [\"prod\"]\n reads = [\"a\"]\n}",
+			want: "main.hcl: " + readsA + ` principal "User:app" { clusters = ["prod"] reads = ["a", "b"] } ` + ofProd,
+		},
 		{name: "an update without an authorizer keeps a shared block", clusters: devAndProd, main: readsA, access: &state.Access{}, options: update},
 		{name: "an update without an authorizer keeps the ACLs of a block", clusters: onlyDev, main: readsA, access: &state.Access{}, options: update},
 		{name: "unreadable ACLs are not missing", clusters: devAndProd, main: readsA, access: &state.Access{Authorizer: true, Unreadable: "denied"}, warnings: []string{unknown}},
@@ -428,6 +522,10 @@ func TestWhichPlainValuesAreImported(t *testing.T) {
 		{name: "an update keeps unreadable values", clusters: onlyDev, main: quota, values: denied, options: update},
 		{name: "a hosted cluster can deny values", clusters: hostedDev, values: denied},
 		{name: "a cluster without quotas leaves the block", clusters: devAndProd, main: quota, values: notOffered, want: ofProd},
+		{
+			name: "a cluster without quotas leaves a block without values", clusters: devAndProd, main: `quota "User:app" {}`, values: notOffered,
+			want: `main.hcl: quota "User:app" { clusters = ["prod"] }`,
+		},
 		{name: "an update keeps the block for a cluster without quotas", clusters: devAndProd, main: quota, values: notOffered, options: update},
 		{name: "chosen topics import no values", clusters: onlyDev, values: percent("7"), options: Options{Topics: []string{"*"}}},
 		{name: "a team leaves no shared block", clusters: devAndProd, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop"}},
@@ -465,6 +563,7 @@ func TestWhichRulesAreTurnedOff(t *testing.T) {
 	spread := func(value string) string {
 		return fmt.Sprintf("topic \"a\" {\n replicas {\n rack_spread = %q\n racks = [\"r2\", \"r3\"]\n }\n", value)
 	}
+	const classOfProd = "broker_class \"ssd\" {\n clusters = [\"prod\"]\n brokers = [1]\n}\n"
 	const withoutRacks = `on "dev" { replicas { racks = null } } }`
 	changelogs := smallTopics("app-one-changelog", "app-two-changelog")
 	checkImports(t, []importCase{
@@ -512,6 +611,23 @@ func TestWhichRulesAreTurnedOff(t *testing.T) {
 		},
 		{name: "valid rules in the defaults stay", clusters: onlyProd, main: "defaults {\n replicas { racks = [\"r1\"] }\n}"},
 		{
+			name: "a class of another cluster in defaults that also have leaders", clusters: onlyProd,
+			main: classOfProd + "defaults {\n replicas { class = \"ssd\" }\n leaders { balance = \"topic\" }\n}",
+			want: "main.hcl: " + classOfProd + `defaults { replicas { class = "ssd" } leaders { balance = "topic" }
+on "dev" { replicas { class = null } leaders { balance = null } } }`,
+		},
+		{
+			name: "rules in the defaults stay if only one topic contradicts them", clusters: devAndProd, warnings: []string{turnsOff},
+			topics: append(topicsOn([]state.BrokerID{1, 3, 5}, "a"), smallTopics("b")...),
+			main:   "defaults {\n replicas { per_rack = { r1 = 1 } }\n}\ntopic \"a\" { replication_factor = 1 }\ntopic \"b\" {}",
+			want: `main.hcl: defaults { replicas { per_rack = { r1 = 1 } } }
+topic "a" { replication_factor = 1 on "dev" { replication_factor = 3 replicas { per_rack = null } } } topic "b" {}`,
+		},
+		{
+			name: "a config that differs is no reason to turn off rules", clusters: devAndProd, topics: topicWith("retention.ms", "86400000"),
+			main: "topic \"a\" {\n leaders { brokers = [1] }\n on \"dev\" { config = merge({}, {}) }\n}", warnings: []string{"Cannot update retention.ms"},
+		},
+		{
 			name: "a new cluster's undeclared topics do not follow a pattern", clusters: onlyProd, main: streams, topics: changelogs,
 			want: `main.hcl: defaults "streams" { clusters = ["prod"] topics = ["*-changelog"] undeclared = true replication_factor = 3 }
 				defaults "streams" { clusters = ["dev"] topics = ["*-changelog"] replication_factor = 3 } unmanaged { expected = ["*-changelog"] }`,
@@ -522,6 +638,14 @@ func TestWhichRulesAreTurnedOff(t *testing.T) {
 			main: strings.Replace(streams, "{", "{\n clusters = [cluster.name]", 1), warnings: []string{`Cannot update the clusters of defaults "streams"`},
 		},
 		{name: "a declared cluster keeps the pattern", clusters: devAndProd, main: streams, topics: changelogs},
+		{
+			name: "a declared topic is no reason to copy a pattern", clusters: onlyProd, topics: changelogs[:1], options: Options{Topics: []string{"b"}},
+			main: streams + "\ntopic \"app-one-changelog\" { clusters = [cluster.name] }", warnings: []string{"Cannot update the clusters of topic"},
+		},
+		{
+			name: "a refused deletion is no rule for placement", clusters: onlyProd, topics: smallTopics("a"),
+			main: `absent_topic "a" { clusters = [cluster.name] }`, warnings: []string{"Cannot update the clusters of absent_topic"},
+		},
 		{
 			name: "a new cluster's undeclared topics are not placed", clusters: onlyProd, topics: changelogs,
 			main: "defaults {\n replicas { racks = [\"r2\"] }\n}\nunmanaged {\n replicas = \"place\"\n expected = [\"*-changelog\"]\n}",
@@ -535,6 +659,15 @@ func TestWhichRulesAreTurnedOff(t *testing.T) {
 			warnings: []string{`Cluster "dev" is left out of policy "copies"`},
 		},
 		{name: "a policy that only warns stays", clusters: onlyProd, main: policy + " severity = \"warning\"\n}\ntopic \"a\" {}", topics: smallTopics("a")},
+		{
+			name: "another error turns off neither a policy nor its own block", clusters: onlyProd, warnings: []string{"Cannot update partitions"},
+			main:   policy + "}\ntopic \"a\" {\n on \"dev\" { partitions = 0 + 1 }\n}",
+			topics: []state.Topic{liveTopic("a", nil, []state.BrokerID{1, 3}, []state.BrokerID{1, 3})},
+		},
+		{
+			name: "an unknown list of topics turns off no policy", clusters: onlyProd, main: policy + "}",
+			unread: []state.Unread{{What: state.PartTopicList}},
+		},
 	})
 }
 
@@ -551,6 +684,34 @@ func TestAFailedImportWritesNothing(t *testing.T) {
 		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Summary+r.Diagnostics[0].Detail, c.want) {
 			t.Errorf("%s gives %d files, %v and %+v", c.name, len(r.Files), err, r.Diagnostics)
 		}
+	}
+}
+
+func TestErrorsInTheFilesStopAnImportBeforeItStarts(t *testing.T) {
+	for _, c := range []struct {
+		main    string
+		options Options
+		want    string
+	}{
+		{onlyDev + shopTeam + "topic {", Options{Team: "shop"}, "syntax_error"},
+		{onlyProd + "cluster \"test\" {}\nabsent_topic \"a\" {}", Options{NewCluster: &config.Cluster{Name: "dev"}}, "missing_attribute"},
+	} {
+		dir := directory{t: t, path: t.TempDir()}
+		dir.write("main.hcl", c.main)
+		r, err := Import(dir.path, config.Options{Cluster: "dev"}, cluster(smallTopics("a")...), c.options)
+		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || r.Diagnostics[0].Code != c.want {
+			t.Errorf("%s\ngives %d files, %v and %+v", c.main, len(r.Files), err, r.Diagnostics)
+		}
+	}
+}
+
+func TestAnImportCountsTheBlocksThatItAddsOrChanges(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", devAndProd+"topic \"edited\" { partitions = 2 }\ntopic \"same\" {}")
+	s := cluster(smallTopics("edited", "new", "newer", "same")...)
+	s.Access, s.Values = readers("User:a new", "User:a same", "User:b new"), oneValue("quota", "User:a", "request_percentage", "50")
+	if r := dir.importAs("dev", s, Options{}); r.Topics != 3 || r.Principals != 2 || r.Values["quota"] != 1 || r.Values["broker_defaults"] != 0 {
+		t.Errorf("it counts %d topics, %d principals and %v in\n%s", r.Topics, r.Principals, r.Values, dir.text())
 	}
 }
 
@@ -574,15 +735,17 @@ func TestAnEditThatReachesAnotherClusterIsRefused(t *testing.T) {
 }
 
 func TestAnImportPromisesAnEmptyPlanOnlyIfItIsSure(t *testing.T) {
+	topics := append(smallTopics("a"), topicsOn([]state.BrokerID{3}, "b")...)
 	for main, want := range map[string]bool{
-		`topic "a" { partitions = 1 }`: true,
-		`topic "a" { partitions = 2 }`: false,
-		"balance {}":                   false,
+		`topic "a" { partitions = 1 }`:  true,
+		`topic "a" { partitions = 2 }`:  false,
+		"balance {}":                    false,
+		`balance { by = ["replicas"] }`: false,
 		"policy \"never\" {\n condition = topic.name == \"\"\n error_message = \"no\"\n}": false,
 	} {
 		dir := directory{t: t, path: t.TempDir()}
 		dir.write("main.hcl", onlyDev+main)
-		if r := dir.importAs("dev", cluster(smallTopics("a", "b")...), Options{}); r.Matches != want {
+		if r := dir.importAs("dev", cluster(topics...), Options{}); r.Matches != want {
 			t.Errorf("Matches is %v for\n%s", r.Matches, dir.text())
 		}
 	}
