@@ -179,3 +179,9 @@ func TestWhichBrokersShouldLead(t *testing.T) {
 	f := only(t, "leaders_away", findingsOfPlan(declaring(), following(), repeatedPartitions(4, ids{1, 3}, ids{2, 4})))
 	expectLocation(t, f, findings.Risky, "broker.3", diag.Source{})
 }
+
+func TestWhichBrokersCanBeUnregistered(t *testing.T) {
+	// Broker 1 runs, broker 2 has a replica, and broker 3 is declared dead.
+	d, s := declaring(config.Broker{ID: 3, Dead: true}), down(cluster(topic("a", "", ids{2})), 2, 3, 4)
+	equal(t, each(findings.EmptyBrokers(d, s), address), "broker.4")
+}

@@ -170,7 +170,7 @@ func TestADeletionSaysHowMuchIsDeleted(t *testing.T) {
 
 func TestOnlyALowerFactorLowersRedundancy(t *testing.T) {
 	s := cluster(topicOfSize("a", 1))
-	for after, want := range map[int]string{1: "from 3 to 1. If a broker is lost", 2: "lowered from 3 to 2", 4: ""} {
+	for after, want := range map[int]string{1: "from 3 to 1. If a broker is lost", 2: "lowered from 3 to 2", 3: "", 4: ""} {
 		change := plans.Change{Topic: "a", Action: plans.Update, ReplicationFactor: &plans.BeforeAfter{Before: 3, After: after}}
 		expectPart(t, each(consequences(findingsOfChanges(&config.Desired{}, s, s, change)), message), want)
 	}

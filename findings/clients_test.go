@@ -135,6 +135,7 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: busy(""), key: "cleanup.policy", value: "delete"},
 		{topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1}, Leader: 1}), key: "min.insync.replicas", value: "3"},
 		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
+		{topic: busy("max.message.bytes 9000000"), key: "max.message.bytes", value: "9000000"},
 		{topic: busy(""), key: "segment.bytes", value: "1048576"},
 		{topic: purged, key: "retention.bytes", value: "200000000000"},
 		{topic: busy(""), key: "retention.ms", value: "1000"},
@@ -188,6 +189,19 @@ func TestWhatAnotherTypeOfTimestampsDoes(t *testing.T) {
 	}
 }
 
+func TestAHigherMinISRStopsAPartitionThatIsAtTheOldOne(t *testing.T) {
+	atMinISR := topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1, 2}, Leader: 1})
+	expect(t, only(t, "writes_refused", findingsOfConfig(config.Topic{}, atMinISR, state.MinISRConfig, "3")).Summary, "to 1 partition")
+}
+
+func TestOnlyProducersOfOrdinaryTopicsCanLowerTheirBatches(t *testing.T) {
+	busy := withWriteRate(topicWithDefaults(""), 1000)
+	for _, busy.Internal = range []bool{false, true} {
+		f := only(t, "max_message_bytes_lowered", findingsOfConfig(config.Topic{}, busy, "max.message.bytes", "1000"))
+		equal(t, strings.Contains(f.Detail, "Lower their batch.size"), !busy.Internal)
+	}
+}
+
 func TestUnmeasuredProducersCount(t *testing.T) {
 	f := only(t, "keyless_records_refused", findingsOfConfig(config.Topic{}, topicWithDefaults(""), "cleanup.policy", "compact"))
 	expect(t, f.Detail, "Its traffic was not measured")
@@ -195,7 +209,7 @@ func TestUnmeasuredProducersCount(t *testing.T) {
 
 func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
-	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "remote": 100})
+	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "first_local": 500, "remote": 100})
 	tiered.Partitions[0].Offsets.Earliest = 500
 	for name, test := range map[string]struct {
 		topic            state.Topic
@@ -271,6 +285,12 @@ func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
 
 	move.Assignments[0].After = ids{2, 1, 3}
 	equal(t, each(findingsOfChanges(d, s, s, move), code), "")
+}
+
+func TestSmallSegmentsAreNamedAgainIfTheyGetSmaller(t *testing.T) {
+	before := topicWithDefaults("segment.bytes 3000000 max.message.bytes 9000000")
+	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "2000000"), summary), "(3.0 MB and 9.0 MB without this plan)")
+	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "4000000"), summary))
 }
 
 func TestAWildcardAloneIsNoUse(t *testing.T) {
@@ -375,6 +395,11 @@ func TestAReaderNeedsAGroup(t *testing.T) {
 	equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))), code), "")
 }
 
+func TestAReaderWithSeveralBlocksIsNamedOnce(t *testing.T) {
+	fares, trips := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpRead, "trips")
+	only(t, "reader_without_group", findings.Diagnose(granting(config.Desired{}, fares, trips), clusterWithACLs(fares, trips)))
+}
+
 func TestWhichConfigsHaveNoEffect(t *testing.T) {
 	for configs, want := range map[string]string{
 		"cleanup.policy compact retention.ms 5000":        `ignores retention.ms, because cleanup.policy is "compact"`,
@@ -417,6 +442,20 @@ func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
 	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail, "Raise it to 1048576 or more")
 	s.Topics[0].Config["segment.bytes"] = state.ConfigValue{Value: "100000", Source: state.SourceStatic}
 	expect(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
+}
+
+func TestAPlanRepeatsConfigsThatCannotWorkOnlyInItsScope(t *testing.T) {
+	for code, configs := range map[string][2]string{
+		"config_without_effect": {"min.compaction.lag.ms 5000", "compression.zstd.level 9"},
+		"config_blocks_upgrade": {"segment.bytes 100000", "message.format.version 2.8"},
+	} {
+		one, both := cluster(topicWithDefaults(configs[0])), cluster(topicWithDefaults(configs[0]+" "+configs[1]))
+		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: both.Topics[0].Overrides()}}}
+		equal(t, only(t, code, findingsOfPlan(d, one, one)).Kind, findings.Ineffective)
+
+		outside := findings.Change{Live: one, Without: one, With: both, InScope: plans.Only("topic.other").Has}
+		expect(t, only(t, code, findings.Compare(d, outside)).Summary, strings.Fields(configs[1])[0])
+	}
 }
 
 func TestWhoManagesATopic(t *testing.T) {

@@ -237,8 +237,10 @@ func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 		}
 		return cluster(t)
 	}
-	f := only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit, state.SourceTopic)))
-	equal(t, f.Address, "topic.a")
+	d := &config.Desired{Topics: []config.Topic{{Name: "a", Lines: map[string]diag.Source{"config.retention.bytes": line(5)}}}}
+	f := only(t, willFill, findingsOfPlan(d, cluster(), created(limit, state.SourceTopic)))
+	expectLocation(t, f, findings.Risky, "topic.a", line(5))
+	only(t, willFill, findingsOfPlan(d, cluster(topic("a", limit)), created(limit, state.SourceTopic)))
 	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created("remote.storage.enable true local."+limit, state.SourceCluster)))

@@ -3,6 +3,7 @@ package findings
 import (
 	"math"
 	"testing"
+	"time"
 
 	"ballast/state"
 )
@@ -50,6 +51,17 @@ func TestTheGrowthOfAPartitionOf900Bytes(t *testing.T) {
 		p := &state.Partition{Size: state.KnownSize(900), WriteRate: test.rate}
 		if got := growthOf(p, test.was, test.now); got != test.want {
 			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}
+
+func TestABurstCountsOnlyIfItImpliesMoreThanTheLogHolds(t *testing.T) {
+	fromSize := growth{bytes: 900, rate: 9, isGuess: true}
+	for rate, want := range map[int64]growth{1: fromSize, 9: fromSize, 10: {bytes: 1000, rate: 10, isUncertain: true}} {
+		p := &state.Partition{Size: state.KnownSize(900), WriteRate: state.KnownRate(rate), TrafficPeriod: time.Second}
+		p.Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}
+		if got := growthOf(p, retention{100, unlimited}, retention{200, unlimited}); got != want {
+			t.Errorf("%d B/s: got %+v, want %+v", rate, got, want)
 		}
 	}
 }

@@ -46,6 +46,22 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 	}
 }
 
+func TestANewDefaultDoesNotRepeatTheFindingsOfATopicsOwnChange(t *testing.T) {
+	with := func(configs, maxBytes string) *state.Snapshot {
+		a := consumed(withWriteRate(topicWithDefaults("message.timestamp.after.max.ms 1000 "+configs), 1000), offsets{"g": 1000})
+		a.Config["max.message.bytes"] = state.ConfigValue{Value: maxBytes, Source: state.SourceCluster}
+		return cluster(a)
+	}
+	before := with("message.timestamp.type LogAppendTime", "1000")
+	after := with("message.timestamp.type CreateTime compression.type uncompressed", "9000")
+	own := setting("a", "compression.type", "uncompressed")
+	own.Config = append(own.Config, setting("a", "message.timestamp.type", "CreateTime").Config...)
+	edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "message.max.bytes", Before: new("1000"), After: new("9000")}, Topics: []string{"a"}}
+	p := &plans.Plan{Changes: []plans.Change{own}, Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{edit}}}}
+	found := findingsOfWholePlan(&config.Desired{}, before, after, p)
+	equal(t, each(found, code), "batches_uncompressed; timestamps_refused; timestamps_change")
+}
+
 func TestGroupsAreReadIfATopicInheritsAnotherRetention(t *testing.T) {
 	for name, test := range map[string]struct {
 		source   state.ConfigSource

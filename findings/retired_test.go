@@ -66,6 +66,7 @@ func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 		"it also gets a DENY rule":  {stay: acls{fares}, revoked: acls{carts}, granted: acls{deny(orders)}, warns: true},
 		"it stays in the team":      {stay: acls{fares, orders}, revoked: acls{carts}},
 		"it gets new access":        {revoked: acls{carts}, granted: acls{fares}},
+		"it gets access and a DENY": {revoked: acls{carts}, granted: acls{fares, deny(orders)}},
 		"it keeps nothing":          {revoked: acls{carts}},
 		"it keeps only a DENY rule": {stay: acls{deny(fares)}, revoked: acls{carts}},
 		"it loses only a DENY rule": {stay: acls{carts}, revoked: acls{deny(fares)}},
@@ -80,6 +81,14 @@ func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 			f := only(t, "principal_keeps_access", found)
 			expectLocation(t, f, findings.Ineffective, "team.shop.principal.User:a", line(3))
 			equal(t, f.Summary, `Principal "User:a" keeps Write on topic "fares"`)
+			expect(t, f.Detail, `absent_principal "User:a" {}`)
 		})
 	}
+}
+
+func TestAnAbsentPrincipalIsNotAdvisedToBeDeclaredAbsent(t *testing.T) {
+	d := &config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}, AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}}}
+	unknown := acl("User:a", "Teleport", "fares")
+	found := findingsOfPlan(d, clusterWithACLs(unknown, acl("User:a", state.OpWrite, "shop.carts")), clusterWithACLs(unknown))
+	expect(t, only(t, "principal_keeps_access", found).Detail, "kafka-acls")
 }

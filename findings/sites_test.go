@@ -63,6 +63,14 @@ func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
 	}
 }
 
+func TestTheAdviceForABrokerWithoutASite(t *testing.T) {
+	for rack, want := range map[string]string{"x": `Add the rack to one of the site blocks: "east", "west".`, "": "Set broker.rack on them"} {
+		s := cluster()
+		s.Brokers[0].Rack = rack
+		expect(t, only(t, "rack_without_site", findings.Diagnose(inSites(), s)).Detail, want)
+	}
+}
+
 func TestASiteWithoutBrokers(t *testing.T) {
 	s := cluster()
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"))

@@ -21,6 +21,7 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		{"User:*", "client_id:a", produce, "quota_hidden"},
 		{"User:User:a", "User:b", produce, "quota_without_user"},
 		{"ip:10.0.0.1", "User:*", produce, ""},
+		{"ip:10.0.0.1", "User:*/client_id:*", produce, ""},
 		{"User:a/client_id:b", "User:a/client_id:*", produce, ""},
 		{"client_id:a", "User:*", consume, ""},
 		{"client_id:a", "User:b", produce, ""},

@@ -2,6 +2,7 @@ package plans
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"ballast/state"
@@ -38,6 +39,16 @@ func TestASealedPlanThatContradictsItselfIsRefused(t *testing.T) {
 		}
 		if _, err := Decode(&document, name); (err == nil) != (name == "nothing") {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestTheDigestCoversEachOfManyChanges(t *testing.T) {
+	p := &Plan{Changes: slices.Repeat([]Change{{Topic: "a", Action: Update}}, 130)}
+	for _, i := range []int{0, 63, 64, 129} {
+		before := Digest(p)
+		if p.Changes[i].Action = Delete; Digest(p) == before {
+			t.Errorf("the digest does not cover change %d", i)
 		}
 	}
 }

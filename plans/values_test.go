@@ -123,3 +123,18 @@ func TestAPlanThatChangesOnlyValuesIsNotEmpty(t *testing.T) {
 		t.Errorf("the edits are %+v", edits)
 	}
 }
+
+func TestTheDigestCoversAValueButNotItsLineOrItsHeirs(t *testing.T) {
+	digest := func(edit func(*ValueChange)) string {
+		c := valueChange(brokerDefaults, "log.retention.ms")
+		edit(&c)
+		return Digest(&Plan{Values: []ValueChange{c}})
+	}
+	original := digest(func(*ValueChange) {})
+	if digest(func(c *ValueChange) { c.Source.Line, c.Values[0].Topics = 7, []string{"a"} }) != original {
+		t.Error("an explanation changes the digest")
+	}
+	if digest(func(c *ValueChange) { c.Values[0].After = new("2") }) == original {
+		t.Error("another value has the same digest")
+	}
+}

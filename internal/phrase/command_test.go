@@ -15,3 +15,16 @@ func TestOnlyTheCommandsOfAdviceAreCompleted(t *testing.T) {
 		}
 	}
 }
+
+func TestACommandIsInBackticksOrEndsItsLine(t *testing.T) {
+	for advice, want := range map[string]string{
+		"Run `ballast plan`, or: ballast apply": "Run `<ballast plan>`, or: <ballast apply>",
+		"ballast cannot do that.":               "ballast cannot do that.",
+		"Run `git pull`.":                       "Run `git pull`.",
+		"Note: ballast needs `git` for that.":   "Note: ballast needs `git` for that.",
+	} {
+		if got := ReplaceCommands(advice, func(command string) string { return "<" + command + ">" }); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -131,6 +131,8 @@ func TestMetricsHaveHelpAndType(t *testing.T) {
 	text := metricsText(t, time.Unix(1_767_312_000, 0))
 	for _, want := range []string{
 		`ballast_drift{cluster="lab"} 1`,
+		`ballast_drift_errored{cluster="lab"} 0`,
+		`ballast_partitions_in_flight{cluster="lab"} 1`,
 		`ballast_drift_changes{cluster="lab",kind="partitions",team="",topic="orders"} 1`,
 		`ballast_partitions_under_min_isr{cluster="lab"} 2`,
 		`ballast_broker_leaders{broker="1",cluster="lab",rack="r1"} 3`,
@@ -251,6 +253,30 @@ func TestMetricsHaveNoZeroForWhatIsUnread(t *testing.T) {
 		if strings.Contains(b.String(), sample) != want {
 			t.Errorf("%s: want %t in:\n%s", sample, want, b.String())
 		}
+	}
+}
+
+func TestMetricsCountPendingChangesAndGiveTheAgeOfTheOldest(t *testing.T) {
+	var b strings.Builder
+	r := &Report{Pending: []Pending{{AgeSeconds: 5}, {AgeSeconds: 90}, {AgeSeconds: 7}}}
+	if err := r.WriteMetrics(&b, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{`ballast_pending_keys{cluster=""} 3`, `ballast_pending_oldest_seconds{cluster=""} 90`} {
+		if !strings.Contains(b.String(), want+"\n") {
+			t.Errorf("the metrics lack %s:\n%s", want, &b)
+		}
+	}
+}
+
+func TestAReportHasTheLoadAfterAFailure(t *testing.T) {
+	p := state.Partition{Replicas: list(1, 2), ISR: list(1, 2), Leader: 1, WriteRate: state.KnownRate(1), ReadRate: state.KnownRate(100)}
+	s := &state.Snapshot{
+		Brokers: []state.Broker{{ID: 1, Alive: true}, {ID: 2, Alive: true}},
+		Topics:  []state.Topic{{Name: "orders", Partitions: []state.Partition{p}}},
+	}
+	if f := Make("", &plans.Plan{}, s, &config.Desired{}).Failover; f == nil || f.Broker.NetworkOut < 100 {
+		t.Errorf("got %+v", f)
 	}
 }
 

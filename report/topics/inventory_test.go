@@ -61,3 +61,22 @@ func TestOnlyKnownRatesHaveAPeriodAndAPrecision(t *testing.T) {
 		}
 	}
 }
+
+func TestATopicNamesTheApplicationThatManagesIt(t *testing.T) {
+	for name, want := range map[string]string{"app-sums-changelog": "Kafka Streams", "orders": ""} {
+		r, err := topics.Make(&config.Desired{}, &state.Snapshot{Topics: []state.Topic{{Name: name}}}, topics.Options{})
+		if err != nil || r.Topics[0].ManagedBy != want {
+			t.Errorf("%s: got %+v, %v", name, r, err)
+		}
+	}
+}
+
+func TestUnknownWritesAreNotIdleInASnapshotWithoutAPeriod(t *testing.T) {
+	s := &state.Snapshot{Topics: []state.Topic{
+		{Name: "a", Partitions: []state.Partition{{ReadRate: state.KnownRate(0)}}},
+		{Name: "busy", Partitions: []state.Partition{{WriteRate: state.KnownRate(1)}}},
+	}}
+	if r, err := topics.Make(&config.Desired{}, s, topics.Options{Idle: true}); err != nil || len(r.Topics) > 0 || r.Unmeasured != 1 {
+		t.Errorf("got %+v, %v", r, err)
+	}
+}
