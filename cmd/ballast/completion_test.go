@@ -103,3 +103,9 @@ func TestCompletionOffersOnlyWhatFitsOnItsLine(t *testing.T) {
 		}
 	}
 }
+
+func TestARequestForCompletionsWithoutArgumentsIsAnError(t *testing.T) {
+	if code, out, errOut := ballast(completeRequest); code != exitError || out != "" {
+		t.Errorf("exit %d: %s%s", code, out, errOut)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
 )
 
@@ -130,6 +132,86 @@ func TestADumbTerminalGetsNoColours(t *testing.T) {
 	for name, want := range map[string]bool{"xterm": true, "dumb": false} {
 		if t.Setenv("TERM", name); usesColor(theirs) != want {
 			t.Errorf("with TERM=%s, the use of colours is not %t", name, want)
+		}
+	}
+}
+
+func TestOnlyATerminalHasAWidthAndOnlyItsTextHasABar(t *testing.T) {
+	_, theirs := pty(t)
+	defer theirs.Close()
+	for name, test := range map[string]struct {
+		stream io.Writer
+		format string
+		width  int
+		bar    bool
+	}{
+		"text on a terminal": {theirs, formatText, 80, true},
+		"JSON on a terminal": {theirs, formatJSON, 80, false},
+		"text in a log":      {io.Discard, formatText, 0, false},
+	} {
+		flags := flag.NewFlagSet("apply", flag.ContinueOnError)
+		flags.String("log-format", test.format, "")
+		o := eventOptions(cli.NewContext(&cli.App{ErrWriter: test.stream}, flags, nil))
+		if width := terminalWidth(test.stream); width != test.width || o.Bar != test.bar {
+			t.Errorf("%s: %d columns, and the bar is %t", name, width, o.Bar)
+		}
+	}
+}
+
+func TestNobodyAtATerminalIsWarnedOfALocalJournal(t *testing.T) {
+	b := newBranch(t, "")
+	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\n", b.box.Bootstrap()[0]))
+	for _, stream := range []string{"stdin", "stderr", "none"} {
+		b.write("main.hcl", strings.Replace(topicC, `"c"`, `"`+stream+`"`, 1))
+		ours, theirs := pty(t)
+		var out bytes.Buffer
+		cmd := exec.Command(os.Args[0], "apply", "-auto-approve", b.dir)
+		cmd.Stderr = &out
+		switch stream {
+		case "stdin":
+			cmd.Stdin = theirs
+		case "stderr":
+			cmd.Stderr = theirs
+		}
+		b.must(cmd.Start())
+		theirs.Close()
+		// Reading fails once the program has closed the terminal.
+		shown, _ := io.ReadAll(ours)
+		b.must(cmd.Wait())
+		if said := out.String() + string(shown); strings.Contains(said, "The journal is a local file") != (stream == "none") {
+			t.Errorf("with a terminal on %s:\n%s", stream, said)
+		}
+	}
+}
+
+func TestAWatchClearsTheScreenOnlyForTextOnATerminal(t *testing.T) {
+	b := newBranch(t, "")
+	for _, test := range []struct {
+		format             string
+		onTerminal, clears bool
+	}{
+		{formatText, true, true},
+		{formatJSON, true, false},
+		{formatText, false, false},
+	} {
+		ours, theirs := pty(t)
+		cmd := exec.Command(os.Args[0], "status", "-watch", "-format", test.format, b.dir)
+		var out io.Reader = ours
+		if test.onTerminal {
+			cmd.Stdout = theirs
+		} else {
+			pipe, err := cmd.StdoutPipe()
+			b.must(err)
+			out = pipe
+		}
+		b.must(cmd.Start())
+		theirs.Close()
+		first, err := bufio.NewReader(out).ReadString('\n')
+		b.must(errors.Join(err, cmd.Process.Signal(os.Interrupt)))
+		_, _ = io.Copy(io.Discard, out)
+		b.must(cmd.Wait())
+		if strings.Contains(first, "\x1b[2J") != test.clears {
+			t.Errorf("%+v begins with %q", test, first)
 		}
 	}
 }

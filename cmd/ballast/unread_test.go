@@ -352,6 +352,14 @@ func TestAdvertisedAddressesThatCannotBeReachedEndEveryCommand(t *testing.T) {
 	}
 }
 
+func TestASnapshotWarnsOfWhatItLacks(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		r.fail(sandbox.Dropped, 2)
+		r.expect(exitDone, "snapshot", "Warning", "Cannot read the configs", "of broker 2")
+	})
+}
+
 func TestDriftFailsOnlyIfItNeedsTheBrokerBehindAFirewall(t *testing.T) {
 	t.Parallel()
 	for hcl, want := range map[string]struct {

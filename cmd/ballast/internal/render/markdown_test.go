@@ -149,6 +149,18 @@ func TestACommentAlwaysShowsARemovedDenial(t *testing.T) {
 
 func TestACommentHasATimeOnlyIfTheClusterWasRead(t *testing.T) {
 	for _, takenAt := range []string{"", "2026-01-01T00:00:00Z"} {
-		checkShown(t, comment(t, &plans.Plan{Cluster: plans.Cluster{TakenAt: takenAt}}), takenAt != "", " as of ")
+		p := &plans.Plan{Cluster: plans.Cluster{TakenAt: takenAt}}
+		checkShown(t, comment(t, p), takenAt != "", " as of ")
+		inOrder(t, comment(t, p), "\n\n"+Summary(p))
+	}
+}
+
+func TestAMessageIsCutOnlyIfItIsTooLong(t *testing.T) {
+	longest := strings.Repeat("ä", maxMessageLength)
+	if got := truncateMessage(longest + "."); got != longest {
+		t.Errorf("a message that fits becomes %s", got)
+	}
+	if got := truncateMessage(longest + "ä"); !strings.HasSuffix(got, "ä …") || len([]rune(got)) != maxMessageLength {
+		t.Errorf("a longer message becomes %s", got)
 	}
 }

@@ -21,6 +21,17 @@ func TestAJobFoldsThePendingChangesOfEarlierMerges(t *testing.T) {
 	}
 }
 
+func TestManyCancelledChangesAreFolded(t *testing.T) {
+	keys := slices.Repeat([]plans.Key{plans.TopicKey("a", plans.FieldExists, "")}, layout.FoldTopics+2)
+	for _, full := range []bool{false, true} {
+		var out strings.Builder
+		if err := CancelledChanges(&out, keys, layout.Options{Full: full}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, out.String(), !full, "2 more changes")
+	}
+}
+
 func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 	retention := plans.TopicKey("a", plans.FieldConfig, "retention.ms")
 	consent := plans.TopicKey("a", plans.FieldConsent, "allow_data_loss")

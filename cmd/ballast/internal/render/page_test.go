@@ -75,6 +75,31 @@ func TestAPageShowsWhatMattersWithoutItsScript(t *testing.T) {
 		`Topic &#34;old&#34;: Deletes all records (5 GB)`, "Broker 4 is dead", `<td data-head="broker">5</td><td class="left" data-head="rack">ラック</td>`, `<script type="application/json"`)
 }
 
+func TestAPageSaysHowMuchIsCopiedEvenIfTheSizeIsUnknown(t *testing.T) {
+	for want, p := range map[string]*plans.Plan{
+		"":                         {},
+		"to copy: 1.2 GB":          {Summary: plans.Summary{BytesToCopy: 12e8}},
+		"to copy: of unknown size": {Estimate: plans.Estimate{UnknownSizes: 1}},
+	} {
+		var got string
+		for _, tile := range planTiles(p) {
+			got += tile.Label + ": " + tile.Text
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAPageShowsTheRisksOfATopicWithItsChange(t *testing.T) {
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "old", Action: plans.Delete, Risks: []plans.Risk{
+		{Code: "topic_deleted", Message: "a loss"}, {Code: "few_replicas", Message: "ignored", Ignored: true}, {Code: "no_leader", Message: "a risk"},
+	}}}}
+	if got := planData(p).Topics[0].Notices; !slices.Equal(got, []topicNotice{{Loss: true, Text: "a loss"}, {Text: "a risk"}}) {
+		t.Errorf("the notices are %+v", got)
+	}
+}
+
 func TestABrowserDrawsTheClusterAndTheTopics(t *testing.T) {
 	dom := openInBrowser(t, pageOf(t, sample()), `document.querySelectorAll("details").forEach((d) => { d.open = true; });`)
 	for _, want := range []string{

@@ -422,3 +422,13 @@ func TestBrokersHaveAColumnForTheirSite(t *testing.T) {
 		checkShown(t, statusText(t, r), site != "", "broker site rack", "1 east r1")
 	}
 }
+
+func TestAPlanExplainsTheTrafficOfBrokers(t *testing.T) {
+	for _, u := range []state.Usage{{}, {NetworkIn: new(int64(1e6)), Seconds: 3600}} {
+		p := sample()
+		p.Brokers[0].Before.Usage, p.Brokers[0].After.Usage = u, u
+		for _, output := range []string{draw(t, p, layout.Options{}), pageOf(t, p)} {
+			checkShown(t, output, u.NetworkIn != nil, "Traffic is the mean of the last 1h.")
+		}
+	}
+}

@@ -38,6 +38,16 @@ func TestTheReasonOfAStopNamesTheCluster(t *testing.T) {
 	}
 }
 
+func TestAnElectionSaysWhyItStopped(t *testing.T) {
+	for _, reason := range []string{"", "interrupted"} {
+		var b strings.Builder
+		if err := ElectResult(&b, apply.ElectResult{Reason: reason}, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), reason != "", "Stopped: "+reason)
+	}
+}
+
 func TestAStoppedRunSaysWhatFitsItsEnd(t *testing.T) {
 	for want, r := range map[string]apply.Result{
 		"ballast apply -resume":         {},

@@ -92,3 +92,23 @@ func TestStatusExplainsTheTrafficOfBrokers(t *testing.T) {
 		checkShown(t, text, u.Approximate, "~ marks an estimate", "~1.0")
 	}
 }
+
+func TestStatusHasARowForEachCopy(t *testing.T) {
+	move := status.Move{TopicPartition: state.TopicPartition{Topic: "orders"}, Adding: []state.BrokerID{3, 4}, Ours: true, Copies: []status.Copy{
+		{Broker: 3, Alive: true, Bytes: new(int64(40)), Of: new(int64(100)), Rate: new(5.0), Left: new(12.0)}, {Broker: 4},
+	}}
+	checkShown(t, statusText(t, &status.Report{Moves: []status.Move{move}}), true,
+		"orders-0 adds brokers 3, 4 3 40 B of 100 B 5 B/s 12s ballast 4 broker is down ballast")
+}
+
+func TestHeavyPartitionsHaveRatesOnlyIfTheyWereMeasured(t *testing.T) {
+	load := status.PartitionLoad{TopicPartition: state.TopicPartition{Topic: "orders"}, Leader: 1, Bytes: new(int64(100))}
+	for _, want := range []string{"partition size leader orders-0 100 B 1", "partition size writes reads leader orders-0 100 B 2 B/s 3 B/s 1"} {
+		var b strings.Builder
+		if err := Status(&b, &status.Report{Largest: []status.PartitionLoad{load}}, layout.Options{Full: true}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), true, want)
+		load.WriteRate, load.ReadRate = new(int64(2)), new(int64(3))
+	}
+}

@@ -22,3 +22,13 @@ func TestTopicsSayWhichPeriodTheirTrafficCovers(t *testing.T) {
 		checkShown(t, b.String(), list != nil, "Traffic", "orders")
 	}
 }
+
+func TestTopicsHaveAColumnForTheirManagerOnlyIfOneHasIt(t *testing.T) {
+	for _, manager := range []string{"", "Kafka Streams"} {
+		var b strings.Builder
+		if err := Topics(&b, &topics.Report{Topics: []topics.Topic{{Name: "a"}, {Name: "b", ManagedBy: manager}}}, layout.Options{}); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), manager != "", "managed by", "Kafka Streams")
+	}
+}
