@@ -499,3 +499,9 @@ func TestCancelKeepsAStartedChangeThatCopiesNothing(t *testing.T) {
 	_, closed := Cancelled(mustDecide(t, mergeOf(t, drain+`unmanaged { replicas = "drain" }`, waiting, cluster("")), acceptAll).Cursor)
 	expectEqual(t, "a drain that has copied nothing yet", closed, nil)
 }
+
+func TestACopyInTheJournalOfAnEarlierVersionCanBeCancelledAfterAnotherRun(t *testing.T) {
+	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Started: true}
+	_, closed := Cancelled(decide(t, withFactor(3), withFactor(3), cluster(""), acceptAll, earlier).Cursor)
+	expectEqual(t, "closed", closed, []plans.Key{factorKey})
+}

@@ -80,3 +80,11 @@ func TestWhichDriftARunNames(t *testing.T) {
 		expectEqual(t, name, (&Notes{Drift: test.notes.Drift}).Lines(), test.want)
 	}
 }
+
+func TestAnErrorFailsOnlyTheRunThatAddsIt(t *testing.T) {
+	for base, want := range map[string][]plans.Address{`topic "a" {}`: {"topic.a"}, brokenTopic: nil} {
+		d := decide(t, base, brokenTopic+"\n", cluster(""), acceptAll)
+		expectEqual(t, base+": notes", len(d.Unreadable), 1)
+		expectEqual(t, base+": own", d.Addresses(), want)
+	}
+}

@@ -81,6 +81,12 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 		"one that is applied already": {withSegment(1), withSegment(2), cluster("2"), segment, ""},
 		"one that cannot be read":     {withSegment(1), withSegment(2), noConfigs, segment, "topic.a config segment.ms"},
 		"one of a hidden topic":       {withSegment(1), withSegment(2), hidden, segment, "topic.a config segment.ms"},
+		"one without a snapshot":      {withSegment(1), withSegment(2), nil, segment, ""},
+		"a retention that cannot be read": {
+			withRetention(1), withRetention(7), noConfigs,
+			[]plans.KeyChange{{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Before: "1 day", After: "7 days"}},
+			"topic.a config retention.ms",
+		},
 		"one that conflicts": {
 			withSegment(1), withSegment(2), cluster("3"), conflicting("it is 3 ms, not 1 ms as expected"), "topic.a config segment.ms",
 		},
@@ -342,6 +348,9 @@ func TestWhenConsentHasItsOwnLineInAReview(t *testing.T) {
 		"the base cannot be read":      {brokenTopic, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all + "; : " + all},
 		"the size is unknown":          {`absent_topic "a" {}`, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all},
 		"the snapshot lacks the topic": {`absent_topic "a" {}`, `absent_topic "a" { max_bytes = 5 }`, &state.Snapshot{}, "max_bytes: " + all},
+		"two kinds of consent": {
+			`absent_topic "a" {}`, "absent_topic \"a\" {\n allow_remote = true\n max_bytes = 5\n}", week, "allow_remote: " + all + "; max_bytes: " + all,
+		},
 		"a harmless config is pending": {
 			block(`config = { "retention.ms" = "1d", "segment.ms" = 1 }`), block(`config = { "retention.ms" = "1d", "segment.ms" = 1 }`, consent), week,
 			"allow_data_loss: " + day,
@@ -355,4 +364,13 @@ func TestWhenConsentHasItsOwnLineInAReview(t *testing.T) {
 func TestAReviewSaysIfItComparesWithAnotherCommitAlthoughNothingDiffers(t *testing.T) {
 	p := pullRequest(t, "{", withFactor(2), cluster(""), state.AppliedCommit{Commit: withFactor(2)}).Review(acceptAll)
 	expectEqual(t, "warnings", lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Code }), []string{"base_replaced"})
+}
+
+func TestAReviewAddsOnlyTheNewWarningsThatItsPlanDoesNotCover(t *testing.T) {
+	warningsAt := func(addresses ...string) []diag.Diagnostic {
+		return lists.Map(addresses, func(a string) diag.Diagnostic { return diag.Diagnostic{Severity: diag.SeverityWarning, Address: a} })
+	}
+	base := &Version{Loaded: &config.Loaded{Diagnostics: warningsAt("topic.old")}}
+	head := &Version{Loaded: &config.Loaded{Diagnostics: warningsAt("", "topic.old", "topic.planned", "topic.shown", "topic.new")}}
+	expectEqual(t, "added", newWarnings(base, head, plans.Only("topic.planned"), warningsAt("topic.shown")), warningsAt("topic.new"))
 }

@@ -191,6 +191,7 @@ func TestAReviewShowsWhatADefaultDeletes(t *testing.T) {
 		"the snapshot is too old":  {withDefaults(days(7)), withDefaults(days(1)), 1, "log.retention.ms: " + day, false, true},
 		"it was raised by hand":    {withDefaults(days(1)), withDefaults(days(2)), 7, "log.retention.ms: ", false, false},
 		"a new block":              {"", withDefaults(days(1)), 7, "log.retention.ms: " + day, true, true},
+		"a new, longer one":        {"", withDefaults(days(7)), 1, "log.retention.ms: ", true, false},
 		"a removed block":          {withDefaults(days(7)), "", 7, "log.retention.ms: ", false, false},
 		"a reset":                  {withDefaults(days(7)), withDefaults(""), 7, `log.retention.ms: an unknown number of records in topic "a"`, true, true},
 		"consent to a pending one": {withDefaults(days(1)), withDefaults(days(1), consent), 7, "allow_data_loss: " + day, false, false},
@@ -217,7 +218,8 @@ func TestAReviewShowsWhatADefaultDeletes(t *testing.T) {
 		listed := lists.Map(p.Review.Keys, func(k plans.KeyChange) string { return k.Item + ": " + k.Loss })
 		expectEqual(t, name, strings.Join(listed, "; "), test.want)
 		expectEqual(t, name+": planned", len(p.Scope.Keys) > 0, test.planned)
-		expectEqual(t, name+": fails", slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "data_loss" }), test.fails)
+		isLoss := func(d diag.Diagnostic) bool { return d.Code == "data_loss" && d.Address == "broker_defaults" }
+		expectEqual(t, name+": fails", slices.ContainsFunc(p.Diagnostics, isLoss), test.fails)
 	}
 }
 
@@ -226,4 +228,32 @@ func TestAReviewShowsThatAQuotaGoesWithItsBlock(t *testing.T) {
 	key := plans.ValueKey(appQuota, "producer_byte_rate")
 	expectEqual(t, "listed", p.Review.Keys, []plans.KeyChange{{Key: key, Before: "1.0 MB/s", After: "unset"}})
 	expectEqual(t, "planned", p.Scope.Keys, []plans.Key{key})
+}
+
+func TestAReviewPlansADefaultRetentionThatCannotBeRead(t *testing.T) {
+	p := review(t, withDefaults(`"log.retention.ms" = "1d"`), withDefaults(`"log.retention.ms" = "7d"`), cluster(""))
+	expectEqual(t, "planned", formatKeys(p.Scope.Keys), "broker_defaults value log.retention.ms")
+}
+
+func TestAReviewShowsWithdrawnConsentAlthoughAnotherLabelHasTheBlock(t *testing.T) {
+	pr := pullRequest(t, withDefaults("", "allow_data_loss = true"), withDefaults(""), cluster(""))
+	pr.Head.Desired.Neighbors.Values = map[state.Entity]bool{brokerDefaults: true}
+	expectEqual(t, "listed", lists.Map(pr.Review(acceptAll).Review.Keys, func(k plans.KeyChange) string { return k.Item }), []string{allowDataLoss})
+}
+
+func TestThePlannerFindsARemovedQuotaAmongOthers(t *testing.T) {
+	const other = `quota "User:other" { request_percentage = 5 }`
+	decide(t, withQuota(1)+other, other, clusterWithQuota(1), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		expectEqual(t, "the block", d.ValueBlock(appQuota), &config.ValueBlock{Entity: appQuota})
+		return acceptAll(d, scope)
+	})
+}
+
+func TestANewDefaultIsComparedWithTheLiveOneForATopicWithUnknownConfigs(t *testing.T) {
+	for retention, loses := range map[string]bool{"1d": true, "7d": false} {
+		live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": "604800000"})
+		live.Topics[0].Config = nil
+		p := review(t, "", withDefaults(`"log.retention.ms" = "`+retention+`"`), live)
+		expectEqual(t, retention, p.Review.Keys[0].Loss != "", loses)
+	}
 }

@@ -83,6 +83,7 @@ func TestWhatHasErrorsCountsAsItWasLastApplied(t *testing.T) {
 		"one of them is fixed":             {[]string{"t: t1=1 u: u1=1", "t: ! u: u1=2", "t: ! u: !", "t: ! u: u1=2"}, "", "0[t]"},
 		"a topic breaks":                   {[]string{"t: t1=1 t2=1", "t: t1=! t2=2"}, "t2 replicas", "0[t]"},
 		"each topic has its own commit":    {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: t1=! t2=!", "t: t1=2 t2=2"}, "t1 replicas", ""},
+		"one is fixed as another breaks":   {[]string{"t: t1=1 t2=1", "t: t1=! t2=1", "t: t1=1 t2=!"}, "", "1[t]"},
 		"a topic, and then its folder":     {[]string{"t: t1=1 t2=1", "t: t1=! t2=2", "t: !", "t: t1=1 t2=2"}, "", ""},
 		"a topic of the top folder":        {[]string{"a=1 t: t1=1", "a=! t: t1=2"}, "t1 replicas", "0[]"},
 		"a topic that had been removed":    {[]string{"t: t1=1 t2=1", "t: t1=!", "t: t1=! t2=!", "t: t1=1 t2=1"}, "t2 leaders, t2 replicas", ""},
@@ -210,4 +211,19 @@ func TestWhichCommitsABaseConsistsOf(t *testing.T) {
 		base, _ := ReadBase(first, applied, func(commit, _ string, only config.Part) (*Version, error) { return versionOf(t, commit, only), nil })
 		expectEqual(t, name, lists.Map(base, func(v *Version) string { return v.Commit }), lists.Map(test.want, commitOf))
 	}
+}
+
+func TestAHeadWithErrorsIsPlannedWithEachBlockOnce(t *testing.T) {
+	const top = "topic \"a\" {}\nabsent_topic \"b\" {}\nprincipal \"User:app\" {}\n---\n"
+	decide(t, top+"topic \"t1\" {}\nabsent_topic \"t2\" {}", top+"{", cluster(""), func(d *config.Desired, scope plans.Scope) *plans.Plan {
+		expectEqual(t, "topics", lists.Map(d.Topics, func(t config.Topic) string { return t.Name }), []string{"a", "t1"})
+		expectEqual(t, "absent topics", lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name }), []string{"b", "t2"})
+		expectEqual(t, "principals", lists.Map(d.Principals, blockOf), []config.Grantee{{Principal: "User:app"}})
+		return acceptAll(d, scope)
+	})
+}
+
+func TestAPrincipalStaysUnknownIfItsFolderBreaksToo(t *testing.T) {
+	d := playRuns(t, []string{"t: +!", "t: !", "t: +t1"})
+	expectEqual(t, "reported", d.Addresses(), []plans.Address{"team.t.principal.User:app"})
 }

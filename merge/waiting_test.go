@@ -174,3 +174,10 @@ func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
 		expectEqual(t, "pending with "+live, len(decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Pending), want)
 	}
 }
+
+func TestAChangeThatWaitsForAFixIsNoConflictYet(t *testing.T) {
+	pending := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	for head, want := range map[string]int{withFactor(3): 1, brokenTopic: 0} {
+		expectEqual(t, head, len(decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Conflicts), want)
+	}
+}

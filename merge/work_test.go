@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"slices"
 	"testing"
 
 	"ballast/apply/journal"
@@ -27,21 +28,24 @@ func TestWhichRequestsCloseAKey(t *testing.T) {
 		{ID: 6, Kind: plans.Revoke, ACLs: []state.ACL{{}}},
 		{ID: 7, Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a", Partition: 1}}},
 		{ID: 8, Kind: plans.ElectLeaders, Topic: "a", Moves: []plans.Move{{Topic: "a", Partition: 2}}},
+		{ID: 9, Kind: plans.SetValues, Address: plans.EntityAddress(appQuota), Config: []plans.StepConfig{{Name: "request_percentage"}}},
 	}}
 	step := func(id int) []journal.Request { return []journal.Request{journal.StepRequest(&p.Steps[id-1])} }
 	move, election := journal.MoveRequest(plans.Reassign, "a", 1), journal.MoveRequest(plans.ElectLeaders, "a", 2)
 	for key, want := range map[plans.Key][]journal.Request{
-		of("new", plans.FieldExists):             step(1),
-		of("new", plans.FieldPartitions):         step(1),
-		of("old", plans.FieldExists):             step(2),
-		of("a", plans.FieldPartitions):           step(3),
-		segmentKey:                               step(4),
-		plans.ACLKey(acl):                        step(5),
-		plans.ACLKey(state.ACL{}):                step(6),
-		factorKey:                                {move},
-		of("a", plans.FieldReplicas):             {move, election},
-		of("a", plans.FieldLeaders):              {move, election},
-		plans.BrokerKey(1, plans.FieldDrain, ""): nil,
+		of("new", plans.FieldExists):                   step(1),
+		of("new", plans.FieldPartitions):               step(1),
+		of("old", plans.FieldExists):                   step(2),
+		of("a", plans.FieldPartitions):                 step(3),
+		segmentKey:                                     step(4),
+		plans.ACLKey(acl):                              step(5),
+		plans.ACLKey(state.ACL{}):                      step(6),
+		factorKey:                                      {move},
+		of("a", plans.FieldReplicas):                   {move, election},
+		of("a", plans.FieldLeaders):                    {move, election},
+		plans.BrokerKey(1, plans.FieldDrain, ""):       nil,
+		plans.ValueKey(appQuota, "request_percentage"): step(9),
+		plans.AbsentKey("User:app"):                    slices.Concat(step(5), step(9)),
 	} {
 		expectEqual(t, key.Words(), started(key, p).Awaits, want)
 	}
@@ -91,5 +95,13 @@ func TestABrokerThatGivesUpItsLeadersCopiesNothing(t *testing.T) {
 	p := &plans.Plan{LogDirMoves: []plans.LogDirMove{{Cause: "broker.1"}}}
 	for field, want := range map[plans.Field]bool{plans.FieldDrain: true, plans.FieldLeaders: false} {
 		expectEqual(t, string(field), started(plans.BrokerKey(1, field, ""), p).Copying, want)
+	}
+}
+
+func TestACauseThatOnlyReordersReplicasCopiesNothing(t *testing.T) {
+	move := plans.Assignment{Before: []state.BrokerID{1, 2}, After: []state.BrokerID{2, 3}, Causes: []plans.Address{"broker.1", plans.BalanceAddress}}
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "a", Assignments: []plans.Assignment{move}}}}
+	for key, want := range map[plans.Key]bool{plans.BrokerKey(1, plans.FieldDrain, ""): true, plans.BalanceKey: false} {
+		expectEqual(t, key.Words(), started(key, p).Copying, want)
 	}
 }

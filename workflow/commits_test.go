@@ -103,6 +103,7 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		"that label in another directory":    {cursor: journal.Cursor{Cluster: "old", Dir: "other", Commit: first}},
 		"that label in another repository":   {cursor: journal.Cursor{Cluster: "old", Dir: "kafka", Commit: foreign}},
 		"that of another label":              {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: head}},
+		"that of a label that it never had":  {cursor: journal.Cursor{Cluster: "dev", Dir: "kafka", Commit: first}},
 		"that of an earlier version":         {cursor: journal.Cursor{Commit: first}, continues: true},
 		"one that may be another repository": {cursor: journal.Cursor{Commit: foreign}, since: "HEAD"},
 	} {
@@ -194,5 +195,21 @@ func TestARunRecordsThatItsFilesWereNotCommitted(t *testing.T) {
 	writeConfig(t, ws.Options.Dir, devBlock)
 	if edited := ws.Commit(t.Context()); clean != head || edited != head+"-dirty" {
 		t.Errorf("got %q, and %q after an edit", clean, edited)
+	}
+}
+
+func TestACursorWithoutADirectoryIsFoundOnlyByItsName(t *testing.T) {
+	cursors := map[string]journal.Cursor{"kafka": {Commit: "old"}}
+	for dir, want := range map[string]string{"kafka": "kafka", "other": ""} {
+		if name, c := cursorOf(cursors, "", dir); name != want || c.Dir != want {
+			t.Errorf("in %s: got %q, %+v", dir, name, c)
+		}
+	}
+}
+
+func TestAReviewOutsideOfGitFailsWithAnEmptyConfiguration(t *testing.T) {
+	ws := newWorkspace(t, filepath.Join(t.TempDir(), "missing"))
+	if p := Review(t.Context(), ws, "HEAD").Plan; !p.Errored || ws.Loaded == nil {
+		t.Errorf("got %+v, %+v", p.Diagnostics, ws.Loaded)
 	}
 }

@@ -1,9 +1,14 @@
 package workflow
 
 import (
+	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
+	"ballast/config"
 	"ballast/config/importer"
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -40,10 +45,12 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"the id is another":            {hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is another cluster"},
 		"a new label has a known id":   {hcl: prod, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
 		"a new label has a new id":     {hcl: `cluster "prod" { cluster_id = "other" }`, label: "dev", snap: snapshotOf("a")},
+		"the other block has errors":   {hcl: `cluster "prod" { cluster_id = [] }`, label: "dev", snap: snapshotOf("a"), want: "would have errors"},
 		"neither label has an id":      {hcl: `cluster "prod" {}`, label: "dev", snap: withoutID},
 		"a new label has no source":    {hcl: prod, label: "dev", want: `Unknown cluster "dev"`},
 		"the files are for no label":   {hcl: `topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: "does not say which cluster it is for"},
 		"teams are for any label":      {hcl: `team "t" { topics = ["t*"] }`, label: "dev", snap: snapshotOf("a")},
+		"a label is no source":         {hcl: `team "t" { topics = ["t*"] }`, label: "dev", want: "No cluster is configured"},
 		"the ACLs timed out":           {snap: with(snapshotOf("a"), state.PartACLs, state.CauseTimeout), want: "Cannot read the ACLs"},
 		"the quotas timed out":         {snap: with(snapshotOf("a"), state.Quotas.Part(), state.CauseTimeout), want: "Cannot read the quotas"},
 		"the ACLs are denied":          {snap: with(snapshotOf("a"), state.PartACLs, state.CauseUnauthorized)},
@@ -102,4 +109,71 @@ func TestAFirstImportOfAnEmptyClusterWritesNothing(t *testing.T) {
 	useCluster(t, ws, snapshotOf())
 	_, err := Import(t.Context(), ws, importer.Options{}, func(path string) { t.Errorf("%s was written", path) })
 	expectError(t, "the import", err, "has no topics yet")
+}
+
+func TestWhichClusterBlockAnImportAdds(t *testing.T) {
+	const other, team = "cluster \"prod\" { cluster_id = \"other\" }\n", "team \"t\" { topics = [\"t*\"] }\n"
+	for name, test := range map[string]struct {
+		hcl, label string
+		// want has the labels after the import, and added is the one that it reports as added beside others.
+		want, added string
+	}{
+		"a first one":                {want: "shop"},
+		"one beside teams":           {hcl: team, want: "shop"},
+		"none for declared topics":   {hcl: `topic "b" {}`},
+		"one beside another":         {hcl: other, label: "dev", want: "dev prod", added: "dev"},
+		"none for one that is known": {hcl: other + devBlock, label: "dev", want: "dev prod"},
+	} {
+		ws := newWorkspace(t, filepath.Join(t.TempDir(), "shop"))
+		writeConfig(t, ws.Options.Dir, test.hcl)
+		ws.Options.Config.Cluster = test.label
+		useCluster(t, ws, snapshotOf("a"))
+		var written []string
+		r, err := Import(t.Context(), ws, importer.Options{}, func(path string) { written = append(written, path) })
+		must(t, err)
+		if got := strings.Join(lists.SortedUnique(config.ClusterNames(ws.Options.Dir)), " "); got != test.want || r.AddedCluster != test.added {
+			t.Errorf("%s: got the labels %q, added: %q", name, got, r.AddedCluster)
+		}
+		if !slices.Equal(written, lists.Map(r.Files, func(f importer.File) string { return filepath.Join(ws.Options.Dir, f.Name) })) {
+			t.Errorf("%s: got the files %q", name, written)
+		}
+	}
+}
+
+func TestAFirstImportWritesWhatAClusterHasBesidesTopicsOfUsers(t *testing.T) {
+	withACL, withQuota := snapshotOf(), snapshotOf()
+	withACL.Access = &state.Access{Authorizer: true, ACLs: declaredBy(t, `principal "User:app" { reads = ["a"] }`).Principals[0].ACLs}
+	withQuota.Values = map[string]*state.ValueSet{state.Quotas.Block: {Entities: map[string]map[string]string{"User:app": {"request_percentage": "5"}}}}
+	for name, test := range map[string]struct {
+		snap   *state.Snapshot
+		source func(*Workspace, *state.Snapshot)
+	}{
+		"an internal topic": {snapshotOf("__consumer_offsets"), func(ws *Workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
+		"an ACL":            {withACL, func(ws *Workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
+		"a quota":           {withQuota, func(ws *Workspace, s *state.Snapshot) { useSnapshot(t, ws, s) }},
+	} {
+		ws := newWorkspace(t, t.TempDir())
+		test.source(ws, test.snap)
+		_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+		expectError(t, name, err, "")
+	}
+}
+
+func TestAnImportWarnsOfWhatItCouldNotRead(t *testing.T) {
+	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	snap.AddUnread(state.Unread{What: state.PartQuorum, Reason: "why", Cause: state.CauseTimeout})
+	useSnapshot(t, ws, snap)
+	view := record(ws)
+	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	must(t, err)
+	expectText(t, "shown", view.shown, "quorum")
+}
+
+func TestAnImportComparesIDsWithoutTheSecretsAndBlocksOfOtherClusters(t *testing.T) {
+	const sasl = "sasl {\n mechanism = \"PLAIN\"\n username = \"u\"\n password = env(\"BALLAST_TEST_UNSET\")\n}\n"
+	ws := workspaceOf(t, "cluster \"prod\" {\n cluster_id = \"id\"\n"+sasl+"}\nbroker \"1\" { drain = 5 }")
+	ws.Options.Config.Cluster = "dev"
+	useCluster(t, ws, snapshotOf("a"))
+	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	expectError(t, "the import", err, `This is cluster "prod"`)
 }

@@ -3,8 +3,12 @@ package workflow
 import (
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/plans"
 	"ballast/state"
+	"ballast/state/sandbox"
 )
 
 func TestWhenNewPartitionsOnlyHaveToWait(t *testing.T) {
@@ -26,5 +30,40 @@ func TestWhenNewPartitionsOnlyHaveToWait(t *testing.T) {
 		if got := mustWait(snap, change); got != test.want {
 			t.Errorf("%s: got %t", name, got)
 		}
+	}
+}
+
+func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
+	for name, test := range map[string]struct {
+		refusal *kerr.Error
+		broker  state.BrokerID
+		want    bool
+	}{
+		"an invalid assignment":     {kerr.InvalidReplicaAssignment, 1, true},
+		"one with a missing broker": {kerr.InvalidReplicaAssignment, 2, false},
+		"a policy beside that":      {kerr.PolicyViolation, 2, true},
+	} {
+		ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+		useCluster(t, ws, snap).InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: test.refusal.Code})
+		must(t, ws.Connect(t.Context()))
+		p := &plans.Plan{Changes: []plans.Change{{
+			Topic: "a", Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 1, After: 2},
+			Assignments: []plans.Assignment{{Partition: 1, After: []state.BrokerID{test.broker}}},
+		}}}
+		if got, err := (observation{snapshot: snap, client: ws.Client}).refusalsOf(t.Context(), p); err != nil || (got["a"] != "") != test.want {
+			t.Errorf("%s: got %q, %v", name, got, err)
+		}
+	}
+}
+
+func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
+	ws := workspaceOf(t, `quota "User:app" { request_percentage = 5 }`)
+	box := useCluster(t, ws, snapshotOf())
+	if p := Plan(t.Context(), ws).Plan; p.Errored {
+		t.Fatalf("without a refusal: got %+v", p.Diagnostics)
+	}
+	box.InjectFault(sandbox.Fault{Key: kmsg.AlterClientQuotas.Int16(), Code: kerr.PolicyViolation.Code})
+	if errs := errorsOf(Plan(t.Context(), ws).Plan); len(errs) != 1 || errs[0].Code != plans.ValueRefused {
+		t.Errorf("got %+v", errs)
 	}
 }

@@ -39,6 +39,7 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 	}
 	fresh, old := saved("prod", "kafka", 0), saved("prod", "kafka", 2*time.Hour)
 	sound, broken, moved := configs{"kafka": withA}, configs{"kafka": "{"}, configs{"old": withA}
+	brokenTopic := configs{"kafka": prodBlock + `topic "a" { partitions = -1 }`}
 	for name, test := range map[string]struct {
 		// The head has the topics a and b in the directory "kafka".
 		applied, base configs
@@ -61,6 +62,7 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 		"the base has lost the configuration": {sound, nil, fresh, "base_replaced topic.b"},
 		"the base has lost the cluster":       {sound, configs{"kafka": devBlock + `cluster "test" {}`}, fresh, "base_replaced topic.b"},
 		"the snapshot is of another one":      {sound, nil, saved("other", "kafka", 0), "topic.a topic.b"},
+		"an older snapshot has no label":      {sound, brokenTopic, saved("", "kafka", 0), "topic.b"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -85,5 +87,31 @@ func TestAReviewDoesNotConnectWithoutItsSecrets(t *testing.T) {
 	errs := errorsOf(Review(t.Context(), ws, "HEAD").Plan)
 	if ws.Client != nil || len(errs) != 1 || !strings.Contains(errs[0].Summary+errs[0].Detail, "BALLAST_TEST_UNSET") {
 		t.Errorf("got %+v", errs)
+	}
+}
+
+func TestAReviewWarnsOnlyOfABranchThatIsBehind(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	common, newer := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": prodBlock + `topic "a" {}`})
+	r.git("checkout", common)
+	for base, want := range map[string]string{common: "", newer: "branch_behind"} {
+		ws := r.workspace()
+		useSnapshot(t, ws, snapshotOf("a"))
+		if got := summarize(Review(t.Context(), ws, base).Plan); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestAFirstConfigurationWithoutALabelNeedsNoSnapshotAndShowsEachErrorOnce(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	base := r.commit(nil)
+	r.commit(configs{"kafka": `topic "a" { partitions = -1 }`})
+	ws := newWorkspace(t, filepath.Join(r.root, "kafka"))
+	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
+	if p := Review(t.Context(), ws, base).Plan; summarize(p) != "no_snapshot" || len(errorsOf(p)) != 1 {
+		t.Errorf("got %+v", p.Diagnostics)
 	}
 }

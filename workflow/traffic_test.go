@@ -5,7 +5,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
 	"ballast/state"
+	"ballast/state/sandbox"
 )
 
 func TestWhichValuesOfTrafficAreRefused(t *testing.T) {
@@ -52,4 +57,77 @@ func TestRepeatedReadingsFollowTheTraffic(t *testing.T) {
 			expectRate(3e6)
 		})
 	}
+}
+
+// meterOf connects to a cluster with the compacted topic "a", to which producers write.
+func meterOf(t *testing.T, traffic string, sampleInterval time.Duration) (MeasuredCluster, *sandbox.Sandbox) {
+	t.Helper()
+	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	ws.Options.Traffic, ws.Options.SampleInterval = traffic, sampleInterval
+	snap.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
+	snap.Topics[0].Partitions[0].Size, snap.Topics[0].Partitions[0].WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
+	box := useCluster(t, ws, snap)
+	must(t, ws.Connect(t.Context()))
+	meter, err := ws.TrafficMeter(false)
+	must(t, err)
+	return MeasuredCluster{ws.Client, meter}, box
+}
+
+func TestOnlyCompleteRatesOfTheLastDayAreReused(t *testing.T) {
+	for _, isComplete := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, box := meterOf(t, DayTraffic, time.Second)
+			if !isComplete {
+				box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+			}
+			_, err := cluster.Snapshot(t.Context())
+			must(t, err)
+			box.ForgetRequests()
+			snap, err := cluster.Snapshot(t.Context())
+			must(t, err)
+			isReused := len(box.Requests(kmsg.ListOffsets.Int16())) == 0
+			if rate := snap.Topics[0].Partitions[0].WriteRate; isReused != isComplete || !rate.Known {
+				t.Errorf("complete: %t, reused: %t, rate: %+v", isComplete, isReused, rate)
+			}
+		})
+	}
+}
+
+func TestHowOftenALogIsSampled(t *testing.T) {
+	for name, test := range map[string]struct {
+		// age is that of the snapshot when the sample starts, and each reading takes the time of delay.
+		interval, age, delay time.Duration
+		want                 int
+	}{
+		"readings are quick":        {time.Second, 0, 0, sampleReadings},
+		"they are too slow":         {time.Second, 0, 1500 * time.Millisecond, 2},
+		"all of them would be late": {time.Second, time.Minute, 0, 1},
+		"there is no interval":      {0, time.Minute, 0, sampleReadings},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cluster, box := meterOf(t, DayTraffic, test.interval)
+			snap, err := ReadWithOffsets(t.Context(), cluster.Client)
+			must(t, err)
+			time.Sleep(test.age)
+			box.ForgetRequests()
+			box.InjectFault(sandbox.Fault{Key: kmsg.ListOffsets.Int16(), Delay: test.delay})
+			cluster.Traffic.sample(t.Context(), cluster.Client, snap, snap.CompactedQueries())
+			if got := len(box.Requests(kmsg.ListOffsets.Int16())); got != test.want {
+				t.Errorf("%s: got %d readings, want %d", name, got, test.want)
+			}
+		})
+	}
+}
+
+func TestACompactedLogIsSampledWithinTheWindow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, box := meterOf(t, "1m", time.Second)
+		start := time.Now()
+		_, err := cluster.Snapshot(t.Context())
+		must(t, err)
+		isSample := func(r sandbox.Request) bool { return r.At.After(start) && r.At.Before(start.Add(time.Minute)) }
+		if got := len(lists.Filter(box.Requests(kmsg.ListOffsets.Int16()), isSample)); got != sampleReadings {
+			t.Errorf("got %d readings", got)
+		}
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/plans"
@@ -29,6 +31,39 @@ func (silentView) Resuming(*plans.Plan)                                 {}
 func (silentView) Wait(_ context.Context, _ string, length time.Duration) error {
 	time.Sleep(length)
 	return nil
+}
+
+// recordingView is a View that keeps the notices, and the summaries of the diagnostics.
+type recordingView struct {
+	silentView
+	shown string
+}
+
+func (v *recordingView) Notice(text string) { v.shown += text + "\n" }
+
+func (v *recordingView) Diagnostics(_ *config.Loaded, diags []diag.Diagnostic) {
+	for _, d := range diags {
+		v.Notice(d.Summary)
+	}
+}
+
+func (v *recordingView) GroupedDiagnostics(l *config.Loaded, diags []diag.Diagnostic) {
+	v.Diagnostics(l, diags)
+}
+
+// record makes a workspace keep what it shows.
+func record(ws *Workspace) *recordingView {
+	v := &recordingView{}
+	ws.View = v
+	return v
+}
+
+// expectText checks that a text contains want. If want is "", the text must be empty.
+func expectText(t *testing.T, name, got, want string) {
+	t.Helper()
+	if (got == "") != (want == "") || !strings.Contains(got, want) {
+		t.Errorf("%s: got %q, want %q", name, got, want)
+	}
 }
 
 func must(t *testing.T, err error) {
@@ -58,6 +93,14 @@ func writeConfig(t *testing.T, dir, hcl string) {
 	t.Helper()
 	must(t, os.MkdirAll(dir, 0o755))
 	must(t, os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(hcl), 0o644))
+}
+
+// workspaceOf returns a workspace for a new directory with the given main.hcl.
+func workspaceOf(t *testing.T, hcl string) *Workspace {
+	t.Helper()
+	ws := newWorkspace(t, t.TempDir())
+	writeConfig(t, ws.Options.Dir, hcl)
+	return ws
 }
 
 // snapshotOf returns a cluster with the id "id" and one broker. Each of the topics has one partition.
@@ -101,4 +144,31 @@ func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
 			t.Errorf("%v: got %q, temporary: %t", err, summary, isTemporary)
 		}
 	}
+}
+
+func TestASnapshotHasTheLabelOfItsClusterAndItsOffsets(t *testing.T) {
+	reads := map[string]int{}
+	for _, traffic := range []string{NoTraffic, DayTraffic} {
+		ws := workspaceOf(t, prodBlock)
+		ws.Options.Traffic = traffic
+		box := useCluster(t, ws, snapshotOf("a"))
+		snap, err := ws.TakeSnapshot(t.Context())
+		must(t, err)
+		if snap.ClusterName != "prod" || snap.Topics[0].Partitions[0].Offsets == nil {
+			t.Errorf("with -traffic %s: got %+v", traffic, snap)
+		}
+		reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+	}
+	if reads[NoTraffic] != reads[DayTraffic] {
+		t.Errorf("rates must not cause another reading of the groups: %v", reads)
+	}
+}
+
+func TestAClusterWithoutAnIDIsNotTakenForAnotherLabel(t *testing.T) {
+	ws := workspaceOf(t, prodBlock+devBlock)
+	ws.Options.Config.Cluster = "prod"
+	useCluster(t, ws, snapshotOf()).InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: func(r kmsg.Response) {
+		r.(*kmsg.MetadataResponse).ClusterID = nil
+	}})
+	must(t, ws.Connect(t.Context()))
 }

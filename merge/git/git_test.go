@@ -395,3 +395,65 @@ func TestALinkThatIsLongerThanAnyPathIsNotRead(t *testing.T) {
 	_, err = dir.ReadLink("link")
 	r.expectError(err, "is too long", false)
 }
+
+func TestAFolderIsListedByName(t *testing.T) {
+	r := newRepository(t)
+	r.commit(files{"kafka/a/main.hcl": "", "kafka/a.hcl": ""})
+	c := r.open()
+	dir, err := c.tree(t.Context(), c.Head, c.Dir)
+	r.must(err)
+	if got, err := dir.List("."); err != nil || len(got) != 2 || got[0].Name != "a" || got[1].Name != "a.hcl" {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestTheFolderOfATeamGetsAnotherIDOnlyIfItsFilesChange(t *testing.T) {
+	r := newRepository(t)
+	first := r.commit(files{"kafka/teams/t/deep/n.txt": "1", "kafka/teams/u/main.hcl": ""})
+	second := r.commit(files{"kafka/teams/t/deep/n.txt": "2", "kafka/main.hcl": ""})
+	c := r.open()
+	folders := func(commit string) map[string]string {
+		dir, err := c.tree(t.Context(), commit, c.Dir)
+		r.must(err)
+		return dir.teamFolders()
+	}
+	if before, after := folders(first), folders(second); before["t"] == after["t"] || before["u"] != after["u"] {
+		t.Errorf("got %v, and then %v", before, after)
+	}
+}
+
+func TestOneProcessReadsAllFilesUntilItIsClosed(t *testing.T) {
+	r := &repository{T: t, root: t.TempDir()}
+	r.git("init", "--template=")
+	r.commit(files{"kafka/main.hcl": ""})
+	c := r.open()
+	defer c.Close()
+	dir, err := c.tree(t.Context(), c.Head, c.Dir)
+	r.must(err)
+	read := func() error {
+		_, err := dir.ReadFile("main.hcl")
+		return err
+	}
+	r.must(read())
+	path := os.Getenv("PATH")
+	t.Setenv("PATH", r.root)
+	r.must(read())
+	c.Close()
+	r.expectError(read(), "not found", false)
+
+	// The first failure is final.
+	t.Setenv("PATH", path)
+	r.expectError(read(), "not found", false)
+}
+
+func TestTheTopOfARepositoryIsAFolderLikeAnyOther(t *testing.T) {
+	r := newRepository(t)
+	head := r.commit(files{"kafka/main.hcl": ""})
+	for _, name := range []string{".", "kafka"} {
+		dir, err := r.open().tree(t.Context(), head, name)
+		r.must(err)
+		if got, err := dir.Stat("."); err != nil || !got.Type.IsDir() {
+			t.Errorf("%s: got %+v, %v", name, got, err)
+		}
+	}
+}

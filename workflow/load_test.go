@@ -1,0 +1,46 @@
+package workflow
+
+import (
+	"errors"
+	"path/filepath"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+)
+
+// declaredBy returns the configuration that a main.hcl declares.
+func declaredBy(t *testing.T, hcl string) *config.Desired {
+	t.Helper()
+	ws := workspaceOf(t, hcl)
+	must(t, ws.LoadValid())
+	return ws.Loaded.Desired
+}
+
+func TestACommandThatNeedsOnlyTheClusterAlsoGetsTheBrokersIfTheyAreValid(t *testing.T) {
+	for hcl, want := range map[string]int{`broker "1" { drain = true }`: 1, `broker "1" { drain = 5 }`: 0} {
+		ws := workspaceOf(t, prodBlock+hcl)
+		ws.NeedOnly()
+		must(t, ws.LoadValid())
+		if got := ws.Loaded.Desired.Brokers; len(got) != want {
+			t.Errorf("%s: got %+v", hcl, got)
+		}
+	}
+}
+
+func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
+	ws := newWorkspace(t, t.TempDir())
+	ws.Options.Config.Cluster = "prod"
+	must(t, ws.LoadOptional())
+	if got := ws.Loaded.Desired.Cluster.Name; got != "prod" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestValidationKeepsTheFilesOfAllClustersForItsMessages(t *testing.T) {
+	ws := workspaceOf(t, prodBlock+devBlock+`team "t" { topics = ["t*"] }`)
+	writeConfig(t, filepath.Join(ws.Options.Dir, "teams", "t"), `topic "t1" { partitions = -1 }`)
+	if _, err := ws.Validate(); !errors.Is(err, diag.ErrShown) || ws.Loaded.Text("teams/t/main.hcl") == nil {
+		t.Errorf("got %v, and the text %q", err, ws.Loaded.Text("teams/t/main.hcl"))
+	}
+}

@@ -1,0 +1,85 @@
+package workflow
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/state"
+	"ballast/state/sandbox"
+)
+
+func TestWhichPlansMeasureTraffic(t *testing.T) {
+	retention := func(value string) string { return `topic "a" { config = { "retention.ms" = "` + value + `" } }` }
+	for hcl, want := range map[string]bool{
+		`topic "a" {}`:              false,
+		retention("1d"):             false,
+		retention("7d"):             false,
+		retention("8d"):             true,
+		`balance { by = ["disk"] }`: false,
+		balanceByNetwork:            true,
+	} {
+		ws, snap := workspaceOf(t, hcl), snapshotOf("a")
+		snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
+		useCluster(t, ws, snap)
+		if got := Plan(t.Context(), ws).Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
+			t.Errorf("%s: got %t", hcl, got)
+		}
+	}
+}
+
+func TestAPlanReadsTheGroupsOfATopicOnceAndNotesAFailure(t *testing.T) {
+	reads := map[string]int{}
+	for _, traffic := range []string{NoTraffic, DayTraffic} {
+		ws := workspaceOf(t, `absent_topic "a" {}`)
+		ws.Options.Traffic = traffic
+		box := useCluster(t, ws, snapshotOf("a"))
+		box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
+		if snap := Plan(t.Context(), ws).Snapshot; !snap.IsUnread(state.PartGroups) {
+			t.Errorf("with -traffic %s: got %+v", traffic, snap.Unread)
+		}
+		reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
+	}
+	if reads[NoTraffic] != reads[DayTraffic] {
+		t.Errorf("rates must not cause another reading of the groups: %v", reads)
+	}
+}
+
+func TestEvenAFailedPlanNamesTheJournalOfItsConfiguration(t *testing.T) {
+	ws := workspaceOf(t, "journal {\n backend = \"kafka\"\n topic = \"log\"\n}")
+	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
+	if got := Plan(t.Context(), ws).Plan.Journal; got.Backend != config.KafkaJournal || got.Topic != "log" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
+	ws := workspaceOf(t, prodBlock)
+	useCluster(t, ws, snapshotOf())
+	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
+	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
+	if snap := Plan(t.Context(), ws).Snapshot; !snap.IsUnread(state.PartJournal) {
+		t.Errorf("for a plan: got %+v", snap.Unread)
+	}
+	r, _ := Drift(t.Context(), ws)
+	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
+		t.Errorf("for drift: got %+v", r.Unread)
+	}
+}
+
+func TestATopicWithoutPartitionsNeedsNoGroups(t *testing.T) {
+	ws, snap := workspaceOf(t, `absent_topic "a" {}`), snapshotOf("a")
+	box := useCluster(t, ws, snapshotOf("a"))
+	must(t, ws.Connect(t.Context()))
+	snap.Topics[0].Partitions = nil
+	must(t, addGroups(t.Context(), ws.Client, ws.Loaded.Desired, snap))
+	if got := box.Requests(kmsg.ListGroups.Int16()); len(got) > 0 {
+		t.Errorf("got %+v", got)
+	}
+}

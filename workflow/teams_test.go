@@ -1,0 +1,61 @@
+package workflow
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"ballast/config/diag"
+	"ballast/plans"
+)
+
+// teamsWithPolicy declares the teams t, u and v, and a policy that no topic grows to 9 partitions. The error of
+// that policy has no address.
+const teamsWithPolicy = `
+team "t" { topics = ["t*"] }
+team "u" { topics = ["u*"] }
+team "v" { topics = ["v*"] }
+policy "small" {
+  condition     = length([for e in plan.edits : e if e.after == "9"]) == 0
+  error_message = "Too many."
+}
+`
+
+func TestWhichTeamsAPlanLeavesOut(t *testing.T) {
+	for name, test := range map[string]struct {
+		// partitions has the declared counts of the topics a, t1, u1 and v1.
+		partitions [4]int
+		want       []plans.Address
+	}{
+		"nobody has errors":               {[4]int{1, 2, 2, 2}, nil},
+		"a block has an error":            {[4]int{1, -1, 2, 1}, []plans.Address{"team.t"}},
+		"a team fails the policy":         {[4]int{1, 2, 9, 1}, []plans.Address{"team.u"}},
+		"two teams fail it":               {[4]int{1, 9, 2, 9}, []plans.Address{"team.t", "team.v"}},
+		"one has an error, one fails it":  {[4]int{1, -1, 9, 2}, []plans.Address{"team.t", "team.u"}},
+		"a topic without a team fails it": {[4]int{9, 2, 2, 1}, nil},
+		"such a topic has an error":       {[4]int{-1, 2, 2, 1}, nil},
+		"the other teams have no changes": {[4]int{1, 9, 1, 1}, nil},
+	} {
+		topics, hcl := []string{"a", "t1", "u1", "v1"}, teamsWithPolicy
+		for i, topic := range topics {
+			hcl += fmt.Sprintf("topic %q { partitions = %d }\n", topic, test.partitions[i])
+		}
+		ws := workspaceOf(t, hcl)
+		useSnapshot(t, ws, snapshotOf(topics...))
+		if p := Plan(t.Context(), ws).Plan; !slices.Equal(p.LeftOut, test.want) || p.Errored == (name == "nobody has errors") {
+			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))
+		}
+	}
+}
+
+func TestNoTeamIsLeftOutIfAnObjectionOutlastsIt(t *testing.T) {
+	ws := workspaceOf(t, teamsWithPolicy+`topic "u1" { partitions = 2 }`)
+	useSnapshot(t, ws, snapshotOf("u1"))
+	p, seen := planTargets(t.Context(), ws, extraReads{})
+	got := leaveOutTeams(t.Context(), seen, ws.Loaded.Desired, p, func(*plans.Plan) []diag.Diagnostic {
+		return []diag.Diagnostic{{Severity: diag.SeverityError, Address: "team.t"}}
+	})
+	if got != p {
+		t.Errorf("got %+v", got)
+	}
+}
