@@ -367,8 +367,8 @@ func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
 		j := Open(log, "c1")
 		must(t, write(j))
 		must(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
-		if size := len(log.text()); size > 2000 || read(t, log).Note != "interrupted" {
-			t.Errorf("%s: %d bytes are left", name, size)
+		if size := len(log.text()); size > 2000 || len(log.records) != 2 || read(t, log).Note != "interrupted" {
+			t.Errorf("%s: %d bytes are left in %d records", name, size, len(log.records))
 		}
 	}
 }

@@ -256,6 +256,16 @@ func TestManyValuesOfASteeredRateDoNotPushOutAFixedOne(t *testing.T) {
 	}
 }
 
+func TestAMinISRThatEqualsTheInheritedOneIsNotTemporary(t *testing.T) {
+	for inherited, want := range map[string]int{"3": 2, "2": 0} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue("2").Effective}}}}
+		record := Setting{Key: minISR, Inherited: &state.ConfigValue{Value: inherited, Source: state.SourceCluster}, Ours: []string{"2"}}
+		if got := WithoutHolds(s, []Setting{record}).Topics[0].TemporaryMinISR; got != want {
+			t.Errorf("with a default of %s: got %d, want %d", inherited, got, want)
+		}
+	}
+}
+
 func TestAPlanSeesThroughOnlyAMinISRThatBallastHasLowered(t *testing.T) {
 	for name, c := range map[string]struct {
 		key         Key

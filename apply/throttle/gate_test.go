@@ -513,3 +513,255 @@ func TestADelayNearTheLimitLowersTheRateWithoutACut(t *testing.T) {
 		}
 	}
 }
+
+// steerBusy is like steer for a copy from broker 1 to broker 2 that uses all of the receiver's rate, and
+// reports its progress. It returns the times between the changes of that rate.
+func steerBusy(r *Rates, from, to int, delays map[state.BrokerID]int, total *int64) (gaps []time.Duration) {
+	var changed time.Time
+	for second := from; second < to; second++ {
+		before := r.Of(2)
+		*total += before
+		r.NoteCopied(at(second+1), map[temporary.Key]int64{receiving(2): *total, sending(2): 0, receiving(1): 0, sending(1): *total})
+		if steer(r, second, second+1, delays, copyOf(0, 1, 2)); r.Of(2) == before {
+			continue
+		}
+		if !changed.IsZero() {
+			gaps = append(gaps, at(second).Sub(changed))
+		}
+		changed = at(second)
+	}
+	return gaps
+}
+
+func TestOnlyACalmBrokerFarBelowTheBestRateReturnsToSlowStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		// The delay is near its limit until the rate is below fallsTo. Then it has the given milliseconds.
+		fallsTo      int64
+		milliseconds int
+		shortest     time.Duration
+	}{
+		"calm and far below": {20 * mb, 0, rampInterval},
+		"not calm":           {20 * mb, 40, restInterval},
+		"not far below":      {70 * mb, 0, restInterval},
+	} {
+		r := NewRates(100*mb, true)
+		var total int64
+		second := 100
+		steerBusy(r, 0, second, nil, &total)
+		for ; r.Of(2) >= c.fallsTo && second < 3600; second++ {
+			steerBusy(r, second, second+1, map[state.BrokerID]int{2: 100}, &total)
+		}
+		gaps := steerBusy(r, second, second+600, map[state.BrokerID]int{2: c.milliseconds}, &total)
+		if len(gaps) < 2 || slices.Min(gaps) != c.shortest || r.Of(2) != r.Ceiling() {
+			t.Errorf("%s: the rate rises to %d, in steps after %v", name, r.Of(2), gaps)
+		}
+		if c.shortest == restInterval && slices.ContainsFunc(gaps, func(gap time.Duration) bool { return gap%restInterval != 0 }) {
+			t.Errorf("%s: it leaves its rest: %v", name, gaps)
+		}
+	}
+}
+
+func TestARiseAtRestStartsNoRamp(t *testing.T) {
+	r := NewRates(50*mb, true)
+	var total int64
+	steerBusy(r, 0, 4, nil, &total)
+	steerBusy(r, 4, 5, map[state.BrokerID]int{2: 900}, &total)
+	if gaps := steerBusy(r, 5, 70, nil, &total); !slices.Equal(gaps, []time.Duration{restInterval, restInterval}) {
+		t.Errorf("the rate rises in steps after %v", gaps)
+	}
+}
+
+func TestAfterACutProducersAreTheLimitUntilTheRateRises(t *testing.T) {
+	r := NewRates(50*mb, true)
+	second := 0
+	for _, step := range []struct {
+		seconds, milliseconds int
+		want                  Limit
+	}{{4, 0, ""}, {1, 900, ByProducers}, {19, 0, ByProducers}, {1, 0, BySlowStart}, {25, 0, BySlowStart}, {1, 900, ByProducers}} {
+		steer(r, second, second+step.seconds, map[state.BrokerID]int{2: step.milliseconds}, copyOf(0, 1, 2))
+		second += step.seconds
+		if got, _ := r.Limit(at(second)); got != step.want {
+			t.Errorf("after %d s: got %q, want %q", second, got, step.want)
+		}
+	}
+}
+
+func TestTheCeilingIsTheLimitOnlyWhileCopiesRunAtIt(t *testing.T) {
+	r := NewRates(50*mb, true)
+	var total int64
+	expect := func(when string, second int, want bool) {
+		t.Helper()
+		if got, _ := r.Limit(at(second)); (got == ByCeiling) != want {
+			t.Errorf("%s, the limit is %q", when, got)
+		}
+	}
+	steerBusy(r, 0, 60, map[state.BrokerID]int{2: 60}, &total)
+	expect("with a delay that is tolerated", 60, true)
+	r.Throttles(at(60), nil)
+	expect("without copies", 60, false)
+	steerBusy(r, 60, 200, map[state.BrokerID]int{1: 30, 2: 30}, &total)
+	steerBusy(r, 200, 201, map[state.BrokerID]int{1: 900, 2: 900}, &total)
+	steerBusy(r, 201, 236, map[state.BrokerID]int{1: 30, 2: 30}, &total)
+	expect("a little below it", 236, false)
+}
+
+func TestASlowStartIsOverAtTheCeiling(t *testing.T) {
+	for ceiling, want := range map[int64]Limit{3 * mb: "", 50 * mb: BySlowStart} {
+		r := NewRates(ceiling, true)
+		r.StartSlowly()
+		steer(r, 0, 1, nil, copyOf(0, 1, 2))
+		if got, _ := r.Limit(at(1)); got != want {
+			t.Errorf("under a ceiling of %d: got %q, want %q", ceiling, got, want)
+		}
+	}
+}
+
+func TestAMoveBetweenLogDirsIsGatedOnlyBelowTheCeiling(t *testing.T) {
+	for ceiling, want := range map[int64]bool{firstRate / 2: false, firstRate: false, 2 * firstRate: true} {
+		r := NewRates(ceiling, true)
+		r.StartSlowly()
+		if r.LogDirThrottles(start, map[state.BrokerID]int64{2: 0}); r.Gated() != want {
+			t.Errorf("under a ceiling of %d, gated is %t", ceiling, r.Gated())
+		}
+	}
+}
+
+func TestALowRateIsNotTheLowestOne(t *testing.T) {
+	for ceiling, want := range map[int64]string{minRate: "[2]", 3 * minRate: "[]"} {
+		r := NewRates(ceiling, true)
+		steer(r, 0, 1, map[state.BrokerID]int{2: 900}, copyOf(0, 1, 2))
+		if got := fmt.Sprint(r.AtLowestRate(at(1), 0)); got != want {
+			t.Errorf("at a rate of %d: got %s, want %s", r.Of(2), got, want)
+		}
+	}
+}
+
+func TestAPauseLastsWhileTheLatestReadingIsHigh(t *testing.T) {
+	for milliseconds, paused := range map[int]bool{0: false, 900: true} {
+		r := NewRates(50*mb, true)
+		r.StartSlowly()
+		c := copyOf(0, 1, 2)
+		steer(r, 0, 10, nil, c)
+		steer(r, 10, 11, map[state.BrokerID]int{2: 900}, c)
+		r.Steer(at(11).Add(100*time.Millisecond), map[state.BrokerID]delay.Reading{2: delayOf(milliseconds)})
+		if got := r.Throttles(at(12), []*Copy{c})[receiving(2)]; (got == minRate) != paused {
+			t.Errorf("at %d ms, the throttle is %d", milliseconds, got)
+		}
+	}
+}
+
+func TestTheRateHalvesEveryTwoSecondsOfAPauseAndThenStartsSlowly(t *testing.T) {
+	r := NewRates(500*mb, true)
+	c := copyOf(0, 1, 2)
+	draining := map[state.BrokerID]int{2: 95}
+	steer(r, 0, 3, map[state.BrokerID]int{2: 900}, c)
+	steer(r, 3, 6, draining, c)
+	before := r.Of(2)
+	if steer(r, 6, 8, draining, c); math.Abs(float64(r.Of(2)-before/2)) > 1000 {
+		t.Errorf("the rate goes from %d to %d", before, r.Of(2))
+	}
+	steer(r, 8, 28, draining, c)
+	before = r.Of(2)
+	if steer(r, 28, 38, nil, c); r.Of(2) < 10*before {
+		t.Errorf("after the pause, the rate goes from %d to %d", before, r.Of(2))
+	}
+}
+
+func TestABrokerThatCouldOnlyBecomeASenderHasTheRateOfTheOthers(t *testing.T) {
+	r := NewRates(50*mb, true)
+	r.StartSlowly()
+	c := copyOf(0, 1, 2)
+	c.Sources = append(c.Sources, 3)
+	if steer(r, 0, 30, nil, c); r.Of(3) != 50*mb {
+		t.Error(r.Of(3))
+	}
+}
+
+func TestWhenABrokerStopsWaitingForItsPeer(t *testing.T) {
+	for _, slow := range []state.BrokerID{1, 2} {
+		fast := 3 - slow
+		first, second := copyOf(0, 1, 2), copyOf(1, 1, 3)
+		if fast == 2 {
+			second = copyOf(1, 3, 2)
+		}
+		pending := *second
+		pending.Pending = true
+		for name, c := range map[string]struct {
+			milliseconds int
+			copies       []*Copy
+			waits        bool
+		}{
+			"nothing changes":            {0, []*Copy{first}, true},
+			"another copy is to start":   {0, []*Copy{first, &pending}, true},
+			"another copy has started":   {0, []*Copy{first, second}, false},
+			"it gets a delay of its own": {70, []*Copy{first}, false},
+			"its copy has ended":         {0, nil, false},
+		} {
+			r := NewRates(500*mb, true)
+			r.StartSlowly()
+			steer(r, 0, 30, map[state.BrokerID]int{slow: 70}, first)
+			steer(r, 30, 31, map[state.BrokerID]int{slow: 70, fast: c.milliseconds}, first)
+			if r.Throttles(at(31), c.copies); (r.SingleCopyRate(fast) == 0) != c.waits {
+				t.Errorf("%s: broker %d has one copy at %d", name, fast, r.SingleCopyRate(fast))
+			}
+		}
+	}
+}
+
+// The copy gets 3.3 MB in the last three seconds of a quota window, and nothing before.
+func TestALateBurstCountsAsTheSpeedOfACopyOnlyOnARamp(t *testing.T) {
+	for name, c := range map[string]struct {
+		second int
+		ended  bool
+		want   float64
+	}{
+		"on a ramp":      {second: 30, want: 1.1 * 3.3 * mb / 3},
+		"at rest":        {second: 200, want: 1.1 * 3.3 * mb / 11},
+		"after the copy": {second: 200, ended: true, want: 1.1 * 3.3 * mb / 11},
+	} {
+		r := NewRates(50*mb, true)
+		r.StartSlowly()
+		steer(r, 0, c.second, map[state.BrokerID]int{2: 80}, copyOf(0, 1, 2))
+		r.NoteCopied(at(c.second-11), map[temporary.Key]int64{receiving(2): 0, sending(2): 0})
+		r.NoteCopied(at(c.second-3), map[temporary.Key]int64{receiving(2): 0})
+		r.NoteCopied(at(c.second), map[temporary.Key]int64{receiving(2): 3.3 * mb, sending(2): 0})
+		if c.ended {
+			r.Throttles(at(c.second), nil)
+		}
+		if got := r.SingleCopyRate(2); math.Abs(float64(got)-c.want) > 1000 {
+			t.Errorf("%s: got %d, want %.0f", name, got, c.want)
+		}
+	}
+}
+
+func TestWithoutThrottlesForSendersAReceiverGetsTheThrottleOfTheSlowerEnd(t *testing.T) {
+	for slow, key := range map[state.BrokerID]temporary.Key{1: sending(1), 2: receiving(2)} {
+		both, one := NewRates(50*mb, true), NewRates(50*mb, false)
+		for second := range 40 {
+			delays := map[state.BrokerID]int{}
+			if second >= 10 && second < 16 {
+				delays[slow] = 900
+			}
+			want := steer(both, second, second+1, delays, copyOf(0, 1, 2))[key]
+			if got := steer(one, second, second+1, delays, copyOf(0, 1, 2))[receiving(2)]; got != want {
+				t.Errorf("broker %d was slow. After %d s: got %d, want %d", slow, second+1, got, want)
+			}
+		}
+	}
+}
+
+func TestAReceiverIsPausedByItsSenderButNotByAStall(t *testing.T) {
+	for _, stalled := range []bool{false, true} {
+		r := NewRates(50*mb, false)
+		r.StartSlowly()
+		c := copyOf(0, 1, 2)
+		steer(r, 0, 10, nil, c)
+		delays := map[state.BrokerID]int{1: 900}
+		if stalled {
+			c.Stalled, delays = c.Receivers, nil
+		}
+		if got := steer(r, 10, 11, delays, c)[receiving(2)]; (got == minRate) == stalled {
+			t.Errorf("stalled: %t: the throttle is %d", stalled, got)
+		}
+	}
+}

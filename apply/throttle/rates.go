@@ -136,7 +136,11 @@ func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temp
 		next[key] = q.next(now, want)
 		id, _ := key.Broker()
 		b := r.brokers[id]
-		isDue := now.Sub(b.writtenAt) >= b.interval(now) && q.isWorthWriting(next[key], want)
+		interval := b.interval(now)
+		if want.ramping { // a receiver can be at rest while it follows the ramp of a sender
+			interval = rampInterval
+		}
+		isDue := now.Sub(b.writtenAt) >= interval && q.isWorthWriting(next[key], want)
 		if isDue || q.isUrgent(next[key], want) {
 			b.writtenAt = now
 		}

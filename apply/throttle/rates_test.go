@@ -4,7 +4,9 @@ import (
 	"maps"
 	"math/rand/v2"
 	"testing"
+	"time"
 
+	"ballast/apply/delay"
 	"ballast/apply/temporary"
 	"ballast/state"
 )
@@ -45,8 +47,9 @@ func TestANewCeilingAndASlowStartHoldAtOnce(t *testing.T) {
 		r.Inherit(map[temporary.Key]int64{receiving(2): mb})
 		copies := []*Copy{copyOf(0, 1, 2)}
 		r.Throttles(start, copies)
+		r.Throttles(at(1), copies)
 		change(r)
-		if got := r.Throttles(start, copies); got[sending(1)] != want || got[receiving(2)] != want {
+		if got := r.Throttles(at(1), copies); got[sending(1)] != want || got[receiving(2)] != want {
 			t.Errorf("%v, want %d", got, want)
 		}
 	}
@@ -126,5 +129,78 @@ func TestAFullListDoesNotKeepOtherTopicsOut(t *testing.T) {
 	_, listed := Lists([]*Copy{copyOf(0, 1, 2, 3), other}, false, func(temporary.Key) int { return len("0:2,") })
 	if len(listed) != 1 || listed[0] != other {
 		t.Error(listed)
+	}
+}
+
+// The demand falls from 12 MB/s to 2 MB/s, because producers stop writing.
+func TestOnARampAThrottleIsTheMeanDemandOfKafkasWindow(t *testing.T) {
+	for after, want := range map[time.Duration]int64{
+		rampInterval / 2: 12 * mb, // It is too early for another write.
+		time.Second:      (12 + 2) * mb / 2,
+		4 * time.Second:  (4*12 + 2) * mb / 5,
+		2 * quotaWindow:  2 * mb,
+	} {
+		r := NewRates(40*mb, true)
+		r.StartSlowly()
+		c := copyOf(0, 1, 2)
+		c.WriteRate = 10 * mb
+		r.Throttles(start, []*Copy{c})
+		if got := r.Throttles(start.Add(after), []*Copy{copyOf(0, 1, 2)})[receiving(2)]; got != want {
+			t.Errorf("after %s: got %d, want %d", after, got, want)
+		}
+	}
+}
+
+func TestOnlyAfterACutDoesASlowCopyLoseTheBytesThatItLeftUnused(t *testing.T) {
+	for milliseconds, loses := range map[int]bool{0: false, 900: true} {
+		valueWith := func(copied int64) int64 {
+			r := NewRates(40*mb, true)
+			r.StartSlowly()
+			c := copyOf(0, 1, 2)
+			steer(r, 0, 5, nil, c)
+			steer(r, 5, 6, map[state.BrokerID]int{2: milliseconds}, c)
+			steer(r, 6, 9, nil, c)
+			r.NoteCopied(start, map[temporary.Key]int64{receiving(2): 0})
+			r.NoteCopied(at(10), map[temporary.Key]int64{receiving(2): copied})
+			return r.Throttles(at(10), []*Copy{c})[receiving(2)]
+		}
+		if slow, fast := valueWith(mb), valueWith(1000*mb); (slow < fast) != loses {
+			t.Errorf("at %d ms, a slow copy gets %d, and a fast one %d", milliseconds, slow, fast)
+		}
+	}
+}
+
+func TestACutIsNoReasonToRaiseAThrottleEarly(t *testing.T) {
+	for writeRate, want := range map[int64]int64{5 * mb: 45 * mb, 20 * mb: 50 * mb} {
+		r := NewRates(50*mb, true)
+		c := copyOf(0, 1, 2)
+		r.Throttles(start, []*Copy{c})
+		r.Steer(at(1), map[state.BrokerID]delay.Reading{2: delayOf(900)})
+		c.WriteRate = writeRate
+		if got := r.Throttles(at(1), []*Copy{c})[receiving(2)]; got != want {
+			t.Errorf("with live writes of %d: got %d, want %d", writeRate, got, want)
+		}
+	}
+}
+
+func TestAPausedThrottleFallsAtOnceWithItsLiveWrites(t *testing.T) {
+	r := NewRates(50*mb, true)
+	c := copyOf(0, 1, 2)
+	c.WriteRate = 10 * mb
+	before := steer(r, 0, 3, map[state.BrokerID]int{2: 900}, c)[receiving(2)]
+	after := r.Throttles(at(3).Add(rampInterval/2), []*Copy{copyOf(0, 1, 2)})[receiving(2)]
+	if before != minRate+c.WriteRate || after != minRate {
+		t.Errorf("it goes from %d to %d", before, after)
+	}
+}
+
+func TestABrokerThatNoLongerLeadsKeepsItsThrottleForSending(t *testing.T) {
+	r := NewRates(40*mb, true)
+	c := copyOf(0, 1, 2)
+	c.Sources, c.WriteRate = []state.BrokerID{1, 3}, 10*mb
+	r.Throttles(start, []*Copy{c})
+	c.Leader = 3
+	if got := r.Throttles(at(60), []*Copy{c, copyOf(1, 4, 1)}); got[sending(1)] != 50*mb || got[sending(3)] != 50*mb || got[receiving(1)] != 40*mb {
+		t.Error(got)
 	}
 }
