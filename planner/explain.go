@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
 	"ballast/plans"
@@ -190,7 +191,7 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 	}
 	eligible := phrase.List("%d", c.ids(t.rules.Eligible))
 	rules := []string{phrase.Count(int(p.RF), "replica") + " on eligible brokers " + eligible}
-	bounds := boundsOf(c.topology, t, p, int(p.RF))
+	bounds := explainedBounds(c.topology, t, p)
 	for d := range c.namedDomains {
 		if bounds == nil || (d.isSite() && bounds[d.index] == placement.Bound{Max: p.RF}) {
 			continue
@@ -209,6 +210,16 @@ func rulesOf(c *clusterModel, t *topicModel, partition int32) []string {
 		rules = append(rules, "replicas balanced by topic")
 	}
 	return rules
+}
+
+// explainedBounds returns the bounds within which a partition was placed. Placement counts a broker that is
+// down or cordoned as usable if it can keep its replica.
+func explainedBounds(topo *topology, t *topicModel, p *placement.Partition) []placement.Bound {
+	kept := lists.Filter(p.Replicas, func(b int16) bool {
+		canStay := topo.brokers[b].isDown() || slices.Contains(p.Stays, b)
+		return canStay && !t.rules.IsEligible(b) && !slices.Contains(p.Lost, b)
+	})
+	return boundsOf(topo, t, p, int(p.RF), kept...)
 }
 
 // replicasAfter counts the replicas of the given topics on each broker after the plan.
@@ -267,7 +278,7 @@ func ruleAgainst(c *clusterModel, t *topicModel, e *Explanation, b state.BrokerI
 	if t.rules.LeaderRequired && !hasPreferredPlace(c.topology, t.rules, c.alive(list)) {
 		return "no replica would be in the required place for leaders"
 	}
-	bounds := boundsOf(c.topology, t, p, int(p.RF))
+	bounds := explainedBounds(c.topology, t, p)
 	if bounds == nil {
 		return ""
 	}

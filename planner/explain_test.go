@@ -159,6 +159,16 @@ func TestGoingBackWouldSaveTheCopyThatBalanceCosts(t *testing.T) {
 	t.Error("no replica moves")
 }
 
+func TestAnExplanationCountsTheRackOfAReplicaThatIsDown(t *testing.T) {
+	// Broker 1 is in rack a, 2 in b, and 3 in c.
+	s := cluster(3, 3, topic("t", on(1, 3)))
+	s.Brokers[2].Alive = false
+	e := explained(t, desired(declaredTopic("t", 1, 2)), s, "t", 0)
+	if !slices.Contains(e.Rules, `0 to 1 replicas in rack "b"`) || !slices.Contains(e.Rules, `0 to 1 replicas in rack "c"`) {
+		t.Errorf("%q", e.Rules)
+	}
+}
+
 func TestAnUndeclaredTopicThatDrainsIsExplainedByItsOwnBounds(t *testing.T) {
 	// 1 and 4 are in rack a, 2 and 5 in b, 3 and 6 in c.
 	d := drain(desired(), 4)

@@ -39,14 +39,14 @@ func perRack(topo *topology, want *config.Topic) []int16 {
 }
 
 // boundsOf returns how many replicas of a partition each rack and site can hold. It returns nil if the partition
-// has no rack rule.
-func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int) []placement.Bound {
+// has no rack rule. The brokers in also, given by index, count as if they were eligible.
+func boundsOf(topo *topology, t *topicModel, p *placement.Partition, rf int, also ...int16) []placement.Bound {
 	if p.Bounds != nil || t.rules.RackSpread == placement.SpreadNone {
 		return p.Bounds
 	}
 	eligibleIn := t.eligibleIn
-	if len(p.Lost) > 0 {
-		eligibleIn = topo.countByDomain(slices.DeleteFunc(slices.Clone(t.rules.Eligible), p.IsDropped))
+	if len(p.Lost) > 0 || len(also) > 0 {
+		eligibleIn = topo.countByDomain(slices.DeleteFunc(slices.Concat(t.rules.Eligible, also), p.IsDropped))
 	}
 	return t.rules.Bounds(topo.domains, int16(rf), eligibleIn)
 }
