@@ -402,3 +402,23 @@ func TestBalanceAddsCopiesToADrainOnlyForMovablePartitions(t *testing.T) {
 		}
 	}
 }
+
+// Broker 0 drains two partitions, and the share of the others is 50 GB.
+func TestADrainStartsNoBalanceWithinTheTolerance(t *testing.T) {
+	for onFuller, wantMore := range map[int]bool{54: false, 56: true} {
+		p := balancing(DiskUse, []int16{0, 0, 0}, slices.Concat(gigabytesOn(2, 0), gigabytesOn(onFuller, 1), gigabytesOn(98-onFuller, 2))...)
+		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2}
+		if s := Solve(p); (s.Copies > 2) != wantMore {
+			t.Errorf("with %d GB on broker 1, %d replicas are copied", onFuller, s.Copies)
+		}
+	}
+}
+
+// The first partition exceeds a share by itself. The other brokers share the rest.
+func TestAHeavyPartitionGetsABrokerOfItsOwn(t *testing.T) {
+	p := balancing(DiskUse, []int16{0, 0, 0}, append(gigabytesOn(1, 0), gigabytesOn(8, 1)...)...)
+	p.Topics[0].Partitions[0].Size = 1000e9
+	if got := replicasOn(3, Solve(p).Topics[0]); !slices.Equal(got, []int{1, 4, 4}) {
+		t.Errorf("the brokers end with %v replicas", got)
+	}
+}

@@ -19,7 +19,27 @@ func TestSitesAreEvenAndNothingCopiesLess(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) { checkAgainstAllPlacements(t, drawStretched(t)) })
 }
 
-func checkAgainstAllPlacements(t *rapid.T, p *Problem) {
+func TestCasesThatSingleMovesDoNotSolve(t *testing.T) {
+	on := func(brokers ...int16) Partition { return Partition{RF: 2, Leader: brokers[0], Replicas: brokers} }
+	lost := on(0, 3)
+	lost.Lost, lost.OutOfISR = []int16{3}, []int16{3}
+	for name, test := range map[string]struct {
+		brokers, racks int
+		partitions     []Partition
+	}{
+		"a replica returns to its old broker":         {3, 2, []Partition{on(0, 2), on(0, 1)}},
+		"the emptiest broker has the first partition": {3, 1, []Partition{on(1, 0), on(2, 1), on(0, 1)}},
+		"the emptiest broker has lost its replica":    {5, 2, []Partition{lost, on(2, 1)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newTopicsProblem(test.brokers, test.racks, 1, 0)
+			p.Topics[0].EvenReplicas, p.Topics[0].Partitions = true, test.partitions
+			checkAgainstAllPlacements(t, p)
+		})
+	}
+}
+
+func checkAgainstAllPlacements(t rapid.TB, p *Problem) {
 	s := Solve(p)
 	least, all := 0, true
 	for i := range p.Topics {
@@ -48,7 +68,7 @@ func (a placementCost) less(b placementCost) bool {
 
 // compare tries all placements of a topic, and fails if one is better than the solution. It returns
 // the copies of the solution. tried is false if there are too many placements to try.
-func compare(t *rapid.T, p *Problem, s *Solution, topic int) (copies int, tried bool) {
+func compare(t rapid.TB, p *Problem, s *Solution, topic int) (copies int, tried bool) {
 	lists := slices.Clone(s.Topics[topic].Replicas)
 	var choices [][][]int16
 	all := 1
@@ -76,7 +96,7 @@ func compare(t *rapid.T, p *Problem, s *Solution, topic int) (copies int, tried 
 
 // checkLegal fails unless the brokers of a list are one of the partition's legalSets. It returns
 // all those sets.
-func checkLegal(t *rapid.T, p *Problem, topic, partition int, list []int16) [][]int16 {
+func checkLegal(t rapid.TB, p *Problem, topic, partition int, list []int16) [][]int16 {
 	legal := legalSets(p, topic, partition, list)
 	sorted := slices.Sorted(slices.Values(list))
 	if !slices.ContainsFunc(legal, func(set []int16) bool { return slices.Equal(set, sorted) }) {

@@ -276,3 +276,16 @@ func TestSomeListsAreNeverReordered(t *testing.T) {
 		}
 	}
 }
+
+// With two replicas, the target of the copy is the only successor of broker 1.
+func TestCopiesOfBusyPartitionsGoToDifferentSuccessors(t *testing.T) {
+	for other := 1; other < 4; other++ {
+		partitions := slices.Repeat([]Partition{{Replicas: []int16{1, 0}, Size: 1e9}}, 4)
+		partitions[0].ReadRate, partitions[other].ReadRate = 1e7, 1e7
+		p := draining(4, partitions...)
+		p.Balance = &Balance{Measures: []Measure{NetworkOut}, Tolerance: 0.1}
+		if s := Solve(p); s.Copies != 4 || s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
+			t.Errorf("with traffic in topics 0 and %d, it ends on %v", other, listsOf(s))
+		}
+	}
+}

@@ -27,7 +27,7 @@ func TestARequiredLeaderCostsAsFewHealthyReplicasAsPossible(t *testing.T) {
 		"equal ranks, and the first lags":     {[]int16{2, 2, 0, 0}, []int16{0}, []int16{2, 1}, 2},
 		"equal ranks, and the second lags":    {[]int16{2, 2, 0, 0}, []int16{1}, []int16{3, 0}, 2},
 		"a follower is preferred":             {[]int16{2, 0, 0, 2}, nil, []int16{1, 0}, 2},
-		"only the preferred follower stays":   {[]int16{2, 0, 0, 2}, nil, []int16{1}, 1},
+		"only the preferred follower stays":   {[]int16{2, 0, 2, 2}, nil, []int16{1}, 1},
 	} {
 		p := newTopicsProblem(4, 2, 1, 0)
 		topic := &p.Topics[0]

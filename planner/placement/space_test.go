@@ -82,3 +82,16 @@ func TestABrokerLacksSpaceOnlyIfItWouldOtherwiseGetAReplica(t *testing.T) {
 		}
 	}
 }
+
+// Only the partition on broker 1 is small enough for broker 2.
+func TestAnEvenTopicPassesReplicasOnIfTheDirectMoveLacksSpace(t *testing.T) {
+	p := withFreeBytes([]int64{500, 500, 150}, evenTopicOn(0, 0, 1))
+	p.Racks, p.Topics[0].RackSpread = 1, SpreadEven
+	for b := range p.Brokers {
+		p.Brokers[b].Rack = 0
+	}
+	p.Topics[0].Partitions[0].Size, p.Topics[0].Partitions[1].Size = 200, 200
+	if s := Solve(p); !slices.Equal(replicasOn(3, s.Topics[0]), []int{1, 1, 1}) {
+		t.Errorf("it ends on %v", listsOf(s))
+	}
+}
