@@ -422,3 +422,148 @@ func TestAHeavyPartitionGetsABrokerOfItsOwn(t *testing.T) {
 		t.Errorf("the brokers end with %v replicas", got)
 	}
 }
+
+// The search is a heuristic, but in these cases no cheaper plan reaches its goal.
+func TestSmallClustersAreBalancedWithTheFewestBytesAndLeaderChanges(t *testing.T) {
+	for _, c := range []struct {
+		brokers int
+		lists   [][]int16
+		// These have the GB and the MB/s read of each partition.
+		sizes, reads []int64
+	}{
+		{3, [][]int16{{1}, {0}, {0}, {1}, {1}, {0}}, []int64{8, 9, 2, 2, 2, 8}, nil},
+		{3, [][]int16{{0}, {0}, {0}, {0}, {0}, {0}, {1}}, []int64{2, 6, 3, 8, 2, 5, 4}, nil},
+		{4, [][]int16{{0, 2}, {2, 3}, {2, 0}, {3, 0}, {1, 2}, {2, 1}}, []int64{2, 7, 6, 6, 1, 4}, nil},
+		{3, [][]int16{{1, 0}, {2, 0}, {1, 0}, {1, 0}, {0, 1}, {1, 0}}, []int64{4, 3, 5, 3, 1, 6}, []int64{4, 8, 3, 1, 2, 8}},
+		{4, [][]int16{{0, 2}, {3, 0}, {1, 2}, {0, 1}, {2, 0}, {0, 3}}, []int64{8, 4, 7, 1, 4, 3}, nil},
+		{3, [][]int16{{0, 1}, {1, 0}, {2, 1}, {1, 0}, {1, 0}, {1, 2}, {1, 0}}, []int64{4, 3, 9, 1, 4, 2, 8}, []int64{5, 6, 2, 7, 4, 5, 6}},
+		{3, [][]int16{{2, 0}, {0, 1}, {1, 0}, {0, 1}, {1, 0}, {1, 0}, {2, 0}}, []int64{8, 4, 2, 9, 9, 6, 4}, nil},
+		{3, [][]int16{{1, 2}, {2, 0}, {1, 0}, {0, 1}, {2, 0}}, []int64{6, 3, 5, 2, 8}, nil},
+		{4, [][]int16{{0, 1}, {1, 0}, {2, 1}, {3, 1}, {2, 3}}, []int64{9, 9, 9, 8, 1}, nil},
+	} {
+		partitions := make([]Partition, len(c.lists))
+		for i, list := range c.lists {
+			partitions[i] = Partition{Replicas: list, Size: c.sizes[i] * 1e9}
+		}
+		for i, read := range c.reads {
+			partitions[i].ReadRate = read * 1e6
+		}
+		p := balancing(DiskUse, make([]int16, c.brokers), partitions...)
+		if c.reads != nil {
+			p.Balance.Measures = []Measure{DiskUse, NetworkOut}
+		}
+		s := Solve(p)
+		if slices.ContainsFunc(s.Balance.Measures, func(m MeasureReport) bool { return m.After.Matters }) {
+			t.Errorf("%v stays uneven: %+v", c.lists, s.Balance)
+		}
+		if cheaper := cheaperBalance(p, slices.Clone(c.lists), 0, bytesCopied(p, s), s.LeaderMoves); cheaper != nil {
+			t.Errorf("%v ends on %v, but %v is cheaper", c.lists, listsOf(s), cheaper)
+		}
+	}
+}
+
+// cheaperBalance tries all lists of one or two replicas for the partitions from the given one on. It
+// returns a placement within 7 % of the shares that copies fewer bytes, or as many with fewer leader changes.
+func cheaperBalance(p *Problem, lists [][]int16, from int, bytes int64, leaderMoves int) [][]int16 {
+	brokers := upTo(len(p.Brokers))
+	if bytes < 0 || (bytes == 0 && leaderMoves <= 0) {
+		return nil
+	}
+	if from == len(lists) {
+		if isNearTheMean(p, lists) {
+			return lists
+		}
+		return nil
+	}
+	part := &p.Topics[0].Partitions[from]
+	for _, leader := range brokers {
+		for _, follower := range brokers {
+			if lists[from] = slices.Compact([]int16{leader, follower}); len(lists[from]) != int(part.RF) {
+				continue
+			}
+			copies := len(slices.DeleteFunc(slices.Clone(lists[from]), part.wasOn))
+			movesLeft := leaderMoves
+			if leader != part.Leader {
+				movesLeft--
+			}
+			if found := cheaperBalance(p, lists, from+1, bytes-int64(copies)*part.Size, movesLeft); found != nil {
+				return found
+			}
+		}
+	}
+	return nil
+}
+
+// isNearTheMean reports whether the bytes and the read traffic of each broker are within 7 % of the mean.
+func isNearTheMean(p *Problem, lists [][]int16) bool {
+	n := len(p.Brokers)
+	stored, read := make([]float64, n), make([]float64, n)
+	var allStored, allRead float64
+	for i, list := range lists {
+		part := &p.Topics[0].Partitions[i]
+		read[list[0]] += float64(part.ReadRate)
+		allRead += float64(part.ReadRate)
+		for _, b := range list {
+			stored[b] += float64(part.Size)
+			allStored += float64(part.Size)
+		}
+	}
+	isNear := func(byBroker []float64, total float64) bool {
+		return slices.Min(byBroker)*float64(n) >= 0.93*total && slices.Max(byBroker)*float64(n) <= 1.07*total
+	}
+	return isNear(stored, allStored) && isNear(read, allRead)
+}
+
+// Broker 0 leads everything. Both brokers have all replicas, and a share of 100 MB/s.
+func TestTrafficEndsCloserToTheShareIfAPartitionIsHeavy(t *testing.T) {
+	for heaviest, want := range map[int64]float64{1: 0.07, 20: 0.03} {
+		partitions := slices.Repeat([]Partition{{Replicas: []int16{0, 1}, ReadRate: 1e6}}, int(201-heaviest))
+		partitions[0].ReadRate = heaviest * 1e6
+		got := Solve(balancing(NetworkOut, []int16{0, 0}, partitions...)).Balance.Measures[0].After
+		if math.Abs(math.Abs(got.Fraction)-want) > 0.011 {
+			t.Errorf("with a partition of %d MB/s: %+v, want %g", heaviest, got, want)
+		}
+	}
+}
+
+// The disks have 1000 GB, so a broker can be 10 GB from its share. Broker 0 leads too many partitions.
+func TestANegligibleDifferenceInBytesIsLeftAlone(t *testing.T) {
+	for onFuller, want := range map[int]int{25: 25, 35: 21} {
+		p := balancing(DiskUse, []int16{0, 0}, slices.Concat(gigabytesOn(onFuller, 0), gigabytesOn(40-onFuller, 1))...)
+		p.Balance.Measures = []Measure{DiskUse, LeaderCount}
+		idle := balancing(DiskUse, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}}}, 40)...)
+		p.Topics = append(p.Topics, idle.Topics...)
+		for b := range p.Brokers {
+			p.Brokers[b].Disk = &Disk{Capacity: 1000e9, Free: 900e9}
+		}
+		if s := Solve(p); replicasOn(2, s.Topics[0])[0] != want || s.Balance.Measures[1].After.Matters {
+			t.Errorf("from %d GB, the brokers end with %v: %+v", onFuller, replicasOn(2, s.Topics[0]), s.Balance)
+		}
+	}
+}
+
+// The writes are even and the bytes are not. Each move improves the bytes, and makes the writes worse.
+func TestANearlyFullDiskMattersMoreThanTraffic(t *testing.T) {
+	copiesWith := func(free int64) int {
+		p := balancing(DiskUse, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0}, Size: 1e9, WriteRate: 1e6}}, 20)...)
+		p.Balance.Measures = []Measure{DiskUse, NetworkIn}
+		others := []Partition{{Replicas: []int16{0, 1}, Size: 10e9}, {Replicas: []int16{1}, WriteRate: 20e6}}
+		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: others})
+		p.Brokers[0].Disk, p.Brokers[1].Disk = &Disk{Capacity: 100e9, Free: free}, &Disk{Capacity: 100e9, Free: 90e9}
+		return Solve(p).Copies
+	}
+	if nearlyFull, roomy := copiesWith(1e9), copiesWith(70e9); nearlyFull <= roomy {
+		t.Errorf("%d partitions leave a nearly full disk, and %d one with space", nearlyFull, roomy)
+	}
+}
+
+func TestBandsWidenInTwoStepsAndForTrafficOnlyIfItIsOutside(t *testing.T) {
+	outside := loads{NetworkIn: 1, NetworkOut: 1}
+	if once := widen(narrowWidths, outside); once != widerWidths || widen(once, outside) != widestWidths {
+		t.Errorf("they widen to %v, and then to %v", once, widen(once, outside))
+	}
+	got := widen(narrowWidths, loads{DiskUse: 1})
+	if got[DiskUse] != widerWidths[DiskUse] || got[NetworkIn] != narrowWidths[NetworkIn] || got[NetworkOut] != narrowWidths[NetworkOut] {
+		t.Errorf("with even traffic, they widen to %v", got)
+	}
+}

@@ -226,3 +226,33 @@ func skewOf(p *Problem, t *Topic, counts []int) (skew int) {
 	}
 	return skew
 }
+
+// A path of the flow can move both replicas of a partition. Only brokers 2 and 3 share a rack, and
+// only brokers 0 and 1 are preferred leaders.
+func TestTwoMovesCanBreakARuleTogether(t *testing.T) {
+	for name, test := range map[string]struct {
+		required bool
+		targets  []int16
+		want     bool
+	}{
+		"two racks":                {false, []int16{2, 4}, true},
+		"one rack":                 {false, []int16{2, 3}, false},
+		"one broker":               {false, []int16{4, 4}, false},
+		"a required leader stays":  {true, []int16{2, 1}, true},
+		"no required leader stays": {true, []int16{2, 4}, false},
+	} {
+		p := balancing(DiskUse, []int16{0, 1, 2, 2, 3}, gigabytesOn(1, 0, 1)...)
+		topic := &p.Topics[0]
+		topic.EvenReplicas, topic.LeaderRank, topic.LeaderRanks, topic.LeaderRequired = true, []int16{0, 0, 1, 1, 1}, 1, test.required
+		m := newModel(p)
+		m.keepReplicas()
+		s := newSpreader(m)
+		s.prepare(&m.topics[0])
+		for slot, to := range test.targets {
+			s.move(int32(slot), to)
+		}
+		if got := s.isLegal(0); got != test.want {
+			t.Errorf("%s: legal is %t", name, got)
+		}
+	}
+}

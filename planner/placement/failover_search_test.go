@@ -103,10 +103,12 @@ func TestAFailedRackLeavesOnlyTheTrafficToTheOtherFollowers(t *testing.T) {
 	p.Topics[0].Fixed = true
 	m := newModel(p)
 	f := m.loadsAfterFailures(NetworkOut, m.brokerOf)
-	for _, leader := range []int16{0, 2} {
-		failed := f.failureOf(2-leader, rackFails)
-		if got := f.relativeLoadAfter(failed, leader, 0); got != 2 {
-			t.Errorf("broker %d sends %g times its share, want all of the traffic of its rack", leader, got)
+	if got, want := f.peaks()[rackFails], (failoverPeak{relativeLoad: 2, share: 550}); got != want {
+		t.Errorf("%+v, want one of two brokers to send all 1100 bytes", got)
+	}
+	for rack := range p.Racks {
+		if got := f.evenLoadAfter(len(p.Brokers) + rack); got != 550 {
+			t.Errorf("without rack %d, the share is %g", rack, got)
 		}
 	}
 }

@@ -289,3 +289,18 @@ func TestCopiesOfBusyPartitionsGoToDifferentSuccessors(t *testing.T) {
 		}
 	}
 }
+
+// Each broker has three partners to choose from, and gets six of the twelve partitions.
+func TestEachPairOfBrokersSharesEquallyManyPartitions(t *testing.T) {
+	p := newTopicsProblem(4, 0, 1, 0)
+	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Leader: none}}, 12)
+	shared := map[[2]int16]int{}
+	for _, list := range Solve(p).Topics[0].Replicas {
+		shared[[2]int16{slices.Min(list), slices.Max(list)}]++
+	}
+	for pair, n := range shared {
+		if n != 2 {
+			t.Errorf("brokers %v share %d partitions", pair, n)
+		}
+	}
+}
