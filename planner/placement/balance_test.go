@@ -567,3 +567,36 @@ func TestBandsWidenInTwoStepsAndForTrafficOnlyIfItIsOutside(t *testing.T) {
 		t.Errorf("with even traffic, they widen to %v", got)
 	}
 }
+
+// The rules alone would move the smallest partition. Moving the largest instead also evens out the bytes.
+func TestOneCopyServesBothAnEvenTopicAndTheBalance(t *testing.T) {
+	partitions := gigabytesOn(3, 0)
+	partitions[0].Size, partitions[1].Size, partitions[2].Size = 2e9, 6e9, 8e9
+	p := balancing(DiskUse, []int16{0, 0}, partitions...)
+	p.Balance.Measures = []Measure{DiskUse, ReplicaCount}
+	p.Topics[0].EvenReplicas = true
+	if s := Solve(p); s.Copies != 1 || bytesCopied(p, s) != 8e9 {
+		t.Errorf("it ends on %v", listsOf(s))
+	}
+}
+
+// The later pass changes a leader, either in its first stage or for the traffic.
+func TestAChangeOfALaterPassNamesTheMeasureThatItServes(t *testing.T) {
+	for evenLeaders, want := range map[bool]Measure{true: LeaderCount, false: NetworkOut} {
+		p := balancing(NetworkOut, []int16{0, 0}, slices.Repeat([]Partition{{Replicas: []int16{0, 1}, ReadRate: 1e7}}, 2)...)
+		m := newModel(p)
+		m.followRules()
+		p.Topics[0].EvenLeaders = evenLeaders
+		next := m.afterPlan()
+		next.followRules()
+		newBalancer(next).run(0)
+		m.adopt(next)
+		s, lists := TopicSolution{Replicas: make([][]int16, 2)}, m.orderFollowers()
+		for i := range m.partitions {
+			s.add(&m.partitions[i], m.partitions[i].slotsIn(lists))
+		}
+		if got := slices.Collect(maps.Values(s.Balanced)); !slices.Equal(got, []Balanced{{Serves: want}}) {
+			t.Errorf("with even leaders %t: %+v", evenLeaders, got)
+		}
+	}
+}

@@ -86,3 +86,22 @@ func TestADrainSharesBytesOnlyWithBrokersThatHaveTheSpace(t *testing.T) {
 		}
 	}
 }
+
+// Each of the other brokers gets one partition, whatever the order of their sizes is.
+func TestADrainSendsTheLargestCopyToTheEmptiestBroker(t *testing.T) {
+	for seed := range int32(24) {
+		p := draining(6)
+		held, drained := Topic{Fixed: true}, Topic{Eligible: upTo(6)[1:]}
+		sizes := permutation(5, seed)
+		for i, size := range sizes {
+			held.Partitions = append(held.Partitions, Partition{Replicas: []int16{int16(i + 1)}, Size: int64(i) * 10e9})
+			drained.Partitions = append(drained.Partitions, Partition{RF: 1, Replicas: []int16{0}, Size: int64(size+1) * 10e9})
+		}
+		p.Topics = []Topic{drained, held}
+		for i, list := range Solve(p).Topics[0].Replicas {
+			if int(list[0]) != 5-sizes[i] {
+				t.Errorf("of the sizes %v, partition %d ends on %v", sizes, i, list)
+			}
+		}
+	}
+}
