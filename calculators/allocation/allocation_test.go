@@ -232,3 +232,43 @@ func TestFiguresCountThePartitionsThatMissARack(t *testing.T) {
 		t.Errorf("Kafka has %d uneven partitions, and ballast %d", *d.Kafka.UnevenRacks, *d.Ballast.UnevenRacks)
 	}
 }
+
+// withPartitionsOn adds the topic to the request's cluster, with one partition on each of the given brokers.
+func withPartitionsOn(r Request, brokers ...state.BrokerID) Request {
+	live := state.Topic{Name: r.Topic.Name}
+	for p, b := range brokers {
+		live.Partitions = append(live.Partitions, state.Partition{ID: int32(p), Replicas: []state.BrokerID{b}, ISR: []state.BrokerID{b}, Leader: b})
+	}
+	r.Snapshot.Topics = []state.Topic{live}
+	return r
+}
+
+func TestTheClassicAllocatorContinuesFromTheLeaderOfTheFirstPartition(t *testing.T) {
+	for name, test := range map[string]struct {
+		leader, dead state.BrokerID
+		want         int
+	}{
+		"all are alive":             {2, -1, 2},
+		"a lower broker is dead":    {2, 0, 1},
+		"the leader is dead":        {1, 1, 1},
+		"no higher broker is alive": {2, 2, 0},
+	} {
+		r := withPartitionsOn(threeBrokers(), test.leader, 0)
+		r.Allocator = Classic
+		for i := range r.Snapshot.Brokers {
+			r.Snapshot.Brokers[i].Alive = r.Snapshot.Brokers[i].ID != test.dead
+		}
+		if d := Make(r); *d.Start != test.want || *d.Shift != test.want {
+			t.Errorf("%s: the start is %d and the shift %d, want %d", name, *d.Start, *d.Shift, test.want)
+		}
+	}
+}
+
+// Broker 0 has three partitions, and each draw adds one to each broker.
+func TestDrawsCountTheExistingPartitions(t *testing.T) {
+	r := withPartitionsOn(threeBrokers(), 0, 0, 0)
+	r.Draws = 5
+	if diff := cmp.Diff(&Draws{Count: 5, MostReplicas: Span{4, 4}, MostLeaders: Span{4, 4}}, Make(r).Draws); diff != "" {
+		t.Error(diff)
+	}
+}

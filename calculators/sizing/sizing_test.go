@@ -309,3 +309,30 @@ func TestACordonedLogDirHasNoSpaceForTheTopic(t *testing.T) {
 		t.Errorf("12 replicas of 19 GB fit into 200 GB: %+v", c.Dead)
 	}
 }
+
+// The topic needs 12 partitions of two replicas, and each of three brokers has a rack of its own.
+func TestATopicIsSizedWithTheDeclaredWeightsAndSites(t *testing.T) {
+	for name, test := range map[string]struct {
+		brokers    []config.Broker
+		sites      config.Sites
+		partitions int
+		most       int64
+	}{
+		"equal brokers":            {nil, nil, 12, 8},
+		"one weighs as three":      {[]config.Broker{{ID: 1, Weight: 3}}, nil, 15, 15},
+		"one is alone in its site": {nil, config.Sites{{Name: "east", Racks: []string{"a", "b"}}, {Name: "west", Racks: []string{"c"}}}, 12, 12},
+	} {
+		s := &state.Snapshot{}
+		for _, b := range brokers(3, 3) {
+			s.Brokers = append(s.Brokers, state.Broker{ID: b.ID, Rack: b.Rack, Alive: true})
+		}
+		d := &config.Desired{Apply: config.DefaultApply(), Brokers: test.brokers, Sites: test.sites}
+		r, err := ForTopic(exampleInput(nil), d, s, &config.Topic{Name: "t", ReplicationFactor: 2}, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if most := r.of("replicas").Alive.Value; r.Partitions != test.partitions || most != test.most {
+			t.Errorf("%s: a broker holds %d of %d partitions, want %d of %d", name, most, r.Partitions, test.most, test.partitions)
+		}
+	}
+}

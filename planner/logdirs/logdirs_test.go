@@ -156,3 +156,81 @@ func TestASecondBalanceMovesNothing(t *testing.T) {
 		}
 	})
 }
+
+// Both log dirs have 1000 bytes, so a difference of 10 from the share is negligible.
+func TestABalanceStartsOnlyBeyondTheToleranceAndANegligibleDifference(t *testing.T) {
+	for used, want := range map[[2]int]bool{{540, 460}: false, {560, 440}: true, {18, 0}: false, {22, 0}: true} {
+		b := &Broker{Headroom: 1.2}
+		for _, n := range used {
+			b.add(1000, slices.Repeat([]int64{1}, n)...)
+		}
+		if copied := b.balance(math.MaxInt64); (copied > 0) != want {
+			t.Errorf("from %v, it copies %d", used, copied)
+		}
+	}
+}
+
+// The share is 500. Moving a replica of 150 would bring two log dirs closer, but take one past its share.
+func TestAMoveTakesNeitherLogDirPastItsShare(t *testing.T) {
+	for name, dirs := range map[string][][]int64{
+		"two give": {{100, 150, 350}, {100, 150, 350}, {300}},
+		"two get":  {{100, 100, 150, 350}, {400}, {400}},
+	} {
+		b := &Broker{Headroom: 1.2}
+		for _, sizes := range dirs {
+			b.add(1000, sizes...)
+		}
+		if copied := b.balance(math.MaxInt64); copied != 200 || !b.IsEven(0) {
+			t.Errorf("%s: copied %d, and they end with %d, %d and %d", name, copied, b.Dirs[0].Used, b.Dirs[1].Used, b.Dirs[2].Used)
+		}
+	}
+}
+
+func TestAReplicaThatLeavesTheBrokerCountsAtThePeak(t *testing.T) {
+	d := &Dir{Total: 1000, Used: 300, Leaving: 200}
+	b := &Broker{Headroom: 1.2, Dirs: []*Dir{d}, Replicas: []*Replica{{Size: 100}}}
+	b.Place()
+	if d.Used != 400 || d.Peak() != 600 {
+		t.Errorf("it ends with %d, after a peak of %d", d.Used, d.Peak())
+	}
+}
+
+// The first log dir has 200 free bytes, and gives 400 to the second.
+func TestACopyCannotUseTheSpaceThatAMoveBetweenLogDirsFrees(t *testing.T) {
+	for size, wantUnplaced := range map[int64]int{150: 0, 300: 1} {
+		b := &Broker{Headroom: 1.2}
+		b.add(1000, 400, 400)
+		second := b.add(1000)
+		b.balance(math.MaxInt64)
+		second.Closed = true
+		b.Replicas = append(b.Replicas, &Replica{Size: size})
+		if unplaced := b.Place(); second.Used != 400 || len(unplaced) != wantUnplaced {
+			t.Errorf("with a copy of %d, %d are unplaced, and the second log dir has %d", size, len(unplaced), second.Used)
+		}
+	}
+}
+
+func TestACopyGoesToTheLogDirThatIsLeastFullAfterwards(t *testing.T) {
+	for size, want := range map[int64]string{10: "/small", 100: "/large"} {
+		r := &Replica{Size: size}
+		dirs := []*Dir{{Path: "/small", Total: 200}, {Path: "/large", Total: 10_000, Used: 1000}}
+		b := &Broker{Headroom: 1.2, ByShare: true, Dirs: dirs, Replicas: []*Replica{r}}
+		b.Place()
+		if r.To.Path != want {
+			t.Errorf("a copy of %d goes to %s, want %s", size, r.To.Path, want)
+		}
+	}
+}
+
+// A replica counts as at least a thousandth of its log dir. The second log dir has 500 bytes more
+// than the first copy.
+func TestOnlyASmallReplicaIsExpectedToGrow(t *testing.T) {
+	for size, wantTogether := range map[int64]bool{5000: true, 200: false} {
+		first, second := &Replica{Size: size}, &Replica{Size: 100}
+		b := &Broker{Headroom: 1.2, Dirs: []*Dir{{Total: 1e6}, {Total: 1e6, Used: size + 500}}, Replicas: []*Replica{first, second}}
+		b.Place()
+		if together := first.To == second.To; together != wantTogether {
+			t.Errorf("after a copy of %d, the next one goes to the same log dir: %t", size, together)
+		}
+	}
+}

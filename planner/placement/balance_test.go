@@ -600,3 +600,162 @@ func TestAChangeOfALaterPassNamesTheMeasureThatItServes(t *testing.T) {
 		}
 	}
 }
+
+// The share is 20 GB, and its band starts at 18.6. The last broker is empty.
+func TestABalanceCopiesOnlyWhatReachesTheBand(t *testing.T) {
+	for name, test := range map[string]struct{ movable, fixed []Partition }{
+		"one replica":    {append(gigabytesOn(30, 0), gigabytesOn(30, 1)...), nil},
+		"two replicas":   {gigabytesOn(30, 0, 1), nil},
+		"immovable load": {gigabytesOn(40, 1), gigabytesOn(20, 0)},
+	} {
+		p := balancing(DiskUse, []int16{0, 0, 0}, test.movable...)
+		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
+		if s := Solve(p); s.Copies != 19 {
+			t.Errorf("%s: %d replicas are copied", name, s.Copies)
+		}
+	}
+}
+
+// Broker 0 has 600 GB that cannot move. The others have a share of 300 GB, and can reach 150. Their
+// limit is 30 GB around a center of 162.
+func TestALimitFollowsAReachableLoadBelowTheShare(t *testing.T) {
+	for onEmptier, wantCopies := range map[int]bool{133: false, 129: true} {
+		p := balancing(DiskUse, []int16{0, 0, 0}, append(gigabytesOn(onEmptier, 1), gigabytesOn(300-onEmptier, 2)...)...)
+		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(600, 0)})
+		if s := Solve(p); (s.Copies > 0) != wantCopies {
+			t.Errorf("with %d GB on broker 1, %d replicas are copied", onEmptier, s.Copies)
+		}
+	}
+}
+
+// The two brokers of the small rack have a share of 100 GB, and can reach 150. Their limit is 14.4 GB
+// around a center of 144.
+func TestALimitFollowsAReachableLoadAboveTheShare(t *testing.T) {
+	for onFuller, wantCopies := range map[int]bool{158: false, 160: true} {
+		partitions := append(gigabytesOn(onFuller, 0), gigabytesOn(300-onFuller, 1)...)
+		for i := range partitions {
+			partitions[i].Replicas = []int16{partitions[i].Replicas[0], int16(2 + i%4)}
+		}
+		if s := Solve(balancing(DiskUse, []int16{0, 0, 1, 1, 1, 1}, partitions...)); (s.Copies > 0) != wantCopies {
+			t.Errorf("with %d GB on broker 0, %d replicas are copied", onFuller, s.Copies)
+		}
+	}
+}
+
+// Broker 3 leads 17 partitions of a share of 20. The others are within their bands.
+func TestAChangeThatHelpsOnlyItsTargetNamesItsMeasure(t *testing.T) {
+	led := func(n int, brokers ...int16) []Partition {
+		return slices.Repeat([]Partition{{Replicas: brokers, ReadRate: 1e6}}, n)
+	}
+	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(21, 0, 3), led(21, 1, 3), led(21, 2, 3), led(17, 3, 0))...)
+	if got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced)); !slices.Equal(got, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2)) {
+		t.Errorf("%+v", got)
+	}
+}
+
+// One copy evens out the writes, and leaves the topic with one and three replicas on the two brokers.
+func TestABalanceOfWritesAloneCanMakeATopicLessEven(t *testing.T) {
+	busy, idle := Partition{Replicas: []int16{0}, WriteRate: 1e7}, Partition{Replicas: []int16{1}}
+	if s := Solve(balancing(NetworkIn, []int16{0, 0}, busy, busy, idle, idle)); s.Copies != 1 {
+		t.Errorf("it ends on %v", listsOf(s))
+	}
+}
+
+// randomSearch returns the start of a search round on four brokers, with random loads and multipliers.
+func randomSearch(random *rand.Rand) *balancer {
+	partitions := make([]Partition, 10)
+	for i := range partitions {
+		part := Partition{Size: random.Int64N(1e10), WriteRate: random.Int64N(1e7), ReadRate: random.Int64N(1e8)}
+		for _, b := range random.Perm(4)[:1+i%2] {
+			part.Replicas = append(part.Replicas, int16(b))
+		}
+		partitions[i] = part
+	}
+	p := balancing(DiskUse, make([]int16, 4), partitions...)
+	p.Balance = balanceAll()
+	m := newModel(p)
+	m.followRules()
+	b := newBalancer(m)
+	b.budget = math.MaxInt64
+	b.setBands(narrowWidths)
+	b.updateMultipliers(func(int16, Measure, *constraint) float64 { return math.Exp(6*random.Float64() - 4) })
+	b.findUnderloaded()
+	return b
+}
+
+// gainOf returns by how much the steps together lower the sum of penalties and costs.
+func gainOf(b *balancer, steps ...step) (gain float64) {
+	added := make([]loads, len(b.Brokers))
+	for _, s := range steps {
+		gain -= s.cost()
+		for m := range Measure(measureCount) {
+			if from, to := s.endpoints(m); from != to {
+				added[from][m] -= s.load[m]
+				added[to][m] += s.load[m]
+			}
+		}
+	}
+	for broker, load := range added {
+		for m := range load {
+			gain -= b.constraints[broker][m].penaltyChange(load[m])
+		}
+	}
+	return gain
+}
+
+// The shortcuts of the search can miss a copy that is combined with electing a third broker, but no other step.
+func TestTheSearchFindsTheStepThatGainsMost(t *testing.T) {
+	random := rand.New(rand.NewPCG(9, 10))
+	for try := range 100 {
+		b := randomSearch(random)
+		for i := range b.items {
+			it := &b.items[i]
+			var steps []step
+			for _, from := range it.brokers {
+				steps = append(steps, it.leaderStep(from))
+				for _, to := range slices.DeleteFunc(upTo(4), it.wasOn) {
+					steps = append(steps, step{item: it, from: from, to: to, newLeader: to})
+					if from != it.leader {
+						steps = append(steps, step{item: it, from: from, to: to, newLeader: it.leader})
+					}
+				}
+			}
+			var got, want float64
+			for _, s := range steps {
+				if b.keepsReplicasSpread(s) {
+					want = max(want, gainOf(b, s))
+				}
+			}
+			if s, ok := b.bestStep(it); ok && b.canGain(it) {
+				got = gainOf(b, s)
+			}
+			if got < want-1e-6 {
+				t.Fatalf("try %d: partition %d gains %g, want %g", try, it.id, got, want)
+			}
+		}
+	}
+}
+
+func TestTheSearchFindsTheSwapThatGainsMost(t *testing.T) {
+	random := rand.New(rand.NewPCG(11, 12))
+	for try := range 100 {
+		b := randomSearch(random)
+		items := b.swappableItems()
+		var got, want float64
+		for _, partner := range upTo(4)[1:] {
+			for _, give := range b.halfSwaps(items[0], 0, partner) {
+				for _, get := range b.halfSwaps(items[partner], partner, 0) {
+					if b.canCombine(give.step, get.step) {
+						want = max(want, gainOf(b, give.step, get.step))
+					}
+				}
+			}
+		}
+		if s := b.bestSwap(0, items); s.partner != none {
+			got = gainOf(b, s.give.step, s.get.step)
+		}
+		if math.Abs(got-want) > 1e-6 {
+			t.Fatalf("try %d: the swap gains %g, want %g", try, got, want)
+		}
+	}
+}

@@ -21,3 +21,25 @@ func TestTheLowestLevelRisesWithinTheBoundsOfRacks(t *testing.T) {
 		}
 	}
 }
+
+// Two pools share broker 1, so the first must give way to the second. Brokers 3 and 4 are too full to get anything.
+func TestPoolsThatShareABrokerEndAtOneLevel(t *testing.T) {
+	brokers := []waterFillBroker{{share: 100}, {share: 100}, {share: 100}, {share: 100, load: 500}, {share: 100, load: 500}}
+	poolOn := func(racks ...[]int) waterFillNode {
+		root := waterFillNode{least: 150, most: 150}
+		for _, members := range racks {
+			rack := waterFillNode{most: 150, perBroker: 150}
+			for _, b := range members {
+				rack.addBroker(&brokers[b])
+			}
+			root.children = append(root.children, rack)
+		}
+		return root
+	}
+	waterFill([]waterFillNode{poolOn([]int{0, 1, 3}, []int{4}), poolOn([]int{1, 2, 3}, []int{4})})
+	for i, want := range []float64{100, 100, 100, 500, 500} {
+		if math.Abs(brokers[i].load-want) > 0.1 {
+			t.Errorf("broker %d gets %g, want %g", i, brokers[i].load, want)
+		}
+	}
+}

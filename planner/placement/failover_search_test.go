@@ -112,3 +112,16 @@ func TestAFailedRackLeavesOnlyTheTrafficToTheOtherFollowers(t *testing.T) {
 		}
 	}
 }
+
+// If broker 2 fails, broker 1 takes over from it. Without that replica, broker 0 leads both partitions.
+func TestAReplicaOnAFailedDiskTakesNothingOver(t *testing.T) {
+	for want, offline := range map[float64][]int16{1: nil, 2: {1}} {
+		p := newTopicsProblem(3, 0, 0, 0)
+		p.Topics = []Topic{{Fixed: true, Partitions: []Partition{{Replicas: []int16{2, 1, 0}, Offline: offline}, {Replicas: []int16{0, 1}}}}}
+		m := newModel(p)
+		peaks := m.loadsAfterFailures(LeaderCount, m.brokerOf).peaks()
+		if peaks != [failureKinds]failoverPeak{brokerFails: {relativeLoad: want, share: 1}} {
+			t.Errorf("with %v offline: %+v", offline, peaks)
+		}
+	}
+}

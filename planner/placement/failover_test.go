@@ -177,6 +177,11 @@ func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
 		if most := mostLeaders(p, s); most != 6 || s.Copies+s.LeaderMoves > 0 || len(s.Topics[0].Balanced) != 6 {
 			t.Errorf("%s: a broker leads %d after a failure: %+v", name, most, s)
 		}
+		for id, change := range s.Topics[0].Balanced {
+			if !change.Failover {
+				t.Errorf("%s: partition %d names another reason: %+v", name, id, change)
+			}
+		}
 		if second := Solve(afterSolution(p, s)); len(second.Topics[0].Balanced) > 0 {
 			t.Errorf("%s: a second plan changes %v", name, second.Topics[0].Balanced)
 		}
@@ -302,5 +307,14 @@ func TestEachPairOfBrokersSharesEquallyManyPartitions(t *testing.T) {
 		if n != 2 {
 			t.Errorf("brokers %v share %d partitions", pair, n)
 		}
+	}
+}
+
+// The first topic has no preference, and the second one does not name broker 2.
+func TestEachTopicOrdersItsFollowersByItsOwnPreference(t *testing.T) {
+	p := newTopicsProblem(3, 0, 2, 6)
+	p.Topics[1].LeaderRank, p.Topics[1].LeaderRanks = []int16{0, 0, 1}, 1
+	if lists := Solve(p).Topics[1].Replicas; slices.ContainsFunc(lists, func(list []int16) bool { return list[2] != 2 }) {
+		t.Errorf("broker 2 is not last in %v", lists)
 	}
 }

@@ -1,6 +1,8 @@
 package placement
 
 import (
+	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 )
@@ -90,5 +92,50 @@ func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
 	s := Solve(p)
 	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || s.LeaderMoves != 4 {
 		t.Errorf("the brokers lead %v after %d changes", got, s.LeaderMoves)
+	}
+}
+
+func TestEvenLeadersNeedNoMoreChangesThanAnyOtherChoice(t *testing.T) {
+	const brokers, partitions = 6, 8
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 300 {
+		p := newTopicsProblem(brokers, 0, 1, partitions)
+		topic := &p.Topics[0]
+		topic.EvenLeaders = true
+		for i := range topic.Partitions {
+			leader := int16(random.IntN(brokers - 2))
+			follower := (leader + 1 + int16(random.IntN(brokers-1))) % brokers
+			topic.Partitions[i] = Partition{RF: 2, Replicas: []int16{leader, follower}, Leader: leader}
+		}
+		// The sum of the squared counts weighs more than all changes together.
+		rate := func(counts []int, changes int) int {
+			for _, n := range counts {
+				changes += 100 * n * n
+			}
+			return changes
+		}
+		best := math.MaxInt
+		for changed := range 1 << partitions {
+			counts, changes := make([]int, brokers), 0
+			for i := range topic.Partitions {
+				counts[topic.Partitions[i].Replicas[changed>>i&1]]++
+				changes += changed >> i & 1
+			}
+			best = min(best, rate(counts, changes))
+		}
+		s := Solve(p)
+		if got := rate(leadersOn(brokers, s.Topics...), s.LeaderMoves); got != best {
+			t.Fatalf("%+v ends on %v, which rates %d, want %d", topic.Partitions, listsOf(s), got, best)
+		}
+	}
+}
+
+// Each of two brokers leads three partitions, and gives two replicas to the third broker.
+func TestAnEvenTopicMovesFollowersBeforeLeaders(t *testing.T) {
+	p := newTopicsProblem(3, 0, 1, 0)
+	p.Topics[0].EvenReplicas = true
+	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}, {RF: 2, Replicas: []int16{1, 0}, Leader: 1}}, 3)
+	if s := Solve(p); s.Copies != 4 || s.LeaderMoves != 0 {
+		t.Errorf("it ends on %v", listsOf(s))
 	}
 }

@@ -105,3 +105,35 @@ func TestADrainSendsTheLargestCopyToTheEmptiestBroker(t *testing.T) {
 		}
 	}
 }
+
+// Broker 1 is the only preferred leader, so it takes over all the traffic.
+func TestADrainSharesTheTrafficOnlyAmongPreferredLeaders(t *testing.T) {
+	for _, before := range [][]int16{{0, 1, 2}, {0, 2, 1}} {
+		p := draining(4, slices.Repeat([]Partition{{Replicas: before, ReadRate: 1e7}}, 4)...)
+		for i := range p.Topics {
+			p.Topics[i].LeaderRank, p.Topics[i].LeaderRanks = []int16{1, 0, 1, 1}, 1
+		}
+		if got := leadersOn(4, Solve(p).Topics...); got[1] != 4 {
+			t.Errorf("from %v, the brokers lead %v", before, got)
+		}
+	}
+}
+
+// Another partition is on one of the followers' brokers.
+func TestALowerReplicationFactorDropsALaggingReplicaOrElseThatOnTheFullerBroker(t *testing.T) {
+	for name, test := range map[string]struct {
+		fuller         int16
+		outOfISR, want []int16
+	}{
+		"the first is fuller":  {1, nil, []int16{0, 2}},
+		"the second is fuller": {2, nil, []int16{0, 1}},
+		"the emptier one lags": {2, []int16{1}, []int16{0, 2}},
+	} {
+		p := newTopicsProblem(3, 0, 2, 0)
+		p.Topics[0].Partitions = []Partition{{RF: 2, Replicas: upTo(3), OutOfISR: test.outOfISR}}
+		p.Topics[1].Partitions = []Partition{{RF: 1, Replicas: []int16{test.fuller}, Leader: test.fuller}}
+		if got := Solve(p).Topics[0].Replicas[0]; !slices.Equal(got, test.want) {
+			t.Errorf("%s: it ends on %v, want %v", name, got, test.want)
+		}
+	}
+}

@@ -26,3 +26,30 @@ func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 		t.Error("fewer than nine in ten")
 	}
 }
+
+func TestTheBoundCountsAReplicaThatCannotStay(t *testing.T) {
+	if s := Solve(draining(4, Partition{Replicas: []int16{0, 1}}, Partition{Replicas: []int16{1, 2}})); s.CopiesBound != 1 {
+		t.Errorf("the bound is %d", s.CopiesBound)
+	}
+}
+
+// Brokers i and i+9 are in rack i. Each site needs three or four replicas, and each rack one or two.
+// The first site has four replicas, but none in rack 2.
+func TestAnEmptyRackCostsACopyEvenIfItsSiteIsFull(t *testing.T) {
+	for name, test := range map[string]struct {
+		rf     int16
+		before []int16
+		want   int
+	}{
+		"one replica too many": {10, []int16{0, 9, 1, 10, 3, 12, 4, 5, 6, 7, 8}, 1},
+		"one replica too few":  {11, []int16{0, 9, 1, 10, 3, 4, 5, 6, 7, 8}, 2},
+	} {
+		p := newTopicsProblem(18, 9, 1, 0)
+		p.Sites = inThreeSites().Sites
+		p.Topics[0].Partitions = []Partition{{RF: test.rf, Replicas: test.before}}
+		s := Solve(p)
+		if list := s.Topics[0].Replicas[0]; s.Copies != test.want || s.CopiesBound != test.want || !has(list, 2) && !has(list, 11) {
+			t.Errorf("%s: it ends on %v, with %d copies and a bound of %d", name, list, s.Copies, s.CopiesBound)
+		}
+	}
+}

@@ -159,3 +159,15 @@ func replicasOn(brokers int, topic TopicSolution) []int {
 	}
 	return counts
 }
+
+// Racks 0 and 1 have brokers, and rack 2 has none.
+func TestAnEvenSpreadDoesNotLimitDomainsWithoutUsableRacks(t *testing.T) {
+	d := NewDomains(3, nil)
+	brokersIn := make([]int16, d.Len())
+	d.Add(brokersIn, 0, 1)
+	d.Add(brokersIn, 1, 1)
+	topic := Topic{RackSpread: SpreadEven}
+	if got := topic.Bounds(d, 2, brokersIn); got[0] != Exactly(1) || got[2] != (Bound{Max: 2}) || got[d.NoRack()] != (Bound{Max: 2}) {
+		t.Errorf("the bounds are %v", got)
+	}
+}

@@ -279,3 +279,42 @@ func TestSmallMovesMakeRoomInALargePlan(t *testing.T) {
 		t.Errorf("%d moves are blocked", len(blocked))
 	}
 }
+
+// Beside writes of 30 MB/s, each of two copies gets 40 MB/s, and each of three less than 27.
+func TestABusyCopyIsNotStarvedWheneverItStarts(t *testing.T) {
+	for busy := range 3 {
+		moves := []*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3)}
+		moves[busy].WriteRate = 30_000_000
+		if got := NewWindow(limits, []int64{-1, -1, -1, -1}).Start(moves); !slices.Equal(got, []int{0, 1}) {
+			t.Errorf("if move %d is busy, %v start", busy, got)
+		}
+	}
+}
+
+func TestACopyReservesSpaceForTheBytesThatItSkips(t *testing.T) {
+	tiered := &Move{Skipped: 5 * gb, To: []int32{1}}
+	for free, want := range map[int64]int{12 * gb: 2, 11 * gb: 1} {
+		if got := len(NewWindow(limits, []int64{-1, free}).Start([]*Move{tiered, tiered})); got != want {
+			t.Errorf("with %d free bytes, %d moves start, want %d", free, got, want)
+		}
+	}
+}
+
+func TestFlowsShareTheRateOfEachEnd(t *testing.T) {
+	for name, test := range map[string]struct {
+		flows []*Flow
+		want  []float64
+	}{
+		"one sender":          {[]*Flow{{From: 0, To: 1}, {From: 0, To: 2}}, []float64{500, 500}},
+		"one receiver":        {[]*Flow{{From: 1, To: 0}, {From: 2, To: 0}}, []float64{500, 500}},
+		"opposite directions": {[]*Flow{{From: 0, To: 1}, {From: 1, To: 0}}, []float64{1000, 1000}},
+		"a slow sender":       {[]*Flow{{From: 3, To: 0}, {From: 1, To: 0}}, []float64{100, 900}},
+		"a slow receiver":     {[]*Flow{{From: 0, To: 3}, {From: 0, To: 1}}, []float64{200, 800}},
+		"no leader":           {[]*Flow{{From: None, To: 0}, {From: None, To: 3}}, []float64{1000, 200}},
+	} {
+		ShareBandwidth(test.flows, []float64{1000, 1000, 1000, 200}, []float64{1000, 1000, 1000, 100})
+		if got := []float64{test.flows[0].Rate, test.flows[1].Rate}; !slices.Equal(got, test.want) {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
