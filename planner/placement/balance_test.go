@@ -759,3 +759,30 @@ func TestTheSearchFindsTheSwapThatGainsMost(t *testing.T) {
 		}
 	}
 }
+
+// Broker 0 leads 23 partitions of a share of 20. The others are within their bands.
+func TestOnlyLeadersChangeToRelieveOneBusyBroker(t *testing.T) {
+	led := func(n int, brokers ...int16) []Partition {
+		return slices.Repeat([]Partition{{Replicas: brokers, Size: 1e9, ReadRate: 1e6}}, n)
+	}
+	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(23, 0, 1), led(19, 1, 2), led(19, 2, 3), led(19, 3, 1))...)
+	if s := Solve(p); s.Copies != 0 || s.LeaderMoves != 2 {
+		t.Errorf("it has %d copies and %d leader changes", s.Copies, s.LeaderMoves)
+	}
+}
+
+// Brokers 0 and 1 have half more than their share of writes, since broker 4 is full and has none.
+// Brokers 2 and 3 have their share, and little space.
+func TestABalanceThatStaysUnevenNeedsALargeGainOnOneBroker(t *testing.T) {
+	for free, wantCopies := range map[int64]bool{7e9: false, 20e9: true} {
+		partitions := slices.Concat(gigabytesOn(150, 0), gigabytesOn(150, 1), gigabytesOn(100, 2), gigabytesOn(100, 3))
+		for i := range partitions {
+			partitions[i].WriteRate = 1e6
+		}
+		p := balancing(NetworkIn, make([]int16, 5), partitions...)
+		p.Brokers[2].Disk, p.Brokers[3].Disk, p.Brokers[4].Disk = &Disk{Free: free}, &Disk{Free: free}, &Disk{}
+		if s := Solve(p); (s.Copies > 0) != wantCopies {
+			t.Errorf("with %d free bytes, %d replicas are copied", free, s.Copies)
+		}
+	}
+}

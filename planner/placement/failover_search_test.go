@@ -125,3 +125,13 @@ func TestAReplicaOnAFailedDiskTakesNothingOver(t *testing.T) {
 		}
 	}
 }
+
+// Both orders give the same peak, so only the saved cost is a gain.
+func TestAListReturnsToItsFirstOrderIfTheNewOneGainsNothing(t *testing.T) {
+	f, partitions := failoverLoadsOf(equalRanks, []int16{0, 2, 1})
+	p := &partitions[0]
+	first := f.successorsOf(p, upTo(3)).brokers
+	if gained := f.takeBestOrder(p, first, 1, false); !gained || !slices.Equal(p.list, upTo(3)) {
+		t.Errorf("the list is %v", p.list)
+	}
+}

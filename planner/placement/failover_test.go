@@ -318,3 +318,9 @@ func TestEachTopicOrdersItsFollowersByItsOwnPreference(t *testing.T) {
 		t.Errorf("broker 2 is not last in %v", lists)
 	}
 }
+
+func TestAClusterWithTooManyBrokersToCountPairsIsStillPlaced(t *testing.T) {
+	if got := replicasOn(2049, Solve(newTopicsProblem(2049, 3, 1, 10)).Topics[0]); slices.Max(got) != 1 {
+		t.Errorf("a broker gets %d of 30 replicas", slices.Max(got))
+	}
+}

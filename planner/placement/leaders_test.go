@@ -139,3 +139,16 @@ func TestAnEvenTopicMovesFollowersBeforeLeaders(t *testing.T) {
 		t.Errorf("it ends on %v", listsOf(s))
 	}
 }
+
+// Each of two brokers gives one of its three replicas to the third broker.
+func TestAnEvenTopicMovesALaggingReplicaFirst(t *testing.T) {
+	for lagging := range 3 {
+		p := newTopicsProblem(3, 0, 1, 0)
+		p.Topics[0].EvenReplicas = true
+		p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}}, 3)
+		p.Topics[0].Partitions[lagging].OutOfISR = []int16{1}
+		if s := Solve(p); !slices.Equal(s.Topics[0].Replicas[lagging], []int16{0, 2}) {
+			t.Errorf("if partition %d lags, it ends on %v", lagging, listsOf(s))
+		}
+	}
+}
