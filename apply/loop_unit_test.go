@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,10 +13,12 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/journal"
 	"ballast/apply/kinds"
 	"ballast/apply/moves"
 	"ballast/apply/session"
 	"ballast/apply/step"
+	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
@@ -523,5 +526,78 @@ func TestNewPartitionsOfAHostedClusterCountOnceTheyExist(t *testing.T) {
 		res.count(NewFixture(t, "1").View, c.tasks)
 		Expect(t, name+", partitions", res.Counts.PartitionsAdded, c.partitions)
 		Expect(t, name+", topics", res.Counts.TopicsUpdate, c.topics)
+	}
+}
+
+func TestTheJournalNamesATaskByItsStepOrItsPartition(t *testing.T) {
+	election := StepOf(plans.ElectLeaders)
+	election.Moves[0].Partition = 1
+	l := loopOf(NewFixture(t, "1,2", "1,2"), election, StepOf(plans.DeleteTopic))
+	Expect(t, "an election", l.tasks[0].Item(), journal.Item{Address: "topic.orders", Partition: 1})
+	Expect(t, "a deletion", l.tasks[1].Item(), journal.Item{Address: "topic.orders", Step: 2})
+}
+
+func TestARunThatWouldTakeTooLongSaysHowMuchTimeIsLeft(t *testing.T) {
+	for elapsed, want := range map[time.Duration]string{20 * time.Second: "ends in 30s", time.Minute: "ends in 0s"} {
+		f := NewFixture(t, "1,2")
+		l := loopOf(f, StepOf(plans.ElectLeaders))
+		l.tasks[0].TooLong, f.MaxDuration = true, 50*time.Second
+		f.Advance(elapsed)
+		ExpectText(t, elapsed.String(), l.checkDeadlines(), want)
+	}
+}
+
+func TestTheEventsOfAWaitSayWhatWaitsAndForHowLong(t *testing.T) {
+	f := NewFixture(t, "1,2 isr=2,1")
+	last := map[event.Kind]event.Event{}
+	f.Events = func(e event.Event) { last[e.Kind] = e }
+	l := loopOf(f, StepOf(plans.ElectLeaders), StepOf(plans.DeleteTopic))
+	l.waitForQuota(l.tasks[1:], false)
+	Expect(t, "held back by the quota", last[event.Retry].StepKind, plans.DeleteTopic)
+	for _, task := range l.tasks {
+		task.WaitFor(&event.Blocker{Gate: "disk"}, f.View.At)
+		f.Advance(time.Minute)
+	}
+	l.waiting.report(f.Session, f.Limits.GateTimeout, l.tasks)
+	finishRun(l, errors.New("interrupted"))
+	for _, kind := range []event.Kind{event.GateWaiting, event.Stopped} {
+		blockers := lists.Map(last[kind].Blockers, func(b event.Blocker) string {
+			return fmt.Sprintf("%d at %s for %.0f s", b.Partitions, b.Gate, b.Seconds)
+		})
+		Expect(t, string(kind), strings.Join(blockers, ", "), "2 at disk for 120 s")
+	}
+}
+
+func TestARunIsNotDoneWhileAMoveBetweenLogDirsGoesOn(t *testing.T) {
+	f := NewFixture(t, "1")
+	f.Limits.BytesPerSecond = 0
+	m := plans.LogDirMove{TopicPartition: Orders0, Broker: 1, From: "/a", To: "/b"}
+	f.Recorded.LogDirMoves[m.Request()] = m
+	res := finishRun(loopOf(f), nil)
+	Expect(t, "reason", res.Reason, "1 move makes no progress")
+	Expect(t, "can be cancelled", res.CanCancel, true)
+}
+
+// fullLog is a journal that is empty, and fails every write.
+type fullLog struct{ journal.Log }
+
+func (fullLog) Name() string                              { return "full" }
+func (fullLog) Held(context.Context) error                { return nil }
+func (fullLog) Records(context.Context) ([][]byte, error) { return nil, nil }
+func (fullLog) Checkpoint(context.Context, []byte) error  { return errors.New("no space left") }
+func (fullLog) Append(context.Context, []byte) error      { return errors.New("no space left") }
+
+func TestARunSaysWhyItCouldNotLeaveItsSettingsInOrder(t *testing.T) {
+	for name, change := range map[string]func(*Fixture){
+		"a copy needs a throttle": func(f *Fixture) {
+			f.SetPartitions("1,2,3 isr=1,2 adding=3")
+			f.Recorded.Moves[Orders0] = StepTo("1,2", "1,2,3").Moves[0]
+		},
+		"a throttle is left": func(f *Fixture) { f.LeftBehind(temporary.BrokerKey(1, state.LeaderRate), "5") },
+	} {
+		f := NewFixture(t, "1,2")
+		f.Journal = journal.Open(fullLog{}, "")
+		change(f)
+		ExpectText(t, name, finishRun(loopOf(f, StepOf(plans.DeleteTopic)), nil).Reason, "no space left")
 	}
 }

@@ -7,9 +7,11 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -105,6 +107,41 @@ func TestARefusalSaysWhatToChange(t *testing.T) {
 	p.Errored = false
 	ExpectText(t, "a loss", CheckPlan(p), `topic "a" (a.hcl:3)`)
 	Expect(t, "losses", len(CheckPlan(p).(*Refusal).Items), 1)
+
+	p.Changes = nil
+	defaults := state.Entity{Block: state.BrokerDefaults.Block}
+	p.Values = []plans.ValueChange{{Entity: defaults, Source: diag.Source{File: "b.hcl", Line: 7},
+		Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{}}}}}}
+	ExpectText(t, "a loss by a default", CheckPlan(p).(*Refusal).Next, defaults.Words()+" (b.hcl:7)")
+
+	f := NewFixture(t, "1")
+	f.Plan.Cluster.ID = "other"
+	ExpectText(t, "another cluster", preflight{session: f.Session, job: f.Job}.check().(*Refusal).Next, "Check the bootstrap addresses")
+}
+
+func TestARefusedResumeSaysWhatToDoInstead(t *testing.T) {
+	for name, c := range map[string]struct {
+		begin      *journal.Begin
+		code, next string
+	}{
+		"no apply":           {nil, "nothing_to_resume", phrase.StatusCommand},
+		"no unfinished plan": {&journal.Begin{}, "nothing_to_resume", phrase.PlanCommand},
+		"an unreadable plan": {&journal.Begin{Plan: []byte("[]")}, "journal_plan", phrase.CancelCommand},
+	} {
+		f := NewFixture(t, "1")
+		f.Recorded.Begin = c.begin
+		refusal := resume(f.Session, &Options{}).(*Refusal)
+		Expect(t, name, refusal.Code, c.code)
+		ExpectText(t, name, refusal.Next, c.next)
+	}
+}
+
+func TestPreflightKnowsAStepThatSetsValues(t *testing.T) {
+	for kind, want := range map[plans.Kind]string{plans.SetValues: "", "newer": "cannot apply all steps"} {
+		f := NewFixture(t, "1")
+		f.Plan.Steps = []plans.Step{{Kind: kind}}
+		ExpectText(t, string(kind), preflight{session: f.Session, job: f.Job, kinds: newKinds(partsOf(f), nil)}.knownKinds(), want)
+	}
 }
 
 func TestPreflightRefusesALossThatThePlanDoesNotShow(t *testing.T) {

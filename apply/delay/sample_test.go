@@ -91,3 +91,29 @@ func TestAHigherLogEndOrADelayShowsAWrite(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyADelayAboveTheHarmlessOneBlamesABroker(t *testing.T) {
+	f := newFakeCluster(6)
+	partitions := map[state.TopicPartition]*state.Partition{}
+	for i := range int32(6) {
+		partitions[orders(i)] = f.Partition(orders(i))
+	}
+	// Partition 0 is on brokers 0 to 2, and partition 2 on brokers 2 to 4.
+	got := attribution{}.byBroker(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms}, partitions, 100*ms)
+	if want := (map[state.BrokerID]time.Duration{0: 150 * ms, 1: 150 * ms, 2: 150 * ms, 3: 100 * ms, 4: 100 * ms}); !maps.Equal(got, want) {
+		t.Error(got)
+	}
+}
+
+func TestABrokerKeepsItsLongestDelayBesideOnesThatAnotherBrokerCauses(t *testing.T) {
+	delays := map[state.TopicPartition]time.Duration{orders(0): time.Second}
+	partitions := map[state.TopicPartition]*state.Partition{orders(0): {ISR: []state.BrokerID{1, 2}}}
+	for i := range int32(50) {
+		delays[orders(1+i)] = 200 * ms
+		partitions[orders(1+i)] = &state.Partition{ISR: []state.BrokerID{1, 3}}
+	}
+	got := attribution{2: 5 * time.Second, 3: time.Minute}.byBroker(delays, partitions, 100*ms)
+	if got[1] != time.Second || got[3] != 200*ms {
+		t.Error(got)
+	}
+}

@@ -199,3 +199,8 @@ func TestTheGateOfTheDefaultMinISR(t *testing.T) {
 	f.Cluster = noSnapshots{f.Stub}
 	Expect(t, "without a snapshot", GateOf(f.Health.DefaultMinISRGate(2)), "unknown")
 }
+
+func TestAHoldOfAMinISRNamesThePartitionThatWouldAcceptWrites(t *testing.T) {
+	f := NewFixture(t, "4,5", "1,2 isr=1")
+	ExpectText(t, "gate", f.Health.MinISRHoldGate("orders", 2, 1), "orders-1: its replica on broker 2 is out of sync")
+}

@@ -432,3 +432,51 @@ func TestACheckpointCanLackItsPlanOrItsHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestACheckpointKeepsAllButTheDocumentOfAPlanThatHasEnded(t *testing.T) {
+	begin := planOf(1)
+	begin.Begin.Unknown = UnknownFields{"newer": []byte("7")}
+	s := read(t, logOf(t, stateAfter(begin, Record{Kind: KindEnd}).checkpoint("c1")))
+	if s.Last.Kind != KindCheckpoint {
+		t.Errorf("the record is of the kind %q", s.Last.Kind)
+	}
+	if b := s.Begin; len(b.Plan) > 0 || b.Outline == nil || b.Outline.Digest != "d" || string(b.Unknown["newer"]) != "7" {
+		t.Errorf("%+v", b)
+	}
+}
+
+func TestACheckpointListsOutcomesInOrder(t *testing.T) {
+	var want []requestOutcome
+	s := stateAfter(planOf(1))
+	// Each bit of the number sets one field, so that every field decides the order of some requests.
+	for n := range 64 {
+		bit := func(i int) int { return n >> i & 1 }
+		request := Request{Op(fmt.Sprint(bit(5))), Item{
+			Address: plans.TopicAddress(fmt.Sprint(bit(4))), Step: bit(3), Partition: int32(bit(2)),
+			Broker: state.BrokerID(bit(1)), Replica: fmt.Sprint(bit(0)),
+		}}
+		s.Outcomes[request] = Accepted
+		want = append(want, requestOutcome{request, Accepted})
+	}
+	if got := s.checkpoint("c1").Checkpoint.Progress.Outcomes; !slices.Equal(got, want) {
+		t.Error(got)
+	}
+}
+
+func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
+	for name, c := range map[string]struct {
+		dropped, kept int
+		want          bool
+	}{
+		"too few bytes":     {minSaving * 3 / 4, minSaving / 2, false},
+		"enough bytes":      {minSaving * 5 / 4, minSaving / 2, true},
+		"less than a third": {minSaving * 3 / 2, 4 * minSaving, false},
+		"more than a third": {minSaving * 5 / 2, 4 * minSaving, true},
+	} {
+		log := logOf(t, Empty().checkpoint("c1"), planOf(c.dropped))
+		must(t, Open(log, "c1").Append(t.Context(), planOf(c.kept)))
+		if (len(log.records) == 1) != c.want {
+			t.Errorf("%s: %d records are left", name, len(log.records))
+		}
+	}
+}

@@ -56,3 +56,11 @@ func TestAChangeOfTheReplicationFactorKeepsWhichPartitionsAreDone(t *testing.T) 
 		}
 	}
 }
+
+func TestTheRecordOfACursorHasItsTime(t *testing.T) {
+	log := &memoryLog{}
+	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first"}, noon))
+	if got := read(t, log).Last.At; !got.Equal(noon) {
+		t.Error(got)
+	}
+}

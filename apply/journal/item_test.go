@@ -6,15 +6,19 @@ import (
 	"time"
 
 	"ballast/plans"
+	"ballast/state"
 )
 
 func TestItemsAreStoredWithOneNumber(t *testing.T) {
 	topic := plans.TopicAddress("a")
 	election := MoveRequest(plans.ElectLeaders, "a", 2)
 	step := StepRequest(&plans.Step{ID: 3, Kind: plans.SetConfig, Address: topic})
-	dirMove := Request{Op(plans.MoveLogDir), Item{Address: topic, Broker: 4, Replica: "a-1"}}
+	replica := state.TopicPartition{Topic: "a", Partition: 1}
+	dirMove := Request{Op(plans.MoveLogDir), LogDirItem(&plans.LogDirMove{TopicPartition: replica, Broker: 4, Cause: topic})}
+	newer := Request{"new_kind", Item{Address: topic, Step: 5, Replica: "a-1"}}
 	for want, value := range map[string]any{
 		`{"op":"elect_leaders","address":"topic.a","n":2}`:                            &election,
+		`{"op":"new_kind","address":"topic.a","n":5,"partition":"a-1"}`:               &newer,
 		`{"op":"set_config","address":"topic.a","n":3,"at":"1970-01-01T00:00:00Z"}`:   &Sent{step, time.Unix(0, 0).UTC()},
 		`{"op":"move_log_dir","address":"topic.a","n":4,"partition":"a-1","bytes":7}`: &Copy{dirMove, 7},
 		`{"op":"set_config","address":"topic.a","n":3,"outcome":2}`:                   &requestOutcome{step, Refused},

@@ -7,6 +7,7 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/journal"
 	"ballast/apply/session"
 	"ballast/apply/step"
 	"ballast/apply/temporary"
@@ -161,6 +162,7 @@ func TestNewPartitionsWaitOnlyWhileThatCanHelp(t *testing.T) {
 	growth := TaskOf(k, StepTo("", "3,4"))
 	growth.WaitFor(k.Gate(growth), f.View.At)
 	Expect(t, "metadata can lag", GateOf(k.Gate(growth)), "topic_still")
+	ExpectText(t, "reason", k.Gate(growth), "orders-0: it has 1 replica")
 	f.Advance(session.MetadataGracePeriod)
 	Expect(t, "later", GateOf(k.Gate(growth)), "topic_still, lasting")
 	f.SetPartitions("1,2 adding=2")
@@ -230,4 +232,16 @@ func TestADrainGoesOnWithoutACordonThatSomethingKeepsRemoving(t *testing.T) {
 		Expect(t, name+", later", k.Check(task).Stage, c.later)
 		ExpectText(t, name, f.Said(event.Warning), c.warning)
 	}
+}
+
+func TestADrainRecordsTheListOfCordonsThatItExtends(t *testing.T) {
+	f := NewFixture(t, "1")
+	f.AddLogDir(1)
+	k := NewCordon(f.Session, f.Disks)
+	task := TaskOf(k, &plans.Step{Broker: new(state.BrokerID(1)), Cordon: new(true)})
+	f.Show(cordonKey(task), "/b")
+	f.Must(k.Read([]*step.Task{task}))
+	Expect(t, "admitted", f.Admitted(k, task), 1)
+	Expect(t, "record", f.Recorded.Last.Kind, journal.KindCordons)
+	Expect(t, "list", f.Recorded.Cordons[1], "/b")
 }

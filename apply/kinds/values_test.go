@@ -125,6 +125,24 @@ func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.
 	}
 }
 
+func TestARefusalSaysWhyValuesCannotBeRead(t *testing.T) {
+	for want, set := range map[string]state.ValueSet{"no right": {Unreadable: "no right", Denied: true}, "does not offer": {NotOffered: true}} {
+		f := NewFixture(t, "1")
+		k, _ := lowerRetention(f, &withDefaults{reads: []state.ValueSet{set}})
+		ExpectText(t, "refusal", k.Precondition(), want)
+	}
+}
+
+func TestOnlyADefaultMinISRThatWouldStopProducersWaits(t *testing.T) {
+	for name, want := range map[string]string{state.MinISRConfig: "min_isr_change", defaultRetention: "open"} {
+		f := NewFixture(t, "1,2 isr=1")
+		f.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
+		k, change := lowerRetention(f, &withDefaults{})
+		f.Plan.Values[0].Values[0].StepConfig = plans.StepConfig{Name: name, Before: new("1"), After: new("2")}
+		Expect(t, name, GateOf(k.Gate(change)), want)
+	}
+}
+
 func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
 	f := NewFixture(t, "1")
 	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})

@@ -181,3 +181,16 @@ func TestACancelOfAMoveThatHasEndedReportsNothing(t *testing.T) {
 	Expect(t, "cancelled or refused", len(cancelled)+len(refused), 0)
 	Expect(t, "report", f.Said(event.Canceled), "")
 }
+
+func TestACopyNearItsEndStillClaimsAReserve(t *testing.T) {
+	// The copy has 100 bytes, and a headroom of 20. The reserve is at most 1 % of the disk.
+	for copied, want := range map[int64]int64{0: 120, 100: 10} {
+		f := NewFixture(t, "1,2")
+		dir, _ := f.AddLogDir(3)
+		dir.Total = state.KnownSize(5000)
+		replica := disks.ReplicaOf(Orders0, 3)
+		f.Disks.Logs[replica] = disks.ReplicaLog{Dir: dir, Bytes: copied}
+		f.Disks.Claim(replica, dir, 100)
+		Expect(t, "claimed", dir.Usable.Bytes-f.Disks.Unclaimed(dir), want)
+	}
+}

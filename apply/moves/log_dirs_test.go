@@ -305,22 +305,25 @@ func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
 		// gate is checked only if the move has not started.
 		gate string
 	}{
-		"as planned":        {func(*scene) {}, step.StageNotStarted, "open"},
-		"being reassigned":  {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},
-		"cordoned":          {func(s *scene) { s.to.Cordoned = true }, step.StageNotStarted, "disk"},
-		"full":              {func(s *scene) { s.to.Usable = state.KnownSize(1) }, step.StageNotStarted, "disk"},
-		"unhealthy cluster": {func(s *scene) { s.Health.Unhealthy = &event.Blocker{Gate: "offline"} }, step.StageNotStarted, "offline"},
-		"no answer":         {func(s *scene) { s.broker.answered = false }, step.StageUnknown, ""},
-		"moving":            {func(s *scene) { s.log.Future = s.to }, step.StageInProgress, ""},
-		"arrived":           {func(s *scene) { s.log.Dir = s.to }, step.StageCompleted, ""},
-		"deleted":           {func(s *scene) { s.View.Topics = nil }, step.StageConflict, ""},
-		"on another broker": {func(s *scene) { s.SetPartitions("2") }, step.StageConflict, ""},
-		"target has failed": {func(s *scene) { s.to.Offline = true }, step.StageConflict, ""},
-		"source has failed": {func(s *scene) { s.log.Dir = nil }, step.StageConflict, ""},
-		"moving elsewhere":  {func(s *scene) { s.log.Future = &disks.LogDir{} }, step.StageConflict, ""},
-		"moved elsewhere":   {func(s *scene) { s.log.Dir = &disks.LogDir{} }, step.StageConflict, ""},
+		"as planned":         {func(*scene) {}, step.StageNotStarted, "open"},
+		"being reassigned":   {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},
+		"cordoned":           {func(s *scene) { s.to.Cordoned = true }, step.StageNotStarted, "disk"},
+		"full":               {func(s *scene) { s.to.Usable = state.KnownSize(1) }, step.StageNotStarted, "disk"},
+		"unhealthy cluster":  {func(s *scene) { s.Health.Unhealthy = &event.Blocker{Gate: "offline"} }, step.StageNotStarted, "offline"},
+		"it catches up":      {func(s *scene) { s.Health.CatchingUp[1] = &event.Blocker{Gate: "behind"} }, step.StageNotStarted, "behind"},
+		"another catches up": {func(s *scene) { s.Health.CatchingUp[2] = &event.Blocker{Gate: "behind"} }, step.StageNotStarted, "open"},
+		"no answer":          {func(s *scene) { s.broker.answered = false }, step.StageUnknown, ""},
+		"moving":             {func(s *scene) { s.log.Future = s.to }, step.StageInProgress, ""},
+		"arrived":            {func(s *scene) { s.log.Dir = s.to }, step.StageCompleted, ""},
+		"deleted":            {func(s *scene) { s.View.Topics = nil }, step.StageConflict, ""},
+		"on another broker":  {func(s *scene) { s.SetPartitions("2") }, step.StageConflict, ""},
+		"target has failed":  {func(s *scene) { s.to.Offline = true }, step.StageConflict, ""},
+		"source has failed":  {func(s *scene) { s.log.Dir = nil }, step.StageConflict, ""},
+		"moving elsewhere":   {func(s *scene) { s.log.Future = &disks.LogDir{} }, step.StageConflict, ""},
+		"moved elsewhere":    {func(s *scene) { s.log.Dir = &disks.LogDir{} }, step.StageConflict, ""},
 	} {
 		f := NewFixture(t, "1")
+		f.Advance(0)
 		f.Disks.Store(nil, state.BrokerLogDirs{Broker: 1, Dirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}})
 		k := newMoveLogDir(f)
 		m := TaskOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{{TopicPartition: Orders0, Broker: 1, From: "/a", To: "/b"}}})
@@ -379,4 +382,51 @@ func TestALogDirRateDoesNotChangeWhileAMoveWaitsForItToShow(t *testing.T) {
 		f.kind.reassign.throttles.rates.SetCeiling(20)
 		Expect(t, name, WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
 	}
+}
+
+func TestAStuckLogDirMoveHoldsBackItsBrokerAlthoughAnotherOneAdvances(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.Stub.Logs = append(f.Stub.Logs, state.ReplicaSize{TopicPartition: f.second.Partition(), Broker: 1, Dir: "/b", Future: true})
+	f.Advance(time.Second)
+	f.Must(f.kind.Read([]*step.Task{f.first.Task, f.second.Task}))
+	f.first.stuck = &event.Blocker{Gate: "stuck"}
+	Expect(t, "the first", GateOf(f.kind.Check(f.first.Task).Blocker), "stuck")
+	Expect(t, "the second", f.kind.Check(f.second.Task), step.InProgress(nil))
+	Expect(t, "the gate of the broker", GateOf(f.kind.Gate(f.second.Task)), "stuck")
+}
+
+func TestTheLastBytesOfALogDirMoveCountForItsThroughput(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.first.Status = step.Submitted
+	f.Provide(f.kind)
+	limitAfter := func(d time.Duration) throttle.Limit {
+		f.readAfter(d)
+		limit, _ := f.kind.reassign.throttles.rates.Limit(f.View.At)
+		return limit
+	}
+	Expect(t, "before any bytes arrive", limitAfter(time.Second), "")
+	f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 1, Dir: "/b", Bytes: 100}}
+	Expect(t, "once all have arrived", limitAfter(8*time.Second), throttle.ByCeiling)
+}
+
+func TestOnlyALogDirRateOtherThanTheThrottleIsSteered(t *testing.T) {
+	for produced, want := range map[int64]bool{0: false, 5: true} {
+		f := newDirFixture(t)
+		f.start()
+		f.first.Status, f.first.writeRate = step.Submitted, produced
+		wanted := temporary.Wanted{}
+		f.kind.Temporary(wanted)
+		Expect(t, fmt.Sprint("with live writes of ", produced), wanted[temporary.LogDirRateKey(1)].Steered, want)
+	}
+}
+
+func TestTheDelayOfEachBrokerWithALogDirMoveIsMeasured(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	k := newMoveLogDir(f)
+	other := dirMoveOf(0)
+	other.Broker = 2
+	TasksOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{dirMoveOf(0), other}})
+	Expect(t, "brokers", state.SameSet(k.reassign.pacer.brokersOf(nil, k.moves), ParseBrokers("1,2")), true)
 }

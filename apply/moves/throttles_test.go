@@ -326,3 +326,11 @@ func TestOnlyARateOtherThanTheThrottleIsSteered(t *testing.T) {
 		Expect(t, "the list", wanted[followerList].Steered, false)
 	}
 }
+
+func TestACopyIsPendingUntilItsMoveStarts(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	k, m := planMove(f, "1,2", "1,3")
+	Expect(t, "before", k.throttles.copyOf(m).Pending, true)
+	submit(f, m)
+	Expect(t, "afterwards", k.throttles.copyOf(m).Pending, false)
+}

@@ -765,3 +765,135 @@ func TestAReceiverIsPausedByItsSenderButNotByAStall(t *testing.T) {
 		}
 	}
 }
+
+func TestABrokerTakesLargerStepsIfAnotherOneWasMuchFasterWithoutADelay(t *testing.T) {
+	// Broker 4 copies 50 MB/s for a moment. The result has the next three steps of broker 2 at rest.
+	stepsAfter := func(measured bool, milliseconds int) (steps []int64) {
+		r := NewRates(100*mb, true)
+		r.StartSlowly()
+		slow, fast := copyOf(0, 1, 2), copyOf(1, 3, 4)
+		delays := map[state.BrokerID]int{2: 60}
+		steer(r, 0, 30, delays, slow, fast)
+		if measured {
+			r.NoteCopied(at(21), map[temporary.Key]int64{receiving(4): 0, sending(4): 0})
+			r.NoteCopied(at(31), map[temporary.Key]int64{receiving(4): 500 * mb, sending(4): 0})
+		}
+		steer(r, 30, 31, map[state.BrokerID]int{2: 60, 4: milliseconds}, slow, fast)
+		r.NoteCopied(at(32), map[temporary.Key]int64{receiving(4): -1})
+		steer(r, 31, 100, delays, slow)
+		for second := 100; second < 160; second += 20 {
+			before := r.Of(2)
+			steer(r, second, second+20, delays, slow)
+			steps = append(steps, r.Of(2)-before)
+		}
+		return steps
+	}
+	usual, calm, delayed := stepsAfter(false, 0), stepsAfter(true, 0), stepsAfter(true, 900)
+	for i := range usual {
+		if calm[i] <= 3*usual[i] || delayed[i] != usual[i] {
+			t.Errorf("step %d is usually %d, but %d after a calm peer, and %d after a delayed one", i, usual[i], calm[i], delayed[i])
+		}
+	}
+}
+
+func TestOnlyBrokersThatStillCopyInASlowStartLowerTheRateOfALateOne(t *testing.T) {
+	slow, fast := copyOf(0, 1, 2), copyOf(1, 3, 4)
+	for name, c := range map[string]struct {
+		slowStart bool
+		copies    []*Copy
+		want      int64
+	}{
+		"the slow copy goes on":   {true, []*Copy{slow, fast}, firstRate},
+		"the slow copy has ended": {true, []*Copy{fast}, 50 * mb},
+		"without a slow start":    {false, []*Copy{slow, fast}, 50 * mb},
+	} {
+		r := NewRates(50*mb, true)
+		if c.slowStart {
+			r.StartSlowly()
+		}
+		delays := map[state.BrokerID]int{1: 900, 2: 900}
+		steer(r, 0, 30, delays, slow, fast)
+		if steer(r, 30, 31, delays, c.copies...); r.Of(5) != c.want {
+			t.Errorf("%s: got %d, want %d", name, r.Of(5), c.want)
+		}
+	}
+}
+
+func TestADelayThatComesBackLowersTheRateThatABrokerReturnsTo(t *testing.T) {
+	for name, c := range map[string]struct {
+		milliseconds []int
+		want         int64
+	}{
+		"it lasts":      {[]int{900, 900, 900}, cutFactor * 50 * mb},
+		"it comes back": {[]int{900, 0, 900}, cutFactor * cutFactor * 50 * mb},
+	} {
+		r := NewRates(50*mb, true)
+		steer(r, 0, 100, nil, copyOf(0, 1, 2))
+		for i, milliseconds := range c.milliseconds {
+			steer(r, 100+i, 101+i, map[state.BrokerID]int{2: milliseconds}, copyOf(0, 1, 2))
+		}
+		if steer(r, 103, 120, nil, copyOf(0, 1, 2)); r.Of(2) != c.want {
+			t.Errorf("%s: got %d, want %d", name, r.Of(2), c.want)
+		}
+	}
+}
+
+func TestADelayNearTheLimitDoesNotEndASlowStart(t *testing.T) {
+	r := NewRates(500*mb, true)
+	r.StartSlowly()
+	c := copyOf(0, 1, 2)
+	steer(r, 0, 5, nil, c)
+	before := r.Of(2)
+	steer(r, 5, 10, map[state.BrokerID]int{2: 105}, c)
+	eased := r.Of(2)
+	if steer(r, 10, 20, nil, c); eased >= before || r.Of(2) < 10*eased {
+		t.Errorf("the rate goes from %d to %d, and then to %d", before, eased, r.Of(2))
+	}
+}
+
+func TestACopyThatStandsStillKeepsItsRateAndCountsWithTheLowestOne(t *testing.T) {
+	r := NewRates(50*mb, true)
+	r.StartSlowly()
+	c := copyOf(0, 1, 2)
+	steer(r, 0, 3, nil, c)
+	before := r.Of(2)
+	for _, second := range []int{0, 3} {
+		r.NoteCopied(at(second), map[temporary.Key]int64{receiving(2): 0, sending(2): 0})
+	}
+	if steer(r, 3, 4, nil, c); r.Of(2) != before || r.SingleCopyRate(2) != minRate {
+		t.Errorf("the rate goes from %d to %d, with one copy at %d", before, r.Of(2), r.SingleCopyRate(2))
+	}
+}
+
+func TestATinyRiseAfterACutIsNoSpeedingUp(t *testing.T) {
+	for milliseconds, want := range map[int]Limit{0: BySlowStart, 30: ByProducers} {
+		r := NewRates(50*mb, true)
+		c, delays := copyOf(0, 1, 2), map[state.BrokerID]int{2: milliseconds}
+		steer(r, 0, 4, delays, c)
+		steer(r, 4, 5, map[state.BrokerID]int{2: 900}, c)
+		cut := r.Of(2)
+		steer(r, 5, 25, delays, c)
+		if got, _ := r.Limit(at(25)); got != want || r.Of(2) <= cut {
+			t.Errorf("at %d ms, the rate goes from %d to %d, limited by %q", milliseconds, cut, r.Of(2), got)
+		}
+	}
+}
+
+func TestARunSpeedsUpWhileOneBrokerDoesAndOthersAreAtTheCeiling(t *testing.T) {
+	r := NewRates(50*mb, true)
+	copies := []*Copy{copyOf(0, 1, 2), copyOf(1, 3, 4)}
+	steer(r, 0, 4, nil, copies...)
+	steer(r, 4, 5, map[state.BrokerID]int{4: 900}, copies...)
+	steer(r, 5, 25, nil, copies...)
+	for second := 25; second < 40; second++ {
+		total := int64(second) * 50 * mb
+		r.NoteCopied(at(second), map[temporary.Key]int64{receiving(2): total, sending(2): 0, receiving(1): 0, sending(1): total})
+		if got, _ := r.Limit(at(second)); got != BySlowStart {
+			t.Errorf("after %d s, the limit is %q", second, got)
+		}
+	}
+	r.Throttles(at(40), copies[:1])
+	if got, _ := r.Limit(at(40)); got != ByCeiling {
+		t.Errorf("without that broker, the limit is %q", got)
+	}
+}

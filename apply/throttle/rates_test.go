@@ -2,6 +2,7 @@ package throttle
 
 import (
 	"maps"
+	"math"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -86,7 +87,8 @@ func TestAThrottleChangesEarlyIfItsCopiesWouldRunAtAVeryDifferentRate(t *testing
 	r := NewRates(40*mb, true)
 	c := copyOf(0, 1, 2)
 	for i, step := range []struct{ second, writeRate, want int }{
-		{0, 0, 40}, {1, 10, 40}, {2, 25, 65}, {3, 90, 130}, {4, 70, 130}, {5, 0, 40}, {6, 10, 40}, {25, 10, 50}, {60, 11, 50}, {80, 9, 50},
+		{0, 0, 40}, {1, 18, 40}, {2, 25, 65}, {3, 90, 130}, {4, 70, 130}, {5, 0, 40}, {6, 10, 40}, {25, 10, 50}, {60, 11, 50}, {80, 9, 50},
+		{100, 40, 80}, {120, 37, 80}, {140, 30, 70},
 	} {
 		c.WriteRate = int64(step.writeRate) * mb
 		if got := r.Throttles(at(step.second), []*Copy{c})[receiving(2)]; got != int64(step.want)*mb {
@@ -202,5 +204,39 @@ func TestABrokerThatNoLongerLeadsKeepsItsThrottleForSending(t *testing.T) {
 	c.Leader = 3
 	if got := r.Throttles(at(60), []*Copy{c, copyOf(1, 4, 1)}); got[sending(1)] != 50*mb || got[sending(3)] != 50*mb || got[receiving(1)] != 40*mb {
 		t.Error(got)
+	}
+}
+
+// Amounts are in seconds of the broker's rate. Kafka's window has the ten seconds before second 40, and the next one.
+func TestAfterACutAThrottleHasRoomForWhatHasPassedAndLittleMore(t *testing.T) {
+	const credit = 0.25
+	for name, c := range map[string]struct {
+		from, to     int
+		copied, live int64
+		counted      float64
+	}{
+		"a slow copy":                {from: 30, to: 40, copied: 6, counted: 6 + credit},
+		"with live writes":           {from: 30, to: 40, copied: 6, live: 1, counted: 6 + 10 + credit},
+		"measured two seconds ago":   {from: 30, to: 38, copied: 4, counted: 4 + 2 + credit},
+		"partly before the window":   {from: 26, to: 38, copied: 6, counted: 4 + 2 + credit},
+		"measured a moment later":    {from: 31, to: 41, copied: 6, counted: 6 + credit},
+		"measured before the window": {from: 10, to: 20, copied: 6, counted: 10},
+		"less than half":             {from: 30, to: 40, copied: 1, counted: 5},
+		"nothing":                    {from: 30, to: 40, counted: 10},
+	} {
+		r := NewRates(50*mb, true)
+		r.StartSlowly()
+		copies := []*Copy{copyOf(0, 1, 2)}
+		steer(r, 0, 1, map[state.BrokerID]int{2: 900}, copies...)
+		steer(r, 1, 10, nil, copies...)
+		rate := r.Of(2)
+		copies[0].WriteRate = c.live * rate
+		r.Throttles(at(30), copies)
+		r.NoteCopied(at(c.from), map[temporary.Key]int64{receiving(2): 100 * mb})
+		r.NoteCopied(at(c.to), map[temporary.Key]int64{receiving(2): 100*mb + c.copied*rate})
+		inWindow := float64(r.Throttles(at(40), copies)[receiving(2)]) * quotaWindow.Seconds() / float64(rate)
+		if want := c.counted + float64(1+c.live); math.Abs(inWindow-want) > 0.01 {
+			t.Errorf("%s: got %.2f, want %.2f", name, inWindow, want)
+		}
 	}
 }
