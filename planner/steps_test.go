@@ -204,3 +204,51 @@ func TestACopyThatMayNeverCatchUpIsAWarning(t *testing.T) {
 		}
 	}
 }
+
+// Both brokers end as they began, but hold both partitions while they swap them.
+func TestThePeakCanExceedTheLoadBeforeAndAfter(t *testing.T) {
+	swapped := declaredTopic("t", 2, 1)
+	swapped.Replicas.Pin = map[int32][]state.BrokerID{0: on(2), 1: on(1)}
+	for _, b := range planOf(desired(swapped), cluster(2, 0, topic("t", on(1), on(2)))).Brokers {
+		if b.Before.Bytes != 100 || b.After.Bytes != 100 || b.Peak.Bytes != 200 || b.Peak.Replicas != 2 {
+			t.Errorf("%+v", b)
+		}
+	}
+}
+
+func TestThePeakCountsNewPartitions(t *testing.T) {
+	if b := planOf(desired(declaredTopic("t", 3, 1)), cluster(1, 0)).Brokers[0]; b.Peak.Replicas != 3 || b.Peak.Leaders != 3 {
+		t.Errorf("%+v", b)
+	}
+}
+
+func TestOnlyThePartitionWhoseCopyIsTooSlowIsNamed(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1), on(1)))
+	s.Topics[0].Partitions[1].WriteRate = state.KnownRate(gigabyte)
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 2, 2)), s), "copy_too_slow"), "The copy of t-1 may")
+}
+
+// Broker 2 has a disk of 1 TB and gets 300 GB, while topic old leaves it.
+func TestACopyThatLeavesLittleSpaceOrWaitsForItIsARisk(t *testing.T) {
+	for name, test := range map[string]struct {
+		free, leaving int64
+		want          string
+	}{
+		"more than a tenth stays free": {free: 410},
+		"less stays free":              {free: 390, want: "broker 2 has 390 GB free and gets up to 300 GB more"},
+		"the copy waits for space":     {free: 200, leaving: 500, want: "broker 2 has 200 GB free"},
+	} {
+		old, w := declaredTopic("old", 1, 1), declaredTopic("t", 1, 1)
+		old.Replicas.Brokers, w.Replicas.Brokers = on(3), on(2)
+		s := withFreeSpace(cluster(3, 0, storedOn("old", 2, test.leaving), storedOn("t", 1, 300)), 700, test.free, 1000)
+		p := planOf(desired(old, w), s)
+		noErrors(t, p)
+		risks := fmt.Sprint(change(t, p, "t").Risks)
+		if strings.Contains(risks, "disk_headroom") != (test.want != "") || !strings.Contains(risks, test.want) {
+			t.Errorf("%s: %s", name, risks)
+		}
+		if reports(p, "disk_headroom") {
+			t.Errorf("%s: the risk is repeated as a warning", name)
+		}
+	}
+}

@@ -187,13 +187,13 @@ func (s *simulator) compactInMemory(moves []*Move, queue []int) {
 func (s *simulator) startMoves() int {
 	s.refreshWindow()
 	s.findCandidates()
+	for _, m := range s.candidates {
+		if b := s.window.brokerWithoutSpace(m); b != None {
+			s.WaitedForSpace[b] = true
+		}
+	}
 	chosen := s.window.Start(s.candidates)
 	if len(chosen) == 0 {
-		for _, m := range s.candidates {
-			if b := s.window.brokerWithoutSpace(m); b != None {
-				s.WaitedForSpace[b] = true
-			}
-		}
 		return 0
 	}
 	s.Requests++
