@@ -83,4 +83,8 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 	s.Access = &state.Access{Authorizer: true, Unreadable: "denied"}
 	diagnostic(t, merged(d, s, plans.AbsentKey("User:gone")), "acls_unreadable")
 	noErrors(t, planner.Make(d, s, planner.Options{Scope: plans.OnlyKeys(nil, "principal.User:app")}))
+
+	// Without an authorizer, an absent principal has nothing to lose.
+	s.Access = &state.Access{}
+	noErrors(t, merged(d, s, plans.AbsentKey("User:gone")))
 }

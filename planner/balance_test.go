@@ -54,6 +54,9 @@ func TestSharesOfDataFollowDeclaredCapacities(t *testing.T) {
 	diagnostic(t, unknown, "balance_unknown")
 	// The other measures need no capacity.
 	expectGigabytes(t, planOf(balanced(desired(declaredTopic("t", 4, 1)), config.ByDisk, config.ByReplicas), s), 200, 200)
+	if p := planOf(balanced(desired(declaredTopic("t", 4, 1)), config.ByReplicas), s); reports(p, "balance_unknown") {
+		t.Errorf("a balance of replicas asks for capacities: %v", codes(p))
+	}
 
 	d.Brokers = []config.Broker{{ID: 2, Disk: 3000 * gigabyte}}
 	expectGigabytes(t, planOf(d, s), 100, 300)
@@ -198,6 +201,10 @@ func TestAnEvenTopicStopsAtAFullDisk(t *testing.T) {
 	p := planOf(desired(w), withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100, 100, 100)), 400, 250))
 	expectGigabytes(t, p, 500, 100)
 	diagnostic(t, p, "no_room")
+
+	// The sizes of a broker's replicas limit its share, even if it reports more free space.
+	s := withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100, 100, 100), storedOn("u", 2, 750)), 400, 900)
+	expectGigabytes(t, planOf(desired(w), s), 500, 850)
 }
 
 func TestASwapNeedsRoomForBothCopies(t *testing.T) {
@@ -237,7 +244,9 @@ func TestTheFreeSpaceThatABrokerReportsCounts(t *testing.T) {
 func TestADeclaredCapacityIsChecked(t *testing.T) {
 	d := drain(desired(declaredTopic("t", 1, 1)), 1)
 	d.Brokers = append(d.Brokers, config.Broker{ID: 2, Disk: 100 * gigabyte})
-	diagnostic(t, planOf(d, cluster(2, 0, storedOn("t", 1, 50), storedOn("u", 2, 50))), "disk_full")
+	expectGigabytes(t, planOf(d, cluster(2, 0, storedOn("t", 1, 50), storedOn("u", 2, 30))), 0, 80)
+	full := diagnostic(t, planOf(d, cluster(2, 0, storedOn("t", 1, 50), storedOn("u", 2, 55))), "disk_full")
+	mentions(t, full, "leave 45 GB of its declared disk free")
 }
 
 func TestACordonedLogDirStillCountsForTheShare(t *testing.T) {
@@ -346,4 +355,28 @@ func TestOnlyBrokersThatATopicCouldUseCountForItsShares(t *testing.T) {
 			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
 		}
 	}
+}
+
+func TestDiskIsBalancedOnlyIfFewSizesAreUnknown(t *testing.T) {
+	for unknown, want := range map[int]string{1: "neither counts their size nor moves them: t-0.", 2: "This plan does not balance disk."} {
+		live := withSize(topic("t", times(20, 1)...), 10)
+		for i := range unknown {
+			live.Partitions[i].Size = state.Size{}
+		}
+		p := planOf(balanced(desired(declaredTopic("t", 20, 1)), config.ByDisk), cluster(2, 0, live))
+		mentions(t, diagnostic(t, p, "balance_unknown"), want)
+		if moves := p.Summary.ReplicasAdded > 0; moves != (unknown == 1) {
+			t.Errorf("%d unknown sizes: %d copies", unknown, p.Summary.ReplicasAdded)
+		}
+	}
+}
+
+// Each broker's share is 300 GB. Broker 2 holds 900 GB, of which 600 GB cannot move.
+func TestABalanceSaysHowFarABrokerIsFromItsShare(t *testing.T) {
+	s := cluster(3, 0, storedOn("t", 2, 150, 150), storedOn("theirs", 2, 200, 200, 200))
+	p := planOf(balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk), s)
+	if m := p.Balance.Measures[0]; m.BeforePercent != 200 || m.AfterPercent != 100 {
+		t.Errorf("%+v", m)
+	}
+	mentions(t, diagnostic(t, p, "balance_out_of_reach"), "Broker 2 remains 100 % above its share")
 }

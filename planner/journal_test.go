@@ -48,3 +48,13 @@ func TestTheJournalsTopicDoesNotCountAsLoad(t *testing.T) {
 		t.Errorf("before: %+v\nafter: %+v", before.Changes, after.Changes)
 	}
 }
+
+func TestAPlanThatFailsEarlyStillNamesItsJournal(t *testing.T) {
+	inKafka := journaled(desired()).Journal
+	if got := planner.Errored(planner.Options{Journal: inKafka}, nil).Journal; got != inKafka {
+		t.Errorf("a declared journal: %+v", got)
+	}
+	if got := planner.Errored(planner.Options{}, nil).Journal; got.Backend != config.LocalJournal {
+		t.Errorf("no declared journal: %+v", got)
+	}
+}

@@ -262,3 +262,21 @@ func TestCopiesThatNeedTwoIdenticalLogDirsGetAWarning(t *testing.T) {
 		}
 	}
 }
+
+// Broker 1 is empty, and always has more free space in total than broker 2.
+func TestALargeCopyGoesToABrokerWhereOneLogDirCanTakeIt(t *testing.T) {
+	planWith := func(freeInA, freeInB int64) *plans.Plan {
+		s := withFreeSpace(cluster(3, 0, storedOn("t", 3, 500), storedOn("u", 2, 200)), 0, 800, 500)
+		return planOf(drain(desired(declaredTopic("t", 1, 1)), 3), withLogDirs(s, 1, freeInA, freeInB))
+	}
+	expectGigabytes(t, planWith(900, 100), 500, 200, 0)
+	expectGigabytes(t, planWith(500, 500), 0, 700, 0)
+}
+
+func TestUnknownContentOfLogDirsMattersOnlyIfOneDrains(t *testing.T) {
+	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100), storedOn("u", 2, 100)), 2, 900, 1000)
+	s.Topic("u").Partitions[0].LogDirs = nil
+	if p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s); p.Errored || reports(p, "drain_incomplete") {
+		t.Error(codes(p))
+	}
+}

@@ -359,3 +359,20 @@ policy "keep records" {
 		t.Errorf("the plan assumes a retention of %q", got)
 	}
 }
+
+func TestPoliciesSeeTheFactorOfPartitionsThatAHostedClusterPlaces(t *testing.T) {
+	p := planOfText(t, `
+cluster "lab" { place_replicas = false }
+topic "grown" { partitions = 2 }
+topic "new" {
+  partitions         = 1
+  replication_factor = 3
+}
+policy "everything" {
+  condition     = false
+  error_message = "${topic.name} ${topic.partitions} ${topic.replication_factor}"
+}`, cluster(3, 0, topic("grown", on(1, 2))))
+	if got := policyFailures(p.Diagnostics); got != "grown 2 2; new 1 3" {
+		t.Errorf("the policy sees %q", got)
+	}
+}

@@ -105,10 +105,10 @@ func TestADrainFollowsAPinOutsideOfItsScopeOnlyToReplaceItsBroker(t *testing.T) 
 }
 
 func TestADrainWarnsIfItTakesAwayARequiredLeader(t *testing.T) {
-	a := declaredTopic("a", 1, 2)
+	a := declaredTopic("a", 2, 2)
 	a.Leaders = config.Leaders{Brokers: on(1), Required: true}
-	p := planner.Make(drain(desired(a), 1), cluster(3, 0, topic("a", on(1, 2))), planner.Options{Scope: plans.Only("broker.1")})
-	diagnostic(t, p, "leaders_no_replica")
+	p := planner.Make(drain(desired(a), 1), cluster(3, 0, topic("a", on(2, 3), on(1, 2))), planner.Options{Scope: plans.Only("broker.1")})
+	mentions(t, diagnostic(t, p, "leaders_no_replica"), "moves a-1 away", "-target topic.a")
 }
 
 func TestADrainNamesOnlyPartitionsThatLoseARequiredLeader(t *testing.T) {
@@ -195,9 +195,12 @@ func TestATargetedDrainFailsOnAPinToItsBroker(t *testing.T) {
 	diagnostic(t, planner.Make(drain(desired(w), 1), cluster(2, 0, topic("t", on(1))), planner.Options{Targets: []string{"broker.1"}}), "infeasible_pin")
 }
 
-func TestATargetWithoutItsKindGetsASuggestion(t *testing.T) {
+func TestATargetWithATypoOrWithoutItsKindGetsASuggestion(t *testing.T) {
 	d := drain(desired(declaredTopic("orders", 1, 1)), 1)
-	for target, want := range map[string]string{"orders": "topic.orders", "1": "broker.1"} {
+	d.Teams = []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}
+	for target, want := range map[string]string{
+		"orders": "topic.orders", "1": "broker.1", "ordrs": "topic.orders", "topic.ordrs": "topic.orders", "tem.shop": "team.shop",
+	} {
 		mentions(t, diagnostic(t, planner.Make(d, cluster(2, 0), planner.Options{Targets: []string{target}}), "target_unknown"), "Did you mean "+want+"?")
 	}
 }
@@ -221,6 +224,21 @@ func TestAMergeOfTheReplicasBlockEvensOutTheTopic(t *testing.T) {
 	for field, copies := range map[plans.Field]int{plans.FieldReplicas: 1, plans.FieldLeaders: 0} {
 		if p := merged(desired(w), cluster(2, 0, topic("t", on(1), on(1))), plans.TopicKey("t", field, "")); p.Summary.ReplicasAdded != copies {
 			t.Errorf("%s: %d copies; %v", field, p.Summary.ReplicasAdded, codes(p))
+		}
+	}
+}
+
+func TestTargetsMatchPlainValuesAndTeamsWithErrors(t *testing.T) {
+	d := loadHCL(t, defaultsBlock(`"max.connections" = 9`, false)+`quota "User:a" { producer_byte_rate = 5000 }`)
+	d.Teams = []config.Team{{Name: "broken", Topics: []string{"b.*"}, Broken: true}, {Name: "sound", Topics: []string{"s.*"}}}
+	for target, want := range map[string]string{
+		"quota.*":         "[quota.User:a]",
+		"broker_defaults": "[broker_defaults]",
+		"*":               "[broker_defaults quota.User:a team.broken]",
+	} {
+		scope, errs := planner.ScopeOf(d, cluster(1, 0), planner.Options{Targets: []string{target}})
+		if got := fmt.Sprint(scope.Addresses); got != want || len(errs) > 0 {
+			t.Errorf("%s matches %s; %v", target, got, errs)
 		}
 	}
 }

@@ -233,7 +233,7 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 func TestABalanceNamesSitesOfDifferentSizes(t *testing.T) {
 	s := clusterInRacks("e1 e2 e3 e3 w1 w2 w3 e1 e2", topic("t", times(40, 1, 2, 5, 6)...))
 	p := planOf(withSites(balanced(desired(declaredTopic("t", 0, 4)), config.ByReplicas)), s)
-	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 6, site "west": 3`) {
+	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 6, site "west": 3.`) {
 		t.Error(all)
 	}
 	p = planOf(withSites(desired(declaredTopic("t", 0, 4))), clusterInRacks("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))
@@ -403,8 +403,13 @@ func TestASiteInPlaceOfARackIsPointedOut(t *testing.T) {
 	for name, isSite := range map[string]bool{"east": true, "typo": false} {
 		w := declaredTopic("t", 1, 1)
 		w.Replicas.Racks = []string{name}
-		if d := diagnostic(t, planOf(withSites(desired(w)), clusterInRacks(twoSites)), "no_such_rack"); strings.Contains(d.Detail, "is a site") != isSite {
-			t.Error(d.Detail)
+		w.Leaders.Racks = []string{name}
+		p := planOf(withSites(desired(w)), clusterInRacks(twoSites))
+		mentions(t, diagnostic(t, p, "no_such_rack"), "The plan does not change the topic")
+		for _, code := range []string{"no_such_rack", "rack_without_brokers"} {
+			if d := diagnostic(t, p, code); strings.Contains(d.Detail, "is a site") != isSite {
+				t.Error(d.Detail)
+			}
 		}
 	}
 }
@@ -459,5 +464,26 @@ func TestAnEvenTopicDoesNotWaitForARackThatThePlanDrains(t *testing.T) {
 		if b.After.Replicas != 2 {
 			t.Errorf("broker %d ends with %d of 12 replicas", b.ID, b.After.Replicas)
 		}
+	}
+}
+
+// The east keeps only one broker, and needs two.
+func TestABrokerThatIsDownIsAwaitedOnlyIfItsSiteNeedsIt(t *testing.T) {
+	s := clusterInRacks("e1 e2 w1 w2 w3 w3")
+	takeDown(s, 6)
+	p := planOf(withSites(drain(desired(declaredTopic("t", 1, 4)), 1)), s)
+	mentions(t, diagnostic(t, p, "infeasible_site_spread"), "add brokers to the small site")
+	takeDown(s, 1)
+	mentions(t, diagnostic(t, planOf(withSites(desired(declaredTopic("t", 1, 4))), s), "infeasible_site_spread"), "Wait for broker 1 ")
+}
+
+func TestAPlanListsEachBrokerWithItsSiteAndItsDrain(t *testing.T) {
+	d, s := withSites(drain(desired(), 1)), clusterInRacks("e1 w1")
+	p := planOf(d, s)
+	if east, west := p.Brokers[0], p.Brokers[1]; east.Site != "east" || !east.Drains || west.Site != "west" || west.Drains {
+		t.Errorf("%+v", p.Brokers)
+	}
+	if got := planner.Eligible(d, s, &config.Topic{Name: "t"}); len(got) != 1 || got[0].Site != "west" {
+		t.Errorf("eligible: %+v", got)
 	}
 }

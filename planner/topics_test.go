@@ -681,7 +681,28 @@ func TestARackWithFewBrokersIsNamed(t *testing.T) {
 		w := declaredTopic("t", 6, 3)
 		w.Replicas.RackSpread = spread
 		p := planOf(desired(w), clusterInRacks("a a a b b b c", topic("t", times(6, 1, 2, 4)...)))
-		mentions(t, diagnostic(t, p, "small_rack"), "Broker 7", `6 replicas in rack "c"`)
+		mentions(t, diagnostic(t, p, "small_rack"), "Broker 7", `6 replicas in rack "c"`, `rack "b": 3, rack "c": 1`)
+	}
+}
+
+func TestARackWithFewBrokersIsBlamedOnlyForWhatARulePutsThere(t *testing.T) {
+	for name, test := range map[string]struct {
+		rules config.Replicas
+		want  string
+	}{
+		"no rule":          {rules: config.Replicas{RackSpread: config.SpreadNone}},
+		"numbers per rack": {config.Replicas{PerRack: map[string]int{"a": 1, "b": 1, "c": 1}}, `6 replicas in rack "c"`},
+		"one pin":          {config.Replicas{Pin: map[int32][]state.BrokerID{0: on(1, 4, 5)}}, `5 replicas in rack "c"`},
+	} {
+		w := declaredTopic("t", 6, 3)
+		w.Replicas = test.rules
+		p := planOf(desired(w), clusterInRacks("a a a b b b c", topic("t", times(6, 1, 4)...)))
+		noErrors(t, p)
+		if test.want != "" {
+			mentions(t, diagnostic(t, p, "small_rack"), test.want)
+		} else if reports(p, "small_rack") {
+			t.Errorf("%s: %v", name, codes(p))
+		}
 	}
 }
 
@@ -730,5 +751,34 @@ func TestMinISRIsLoweredOnlyForCopiesOfAPartitionWithFewerReplicas(t *testing.T)
 		withOverrides(topic("short", on(1)), "min.insync.replicas", "2"))
 	if got := planOf(d, s).TemporaryMinISRs; !slices.Equal(got, []plans.TemporaryMinISR{{Topic: "short", Value: 1, Before: 2}}) {
 		t.Errorf("%+v", got)
+	}
+}
+
+// Rack b has only one broker. Racks c and d share the other new replicas, although d is far busier.
+func TestKeptRacksSpreadNewReplicasEvenlyBeyondAFullRack(t *testing.T) {
+	w := declaredTopic("t", 1, 9)
+	w.Replicas.RackSpread = config.SpreadKeep
+	s := clusterInRacks("a a a a b c c c d d", topic("t", on(1, 2, 3, 4)), topic("theirs", times(10, 9, 10)...))
+	after := change(t, planOf(desired(w), s), "t").Assignments[0].After
+	if missing := state.Without(on(1, 2, 3, 4, 5, 9, 10), after); len(missing) > 0 {
+		t.Errorf("it ends on %v", after)
+	}
+}
+
+func TestADeletionShowsThePartitionsAndReplicasThatGo(t *testing.T) {
+	d := desired()
+	d.Absent = []config.AbsentTopic{{Name: "t", MaxBytes: gigabyte}}
+	c := change(t, planOf(d, cluster(2, 0, topic("t", times(3, 1, 2)...))), "t")
+	if *c.Partitions != (plans.BeforeAfter{Before: 3}) || *c.ReplicationFactor != (plans.BeforeAfter{Before: 2}) {
+		t.Errorf("%+v, %+v", c.Partitions, c.ReplicationFactor)
+	}
+}
+
+func TestUnreadableConfigsWithoutAKnownReasonGetNone(t *testing.T) {
+	s := cluster(1, 0, topic("t", on(1)))
+	s.Topic("t").Config = nil
+	p := planOf(desired(declaredTopic("t", 1, 1)), s)
+	if got := diagnostic(t, p, plans.ConfigUnreadable).Summary; !strings.HasSuffix(got, "could not be read") {
+		t.Errorf("%q", got)
 	}
 }

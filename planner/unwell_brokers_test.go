@@ -261,6 +261,9 @@ func TestAReplicaOnAnUnregisteredBrokerHasAWayOut(t *testing.T) {
 	p := planOf(d, s)
 	unchanged(t, p, "t")
 	mentions(t, diagnostic(t, p, "broker_unregistered"), "Broker 2", "t-0", "dead = true")
+	if codesAmong(p, "broker_unregistered") != "broker_unregistered" {
+		t.Errorf("other brokers are blamed, too: %v", codes(p))
+	}
 	setBlock(d, config.Broker{ID: 2, Dead: true})
 	if after := change(t, planOf(d, s), "t").Assignments[0].After; !state.SameSet(after, on(3, 4)) {
 		t.Errorf("t-0 ends on %v", after)
@@ -418,4 +421,38 @@ func TestAdviceNamesOnlyBrokersThatTheTopicCouldUse(t *testing.T) {
 			mentions(t, diagnostic(t, planner.Make(d, s, planner.Options{Scope: plans.Only("topic.t")}), "infeasible_enough_brokers"), test.want)
 		})
 	}
+}
+
+// Broker 2 uses 450 GB of the 700 GB that its replicas need. Two of them report what they lack, and
+// the rest must be missing from the third.
+func TestWhatABrokerLacksCountsOnce(t *testing.T) {
+	arriving, reported := withSize(topic("arriving", on(1, 2)), 100), withSize(topic("reported", on(1, 2)), 200)
+	arriving.Partitions[0].Adding = on(2)
+	arriving.Partitions[0].Copied = map[state.BrokerID]int64{2: 50 * gigabyte}
+	reported.Partitions[0].Copied = map[state.BrokerID]int64{2: 100 * gigabyte}
+	s := withFreeSpace(cluster(2, 0, arriving, reported, withSize(topic("silent", on(1, 2)), 400), storedOn("t", 1, 300)), 0, 550)
+	fallBehind(s, 2)
+	mentions(t, diagnostic(t, planOf(desired(declaredTopic("t", 1, 2)), s), "disk_full"), "has 550 GB free and must still fetch 250 GB")
+}
+
+func TestAWarningNamesAllPartitionsThatWaitAndTheirBrokers(t *testing.T) {
+	s := cluster(3, 0, topic("t", on(1, 2), on(1, 3)))
+	fallBehind(s, 2)
+	fallBehind(s, 3)
+	preferring := declaredTopic("t", 2, 2)
+	preferring.Leaders.Brokers = on(2, 3)
+	for code, d := range map[string]*config.Desired{"leader_lags": desired(preferring), "awaits_sync": drain(desired(declaredTopic("t", 2, 1)), 1)} {
+		mentions(t, diagnostic(t, planOf(d, s), code), `Topic "t"`, "t-0, t-1", "Wait for brokers 2, 3")
+	}
+}
+
+func TestABrokerWithoutLeadersStaysFirstIfThePinnedLeaderLags(t *testing.T) {
+	s := cluster(2, 0, topic("t", on(1, 2)))
+	fallBehind(s, 2)
+	w := declaredTopic("t", 1, 2)
+	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(2, 1)}
+	p := planOf(declareBroker(desired(w), config.Broker{ID: 1, NoLeaders: true}), s)
+	noErrors(t, p)
+	unchanged(t, p, "t")
+	diagnostic(t, p, "leaders_stay")
 }

@@ -324,6 +324,12 @@ func TestANewQuotaThatAnUndeclaredOneHidesGetsAWarning(t *testing.T) {
 	withAnyClient := state.QuotaEntity{state.QuotaPrincipal: new("c"), state.QuotaClientID: nil}
 	s.Values[state.Quotas.Block].Entities[withAnyClient.String()] = map[string]string{"producer_byte_rate": "1000"}
 	diagnostic(t, planOfText(t, `quota "User:c" { producer_byte_rate = 5000 }`, s), "quota_hidden")
+
+	// Quotas that the plan removes hide nothing.
+	s.Values[state.Quotas.Block].Entities["User:c"] = map[string]string{"producer_byte_rate": "5000"}
+	if p := planOfText(t, "absent_principal \"User:c\" {}\nquota \"User:d\" { producer_byte_rate = 5000 }", s); reports(p, "quota_hidden") {
+		t.Error(codes(p))
+	}
 }
 
 // Topic hidden cannot be described, so a policy cannot judge it. A number of threads is not a topic config.
@@ -343,4 +349,57 @@ policy "everything" {
 			t.Error(got)
 		}
 	}
+}
+
+func TestPoliciesSeeEachEditOfAValue(t *testing.T) {
+	p := planOfText(t, `
+quota "User:b" { producer_byte_rate = 5000 }
+policy "everything" {
+  condition     = plan.values_changed == 0
+  error_message = join("; ", [for e in plan.edits : "${e.address} ${e.field} ${e.item} ${e.before} ${e.after}"])
+}`, withPlainValues(cluster(1, 0)))
+	if got := policyFailures(p.Diagnostics); got != "quota.User:b value producer_byte_rate 3000 5000" {
+		t.Errorf("the policy sees %q", got)
+	}
+}
+
+// Both topics inherit a lower minimum, and one also grows. That the policy has failed before is no
+// risk of the saved plan.
+func TestPoliciesOfASavedPlanSeeTheSameAsThoseOfANewOne(t *testing.T) {
+	d := loadHCL(t, defaultsBlock(`"min.insync.replicas" = 1`, false)+`
+topic "grown" { partitions = 2 }
+topic "heir" { keyed = true }
+policy "everything" {
+  condition     = false
+  error_message = "${topic.name} ${topic.keyed} ${change.partitions_before} ${join(",", change.risks)}"
+}`)
+	s := withPlainValues(cluster(3, 0, topic("grown", on(1, 2, 3)), topic("heir", on(1, 2, 3))), state.MinISRConfig, "2")
+	for _, live := range s.Topics {
+		live.Config[state.MinISRConfig] = state.ConfigValue{Value: "2", Source: state.SourceCluster}
+	}
+	p := planOf(d, s)
+	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
+		if got != "grown false 1 min_isr_lowered,new_partitions; heir true 1 min_isr_lowered" {
+			t.Error(got)
+		}
+	}
+}
+
+func TestAChangeOfValuesPointsToTheBlockThatAsksForIt(t *testing.T) {
+	p := planOfText(t, "quota \"User:a\" { producer_byte_rate = 5000 }\nabsent_principal \"User:b\" {}", withPlainValues(cluster(1, 0)))
+	if len(p.Values) != 2 {
+		t.Fatal(changedValues(p))
+	}
+	if declared := p.Values[0]; declared.Source.Line != 1 || declared.Cause != "" {
+		t.Errorf("%+v", declared)
+	}
+	if removed := p.Values[1]; removed.Source.Line != 2 || removed.Cause != "principal.User:b" {
+		t.Errorf("%+v", removed)
+	}
+}
+
+func TestNewPartitionsOfAHostedTopicHaveEnoughReplicasForADefaultMinISR(t *testing.T) {
+	const hcl = "cluster \"lab\" { place_replicas = false }\ntopic \"t\" { partitions = 2 }\n"
+	s := withPlainValues(cluster(3, 0, topic("t", on(1, 2, 3))), state.MinISRConfig, "1")
+	noErrors(t, planOfText(t, hcl+defaultsBlock(`"min.insync.replicas" = 2`, false), s))
 }
