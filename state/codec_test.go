@@ -227,3 +227,16 @@ func TestReadFileNamesAMissingFile(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestADocumentKeepsThePeriodOfTrafficAndTheAppliedCommits(t *testing.T) {
+	s, _ := decodeText(t, small)
+	s.TrafficPeriod = 90 * time.Second
+	s.LastApplied = []AppliedCommit{{Commit: "b", Dir: "prod"}, {Commit: "a", Dir: "prod", Teams: []string{"payments"}}}
+	var text bytes.Buffer
+	if err := Encode(&text, s); err != nil {
+		t.Fatal(err)
+	}
+	if got, _ := decodeText(t, text.String()); !cmp.Equal(s, got) {
+		t.Error(cmp.Diff(s, got))
+	}
+}

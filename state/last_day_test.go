@@ -96,6 +96,7 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 		"expired":               {dayScene{earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"expired early":         {dayScene{config: sixHours, earliest: day, latest: day}, about(0), 6 * time.Hour, "day sample"},
 		"expired after a day":   {dayScene{config: "retention.ms 86400000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
+		"expired at once":       {dayScene{config: "retention.ms 0", earliest: day, latest: day}, about(0), time.Second, "day sample"},
 		"no limit of time":      {dayScene{config: "retention.ms -1", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"an unused local limit": {dayScene{config: "local.retention.ms 3600000", earliest: day, latest: day}, KnownRate(0), Day, "day sample"},
 		"just purged":           {dayScene{earliest: day, latest: day, bytes: 5000}, about(0), time.Second, "day sample"},
@@ -120,6 +121,10 @@ func TestTheLastDayOfEachKindOfLog(t *testing.T) {
 		"young, and filled":   {dayScene{latest: day, bytes: 100 * day, age: time.Hour, hasEnded: true}, about(1000), Day, "day recent"},
 		"seconds old":         {dayScene{latest: 500, bytes: 50_000, age: time.Second, seconds: steady}, about(1000), 2 * time.Second, "day recent sample"},
 		"seconds old, filled": {dayScene{latest: day, bytes: 100 * day, age: time.Second}, about(1000), Day, "day recent sample"},
+		"seconds old, and with its last records replaced": {
+			dayScene{latest: day, bytes: 100 * day, age: time.Second, seconds: [][2]int64{{-10, 0}, {10, 4000}}},
+			about(1000), Day, "day recent sample",
+		},
 		"purged": {
 			dayScene{earliest: day, latest: day + 1200, bytes: 50e6, first: day, age: 2 * time.Minute, seconds: steady},
 			about(1000), 2 * time.Minute, "day recent sample",

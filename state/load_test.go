@@ -2,6 +2,7 @@ package state_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -35,5 +36,13 @@ func TestDiskPercent(t *testing.T) {
 	}
 	if diff := cmp.Diff([]*float64{new(50.0), new(8.0), nil, nil}, got); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestNetworkUsageSaysHowLongItWasMeasured(t *testing.T) {
+	s := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}, TrafficPeriod: time.Minute}
+	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{1}, Leader: 1, WriteRate: state.KnownRate(10)}}}}
+	if got := s.NetworkUsage(s)[1].Seconds; got != 60 {
+		t.Errorf("got %d seconds", got)
 	}
 }

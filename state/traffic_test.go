@@ -33,6 +33,7 @@ func TestTrafficFollowsFromOffsets(t *testing.T) {
 		{"idle", logAt(60, 0, 1000, 100_000, commits{}), KnownRate(0), KnownRate(0)},
 		{"larger records than before", logAt(60, 0, 1600, 220_000, commits{}), KnownRate(2000), KnownRate(0)},
 		{"at the retention limit", logAt(60, 600, 1600, 100_000, commits{}), KnownRate(1000), KnownRate(0)},
+		{"only larger records are left", logAt(60, 1000, 1600, 120_000, commits{}), KnownRate(2000), KnownRate(0)},
 		{"purged to its end", logAt(60, 1600, 1600, 5000, commits{}), KnownRate(1000), KnownRate(0)},
 		{"a group keeps up", logAt(60, 0, 1600, 160_000, commits{"live": 1600, "slow": 100}), KnownRate(1000), KnownRate(1000)},
 		{"a group lags", logAt(60, 0, 1600, 160_000, commits{"slow": 400}), KnownRate(1000), KnownRate(500)},
@@ -210,5 +211,15 @@ func TestALogWhoseSizeBecomesUnknownHasNotShrunk(t *testing.T) {
 	now.MeasureTraffic(earlier, samples)
 	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 1000 {
 		t.Errorf("ten records of 100 bytes per second give %v", got)
+	}
+}
+
+func TestThePeriodOfTrafficIsWholeSecondsAndAtLeastOne(t *testing.T) {
+	for passed, want := range map[time.Duration]time.Duration{100 * time.Millisecond: time.Second, 2600 * time.Millisecond: 3 * time.Second} {
+		earlier, now := logAt(0, 0, 0, 0, nil), logAt(0, 0, 10, 1000, nil)
+		now.TakenAt = earlier.TakenAt.Add(passed)
+		if now.MeasureTraffic(earlier, nil); now.TrafficPeriod != want {
+			t.Errorf("after %s: got %s, want %s", passed, now.TrafficPeriod, want)
+		}
 	}
 }

@@ -106,3 +106,11 @@ func TestARightNamesItsResource(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartOfANewerVersionIsCalledByItsName(t *testing.T) {
+	for part, want := range map[Part]string{PartJournal: "the journal", "mirrors": `"mirrors"`} {
+		if got := part.Noun(); got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	}
+}

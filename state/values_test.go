@@ -86,3 +86,15 @@ func TestTheKeysOfBrokerDefaultsAreSorted(t *testing.T) {
 		t.Error(BrokerDefaults.Keys)
 	}
 }
+
+func TestABrokerDefaultHasItsTypeAndTheTopicConfigThatInheritsIt(t *testing.T) {
+	for _, want := range []ValueKey{
+		{Name: "log.retention.ms", Type: TypeLong, Unit: Milliseconds, Topic: "retention.ms"},
+		{Name: "num.io.threads", Type: TypeInt},
+		{Name: "log.cleaner.io.buffer.load.factor", Type: TypeDouble},
+	} {
+		if got := *BrokerDefaults.Key(want.Name); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}

@@ -66,6 +66,13 @@ func TestBrokersThatKeepDisagreeingAreReported(t *testing.T) {
 		if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
 			t.Fatal(err, snap)
 		}
+		shownBy := "2"
+		if snap.Topic("later") == nil {
+			shownBy = "1"
+		}
+		if u := snap.Unread[0]; u.Name != shownBy || u.Cause != state.CauseError {
+			t.Errorf("the topics are those of broker %s: %+v", shownBy, u)
+		}
 	})
 }
 

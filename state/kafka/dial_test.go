@@ -148,3 +148,52 @@ func TestDialConnectsToEveryBrokerAndGivesUpTheOtherBootstrapAddresses(t *testin
 		}
 	})
 }
+
+func TestDialIsNotDeniedIfNothingAnswersAndKeepsTheOrderOfTheAddresses(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.network.Fail(n.address(1), sandbox.Dropped)
+		n.network.Fail(n.address(2), sandbox.Refused)
+		n.options.Bootstrap = n.Bootstrap()[:2]
+		_, err := kafka.Dial(t.Context(), n.options)
+		failure, ok := errors.AsType[*kafka.UnreachableError](err)
+		if !ok || failure.Denied || !strings.HasPrefix(failure.Reasons[0], n.address(1)) || !strings.HasPrefix(failure.Reasons[1], n.address(2)) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestTheBootstrapAddressServesReadsIfNoAdvertisedOneAnswers(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		for _, address := range n.Bootstrap() {
+			n.network.Fail(address, sandbox.Refused)
+		}
+		if snap, err := dial(t, n.options).Metadata(t.Context(), nil); err != nil || snap.ClusterID != n.ClusterID() {
+			t.Error(snap, err)
+		}
+	})
+}
+
+// A broker can refuse a connection that is meant for another cluster only if the client names its own (KIP-1242).
+func TestAConnectionToAnAdvertisedAddressNamesItsCluster(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		greeting := make(chan string, 1)
+		n.options.Proxy = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if address != n.address(2) {
+				return n.network.Dial(ctx, network, address)
+			}
+			client, server := net.Pipe()
+			go func() {
+				sent, _ := io.ReadAll(server)
+				select {
+				case greeting <- string(sent):
+				default:
+				}
+			}()
+			return client, nil
+		}
+		dial(t, n.options)
+		if sent := <-greeting; n.ClusterID() == "" || !strings.Contains(sent, n.ClusterID()) {
+			t.Errorf("it sends %q", sent)
+		}
+	})
+}

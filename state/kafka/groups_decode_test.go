@@ -128,3 +128,42 @@ func TestAShareOrStreamsGroupHasTheStateThatItsCoordinatorReports(t *testing.T) 
 		t.Errorf("a streams group: %+v, %v", g, err)
 	}
 }
+
+func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
+	want := []state.GroupMember{{ID: "m", ClientID: "app", Host: "/10.0.0.1", Rack: "r1", Topics: []string{"a", "b"}}}
+	subscribed := []string{"b", "a", "b"}
+	share := &kmsg.ShareGroupDescribeResponse{Groups: []kmsg.ShareGroupDescribeResponseGroup{{
+		Assignor: "simple",
+		Members: []kmsg.ShareGroupDescribeResponseGroupMember{
+			{MemberID: "m", ClientID: "app", ClientHost: "/10.0.0.1", RackID: new("r1"), SubscribedTopicNames: subscribed},
+		},
+	}}}
+	g, err := describeShareGroup(t.Context(), answerWith(share), state.GroupListing{})
+	if err != nil || g.Assignor != "simple" || !cmp.Equal(g.Members, want) {
+		t.Errorf("a share group: %+v, %v", g, err)
+	}
+	consumer := &kmsg.ConsumerGroupDescribeResponse{Groups: []kmsg.ConsumerGroupDescribeResponseGroup{{
+		AssignorName: "uniform",
+		Members: []kmsg.ConsumerGroupDescribeResponseGroupMember{
+			{MemberID: "m", ClientID: "app", ClientHost: "/10.0.0.1", RackID: new("r1"), SubscribedTopics: subscribed},
+		},
+	}}}
+	g, err = describeConsumerGroup(t.Context(), answerWith(consumer), "g")
+	if err != nil || g.Assignor != "uniform" || !cmp.Equal(g.Members, want) {
+		t.Errorf("a consumer group: %+v, %v", g, err)
+	}
+}
+
+func TestAMemberOfAStreamsGroupSubscribesToAllSourceAndRepartitionTopics(t *testing.T) {
+	group := kmsg.StreamsGroupDescribeResponseGroup{Members: make([]kmsg.StreamsGroupDescribeResponseGroupMember, 1)}
+	group.Members[0].Assignment.ActiveTasks = []kmsg.TaskIDs{{SubtopologyID: "1", Partitions: []int32{2}}}
+	group.Topology = &kmsg.StreamsGroupDescribeResponseGroupTopology{Subtopologies: []kmsg.StreamsGroupDescribeResponseGroupTopologySubtopology{
+		{SubtopologyID: "0", SourceTopics: []string{"orders"}},
+		{SubtopologyID: "1", RepartitionSourceTopics: []kmsg.TopicInfo{{Topic: "by-customer"}}},
+	}}
+	from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
+	want := []state.GroupMember{{Topics: []string{"by-customer", "orders"}, Assigned: []state.TopicPartition{{Topic: "by-customer", Partition: 2}}}}
+	if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !cmp.Equal(g.Members, want) {
+		t.Errorf("%+v, %v", g, err)
+	}
+}

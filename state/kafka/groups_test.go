@@ -178,3 +178,15 @@ func TestAGroupIsReadFromTheBrokerThatListedItUntilItMoves(t *testing.T) {
 		})
 	}
 }
+
+func TestAGroupIsListedOnceWithItsTypeAndState(t *testing.T) {
+	onEveryBroker := rewrite(func(r *kmsg.ListGroupsResponse) {
+		r.Groups = []kmsg.ListGroupsResponseGroup{{Group: "g", GroupType: "classic", ProtocolType: "connect", GroupState: "Stable"}}
+	})
+	withFaults(t, faults{onEveryBroker}, func(t *testing.T, _ networked, c *kafka.Client) {
+		want := []state.GroupListing{{Name: "g", Type: state.ClassicGroup, ProtocolType: "connect", State: state.GroupStable}}
+		if got, unread, err := c.ListGroups(t.Context()); err != nil || len(unread) > 0 || !slices.Equal(got, want) {
+			t.Errorf("%+v, %v, %v", got, unread, err)
+		}
+	})
+}

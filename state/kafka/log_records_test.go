@@ -503,3 +503,73 @@ func TestAppendsReadNothingAndKeepReadersAtTheCheckpoint(t *testing.T) {
 		}
 	})
 }
+
+// Both holders have read the same records, so only the group's generation ranks them.
+func TestALaterHolderOutranksAnEpochThatItHasNotSeen(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		ctx := lab.Context()
+		first := lab.lock()
+		lab.must(first.startEpoch(ctx, recordID{}))
+		late := first.split(recordID{first.epoch, 1}, epochID{}, []byte("late"))
+		first.Close()
+		second := lab.lock()
+		lab.must(second.Checkpoint(ctx, []byte("a")))
+		lab.deliver(late)
+		lab.must(second.Append(ctx, []byte("b")))
+		lab.want(lab.open(), "[a b]")
+	})
+}
+
+func TestAReaderStartsNoEarlierThanTheTopic(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		// Without its tombstones, the second checkpoint still sends readers to the first.
+		l.epochIsOpen = false
+		lab.must(l.writeRecord(lab.Context(), recordID{}, []byte("b")))
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Rewrite: func(r kmsg.Response) {
+			r.(*kmsg.FetchResponse).Topics[0].Partitions[0].LogStartOffset = 1
+		}})
+		lab.box.InjectFault(sandbox.Fault{Key: kmsg.Fetch.Int16(), Code: kerr.OffsetOutOfRange.Code, Only: func(r kmsg.Request) bool {
+			return r.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset < 1
+		}})
+		lab.want(lab.open(), "[b]")
+	})
+}
+
+func TestManyTombstonesAreSplitToFitTheTopicsLimit(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		var old []message
+		for seq := range int64(100) {
+			old = append(old, l.split(recordID{epochID{1, "old"}, seq + 1}, epochID{}, []byte("x"))...)
+		}
+		lab.deliver(old)
+		lab.must(lab.box.ForeignConfig(state.ConfigResource{Type: state.TopicResource, Name: "journal"}, "max.message.bytes", new("1500")))
+		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
+		lab.want(lab.open(), "[a]")
+	})
+}
+
+func TestACheckpointThatIsLargerThanItsTombstonesIsWrittenOnce(t *testing.T) {
+	inLogLab(t, func(lab *logLab) {
+		l := lab.lock()
+		var old []message
+		for seq := range int64(maxItems + 100) {
+			old = append(old, l.split(recordID{epochID{1, "old"}, seq + 1}, epochID{}, []byte("x"))...)
+		}
+		lab.deliver(old)
+		large := bytes.Repeat([]byte("x"), 200*messageOverhead)
+		lab.must(l.Checkpoint(lab.Context(), large))
+		copies := 0
+		_, err := lab.open().read(lab.Context(), 0, func(m message) bool {
+			if bytes.Equal(m.value, large) {
+				copies++
+			}
+			return true
+		})
+		if err != nil || copies != 1 {
+			lab.Errorf("it was written %d times: %v", copies, err)
+		}
+	})
+}

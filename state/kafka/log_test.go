@@ -216,7 +216,7 @@ func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 			topics[i].ErrorCode = kerr.TopicAuthorizationFailed.Code
 		}
 	}})
-	if _, err := openLog(t, connect(t, s)).Records(t.Context()); err == nil || !strings.Contains(err.Error(), "needs Read") {
+	if _, err := openLog(t, connect(t, s)).Records(t.Context()); err == nil || !strings.Contains(err.Error(), "--operation Read --topic journal") {
 		t.Error(err)
 	}
 }
@@ -281,7 +281,7 @@ func TestTheJournalSaysWhichRightItLacks(t *testing.T) {
 			if err == nil {
 				err = l.Checkpoint(t.Context(), []byte("a"))
 			}
-			if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != want {
+			if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != want || missing.Principal != "User:ANONYMOUS" {
 				t.Errorf("without %s: %v", want, err)
 			}
 		})
@@ -494,6 +494,24 @@ func TestAnAssignmentThatIsCutOffLeavesTheHolderUnknown(t *testing.T) {
 		}))
 		if who, held, err := l.Holder(t.Context()); held || err == nil {
 			t.Errorf("%q, %t, %v", who, held, err)
+		}
+	})
+}
+
+func TestTheLockSaysWhichRightItLacks(t *testing.T) {
+	withJournal(t, sandbox.Empty(3, 3), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		take(t, l)
+		s.InjectFault(refuse(kmsg.DescribeGroups, kerr.GroupAuthorizationFailed))
+		_, _, err := l.Holder(t.Context())
+		if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != (state.Right{Operation: state.OpRead, Group: "journal"}) {
+			t.Errorf("reading the holder: %v", err)
+		}
+	})
+	withJournal(t, sandbox.Empty(3, 3), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
+		s.InjectFault(refuse(kmsg.OffsetCommit, kerr.TopicAuthorizationFailed))
+		err := l.Lock(t.Context(), nil)
+		if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != (state.Right{Operation: state.OpRead, Topic: "journal"}) {
+			t.Errorf("confirming the lock: %v", err)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"errors"
 	"reflect"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -166,4 +167,37 @@ func TestASnapshotHasTheTieredBytesThatACopySkipsOnlyIfAllBrokersSkipThem(t *tes
 			}
 		})
 	}
+}
+
+func TestANegativeOffsetIsUnknown(t *testing.T) {
+	negative := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = -1 })
+	withFaults(t, faults{negative}, func(t *testing.T, _ networked, c *kafka.Client) {
+		if ends, err := c.HighWatermarks(t.Context(), 1, []state.TopicPartition{{Topic: "a"}}); err == nil {
+			t.Errorf("got %v", ends)
+		}
+	})
+}
+
+func TestALeaderThatLeavesOutPartitionsIsUnreadWithTheirNumber(t *testing.T) {
+	onlyFirst := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions = r.Topics[0].Partitions[:1] })
+	withFaults(t, faults{onlyFirst}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {1}, {1}}}})
+		must(t, errors.Join(err, errs[0]))
+		snap, err := c.Metadata(t.Context(), []string{"b"})
+		must(t, err)
+		must(t, c.AddOffsets(t.Context(), snap))
+		if u, _ := snap.FindUnread(state.PartOffsets, "1"); !strings.Contains(u.Reason, "none for 2 of the 3 partitions") {
+			t.Errorf("unread: %v", snap.Unread)
+		}
+	})
+}
+
+func TestTheOffsetsOfATopicWithAnOfflinePartitionAreAnError(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {6}}}})
+		must(t, errors.Join(err, errs[0], n.StopBroker(6)))
+		if _, err := c.Offsets(t.Context(), "b"); err == nil || !strings.HasSuffix(err.Error(), "a partition has no leader") {
+			t.Error(err)
+		}
+	})
 }

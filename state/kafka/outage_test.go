@@ -216,7 +216,10 @@ func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
 			misroute(n)
 			_, err := dial(t, n.options).Snapshot(t.Context())
 			if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || failure.Snapshot != nil || !strings.Contains(err.Error(), says) {
-				t.Errorf("the error does not say %q: %v", says, err)
+				t.Fatalf("the error does not say %q: %v", says, err)
+			}
+			if !strings.HasPrefix(err.Error(), "advertised addresses lead to the wrong broker:") {
+				t.Error(err)
 			}
 		})
 	}
@@ -431,4 +434,25 @@ func TestAReadGoesOnAfterOneRefusalAndOneFailure(t *testing.T) {
 		_, err := c.Voters(t.Context())
 		must(t, err)
 	})
+}
+
+func TestARefusalIsReportedIfNoOtherBrokerAnswers(t *testing.T) {
+	for name, others := range map[string]sandbox.Fault{
+		"they hang": hang(kmsg.DescribeQuorum),
+		"they fail": {Key: sandbox.AnyKey, NoRequest: true},
+	} {
+		withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+			// The first broker refuses by closing the connection three times. The others are asked after that.
+			reads := 0
+			n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Only: func(kmsg.Request) bool {
+				reads++
+				return reads <= 3
+			}})
+			others.Only = func(kmsg.Request) bool { return reads > 3 }
+			n.InjectFault(others)
+			if _, err := c.Voters(t.Context()); state.CauseOf(err) != state.CauseRejected {
+				t.Errorf("%s: %v", name, err)
+			}
+		})
+	}
 }

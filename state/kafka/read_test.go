@@ -1,6 +1,8 @@
 package kafka_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -270,6 +272,71 @@ func TestAMoveThatBeginsWhileTheTopicsAreReadIsListed(t *testing.T) {
 		snap, err := c.Metadata(t.Context(), nil)
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{6}) || !slices.Equal(p.Removing, []state.BrokerID{5}) {
+			t.Errorf("%+v", p)
+		}
+	})
+}
+
+func TestEligibleLeadersAreUnknownIfTheirRequestIsRefused(t *testing.T) {
+	withFaults(t, faults{closeAt(kmsg.DescribeTopicPartitions)}, func(t *testing.T, n networked, c *kafka.Client) {
+		must(t, n.StopBroker(6))
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		if _, isUnread := snap.FindUnread(state.PartELR, "a"); !isUnread {
+			t.Errorf("unread: %v", snap.Unread)
+		}
+	})
+}
+
+func TestMetadataFailsIfAPartGetsNoAnswerButNotIfItIsRefused(t *testing.T) {
+	for key, part := range map[kmsg.Key]state.Part{
+		kmsg.ListPartitionReassignments: state.PartReassignments, kmsg.DescribeCluster: state.PartFencedBrokers,
+	} {
+		withFaults(t, faults{hang(key)}, func(t *testing.T, _ networked, c *kafka.Client) {
+			if _, err := c.Metadata(t.Context(), nil); state.CauseOf(err) != state.CauseTimeout {
+				t.Errorf("%s gets no answer: %v", key.Name(), err)
+			}
+		})
+		withFaults(t, faults{refuse(key, kerr.ClusterAuthorizationFailed)}, func(t *testing.T, _ networked, c *kafka.Client) {
+			if snap, err := c.Metadata(t.Context(), nil); err != nil || !snap.IsUnread(part) {
+				t.Errorf("%s is refused: %v, %v", key.Name(), snap, err)
+			}
+		})
+	}
+}
+
+func TestMetadataThatIsCancelledDuringItsLastRequestIsAnError(t *testing.T) {
+	withFaults(t, faults{hang(kmsg.DescribeCluster)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		time.AfterFunc(time.Second, cancel)
+		if _, err := c.Metadata(ctx, nil); !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestMetadataThatContradictsItselfIsAnError(t *testing.T) {
+	twice := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = slices.Concat(r.Topics, r.Topics) })
+	withFaults(t, faults{twice}, func(t *testing.T, _ networked, c *kafka.Client) {
+		if _, err := c.Metadata(t.Context(), nil); err == nil || !strings.Contains(err.Error(), `contradict each other: topic "a" is listed twice`) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestNoMoveIsInferredIfTheClusterListsItsMoves(t *testing.T) {
+	staleISR := rewrite(func(r *kmsg.MetadataResponse) {
+		r.Topics = slices.Clone(r.Topics)
+		for i := range r.Topics {
+			r.Topics[i].Partitions = slices.Clone(r.Topics[i].Partitions)
+			r.Topics[i].Partitions[0].ISR = []int32{1, 2, 3, 5}
+		}
+	})
+	withFaults(t, faults{staleISR}, func(t *testing.T, _ networked, c *kafka.Client) {
+		snap, err := c.Metadata(t.Context(), nil)
+		must(t, err)
+		if p := snap.Topics[0].Partitions[0]; len(p.Removing) > 0 || !slices.Equal(p.Replicas, []state.BrokerID{1, 3, 5}) {
 			t.Errorf("%+v", p)
 		}
 	})

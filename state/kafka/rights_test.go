@@ -3,6 +3,7 @@ package kafka_test
 import (
 	"math"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -88,6 +89,26 @@ func TestAClusterThatLeavesOutAnUnknownTopicHidesNothing(t *testing.T) {
 	withFaults(t, faults{lack(kmsg.DescribeLogDirs), leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
 		if snap, err := c.Snapshot(t.Context()); err != nil || snap.IsUnread(state.PartTopicList) {
 			t.Error(snap, err)
+		}
+	})
+}
+
+func TestTheACLsComeWithThePrincipalThatHasReadThem(t *testing.T) {
+	simulate(t, nil, func(t *testing.T, _ *sandbox.Sandbox, c *kafka.Client) {
+		if access, err := c.Access(t.Context()); err != nil || !slices.Equal(access.Reader, []string{"User:ANONYMOUS"}) {
+			t.Errorf("%+v, %v", access, err)
+		}
+	})
+}
+
+func TestTheReplicasOfABrokerWithAHiddenTopicAreUnread(t *testing.T) {
+	leftOut := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = nil })
+	leftOut.Only = asksForAllTopics
+	withFaults(t, faults{leftOut, failNamedTopics(kerr.TopicAuthorizationFailed)}, func(t *testing.T, _ networked, c *kafka.Client) {
+		snap, err := c.Snapshot(t.Context())
+		must(t, err)
+		if u, _ := snap.FindUnread(state.PartReplicas, "1"); u.Cause != state.CauseUnauthorized || !strings.HasSuffix(u.Reason, "describe: a") {
+			t.Errorf("unread: %+v", snap.Unread)
 		}
 	})
 }

@@ -78,3 +78,35 @@ func TestValidationTellsARefusalFromNoAnswerAndWritesNothing(t *testing.T) {
 		})
 	}
 }
+
+func TestAValidationWhoseAnswerIsLostIsRepeated(t *testing.T) {
+	for key, trial := range map[kmsg.Key]kafka.Trial{
+		kmsg.CreateTopics:     {Topics: []state.NewTopic{newTopic("b")}},
+		kmsg.CreatePartitions: {Partitions: []state.NewPartitions{{Topic: "a", Count: 7}}},
+		kmsg.IncrementalAlterConfigs: {Configs: []state.AlterConfigs{{
+			Resource: state.ConfigResource{Type: state.TopicResource, Name: "a"},
+			Changes:  []state.ConfigChange{{Name: "retention.ms", Value: new("5000")}},
+		}}},
+	} {
+		withFaults(t, faults{{Key: key.Int16(), NoAnswer: true, Times: 1}}, func(t *testing.T, n networked, c *kafka.Client) {
+			if refusals, err := c.Refusals(t.Context(), trial); err != nil || len(refusals) > 0 || len(n.Writes()) > 0 {
+				t.Errorf("%s: %v, %v, after %d writes", key.Name(), refusals, err, len(n.Writes()))
+			}
+		})
+	}
+	withFaults(t, faults{{Key: kmsg.AlterClientQuotas.Int16(), NoAnswer: true, Times: 1}}, func(t *testing.T, _ networked, c *kafka.Client) {
+		_, err := c.ValueRefusals(t.Context(), []state.AlterValues{setValue(state.Quotas, "User:app", "producer_byte_rate", "1000")})
+		must(t, err)
+	})
+}
+
+func TestAValueThatTheAnswerLeavesOutMayHaveBeenChanged(t *testing.T) {
+	leftOut := rewrite(func(r *kmsg.AlterClientQuotasResponse) { r.Entries = nil })
+	withFaults(t, faults{leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.AlterValues(t.Context(), []state.AlterValues{setValue(state.Quotas, "User:app", "producer_byte_rate", "1000")})
+		want := "the answer to the change of " + state.Quotas.Noun + " does not mention User:app: it may have been carried out"
+		if err != nil || errs[0] == nil || errs[0].Error() != want {
+			t.Error(errs, err)
+		}
+	})
+}

@@ -33,7 +33,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 		order(s)
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
 		var uncertain *kafka.UncertainError
-		if !errors.As(err, &uncertain) || errs[0] == nil {
+		if !errors.As(err, &uncertain) || uncertain.Request != "CreateTopics" || errs[0] == nil {
 			t.Errorf("%s: %v %v", name, errs, err)
 		}
 		if n := len(s.Requests(createTopicsKey)); n != 1 {
@@ -228,6 +228,19 @@ func TestADeadlineBetweenTwoAttemptsKeepsTheRefusal(t *testing.T) {
 		defer cancel()
 		if errs, _ := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")}); !errors.Is(errs[0], kerr.NotController) {
 			t.Error(errs[0])
+		}
+	})
+}
+
+func TestAWriteThatReachesNoBrokerNamesTheFailureOfTheController(t *testing.T) {
+	onNetwork(t, func(t *testing.T, n networked) {
+		n.InjectFault(rewrite(func(r *kmsg.MetadataResponse) { r.ControllerID = 4 }))
+		for _, address := range n.Bootstrap() {
+			n.network.Fail(address, sandbox.Refused)
+		}
+		_, err := dial(t, n.options).CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
+		if err == nil || !strings.HasPrefix(err.Error(), "CreateTopics was not sent: broker 4 at "+n.address(4)) {
+			t.Error(err)
 		}
 	})
 }

@@ -3,6 +3,7 @@ package connection
 import (
 	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"net"
@@ -614,4 +615,82 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAFailureNamesItsBroker(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.network.Fail(l.Address, sandbox.Refused)
+		if failure, ok := errors.AsType[*state.NoAnswerError](l.read()); !ok || failure.Broker != 1 || failure.Address != l.Address {
+			l.Errorf("%+v", failure)
+		}
+	})
+}
+
+func TestAnUnsupportedRequestIsNamed(t *testing.T) {
+	_, err := Versions{}.negotiate(kmsg.NewPtrDescribeLogDirsRequest())
+	if err == nil || err.Error() != "UNSUPPORTED_VERSION (35): this cluster does not support DescribeLogDirs" {
+		t.Error(err)
+	}
+}
+
+func TestAnOldVersionIsReadWithoutTagsAndLeavesTheCallersRequestUnchanged(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: apiVersionsKey, Rewrite: func(r kmsg.Response) {
+			r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: logDirsKey, MinVersion: 1, MaxVersion: 1}}
+		}})
+		req := kmsg.NewPtrDescribeLogDirsRequest()
+		resp, err := l.Read(l.Context(), req, time.Minute)
+		if err != nil || resp.GetVersion() != 1 || len(resp.(*kmsg.DescribeLogDirsResponse).Dirs) != 1 || req.Version != 0 {
+			l.Errorf("%+v, %v; the request has version %d", resp, err, req.Version)
+		}
+	})
+}
+
+func TestBusyConnectionsCountTowardsTheLimit(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: 3 * probeAfter})
+		var reading sync.WaitGroup
+		for range maxConnections {
+			reading.Go(func() {
+				if err := l.read(); err != nil {
+					l.Error(err)
+				}
+			})
+		}
+		time.Sleep(2 * probeAfter) // The clock is fake.
+		synctest.Wait()
+		if l.dials.Load() <= maxConnections || l.unclosed.Load() != maxConnections {
+			l.Errorf("%d of %d connections are open", l.unclosed.Load(), l.dials.Load())
+		}
+		reading.Wait()
+	})
+}
+
+func TestAHandshakeThatGetsNoAnswerEndsAtTheDialersTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, server := net.Pipe()
+		defer server.Close()
+		dial := func(context.Context, string, string) (net.Conn, error) { return client, nil }
+		b := (&Dialer{Timeout: time.Second, TLS: &tls.Config{}, Proxy: dial}).NewBroker(1, "silent:9093", "")
+		defer b.Close()
+		began := time.Now()
+		if _, err := b.Read(t.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute); err == nil || time.Since(began) != time.Second {
+			t.Errorf("after %s: %v", time.Since(began), err)
+		}
+	})
+}
+
+func TestABrokerThatAnswersOtherRequestsIsNotProbedDuringASlowOne(t *testing.T) {
+	inLab(t, func(l *lab) {
+		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Delay: 4 * probeAfter, Times: 1})
+		slow := make(chan error)
+		go func() { slow <- l.read() }()
+		for range 12 {
+			time.Sleep(probeAfter / 3) // The clock is fake.
+			l.mustRead()
+		}
+		if err := <-slow; err != nil || l.dials.Load() != 2 {
+			l.Errorf("%v, with %d connections", err, l.dials.Load())
+		}
+	})
 }
