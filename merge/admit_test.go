@@ -2,6 +2,7 @@ package merge
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -250,5 +251,17 @@ func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 			want["topic.a"] = test.want
 		}
 		expectEqual(t, name, got, want)
+	}
+}
+
+func TestAMergeKeepsALossPendingIfAnotherRetentionWasSetByHand(t *testing.T) {
+	for byHand, want := range map[string]int{"segment.bytes": 0, state.RetentionBytes: 1} {
+		live := cluster("")
+		live.Topics[0].Config[byHand] = state.ConfigValue{Value: "5", Source: state.SourceTopic}
+		d := decide(t, `topic "a" {}`, withRetention(1), live, func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+			change := plans.Change{Topic: "a", AllowDataLoss: true, Config: []plans.ConfigChange{{Name: state.RetentionMs, Loss: plans.RecordLoss{{}}}}}
+			return &plans.Plan{Scope: scope, Changes: slices.Repeat([]plans.Change{change}, len(scope.Keys))}
+		})
+		expectEqual(t, "waiting beside "+byHand, len(d.Waiting), want)
 	}
 }

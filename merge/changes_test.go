@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -109,4 +110,36 @@ func TestAKeyOfAnEarlierRunForgetsThatRunsPlan(t *testing.T) {
 	key.Reason = "No drain"
 	expectEqual(t, "the cursor", d.Cursor, journal.Cursor{Dir: ".", Pending: []journal.PendingChange{key}})
 	expectEqual(t, "the notes", d.Notes, Notes{Waiting: []Note{{Key: key.Key, Reason: "No drain"}}})
+}
+
+func TestAPendingChangeIsLookedUpInTheDirectoryOfItsCommit(t *testing.T) {
+	// Older journals do not record that directory.
+	for recorded, want := range map[string]string{"earlier": "earlier", "": "applied"} {
+		key := journal.PendingChange{Key: segmentKey, Since: withSegment(1), SinceDir: recorded}
+		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(2), Dir: "applied", Pending: []journal.PendingChange{key}}, cluster("1"))
+		var read []string
+		m.Read = func(commit, dir string, only config.Part) (*Version, error) {
+			read = append(read, dir)
+			return versionOf(t, commit, only), nil
+		}
+		mustDecide(t, m, acceptAll)
+		expectEqual(t, "the directories", read, []string{want})
+	}
+}
+
+func TestAChangeNamesTheCommitThatDeclaresItsOldValue(t *testing.T) {
+	for name, test := range map[string]struct {
+		commits []string
+		// since is an index in commits.
+		since int
+	}{
+		"the base":                         {[]string{"t: t1=1", "a=1 t: t1=1", "a=1 t: t1=2"}, 1},
+		"a topic of a broken folder":       {[]string{"t: t1=1", "t: !", "t: t1=2"}, 0},
+		"a grant of a broken folder":       {[]string{"t: +t1", "t: !", "t:"}, 0},
+		"a grant that the base has, too":   {[]string{"t: +t1", "+t1 t: !", "t:"}, 1},
+		"no commit can read the old value": {[]string{"t: !", "t: t3=1"}, 0},
+	} {
+		since := lists.Map(playRuns(t, test.commits).Cursor.Pending, func(k journal.PendingChange) string { return k.Since })
+		expectEqual(t, name, lists.SortedUnique(since), []string{commitOf(test.commits[test.since])})
+	}
 }

@@ -465,7 +465,11 @@ func TestWhichOpenKeysArePending(t *testing.T) {
 		"a grant of a broken block":    {`principal "User:app" { reads = 1 }`, cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
 		"one beside a team":            {"team \"u\" { topics = [\"a*\"] }\n" + `principal "User:app" { reads = 1 }`, cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
 		"a grant of a broken team":     {"team \"u\" { topics = [\"a*\"] }\n--- u\n{", cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl"},
-		"the stop of a drain":          {"", cluster(""), []journal.PendingChange{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
+		"one of its broken block": {
+			"team \"u\" { topics = [\"a*\"] }\n--- u\n" + `principal "User:app" { reads = 1 }`,
+			cluster(""), []journal.PendingChange{{Key: revocation.Key}}, "acl",
+		},
+		"the stop of a drain": {"", cluster(""), []journal.PendingChange{{Key: plans.BrokerKey(1, plans.FieldDrain, "")}}, "drain"},
 	} {
 		got := ""
 		for _, key := range Pending(test.open, versionOf(t, test.head, config.Part{}).Desired, test.live, time.Time{}.Add(time.Hour)) {
@@ -504,4 +508,14 @@ func TestACopyInTheJournalOfAnEarlierVersionCanBeCancelledAfterAnotherRun(t *tes
 	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Started: true}
 	_, closed := Cancelled(decide(t, withFactor(3), withFactor(3), cluster(""), acceptAll, earlier).Cursor)
 	expectEqual(t, "closed", closed, []plans.Key{factorKey})
+}
+
+func TestACursorKeepsTheLatestOfItsEarlierCommits(t *testing.T) {
+	d := &Decision{Cursor: journal.Cursor{Commit: "# 0"}}
+	var applied []string
+	for i := range maxEarlier + 2 {
+		applied = append([]string{d.Cursor.Commit}, applied...)
+		d = mustDecide(t, mergeOf(t, fmt.Sprint("# ", i+1), d.Cursor, cluster("")), acceptAll)
+		expectEqual(t, "the earlier commits", d.Cursor.Earlier, applied[:min(len(applied), maxEarlier)])
+	}
 }

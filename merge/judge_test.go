@@ -247,3 +247,11 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 		}
 	}
 }
+
+func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *testing.T) {
+	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
+	key := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Sent: longAgo}
+	if got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2), acceptAll, key)); !strings.Contains(got, "partition 0, 1 ") {
+		t.Error(got)
+	}
+}

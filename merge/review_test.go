@@ -374,3 +374,23 @@ func TestAReviewAddsOnlyTheNewWarningsThatItsPlanDoesNotCover(t *testing.T) {
 	head := &Version{Loaded: &config.Loaded{Diagnostics: warningsAt("", "topic.old", "topic.planned", "topic.shown", "topic.new")}}
 	expectEqual(t, "added", newWarnings(base, head, plans.Only("topic.planned"), warningsAt("topic.shown")), warningsAt("topic.new"))
 }
+
+func TestAReviewListsTheChangedBlocksThatControlBallast(t *testing.T) {
+	const throttle, team = "apply { throttle = \"1MB/s\" }\n", "team \"t\" { topics = [\"t*\"] }\n"
+	for name, pr := range map[string]*PullRequest{
+		"since the base":                pullRequest(t, team, team+throttle, cluster("")),
+		"since the last applied commit": pullRequest(t, "{", team+throttle, cluster(""), state.AppliedCommit{Commit: team}),
+	} {
+		expectEqual(t, name, lists.Map(pr.Review(acceptAll).Review.Blocks, func(b config.BlockChange) string { return b.Block }), []string{"apply"})
+	}
+}
+
+func TestConsentToAnUncleanElectionLosesRecordsOnlyOfOfflinePartitions(t *testing.T) {
+	const unclean = "topic \"a\" {\n config = { \"unclean.leader.election.enable\" = true }\n"
+	for leader, loses := range map[state.BrokerID]bool{1: false, state.NoLeader: true} {
+		live := cluster("")
+		live.Topics[0].Partitions[0].Leader = leader
+		p := review(t, unclean+"}", unclean+"allow_data_loss = true\n}", live)
+		expectEqual(t, fmt.Sprint("with leader ", leader), p.Review.Keys[0].Loss != "", loses)
+	}
+}

@@ -4,8 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/plans"
 	"ballast/state"
 )
 
@@ -58,4 +60,15 @@ func TestWhichChangesOfSitesAMergeFollows(t *testing.T) {
 
 func TestNewSitesCanCopyNothingInAClusterWithoutTopics(t *testing.T) {
 	expectEqual(t, "warnings", len(review(t, "", sitesOf("east:e1 west:w1"), &state.Snapshot{}).Diagnostics), 0)
+}
+
+func TestAReviewShowsARackWithoutASiteOnce(t *testing.T) {
+	const missing = `Rack "e2" is in no site`
+	live := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Rack: "e2", Alive: true}}}
+	for planned, want := range map[string][]string{missing: {missing}, "Another error": {"Another error", missing}} {
+		p := pullRequest(t, sitesOf("east:e1,e2 west:w1"), sitesOf("east:e1 west:w1"), live).Review(func(*config.Desired, plans.Scope) *plans.Plan {
+			return &plans.Plan{Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Summary: planned}}}
+		})
+		expectEqual(t, planned, lists.Map(p.Diagnostics, func(d diag.Diagnostic) string { return d.Summary }), want)
+	}
 }

@@ -227,3 +227,10 @@ func TestAPrincipalStaysUnknownIfItsFolderBreaksToo(t *testing.T) {
 	d := playRuns(t, []string{"t: +!", "t: !", "t: +t1"})
 	expectEqual(t, "reported", d.Addresses(), []plans.Address{"team.t.principal.User:app"})
 }
+
+func TestACursorNamesTheDirectoryOfACommitThatFillsIn(t *testing.T) {
+	m := mergeOf(t, commitOf("t: !"), journal.Cursor{Commit: commitOf("t: t1=1")}, cluster(""))
+	m.Base[0].Dir = "earlier"
+	want := []state.AppliedCommit{{Commit: commitOf("t: t1=1"), Dir: "earlier", Teams: []string{"t"}}}
+	expectEqual(t, "behind", mustDecide(t, m, acceptAll).Cursor.Behind, want)
+}

@@ -111,7 +111,7 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		// Earlier versions named a cursor after its directory.
 		got, c, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": test.cursor})
 		expectError(t, name, err, test.want)
-		if err == nil && ((got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
+		if err == nil && (got == "" || (got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
 			t.Errorf("%s: got %q, %+v", name, got, c)
 		}
 	}
@@ -209,7 +209,45 @@ func TestACursorWithoutADirectoryIsFoundOnlyByItsName(t *testing.T) {
 
 func TestAReviewOutsideOfGitFailsWithAnEmptyConfiguration(t *testing.T) {
 	ws := newWorkspace(t, filepath.Join(t.TempDir(), "missing"))
-	if p := Review(t.Context(), ws, "HEAD").Plan; !p.Errored || ws.Loaded == nil {
+	ws.Options.Tool = "ballast 1.2.3"
+	if p := Review(t.Context(), ws, "HEAD").Plan; !p.Errored || p.Tool != ws.Options.Tool || ws.Loaded == nil {
 		t.Errorf("got %+v, %+v", p.Diagnostics, ws.Loaded)
+	}
+}
+
+func TestAfterAForcePushAMergeSuggestsTheLastAppliedCommitThatIsLeft(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	left, head := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": prodBlock})
+	m, dropped := r.merge(), strings.Repeat("1", 40)
+	for want, earlier := range map[string][]string{left: {dropped, left}, head: {dropped}} {
+		c := journal.Cursor{Cluster: "prod", Dir: "kafka", Commit: dropped, Earlier: earlier}
+		_, _, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"prod": c})
+		expectError(t, "the advice", err, "-since "+want[:12])
+	}
+}
+
+func TestOutsideOfGitTheCursorOfAnotherLabelIsIgnored(t *testing.T) {
+	ws := workspaceOf(t, prodBlock)
+	useCluster(t, ws, snapshotOf())
+	must(t, ws.Open(t.Context()))
+	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
+	must(t, ws.saveCursor(t.Context(), "dev", journal.Cursor{Cluster: "dev", Dir: ".", Commit: "applied"}))
+	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != "" {
+		t.Errorf("got %+v, %v", c, err)
+	}
+}
+
+func TestUncommittedChangesAreAWarning(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	r.commit(configs{"kafka": prodBlock})
+	ws := r.workspace()
+	writeConfig(t, ws.Options.Dir, "{")
+	h, options, err := loadHead(t.Context(), ws)
+	must(t, err)
+	defer h.Close()
+	if got := options.ConfigDiagnostics; len(got) != 1 || got[0].Code != "uncommitted_changes" || got[0].Severity != diag.SeverityWarning {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -8,12 +8,14 @@ import (
 
 	"ballast/config"
 	"ballast/config/importer"
+	"ballast/findings"
 	"ballast/internal/lists"
 	"ballast/state"
 )
 
 func TestWhichImportsAreRefused(t *testing.T) {
 	const prod, dev = "cluster \"prod\" { cluster_id = \"id\" }\n", "cluster \"dev\" { cluster_id = \"id\" }\n"
+	const noLabel = "does not say which cluster it is for"
 	with := func(snap *state.Snapshot, what state.Part, cause state.Cause) *state.Snapshot {
 		snap.AddUnread(state.Unread{What: what, Reason: "why", Cause: cause})
 		return snap
@@ -48,7 +50,12 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"the other block has errors":   {hcl: `cluster "prod" { cluster_id = [] }`, label: "dev", snap: snapshotOf("a"), want: "would have errors"},
 		"neither label has an id":      {hcl: `cluster "prod" {}`, label: "dev", snap: withoutID},
 		"a new label has no source":    {hcl: prod, label: "dev", want: `Unknown cluster "dev"`},
-		"the files are for no label":   {hcl: `topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: "does not say which cluster it is for"},
+		"the files are for no label":   {hcl: `topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is an absent topic":        {hcl: `absent_topic "b" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is a principal":            {hcl: `principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is an absent principal":    {hcl: `absent_principal "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is a broker":               {hcl: `broker "1" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
+		"so is a quota":                {hcl: `quota "User:app" {}`, label: "dev", snap: snapshotOf("a"), want: noLabel},
 		"teams are for any label":      {hcl: `team "t" { topics = ["t*"] }`, label: "dev", snap: snapshotOf("a")},
 		"a label is no source":         {hcl: `team "t" { topics = ["t*"] }`, label: "dev", want: "No cluster is configured"},
 		"the ACLs timed out":           {snap: with(snapshotOf("a"), state.PartACLs, state.CauseTimeout), want: "Cannot read the ACLs"},
@@ -176,4 +183,34 @@ func TestAnImportComparesIDsWithoutTheSecretsAndBlocksOfOtherClusters(t *testing
 	useCluster(t, ws, snapshotOf("a"))
 	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
 	expectError(t, "the import", err, `This is cluster "prod"`)
+}
+
+func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
+	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	ws.Options.Config.Cluster = "prod"
+	snap.AddUnread(state.Unread{What: state.PartReassignments, Reason: "why", Cause: state.CauseRejected})
+	useSnapshot(t, ws, snap)
+	view := record(ws)
+	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	must(t, err)
+	if !strings.Contains(view.shown, "place_replicas = false") || strings.Contains(view.shown, findings.Unread(snap.Unread)[0].Summary) {
+		t.Errorf("got %q", view.shown)
+	}
+}
+
+func TestANewClusterBlockGetsTheAddressesOnlyOfALiveImport(t *testing.T) {
+	for _, isLive := range []bool{true, false} {
+		ws := newWorkspace(t, t.TempDir())
+		ws.Options.Config.Cluster = "prod"
+		useCluster(t, ws, snapshotOf("a"))
+		ws.Options.Connect.Bootstrap = append(ws.Options.Connect.Bootstrap, "alias:9092")
+		if !isLive {
+			useSnapshot(t, ws, snapshotOf("a"))
+		}
+		r, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+		must(t, err)
+		if got := r.Loaded.Desired.Cluster.Bootstrap; slices.Contains(got, "alias:9092") != isLive {
+			t.Errorf("live: %t: got %q", isLive, got)
+		}
+	}
 }

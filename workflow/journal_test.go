@@ -40,3 +40,30 @@ func TestWhereTheTopicOfAJournalIsCreated(t *testing.T) {
 		})
 	}
 }
+
+func TestAJournalWhoseBrokersAreDownSuggestsALocalOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ws, snap := workspaceOf(t, "journal {\n backend = \"kafka\"\n topic = \"log\"\n}"), snapshotOf("log")
+		down := []state.BrokerID{2}
+		snap.Brokers = append(snap.Brokers, state.Broker{ID: 2})
+		snap.Topics[0].Partitions[0] = state.Partition{Replicas: down, ISR: down, Offline: down, Leader: state.NoLeader}
+		useCluster(t, ws, snap)
+		err := ws.Open(t.Context())
+		defer ws.Close()
+		if err == nil {
+			_, err = ws.Journal.Read(t.Context())
+		}
+		expectError(t, "the journal", err, "ballast apply -local-journal")
+	})
+}
+
+func TestAJournalInKafkaIsOpenedOnce(t *testing.T) {
+	ws := workspaceOf(t, `journal { backend = "kafka" }`)
+	useCluster(t, ws, snapshotOf())
+	must(t, ws.Open(t.Context()))
+	first := ws.Journal
+	must(t, ws.OpenJournal(t.Context(), &plans.Plan{}))
+	if ws.Journal != first {
+		t.Error("the journal was opened again")
+	}
+}

@@ -3,10 +3,12 @@ package workflow
 import (
 	"errors"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 )
 
 // declaredBy returns the configuration that a main.hcl declares.
@@ -42,5 +44,17 @@ func TestValidationKeepsTheFilesOfAllClustersForItsMessages(t *testing.T) {
 	writeConfig(t, filepath.Join(ws.Options.Dir, "teams", "t"), `topic "t1" { partitions = -1 }`)
 	if _, err := ws.Validate(); !errors.Is(err, diag.ErrShown) || ws.Loaded.Text("teams/t/main.hcl") == nil {
 		t.Errorf("got %v, and the text %q", err, ws.Loaded.Text("teams/t/main.hcl"))
+	}
+}
+
+func TestValidationReturnsTheChosenClusterOrElseEachOne(t *testing.T) {
+	for label, want := range map[string][]string{"": {"dev", "prod"}, "prod": {"prod"}} {
+		ws := workspaceOf(t, devBlock+prodBlock)
+		ws.Options.Config.Cluster = label
+		declared, err := ws.Validate()
+		must(t, err)
+		if got := lists.Map(declared, func(d *config.Desired) string { return d.Cluster.Name }); !slices.Equal(got, want) {
+			t.Errorf("with the label %q: got %q", label, got)
+		}
 	}
 }

@@ -2,9 +2,13 @@ package workflow
 
 import (
 	"context"
+	"strings"
 	"testing"
+	"time"
 
+	"ballast/apply"
 	"ballast/apply/journal"
+	"ballast/merge"
 	"ballast/plans"
 	"ballast/state"
 )
@@ -82,6 +86,69 @@ func TestAMergeAndItsReviewCountWhatTheyLeaveAlone(t *testing.T) {
 	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws, head).Plan} {
 		if p.Errored || p.Outside != (plans.Outside{Drifted: 1, Errors: 1}) {
 			t.Errorf("the %s: got %+v, %+v", name, p.Outside, p.Diagnostics)
+		}
+	}
+}
+
+func TestAMergeAndItsReviewReadWhatOnlyTheBaseDeclares(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	with := r.commit(configs{"kafka": prodBlock + "quota \"User:app\" { request_percentage = 5 }\nprincipal \"User:app\" {}"})
+	without := r.commit(configs{"kafka": prodBlock})
+	for base, want := range map[string]bool{with: true, without: false} {
+		ws := r.workspace()
+		useCluster(t, ws, snapshotOf())
+		merged, _ := r.planMerge(snapshotOf(), journal.Cursor{Commit: base})
+		for name, snap := range map[string]*state.Snapshot{"merge": merged.Snapshot, "review": Review(t.Context(), ws, base).Snapshot} {
+			if (snap.Access != nil) != want || (snap.Values[state.Quotas.Block] != nil) != want {
+				t.Errorf("the %s has read %+v and %+v, want both: %t", name, snap.Access, snap.Values, want)
+			}
+		}
+	}
+}
+
+func TestAMergeDoesNotRepeatARequestThatWasSentLongAgo(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	since := r.commit(configs{"kafka": prodBlock + `topic "a" {}`})
+	head := r.commit(configs{"kafka": prodBlock + `topic "a" { config = { "segment.ms" = "1d" } }`})
+	key := journal.PendingChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: since, Expected: []string{plans.Absent}}
+	for _, sent := range [][]journal.Sent{nil, {{At: time.Now().Add(-time.Hour)}}} {
+		key.Sent = sent
+		planned, m := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: head, Pending: []journal.PendingChange{key}})
+		if len(m.Notes.Conflicts) != len(sent) || planned.Plan.Empty() != (sent != nil) {
+			t.Errorf("after %+v: got %+v, %+v", sent, m.Notes, planned.Plan.Changes)
+		}
+	}
+}
+
+func TestDriftThatWouldFailAPolicyIsNoErrorOutsideOfAMerge(t *testing.T) {
+	ws := workspaceOf(t, teamsWithPolicy+`topic "a" { partitions = 9 }`)
+	must(t, ws.LoadValid())
+	if p := driftPlan(ws.Loaded, snapshotOf("a")); p.Errored || len(p.Changes) != 1 {
+		t.Errorf("got %+v, %+v", p.Changes, p.Diagnostics)
+	}
+}
+
+func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
+	const continues = "The next run continues with the pending changes: ballast apply -changed"
+	key := plans.TopicKey("a", plans.FieldPartitions, "")
+	own := []merge.Note{{Key: key, Reason: "why", Own: true}}
+	for name, test := range map[string]struct {
+		notes  merge.Notes
+		result apply.Result
+		want   string
+	}{
+		"all are applied":      {result: apply.Result{Exit: apply.ExitDone}},
+		"an earlier one waits": {merge.Notes{Waiting: []merge.Note{{Key: key}}}, apply.Result{Exit: apply.ExitDone}, ""},
+		"its own waits":        {merge.Notes{Waiting: own}, apply.Result{Exit: apply.ExitDone}, continues},
+		"its own conflicts":    {merge.Notes{Conflicts: own}, apply.Result{Exit: apply.ExitDone}, "overwrite it: ballast apply -target topic.a"},
+		"the run has stopped":  {result: apply.Result{Exit: apply.ExitStopped}, want: continues},
+	} {
+		err := (&Merge{Notes: test.notes, ws: newWorkspace(t, ".")}).UnappliedError(test.result)
+		expectError(t, name, err, test.want)
+		if err != nil && strings.Contains(err.Error(), continues) != (test.want == continues) {
+			t.Errorf("%s: got %v", name, err)
 		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -64,8 +66,10 @@ func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	useCluster(t, ws, snapshotOf())
 	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
 	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
-	if snap := Plan(t.Context(), ws).Snapshot; !snap.IsUnread(state.PartJournal) {
-		t.Errorf("for a plan: got %+v", snap.Unread)
+	planned := Plan(t.Context(), ws)
+	warnings := lists.Filter(planned.Plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.JournalUnreadable })
+	if !planned.Snapshot.IsUnread(state.PartJournal) || len(warnings) != 1 {
+		t.Errorf("for a plan: got %+v, %+v", planned.Snapshot.Unread, planned.Plan.Diagnostics)
 	}
 	r, _ := Drift(t.Context(), ws)
 	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
@@ -82,4 +86,11 @@ func TestATopicWithoutPartitionsNeedsNoGroups(t *testing.T) {
 	if got := box.Requests(kmsg.ListGroups.Int16()); len(got) > 0 {
 		t.Errorf("got %+v", got)
 	}
+}
+
+func TestAPlanNamesTheProgramThatHasMadeIt(t *testing.T) {
+	ws := workspaceOf(t, prodBlock)
+	ws.Options.Tool = "ballast 1.2.3"
+	useSnapshot(t, ws, snapshotOf())
+	expectText(t, "the tool", Plan(t.Context(), ws).Plan.Tool, ws.Options.Tool)
 }

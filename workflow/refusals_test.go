@@ -1,11 +1,16 @@
 package workflow
 
 import (
+	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/config/diag"
 	"ballast/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -65,5 +70,48 @@ func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 	box.InjectFault(sandbox.Fault{Key: kmsg.AlterClientQuotas.Int16(), Code: kerr.PolicyViolation.Code})
 	if errs := errorsOf(Plan(t.Context(), ws).Plan); len(errs) != 1 || errs[0].Code != plans.ValueRefused {
 		t.Errorf("got %+v", errs)
+	}
+}
+
+func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
+	const grows, isNew = `topic "a" { partitions = 2 }`, "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}"
+	const onlyBrokers, block = "They accept it without a choice of brokers", "Change the topic's block"
+	for name, test := range map[string]struct {
+		hcl     string
+		key     kmsg.Key
+		refuses func(kmsg.Request) bool
+		want    string
+	}{
+		"a new topic": {isNew, kmsg.CreateTopics, nil, block},
+		"its brokers": {isNew, kmsg.CreateTopics, func(r kmsg.Request) bool {
+			return len(r.(*kmsg.CreateTopicsRequest).Topics[0].ReplicaAssignment) > 0
+		}, onlyBrokers},
+		"a number of partitions": {grows, kmsg.CreatePartitions, func(r kmsg.Request) bool {
+			return r.(*kmsg.CreatePartitionsRequest).Topics[0].Count == 2
+		}, block},
+		"their brokers": {grows, kmsg.CreatePartitions, func(r kmsg.Request) bool {
+			return len(r.(*kmsg.CreatePartitionsRequest).Topics[0].Assignment) > 0
+		}, onlyBrokers},
+	} {
+		ws := workspaceOf(t, test.hcl)
+		useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: test.key.Int16(), Only: test.refuses, Code: kerr.PolicyViolation.Code})
+		if errs := errorsOf(Plan(t.Context(), ws).Plan); len(errs) != 1 || !strings.Contains(errs[0].Detail, test.want) {
+			t.Errorf("%s: got %+v", name, errs)
+		}
+	}
+}
+
+func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
+	for key, want := range map[kmsg.Key]bool{kmsg.AlterClientQuotas: true, kmsg.CreatePartitions: true, kmsg.CreateTopics: false} {
+		synctest.Test(t, func(t *testing.T) {
+			ws := workspaceOf(t, "quota \"User:app\" { request_percentage = 5 }\ntopic \"a\" { partitions = 2 }")
+			useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: key.Int16(), Delay: time.Hour})
+			defer ws.Close()
+			p := Plan(t.Context(), ws).Plan
+			isUnanswered := func(d diag.Diagnostic) bool { return strings.Contains(d.Summary, "which changes the brokers accept") }
+			if p.Errored || slices.ContainsFunc(p.Diagnostics, isUnanswered) != want {
+				t.Errorf("%s: got %+v", key.Name(), p.Diagnostics)
+			}
+		})
 	}
 }

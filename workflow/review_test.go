@@ -115,3 +115,16 @@ func TestAFirstConfigurationWithoutALabelNeedsNoSnapshotAndShowsEachErrorOnce(t 
 		t.Errorf("got %+v", p.Diagnostics)
 	}
 }
+
+func TestAReviewWithErrorsSaysWhetherItsBaseHasSomeToo(t *testing.T) {
+	t.Parallel()
+	r := newRepository(t)
+	sound, broken := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": "{"})
+	r.commit(configs{"kafka": prodBlock + `broker "1" { drain = 5 }`})
+	for base, want := range map[string]bool{sound: false, broken: true} {
+		p := Review(t.Context(), r.workspace(), base).Plan
+		if len(errorsOf(p)) != 1 || strings.Contains(summarize(p), "base_unreadable") != want {
+			t.Errorf("the base has errors: %t: got %+v", want, p.Diagnostics)
+		}
+	}
+}

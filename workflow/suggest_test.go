@@ -19,3 +19,17 @@ func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestACommandThatIsSuggestedForASnapshotHasNoConnection(t *testing.T) {
+	ws := &Workspace{Options: Options{
+		Dir:      ".",
+		Snapshot: "state.json",
+		Connect:  ConnectFlags{Bootstrap: []string{"localhost:9092"}},
+		HasFlag:  func(command, flag string) bool { return command == "plan" || flag != "snapshot" },
+	}}
+	for command, want := range map[string]string{"plan": "ballast plan -snapshot state.json", "apply": "ballast apply -bootstrap localhost:9092"} {
+		if got := ws.Suggest(command); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/plans"
+	"ballast/state"
 )
 
 // teamsWithPolicy declares the teams t, u and v, and a policy that no topic grows to 9 partitions. The error of
@@ -57,5 +58,30 @@ func TestNoTeamIsLeftOutIfAnObjectionOutlastsIt(t *testing.T) {
 	})
 	if got != p {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestARevocationWaitsForTheOverlappingChangesOfATeamThatIsLeftOut(t *testing.T) {
+	rule := func(kind, operation, topic string) string {
+		return fmt.Sprintf("%s {\n resources = [\"topic:%s\"]\n operations = [%q]\n}\n", kind, topic, operation)
+	}
+	principal := func(rules string) string { return "principal \"User:app\" {\n" + rules + "}\n" }
+	for name, test := range map[string]struct {
+		live, declared string
+		waits          bool
+	}{
+		"a DENY limits an ALLOW that the team revokes": {rule("deny", "Write", "*") + rule("allow", "Write", "t1"), "", true},
+		"it is about another operation":                {rule("deny", "Delete", "*") + rule("allow", "Write", "t1"), "", false},
+		"the team's grant replaces an ALLOW":           {rule("allow", "Write", "*"), rule("allow", "Write", "t1"), true},
+		"it is for another topic":                      {rule("allow", "Write", "a"), rule("allow", "Write", "t1"), false},
+	} {
+		ws, snap := workspaceOf(t, teamsWithPolicy+principal(test.declared)+`topic "t1" { partitions = -1 }`), snapshotOf("t1")
+		snap.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(declaredBy(t, principal(test.live)).Principals[0].ACLs)}
+		useSnapshot(t, ws, snap)
+		p := Plan(t.Context(), ws).Plan
+		waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
+		if waits != test.waits || (len(p.LeftOut) == 0) != test.waits {
+			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))
+		}
 	}
 }

@@ -236,6 +236,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 		"it has not moved":                 {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, want: "kafka"},
 		"it has moved":                     {before: files{"old/main.hcl": prod, "old/teams/t/main.hcl": prod, "x/main.hcl": other}, want: "old"},
 		"from the top":                     {before: files{"main.hcl": prod, "teams/t/main.hcl": ""}, want: "."},
+		"from a folder named teams":        {before: files{"README": "", "teams/old/main.hcl": prod}, want: "teams/old"},
 		"it was copied first":              {before: files{"kafka/main.hcl": prod, "old/main.hcl": prod}, lastApplied: "old", want: "old"},
 		"another has taken its place":      {before: files{"old/main.hcl": prod}, stays: files{"old/main.hcl": other}, lastApplied: "old", want: "old"},
 		"it has joined another one":        {before: files{"kafka/main.hcl": other, "old/main.hcl": prod}, stays: files{"kafka/other.hcl": other}, want: "old"},
@@ -455,5 +456,30 @@ func TestTheTopOfARepositoryIsAFolderLikeAnyOther(t *testing.T) {
 		if got, err := dir.Stat("."); err != nil || !got.Type.IsDir() {
 			t.Errorf("%s: got %+v, %v", name, got, err)
 		}
+	}
+}
+
+func TestAFolderThatACommitLacksDoesNotExist(t *testing.T) {
+	r := newRepository(t)
+	head := r.commit(files{"kafka/main.hcl": ""})
+	dir, err := r.open().tree(t.Context(), head, "missing")
+	r.must(err)
+	if got, err := dir.Stat("."); err == nil {
+		t.Errorf("got %+v, %v", got, err)
+	}
+}
+
+func TestOnlyTheSelectedTeamsOfAnEarlierCommitAreRead(t *testing.T) {
+	r := newRepository(t)
+	first := r.commit(files{
+		"kafka/main.hcl":         "team \"t\" { topics = [\"t*\"] }\nteam \"u\" { topics = [\"u*\"] }\n",
+		"kafka/teams/t/main.hcl": topic("t1", 1),
+		"kafka/teams/u/main.hcl": topic("u1", 1),
+	})
+	r.commit(nil)
+	v, err := r.history().Read(t.Context(), first, "kafka", config.Part{Team: func(team *config.Team) bool { return team.Name == "t" }})
+	r.must(err)
+	if v.Desired.Topic("t1") == nil || v.Desired.Topic("u1") != nil {
+		t.Errorf("got %+v", v.Desired.Topics)
 	}
 }

@@ -1,0 +1,86 @@
+package workflow
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"ballast/plans"
+	"ballast/state"
+)
+
+// planOf returns the plan of a configuration for one of its clusters.
+func planOf(t *testing.T, hcl, label string, snap *state.Snapshot) *plans.Plan {
+	t.Helper()
+	ws := workspaceOf(t, hcl)
+	ws.Options.Config.Cluster = label
+	useSnapshot(t, ws, snap)
+	p := Plan(t.Context(), ws).Plan
+	if p.Errored {
+		t.Fatalf("got %+v", errorsOf(p))
+	}
+	return p
+}
+
+func TestASavedPlanMustHaveTheLabelAndTheJournalOfTheConfiguration(t *testing.T) {
+	const moved = "The journal has moved"
+	journalIn := func(topic string) string { return "journal {\n backend = \"kafka\"\n topic = \"" + topic + "\"\n}\n" }
+	for name, test := range map[string]struct{ label, journal, want string }{
+		"it has both":            {"prod", journalIn("log"), ""},
+		"it has another label":   {"dev", journalIn("log"), `The plan is of cluster "dev", not "prod"`},
+		"it has another topic":   {"prod", journalIn("old"), moved},
+		"it has a local journal": {"prod", "", moved},
+	} {
+		var text bytes.Buffer
+		must(t, plans.Encode(&text, planOf(t, prodBlock+devBlock+test.journal, test.label, snapshotOf())))
+		file := filepath.Join(t.TempDir(), "plan.json")
+		must(t, os.WriteFile(file, text.Bytes(), 0o644))
+		ws := workspaceOf(t, prodBlock+devBlock+journalIn("log"))
+		ws.Options.Config.Cluster = "prod"
+		useCluster(t, ws, snapshotOf())
+		expectError(t, name, NewApply(ws, ApplyRequest{}).UseSavedPlan(t.Context(), file), test.want)
+	}
+}
+
+func TestWhichOlderPlansTheConfigurationApproves(t *testing.T) {
+	const grows, deletes = `topic "a" { partitions = 2 }`, "absent_topic \"a\" {\n clusters = [\"prod\"]\n}"
+	const losesAndGrows = `
+broker_class "east" { racks = ["r1"] }
+topic "a" {
+  partitions      = 2
+  allow_data_loss = true
+  config          = { "retention.ms" = "1d" }
+  replicas { class = "east" }
+}`
+	snap := snapshotOf("a")
+	snap.Brokers[0].Rack, snap.Topics[0].Partitions[0].Size = "r1", state.KnownSize(0)
+	for name, test := range map[string]struct {
+		source                         source
+		label, planned, declared, want string
+	}{
+		"a resumed plan is declared":    {resumed, "prod", grows, grows, ""},
+		"it has another label":          {resumed, "dev", grows, grows, `The plan is of cluster "dev", not "prod"`},
+		"it is no longer declared":      {resumed, "prod", grows, `topic "a" {}`, `The journal's plan adds partitions to topic "a"`},
+		"a saved plan may differ":       {saved, "prod", grows, `topic "a" {}`, ""},
+		"but not in a deletion":         {saved, "prod", deletes, `topic "a" {}`, `The plan deletes topic "a"`},
+		"nor in a loss of records":      {saved, "prod", losesAndGrows, grows, `The plan allows data loss in topic "a"`},
+		"a loss beside a rule of racks": {saved, "prod", losesAndGrows, losesAndGrows, ""},
+	} {
+		ws := workspaceOf(t, prodBlock+devBlock+test.declared)
+		ws.Options.Config.Cluster = "prod"
+		must(t, ws.LoadValid())
+		r := &Apply{ws: ws, source: test.source}
+		expectError(t, name, r.approve(planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
+	}
+}
+
+func TestTheCommandThatPlansAgainKeepsTheScope(t *testing.T) {
+	for want, p := range map[string]*plans.Plan{
+		"ballast plan -out FILE":                 {},
+		"ballast plan -base COMMIT -out FILE":    {Review: &plans.Review{}},
+		"ballast plan -target topic.a -out FILE": {Targets: []string{"topic.a"}},
+	} {
+		expectText(t, "the command", (&Apply{ws: newWorkspace(t, "."), Plan: p}).PlanAgain("FILE"), want)
+	}
+}
