@@ -211,6 +211,9 @@ func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
 	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "first_local": 500, "remote": 100})
 	tiered.Partitions[0].Offsets.Earliest = 500
+	trimmed := consumed(topicWithDefaults(""), offsets{"near": 900, "far": 600})
+	trimmed.Partitions[0].Offsets.Earliest = 500
+	fast := consumed(withWriteRate(topicWithDefaults(""), gb), groups)
 	for name, test := range map[string]struct {
 		topic            state.Topic
 		key, value, want string
@@ -222,6 +225,8 @@ func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
 		"without an estimate":  {consumed(topicWithDefaults("retention.ms -1"), groups), "retention.ms", day, "far half near"},
 		"compacted until now":  {consumed(topicWithDefaults("cleanup.policy compact retention.ms "+day), groups), "cleanup.policy", "delete", "far half near"},
 		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
+		"after old records":    {trimmed, "retention.bytes", "60000000000", "far"},
+		"a minute is kept":     {fast, "retention.ms", "1", "far"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := only(t, "unread_records_deleted", findingsOfConfig(config.Topic{}, test.topic, test.key, test.value))
@@ -361,6 +366,7 @@ func TestALockoutPointsToTheClosestChangeOfAccess(t *testing.T) {
 		})}
 		f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
 		expectLocation(t, f, findings.Risky, plans.AccessAddress(want), line(3))
+		equal(t, f.Topic(), "fares")
 	}
 }
 
@@ -374,8 +380,28 @@ func TestARevocationWithoutEffectIsNamed(t *testing.T) {
 	} {
 		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}}}
 		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
-		expectPart(t, each(withCode("access_remains", found), message), want)
+		found = withCode("access_remains", found)
+		expectPart(t, each(found, message), want)
+		for _, f := range found {
+			equal(t, f.Address, "principal.User:a")
+		}
 	}
+}
+
+func TestTheFirstACLOfAResourceIsNamed(t *testing.T) {
+	grants := []state.ACL{acl("User:a", state.OpRead, "f*"), acl("User:a", state.OpWrite, "fares")}
+	for existing, want := range map[string]string{"other": `This plan adds the first ACL to topic "fares"`, "fares": "", "fa*": ""} {
+		old := acl("User:b", state.OpRead, existing)
+		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: grants}}}
+		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(old), clusterWithACLs(old, grants[0], grants[1]), p)
+		equal(t, each(withCode("first_acl", found), summary), want)
+	}
+}
+
+func TestAnOldReaderWithoutAGroupHidesNoNewOne(t *testing.T) {
+	old, added := acl("User:a", state.OpRead, "fares"), acl("User:b", state.OpRead, "fares")
+	found := findingsOfPlan(granting(config.Desired{}, old, added), clusterWithACLs(old), clusterWithACLs(old, added))
+	expectLocation(t, only(t, "reader_without_group", found), findings.Risky, "principal.User:b", line(2))
 }
 
 func TestAReaderNeedsAGroup(t *testing.T) {
@@ -440,6 +466,8 @@ func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
 	}
 	s := cluster(topicWithDefaults("segment.bytes 100000"))
 	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail, "Raise it to 1048576 or more")
+	removed := cluster(topicWithDefaults("message.format.version 2.8"))
+	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, removed)).Detail, "has removed this config")
 	s.Topics[0].Config["segment.bytes"] = state.ConfigValue{Value: "100000", Source: state.SourceStatic}
 	expect(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
 }
@@ -475,6 +503,8 @@ func TestWhoManagesATopic(t *testing.T) {
 	} {
 		equal(t, usage.ManagerOf(name).Name, want)
 	}
+	equal(t, usage.ManagerOf("app-cache").Glob, "app-*")
+	equal(t, usage.ManagerOf("east.orders").Glob, "east.*")
 }
 
 func TestAConfigOfAMirrorIsUndone(t *testing.T) {

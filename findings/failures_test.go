@@ -111,3 +111,8 @@ func TestEachEffectOfAFailureIsComparedWithItself(t *testing.T) {
 	before, after := cluster(topic("a", two, ids{1, 2}, ids{1, 2}, ids{2, 3, 4})), cluster(topic("a", two, ids{1, 2}, ids{1, 2}, ids{3}))
 	equal(t, each(besidesWeakTopics(findingsOfPlan(&config.Desired{}, before, after)), summary), "If a broker fails, up to 1 partition goes offline (0 without this plan)")
 }
+
+func TestTheWorstRackIsNamed(t *testing.T) {
+	found := findings.Diagnose(&config.Desired{}, cluster(topic("orders", "", ids{1, 4})))
+	expect(t, only(t, "rack_failure", found).Detail, `The worst is rack "a".`)
+}

@@ -404,3 +404,13 @@ func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
 	anew(granting(config.Desired{}, read, write), one, one, both, "grant_denied")
 	anew(declaring(), both, one, clusterWithACLs(), "deny_removed")
 }
+
+func TestARiskIsAWarningWithTheSummaryAndTheDetail(t *testing.T) {
+	f := findings.Finding{Code: "topic_deleted", Summary: "Deletes all records", Detail: "No way back."}
+	equal(t, f.Risk(), plans.Risk{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records. No way back."})
+}
+
+// findingsOutsideThePlan returns the findings of a plan whose only target is another topic.
+func findingsOutsideThePlan(d *config.Desired, before, after *state.Snapshot) []findings.Finding {
+	return findings.Compare(d, findings.Change{Live: before, Without: before, With: after, InScope: plans.Only("topic.other").Has})
+}

@@ -77,6 +77,7 @@ func TestAMissingTopicIsNamedOncePerPrincipal(t *testing.T) {
 	expectLocation(t, found[1], findings.Ineffective, "principal.User:a", line(3))
 	expect(t, found[0].Summary, `"fares", which will be deleted`)
 	expect(t, found[1].Summary, `"later", which does not exist`)
+	equal(t, found[1].Topic(), "later")
 }
 
 func TestWhichDenialsDefeatAGrant(t *testing.T) {

@@ -105,3 +105,23 @@ func TestTimesAreRoundedToTheirLargestUnit(t *testing.T) {
 		}
 	}
 }
+
+func TestANewTopicIsGuessedToReachOnlyASizeThatIsMeantForIt(t *testing.T) {
+	full := growth{bytes: 1000, isGuess: true}
+	for name, test := range map[string]struct {
+		own    string
+		limits retention
+		want   growth
+	}{
+		"its own size":              {state.RetentionBytes, retention{100, 1000}, full},
+		"its own local size":        {state.LocalRetentionBytes, retention{100, 1000}, full},
+		"only a default size":       {state.CleanupPolicy, retention{unlimited, 1000}, full},
+		"a default size and an age": {state.RetentionMs, retention{100, 1000}, growth{}},
+		"no size":                   {state.RetentionBytes, retention{100, unlimited}, growth{}},
+	} {
+		topic := &state.Topic{Config: map[string]state.ConfigValue{test.own: {Source: state.SourceTopic}}}
+		if got := growthOfNewTopic(topic, test.limits); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
-	block := &config.ClusterBalance{MaxCopy: new(int64(1_000_000_000))}
+	block := &config.ClusterBalance{MaxCopy: new(int64(1_000_000_000)), Source: line(7)}
 	found := findings.DiagnoseBalance(block, &findings.Balance{
 		BrokersByRack: `rack "a": 2, rack "b": 1`,
 		Imbalances: []findings.Imbalance{
@@ -27,6 +27,7 @@ func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
 	}
 	expect(t, found[0].Detail, "Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
 	expect(t, found[1].Detail, "Broker 3 remains 40 % above", `rack "a": 2, rack "b": 1`)
+	expectLocation(t, found[0], findings.Limitation, plans.BalanceAddress, line(7))
 }
 
 func TestCopiesThatNeedSeparateFileSystemsAreNamed(t *testing.T) {
@@ -234,6 +235,9 @@ func TestSlowCopiesPointToTheBusiestTopic(t *testing.T) {
 	f := only(t, "copy_too_slow", p.diagnose())
 	equal(t, f.Address, "topic.b")
 	expect(t, message(f), "a-0, b-0", "up to 50 MB/s")
+
+	p.config.Apply.BytesPerSecond = 900e6
+	expect(t, only(t, "copy_too_slow", p.diagnose()).Detail, "needs 950 MB/s", "at least 900 MB/s")
 }
 
 func TestOnlyThrottlesThatLimitACopyAreNamed(t *testing.T) {
@@ -312,4 +316,15 @@ func TestOnlyALogDirThatAPlanFillsIsNamed(t *testing.T) {
 		{Path: "/unknown", UsedAfter: 950},
 	}
 	expect(t, message(only(t, "log_dir_nearly_full", p.diagnose())), `Log dir "/filled" of broker 2`, "99 B of 1.0 kB free")
+}
+
+func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
+	p := newPlaced(topic("a", "", ids{1}), topic("b", "", ids{1}))
+	p.plan.Changes = []plans.Change{
+		{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: new(int64(400 * gb))}}},
+		{Topic: "b", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{3}, Bytes: new(int64(gb))}}},
+	}
+	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 400*gb, 400*gb
+	p.plan.Brokers[2].BytesIn, p.plan.Brokers[2].Peak.Bytes = gb, gb
+	expectLocation(t, only(t, "disk_headroom", p.diagnose()), findings.Consequence, "topic.a", diag.Source{})
 }

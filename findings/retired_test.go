@@ -92,3 +92,10 @@ func TestAnAbsentPrincipalIsNotAdvisedToBeDeclaredAbsent(t *testing.T) {
 	found := findingsOfPlan(d, clusterWithACLs(unknown, acl("User:a", state.OpWrite, "shop.carts")), clusterWithACLs(unknown))
 	expect(t, only(t, "principal_keeps_access", found).Detail, "kafka-acls")
 }
+
+func TestWhatOneAbsentPrincipalKeepsHidesNothingOfAnother(t *testing.T) {
+	old, added := acl("User:a", "Teleport", "fares"), acl("User:b", "Teleport", "fares")
+	d := &config.Desired{AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}, {Name: "User:b"}}}
+	found := findingsOutsideThePlan(d, clusterWithACLs(old), clusterWithACLs(old, added))
+	equal(t, only(t, "principal_keeps_access", found).Address, "principal.User:b")
+}

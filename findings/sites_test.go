@@ -83,3 +83,18 @@ func TestASiteWithoutBrokers(t *testing.T) {
 	s.Brokers[2] = state.Broker{ID: 3}
 	expect(t, diagnosed(inSites(), s, "site_without_brokers"))
 }
+
+func TestAPlanRepeatsProblemsOfSitesOnlyInItsScope(t *testing.T) {
+	inRacks := func(racks ...string) *state.Snapshot {
+		s := cluster()
+		for i, rack := range racks {
+			s.Brokers[i].Rack = rack
+		}
+		return s
+	}
+	before, after := inRacks("a", "a", "x", "a"), inRacks("x", "x", "x", "y")
+	for code, names := range map[string][2]string{"rack_without_site": {`"x"`, `"y"`}, "site_without_brokers": {`"west"`, `"east"`}} {
+		expect(t, only(t, code, findingsOfPlan(inSites(), before, before)).Summary, names[0])
+		expect(t, only(t, code, findingsOutsideThePlan(inSites(), before, after)).Summary, names[1])
+	}
+}

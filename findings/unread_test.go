@@ -78,5 +78,27 @@ func TestOnlyDeniedMovesSuggestAHostedCluster(t *testing.T) {
 	} {
 		f := only(t, plans.Unread, findings.UnreadForPlan(&config.Desired{}, &state.Snapshot{Unread: []state.Unread{unread}}, &plans.Plan{}))
 		equal(t, strings.Contains(f.Detail, plans.HostedAdvice), want)
+		equal(t, f.Kind, findings.Limitation)
 	}
+}
+
+func TestUnreadPartsWithDifferentCausesGetTheirOwnWarnings(t *testing.T) {
+	for name, pair := range map[string][]state.Unread{
+		"the cause at an address": {{Address: "kafka:9092", Cause: state.CauseSilent}, {Address: "kafka:9093", Cause: state.CauseUnreachable}},
+		"the cause":               {{Cause: state.CauseTimeout}, {Cause: state.CauseUnauthorized}},
+		"the reason":              {{Reason: "one"}, {Reason: "another"}},
+	} {
+		pair[0].What, pair[0].Name = state.PartLogDirs, "1"
+		pair[1].What, pair[1].Name = state.PartLogDirs, "2"
+		if warnings := findings.Unread(pair); len(warnings) != 2 {
+			t.Errorf("%s differs, but the warnings are %+v", name, warnings)
+		}
+	}
+}
+
+func TestTheRightForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
+	a := state.Unread{What: state.PartTopicConfig, Name: "orders", Cause: state.CauseUnauthorized}
+	b := state.Unread{What: state.PartTopicConfig, Name: "fares", Cause: state.CauseUnauthorized}
+	expect(t, findings.WhyUnread(a), "orders")
+	expect(t, findings.WhyUnread(a, b), "--topic '*'")
 }

@@ -70,3 +70,12 @@ func TestADefaultIsHiddenByABrokersOwnValue(t *testing.T) {
 		expectPart(t, each(findings.Diagnose(d, s), message), want)
 	}
 }
+
+func TestAQuotaThatWasAlreadyHiddenHidesNoNewFinding(t *testing.T) {
+	one, both := map[string]string{"producer_byte_rate": "1"}, map[string]string{"producer_byte_rate": "1", "consumer_byte_rate": "1"}
+	hiding := func(rates map[string]string) *state.Snapshot {
+		return withQuotas(cluster(), map[string]map[string]string{"User:*": rates, "client_id:a": both})
+	}
+	d := &config.Desired{Values: []config.ValueBlock{{Entity: state.Entity{Block: "quota", Name: "client_id:a"}, Values: both}}}
+	expect(t, only(t, "quota_hidden", findingsOutsideThePlan(d, hiding(one), hiding(both))).Summary, "consumer_byte_rate")
+}

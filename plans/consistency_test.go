@@ -2,9 +2,13 @@ package plans
 
 import (
 	"bytes"
+	"io"
 	"slices"
+	"strings"
 	"testing"
+	"testing/iotest"
 
+	"ballast/config"
 	"ballast/state"
 )
 
@@ -49,6 +53,43 @@ func TestTheDigestCoversEachOfManyChanges(t *testing.T) {
 		before := Digest(p)
 		if p.Changes[i].Action = Delete; Digest(p) == before {
 			t.Errorf("the digest does not cover change %d", i)
+		}
+	}
+}
+
+func TestASealedPlanWithAccessOrValuesThatNoBlockCanHaveIsRefused(t *testing.T) {
+	granting := func(rule string) *Plan {
+		return &Plan{Access: []AccessChange{{Grantee: config.Grantee{Principal: "User:app"}, Grants: parseACLs(rule)}}}
+	}
+	for name, test := range map[string]struct {
+		plan  *Plan
+		valid bool
+	}{
+		"its own ACL":        {granting("app Read topic orders"), true},
+		"the ACL of another": {granting("other Read topic orders"), false},
+		"a quota":            {&Plan{Values: []ValueChange{valueChange(appQuota, produceRate)}}, true},
+		"the listeners":      {&Plan{Values: []ValueChange{valueChange(brokerDefaults, "listeners")}}, false},
+	} {
+		p := test.plan
+		p.Format, p.Version, p.Revision = Format, Version, Revision
+		p.Steps = Order(p)
+		p.Digest = Digest(p)
+		var b bytes.Buffer
+		if err := Encode(&b, p); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Decode(&b, "plan.json"); (err == nil) != test.valid {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestAllButTheEndIsCopiedHoweverTheTextArrives(t *testing.T) {
+	const text = `{"checksum":""}`
+	for _, r := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
+		var b bytes.Buffer
+		if err := copyAllBut(&b, r, 3); err != nil || b.String() != `{"checksum":` {
+			t.Errorf("got %s, %v", &b, err)
 		}
 	}
 }

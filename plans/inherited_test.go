@@ -145,3 +145,16 @@ func TestAnInheritedChangeHasTheLossOfItsOwnTopic(t *testing.T) {
 		t.Error("a topic inherits a change that does not concern it")
 	}
 }
+
+func TestADefaultThatAllowsUncleanElectionsLosesRecordsOnlyOfOfflinePartitions(t *testing.T) {
+	topic := func(name string, leader state.BrokerID) state.Topic {
+		configs := map[string]state.ConfigValue{state.UncleanElection: {Value: "false", Source: state.SourceDefault}}
+		return state.Topic{Name: name, Config: configs, Partitions: []state.Partition{{Leader: leader}}}
+	}
+	edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: state.UncleanElection, After: new("true")}}
+	c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
+	c.FindInheritingTopics(&state.Snapshot{Topics: []state.Topic{topic("offline", state.NoLeader), topic("online", 1)}}, nil)
+	if losses := c.Values[0].Losses; len(losses) != 1 || !slices.Equal(losses[0].Topics, []string{"offline"}) {
+		t.Errorf("the losses are %+v", losses)
+	}
+}

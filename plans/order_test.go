@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"reflect"
 	"slices"
 	"testing"
 
@@ -42,6 +43,17 @@ func TestAReassignmentTakesAsLongAsItsBusiestBroker(t *testing.T) {
 		p.Apply.BytesPerSecond = test.rate
 		if got := Order(p)[0].Seconds; got != test.seconds {
 			t.Errorf("%s: %d seconds, want %d", name, got, test.seconds)
+		}
+	}
+}
+
+func TestMinISRIsLoweredOnlyWhileTooFewReplicasGetACopy(t *testing.T) {
+	s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Partitions: []state.Partition{{Replicas: brokers(1)}, {ID: 1, Replicas: brokers(1, 2)}}}}}
+	for partition, want := range []*TemporaryMinISR{{Topic: "a", Value: 1, Before: 2, Weakened: 1}, nil} {
+		move := Assignment{Partition: int32(partition), Before: s.Topics[0].Partitions[partition].Replicas, After: brokers(1, 2, 3)}
+		c := &Change{Topic: "a", Action: Update, Assignments: []Assignment{move}}
+		if got := TemporaryMinISRFor(c, s, 2); !reflect.DeepEqual(got, want) {
+			t.Errorf("partition %d: got %+v, want %+v", partition, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package plans
 
 import (
+	"slices"
 	"strings"
 	"testing"
 )
@@ -45,5 +46,23 @@ func TestAMissingNumberIsNotZero(t *testing.T) {
 		if d, err := DecodeReassignment(strings.NewReader(`{"version":1,"partitions":[` + partition + `]}`)); err == nil {
 			t.Errorf("%s is read as %+v", partition, d.Partitions)
 		}
+	}
+}
+
+func TestAReassignmentFileHasOnlyExistingPartitionsThatMove(t *testing.T) {
+	d := ReassignmentOf(&Plan{Changes: []Change{
+		{Topic: "new", Action: Create, Assignments: []Assignment{{After: brokers(1)}}},
+		{Topic: "old", Action: Delete, Assignments: []Assignment{{Before: brokers(1)}}},
+		{Topic: "orders", Action: Update, Assignments: []Assignment{
+			{Partition: 1, Before: brokers(1, 2), After: brokers(1, 2)},
+			{Partition: 2, Before: brokers(1, 2), After: brokers(1, 3)},
+			{Partition: 3, After: brokers(1, 2)},
+		}},
+	}})
+	if len(d.Partitions) != 1 {
+		t.Fatalf("the file has %+v", d.Partitions)
+	}
+	if p := d.Partitions[0]; p.Topic != "orders" || p.Partition != 2 || !slices.Equal(p.Replicas, brokers(1, 3)) {
+		t.Errorf("the file has %+v", p)
 	}
 }

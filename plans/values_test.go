@@ -138,3 +138,18 @@ func TestTheDigestCoversAValueButNotItsLineOrItsHeirs(t *testing.T) {
 		t.Error("another value has the same digest")
 	}
 }
+
+func TestTheEditAndTheStepOfAValueSayWhatChanges(t *testing.T) {
+	p := &Plan{Values: []ValueChange{valueChange(appQuota, produceRate)}}
+	c := &p.Values[0]
+	if e := slices.Collect(p.Edits())[0]; e.Before != Absent || e.After != "1" || !slices.Equal(e.Causes, []Address{"quota.User:app"}) {
+		t.Errorf("a new value is %+v", e)
+	}
+	if configs := Order(p)[0].Config; !slices.Equal(configs, []StepConfig{c.Values[0].StepConfig}) {
+		t.Errorf("its step sets %+v", configs)
+	}
+	c.Cause, c.Values[0].Before, c.Values[0].After = "principal.User:app", new("2"), nil
+	if e := slices.Collect(p.Edits())[0]; e.Before != "2" || e.After != Absent || !slices.Equal(e.Causes, []Address{c.Cause}) {
+		t.Errorf("a removed value is %+v", e)
+	}
+}

@@ -109,3 +109,9 @@ func TestARequestForCompletionsWithoutArgumentsIsAnError(t *testing.T) {
 		t.Errorf("exit %d: %s%s", code, out, errOut)
 	}
 }
+
+func TestTheChoicesOfAFlagAreCompleted(t *testing.T) {
+	if _, out, _ := ballast(completeRequest, "ma", "plan", "-format"); out != "markdown\t\n" {
+		t.Errorf("got %q", out)
+	}
+}

@@ -74,7 +74,7 @@ func (g *groupTest) consumers(code int, more ...string) consumers.Group {
 		}
 		checkSchema(g.T, schemaOf(g.T, "consumers"), "consumers", out)
 		var d consumers.Document
-		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 {
+		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 || d.Tool != toolName() {
 			g.Fatal(err, out)
 		}
 		group = d.Groups[0]

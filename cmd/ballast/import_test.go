@@ -4,9 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand"
+	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ballast/state"
 	"ballast/state/clustertest/realkafka"
@@ -157,4 +160,41 @@ func importsToNoChanges(t *testing.T, bootstrap []string, flags ...string) {
 	if plan := mustRun("plan", "-detailed-exitcode"); !strings.Contains(plan, "No changes. 200 topics match their declarations") {
 		t.Errorf("with %q:\n%s", flags, plan)
 	}
+}
+
+func TestImportTakesTopicsOfApplicationsOnlyWithInternal(t *testing.T) {
+	file := snapshotOfSingleReplicas(t, "orders", "_schemas")
+	for internal, want := range map[string]string{"-internal=false": "Imported 1 topic", "-internal": "Imported 2 topics"} {
+		if code, _, errOut := ballast("import", "-snapshot", file, internal, t.TempDir()); code != exitDone || !strings.Contains(errOut, want) {
+			t.Errorf("%s: exit %d: %s", internal, code, errOut)
+		}
+	}
+}
+
+func TestImportDoesNotPromiseAnEmptyPlanIfSomethingDiffers(t *testing.T) {
+	dir := t.TempDir()
+	const missing = "topic \"missing\" {\n  partitions = 1\n  replication_factor = 1\n}\n"
+	if err := os.WriteFile(filepath.Join(dir, "main.hcl"), []byte(missing), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	code, _, errOut := ballast("import", "-snapshot", snapshotOfSingleReplicas(t, "orders"), dir)
+	if code != exitDone || !strings.Contains(errOut, "which shows what still differs") {
+		t.Errorf("exit %d: %s", code, errOut)
+	}
+}
+
+// snapshotOfSingleReplicas writes a snapshot of three brokers and returns its path. Each topic has one replica, on broker 1.
+func snapshotOfSingleReplicas(t *testing.T, topics ...string) string {
+	t.Helper()
+	s, list := sandbox.Empty(3, 3), []state.BrokerID{1}
+	s.ClusterID, s.TakenAt = "lab-0000000000000000A", time.Now()
+	for _, name := range slices.Sorted(slices.Values(topics)) {
+		configs := map[string]state.ConfigValue{state.MinISRConfig: {Value: "1", Source: state.SourceDefault}}
+		s.Topics = append(s.Topics, state.Topic{Name: name, Config: configs, Partitions: []state.Partition{{Replicas: list, ISR: list, Leader: 1}}})
+	}
+	file := filepath.Join(t.TempDir(), "snapshot.json")
+	if err := state.WriteFile(file, s); err != nil {
+		t.Fatal(err)
+	}
+	return file
 }

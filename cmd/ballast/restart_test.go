@@ -114,3 +114,12 @@ func TestRollingRestart(t *testing.T) {
 	_, document, _ := ballast("check", "-json", "-without-rack", "r1", "-bootstrap", bootstrap[0])
 	checkSchema(t, schemaOf(t, "check"), "check", document)
 }
+
+func TestCheckAcceptsTheOutageOnlyOfTheNamedTopics(t *testing.T) {
+	file := snapshotOfSingleReplicas(t, "tmp-1")
+	for glob, want := range map[string]int{"tmp-*": exitDone, "orders": exitChanges} {
+		if code, out, errOut := ballast("check", "-snapshot", file, "-without-broker", "1", "-accept", glob); code != want {
+			t.Errorf("with %s: exit %d: %s%s", glob, code, out, errOut)
+		}
+	}
+}

@@ -16,6 +16,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 	"golang.org/x/sys/unix"
+
+	"ballast/config"
+	"ballast/state"
+	"ballast/state/sandbox"
 )
 
 // pty opens a pseudo-terminal of 80 columns. The program gets theirs, and the test reads its output from
@@ -152,8 +156,8 @@ func TestOnlyATerminalHasAWidthAndOnlyItsTextHasABar(t *testing.T) {
 		flags := flag.NewFlagSet("apply", flag.ContinueOnError)
 		flags.String("log-format", test.format, "")
 		o := eventOptions(cli.NewContext(&cli.App{ErrWriter: test.stream}, flags, nil))
-		if width := terminalWidth(test.stream); width != test.width || o.Bar != test.bar {
-			t.Errorf("%s: %d columns, and the bar is %t", name, width, o.Bar)
+		if o.Width != test.width || o.Bar != test.bar {
+			t.Errorf("%s: %d columns, and the bar is %t", name, o.Width, o.Bar)
 		}
 	}
 }
@@ -213,5 +217,35 @@ func TestAWatchClearsTheScreenOnlyForTextOnATerminal(t *testing.T) {
 		if strings.Contains(first, "\x1b[2J") != test.clears {
 			t.Errorf("%+v begins with %q", test, first)
 		}
+	}
+}
+
+func TestCancelAsksAboutMovesBetweenLogDirs(t *testing.T) {
+	s := sandbox.Empty(1, 1)
+	s.Brokers[0].LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
+	p := state.Partition{Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}, Leader: 1, Size: state.KnownSize(1e9)}
+	p.AddReplica(state.ReplicaSize{Broker: 1, Dir: "/a", Bytes: 1e9}, 2)
+	p.AddReplica(state.ReplicaSize{Broker: 1, Dir: "/b", Future: true}, 2)
+	s.Topics = []state.Topic{{Name: "orders", Partitions: []state.Partition{p}}}
+	box := startChecked(t, sandbox.Options{Snapshot: s, Speed: 1e-9})
+	ours, theirs := pty(t)
+	defer theirs.Close()
+	if _, err := ours.WriteString("no\n"); err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(os.Args[0], "cancel", "-bootstrap", box.Bootstrap()[0], t.TempDir())
+	cmd.Stdin = theirs
+	out, err := cmd.CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "Cancel 0 of these 1 moves") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestCommandsInTheOutputGetTheDirectoryOfTheWorkspace(t *testing.T) {
+	c := cli.NewContext(newApp(), flag.NewFlagSet("plan", flag.ContinueOnError), nil)
+	c.App.Metadata = map[string]any{}
+	newWorkspace(c, "prod").Loaded = &config.Loaded{Desired: &config.Desired{}}
+	if got := textOptions(c).Complete("ballast cancel"); got != "ballast cancel prod" {
+		t.Errorf("got %q", got)
 	}
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"flag"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/urfave/cli/v2"
 
 	"ballast/state"
 	"ballast/state/sandbox"
@@ -92,4 +94,14 @@ func TestAPlanThatRaisesARetentionReadsTheDay(t *testing.T) {
 			t.Error(o)
 		}
 	})
+}
+
+// This test is not parallel, because it changes the default for the whole process.
+func TestAWorkspaceSamplesTrafficAtTheDefaultInterval(t *testing.T) {
+	defer func(old time.Duration) { sampleInterval = old }(sampleInterval)
+	sampleInterval = time.Minute
+	c := cli.NewContext(&cli.App{Metadata: map[string]any{}}, flag.NewFlagSet("plan", flag.ContinueOnError), nil)
+	if got := newWorkspace(c, t.TempDir()).Options.SampleInterval; got != time.Minute {
+		t.Errorf("the interval is %s", got)
+	}
 }

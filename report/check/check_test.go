@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"ballast/config"
 	"ballast/report/check"
@@ -166,7 +167,9 @@ func TestATypoIsNotSafeToStop(t *testing.T) {
 
 func TestASiteStopsOnlyIfItsBrokersAreKnown(t *testing.T) {
 	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "north", Racks: []string{"c"}}, {Name: "west", Racks: []string{"b"}}}
-	for site, want := range map[string]string{"west": "[3 4]", "north": "no broker is known to be in site", "south": "has no site"} {
+	for site, want := range map[string]string{
+		"west": "[3 4]", "north": "no broker is known to be in site", "south": `Its sites: "east", "north", "west"`,
+	} {
 		r, err := check.Make(newScenario().Observation, check.Options{WithoutSites: []string{site}, Config: &config.Desired{Sites: sites}})
 		got := fmt.Sprint(err)
 		if err == nil {
@@ -202,6 +205,47 @@ func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
 	for _, o := range []check.Options{{Config: ignoring}, {WithoutBrokers: ids{4}}} {
 		if r, _ := check.Make(s.Observation, o); len(r.Warnings) > 0 {
 			t.Errorf("with %+v: %+v", o, r.Warnings)
+		}
+	}
+}
+
+func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
+	for name, test := range map[string]struct {
+		edits   []edit
+		code    check.Code
+		summary string
+	}{
+		"an empty broker":      {[]edit{down(4)}, check.BrokerEmpty, "Broker 4 is down"},
+		"an accepted outage":   {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
+		"unread quotas":        {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
+		"a snapshot":           {[]edit{func(s *scenario) { s.FromFile = true }}, check.Unknown, "does not show the KRaft quorum"},
+		"racks of controllers": {[]edit{voters(true, 7, 8, 9), stopRack("b")}, check.Unknown, "racks of controllers: 7, 8, 9"},
+	} {
+		s := newScenario()
+		for _, change := range test.edits {
+			change(s)
+		}
+		r, err := check.Make(s.Observation, s.Options)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if !r.OK || len(r.Warnings) != 1 || r.Warnings[0].Code != test.code || !strings.Contains(r.Warnings[0].Summary, test.summary) {
+			t.Errorf("%s: ok is %t, with the warnings %+v", name, r.OK, r.Warnings)
+		}
+	}
+}
+
+func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
+	s := newScenario()
+	s.Snapshot.Unread = []state.Unread{{What: state.PartLogDirs, Name: "3", Reason: "no route"}}
+	silent, err := check.Make(s.Observation, s.Options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unreadable := check.Unreadable("abc", time.Time{}, s.Options, errors.New("no route"))
+	for code, r := range map[check.Code]*check.Report{check.BrokerSilent: silent, check.Unknown: unreadable} {
+		if r.OK || len(r.Reasons) != 1 || r.Reasons[0].Code != code || !strings.Contains(r.Reasons[0].Detail, "no route") {
+			t.Errorf("%s: ok is %t, with the reasons %+v", code, r.OK, r.Reasons)
 		}
 	}
 }

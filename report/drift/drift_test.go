@@ -204,6 +204,9 @@ func TestAStoppedDrainIsOneDifferenceThatCanBeResumed(t *testing.T) {
 		Changes: []plans.Change{{Topic: "a", Action: plans.Update, Assignments: leaves}, {Topic: "b", Action: plans.Update, Assignments: leaves}},
 	}
 	r := Make("", p, &state.Snapshot{}, &config.Desired{})
+	if len(r.Durable) != 1 || r.Durable[0].Count != 2 || r.Durable[0].Fix != "ballast apply -target broker.4" {
+		t.Errorf("%+v", r.Durable)
+	}
 	r.SuggestResume(p)
 	const want = "broker 4 is not drained: 2 partitions (2.0 kB) of 2 topics must still change"
 	if len(r.Durable) != 1 || r.Durable[0].Detail != want || r.Durable[0].Fix != "ballast apply -resume" {
@@ -301,5 +304,32 @@ func TestAMisplacedPartitionIsPendingOnlyIfAllOfItsCausesAre(t *testing.T) {
 		if r.MarkPending([]journal.PendingChange{{Key: plans.TopicKey("a", plans.FieldReplicas, "")}}, time.Time{}); r.Drifted != drifted {
 			t.Errorf("%s: got %+v", cause, r.Durable)
 		}
+	}
+}
+
+func TestUnreadMovesHideDriftOnlyIfReplicasAreThrottled(t *testing.T) {
+	for key, want := range map[string]bool{state.LeaderList: true, state.FollowerList: true, "segment.ms": false} {
+		s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: map[string]state.ConfigValue{key: {Value: "0:1"}}}}}
+		if got := mayHideDrift(s, state.Unread{What: state.PartReassignments}); got != want {
+			t.Errorf("with %s: got %t", key, got)
+		}
+	}
+}
+
+func TestWorkForTheBalanceIsAnImbalance(t *testing.T) {
+	move := plans.Assignment{Before: list(1), After: list(2), Bytes: new(int64(1000)), Causes: []plans.Address{plans.BalanceAddress}}
+	items := imbalance(&plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{move}}}})
+	if len(items) != 1 || items[0].Kind != Unbalanced || !strings.HasSuffix(items[0].Detail, "would copy 1.0 kB") {
+		t.Errorf("%+v", items)
+	}
+}
+
+func TestMetricsCountEachPartitionOfADifferenceAndNameAClusterByItsID(t *testing.T) {
+	r := Make("", &plans.Plan{Cluster: plans.Cluster{ID: "abc"}}, &state.Snapshot{}, &config.Desired{})
+	r.Durable = []Item{{Kind: Placement, Topic: "a", Count: 3}}
+	var b strings.Builder
+	err := r.WriteMetrics(&b, time.Time{})
+	if want := `ballast_drift_changes{cluster="abc",kind="placement",team="",topic="a"} 3`; err != nil || !strings.Contains(b.String(), want) {
+		t.Errorf("%v\n%s", err, &b)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"testing"
+	"time"
 
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
@@ -75,5 +76,23 @@ func TestABrokerThatReturnsNoSizesIsUnread(t *testing.T) {
 	}
 	if rep.Brokers[0].Bytes == nil || rep.Brokers[1].Bytes != nil {
 		t.Errorf("the brokers are %+v", rep.Brokers)
+	}
+}
+
+func TestTheRateOfAPartitionComesWithItsPeriod(t *testing.T) {
+	s := twoBrokers()
+	s.Topics[0].Partitions[0].TrafficPeriod = time.Minute
+	if busiest := OfSnapshot(s, &config.Desired{}).Busiest; len(busiest) != 1 || busiest[0].Seconds != 60 {
+		t.Errorf("the busiest partitions are %+v", busiest)
+	}
+}
+
+func TestABrokerThatIsDownIsExpectedToBeUnread(t *testing.T) {
+	rep := &Report{
+		Brokers: []Broker{{ID: 1, Alive: true}, {ID: 2}},
+		Unread:  []Unread{{What: state.PartLogDirs, Name: "1"}, {What: state.PartLogDirs, Name: "2"}},
+	}
+	if got := rep.UnexpectedUnread(); len(got) != 1 || got[0].Name != "1" {
+		t.Errorf("got %+v", got)
 	}
 }

@@ -38,6 +38,7 @@ func TestDriftHasASectionOnlyForWhatItFound(t *testing.T) {
 		`absent_principal block): principal "User:old"`:                   {Principals: []drift.UndeclaredPrincipal{principal}},
 		"Merged, but pending (`ballast apply -changed` continues): topic": {Pending: []drift.Pending{pending}},
 		"2 more changes": {Pending: slices.Repeat([]drift.Pending{pending}, layout.FoldTopics+2)},
+		"pending for 5m": {Pending: []drift.Pending{{Key: pending.Key, AgeSeconds: 300}}},
 	} {
 		var found, nothing strings.Builder
 		if err := errors.Join(Drift(&found, &r, layout.Options{}), Drift(&nothing, &drift.Report{}, layout.Options{})); err != nil {

@@ -113,3 +113,19 @@ func TestTheBarShowsNoTimeIfItIsUnknownOrAllMovesAreDone(t *testing.T) {
 		checkShown(t, barWords(&p), false, "left")
 	}
 }
+
+func TestTheBarShowsBytesOnlyIfSomethingIsCopied(t *testing.T) {
+	checkShown(t, barWords(&event.Progress{Moves: 2, Bytes: 3e12, BytesDone: 1e12}), true, "1.0 TB of 3.0 TB")
+	checkShown(t, barWords(&event.Progress{Moves: 2}), false, "B of")
+}
+
+func TestTheBarGrowsOnAWideTerminal(t *testing.T) {
+	for width, want := range map[int]int{80: 10, 140: 20, 200: 30} {
+		var b strings.Builder
+		progress := event.Event{Kind: event.Progressed, Progress: &event.Progress{Moves: 2}}
+		NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(progress)
+		if !strings.Contains(b.String(), "|"+strings.Repeat(" ", want)+"|") {
+			t.Errorf("at %d columns: %q", width, &b)
+		}
+	}
+}

@@ -19,6 +19,7 @@ func TestAPlanNamesTheFailuresWhoseLoadIsKnownBeforeAndAfter(t *testing.T) {
 		{state.Failover{Broker: high, Site: high}, state.Failover{Broker: low}, broker},
 		{state.Failover{Broker: high}, state.Failover{Broker: low, Site: high}, broker},
 		{state.Failover{Broker: high, Site: high}, state.Failover{Broker: low, Site: high}, broker + ", and 20 MB/s if a site fails"},
+		{state.Failover{Broker: high, Rack: high}, state.Failover{Broker: low, Rack: low}, broker + ", and 20 MB/s -> 10 MB/s if a rack fails"},
 	} {
 		if got := failoverWords(&plans.Takeover{TrafficBefore: &c.before, TrafficAfter: &c.after}); got != c.want {
 			t.Errorf("got %q, want %q", got, c.want)

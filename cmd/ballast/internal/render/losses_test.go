@@ -54,3 +54,10 @@ func TestAPageCallsARevocationALossUnlessThePlanHasErrors(t *testing.T) {
 	p.Errored, p.Diagnostics = true, []diag.Diagnostic{{Severity: diag.SeverityError}}
 	checkShown(t, pageOf(t, p), true, `<h1 class="error">`)
 }
+
+func TestAllTopicsThatShareALossAreNamed(t *testing.T) {
+	topics := strings.Split("abcdefghijklmnopqrstuvwxyz", "")
+	for code, isLoss := range map[string]bool{"topic_deleted": true, "few_replicas": false} {
+		checkShown(t, otherTopicNames(diag.Diagnostic{Severity: diag.SeverityWarning, Code: code}, topics), isLoss, "z")
+	}
+}

@@ -164,3 +164,9 @@ func TestAMessageIsCutOnlyIfItIsTooLong(t *testing.T) {
 		t.Errorf("a longer message becomes %s", got)
 	}
 }
+
+func TestACommentIsHeadedByTheNameOrTheIDOfItsCluster(t *testing.T) {
+	for want, cluster := range map[string]plans.Cluster{"prod": {ID: "abc", Name: "prod"}, "abc": {ID: "abc"}, "ballast": {}} {
+		checkShown(t, comment(t, &plans.Plan{Cluster: cluster}), true, "### "+want+":")
+	}
+}

@@ -55,3 +55,12 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 		inOrder(t, comment(t, &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{c.key}}}), ": "+c.title+"\n", "\n"+c.line+"\n")
 	}
 }
+
+func TestAReviewFoldsManySettingsExceptOnAPage(t *testing.T) {
+	key := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Before: "1", After: "2"}
+	p := &plans.Plan{Review: &plans.Review{Keys: slices.Repeat([]plans.KeyChange{key}, layout.FoldTopics+2)}}
+	checkShown(t, comment(t, p), true, "and 2 more changes")
+	if n := strings.Count(pageOf(t, p), "segment.ms: 1"); n != layout.FoldTopics+2 {
+		t.Errorf("the page shows %d settings", n)
+	}
+}

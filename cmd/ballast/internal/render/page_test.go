@@ -15,6 +15,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/plans"
 	"ballast/report/status"
 	"ballast/state"
@@ -272,4 +273,72 @@ func TestTheStatusOfALargeClusterFitsAPhone(t *testing.T) {
 	if !strings.Contains(dom, "90 readable ids, short: true") {
 		t.Error(regexp.MustCompile(`<h1.*`).FindString(dom))
 	}
+}
+
+func TestAPageSortsBrokersBySiteRackAndID(t *testing.T) {
+	d := planData(&plans.Plan{Brokers: []plans.Broker{
+		{ID: 1, Site: "west", Rack: "a"}, {ID: 2, Site: "east", Rack: "c"}, {ID: 4, Site: "east", Rack: "b"}, {ID: 3, Site: "east", Rack: "b"},
+	}})
+	if got := lists.Map(d.Brokers, func(b pageBroker) state.BrokerID { return b.ID }); !slices.Equal(got, []state.BrokerID{3, 4, 2, 1}) {
+		t.Errorf("the order is %v", got)
+	}
+}
+
+func TestAPageSaysWhatHappensToEachTopic(t *testing.T) {
+	topics := map[string]pageTopic{}
+	for _, topic := range planData(sample()).Topics {
+		topics[topic.Name] = topic
+	}
+	for _, c := range sample().Changes {
+		got, losesData := topics[c.Topic], c.Topic == "old" || c.Topic == "users"
+		if got.Action != c.Action || got.Loss != losesData || got.Words != changeWords(c) {
+			t.Errorf("topic %q is %+v", c.Topic, got)
+		}
+	}
+	if got := topics["users"].Values; !slices.Equal(got, [][2]string{{"cleanup.policy", "compact -> delete (default)"}}) {
+		t.Errorf("the settings are %q", got)
+	}
+}
+
+func TestAPageShowsMovesBetweenLogDirs(t *testing.T) {
+	for _, moves := range [][]plans.LogDirMove{nil, {{Broker: 1, From: "/a", To: "/b"}}} {
+		checkShown(t, pageOf(t, &plans.Plan{LogDirMoves: moves}), moves != nil, "Moves between log dirs")
+	}
+}
+
+func TestAStatusPageHasTheTablesOfTheText(t *testing.T) {
+	full := &status.Report{
+		LogDirMoves: []status.LogDirMove{{}},
+		SiteLosses:  []plans.FailureImpact{{Site: "east"}},
+		Failover:    &state.Failover{Broker: &state.Peak{Failed: []state.BrokerID{1}, Broker: 2, NetworkOut: 10e6}},
+		Largest:     []status.PartitionLoad{{}},
+	}
+	for _, r := range []*status.Report{{}, full} {
+		var b strings.Builder
+		if err := StatusHTML(&b, "ballast", r); err != nil {
+			t.Fatal(err)
+		}
+		checkShown(t, b.String(), r == full, "Moves between log dirs", "If a site fails", "After the worst failure", "Largest partitions")
+	}
+}
+
+func TestAStatusPageDrawsTheLoadOfABroker(t *testing.T) {
+	broker := status.Broker{ID: 1, Alive: true, Replicas: 3, Leaders: 2, Bytes: new(int64(100)), Usage: state.Usage{DiskPercent: new(65.0)}}
+	b := statusData(&status.Report{Brokers: []status.Broker{broker}}).Brokers[0]
+	if load := (figures{100, 3, 2}); b.Before != load || b.Peak != load || b.After != load {
+		t.Errorf("the load is %+v", b)
+	}
+	if usage, err := json.Marshal(b.Usage); err != nil || !strings.Contains(string(usage), "65") {
+		t.Errorf("the usage is %s, %v", usage, err)
+	}
+}
+
+func TestOnlyTheTextOfAStatusPutsTheFullestOfManyLogDirsFirst(t *testing.T) {
+	r := &status.Report{Brokers: []status.Broker{{ID: 1, Alive: true, LogDirs: make([]status.LogDir, layout.FoldBrokers+5)}}}
+	var page strings.Builder
+	if err := StatusHTML(&page, "ballast", r); err != nil {
+		t.Fatal(err)
+	}
+	checkShown(t, statusText(t, r), true, "Fullest log dirs")
+	checkShown(t, page.String(), false, "Fullest log dirs")
 }

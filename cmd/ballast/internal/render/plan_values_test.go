@@ -64,3 +64,11 @@ func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTheSummaryCountsQuotasButNotTheDefaults(t *testing.T) {
+	p := planChangingRetention(false)
+	for _, name := range []string{"User:a", "User:b"} {
+		p.Values = append(p.Values, plans.ValueChange{Entity: state.Entity{Block: "quota", Name: name}})
+	}
+	checkShown(t, Changes(p), true, "changes the broker defaults and changes 2 quotas.")
+}

@@ -94,3 +94,12 @@ func TestAStoppedRunSaysForHowLongItWasBlocked(t *testing.T) {
 		checkShown(t, b.String(), blockers != nil, "Blocked")
 	}
 }
+
+func TestCommandsInAReportAreCompleted(t *testing.T) {
+	var b strings.Builder
+	r := apply.Result{Exit: apply.ExitStopped, Reason: "run `ballast cancel`"}
+	if err := Report(&b, &plans.Plan{}, r, nil, layout.Options{CompleteCommand: func(command string) string { return command + " prod" }}); err != nil {
+		t.Fatal(err)
+	}
+	checkShown(t, b.String(), true, "run `ballast cancel prod`")
+}

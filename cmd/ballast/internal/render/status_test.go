@@ -7,6 +7,7 @@ import (
 
 	"ballast/apply/throttle"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
 	"ballast/report/status"
 	"ballast/state"
 )
@@ -50,7 +51,7 @@ func TestProgressComesFirstUnlessTheScreenIsRedrawn(t *testing.T) {
 	}
 	for text, want := range map[string]bool{once.String(): true, redrawn.String(): false} {
 		before, _, found := strings.Cut(text, "Progress:")
-		if isFirst := !strings.Contains(before, "An apply stopped"); !found || isFirst != want {
+		if isFirst := !strings.Contains(before, "An apply stopped"); !found || isFirst != want || strings.Count(text, "Progress:") != 1 {
 			t.Error(text)
 		}
 	}
@@ -68,6 +69,7 @@ func TestStatusNamesCopiesThatFallBehind(t *testing.T) {
 	for _, behind := range [][]state.TopicPartition{nil, parts("orders", 3)} {
 		text := statusText(t, &status.Report{Progress: &status.Progress{Pace: &throttle.Pace{Behind: behind}}})
 		checkShown(t, text, behind != nil, "not catching up with the leader", "orders-3")
+		checkShown(t, text, false, "lowest rate")
 	}
 }
 
@@ -111,4 +113,20 @@ func TestHeavyPartitionsHaveRatesOnlyIfTheyWereMeasured(t *testing.T) {
 		checkShown(t, b.String(), true, want)
 		load.WriteRate, load.ReadRate = new(int64(2)), new(int64(3))
 	}
+}
+
+func TestACommandStaysWithTheWordBeforeItsColon(t *testing.T) {
+	var b strings.Builder
+	warning := diag.Diagnostic{Severity: diag.SeverityWarning, Detail: "To undo this, run: ballast cancel -bootstrap kafka-1:9092"}
+	r := &status.Report{Findings: []diag.Diagnostic{warning}}
+	if err := Status(&b, r, layout.Options{Width: 40}); err != nil || !strings.Contains(b.String(), "run: ballast cancel -bootstrap kafka-1:9092") {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}
+
+func TestStatusCountsMovesOfBothKindsAndThrottles(t *testing.T) {
+	r := &status.Report{Moves: []status.Move{{}}, LogDirMoves: []status.LogDirMove{{}, {}}, Throttles: []status.Throttle{{}}}
+	checkShown(t, statusText(t, r), true, "3 moves in progress, 1 throttle set.")
+	r.Unread = []status.Unread{{What: state.PartBrokerConfig, Name: "1"}}
+	checkShown(t, statusText(t, r), true, "3 moves in progress, at least 1 throttle set.")
 }
