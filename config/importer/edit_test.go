@@ -24,6 +24,11 @@ func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 	}{
 		{"an attribute follows the others", partitions, "  keyed = true # why\n  leaders {}\n", "  keyed      = true # why\n  partitions = 1\n  leaders {}\n"},
 		{"an attribute precedes inner blocks", partitions, "  leaders {}\n", "  partitions = 1\n\n  leaders {}\n"},
+		{"an attribute does not follow a late one", partitions, "  leaders {}\n  keyed = true\n", "  partitions = 1\n  leaders {}\n  keyed = true\n"},
+		{
+			"an attribute follows the last of several", partitions, "  a = 1\n  b = 1\n  c = 1\n  d = 1\n  leaders {}\n",
+			"  a          = 1\n  b          = 1\n  c          = 1\n  d          = 1\n  partitions = 1\n  leaders {}\n",
+		},
 		{"clusters come first", clusters, "  keyed = true\n  leaders {}\n", "  clusters = [\"dev\"]\n  keyed    = true\n  leaders {}\n"},
 		{"clusters can be alone", clusters, "", "  clusters = [\"dev\"]\n"},
 		{"an override can be alone", override, "", "  on \"dev\" { partitions = 1 }\n"},

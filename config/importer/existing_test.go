@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/hclfile"
 	"ballast/internal/lists"
 	"ballast/state"
 )
@@ -36,6 +37,8 @@ type importCase struct {
 	values map[string]*state.ValueSet
 	unread []state.Unread
 
+	notOffered state.NotOffered
+
 	// want has the name and the text of each written file except clusters.hcl. White space does not count.
 	want string
 	// warnings has a part of each warning, in the form "FILE:LINE SUMMARY: DETAIL".
@@ -52,7 +55,7 @@ func checkImports(t *testing.T, cases []importCase) {
 				}
 			}
 			s := cluster(c.topics...)
-			s.Access, s.Values, s.Unread = c.access, c.values, c.unread
+			s.Access, s.Values, s.Unread, s.NotOffered = c.access, c.values, c.unread, c.notOffered
 			r := dir.importAs("dev", s, c.options)
 			var got []string
 			for _, f := range r.Files {
@@ -178,6 +181,10 @@ func TestWhichClustersShareABlock(t *testing.T) {
 			name: "the first cluster keeps the balance and the journal", main: "balance {}\njournal { backend = \"kafka\" }",
 			want: `cluster.hcl: cluster "dev" { }`,
 		},
+		{
+			name: "a comment stays beside the opening brace", clusters: devAndProd, main: "topic \"a\" { # why\n}",
+			want: `main.hcl: topic "a" { # why clusters = ["prod"] }`,
+		},
 	})
 }
 
@@ -298,6 +305,16 @@ func TestLiveValuesOfDeclaredTopics(t *testing.T) {
 			name: "an import undoes a vendor's config that the cluster lacks", clusters: devAndProd, main: vendor, topics: smallTopics("a"),
 			want: `main.hcl: topic "a" { config = { "confluent.x" = "1" } on "dev" { config = { "confluent.x" = null } } }`,
 		},
+		{
+			name: "an import keeps ignoring what the block ignores", clusters: devAndProd, topics: topicWith("segment.bytes", "13"),
+			main: `topic "a" { ignore_config = ["retention.*"] }`,
+			want: `main.hcl: topic "a" { ignore_config = ["retention.*"] on "dev" { ignore_config = ["retention.*", "segment.bytes"] } }`,
+		},
+		{
+			name: "a min ISR is imported if the cluster hides the factor", clusters: hostedDev + onlyProd, main: `topic "a" {}`,
+			topics: topicWith("min.insync.replicas", "2"), notOffered: state.NotOffered{Replicas: true},
+			want: `main.hcl: topic "a" { on "dev" { min_insync_replicas = 2 } }`,
+		},
 	})
 }
 
@@ -350,6 +367,13 @@ func TestWhichDefaultsAreOverridden(t *testing.T) {
 			name: "an expression in the defaults is named among the other warnings", clusters: devAndProd, topics: topics,
 			main:     computed + forEach + `topic "c" { clusters = [cluster.name] }`,
 			warnings: []string{`clusters of topic "c"`, "main.hcl:2 Cannot update partitions of the defaults", `partitions of topic "a"`},
+		},
+		{
+			name: "not one that half of the topics follow", clusters: devAndProd + "defaults { replication_factor = 2 }",
+			topics: append(smallTopics("a", "b"), topicsOn([]state.BrokerID{1, 3}, "c", "d")...),
+			main:   "topic \"a\" {}\ntopic \"b\" {}\ntopic \"c\" {}\ntopic \"d\" {}",
+			want: `main.hcl: topic "a" { on "dev" { replication_factor = 1 } } topic "b" { on "dev" { replication_factor = 1 } }
+topic "c" {} topic "d" {}`,
 		},
 	})
 }
@@ -405,6 +429,10 @@ func TestWhereNewTopicsGo(t *testing.T) {
 			topics: append(smallTopics("a", "b"), topicsOn([]state.BrokerID{1, 3}, "c", "d")...),
 			want: `topics.hcl: topic "a"` + settings + `topic "b"` + settings +
 				`topic "c" { partitions = 1 replication_factor = 2 } topic "d" { partitions = 1 replication_factor = 2 }`,
+		},
+		{
+			name: "with one cluster, a block with the same label attracts no topic", clusters: onlyDev, main: `topic "a" { name = "b" }`,
+			topics: smallTopics("a", "b"), want: `topics.hcl: topic "a"` + settings,
 		},
 	})
 }
@@ -477,6 +505,20 @@ func TestWhichACLsAreImported(t *testing.T) {
 		},
 		{name: "an absent principal without ACLs needs no warning", clusters: onlyDev, main: absent, access: readers()},
 		{name: "an update leaves the block of an absent principal alone", clusters: onlyDev, main: absent + "\n" + readsA, access: readers("User:app b"), options: update},
+		{
+			name: "a comment stays beside the block that a new one follows", clusters: devAndProd, access: readers("User:app a", "User:app b"),
+			main: readsA + " # why", want: "main.hcl: " + readsA + ` # why principal "User:app" { clusters = ["dev"] reads = ["b"] }`,
+		},
+		{
+			name: "more ACLs on a team's names stay in its folder", clusters: devAndProd, access: readers("User:app shop.a", "User:app shop.b"),
+			main: shopTeam, shop: `principal "User:app" { reads = ["shop.a"] }`,
+			want: `teams/shop/main.hcl: principal "User:app" { reads = ["shop.a"] } principal "User:app" { clusters = ["dev"] reads = ["shop.b"] }`,
+		},
+		{
+			name: "a computed list is left to a person", clusters: onlyDev, access: readers("User:app b"), options: update,
+			main:     "principal \"User:app\" {\n reads = concat([\"a\"])\n}",
+			warnings: []string{`main.hcl:2 Cannot update reads of principal "User:app": The cluster has ["b"].`},
+		},
 	})
 }
 
@@ -548,6 +590,11 @@ func TestWhichPlainValuesAreImported(t *testing.T) {
 		{
 			name: "a hosted cluster keeps managing broker defaults that it declared", clusters: hostedDev + onlyProd, main: "broker_defaults {}", values: minISR,
 			want: `main.hcl: broker_defaults { clusters = ["prod"] } broker_defaults { clusters = ["dev"] config = { "min.insync.replicas" = 2 } }`,
+		},
+		{
+			name: "a warning points to the computed value", clusters: onlyDev, values: minISR, options: update,
+			main:     "broker_defaults {\n config = {\n \"min.insync.replicas\" = 0 + 1\n }\n}",
+			warnings: []string{"main.hcl:3 Cannot update min.insync.replicas of broker_defaults: The cluster has 2."},
 		},
 	})
 }
@@ -668,6 +715,29 @@ topic "a" { replication_factor = 1 on "dev" { replication_factor = 3 replicas { 
 			name: "an unknown list of topics turns off no policy", clusters: onlyProd, main: policy + "}",
 			unread: []state.Unread{{What: state.PartTopicList}},
 		},
+		{
+			name: "a rule in the cluster's own block leaves a null behind", clusters: devAndProd, topics: smallTopics("a"), warnings: []string{turnsOff},
+			main: strings.Replace(inR2, "{", "{\n clusters = [\"dev\"]", 1),
+			want: `main.hcl: topic "a" { clusters = ["dev"] replicas { racks = null } }`,
+		},
+		{
+			name: "a computed rule is left to a person", clusters: devAndProd, topics: smallTopics("a"),
+			main:     "topic \"a\" {\n on \"dev\" {\n replicas { racks = concat([\"r2\"]) }\n }\n}",
+			warnings: []string{`main.hcl:3 Cannot update replicas.racks of topic "a"`},
+		},
+		{
+			name: "a pattern that computes undeclared is not copied", clusters: onlyProd, topics: changelogs,
+			main: strings.Replace(streams, "true", "1 < 2", 1), warnings: []string{`main.hcl:3 Cannot update undeclared of defaults "streams"`},
+		},
+		{
+			name: "the copy of a block follows its original", clusters: onlyProd + `cluster "test" {}`, topics: changelogs,
+			main: strings.Replace(streams, "{", "{\n clusters = [\"dev\", \"prod\"]", 1) +
+				"\ndefaults \"streams\" {\n clusters = [\"test\"]\n topics = [\"x\"]\n}",
+			want: `main.hcl: defaults "streams" { clusters = ["prod"] topics = ["*-changelog"] undeclared = true replication_factor = 3 }
+				defaults "streams" { clusters = ["dev"] topics = ["*-changelog"] replication_factor = 3 } unmanaged { expected = ["*-changelog"] }
+				defaults "streams" { clusters = ["test"] topics = ["x"] }`,
+			warnings: []string{"leaves undeclared topics alone"},
+		},
 	})
 }
 
@@ -702,6 +772,27 @@ func TestErrorsInTheFilesStopAnImportBeforeItStarts(t *testing.T) {
 		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || r.Diagnostics[0].Code != c.want {
 			t.Errorf("%s\ngives %d files, %v and %+v", c.main, len(r.Files), err, r.Diagnostics)
 		}
+	}
+}
+
+func TestAWarningQuotesItsLineInTheNewText(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", devAndProd+"topic \"b\" {}\ntopic \"a\" { clusters = [cluster.name] }")
+	r := dir.importAs("dev", cluster(), Options{})
+	var out strings.Builder
+	if err := r.Loaded.Print(&out, r.Diagnostics, hclfile.PrintOptions{}); err != nil || !strings.Contains(out.String(), `6: topic "a"`) {
+		t.Errorf("it prints %v and\n%s\nfor\n%s", err, &out, dir.text())
+	}
+}
+
+func TestAFileThatCannotBeFormattedIsNotWritten(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("clusters.hcl", onlyDev)
+	im := &importer{draft: newDraft(dir.path, config.Options{Cluster: "dev"}), snapshot: cluster()}
+	im.change(nil, []newBlock{{kind: "topic", label: "a", file: "topics.hcl", text: `topic "a" {`}})
+	im.format()
+	if r, err := im.result(nil); err != nil || len(r.Files) > 0 || !diag.HasErrors(r.Diagnostics) {
+		t.Errorf("it gives %d files, %v and %+v", len(r.Files), err, r.Diagnostics)
 	}
 }
 

@@ -3,6 +3,7 @@ package importer
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -30,6 +31,7 @@ func (im *importer) turnOffPlacement() {
 	// edits.
 	byBlock := map[diag.Source]map[string]edit{}
 	var ofUndeclared []*block
+	var losingRules []*config.Topic
 	conflicts := im.placementConflicts()
 	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
 		live, want := im.snapshot.Topic(name), d.Topic(name)
@@ -41,7 +43,7 @@ func (im *importer) turnOffPlacement() {
 			}
 			for _, e := range placementEdits(want, describe(live).spread, conflicts[name]) {
 				if e.value.IsNull() {
-					im.withoutRules = append(im.withoutRules, name)
+					losingRules = append(losingRules, want)
 				}
 				if earlier, exists := byBlock[want.Source][e.path]; !exists || earlier.value.IsNull() {
 					byBlock[want.Source][e.path] = e
@@ -60,6 +62,14 @@ func (im *importer) turnOffPlacement() {
 	im.editTopics(func(t *config.Topic) []edit {
 		return slices.SortedFunc(maps.Values(byBlock[t.Source]), func(a, b edit) int { return strings.Compare(a.path, b.path) })
 	})
+	for _, before := range losingRules {
+		after := im.desired().Topic(before.Name)
+		// A rule that is an expression stays as it is, and already has a warning.
+		keptRules := after != nil && reflect.DeepEqual(after.Replicas, before.Replicas) && reflect.DeepEqual(after.Leaders, before.Leaders)
+		if !keptRules {
+			im.withoutRules = append(im.withoutRules, before.Name)
+		}
+	}
 }
 
 // conflict says how far a topic is from its rules for placement.
@@ -140,11 +150,15 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 		if b.Type == "unmanaged" {
 			attribute = "replicas"
 		}
+		removal := edit{subject: b.header(), path: attribute, value: null, at: b.source()}
+		if im.editedText(b, []edit{removal}) == b.text {
+			continue // The attribute is an expression, so a copy would apply to undeclared topics, too.
+		}
 		if edited[b] = im.editedText(b, im.exclusionEdits(b)); edited[b] == b.text {
 			delete(edited, b)
 			continue
 		}
-		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), {subject: b.header(), path: attribute, value: null, at: b.source()}}
+		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal}
 		copies = append(copies, newBlock{kind: b.Type, label: b.label(), after: b, text: im.editedText(b, own)})
 		im.notice(fmt.Sprintf("In cluster %q, %s leaves undeclared topics alone", im.inputs.Cluster, b.header()),
 			fmt.Sprintf("It would change some of them. The cluster has its own block in %s, without %s.", b.file(), attribute))
