@@ -50,6 +50,15 @@ func TestConnectionIsDecoded(t *testing.T) {
 	}
 }
 
+func TestOnlyAClusterThatPlacesNoReplicasIsHosted(t *testing.T) {
+	for value, want := range map[string]bool{"true": false, "false": true} {
+		c := loadValid(t, `cluster "c" { place_replicas = `+value+` }`).Cluster
+		if c.Hosted != want || (c.HostedSource.Line == 1) != want {
+			t.Errorf("%s gives %t at %+v", value, c.Hosted, c.HostedSource)
+		}
+	}
+}
+
 func TestSecretsAreNotPrinted(t *testing.T) {
 	l := Load(write(t, "main.hcl", secured), Options{Vars: []string{"pass=hunter2"}})
 	sasl := l.Desired.Cluster.SASL

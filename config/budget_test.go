@@ -69,3 +69,15 @@ func TestVeryLongNamesGetNoSuggestion(t *testing.T) {
 		t.Error("the names were compared")
 	}
 }
+
+func TestALongListInForEachIsPaidForOnlyOnce(t *testing.T) {
+	comment := "/*" + strings.Repeat(" ", 500_000) + "*/"
+	for body, fits := range map[string]bool{
+		"for_each = concat(" + comment + "[for i in range(500) : \"t${i}\"])\n name = each.key": true,
+		"for_each = [for i in range(500) : \"t${i}\"]\n name = lower(" + comment + "each.key)":  false,
+	} {
+		if l := load(t, "topic \"a\" {\n"+body+"\n}"); (len(l.Diagnostics) == 0) != fits {
+			t.Errorf("%.40s gives %q", body, codesAt(l))
+		}
+	}
+}

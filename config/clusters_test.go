@@ -300,6 +300,14 @@ func TestOnlyTheChosenClustersSecretsAreNeeded(t *testing.T) {
 	}
 }
 
+func TestAnEarlierVersionWithoutTheClusterHasItsOwnLabelsAndTheDefaultSettings(t *testing.T) {
+	later := declaredFor(t, write(t, "main.hcl", devAndProd), "dev")
+	l := Load(write(t, "main.hcl", "cluster \"prod\" {}\napply { max_moves_per_broker = 1 }"), Options{EarlierThan: later})
+	if diff := cmp.Diff(DefaultApply(), l.Desired.Apply); diff != "" || !slices.Equal(l.Clusters, []string{"prod"}) {
+		t.Errorf("it has the clusters %q, and these other settings:\n%s", l.Clusters, diff)
+	}
+}
+
 func TestNoClustersSecretIsInReach(t *testing.T) {
 	env := func(name string) (string, bool) { return "hunter2", name != "BALLAST_VAR_lab_password" }
 	for _, c := range []struct{ file, text string }{
@@ -443,6 +451,36 @@ func TestANeighborDoesNotWidenWhatABrokenFolderStops(t *testing.T) {
 	for _, cluster := range []string{"dev", "prod"} {
 		if d := Load(dir, Options{Cluster: cluster}).Desired; !d.IsBrokenTeam("shop") || d.Topic("shop.top") == nil {
 			t.Errorf("%s has the teams %+v, and breaks %v", cluster, d.Teams, d.Broken)
+		}
+	}
+}
+
+func TestABrokenPrincipalOfANeighborStopsOnlyTheGrantsOfItsFolder(t *testing.T) {
+	dir := write(t, "main.hcl", sharedKafka+`principal "User:a" { reads = ["a"] }`,
+		"teams/shop/main.hcl", "principal \"User:a\" {\n clusters = [\"test\"]\n reads = [\"\"]\n}")
+	got := lists.Map(Load(dir, Options{Cluster: "dev"}).Desired.Access(nil), func(a *Access) string {
+		return fmt.Sprint(a.Address(), " ", a.Block.Source.File, " ", a.Broken)
+	})
+	if want := []string{"principal.User:a main.hcl false", "team.shop.principal.User:a teams/shop/main.hcl true"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestATopicWithAnErrorBelongsOnlyToTheNeighborThatDeclaresIt(t *testing.T) {
+	dir := write(t, "main.hcl", sharedKafka+"topic \"a\" {\n clusters = [\"test\"]\n partitions = 0\n}")
+	if d := declaredFor(t, dir, "dev"); !d.Expects(&state.Topic{Name: "a"}) || len(d.Broken) > 0 {
+		t.Errorf("dev knows %v of its neighbor, and breaks %v", d.Neighbors.Topics, d.Broken)
+	}
+	if d := Load(dir, Options{Cluster: "test"}).Desired; !slices.Equal(d.Broken, []string{"a"}) {
+		t.Errorf("test breaks %v", d.Broken)
+	}
+}
+
+func TestAConflictWithANeighborPointsToTheOwnBlock(t *testing.T) {
+	dir := write(t, "clusters.hcl", sharedKafka, "main.hcl", "topic \"a\" { clusters = [\"dev\"] }\nabsent_topic \"a\" { clusters = [\"test\"] }")
+	for cluster, want := range map[string]string{"dev": "shared_cluster_conflict main.hcl:1", "test": "shared_cluster_conflict main.hcl:2"} {
+		if got := codesAt(Load(dir, Options{Cluster: cluster})); got != want {
+			t.Errorf("%s gives %q, want %q", cluster, got, want)
 		}
 	}
 }

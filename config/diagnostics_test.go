@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -155,6 +156,22 @@ func TestAnUnknownNameGetsOnlyAdviceThatFitsItsBlock(t *testing.T) {
 		text := c.blocks + "\n" + c.line + strings.Repeat("\n}", strings.Count(c.blocks, "{"))
 		if l := load(t, "cluster \"dev\" {}\n"+text); len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, c.want) {
 			t.Errorf("%s\ngives\n%s", text, printed(t, l))
+		}
+	}
+}
+
+func TestAnErrorSaysWhereToLookAndWhatToWrite(t *testing.T) {
+	const pattern = "defaults %q {\n topics = [\"*\"]\n partitions = %d\n}\n"
+	for _, c := range []struct{ text, want string }{
+		{"topic \"a\" {\n on \"dev\" {}\n on \"dev\" {}\n on \"dev\" {}\n}", "already declared at main.hcl:3."},
+		{"team \"a\" { topics = [\"a*\"] }\nteam \"b\" { topics = [\"ab*\"] }", `"a*" (main.hcl:2)`},
+		{"topic \"a\" {\n leaders { sites = [\"east\"] }\n}", `Declare it: site "east" { racks = […] }`},
+		{fmt.Sprintf(pattern, "x", 1) + fmt.Sprintf(pattern, "y", 2) + `topic "a" {}`, `"x" and "y"`},
+	} {
+		l := load(t, "cluster \"dev\" {}\n"+c.text)
+		lacksIt := func(d diag.Diagnostic) bool { return !strings.Contains(d.Summary+d.Detail, c.want) }
+		if !diag.HasErrors(l.Diagnostics) || slices.ContainsFunc(l.Diagnostics, lacksIt) {
+			t.Errorf("%s\ngives\n%s", c.text, printed(t, l))
 		}
 	}
 }

@@ -65,6 +65,8 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{quotaWith(`client_id = "<default>"`), 2, "an ordinary name"},
 		{quotaWith(`client_id = "batch-*"`), 2, "a whole name"},
 		{quotaWith(`client_id = "batch "`), 2, "a whole name"},
+		{quotaWith(`config = 5`), 2, "config"},
+		{quotaWith(`allow_data_loss = 5`), 2, "allow_data_loss"},
 		{`quota "a" {}`, 1, `"User:NAME"`},
 		{`quota "a" { name = [] }`, 1, "Invalid value for name"},
 		{"broker_defaults {\nlog_retention = 1\n}", 2, `config = { "KEY" = … }`},
@@ -74,6 +76,7 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{brokerDefaultsWith(`"max.connection.creation.rate" = 0`), 3, "no connections at all"},
 		{brokerDefaultsWith(`"max.connections.per.ip.overrides" = ""`), 3, "empty"},
 		{brokerDefaultsWith(`"segment.ms" = 1`), 3, `"log.roll.ms"?`},
+		{brokerDefaultsWith(`"segmnet.ms" = 1`), 3, `"log.roll.ms"?`},
 		{brokerDefaultsWith(`"log.roll.minutes" = 1`), 3, `"log.roll.ms"?`},
 		{brokerDefaultsWith(`"num.io.treads" = 1`), 3, `"num.io.threads"?`},
 		{brokerDefaultsWith(`"ssl.keystore.location" = "x"`), 3, "neither secrets nor listeners"},
@@ -110,6 +113,21 @@ func TestTheBlockOfAnEntityIsFoundWhereverItIsDeclared(t *testing.T) {
 	for name, want := range map[string]bool{"User:a": true, "User:b": true, "User:c": true, "User:d": false} {
 		if b := d.ValueBlock(state.Entity{Block: "quota", Name: name}); (b != nil && b.Name == name) != want {
 			t.Errorf("%s has %+v", name, b)
+		}
+	}
+}
+
+func TestAPlainValueIsTracedToItsLineOrElseToItsBlock(t *testing.T) {
+	for _, c := range []struct {
+		text, key string
+		line      int
+	}{
+		{quotaWith("request_percentage = 5"), "request_percentage", 2},
+		{quotaWith("request_percentage = 5"), "producer_byte_rate", 1},
+		{brokerDefaultsWith(`"num.io.threads" = 8`), "num.io.threads", 3},
+	} {
+		if got := loadValid(t, c.text).Values[0].At(c.key); got.Line != c.line {
+			t.Errorf("%s\nhas %s at %+v", c.text, c.key, got)
 		}
 	}
 }

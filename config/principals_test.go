@@ -165,6 +165,16 @@ func TestAnAbsentPrincipalIsFoundWhereverItIsDeclared(t *testing.T) {
 	}
 }
 
+func TestAnAbsentPrincipalIsTracedToItsBlock(t *testing.T) {
+	l := load(t, "quota \"User:old\" {}\nabsent_principal \"User:old\" {}")
+	if d := l.Diagnostics; len(d) != 1 || d[0].Address != "principal.User:old" || !strings.Contains(d[0].Detail, "block at main.hcl:2") {
+		t.Errorf("it warns of %+v", d)
+	}
+	if b := l.Desired.Access(nil)[0].Block; b.Name != "User:old" || b.Source.Line != 2 {
+		t.Errorf("its ACLs are managed by %+v", b)
+	}
+}
+
 func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
 	const denial = "principal \"User:old\" {\n deny {\n resources = [\"topic:a.1\"]\n operations = [\"Read\"]\n }\n}"
 	var live []state.ACL

@@ -40,3 +40,19 @@ func TestEveryDeclaredAttributeIsRead(t *testing.T) {
 		check("", 1, b)
 	}
 }
+
+func TestABlockAcceptsOnlyTheAttributesOfItsKind(t *testing.T) {
+	for text, want := range map[string]string{
+		`quota "User:a" { client_id = "b" }`:                              "",
+		`quota "User:a" { config = {} }`:                                  "unknown_attribute main.hcl:2",
+		`quota "User:a" { allow_data_loss = true }`:                       "unknown_attribute main.hcl:2",
+		`apply { clusters = ["dev"] }`:                                    "",
+		`apply { name = "a" }`:                                            "unknown_attribute main.hcl:2",
+		"variable \"a\" {\n default = 1\n clusters = [\"dev\"]\n}":        "unknown_attribute main.hcl:4",
+		"topic \"a\" {\n on \"dev\" {\n keyed = true\n leaders {}\n }\n}": "",
+	} {
+		if got := codesAt(load(t, "cluster \"dev\" {}\n"+text)); got != want {
+			t.Errorf("%s\ngives %q, want %q", text, got, want)
+		}
+	}
+}

@@ -111,6 +111,16 @@ func TestAMissingPasswordIsExplained(t *testing.T) {
 	}
 }
 
+func TestAnInvalidPasswordIsReportedWithoutItsValue(t *testing.T) {
+	const text = "variable \"p\" { sensitive = true }\ncluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = \"me\"\n password = "
+	for password, want := range map[string]string{"[var.p]": "invalid_value main.hcl:6", "env()": "invalid_call main.hcl:6"} {
+		l := Load(write(t, "main.hcl", text+password+"\n }\n}"), Options{Vars: []string{"p=hunter2"}})
+		if got := printed(t, l); codesAt(l) != want || strings.Contains(got, "hunter2") || l.Diagnostics[0].Ctx != nil {
+			t.Errorf("%s gives %s\n%s", password, codesAt(l), got)
+		}
+	}
+}
+
 func TestFileReadsOnlyTheConfigurationsDirectory(t *testing.T) {
 	dir := write(t, "main.hcl", "variable \"path\" {}\ntopic \"a\" { partitions = strlen(file(var.path)) }\n", "seven", "7", ".hidden", "7",
 		"lfs", "version https://git-lfs.github.com/spec/v1\n")

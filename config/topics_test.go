@@ -296,6 +296,13 @@ func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 	}
 }
 
+func TestAnInvalidMinISROfDefaultsBreaksOnlyTheTopicsThatInheritIt(t *testing.T) {
+	l := load(t, "defaults { min_insync_replicas = 0 }\ntopic \"inherits\" {}\ntopic \"own\" { min_insync_replicas = 1 }")
+	if d := l.Desired; d.Topic("inherits") != nil || d.Topic("own") == nil {
+		t.Errorf("it breaks %v, with\n%s", d.Broken, printed(t, l))
+	}
+}
+
 func TestSizesWithFractionsAreExact(t *testing.T) {
 	for size, want := range map[string]int64{"4.1MB": 4_100_000, "1.5 KiB": 1536, "010kB": 10_000, "7": 7} {
 		if got, err := units.ParseBytes(size); got != want {

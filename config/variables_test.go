@@ -126,6 +126,7 @@ func TestAFailedFunctionShowsNoStackTrace(t *testing.T) {
 func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 	const (
 		cluster     = "cluster \"c\" { bootstrap = [\"kafka:${var.n}\"] }\n"
+		login       = "cluster \"c\" {\n sasl {\n mechanism = \"SCRAM-SHA-512\"\n username = var.n\n password = \"x\"\n }\n}\n"
 		plain       = "variable \"n\" {}\n"
 		withDefault = "variable \"n\" { default = 1 }\n"
 		validated   = "variable \"n\" {\n validation {\n condition = var.n < 2\n error_message = \"No.\"\n }\n}\n"
@@ -141,6 +142,7 @@ func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 	}{
 		"a default":                    {top: withDefault + topic, want: " [] [1]"},
 		"for the cluster":              {top: plain + cluster, given: true, want: " [kafka:2] []"},
+		"for its login":                {top: plain + login, given: true, want: " [] []"},
 		"over its default":             {top: withDefault + cluster, given: true, want: " [kafka:2] []"},
 		"a review does without it":     {top: validated + cluster, offline: true, want: " [] []"},
 		"a merge does not":             {top: plain + cluster, want: "missing_variable main.hcl:1 [] []"},
@@ -166,6 +168,24 @@ func TestValuesFromOutsideOfACommitReachOnlyTheClusterBlock(t *testing.T) {
 	}
 }
 
+func TestTheErrorForAValueOutsideOfACommitNamesItsOrigin(t *testing.T) {
+	dir := write(t, "main.hcl", "variable \"n\" {}\ntopic \"a\" { partitions = var.n }")
+	for want, vars := range map[string][]string{"It has no default.": nil, "It comes from -var.": {"n=2"}} {
+		if got := printed(t, Load(dir, Options{Commit: hclfile.Disk(dir), Vars: vars})); !strings.Contains(got, want) {
+			t.Errorf("%q gives\n%s", vars, got)
+		}
+	}
+}
+
+func TestALocalWithoutAValueIsAnErrorOnlyWhereItIsUsed(t *testing.T) {
+	const local = "locals { n = contains([1], null) ? 1 : 2 }\n"
+	for text, want := range map[string]string{"": "", `topic "a" { partitions = local.n }`: "invalid_expression main.hcl:2"} {
+		if got := codesAt(load(t, local+text)); got != want {
+			t.Errorf("%q gives %q, want %q", text, got, want)
+		}
+	}
+}
+
 func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
 	const plain = "variable \"v\" { default = 1 }\n"
 	for name, c := range map[string]struct {
@@ -179,6 +199,9 @@ func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
 	} {
 		if got := Load(write(t, c.files...), Options{}).CanShowVariable("v"); got != c.want {
 			t.Errorf("%s: got %t", name, got)
+		}
+		if got := Load(write(t, c.files...), Options{Blocks: []string{"cluster"}}).CanShowVariable("v"); got != c.want {
+			t.Errorf("%s: got %t when only the cluster block is read", name, got)
 		}
 	}
 }
