@@ -6,8 +6,11 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize/english"
+
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/plans"
 	"ballast/state"
@@ -190,15 +193,22 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	if len(c.partitions) > 0 {
 		c.verdict = writes
 	}
-	live := func(ids []int32) string {
-		return fmt.Sprintf("partition %s has %s", phrase.List("%d", ids), phrase.Count(len(t.Partitions[ids[0]].Target()), "replica"))
-	}
 	if len(possiblyReverted) > 0 {
-		c.markPossiblyReverted(live(possiblyReverted))
+		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
 	}
 	if len(conflicting) > 0 {
-		c.conflict = fmt.Sprintf("%s, not %s as expected", live(slices.Concat(conflicting, possiblyReverted)), c.expectedWords())
+		c.conflict = fmt.Sprintf("%s, not %s as expected", describeFactors(t, slices.Concat(conflicting, possiblyReverted)), c.expectedWords())
 	}
+}
+
+// describeFactors says how many replicas the given partitions have, such as "partitions 0, 2 have 4 replicas
+// and partition 1 has 2 replicas".
+func describeFactors(t *state.Topic, partitions []int32) string {
+	factor := func(id int32) int { return len(t.Partitions[id].Target()) }
+	return strings.Join(lists.Map(lists.GroupBy(partitions, factor), func(ids []int32) string {
+		verb := english.PluralWord(len(ids), "has", "have")
+		return fmt.Sprintf("%s %s %s", phrase.NounAndList("partition", "%d", ids), verb, phrase.Count(factor(ids[0]), "replica"))
+	}), " and ")
 }
 
 func (c *change) judgeACL(head *declarations, access *state.Access) {

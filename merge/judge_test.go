@@ -251,7 +251,8 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *testing.T) {
 	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
 	key := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Sent: longAgo}
-	if got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2), acceptAll, key)); !strings.Contains(got, "partition 0, 1 ") {
+	got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2, 4), acceptAll, key))
+	if !strings.Contains(got, "partitions 0, 2 have 4 replicas and partition 1 has 2 replicas") {
 		t.Error(got)
 	}
 }
