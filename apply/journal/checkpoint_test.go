@@ -353,6 +353,15 @@ func TestANewPlanForgetsTheProgressOfTheLastOne(t *testing.T) {
 	}
 }
 
+func TestACheckpointKeepsTheTimeOfEarlierRuns(t *testing.T) {
+	begin := planOf(1)
+	begin.At = noon
+	s := stateAfter(begin, Record{Kind: KindStop, At: noon.Add(time.Minute)}, Record{Kind: KindResume, At: noon.Add(time.Hour)})
+	if spent := read(t, logOf(t, s.checkpoint("c1"))).Spent; spent != time.Minute {
+		t.Errorf("the earlier runs took %s", spent)
+	}
+}
+
 func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
 	large := Cursor{Commit: "a", Pending: []PendingChange{{Key: plans.BalanceKey, Reason: strings.Repeat("x", 2*minSaving)}}}
 	for name, write := range map[string]func(*Journal) error{

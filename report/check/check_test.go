@@ -181,6 +181,21 @@ func TestASiteStopsOnlyIfItsBrokersAreKnown(t *testing.T) {
 	}
 }
 
+func TestABrokerInNoSitePreventsTheCheckOfASiteOnlyWhileItIsUp(t *testing.T) {
+	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "west", Racks: []string{"b"}}}
+	for _, isUp := range []bool{true, false} {
+		s := newScenario()
+		s.Snapshot.Broker(1).Rack = ""
+		if !isUp {
+			down(1)(s)
+		}
+		_, err := check.Make(s.Observation, check.Options{WithoutSites: []string{"west"}, Config: &config.Desired{Sites: sites}})
+		if isUp != (err != nil) || (isUp && !strings.Contains(err.Error(), "broker 1 is in no site")) {
+			t.Errorf("up: %t, error: %v", isUp, err)
+		}
+	}
+}
+
 func TestWaitingCannotAddReplicas(t *testing.T) {
 	s := newScenario()
 	s.Snapshot.MinISRCapped = new(false)
