@@ -165,11 +165,11 @@ func BenchmarkKafkaBesideAStutteringBroker(b *testing.B) {
 }
 
 // BenchmarkKafkaComesToRest drains for more than ten minutes, and counts how often the throttles of
-// each broker change. It needs 25 GB of disk space.
+// each broker change. It needs 35 GB of disk space.
 func BenchmarkKafkaComesToRest(b *testing.B) {
 	const firstMinutes, leastMinutes, mostWrites = 2, 10, 4
 	var changes map[int32][]time.Time
-	s := scenario{network: smallFetches, partitionBytes: 200 * mb}
+	s := scenario{network: smallFetches, partitionBytes: 220 * mb}
 	s.during = func(c *cluster, _ *clients, _ func()) func() {
 		stop := c.watchThrottles()
 		return func() { changes = stop() }
