@@ -108,7 +108,7 @@ func CheckPlan(p *plans.Plan) error {
 		}
 		block := fmt.Sprintf("topic %q", c.Topic)
 		if c.Source != nil {
-			block += fmt.Sprintf(" (%s:%d)", c.Source.File, c.Source.Line)
+			block += " (" + c.Source.Place() + ")"
 		}
 		blocks = append(blocks, block)
 	}

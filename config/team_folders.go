@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/zclconf/go-cty/cty"
@@ -129,11 +128,6 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 			l.add(diag.ErrorAt("file_too_large", "The folder "+phrase.Quote(team.Folder())+" is too large",
 				fmt.Sprintf("The files of a team can have %d bytes in all. Use for_each, or split the team.", hclfile.MaxFileBytes),
 				hclfile.Start(name)))
-			break
-		}
-		if strings.ContainsFunc(name, unicode.IsControl) { // Messages name the file, so a line feed could forge their lines.
-			l.isIncomplete = true
-			l.add(diag.ErrorAt("unreadable", "The name "+phrase.Quote(name)+" has control characters", "Rename the file.", hcl.Range{}))
 			break
 		}
 		f := l.readFile(name)

@@ -193,9 +193,15 @@ func TestALinkOrAttributesBreakTheirTeam(t *testing.T) {
 }
 
 func TestTheNameOfATeamsFileForgesNoLineOfAMessage(t *testing.T) {
-	l := Load(write(t, "main.hcl", twoTeams, "teams/a/x\nDone.hcl", `topic "other" {}`), Options{})
-	if text := printed(t, l); !l.Desired.Teams[0].Broken || strings.Contains(text, "\nDone") {
-		t.Error(text)
+	const name, valid = "teams/a/x\nDone.hcl", "topic \"a.x\" {\npartitions = 1\nreplication_factor = 1\n}\n"
+	if l := Load(write(t, "main.hcl", twoTeams, name, valid), Options{}); l.Desired.Topic("a.x") == nil {
+		t.Errorf("the file is not read:\n%s", printed(t, l))
+	}
+	for _, faulty := range []string{`topic "other" {}`, valid + valid, "topic \"a.x\" {\npartitions = 1\npartitions = 2\n}"} {
+		text := printed(t, Load(write(t, "main.hcl", twoTeams, name, faulty), Options{}))
+		if escaped := strings.Count(text, `x\nDone`); escaped == 0 || escaped != strings.Count(text, "Done") {
+			t.Error(text)
+		}
 	}
 }
 
@@ -204,7 +210,6 @@ func TestAnUnreadPartOfAFolderIsItsOnlyError(t *testing.T) {
 	half := []byte("#" + strings.Repeat(" ", hclfile.MaxFileBytes/2))
 	dir := write(t, "main.hcl", twoTeams, "teams/a/a.hcl", `topic "a.x" { partitions = local.n }`)
 	for want, o := range map[string]Options{
-		"has control characters": {Edited: map[string][]byte{"teams/a/x\t.hcl": []byte(local)}},
 		"Cannot read the folder": {Submodules: []string{"teams/a/sub/"}},
 		"is too large":           {Edited: map[string][]byte{"teams/a/b.hcl": half, "teams/a/c.hcl": half, "teams/a/d.hcl": []byte(local)}},
 	} {

@@ -6,6 +6,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -44,7 +45,7 @@ func (n *Notes) addErrors(base, head *Version) {
 			noted[d.Address] = true
 			reason := d.Summary
 			if d.File != "" {
-				reason += fmt.Sprintf(" (%s:%d)", d.File, d.Line)
+				reason += fmt.Sprintf(" (%s:%d)", phrase.OneLine(d.File), d.Line)
 			}
 			reason += ". Its changes wait until a merge fixes that"
 			n.Unreadable = append(n.Unreadable, Note{Key: plans.Key{Address: plans.Address(d.Address)}, Reason: reason, Own: added[d.Address]})

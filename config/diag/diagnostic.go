@@ -28,7 +28,7 @@ type Source struct {
 }
 
 // Place returns "FILE:LINE".
-func (s Source) Place() string { return fmt.Sprintf("%s:%d", s.File, s.Line) }
+func (s Source) Place() string { return fmt.Sprintf("%s:%d", phrase.OneLine(s.File), s.Line) }
 
 // Range returns the range for a diagnostic about the whole line.
 func (s Source) Range() hcl.Range {

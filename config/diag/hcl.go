@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strings"
 
+	"ballast/internal/phrase"
+
 	"github.com/hashicorp/hcl/v2"
 )
 
@@ -38,7 +40,8 @@ func FromHCL(diags hcl.Diagnostics, defaultCode string) []Diagnostic {
 		} else if d.Context != nil {
 			at = *d.Context
 		}
-		n := New(severity, code, d.Summary, withoutStackTrace(d.Detail), at)
+		detail := strings.ReplaceAll(withoutStackTrace(d.Detail), at.Filename, phrase.OneLine(at.Filename))
+		n := New(severity, code, d.Summary, detail, at)
 		// The hcl library says "argument", but ballast's manual says "attribute".
 		if strings.HasSuffix(code, "_attribute") || strings.HasSuffix(code, "_block") {
 			n.Summary = strings.ReplaceAll(n.Summary, "argument", "attribute")

@@ -51,7 +51,7 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 		if d.Topic != "" && !strings.Contains(context, phrase.QuoteShort(d.Topic, 60)) {
 			context += ", for topic " + phrase.QuoteShort(d.Topic, 60)
 		}
-		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.Safe(d.File), d.Line, context)
+		fmt.Fprintf(out, "\n  on %s line %d%s", phrase.OneLine(d.File), d.Line, context)
 		if f.isPrintable(d.Line) {
 			fmt.Fprintln(out, ":")
 			printSource(out, d, f, o)
@@ -59,7 +59,7 @@ func printDiagnostic(out io.Writer, d diag.Diagnostic, f *File, o PrintOptions) 
 			fmt.Fprintln(out)
 		}
 	case d.File != "":
-		fmt.Fprintf(out, "\n  on %s\n", phrase.Safe(d.File))
+		fmt.Fprintf(out, "\n  on %s\n", phrase.OneLine(d.File))
 	case d.Topic != "":
 		fmt.Fprintf(out, "\n  topic %s\n", phrase.Quote(d.Topic))
 	}

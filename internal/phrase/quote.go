@@ -32,6 +32,9 @@ func Safe(text string) string {
 	return b.String()
 }
 
+// OneLine is like Safe, and also escapes line feeds. With those, a name could forge the lines of a message.
+func OneLine(name string) string { return strings.ReplaceAll(Safe(name), "\n", `\n`) }
+
 // Capitalize returns a text with its first letter in upper case.
 func Capitalize(text string) string {
 	_, size := utf8.DecodeRuneInString(text)

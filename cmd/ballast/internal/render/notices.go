@@ -12,6 +12,7 @@ import (
 	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -189,7 +190,7 @@ func sourceSuffix(file string, line int) string {
 	if file == "" {
 		return ""
 	}
-	return fmt.Sprintf(" (%s:%d)", file, line)
+	return fmt.Sprintf(" (%s:%d)", phrase.OneLine(file), line)
 }
 
 // writeBriefNotices writes one line for each warning, or for each group of similar ones. It is for reports
