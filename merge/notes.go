@@ -6,7 +6,6 @@ import (
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -45,7 +44,7 @@ func (n *Notes) addErrors(base, head *Version) {
 			noted[d.Address] = true
 			reason := d.Summary
 			if d.File != "" {
-				reason += fmt.Sprintf(" (%s:%d)", phrase.OneLine(d.File), d.Line)
+				reason += " (" + diag.Source{File: d.File, Line: d.Line}.Place() + ")"
 			}
 			reason += ". Its changes wait until a merge fixes that"
 			n.Unreadable = append(n.Unreadable, Note{Key: plans.Key{Address: plans.Address(d.Address)}, Reason: reason, Own: added[d.Address]})

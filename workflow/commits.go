@@ -247,7 +247,8 @@ func (m *Merge) readStart(ctx context.Context) (v *merge.Version, err error) {
 		return nil, err
 	}
 	if errs := merge.SharedErrors(v.Loaded); len(errs) > 0 {
-		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s:%d)", commit, errs[0].Summary, phrase.OneLine(errs[0].File), errs[0].Line)
+		at := diag.Source{File: errs[0].File, Line: errs[0].Line}
+		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)", commit, errs[0].Summary, at.Place())
 	}
 	if v.IsEmpty() && m.cursor.Commit != "" {
 		return nil, merge.Unusable("commit %.12s does not have this cluster in %q", commit, dir)

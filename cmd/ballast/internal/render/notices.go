@@ -12,7 +12,6 @@ import (
 	"ballast/config/diag"
 	"ballast/findings"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/plans"
 )
 
@@ -190,7 +189,7 @@ func sourceSuffix(file string, line int) string {
 	if file == "" {
 		return ""
 	}
-	return fmt.Sprintf(" (%s:%d)", phrase.OneLine(file), line)
+	return " (" + diag.Source{File: file, Line: line}.Place() + ")"
 }
 
 // writeBriefNotices writes one line for each warning, or for each group of similar ones. It is for reports

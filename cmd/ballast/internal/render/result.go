@@ -71,7 +71,7 @@ func countWords(s plans.Summary) string {
 }
 
 func writeStopped(t *layout.Writer, r apply.Result) {
-	t.Paragraph(layout.Red, "Stopped: "+t.CompleteAdvice(r.Reason))
+	writeReason(t, r.Reason)
 	if done := countWords(r.Counts); done != "" {
 		t.Wrapped("  ", "Done so far, in "+runTime(r)+": "+done+".")
 	}
