@@ -121,8 +121,10 @@ func (k Key) IsKnown() bool {
 	_, isPrincipal := k.Address.Grantee()
 	entity, isEntity := k.Address.Entity()
 	switch k.Field {
-	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas, FieldLeaders:
+	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas:
 		return isTopic
+	case FieldLeaders:
+		return isTopic || k.Address.IsBroker()
 	case FieldConsent:
 		return isTopic || isEntity
 	case FieldValue:

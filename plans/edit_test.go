@@ -53,6 +53,7 @@ func TestKeysOfANewerVersionAreNotKnown(t *testing.T) {
 		ValueKey(appQuota, produceRate):                      true,
 		BalanceKey:                                           true,
 		ThrottleKey:                                          true,
+		BrokerKey(1, FieldLeaders, ""):                       true,
 		BrokerKey(1, FieldConsent, "max_bytes"):              false,
 		ValueKey(appQuota, "newer_rate"):                     false,
 		{"newer.a", FieldValue, produceRate}:                 false,
