@@ -7,7 +7,7 @@ before:
   hooks:
     - mkdir -p bin/completions
     - sh -ec 'for shell in bash zsh fish; do go run ./cmd/ballast completion $shell > bin/completions/ballast.$shell; done'
-    - sh -c 'scripts/licenses.sh > bin/THIRD_PARTY_LICENSES.txt'
+    - sh -c '.github/licenses.sh > bin/THIRD_PARTY_LICENSES.txt'
 
 builds:
   - main: ./cmd/ballast

@@ -28,7 +28,7 @@ ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 # go test, with a second attempt for tests that fail on real Kafka, and for no others.
 # The timeout includes the wait for other packages: one cluster runs at a time.
-RUNTESTS    := $(GO) run ./internal/runtests -vet=off -timeout 55m
+RUNTESTS    := $(GO) run ./test/runtests -vet=off -timeout 55m
 
 # Slow tests that make check leaves out: sweeps try a fault at every point or draw random runs, and
 # the others exhaust the limits of one goroutine. make test runs them all.
@@ -100,7 +100,7 @@ histories:
 	cd cmd/ballast && $(GO) test -timeout 0 -run '^TestRandomHistories$$' -histories $(HISTORIES) -histories.seed $(SEED)
 
 fuzz:
-	GO=$(GO) scripts/fuzz.sh $(TIME)
+	GO=$(GO) test/fuzz.sh $(TIME)
 
 vulncheck:
 	$(GO) run $(GOVULNCHECK) ./...
@@ -110,10 +110,10 @@ bench:
 
 bench-kafka:
 	$(GO) test -run '^$$' -bench BenchmarkKafka -benchtime 1x -timeout 30m ./apply
-	$(GO) test ./internal/busytest -run '^$$' -bench . -benchtime 1x -timeout 90m -picture '$(abspath $(PICTURE))'
+	$(GO) test ./test/busytest -run '^$$' -bench . -benchtime 1x -timeout 90m -picture '$(abspath $(PICTURE))'
 
 bench-year:
-	$(GO) test ./internal/benchmarks -run '^$$' -bench BenchmarkYear -benchtime 1x -timeout 90m -v
+	$(GO) test ./test/benchmarks -run '^$$' -bench BenchmarkYear -benchtime 1x -timeout 90m -v
 
 clean:
 	rm -rf bin dist

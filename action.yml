@@ -53,7 +53,7 @@ runs:
         name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of snapshots, comments and metrics
         mkdir -p "$work/bin" "$journal"
         if [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
-          "$GITHUB_ACTION_PATH/ci/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
+          "$GITHUB_ACTION_PATH/.github/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
         else
           go build -C "$GITHUB_ACTION_PATH" -o "$work/bin/ballast" ./cmd/ballast
         fi

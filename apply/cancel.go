@@ -6,14 +6,14 @@ import (
 	"slices"
 
 	"ballast/apply/event"
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
 	"ballast/apply/journal"
-	"ballast/apply/moves"
-	"ballast/apply/session"
-	"ballast/apply/settings"
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

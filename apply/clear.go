@@ -5,15 +5,14 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
 	"ballast/apply/journal"
-	"ballast/apply/moves"
-	"ballast/apply/session"
-	"ballast/apply/settings"
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -23,17 +22,17 @@ import (
 // It calls choose for each throttle that can be removed. A cluster-wide default is passed once, as a
 // broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because
 // the copy would otherwise run at full speed.
-func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
+func ClearThrottles(ctx context.Context, e Env, choose func(temporary.Throttle) (bool, error)) ([]temporary.Throttle, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()
 	if err != nil {
 		return nil, err
 	}
-	rep, err := status.Read(ctx, status.Source{Cluster: s.Cluster, Journal: s.Journal, Now: s.Clock.Now}, nil)
+	snap, err := s.Cluster.Snapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	chosen, err := chooseThrottles(s, rep, choose)
+	chosen, err := chooseThrottles(s, snap, choose)
 	if err != nil || len(chosen) == 0 {
 		return nil, err
 	}
@@ -54,16 +53,16 @@ func ClearThrottles(ctx context.Context, e Env, choose func(status.Throttle) (bo
 	if err == nil && !s.Recorded.Unfinished() {
 		err = s.Record(journal.Record{Kind: journal.KindEnd})
 	}
-	return lists.Filter(chosen, func(t status.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
+	return lists.Filter(chosen, func(t temporary.Throttle) bool { return slices.Contains(removed, t.Key()) }), err
 }
 
 // chooseThrottles calls choose for each throttle that can be removed, and returns the chosen ones. It
 // warns of the throttles that must stay.
-func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.Throttle) (bool, error)) ([]status.Throttle, error) {
-	var chosen []status.Throttle
+func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(temporary.Throttle) (bool, error)) ([]temporary.Throttle, error) {
+	var chosen []temporary.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
-	for _, t := range rep.Throttles {
+	for _, t := range temporary.ListThrottles(snap, s.Recorded.Settings) {
 		if t.Source == state.SourceCluster {
 			// Every broker reports the cluster-wide default, but it is a single value.
 			t.Resource.Name = ""
@@ -72,7 +71,7 @@ func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.
 		asked[t.Key()] = true
 		switch {
 		case seen:
-		case t.Ours && rep.Unfinished:
+		case t.Ours && s.Recorded.Unfinished():
 			kept++
 		case t.Source == state.SourceStatic:
 			s.Warn("Kept %s, because it is in the broker's server.properties", t.Key())
@@ -95,8 +94,8 @@ func chooseThrottles(s *session.Session, rep *status.Report, choose func(status.
 
 // checkUnused returns a *Refusal if a move in progress needs one of the throttles, or if the cluster does
 // not show enough to rule that out.
-func checkUnused(throttles []status.Throttle, v *session.View) error {
-	removes := lists.Set(lists.Map(throttles, func(t status.Throttle) temporary.Key { return t.Key() }))
+func checkUnused(throttles []temporary.Throttle, v *session.View) error {
+	removes := lists.Set(lists.Map(throttles, func(t temporary.Throttle) temporary.Key { return t.Key() }))
 	var uses []string
 	noteUse := func(use string, needed ...temporary.Key) {
 		for _, key := range needed {
@@ -140,8 +139,8 @@ func checkUnused(throttles []status.Throttle, v *session.View) error {
 
 // removeThrottles removes the chosen throttles, except those whose value has changed in the meantime. It
 // returns the keys whose removal Kafka has accepted.
-func removeThrottles(s *session.Session, temp *settings.Settings, chosen []status.Throttle) ([]temporary.Key, error) {
-	records := lists.Map(chosen, func(t status.Throttle) temporary.Setting {
+func removeThrottles(s *session.Session, temp *settings.Settings, chosen []temporary.Throttle) ([]temporary.Key, error) {
+	records := lists.Map(chosen, func(t temporary.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
 	slices.SortFunc(records, func(a, b temporary.Setting) int { return a.Compare(b.Key) })

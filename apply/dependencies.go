@@ -3,8 +3,8 @@ package apply
 import (
 	"slices"
 
-	"ballast/apply/step"
-	"ballast/plans"
+	"ballast/apply/internal/step"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -14,9 +14,9 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/checker/harness"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/checker/harness"
 )
 
 // twoDisks gives broker 2 the log dirs /a and /b, of 1 GB each, and puts all its replicas in /a.

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"ballast/apply/event"
-	"ballast/apply/session"
+	"ballast/apply/internal/session"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 
+	"ballast/apply/internal/kinds"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/kinds"
-	"ballast/apply/session"
-	"ballast/apply/step"
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -16,9 +16,9 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/checker/harness"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/checker/harness"
 )
 
 // Each kind of write request must survive a change of controller, a lost request, a lost response,

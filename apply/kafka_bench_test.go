@@ -18,8 +18,8 @@ import (
 	"ballast/apply/journal"
 	"ballast/planner"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
 )
 
 // BenchmarkKafka makes the same moves with kafka-reassign-partitions and with ballast, at the same

@@ -20,10 +20,10 @@ import (
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
 )
 
 // The leader dies during a copy. The copy continues from another replica.

@@ -13,7 +13,7 @@ import (
 
 	"ballast/config"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
 )
 
 // Under a cluster default of min ISR 2, partitions with one replica are copied while a

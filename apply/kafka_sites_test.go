@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/config"
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // Brokers 1 to 4 are in the east, and 5 and 6 in the west. In both topics, some partitions start

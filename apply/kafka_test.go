@@ -13,12 +13,12 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/wait"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // realLab is the counterpart of lab for tests on real Kafka. All tests of this package share one

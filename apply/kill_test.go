@@ -9,9 +9,9 @@ import (
 	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/checker/harness"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/test/checker/harness"
 )
 
 // killableProcess simulates a process that is killed during a run. It wraps the journal's log and

@@ -6,9 +6,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	. "ballast/apply/internal/fixture"
-	"ballast/apply/step"
+	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -15,13 +15,13 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/checker"
-	"ballast/internal/checker/harness"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/checker"
+	"ballast/test/checker/harness"
 )
 
 const mb = 1_000_000

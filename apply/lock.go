@@ -5,9 +5,9 @@ import (
 	"context"
 	"time"
 
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
 	"ballast/apply/journal"
-	"ballast/apply/moves"
-	"ballast/apply/session"
 )
 
 // lockAndObserve starts a session, takes the journal's lock and reads the cluster's metadata. The caller

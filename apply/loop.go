@@ -10,15 +10,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
-	"ballast/apply/health"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/session"
-	"ballast/apply/settings"
-	"ballast/apply/step"
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -13,14 +13,14 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/internal/kinds"
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/kinds"
-	"ballast/apply/moves"
-	"ballast/apply/session"
-	"ballast/apply/step"
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

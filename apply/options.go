@@ -4,12 +4,12 @@ import (
 	"time"
 
 	"ballast/apply/event"
-	"ballast/apply/session"
-	"ballast/apply/settings"
-	"ballast/apply/step"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
 	"ballast/apply/throttle"
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -1,13 +1,13 @@
 package apply
 
 import (
-	"ballast/apply/disks"
-	"ballast/apply/health"
-	"ballast/apply/kinds"
-	"ballast/apply/moves"
-	"ballast/apply/session"
-	"ballast/apply/settings"
-	"ballast/apply/step"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/kinds"
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
 )
 
 // parts holds the objects that the loop and the kinds of step share during one run. It is only used while

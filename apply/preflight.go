@@ -9,12 +9,12 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/apply/session"
-	"ballast/apply/step"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"ballast/apply/event"
-	"ballast/apply/session"
-	"ballast/apply/step"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"

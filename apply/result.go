@@ -8,15 +8,15 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/apply/event"
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/moves"
-	"ballast/apply/session"
-	"ballast/apply/settings"
-	"ballast/apply/step"
 	"ballast/apply/throttle"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,12 +9,12 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/apply/event"
-	"ballast/apply/health"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/session"
-	"ballast/apply/step"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // Run carries out a plan. An error means that nothing was written. If the run leaves something undone, the

@@ -20,10 +20,10 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/checker/harness"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/checker/harness"
 )
 
 var (

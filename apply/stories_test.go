@@ -13,10 +13,10 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
-	"ballast/internal/checker/harness"
 	"ballast/planner"
-	"ballast/report/status"
 	"ballast/state"
+	"ballast/test/checker/harness"
+	"ballast/workflow/report/status"
 )
 
 // These tests run the everyday uses of apply on the embedded cluster.

@@ -3,12 +3,12 @@ package apply
 import (
 	"slices"
 
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
 	"ballast/apply/journal"
-	"ballast/apply/session"
-	"ballast/apply/step"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // A user can interrupt a long plan, apply a small one with -target or -changed, and then resume the long

@@ -9,7 +9,7 @@ import (
 
 	"ballast/apply"
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state/sandbox"
 )
 

@@ -11,8 +11,8 @@ import (
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/apply/journal"
+	"ballast/apply/temporary"
 	"ballast/config"
-	"ballast/report/status"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -229,9 +229,9 @@ func TestLeftoverThrottlesAreCleared(t *testing.T) {
 	for _, of := range []string{"", "2", "3"} {
 		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: of}, followerRate, ptr("5"+of)))
 	}
-	clear := func(which ...string) (gone []status.Throttle, err error) {
+	clear := func(which ...string) (gone []temporary.Throttle, err error) {
 		l.journal(func(j *journal.Journal) {
-			gone, err = apply.ClearThrottles(t.Context(), l.env(j), func(s status.Throttle) (bool, error) {
+			gone, err = apply.ClearThrottles(t.Context(), l.env(j), func(s temporary.Throttle) (bool, error) {
 				return strings.Contains(strings.Join(which, " "), s.Resource.Name+".") || s.Resource.Name == "" && len(which) == 1, nil
 			})
 		})
@@ -275,7 +275,7 @@ func TestAThrottleIsNotClearedUnlessItIsKnownToBeUnused(t *testing.T) {
 	tryToClear := func(l *lab, atPrompt func()) {
 		l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, followerRate, new("5")))
 		l.journal(func(j *journal.Journal) {
-			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(status.Throttle) (bool, error) {
+			_, err := apply.ClearThrottles(l.Context(), l.env(j), func(temporary.Throttle) (bool, error) {
 				atPrompt()
 				return true, nil
 			})
@@ -299,7 +299,7 @@ func TestALogDirThrottleIsNotClearedWhileTheLogDirsAreUnknown(t *testing.T) {
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "2"}, state.LogDirRate, new("5")))
 	l.InjectFault(sandbox.Fault{Key: kmsg.DescribeLogDirs.Int16(), Brokers: list(2), Code: kerr.KafkaStorageError.Code})
 	l.journal(func(j *journal.Journal) {
-		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
+		_, err := apply.ClearThrottles(t.Context(), l.env(j), func(temporary.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(l.Writes()) > 0 {
 			t.Errorf("the throttle was cleared: %v", err)
 		}
@@ -310,7 +310,7 @@ func TestAThrottleThatKafkaKeepsDoesNotCountAsCleared(t *testing.T) {
 	l := newLab(t, withOverride(liveTopic("orders", mb, list(1)), state.LeaderList, "*"))
 	l.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
 	l.journal(func(j *journal.Journal) {
-		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(temporary.Throttle) (bool, error) { return true, nil })
 		if err == nil || len(removed) > 0 {
 			t.Errorf("removed %v, with the error %v", removed, err)
 		}
@@ -321,7 +321,7 @@ func TestTheThrottlesOfAnUnfinishedApplyAreKeptWithAWarning(t *testing.T) {
 	l := newLab(t, liveTopic("orders", 100*mb, list(1)))
 	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
-		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(status.Throttle) (bool, error) { return true, nil })
+		removed, err := apply.ClearThrottles(t.Context(), l.env(j), func(temporary.Throttle) (bool, error) { return true, nil })
 		l.must(err)
 		if len(removed) > 0 || !strings.Contains(strings.Join(l.messages(event.Warning), "\n"), "of an unfinished apply") {
 			t.Errorf("removed %v\n%s", removed, l.eventLog())

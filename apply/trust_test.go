@@ -13,7 +13,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"

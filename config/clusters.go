@@ -13,7 +13,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )

@@ -14,7 +14,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/config/internal/budget"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 )

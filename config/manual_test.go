@@ -14,7 +14,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 )
 
 func manual(t *testing.T) string {

@@ -10,7 +10,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/habits"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/state"

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ballast/config/diag"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 )
 
 // An attribute that no code reads would be accepted and do nothing. To find such attributes, the test gives

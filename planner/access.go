@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/findings"
 	"ballast/internal/lists"
+	"ballast/planner/findings"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -1,7 +1,7 @@
 package planner
 
 import (
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -2,7 +2,7 @@ package planner
 
 import (
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

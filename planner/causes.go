@@ -3,7 +3,7 @@ package planner
 import (
 	"slices"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

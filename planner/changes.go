@@ -6,7 +6,7 @@ import (
 
 	"ballast/config"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

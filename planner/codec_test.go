@@ -9,7 +9,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ballast/config/topicconfig"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,7 +9,7 @@ import (
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

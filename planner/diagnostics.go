@@ -5,7 +5,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -10,8 +10,8 @@ import (
 	"ballast/config"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
+	"ballast/planner/plans"
 	"ballast/planner/schedule"
-	"ballast/plans"
 	"ballast/state"
 )
 

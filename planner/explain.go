@@ -11,7 +11,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -2,8 +2,8 @@ package planner
 
 import (
 	"ballast/config"
-	"ballast/findings"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/findings"
+	"ballast/planner/findings"
 	"ballast/state"
 )
 

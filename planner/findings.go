@@ -5,9 +5,9 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

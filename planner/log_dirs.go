@@ -7,8 +7,8 @@ import (
 
 	"ballast/config"
 	"ballast/internal/wildcard"
-	"ballast/planner/logdirs"
-	"ballast/plans"
+	"ballast/planner/internal/logdirs"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

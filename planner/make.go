@@ -9,8 +9,8 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ballast/config"
-	"ballast/findings"
+	"ballast/planner/findings"
 	"ballast/state"
 )
 

@@ -3,10 +3,10 @@ package planner
 import (
 	"slices"
 
-	"ballast/findings"
 	"ballast/internal/lists"
+	"ballast/planner/findings"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,9 +5,9 @@ import (
 	"maps"
 	"slices"
 
-	"ballast/findings"
+	"ballast/planner/findings"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -3,7 +3,7 @@ package planner
 import (
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

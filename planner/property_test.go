@@ -11,7 +11,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

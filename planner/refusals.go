@@ -10,7 +10,7 @@ import (
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

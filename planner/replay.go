@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

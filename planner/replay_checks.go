@@ -3,7 +3,7 @@ package planner
 import (
 	"fmt"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file checks that a plan is safe between its steps. verify.go checks its end.

@@ -11,7 +11,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"ballast/config"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file limits a plan to the keys of its scope. A key is one setting, such as a topic's retention.ms, and a

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

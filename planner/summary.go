@@ -5,7 +5,7 @@ import (
 
 	"ballast/config/topicconfig"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,7 +9,7 @@ import (
 	"ballast/config/specialtopics"
 	"ballast/internal/wildcard"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"ballast/config"
-	"ballast/findings"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

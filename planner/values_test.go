@@ -7,7 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

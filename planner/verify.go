@@ -7,7 +7,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

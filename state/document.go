@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// This file has the JSON format of a snapshot, which docs/snapshot.schema.json describes, and the
+// This file has the JSON format of a snapshot, which docs/schemas/snapshot.schema.json describes, and the
 // conversions from and to Snapshot. Pointers distinguish a missing value from 0 or false.
 
 // snapshotDocument is a Snapshot in JSON. T is topicDocument for writing. For reading it is span,

@@ -14,7 +14,7 @@ import (
 // The schema of a snapshot accepts unknown fields, since older versions must read newer snapshots.
 // So validating a snapshot does not show that the schema lacks one of its fields.
 func TestSchemaHasEveryField(t *testing.T) {
-	text, err := os.ReadFile("../docs/snapshot.schema.json")
+	text, err := os.ReadFile("../docs/schemas/snapshot.schema.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,10 +5,10 @@ import (
 	"context"
 
 	"ballast/apply"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state/sandbox"
+	"ballast/workflow/files"
 )
 
 // ApplyRequest has the settings of an apply that are not part of the workspace's Options.

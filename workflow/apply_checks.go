@@ -10,7 +10,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

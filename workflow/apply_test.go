@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

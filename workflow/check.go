@@ -7,7 +7,7 @@ import (
 	"ballast/apply"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/report/check"
+	"ballast/workflow/report/check"
 )
 
 // Check reads the cluster and returns the report of `ballast check`. It repeats the check until it passes

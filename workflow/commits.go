@@ -12,10 +12,10 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/merge"
-	"ballast/merge/git"
 	"ballast/planner"
 	"ballast/state"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
 )
 
 // This file chooses the two commits that a review or a merge compares: the head, which is checked out, and

@@ -4,9 +4,9 @@ import (
 	"context"
 
 	"ballast/config/diag"
-	"ballast/internal/files"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/files"
 )
 
 // PlanForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the

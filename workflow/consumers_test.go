@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 func TestAPredictionForConsumersShowsThatItsPlanHasErrors(t *testing.T) {

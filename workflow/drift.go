@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"ballast/apply/journal"
-	"ballast/merge"
-	"ballast/plans"
-	"ballast/report/drift"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/merge"
+	"ballast/workflow/report/drift"
 )
 
 // Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of

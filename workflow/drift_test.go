@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 func TestAPendingChangeIsNoDrift(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
-	"ballast/merge/git"
+	"ballast/workflow/internal/git"
 )
 
 // Holder describes this process as the holder of the journal's lock. Runs that wait for the lock show the

@@ -11,12 +11,12 @@ import (
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/importer"
-	"ballast/findings"
-	"ballast/internal/files"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/workflow/files"
+	"ballast/workflow/importer"
 )
 
 // This file has the steps of `ballast import`: it loads the existing files, reads the cluster, and refuses

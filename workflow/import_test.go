@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"ballast/config"
-	"ballast/config/importer"
-	"ballast/findings"
 	"ballast/internal/lists"
+	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/workflow/importer"
 )
 
 func TestWhichImportsAreRefused(t *testing.T) {

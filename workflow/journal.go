@@ -11,7 +11,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 )

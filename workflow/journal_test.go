@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )

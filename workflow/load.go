@@ -9,11 +9,11 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
-	"ballast/merge/git"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
+	"ballast/workflow/files"
+	"ballast/workflow/internal/git"
 )
 
 // This file has the ways to load a configuration. Commands differ in which blocks they need, and in whether

@@ -14,11 +14,11 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/merge"
-	"ballast/merge/git"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
 )
 
 // This file runs `apply -changed`, which applies only what has changed in git since the last applied commit.

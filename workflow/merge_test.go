@@ -8,9 +8,9 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/journal"
-	"ballast/merge"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/merge"
 )
 
 const balanceByNetwork = "balance { by = [\"network\"] }\n"

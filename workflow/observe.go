@@ -10,13 +10,13 @@ import (
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
-	"ballast/internal/files"
 	"ballast/internal/lists"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/workflow/files"
 )
 
 // This file reads the state that a plan is made from, which is a live cluster or a snapshot file.

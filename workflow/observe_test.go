@@ -12,7 +12,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )

@@ -7,9 +7,9 @@ import (
 	"ballast/apply"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

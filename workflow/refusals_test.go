@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )

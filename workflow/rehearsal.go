@@ -10,9 +10,9 @@ import (
 	"ballast/apply"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/state/sandbox"
+	"ballast/workflow/files"
 )
 
 // This file sets up a rehearsal (`apply -sandbox`), which applies a plan to an embedded cluster that starts

@@ -10,11 +10,11 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/merge"
-	"ballast/merge/git"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
 )
 
 // Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out

@@ -8,7 +8,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

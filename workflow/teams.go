@@ -9,7 +9,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

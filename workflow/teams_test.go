@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -10,11 +10,11 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
-	"ballast/internal/files"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/workflow/files"
 )
 
 // Options says where a command finds its configuration, its cluster and its journal.

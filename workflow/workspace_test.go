@@ -13,7 +13,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"ballast/apply/throttle"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // Version is the format version of the journal's records. ballast reads journals of all older versions. It

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // finishedJournal returns the lines of a finished journal of the given version, with placeholder

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"ballast/apply/temporary"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // Commands such as status and drift read the cluster first and the journal afterwards, without the lock. A

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

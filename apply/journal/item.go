@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

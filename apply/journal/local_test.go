@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"ballast/apply/temporary"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

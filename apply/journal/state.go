@@ -7,7 +7,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

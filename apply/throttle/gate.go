@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"ballast/apply/delay"
+	"ballast/apply/internal/delay"
 	"ballast/state"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"ballast/apply/delay"
+	"ballast/apply/internal/delay"
 	"ballast/apply/temporary"
 	"ballast/state"
 )

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -11,10 +11,10 @@ import (
 	"ballast/apply/event"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/state/sandbox"
 	"ballast/workflow"
+	"ballast/workflow/files"
 )
 
 // This file defines `ballast apply`. apply_changed.go has the variant -changed, and apply_result.go prints the

@@ -15,10 +15,10 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
-	"ballast/internal/wait"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // branch is the harness for tests of merges. It is the main branch of a temporary git repository, together

@@ -8,7 +8,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config/diag"
-	"ballast/internal/files"
+	"ballast/workflow/files"
 )
 
 // This file prints how an apply has ended, and writes the file of -report.

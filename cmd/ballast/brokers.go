@@ -6,8 +6,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/config"
-	"ballast/internal/files"
 	"ballast/state"
+	"ballast/workflow/files"
 )
 
 // This file provides the brokers that `ballast size` and `ballast allocate` calculate with. They come from a

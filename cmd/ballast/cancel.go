@@ -8,7 +8,7 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow"
 )

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

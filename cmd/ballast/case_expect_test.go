@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sort"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

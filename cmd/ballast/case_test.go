@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

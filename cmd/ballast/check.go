@@ -4,8 +4,8 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
-	"ballast/report/check"
 	"ballast/workflow"
+	"ballast/workflow/report/check"
 )
 
 func checkCommand() *cli.Command {

@@ -8,13 +8,13 @@ import (
 	"sync"
 	"testing"
 
-	"ballast/internal/checker"
-	"ballast/internal/checker/harness"
 	"ballast/state/sandbox"
+	"ballast/test/checker"
+	"ballast/test/checker/harness"
 )
 
 // checkersVariable names the environment variable that holds the directory of the checkers. A checker
-// (internal/checker) watches one embedded cluster, and reports any broken safety promise. Every ballast
+// (test/checker) watches one embedded cluster, and reports any broken safety promise. Every ballast
 // process that a test starts finds the checker of its cluster in that directory.
 const checkersVariable = "BALLAST_TEST_CHECKERS"
 

@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/calculators/consumers"
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // groupTest is the harness for tests of `ballast consumers`. Its cluster has a topic of 5 partitions, which a

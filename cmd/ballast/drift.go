@@ -9,9 +9,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
-	"ballast/internal/files"
-	"ballast/report/drift"
 	"ballast/workflow"
+	"ballast/workflow/files"
+	"ballast/workflow/report/drift"
 )
 
 func driftCommand() *cli.Command {

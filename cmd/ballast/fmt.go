@@ -11,8 +11,8 @@ import (
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
+	"ballast/workflow/files"
 )
 
 func fmtCommand() *cli.Command {

@@ -21,11 +21,11 @@ import (
 
 	"ballast/apply/journal"
 	"ballast/internal/lists"
-	"ballast/internal/wait"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 var (

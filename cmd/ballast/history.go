@@ -22,7 +22,7 @@ func historyCommand() *cli.Command {
 	}
 }
 
-// historyDocument is the output of `ballast history -json`. docs/history.schema.json describes it.
+// historyDocument is the output of `ballast history -json`. docs/schemas/history.schema.json describes it.
 type historyDocument struct {
 	Format    string        `json:"format"`
 	Version   int           `json:"version"`

@@ -7,10 +7,10 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
-	"ballast/config/importer"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/workflow"
+	"ballast/workflow/importer"
 )
 
 func importCommand() *cli.Command {

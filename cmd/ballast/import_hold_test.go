@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
 )
 
 // irregularCluster returns a cluster like one that has grown over years. It has 200 topics of all sizes, and

@@ -7,9 +7,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/config"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/workflow"
+	"ballast/workflow/files"
 )
 
 func initCommand() *cli.Command {

@@ -10,11 +10,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // newBranchWithTopic starts an empty cluster that has the journal in the topic "runs", and applies a first commit.

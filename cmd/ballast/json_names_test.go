@@ -14,9 +14,9 @@ import (
 	"ballast/calculators/consumers"
 	"ballast/calculators/sizing"
 	"ballast/planner"
-	"ballast/plans"
-	"ballast/report/check"
-	"ballast/report/drift"
+	"ballast/planner/plans"
+	"ballast/workflow/report/check"
+	"ballast/workflow/report/drift"
 )
 
 var snakeCase = regexp.MustCompile(`^[a-z][a-z0-9]*(_[a-z0-9]+)*$`)

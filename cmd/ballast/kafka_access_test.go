@@ -24,9 +24,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"software.sslmate.com/src/go-pkcs12"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // accessStory is a story on a real cluster that requires a client certificate, a login and ACLs.

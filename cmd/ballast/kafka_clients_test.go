@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // clientStory has one real broker, and a client that writes and reads like an application.

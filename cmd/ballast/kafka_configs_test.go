@@ -14,12 +14,12 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
-	"ballast/internal/wait"
 	"ballast/planner"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestConfigVerdictsMatchInTheSandbox(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 
 	"ballast/calculators/consumers"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
 )
 
 func TestConsumersOnRealKafka(t *testing.T) {

@@ -10,10 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/internal/wait"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 const megabyte = 1_000_000

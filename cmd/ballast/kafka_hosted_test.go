@@ -4,8 +4,8 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 )
 
 // everydayTasksNeedNoRightOnTheCluster gives ballast all rights on topics and

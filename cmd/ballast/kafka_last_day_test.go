@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 	"ballast/workflow"
 )
 

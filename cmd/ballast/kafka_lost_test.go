@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // adviceForLostPartitionsWorks destroys broker 2 with its disk, and follows the plan's advice. That broker

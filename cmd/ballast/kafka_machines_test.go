@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
 )
 
 const realPassword = "s3same-open"

@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 )
 
 // brokersAreMaintained restarts one broker and replaces another under

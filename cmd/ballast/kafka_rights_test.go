@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 )
 
 // documentedRight is a row of the table of rights in docs/operations.md.

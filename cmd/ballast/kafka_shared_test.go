@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
 )
 
 // Stories that need the same kind of cluster share one, because starting a cluster takes as long as a short

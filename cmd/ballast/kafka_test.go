@@ -14,10 +14,10 @@ import (
 	"sync"
 	"testing"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // story is the harness for tests on real Kafka. A test runs a sequence of commands with the built program, as

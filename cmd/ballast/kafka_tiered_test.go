@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"ballast/config/units"
-	"ballast/internal/wait"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // TestTieredStorageOnRealKafka compares the bytes of plans and of progress with those that reach

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 	"ballast/workflow"
 )
 

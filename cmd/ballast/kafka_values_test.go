@@ -9,10 +9,10 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {

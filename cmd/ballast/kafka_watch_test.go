@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	"ballast/internal/wait"
-	"ballast/plans"
-	"ballast/report/drift"
-	"ballast/state/clustertest/realkafka"
+	"ballast/planner/plans"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
+	"ballast/workflow/report/drift"
 )
 
 // reviewedDeployedWatched plays a team's day. The team reviews a plan from a snapshot, applies exactly that

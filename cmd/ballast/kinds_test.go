@@ -14,7 +14,7 @@ import (
 
 	"ballast/config"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/sandbox"
 )
@@ -108,9 +108,9 @@ type kindTest struct {
 // forEachKind runs a test for every kind of step that package plans declares.
 func forEachKind(t *testing.T, test func(k *kindTest)) {
 	t.Parallel()
-	declared := regexp.MustCompile(`(?m)^\t\w+ +Kind = "(\w+)"`).FindAllStringSubmatch(read("../../plans/step.go"), -1)
+	declared := regexp.MustCompile(`(?m)^\t\w+ +Kind = "(\w+)"`).FindAllStringSubmatch(read("../../planner/plans/step.go"), -1)
 	if len(declared) != len(kindCases) {
-		t.Fatalf("plans/step.go has %d kinds of steps, and kindCases has %d", len(declared), len(kindCases))
+		t.Fatalf("planner/plans/step.go has %d kinds of steps, and kindCases has %d", len(declared), len(kindCases))
 	}
 	for _, m := range declared {
 		t.Run(m[1], func(t *testing.T) {
@@ -175,14 +175,14 @@ func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
 		if !k.hasStep(p) {
 			k.Fatalf("the plan has the steps %+v", p.Steps)
 		}
-		checkSchema(k.T, planSchema, "docs/plan.schema.json", k.offline(exitDone, "plan", "-json"))
+		checkSchema(k.T, planSchema, "docs/schemas/plan.schema.json", k.offline(exitDone, "plan", "-json"))
 		k.checkDocument(p)
 		k.checkStale(p)
 		k.checkScope()
 		for _, format := range []string{formatText, formatMarkdown, formatHTML} {
 			k.expect(strings.Contains(k.offline(exitChanges, "plan", "-detailed-exitcode", "-full", "-format", format), k.shown), format+" does not show it")
 		}
-		checkSchema(k.T, driftSchema, "docs/drift.schema.json", k.offline(exitChanges, "drift", "-json"))
+		checkSchema(k.T, driftSchema, "docs/schemas/drift.schema.json", k.offline(exitChanges, "drift", "-json"))
 		k.checkMerge(p)
 		k.checkConflict()
 		report := k.run(exitDone, "apply", "-sandbox", kindsDir+"cluster.json", k.dir)
@@ -244,7 +244,7 @@ func (k *kindTest) checkMerge(p *plans.Plan) {
 	k.expect(rest.Empty(), "Snapshot in state/sandbox does not show it")
 	closesWithThePlan := k.key.Address.IsBroker()
 	k.expect(closesWithThePlan || strings.Contains(read(filepath.Join(b.dir, kindsJournal)), `"awaits":`),
-		"addStep in merge/work.go does not say which request closes its key")
+		"addStep in workflow/merge/work.go does not say which request closes its key")
 
 	file := filepath.Join(k.TempDir(), "after.json")
 	b.ballast(exitDone, "", "snapshot", "-out", file)

@@ -10,9 +10,9 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
+	"ballast/test/wait"
 )
 
 // clientAssignors maps the name of an assignor to its implementation in franz-go.

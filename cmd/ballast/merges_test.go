@@ -17,11 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 // day plays a working day of the example repository: teams open and merge pull requests on a fake forge, and

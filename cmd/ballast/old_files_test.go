@@ -13,9 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/apply/journal"
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // For each kind of step, testdata/kinds has files that an earlier build has written:

@@ -14,11 +14,11 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/planner"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/workflow"
+	"ballast/workflow/files"
 )
 
 func planCommand() *cli.Command {

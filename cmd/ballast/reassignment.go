@@ -9,9 +9,9 @@ import (
 
 	"ballast/config"
 	"ballast/config/hclfile"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
+	"ballast/workflow/files"
 )
 
 func reassignmentCommand() *cli.Command {

@@ -13,12 +13,12 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/config/units"
-	"ballast/internal/files"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/state/sandbox"
 	"ballast/workflow"
+	"ballast/workflow/files"
 )
 
 func sandboxCommand() *cli.Command {

@@ -19,11 +19,11 @@ import (
 	"ballast/calculators/allocation"
 	"ballast/calculators/consumers"
 	"ballast/calculators/sizing"
-	"ballast/plans"
-	"ballast/report/check"
-	"ballast/report/drift"
-	"ballast/report/topics"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/check"
+	"ballast/workflow/report/drift"
+	"ballast/workflow/report/topics"
 )
 
 // The schemas in docs are written by hand. They describe the JSON for users, and have ranges and
@@ -61,7 +61,7 @@ var typesWithOwnEncoding = []reflect.Type{
 
 func TestSchemasMatchTheirTypes(t *testing.T) {
 	t.Parallel()
-	files, _ := filepath.Glob("../../docs/*.schema.json")
+	files, _ := filepath.Glob("../../docs/schemas/*.schema.json")
 	if len(files) != len(documentTypes)+1 {
 		t.Errorf("each schema except that of snapshots needs an entry in documentTypes: %v", files)
 	}

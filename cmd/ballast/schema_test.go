@@ -12,11 +12,11 @@ import (
 	"ballast/state"
 )
 
-// schemaOf loads docs/NAME.schema.json.
+// schemaOf loads docs/schemas/NAME.schema.json.
 func schemaOf(t *testing.T, name string) *jsonschema.Resolved {
 	t.Helper()
 	var s jsonschema.Schema
-	if err := json.Unmarshal([]byte(read("../../docs/"+name+".schema.json")), &s); err != nil {
+	if err := json.Unmarshal([]byte(read("../../docs/schemas/"+name+".schema.json")), &s); err != nil {
 		t.Fatal(name, err)
 	}
 	resolved, err := s.Resolve(nil)

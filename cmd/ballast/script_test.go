@@ -15,9 +15,9 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"ballast/internal/files"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/workflow/files"
 )
 
 func TestMain(m *testing.M) {

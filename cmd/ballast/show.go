@@ -3,7 +3,7 @@ package main
 import (
 	"github.com/urfave/cli/v2"
 
-	"ballast/internal/files"
+	"ballast/workflow/files"
 )
 
 func showCommand() *cli.Command {

@@ -6,8 +6,8 @@ import (
 	"syscall"
 	"testing"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 )
 
 // SIGUSR2 doubles the throttle of the moves in progress, and SIGUSR1 halves it. No move is submitted again.

@@ -8,9 +8,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/internal/files"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow/files"
 )
 
 func snapshotCommand() *cli.Command {

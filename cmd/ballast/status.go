@@ -11,8 +11,8 @@ import (
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
-	"ballast/report/status"
 	"ballast/workflow"
+	"ballast/workflow/report/status"
 )
 
 func statusCommand() *cli.Command {
@@ -132,7 +132,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 	return nil
 }
 
-// statusDocument is the output of `ballast status -json`. docs/status.schema.json describes it.
+// statusDocument is the output of `ballast status -json`. docs/schemas/status.schema.json describes it.
 type statusDocument struct {
 	Format  string `json:"format"`
 	Version int    `json:"version"`

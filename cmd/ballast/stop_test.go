@@ -13,9 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // These are throttles for the 1.4 GB that the quickstart example copies.

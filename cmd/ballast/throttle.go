@@ -7,9 +7,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
+	"ballast/apply/temporary"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
-	"ballast/report/status"
 	"ballast/workflow"
 )
 
@@ -52,8 +52,8 @@ func clearThrottles(c *cli.Context, ws *workflow.Workspace) error {
 	o := eventOptions(c)
 	// In a text log, the events would only repeat the result.
 	o.Quiet = o.Quiet || !o.JSON
-	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]status.Throttle, error) {
-		return apply.ClearThrottles(ctx, env, func(t status.Throttle) (bool, error) {
+	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
+		return apply.ClearThrottles(ctx, env, func(t temporary.Throttle) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil
 			}

@@ -8,8 +8,8 @@ import (
 
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
-	"ballast/report/topics"
 	"ballast/state"
+	"ballast/workflow/report/topics"
 )
 
 func topicsCommand() *cli.Command {

@@ -12,11 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // liveValue returns the value of a quota or a broker default in a snapshot, or "" if it is not set.

@@ -10,7 +10,7 @@ import (
 
 	"ballast/apply"
 	"ballast/apply/event"
-	"ballast/report/status"
+	"ballast/workflow/report/status"
 )
 
 // Events are lines of JSON, and the last one is the result.

@@ -298,7 +298,7 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 	return expanded
 }
 
-// gitlabJob is the part of a job in ci/gitlab.yml that the tests read.
+// gitlabJob is the part of a job in .gitlab/ballast.yml that the tests read.
 type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
@@ -357,7 +357,7 @@ func readPipeline(t *testing.T, cluster string, inputs map[string]string) (jobs 
 	for _, include := range pipeline.Include {
 		if include.Inputs["cluster"] == cluster {
 			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
-			interpolate(t, "../../ci/gitlab.yml", include.Inputs, &jobs)
+			interpolate(t, "../../.gitlab/ballast.yml", include.Inputs, &jobs)
 		}
 	}
 	return jobs

@@ -13,7 +13,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/workflow"
 )
 

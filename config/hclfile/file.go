@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"ballast/config/diag"
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 	"ballast/internal/phrase"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
 
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 	"ballast/internal/phrase"
 )
 

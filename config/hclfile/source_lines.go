@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"ballast/config/internal/schema"
+	"ballast/config/schema"
 )
 
 // This file decides which source lines a message can quote. A line must be inside a block that cannot hold a

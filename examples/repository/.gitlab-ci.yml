@@ -18,7 +18,7 @@ spec:
 include:
   - project: OWNER/ballast
     ref: v0.1.0
-    file: ci/gitlab.yml
+    file: .gitlab/ballast.yml
     inputs:
       dir: kafka
       cluster: staging
@@ -30,7 +30,7 @@ include:
 
   - project: OWNER/ballast
     ref: v0.1.0
-    file: ci/gitlab.yml
+    file: .gitlab/ballast.yml
     inputs:
       dir: kafka
       cluster: prod

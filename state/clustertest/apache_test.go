@@ -7,10 +7,10 @@ import (
 	"testing"
 	"time"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestKafkasToolsSeeWhatBallastCreates(t *testing.T) {

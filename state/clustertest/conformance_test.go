@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
 )
 
 func TestMain(m *testing.M) {

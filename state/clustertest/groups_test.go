@@ -14,11 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"ballast/calculators/consumers"
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestGroupsInTheSandbox(t *testing.T) {

@@ -14,11 +14,11 @@ import (
 	"testing"
 	"time"
 
-	"ballast/internal/wait"
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
 )
 
 func TestALogInTheSandbox(t *testing.T) {

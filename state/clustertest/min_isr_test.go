@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
 )
 
 // minISR checks that a write with acks=all needs min.insync.replicas in sync. Since Kafka 3.7, it

@@ -12,8 +12,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"ballast/internal/wait"
 	"ballast/state"
+	"ballast/test/wait"
 )
 
 // suite is what one check of the conformance suite works with: its test and the cluster under test.

@@ -10,10 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // Keys of the requests about groups.

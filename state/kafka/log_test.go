@@ -17,11 +17,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/kafka/connection"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 func openLog(t *testing.T, c *kafka.Client) *kafka.Log {

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // produce writes n records of so many bytes to a partition.

@@ -7,9 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"ballast/internal/wait"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/test/wait"
 )
 
 // The keys of the requests that these tests are about.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"ballast/state"
-	"ballast/state/clustertest/realkafka"
+	"ballast/test/realkafka"
 )
 
 // tools runs Apache Kafka's own command line tools, one at a time.

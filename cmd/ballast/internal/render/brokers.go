@@ -13,9 +13,9 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // This file builds the tables of brokers that plans and status reports show.

@@ -8,7 +8,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
-	"ballast/report/check"
+	"ballast/workflow/report/check"
 )
 
 // Check writes the result of `ballast check`: the reasons for a failure, the brokers that would take over

@@ -13,8 +13,8 @@ import (
 	"ballast/calculators/allocation"
 	"ballast/calculators/consumers"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/findings"
 	"ballast/internal/phrase"
+	"ballast/planner/findings"
 	"ballast/state"
 )
 

@@ -10,8 +10,8 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/report/drift"
 	"ballast/state"
+	"ballast/workflow/report/drift"
 )
 
 // Drift writes the result of `ballast drift`. The differences that count as drift come before the temporary

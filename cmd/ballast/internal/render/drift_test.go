@@ -8,9 +8,9 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
-	"ballast/plans"
-	"ballast/report/drift"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/drift"
 )
 
 func TestDriftSaysWhatDiffersAndWhatIsUnknown(t *testing.T) {

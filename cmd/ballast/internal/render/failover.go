@@ -7,9 +7,9 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // This file shows what would happen if a broker, a rack or a site failed: how many partitions become

@@ -3,9 +3,9 @@ package render
 import (
 	"testing"
 
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 func TestAPlanNamesTheFailuresWhoseLoadIsKnownBeforeAndAfter(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // History writes the result of `ballast history`: each run in the journal, with its result, its author and its

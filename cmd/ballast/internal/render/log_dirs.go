@@ -7,9 +7,9 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // This file builds the tables of log dirs that plans and status reports show for brokers with several of them.

@@ -8,7 +8,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -10,7 +10,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
-	"ballast/merge"
-	"ballast/plans"
+	"ballast/planner/plans"
+	"ballast/workflow/merge"
 )
 
 // This file shows the settings that a pull request or its merge changes. A key (plans.Key) identifies one such

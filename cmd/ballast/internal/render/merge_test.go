@@ -7,8 +7,8 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
-	"ballast/merge"
-	"ballast/plans"
+	"ballast/planner/plans"
+	"ballast/workflow/merge"
 )
 
 func TestAJobFoldsThePendingChangesOfEarlierMerges(t *testing.T) {

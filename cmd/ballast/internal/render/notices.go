@@ -10,9 +10,9 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/internal/lists"
-	"ballast/plans"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 )
 
 // This file orders, merges and writes notices. A notice is an error, a warning, or the announcement that a

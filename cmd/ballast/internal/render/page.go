@@ -13,9 +13,9 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 //go:embed html/page.html

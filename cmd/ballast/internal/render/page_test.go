@@ -13,12 +13,13 @@ import (
 	"testing"
 	"time"
 
+	"ballast/apply/temporary"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 func pageOf(t *testing.T, p *plans.Plan) string {
@@ -242,7 +243,7 @@ func drainStatus() *status.Report {
 	for i := range 1500 {
 		topic := fmt.Sprint("payments.ledger-entries.v", i)
 		r.Moves = append(r.Moves, status.Move{TopicPartition: state.TopicPartition{Topic: topic}, Target: []state.BrokerID{1}, Adding: []state.BrokerID{1}, Removing: []state.BrokerID{10}})
-		r.Throttles = append(r.Throttles, status.Throttle{Resource: state.ConfigResource{Type: state.TopicResource, Name: topic}, Name: state.LeaderList, Value: fmt.Sprint(i, ":1")})
+		r.Throttles = append(r.Throttles, temporary.Throttle{Resource: state.ConfigResource{Type: state.TopicResource, Name: topic}, Name: state.LeaderList, Value: fmt.Sprint(i, ":1")})
 		r.Unread = append(r.Unread, status.Unread{What: "topic_config", Name: topic, Reason: "denied"})
 	}
 	return r

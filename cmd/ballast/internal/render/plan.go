@@ -10,7 +10,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file orders, groups and describes the changes of topics. The text, Markdown and HTML formats all use

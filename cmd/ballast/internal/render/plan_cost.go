@@ -12,8 +12,8 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/planner/schedule"
-	"ballast/plans"
 )
 
 // This file describes what a plan costs: its steps, the data that it copies, and the time that it takes.

@@ -8,7 +8,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // HTML writes a plan as one web page.

@@ -12,7 +12,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // A pull request comment has an overview, followed by collapsed details. These limits keep the overview

@@ -12,7 +12,7 @@ import (
 	"ballast/config"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file has the parts of a plan that a pull request needs: its title, and the diff of blocks that change

@@ -13,7 +13,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file sums up a plan in one line.

@@ -11,11 +11,11 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/internal/lists"
-	"ballast/plans"
-	"ballast/report/status"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 func ptr[T any](v T) *T { return &v }
@@ -327,7 +327,7 @@ func TestAPlanWithoutChangesSaysWhy(t *testing.T) {
 }
 
 func TestEveryKindOfStepHasAVerb(t *testing.T) {
-	source, err := os.ReadFile("../../../../plans/step.go")
+	source, err := os.ReadFile("../../../../planner/plans/step.go")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,7 +338,7 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 		}
 	}
 	if len(kinds) != len(stepVerbs) {
-		t.Errorf("plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
+		t.Errorf("planner/plans/step.go has %d kinds, and stepVerbs has %d", len(kinds), len(stepVerbs))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file shows the changes of plain values in all formats. A plain value is a setting that is only a key

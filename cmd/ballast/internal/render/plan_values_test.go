@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -14,7 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 // This file writes how a run of apply, cancel or elect has ended.

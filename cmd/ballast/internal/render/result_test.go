@@ -7,7 +7,7 @@ import (
 	"ballast/apply"
 	"ballast/apply/event"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/plans"
+	"ballast/planner/plans"
 )
 
 func TestReportsSayHowLongTheRunTook(t *testing.T) {

@@ -9,10 +9,10 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/findings"
 	"ballast/internal/phrase"
-	"ballast/report/status"
+	"ballast/planner/findings"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // Status writes the result of `ballast status` for a terminal. The progress of an apply comes first, and

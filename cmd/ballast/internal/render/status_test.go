@@ -5,11 +5,12 @@ import (
 	"strings"
 	"testing"
 
+	"ballast/apply/temporary"
 	"ballast/apply/throttle"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
-	"ballast/report/status"
 	"ballast/state"
+	"ballast/workflow/report/status"
 )
 
 // statusText renders a status report as text for a terminal.
@@ -125,7 +126,7 @@ func TestACommandStaysWithTheWordBeforeItsColon(t *testing.T) {
 }
 
 func TestStatusCountsMovesOfBothKindsAndThrottles(t *testing.T) {
-	r := &status.Report{Moves: []status.Move{{}}, LogDirMoves: []status.LogDirMove{{}, {}}, Throttles: []status.Throttle{{}}}
+	r := &status.Report{Moves: []status.Move{{}}, LogDirMoves: []status.LogDirMove{{}, {}}, Throttles: []temporary.Throttle{{}}}
 	checkShown(t, statusText(t, r), true, "3 moves in progress, 1 throttle set.")
 	r.Unread = []status.Unread{{What: state.PartBrokerConfig, Name: "1"}}
 	checkShown(t, statusText(t, r), true, "3 moves in progress, at least 1 throttle set.")

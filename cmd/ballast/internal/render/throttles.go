@@ -5,16 +5,16 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/apply/temporary"
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
-	"ballast/report/status"
 	"ballast/state"
 )
 
 // This file shows the replication throttles in a status report.
 
-func writeThrottles(t *layout.Writer, list []status.Throttle) {
+func writeThrottles(t *layout.Writer, list []temporary.Throttle) {
 	if len(list) == 0 {
 		return
 	}
@@ -29,13 +29,13 @@ func writeThrottles(t *layout.Writer, list []status.Throttle) {
 
 // throttleTable returns a table with a row for each distinct value of each throttle config. A config with many
 // values, such as the replica lists of a drain, gets a single row.
-func throttleTable(o layout.Options, list []status.Throttle) layout.Table {
+func throttleTable(o layout.Options, list []temporary.Throttle) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
-	describe := func(value string, same []status.Throttle) {
+	describe := func(value string, same []temporary.Throttle) {
 		out.Add(QuoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), throttledResources(o, same))
 	}
-	for _, kind := range lists.GroupBy(list, func(t status.Throttle) string { return t.Name + Initiator(t.Ours) }) {
-		values := lists.GroupBy(kind, func(t status.Throttle) string { return t.Value })
+	for _, kind := range lists.GroupBy(list, func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }) {
+		values := lists.GroupBy(kind, func(t temporary.Throttle) string { return t.Value })
 		if o.ShownCount(len(values), layout.FoldSimilar) < len(values) {
 			describe(valueRange(kind), kind)
 			continue
@@ -48,10 +48,10 @@ func throttleTable(o layout.Options, list []status.Throttle) layout.Table {
 }
 
 // throttledResources names the brokers or topics that have a throttle, or counts them.
-func throttledResources(o layout.Options, same []status.Throttle) string {
+func throttledResources(o layout.Options, same []temporary.Throttle) string {
 	switch {
 	case o.ShownCount(len(same), 1) == len(same):
-		return phrase.Fold(same, len(same), func(t status.Throttle) string { return Resource(t.Resource) })
+		return phrase.Fold(same, len(same), func(t temporary.Throttle) string { return Resource(t.Resource) })
 	case same[0].Resource.Type == state.TopicResource:
 		return phrase.Count(len(same), "topic")
 	}
@@ -60,7 +60,7 @@ func throttledResources(o layout.Options, same []status.Throttle) string {
 
 // valueRange sums up the values of one throttle config as a range of rates, or as "various" if they are not
 // rates.
-func valueRange(kind []status.Throttle) string {
+func valueRange(kind []temporary.Throttle) string {
 	var rates []int64
 	for _, t := range kind {
 		rate, err := strconv.ParseInt(t.Value, 10, 64)

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/findings"
 	"ballast/internal/phrase"
-	"ballast/report/topics"
+	"ballast/planner/findings"
+	"ballast/workflow/report/topics"
 )
 
 // Topics writes the result of `ballast topics`: the topics of a cluster, or their totals by team.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/report/topics"
+	"ballast/workflow/report/topics"
 )
 
 func TestTopicsSayWhichPeriodTheirTrafficCovers(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"github.com/mattn/go-runewidth"
 	"github.com/sergi/go-diff/diffmatchpatch"
 
-	"ballast/plans"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 

@@ -1,0 +1,373 @@
+package disks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Disks tracks the free space of each log dir, and the space that copies in progress still need. Kafka
+// does not check this itself. A copy that fills a log dir takes it offline, with all of its replicas.
+type Disks struct {
+	session *session.Session
+	job     *step.Job
+
+	Dirs   map[state.BrokerID][]*LogDir
+	Logs   map[Replica]ReplicaLog
+	Claims map[Replica]*Claim
+	// failures counts how often in a row each broker has refused ballast's choice of a log dir.
+	failures map[state.BrokerID]int
+}
+
+// LogDir is a log dir as it was last read.
+type LogDir struct {
+	state.LogDir
+	Broker state.BrokerID
+	// Closed is true if the log dir must get no new replicas, because the plan says so or Kafka has
+	// refused it.
+	Closed bool
+	Claims []*Claim
+	// refill is how many bytes its out-of-sync replicas must still fetch.
+	refill int64
+}
+
+// ReplicaLog is what a broker has reported about one of its replicas. Dir is nil if the broker has not
+// reported the replica.
+type ReplicaLog struct {
+	Dir   *LogDir
+	Bytes int64
+	// Future is the log dir that the replica is moving to, or nil. FutureBytes have arrived there.
+	Future      *LogDir
+	FutureBytes int64
+}
+
+// Claim is the space that a copy in progress needs in a log dir.
+type Claim struct {
+	Replica
+	Dir *LogDir
+	// Size is the size of the whole replica in bytes.
+	Size int64
+	// Left is how many bytes were still missing at the last reading of the broker. The log dir's free
+	// space is from the same reading, so the two can be compared.
+	Left int64
+}
+
+// Gate is the name of the gate that waits for space.
+const Gate = "disk"
+
+// New returns the Disks of a run, with the log dirs and replica sizes in the session's view.
+func New(s *session.Session, job *step.Job) *Disks {
+	d := &Disks{
+		session:  s,
+		job:      job,
+		Dirs:     map[state.BrokerID][]*LogDir{},
+		Logs:     map[Replica]ReplicaLog{},
+		Claims:   map[Replica]*Claim{},
+		failures: map[state.BrokerID]int{},
+	}
+	for _, b := range s.View.Brokers {
+		d.Store(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})
+	}
+	for tp, p := range s.View.Partitions {
+		for id, bytes := range p.Copied {
+			d.Logs[Replica{tp, id}] = ReplicaLog{Dir: d.Dir(id, s.View.Broker(id).LogDirOf(p)), Bytes: bytes}
+		}
+	}
+	for id, partitions := range d.lagging() {
+		d.countRefill(id, partitions)
+	}
+	return d
+}
+
+// Dir returns the log dir of a broker with the given path, or nil if it is unknown.
+func (d *Disks) Dir(id state.BrokerID, path string) *LogDir {
+	for _, dir := range d.Dirs[id] {
+		if dir.Path == path {
+			return dir
+		}
+	}
+	return nil
+}
+
+// Store updates a broker's log dirs, replicas and claims from its answer. The argument asked lists the
+// partitions in the request. If the answer lacks one of them, the broker does not have that replica.
+func (d *Disks) Store(asked []state.TopicPartition, answer state.BrokerLogDirs) {
+	id := answer.Broker
+	for _, dir := range d.Dirs[id] {
+		dir.Offline = true // The next loop resets this for each log dir that the broker still lists.
+	}
+	for _, shown := range answer.Dirs {
+		dir := d.Dir(id, shown.Path)
+		if dir == nil {
+			dir = &LogDir{Broker: id, Closed: d.job.Plan.ClosesLogDir(id, shown.Path)}
+			d.Dirs[id] = append(d.Dirs[id], dir)
+		}
+		dir.LogDir = shown
+	}
+	for _, tp := range asked {
+		delete(d.Logs, Replica{tp, id})
+	}
+	for _, r := range answer.Replicas {
+		key := Replica{r.TopicPartition, id}
+		log := d.Logs[key]
+		if r.Future {
+			log.Future = d.Dir(id, r.Dir)
+			log.FutureBytes = r.Bytes
+		} else {
+			log.Dir = d.Dir(id, r.Dir)
+			log.Bytes = r.Bytes
+		}
+		d.Logs[key] = log
+	}
+	for _, tp := range asked {
+		if c := d.Claims[Replica{tp, id}]; c != nil {
+			d.Claim(c.Replica, c.Dir, c.Size)
+		}
+	}
+}
+
+// Read asks each broker in the map for its log dirs and the sizes of the listed partitions, and stores the
+// answers. It first extends the map's lists with the partitions that each broker is still copying or
+// catching up on. A broker that does not answer is missing from the result.
+func (d *Disks) Read(ask map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs {
+	for r := range d.Claims {
+		if ask[r.Broker] != nil {
+			ask[r.Broker] = append(ask[r.Broker], r.TopicPartition)
+		}
+	}
+	lagging := d.lagging()
+	for id, partitions := range ask {
+		partitions = append(partitions, lagging[id]...)
+		slices.SortFunc(partitions, state.TopicPartition.Compare)
+		ask[id] = slices.Compact(partitions)
+	}
+	answers := d.session.Cluster.ReplicaSizes(d.session.ReadCtx, ask)
+	for id, answer := range answers {
+		d.Store(ask[id], answer)
+		d.countRefill(id, lagging[id])
+	}
+	return answers
+}
+
+// Claim reserves space in a log dir for a copy, and replaces the replica's earlier claim. The size is that
+// of the whole replica, in bytes. If dir is nil, the log dir is unknown, and nothing is reserved.
+func (d *Disks) Claim(r Replica, dir *LogDir, size int64) {
+	d.Release(r)
+	if dir == nil {
+		return
+	}
+	c := &Claim{Replica: r, Dir: dir, Size: size, Left: size}
+	switch log := d.Logs[r]; dir {
+	case log.Dir:
+		c.Left = max(0, size-log.Bytes)
+	case log.Future:
+		c.Left = max(0, size-log.FutureBytes)
+	}
+	d.Claims[r] = c
+	dir.Claims = append(dir.Claims, c)
+}
+
+// Release ends the claim of a copy, if it has one.
+func (d *Disks) Release(r Replica) {
+	if c := d.Claims[r]; c != nil {
+		c.Dir.Claims = slices.DeleteFunc(c.Dir.Claims, func(other *Claim) bool { return other == c })
+		delete(d.Claims, r)
+	}
+}
+
+// Complete ends the claim of a copy that has finished. It subtracts the bytes that have arrived since the
+// last reading from the log dir's free space.
+func (d *Disks) Complete(r Replica) {
+	if c := d.Claims[r]; c != nil {
+		c.Dir.Usable.Bytes = max(0, c.Dir.Usable.Bytes-c.Left)
+		d.Release(r)
+	}
+}
+
+// minFreeBytes returns how much free space a copy in progress needs to continue. That is what it has left
+// to copy, plus a reserve so that it does not end on a full disk. The reserve is half of the copy's
+// headroom, but at most 1 % of the disk.
+func (d *Disks) minFreeBytes(c *Claim) int64 {
+	reserve := (d.withHeadroom(c.Size) - c.Size) / 2
+	return c.Left + min(reserve, c.Dir.Total.Bytes/100)
+}
+
+func (d *Disks) withHeadroom(bytes int64) int64 {
+	return state.DiskNeeded(bytes, d.job.Limits.DiskHeadroom)
+}
+
+// Unclaimed returns the free bytes of a log dir that neither copies in progress nor out-of-sync replicas
+// need. The result can be negative.
+func (d *Disks) Unclaimed(dir *LogDir) int64 {
+	free := dir.Usable.Bytes - dir.refill
+	for _, c := range dir.Claims {
+		free -= max(d.withHeadroom(c.Left), d.minFreeBytes(c))
+	}
+	return free
+}
+
+func (d *Disks) compareUnclaimed(a, b *LogDir) int {
+	return cmp.Compare(d.Unclaimed(a), d.Unclaimed(b))
+}
+
+// Fits reports whether a log dir has enough unclaimed space for a new copy, with headroom. It returns true
+// if the free space is unknown, as before Kafka 3.3. The plan warns of that case.
+func (d *Disks) Fits(dir *LogDir, size int64) bool {
+	return !dir.Usable.Known || max(0, d.Unclaimed(dir)) >= d.withHeadroom(size)
+}
+
+// NoSpace returns the blocker of a copy that does not fit.
+func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event.Blocker {
+	afterRefill := ""
+	if dir.refill > 0 {
+		afterRefill = fmt.Sprintf(" once it has fetched %s for replicas out of sync", phrase.Bytes(dir.refill))
+	}
+	return event.ClusterBlocker(Gate, dir.Broker, "Free space on it.",
+		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
+		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
+}
+
+// WhyUnsafe returns the reason why not all copies into a log dir can continue, or "" if they can.
+func (d *Disks) WhyUnsafe(dir *LogDir) string {
+	needed := dir.refill
+	for _, c := range dir.Claims {
+		needed += d.minFreeBytes(c)
+	}
+	switch {
+	case dir.Offline:
+		return fmt.Sprintf("%s has failed", dir)
+	case dir.Usable.Known && needed > dir.Usable.Bytes:
+		return fmt.Sprintf("%s has only %s free, but the copies to it still need %s",
+			dir, phrase.Bytes(dir.Usable.Bytes), phrase.Bytes(needed))
+	}
+	return ""
+}
+
+func (dir *LogDir) String() string {
+	return fmt.Sprintf("log dir %q of broker %d", dir.Path, dir.Broker)
+}
+
+// Open reports whether the log dir can get new replicas.
+func (dir *LogDir) Open() bool { return dir.AcceptsReplicas() && !dir.Closed }
+
+// maxFailures is how often a broker can refuse the choice of a log dir before ballast
+// leaves that choice to Kafka.
+const maxFailures = 3
+
+// CanChoose reports whether ballast chooses the log dirs of a broker's new replicas.
+func (d *Disks) CanChoose(id state.BrokerID) bool {
+	return len(d.Dirs[id]) > 1 && d.failures[id] < maxFailures && d.session.Cluster.Supports(state.AlterLogDirsAPI)
+}
+
+// Choose returns the log dir for a new copy on a broker. That is the planned one if the copy fits there,
+// and otherwise the one with the most unclaimed space. If ballast cannot choose, Kafka may pick any log
+// dir, so Choose returns the one with the least space. It returns nil if no log dir accepts replicas.
+func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
+	open := lists.Filter(d.Dirs[id], (*LogDir).Open)
+	switch dir := d.Dir(id, planned); {
+	case len(open) == 0:
+		return nil
+	case !d.CanChoose(id):
+		return slices.MinFunc(open, d.compareUnclaimed)
+	case dir != nil && dir.Open() && d.Fits(dir, size):
+		return dir
+	}
+	return slices.MaxFunc(open, d.compareUnclaimed)
+}
+
+// Assignment returns the plan's assignment for a partition, or the zero value if there is none.
+func (d *Disks) Assignment(tp state.TopicPartition) plans.Assignment {
+	if c := d.job.Changes[tp.Topic]; c != nil {
+		if a := c.Assignment(tp.Partition); a != nil {
+			return *a
+		}
+	}
+	return plans.Assignment{}
+}
+
+// PlannedDirs returns the log dirs that the plan has for the new replicas of a partition.
+func (d *Disks) PlannedDirs(tp state.TopicPartition) state.ReplicaDirs {
+	return d.Assignment(tp).LogDirs
+}
+
+// AssignLogDirs sends the chosen log dirs of replicas to their brokers. It returns the partitions for
+// which a broker has refused the choice. The error is set only if the run must stop writing.
+func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicPartition]bool, error) {
+	errs, err := AlterLogDirs(d.session, journal.OpChooseLogDir, choices)
+	failed := map[state.TopicPartition]bool{}
+	counted := map[state.BrokerID]bool{}
+	for i, e := range errs {
+		id := choices[i].Broker
+		// Kafka answers with an error if the replica does not exist yet, but remembers the choice.
+		if e == nil || errors.Is(e, kerr.ReplicaNotAvailable) || errors.Is(e, kerr.UnknownTopicOrPartition) {
+			d.failures[id] = 0
+			continue
+		}
+		failed[choices[i].TopicPartition] = true
+		switch {
+		case errors.Is(e, kerr.KafkaStorageError), errors.Is(e, kerr.InvalidReplicaAssignment):
+			d.Dir(id, choices[i].Path).Closed = true // The log dir has just failed, or was cordoned.
+		case !counted[id]:
+			counted[id] = true
+			d.failures[id]++
+			if !d.CanChoose(id) {
+				d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
+					"Copies to it now start only if they fit into each of them", id, e)
+			}
+		}
+	}
+	return failed, err
+}
+
+// AssignNewPartitions sends the planned log dirs for the partitions that the given tasks create. If a
+// broker refuses, the tasks continue and Kafka chooses, because an empty replica cannot fill a disk.
+func (d *Disks) AssignNewPartitions(tasks []*step.Task) error {
+	var choices []state.AlterLogDir
+	for _, m := range slices.Concat(lists.Map(tasks, func(t *step.Task) []plans.Move { return t.Step.Moves })...) {
+		for _, planned := range d.PlannedDirs(m.Key()) {
+			if dir := d.Choose(planned.Broker, planned.Path, 0); dir != nil && d.CanChoose(dir.Broker) {
+				choices = append(choices, dir.Request(m.Key()))
+			}
+		}
+	}
+	_, err := d.AssignLogDirs(choices)
+	return err
+}
+
+// Request returns the request that puts a partition's replica into the log dir.
+func (dir *LogDir) Request(tp state.TopicPartition) state.AlterLogDir {
+	return state.AlterLogDir{TopicPartition: tp, Broker: dir.Broker, Path: dir.Path}
+}
+
+// AlterLogDirs sends a request to set log dirs, and records it in the journal as op. It is for writes that
+// are not steps of the plan. Its results are those of session.Session.Write.
+func AlterLogDirs(s *session.Session, op journal.Op, alters []state.AlterLogDir) ([]error, error) {
+	if len(alters) == 0 {
+		return nil, nil
+	}
+	return s.Write(journal.Write{Op: op, LogDirs: alters}, len(alters), func(ctx context.Context) ([]error, error) {
+		return s.Cluster.AlterLogDirs(ctx, alters)
+	})
+}
+
+// Replica identifies the replica of a partition on one broker.
+type Replica struct {
+	state.TopicPartition
+	Broker state.BrokerID
+}
+
+// ReplicaOf returns the replica of a partition on a broker.
+func ReplicaOf(tp state.TopicPartition, id state.BrokerID) Replica { return Replica{tp, id} }

@@ -1,0 +1,15 @@
+package health
+
+import (
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/state"
+)
+
+func (h *Health) TargetsGate(brokers []state.BrokerID) *event.Blocker { return h.targetsGate(brokers) }
+
+func (h *Health) EligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
+	return h.eligibleLeadersGate(tp)
+}
+
+func (h *Health) SetSnapshotWithELR(v *session.View) { h.fullView = v }

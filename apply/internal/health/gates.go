@@ -1,0 +1,79 @@
+package health
+
+import (
+	"slices"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/step"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has the health gates for moves and for new partitions. The kinds of step call them from their
+// method Gate. A gate that is open returns nil. A gate that is closed returns a Blocker, which says why
+// the task must wait and what an operator can do.
+
+// MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
+// from, live target brokers, and no other move of the same partition.
+//
+// A move that adds live replicas is a repair, and needs nothing else. Other moves also wait until the
+// replicas that they keep are in sync, and until the cluster is healthy.
+func (h *Health) MoveGate(m plans.Move) *event.Blocker {
+	tp := m.Key()
+	p := h.View.Partition(tp)
+	if p.InFlight() {
+		return ForeignMove(tp, p)
+	}
+	if p.Leader == state.NoLeader {
+		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from").
+			LastingIf(h.WasOffline[tp])
+	}
+	added := state.Without(m.After, m.Before)
+	if down := h.targetsGate(added); down != nil {
+		return down
+	}
+	addsLiveReplicas := len(h.View.Online(p, m.After)) > len(h.View.Online(p, m.Before))
+	if addsLiveReplicas {
+		return nil
+	}
+	// The replicas that stay must be in sync. Otherwise the move hangs before Kafka 4.3, and from 4.3 on
+	// it can end with fewer live replicas than it began with.
+	kept := state.Without(m.After, added)
+	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
+		return event.PartitionBlocker("in_sync", tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).
+			LastingIf(h.IsLost(p, behind[0]))
+	}
+	if h.Unhealthy != nil || len(added) == 0 {
+		return h.Unhealthy
+	}
+	for _, id := range append(added, p.Leader) {
+		if busy := h.CatchingUp[id]; busy != nil {
+			return busy
+		}
+	}
+	return nil
+}
+
+// targetsGate closes if a broker that should get a replica is down. Kafka would accept such a move, but
+// the move could not finish until the broker returns.
+func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
+	for _, id := range brokers {
+		if !h.View.Alive[id] {
+			return event.ClusterBlocker("targets_alive", id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
+				LastingIf(h.WasDead[id])
+		}
+	}
+	return nil
+}
+
+// NewPartitionsGate waits until every broker of the new partitions is up.
+func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
+	return h.targetsGate(slices.Concat(step.ReplicaLists(partitions)...))
+}
+
+// ForeignMove returns the blocker for a partition that another tool is moving.
+func ForeignMove(tp state.TopicPartition, p *state.Partition) *event.Blocker {
+	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelAllCommand,
+		"another tool is moving it to %v", p.Target())
+}

@@ -1,0 +1,168 @@
+package health
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Health tracks the problems that have appeared in the cluster since the plan's first write, for the
+// gates. Problems that existed before then do not close the cluster-wide gate, so that a plan can repair
+// an unhealthy cluster.
+type Health struct {
+	session *session.Session
+	// View is the view of the last call of Update.
+	View *session.View
+	// fullView caches the result of wholeCluster.
+	fullView *session.View
+	limits   config.Apply
+	// MinISR has the min ISR of each topic whose configs are readable. It ignores values that ballast has
+	// lowered temporarily.
+	MinISR map[string]int
+
+	// This group of fields describes the cluster before the first write.
+	WasDead       map[state.BrokerID]bool
+	WasOffline    map[state.TopicPartition]bool
+	WasUnderMin   map[state.TopicPartition]bool
+	hadPartitions map[string]int
+
+	// UnderReplicated is the number of partitions with a replica that is out of sync.
+	UnderReplicated int
+	// behindSince is when each partition was first seen with a replica that is catching up.
+	behindSince map[state.TopicPartition]time.Time
+	// Unhealthy is set while partitions have newly lost their leader or fallen below their min ISR.
+	Unhealthy *event.Blocker
+	// CatchingUp has a blocker for each broker that sends or receives data for a replica that is catching
+	// up.
+	CatchingUp map[state.BrokerID]*event.Blocker
+}
+
+// New returns the Health for a job. The argument before lists the problems that existed before the plan's
+// first write.
+func New(s *session.Session, job *step.Job, before journal.Baseline) *Health {
+	v := job.Initial
+	h := &Health{
+		session:       s,
+		fullView:      &session.View{},
+		limits:        job.Limits,
+		MinISR:        v.MinISRs(),
+		WasDead:       lists.Set(before.Dead),
+		WasOffline:    lists.Set(before.Offline),
+		WasUnderMin:   lists.Set(before.UnderMinISR),
+		hadPartitions: map[string]int{},
+		behindSince:   map[state.TopicPartition]time.Time{},
+		CatchingUp:    map[state.BrokerID]*event.Blocker{},
+	}
+	for _, t := range v.Topics {
+		h.hadPartitions[t.Name] = len(t.Partitions)
+	}
+	h.Update(v)
+	return h
+}
+
+// Baseline returns the brokers and partitions that are unhealthy in a view.
+func Baseline(v *session.View) (b journal.Baseline) {
+	for _, broker := range v.Brokers {
+		if !broker.Alive {
+			b.Dead = append(b.Dead, broker.ID)
+		}
+	}
+	minISR := v.MinISRs()
+	for tp, p := range v.Partitions {
+		if p.Leader == state.NoLeader {
+			b.Offline = append(b.Offline, tp)
+		} else if p.UnderMinISR(minISR[tp.Topic]) {
+			b.UnderMinISR = append(b.UnderMinISR, tp)
+		}
+	}
+	return b
+}
+
+// Update recomputes the cluster's problems from a new view. After a problem has ended, its gate stays
+// closed for the time in gate_settle.
+func (h *Health) Update(v *session.View) {
+	h.View = v
+	h.UnderReplicated = 0
+	expired := func(blocker *event.Blocker) bool { return !v.At.Before(blocker.Until) }
+	maps.DeleteFunc(h.CatchingUp, func(_ state.BrokerID, blocker *event.Blocker) bool { return expired(blocker) })
+	var outages []*event.Blocker
+	for tp, p := range v.Partitions {
+		healthy := len(p.ISR) == len(p.Replicas) && p.Leader != state.NoLeader
+		// A partition that was just created has no leader for a moment, which is not an outage.
+		isNew := int(tp.Partition) >= h.hadPartitions[tp.Topic]
+		if healthy || isNew {
+			delete(h.behindSince, tp)
+			continue
+		}
+		if len(p.OutOfSync()) > 0 {
+			h.UnderReplicated++
+		}
+		if blocker := h.newOutage(tp, p); blocker != nil {
+			outages = append(outages, blocker)
+		}
+		h.noteCatchingUp(tp, p)
+	}
+	if len(outages) > 0 {
+		h.Unhealthy = outages[0]
+		h.Unhealthy.More = outages[1:]
+		h.Unhealthy.Until = v.At.Add(h.limits.GateSettle.Duration())
+	} else if h.Unhealthy != nil && expired(h.Unhealthy) {
+		h.Unhealthy = nil
+	}
+}
+
+// newOutage returns a blocker if a partition has lost its leader, or has fallen below its min ISR, since
+// the first write. Otherwise it returns nil.
+func (h *Health) newOutage(tp state.TopicPartition, p *state.Partition) *event.Blocker {
+	switch minISR := h.MinISR[tp.Topic]; {
+	case h.WasOffline[tp]:
+	case p.Leader == state.NoLeader:
+		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start one of its brokers.", "it lost its leader")
+	case p.UnderMinISR(minISR) && !h.WasUnderMin[tp]:
+		return event.PartitionBlocker("min_isr", tp, event.NoBroker, "Check its brokers, their disks and their network.",
+			"it has only %s in sync, fewer than min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), minISR)
+	}
+	return nil
+}
+
+// noteCatchingUp adds a partition's leader and its lagging replicas to h.CatchingUp, so that no new copy
+// competes with them. It stops doing so after gate_timeout. Otherwise one stuck replica would block all
+// moves on its brokers.
+func (h *Health) noteCatchingUp(tp state.TopicPartition, p *state.Partition) {
+	now := h.View.At
+	behind := h.View.CatchingUp(p)
+	if len(behind) == 0 || p.Leader == state.NoLeader {
+		delete(h.behindSince, tp)
+		return
+	}
+	if h.behindSince[tp].IsZero() {
+		h.behindSince[tp] = now
+	}
+	if now.Sub(h.behindSince[tp]) > h.limits.GateTimeout.Duration() {
+		return
+	}
+	busy := event.PartitionBlocker("under_replicated", tp, behind[0], event.WaitForReplica,
+		"its replica on broker %d is catching up", behind[0])
+	busy.Until = now.Add(h.limits.GateSettle.Duration())
+	for _, id := range append(behind, p.Leader) {
+		h.CatchingUp[id] = busy
+	}
+}
+
+// IsLost reports whether the replica of p on a broker is not expected to come back. That is the case if
+// its log dir has failed, or if its broker has been down since before the first write.
+func (h *Health) IsLost(p *state.Partition, id state.BrokerID) bool {
+	if h.View.Alive[id] {
+		return slices.Contains(p.Offline, id)
+	}
+	return h.WasDead[id]
+}

@@ -1,0 +1,152 @@
+package health
+
+import (
+	"maps"
+	"slices"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file has the gates for changes of min.insync.replicas. They apply when a step changes the value,
+// when ballast lowers it temporarily for a copy, and when ballast restores it afterwards.
+
+const minISRChangeGate = "min_isr_change"
+
+// MinISRGate returns what a change of a topic's min ISR must wait for, or nil. A 0 for the old or the new
+// value means that it is unknown, which closes the gate.
+//
+// The change must not make a partition refuse writes that it accepts now. Every change also clears the
+// eligible leader replicas (KIP-966), so it waits while a partition without a leader has such replicas.
+func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
+	t := h.session.View.Topic(topic)
+	if t == nil || h.session.View.Unconfirmed[topic] || before == 0 || after == 0 {
+		return MinISRUnknown(topic)
+	}
+	return h.partitionsGate(t, before, after)
+}
+
+// DefaultMinISRGate is like MinISRGate, for the cluster's default. Every topic without an override
+// inherits the new value. The change also clears the eligible leader replicas of all other topics.
+func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
+	whole := h.wholeCluster()
+	if len(whole.Brokers) == 0 || after == 0 {
+		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "the topics that inherit it cannot be read")
+	}
+	for i := range whole.Topics {
+		t := &whole.Topics[i]
+		before, known := t.MinISR()
+		inherited := after
+		if !known {
+			before = 1 // Assume the worst case: the topic inherits the default, and accepts writes now.
+		} else if t.Config[state.MinISRConfig].Source == state.SourceTopic {
+			inherited = before
+		}
+		if closed := h.partitionsGate(t, before, inherited); closed != nil {
+			return closed
+		}
+	}
+	return nil
+}
+
+// partitionsGate checks each partition of a topic for a change of its min ISR between two known values.
+func (h *Health) partitionsGate(t *state.Topic, before, after int) *event.Blocker {
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
+		if p.Leader == state.NoLeader {
+			if closed := h.eligibleLeadersGate(tp); closed != nil {
+				return closed
+			}
+			continue
+		}
+		if h.session.View.Writable(p, before) && !h.session.View.Writable(p, after) {
+			behind := state.Without(p.Replicas, p.ISR)
+			canCatchUp := slices.ContainsFunc(behind, func(b state.BrokerID) bool { return !h.IsLost(p, b) })
+			return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Wait for its replicas, or start their brokers.",
+				"it has %s in sync, fewer than the new min.insync.replicas = %d", phrase.Count(len(p.ISR), "replica"), after).
+				LastingIf(!canCatchUp && len(behind) > 0)
+		}
+	}
+	return nil
+}
+
+// MinISRUnknown returns the blocker for a topic whose min ISR cannot be read.
+func MinISRUnknown(topic string) *event.Blocker {
+	return event.ClusterBlocker("unknown", event.NoBroker,
+		"Check that the brokers answer, and that ballast has DescribeConfigs on the topic and the cluster.",
+		"%s cannot be read", temporary.MinISRKey(topic))
+}
+
+// MinISRHoldGate is like MinISRGate, for lowering a min ISR temporarily during a copy. It also closes if a
+// partition refuses writes now because replicas are out of sync, and would accept them with the lower
+// value. Those writes would be less durable than the topic promises.
+func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
+	if closed := h.MinISRGate(topic, before, held); closed != nil {
+		return closed
+	}
+	t := h.session.View.Topic(topic)
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		behind := p.OutOfSync()
+		if len(behind) > 0 && !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
+			return event.PartitionBlocker("min_isr_hold", state.TopicPartition{Topic: topic, Partition: p.ID}, behind[0], event.CheckReplica,
+				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
+		}
+	}
+	return nil
+}
+
+// wholeCluster returns a complete snapshot, with configs and eligible leader replicas. The snapshot is
+// empty if the cluster cannot be read. Reading it is slow, so it is reused for several rounds.
+func (h *Health) wholeCluster() *session.View {
+	if h.session.View.At.Sub(h.fullView.At) > h.session.Poll.Every(session.MetadataGracePeriod, 8) {
+		snap, err := h.session.Cluster.Snapshot(h.session.ReadCtx)
+		if err != nil {
+			snap = &state.Snapshot{}
+		}
+		h.fullView = session.NewView(snap, h.session.View.At)
+	}
+	return h.fullView
+}
+
+// eligibleLeadersGate closes if a partition without a leader has eligible leader replicas, or if they are
+// unknown. The metadata of a round lacks them, so they come from wholeCluster.
+func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
+	p := h.wholeCluster().Partition(tp)
+	_, unread := h.fullView.FindUnread(state.PartELR, tp.Topic)
+	switch {
+	case p == nil, p.Leader != state.NoLeader, unread:
+		return event.PartitionBlocker(minISRChangeGate, tp, event.NoBroker, "Start its brokers.",
+			"it has no leader, and its eligible leader replicas are unknown")
+	case len(p.ELR) > 0:
+		return event.PartitionBlocker(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",
+			"it has no leader. To change min.insync.replicas now would rule out brokers %v as leaders", p.ELR).
+			LastingIf(h.WasOffline[tp])
+	}
+	return nil
+}
+
+// InheritedMinISR returns the min ISR that a topic would have without an override. That is the highest
+// default among the brokers that lead its partitions. It returns 0 if one of them does not answer. Answers
+// are cached for the round.
+func (h *Health) InheritedMinISR(topic string) int {
+	leaders := h.session.View.Leaders(topic)
+	if len(leaders) == 0 {
+		leaders = h.session.SomeBrokers()
+	}
+	keys := lists.Map(leaders, func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) })
+	cache := h.session.View.BrokerConfigs
+	// The error only means that the run must stop, which the loop notices by itself.
+	shown, _ := h.session.ReadConfigs(lists.Filter(keys, func(k temporary.Key) bool { return !cache[k].Known }), nil)
+	maps.Copy(cache, shown)
+	values := lists.Map(keys, func(k temporary.Key) int { return cache[k].Number() })
+	if len(values) == 0 || slices.Contains(values, 0) {
+		return 0
+	}
+	return slices.Max(values)
+}

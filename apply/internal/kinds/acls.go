@@ -1,0 +1,143 @@
+package kinds
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// ChangeACLs is the kind of step that grants or revokes ACLs. Both requests are safe to repeat. Each
+// broker enforces its own copy of the ACLs, so a step is done only when every broker that answers shows
+// the change.
+type ChangeACLs struct {
+	step.Basic
+	session *session.Session
+	job     *step.Job
+
+	revokes bool
+	shown   []brokerACLs // It has each live broker's answer in this round.
+}
+
+var _ step.Conditional = (*ChangeACLs)(nil)
+
+// NewGrant returns the kind that creates ACLs.
+func NewGrant(s *session.Session, job *step.Job) *ChangeACLs {
+	return &ChangeACLs{session: s, job: job}
+}
+
+// NewRevoke returns the kind that deletes ACLs.
+func NewRevoke(s *session.Session, job *step.Job) *ChangeACLs {
+	return &ChangeACLs{session: s, job: job, revokes: true}
+}
+
+// brokerACLs is the answer of one broker.
+type brokerACLs struct {
+	broker state.BrokerID
+	acls   []state.ACL
+	err    error
+}
+
+func (k *ChangeACLs) Info() step.Info {
+	if k.revokes {
+		return step.Info{
+			Kind:        plans.Revoke,
+			Noun:        "revocation for",
+			Done:        "Revoked access of",
+			WhyReverted: "somebody has added its ACLs again",
+		}
+	}
+	return step.Info{Kind: plans.Grant, Noun: "grant to", Done: "Granted access to", WhyReverted: "somebody has removed its ACLs again"}
+}
+
+func (*ChangeACLs) Rights(*plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlter}}
+}
+
+// Precondition refuses the plan if the cluster's ACLs cannot be managed, for example without an
+// authorizer. It also refuses a plan that would lock ballast itself out.
+func (k *ChangeACLs) Precondition() (err error) {
+	live := *k.job.Initial.Snapshot
+	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
+		return cmp.Or(k.session.StopReason(), err)
+	}
+	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
+		return &session.Refusal{Code: code, Summary: summary, Next: "Nothing was written. " + advice}
+	}
+	reasons := lists.Map(plans.Lockouts(k.job.Plan, &live), func(l plans.Lockout) string { return l.Why })
+	return session.RefuseIfAny(reasons, "locks_out_ballast", "This plan would lock ballast out", "Nothing was written. "+plans.LockoutAdvice)
+}
+
+// Read asks every live broker for its ACLs, unless all tasks are still waiting for other tasks.
+func (k *ChangeACLs) Read(tasks []*step.Task) error {
+	if !slices.ContainsFunc(tasks, func(t *step.Task) bool { return !t.Blocked && t.Active() }) {
+		return nil
+	}
+	alive := k.session.View.LiveBrokers()
+	k.shown = make([]brokerACLs, len(alive))
+	var readers errgroup.Group
+	readers.SetLimit(session.ParallelReads)
+	for i, id := range alive {
+		readers.Go(func() error {
+			acls, err := k.session.Cluster.ACLsFrom(k.session.ReadCtx, id)
+			k.shown[i] = brokerACLs{broker: id, acls: acls, err: err}
+			return nil
+		})
+	}
+	return cmp.Or(readers.Wait(), k.session.StopReason())
+}
+
+// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
+// too long, the task keeps waiting for them instead of sending its request again.
+func (k *ChangeACLs) Check(t *step.Task) step.Observation {
+	answers := lists.Filter(k.shown, func(b brokerACLs) bool { return b.err == nil })
+	behind := lists.Filter(answers, func(b brokerACLs) bool { return !k.isDone(t.Step, b.acls) })
+	switch {
+	case t.Blocked:
+		return step.NotStarted
+	case len(answers) == 0:
+		return step.Unreadable("no broker returns its ACLs")
+	case len(behind) == 0:
+		return step.Completed
+	case t.Status == step.Submitted && len(behind) < len(answers) && t.MismatchLasts(k.session.View.At):
+		return step.Unreadable("broker %d does not show the changed ACLs", behind[0].broker)
+	}
+	return step.NotStarted
+}
+
+// isDone reports whether a broker has all ACLs that a step grants, or none that it revokes. The broker's
+// ACLs must be sorted.
+func (k *ChangeACLs) isDone(s *plans.Step, live []state.ACL) bool {
+	absent := len(state.ACLsWithout(s.ACLs, live))
+	if k.revokes {
+		return absent == len(s.ACLs)
+	}
+	return absent == 0
+}
+
+// Request sends the ACLs of all tasks together. A task gets the first error of its ACLs.
+func (k *ChangeACLs) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	send := k.session.Cluster.CreateACLs
+	if k.revokes {
+		send = k.session.Cluster.DeleteACLs
+	}
+	var acls []state.ACL
+	var taskOf []int
+	for i, t := range tasks {
+		acls = append(acls, t.Step.ACLs...)
+		taskOf = append(taskOf, slices.Repeat([]int{i}, len(t.Step.ACLs))...)
+	}
+	results, err := send(ctx, acls)
+	errs := make([]error, len(tasks))
+	for i, result := range results {
+		errs[taskOf[i]] = cmp.Or(errs[taskOf[i]], result)
+	}
+	return errs, err
+}

@@ -1,0 +1,214 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// SetConfig is the kind of step that sets and deletes config overrides of an existing topic.
+type SetConfig struct {
+	step.Basic
+	session  *session.Session
+	job      *step.Job
+	health   *health.Health
+	settings *settings.Settings
+
+	unfinished []*step.Task
+	shown      map[temporary.Key]session.Reading // It has the configs that this round has read.
+}
+
+var _ step.Destroyer = (*SetConfig)(nil)
+
+// NewSetConfig returns the kind for one run.
+func NewSetConfig(s *session.Session, job *step.Job, h *health.Health, temp *settings.Settings) *SetConfig {
+	return &SetConfig{session: s, job: job, health: h, settings: temp}
+}
+
+func (*SetConfig) Info() step.Info {
+	return step.Info{
+		Kind:        plans.SetConfig,
+		Noun:        "configs of",
+		Done:        "Changed configs of",
+		WhyReverted: "somebody has changed its configs back",
+	}
+}
+
+func (*SetConfig) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlterConfigs, Topic: s.Topic}}
+}
+
+func (*SetConfig) Destroys(s *plans.Step) bool {
+	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(c.Name) })
+}
+
+// Unconsented checks against the live topic whether the step's configs, such as a shorter retention,
+// delete more than the plan has consent for.
+func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
+	switch topic := live.Topic(s.Topic); {
+	case topic == nil:
+		return "the metadata no longer shows it"
+	case k.job.IsRecreated(topic):
+		return step.Recreated.Why
+	}
+	return strings.Join(plans.UnconsentedLosses(k.job.Changes[s.Topic], live), "; ")
+}
+
+func (k *SetConfig) Read(tasks []*step.Task) (err error) {
+	k.unfinished = tasks
+	k.shown, err = k.session.ReadConfigs(configKeys(lists.Filter(tasks, func(t *step.Task) bool { return !t.Blocked })), nil)
+	return err
+}
+
+// configKeys returns the configs that the given tasks set or delete.
+func configKeys(tasks []*step.Task) (keys []temporary.Key) {
+	for _, t := range tasks {
+		for _, c := range t.Step.Config {
+			keys = append(keys, temporary.TopicKey(t.Topic, c.Name))
+		}
+	}
+	return keys
+}
+
+// sameValue reports whether two overrides mean the same, such as 0.50 and 0.5. nil stands for no override.
+func sameValue(key string, a, b *string) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return topicconfig.SameValue(key, *a, *b)
+}
+
+func configsUnknown(topic string) step.Observation {
+	return step.Unreadable("the brokers do not show the same configs of topic %q", topic)
+}
+
+// droppedConfig returns the observation for a config change that the cluster has accepted, but does not
+// show. The argument own is the topic's override, or nil.
+func droppedConfig(c plans.StepConfig, own *string) step.Observation {
+	if c.After == nil {
+		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
+			"Unless somebody has set it again, the cluster keeps it: add it to ignore_config", c.Name, state.QuoteValue(own))
+	}
+	return step.Altered("the cluster accepted %s = %q, but it is %s. "+
+		"Unless somebody has changed it since, the cluster has dropped it: remove it from the declaration", c.Name, *c.After, state.QuoteValue(own))
+}
+
+// wasRead reports whether this round has read the configs of a task.
+func (k *SetConfig) wasRead(t *step.Task) bool {
+	_, asked := k.shown[temporary.TopicKey(t.Topic, t.Step.Config[0].Name)]
+	return asked
+}
+
+// Check compares each config with its values before and after the step. If ballast has lowered a min ISR
+// temporarily, both the lowered and the earlier value count as the live one.
+func (k *SetConfig) Check(t *step.Task) step.Observation {
+	if k.session.View.Topic(t.Topic) == nil {
+		return step.TopicMissing
+	}
+	if !k.wasRead(t) {
+		return step.NotStarted
+	}
+	result := step.Completed
+	for _, c := range t.Step.Config {
+		key := temporary.TopicKey(t.Topic, c.Name)
+		shown := k.shown[key]
+		has := func(value *string) bool {
+			return sameValue(key.Name, shown.Own, value) || sameValue(key.Name, k.settings.Prior(key, shown.Own), value)
+		}
+		switch {
+		case !shown.Known, shown.Deleted:
+			return configsUnknown(t.Topic)
+		case has(c.After):
+		case has(c.Before) && t.Effective:
+			result = droppedConfig(c, shown.Own)
+		case has(c.Before):
+			result = step.NotStarted
+		default:
+			return step.Conflict("%s is now %s, but the plan changes it from %s to %s",
+				c.Name, state.QuoteValue(shown.Own), state.QuoteValue(c.Before), state.QuoteValue(c.After))
+		}
+	}
+	return result
+}
+
+// Gate blocks a change of min.insync.replicas that would stop producers. Other configs have no gate.
+func (k *SetConfig) Gate(t *step.Task) *event.Blocker {
+	change := t.Step.Changed(state.MinISRConfig)
+	if change == nil || !k.wasRead(t) {
+		return nil
+	}
+	before := k.shown[temporary.MinISRKey(t.Topic)].Number()
+	after := k.minISRAfter(t.Topic, change)
+	isDenied := func(u state.Unread) bool { return u.What == state.PartBrokerConfig && u.Cause.IsDenial() }
+	if after == 0 && slices.ContainsFunc(k.job.Initial.Unread, isDenied) {
+		return health.MinISRUnknown(t.Topic).LastingIf(true)
+	}
+	return k.health.MinISRGate(t.Topic, before, after)
+}
+
+// minISRAfter returns the min.insync.replicas that a topic will have after a change, or 0 if that is
+// unknown. If the change removes the override, that is the inherited value.
+func (k *SetConfig) minISRAfter(topic string, change *plans.StepConfig) int {
+	if change.After != nil {
+		return topicconfig.IntValue(*change.After)
+	}
+	inherited := k.health.InheritedMinISR(topic)
+	if planned := k.job.Changes[topic].Changed(change.Name).After; inherited == 0 && planned != nil {
+		// Without the right to read broker configs, use the value that the planner has inferred from other
+		// topics.
+		return topicconfig.IntValue(*planned)
+	}
+	return inherited
+}
+
+// Admit holds back tasks whose configs this round has not read, because they were still blocked then.
+func (k *SetConfig) Admit(ready []*step.Task) ([]*step.Task, error) {
+	return lists.Filter(ready, k.wasRead), nil
+}
+
+func (k *SetConfig) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterConfigs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterConfigs {
+		return state.AlterConfigs{
+			Resource: state.ConfigResource{Type: state.TopicResource, Name: t.Topic},
+			Changes: lists.Map(t.Step.Config, func(c plans.StepConfig) state.ConfigChange {
+				return state.ConfigChange{Name: c.Name, Value: c.After}
+			}),
+		}
+	}))
+}
+
+// Temporary keeps a temporarily lowered min ISR in place if a task is going to set the topic's min ISR
+// anyway. Restoring it first would be a needless write.
+func (k *SetConfig) Temporary(wanted temporary.Wanted) {
+	for _, t := range k.unfinished {
+		if t.WillRun(k.session.Stopping) && t.Step.Changed(state.MinISRConfig) != nil {
+			wanted.Keep(temporary.MinISRKey(t.Topic))
+		}
+	}
+}
+
+// Ended makes the journal forget each temporarily lowered min ISR that a task has overwritten with the
+// declared value. There is nothing left to restore.
+func (k *SetConfig) Ended(tasks []*step.Task) error {
+	var replaced []temporary.Key
+	for _, t := range tasks {
+		key := temporary.MinISRKey(t.Topic)
+		change := t.Step.Changed(key.Name)
+		if t.Status == step.Succeeded && change != nil && sameValue(key.Name, k.shown[key].Own, change.After) {
+			k.health.MinISR[t.Topic] = k.shown[key].Number()
+			replaced = append(replaced, key)
+		}
+	}
+	return k.settings.Forget(replaced)
+}

@@ -1,0 +1,138 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Cordon is the kind of step that cordons or uncordons a broker, with the config cordoned.log.dirs
+// (KIP-1066). Kafka places no new replicas on a cordoned broker, so a drain cordons it first.
+type Cordon struct {
+	step.Basic
+	session *session.Session
+	disks   *disks.Disks
+
+	shown map[temporary.Key]session.Reading
+}
+
+// NewCordon returns the kind for one run.
+func NewCordon(s *session.Session, d *disks.Disks) *Cordon {
+	return &Cordon{session: s, disks: d}
+}
+
+// allLogDirs is the value of cordoned.log.dirs for a whole broker.
+const allLogDirs = "*"
+
+func (*Cordon) Info() step.Info {
+	return step.Info{
+		Kind:        plans.Cordon,
+		Noun:        "cordon of",
+		Done:        "Cordoned",
+		WhyReverted: "somebody has changed its cordon back",
+	}
+}
+
+func (*Cordon) Rights(*plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlterConfigs}}
+}
+
+func cordonKey(t *step.Task) temporary.Key {
+	return temporary.BrokerKey(*t.Step.Broker, state.CordonConfig)
+}
+
+// uncordoned returns the log dirs of a task's broker that are not cordoned by the given value of
+// cordoned.log.dirs.
+func (k *Cordon) uncordoned(t *step.Task, value string) (paths []string) {
+	listed := lists.Map(strings.Split(value, ","), strings.TrimSpace)
+	for _, dir := range k.disks.Dirs[*t.Step.Broker] {
+		if !slices.Contains(listed, dir.Path) && value != allLogDirs {
+			paths = append(paths, dir.Path)
+		}
+	}
+	return paths
+}
+
+// value returns the value that cordoned.log.dirs should have after a task, or nil to delete the config.
+//
+// Usually a cordon sets "*", and an uncordon deletes the config. But somebody else may have cordoned
+// single log dirs. A cordon then appends the other log dirs to that list, and an uncordon restores the
+// list from the journal. The second result is false for an uncordon if all log dirs are listed, and the
+// journal lacks the earlier list.
+func (k *Cordon) value(t *step.Task) (value *string, known bool) {
+	own := k.shown[cordonKey(t)].Own
+	namesPaths := own != nil && *own != "" && *own != allLogDirs
+	hasList := namesPaths && len(k.disks.Dirs[*t.Step.Broker]) > 1
+	before := k.session.Recorded.Cordons[*t.Step.Broker]
+	switch {
+	case *t.Step.Cordon && hasList:
+		extended := append([]string{*own}, k.uncordoned(t, *own)...)
+		return new(strings.Join(extended, ",")), true
+	case *t.Step.Cordon:
+		return new(allLogDirs), true
+	case !hasList:
+		return nil, true
+	case strings.HasPrefix(*own, before+","):
+		return &before, true
+	}
+	return own, len(k.uncordoned(t, *own)) > 0
+}
+
+// Admit records in the journal the lists of cordoned log dirs that the tasks are about to extend, so that
+// a later uncordon can restore them.
+func (k *Cordon) Admit(ready []*step.Task) ([]*step.Task, error) {
+	earlier := map[state.BrokerID]string{}
+	for _, t := range ready {
+		if value, _ := k.value(t); *t.Step.Cordon && *value != allLogDirs {
+			earlier[*t.Step.Broker] = *k.shown[cordonKey(t)].Own
+		}
+	}
+	if len(earlier) == 0 {
+		return ready, nil
+	}
+	return ready, k.session.Record(journal.Record{Kind: journal.KindCordons, Cordons: earlier})
+}
+
+func (k *Cordon) Read(tasks []*step.Task) (err error) {
+	k.shown, err = k.session.ReadConfigs(lists.Map(tasks, cordonKey), nil)
+	return err
+}
+
+// Check compares the broker's config with the result of k.value. If something removes an accepted cordon
+// again, the task still completes with a warning, because a drain works without its cordon.
+func (k *Cordon) Check(t *step.Task) step.Observation {
+	shown := k.shown[cordonKey(t)]
+	value, known := k.value(t)
+	switch {
+	case !shown.Known:
+		return step.Unreadable("%s cannot be read", cordonKey(t))
+	case !known:
+		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. Remove those with kafka-configs",
+			state.CordonConfig, *shown.Own)
+	case !state.SameOverride(shown.Own, value) && *t.Step.Cordon && t.Accepted && t.MismatchLasts(k.session.View.At):
+		k.session.Warn("Something has removed the cordon of broker %d, as Strimzi's operator does. The drain does not need it, "+
+			"but new topics can get replicas there. Plan again before you stop the broker", *t.Step.Broker)
+	case !state.SameOverride(shown.Own, value):
+		return step.NotStarted
+	case shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0:
+		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)
+	}
+	return step.Completed
+}
+
+func (k *Cordon) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterConfigs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterConfigs {
+		value, _ := k.value(t)
+		change := state.ConfigChange{Name: state.CordonConfig, Value: value}
+		return state.AlterConfigs{Resource: cordonKey(t).Resource(), Changes: []state.ConfigChange{change}}
+	}))
+}

@@ -1,0 +1,144 @@
+package kinds
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// CreateTopic is the kind of step that creates a topic, with its replicas and configs.
+type CreateTopic struct {
+	step.Basic
+	session  *session.Session
+	health   *health.Health
+	disks    *disks.Disks
+	settings *settings.Settings
+
+	shown map[temporary.Key]session.Reading
+}
+
+// NewCreateTopic returns the kind for one run.
+func NewCreateTopic(s *session.Session, h *health.Health, d *disks.Disks, temp *settings.Settings) *CreateTopic {
+	return &CreateTopic{session: s, health: h, disks: d, settings: temp}
+}
+
+func (*CreateTopic) Info() step.Info {
+	return step.Info{
+		Kind:        plans.CreateTopic,
+		Noun:        "creation of",
+		Done:        "Created",
+		WhyReverted: "it was created, but no longer exists",
+		AlreadyErr:  kerr.TopicAlreadyExists,
+	}
+}
+
+func (*CreateTopic) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpCreate, Topic: s.Topic}}
+}
+
+func (k *CreateTopic) Read(tasks []*step.Task) (err error) {
+	k.shown, err = k.session.ReadConfigs(configKeys(tasks), nil)
+	return err
+}
+
+// Check compares an existing topic with the step, including its configs. A client may have created the
+// topic first, with other settings.
+func (k *CreateTopic) Check(t *step.Task) step.Observation {
+	topic := k.session.View.Topic(t.Topic)
+	if topic == nil {
+		return step.NotStarted
+	}
+	if why, advice := differsFrom(k.session.View, topic, t.Step); why != "" && t.Effective && advice != "" {
+		return step.Altered("the cluster has created it, but %s. %s", why, advice)
+	} else if why != "" {
+		return step.Conflict("it already exists, but %s", why)
+	}
+	for _, c := range t.Step.Config {
+		shown := k.shown[temporary.TopicKey(t.Topic, c.Name)]
+		if !shown.Known || shown.Deleted {
+			return configsUnknown(t.Topic)
+		}
+		switch {
+		case sameValue(c.Name, shown.Own, c.After):
+		case t.Effective:
+			return droppedConfig(c, shown.Own)
+		default:
+			return step.Conflict("it already exists, but %s is %s", c.Name, state.QuoteValue(shown.Own))
+		}
+	}
+	return awaitLeaders(topic, t.Step)
+}
+
+func (k *CreateTopic) Gate(t *step.Task) *event.Blocker {
+	return k.health.NewPartitionsGate(t.Step.Moves)
+}
+
+// Admit chooses the log dirs of the new replicas. It also makes the journal forget any temporarily lowered
+// min ISR of a deleted topic with the same name. Restoring that value would overwrite the new topic's
+// declared one.
+func (k *CreateTopic) Admit(ready []*step.Task) ([]*step.Task, error) {
+	holds := lists.Map(ready, func(t *step.Task) temporary.Key { return temporary.MinISRKey(t.Topic) })
+	if err := k.settings.Forget(holds); err != nil {
+		return nil, err
+	}
+	return ready, k.disks.AssignNewPartitions(ready)
+}
+
+func (k *CreateTopic) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.CreateTopics(ctx, lists.Map(tasks, func(t *step.Task) state.NewTopic {
+		topic := state.NewTopic{Name: t.Topic, Assignments: step.ReplicaLists(t.Step.Moves), Config: map[string]string{}}
+		topic.Partitions, topic.ReplicationFactor = int32(t.Step.Growth().After), int16(t.Step.ReplicationFactor)
+		for _, c := range t.Step.Config {
+			if c.After != nil {
+				topic.Config[c.Name] = *c.After
+			}
+		}
+		return topic
+	}))
+}
+
+// differsFrom compares a live topic with a step that creates it or adds partitions to it. The first result
+// describes a difference, and is empty if there is none. The second has advice if the cluster itself may
+// have caused the difference, as a hosted cluster does when it overrides the request.
+func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice string) {
+	n := s.Growth()
+	if len(t.Partitions) != n.After || len(s.Moves) > n.After {
+		return fmt.Sprintf("it has %s, not %d", phrase.Count(len(t.Partitions), "partition"), n.After), ""
+	}
+	if factor := v.HostedFactor(t); s.ReplicationFactor > 0 && factor > 0 && factor != s.ReplicationFactor {
+		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
+			fmt.Sprintf("Declare replication_factor = %d", factor)
+	}
+	for i, p := range t.Partitions[n.After-len(s.Moves):] {
+		if !slices.Equal(p.Target(), s.Moves[i].After) {
+			return fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Target(), s.Moves[i].After), plans.HostedAdvice
+		}
+	}
+	return "", ""
+}
+
+// awaitLeaders returns Completed once all partitions that a step has created have a leader, and InProgress
+// until then.
+func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
+	for _, p := range t.Partitions {
+		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
+			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
+			return step.InProgress(event.PartitionBlocker("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet"))
+		}
+	}
+	return step.Completed
+}

@@ -1,0 +1,87 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// ElectLeaders is the kind of step that makes the preferred leader of a partition its leader. It has one
+// task per partition, and never causes an unclean election.
+type ElectLeaders struct {
+	step.Basic
+	session       *session.Session
+	health        *health.Health
+	leaderChanges *step.LeaderBudget
+}
+
+// NewElectLeaders returns the kind for one run.
+func NewElectLeaders(s *session.Session, h *health.Health, leaders *step.LeaderBudget) *ElectLeaders {
+	return &ElectLeaders{session: s, health: h, leaderChanges: leaders}
+}
+
+func (*ElectLeaders) Info() step.Info {
+	return step.Info{
+		Kind:        plans.ElectLeaders,
+		APIs:        []state.API{state.ElectLeadersAPI},
+		Noun:        "election of a leader of",
+		Done:        "Elected the preferred leader of",
+		DoneEvent:   event.Elected,
+		WhyReverted: "its preferred leader was elected, but does not lead",
+		AlreadyErr:  kerr.ElectionNotNeeded,
+		RetryErr:    kerr.PreferredLeaderNotAvailable,
+		FailsAlone:  true,
+	}
+}
+
+func (*ElectLeaders) Tasks(steps []*plans.Step) []*step.Task { return step.PartitionTasks(steps) }
+
+func (*ElectLeaders) Rights(*plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlter}}
+}
+
+func (k *ElectLeaders) Check(t *step.Task) step.Observation {
+	p := k.session.View.Partition(t.Partition())
+	switch {
+	case p == nil:
+		return step.TopicMissing
+	case p.Leader == t.Move.After[0] && p.IsOn(t.Move.After):
+		return step.Completed
+	case t.Blocked, p.InFlight(), p.IsOn(t.Move.After):
+		return step.NotStarted
+	}
+	return step.Conflict("its replicas are %v, not %v", p.Replicas, t.Move.After)
+}
+
+// Gate waits until the partition is not moving, and its preferred leader is in sync.
+func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
+	p := k.session.View.Partition(t.Partition())
+	preferred := t.Move.After[0]
+	if !p.IsOn(t.Move.After) {
+		return health.ForeignMove(t.Partition(), p)
+	}
+	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
+		return event.PartitionBlocker("in_sync", t.Partition(), preferred, event.CheckReplica,
+			"its preferred leader, broker %d, is out of sync", preferred).
+			LastingIf(k.health.IsLost(p, preferred))
+	}
+	return nil
+}
+
+// Admit starts as many elections as the limit on leader changes allows.
+func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
+	return lists.Filter(ready, func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }), nil
+}
+
+func (k *ElectLeaders) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.ElectPreferred(ctx, step.PartitionsOf(tasks))
+}

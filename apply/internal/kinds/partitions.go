@@ -1,0 +1,103 @@
+package kinds
+
+import (
+	"context"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// AddPartitions is the kind of step that adds partitions to an existing topic.
+type AddPartitions struct {
+	step.Basic
+	session *session.Session
+	health  *health.Health
+	disks   *disks.Disks
+}
+
+// NewAddPartitions returns the kind for one run.
+func NewAddPartitions(s *session.Session, h *health.Health, d *disks.Disks) *AddPartitions {
+	return &AddPartitions{session: s, health: h, disks: d}
+}
+
+func (*AddPartitions) Info() step.Info {
+	return step.Info{
+		Kind:        plans.AddPartitions,
+		Noun:        "new partitions of",
+		Done:        "Added partitions to",
+		WhyReverted: "Kafka accepted its new partitions, but does not show them",
+		AlreadyErr:  kerr.InvalidPartitions,
+	}
+}
+
+func (*AddPartitions) Rights(s *plans.Step) []state.Right {
+	return []state.Right{{Operation: state.OpAlter, Topic: s.Topic}}
+}
+
+func (k *AddPartitions) Check(t *step.Task) step.Observation {
+	topic := k.session.View.Topic(t.Topic)
+	if topic == nil || len(topic.Partitions) == 0 {
+		return step.TopicMissing
+	}
+	if len(topic.Partitions) == t.Step.Growth().Before {
+		return step.NotStarted
+	}
+	if why, advice := differsFrom(k.session.View, topic, t.Step); why != "" && t.Effective && advice != "" {
+		return step.Altered("the cluster has added them, but %s. %s", why, advice)
+	} else if why != "" {
+		return step.Conflict("%s. Somebody else has changed it", why)
+	}
+	return awaitLeaders(topic, t.Step)
+}
+
+// Gate waits until no partition of the topic is moving, and the brokers of the new partitions are up.
+// Kafka requires new partitions to have as many replicas as partition 0, and during a move it counts both
+// the old and the new replicas.
+//
+// A step without replica lists has no gate. Its cluster places replicas itself, and can move them at any
+// time.
+func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
+	if len(t.Step.Moves) == 0 {
+		return nil
+	}
+	topic := k.session.View.Topic(t.Topic)
+	for i := range topic.Partitions {
+		p := &topic.Partitions[i]
+		if !p.InFlight() {
+			continue
+		}
+		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
+		if _, ours := k.session.Recorded.Moves[tp]; !ours {
+			return health.ForeignMove(tp, p)
+		}
+		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: "+phrase.CancelCommand,
+			"it is moving to %v, and new partitions have to wait for that", p.Target())
+	}
+	has := len(topic.Partitions[0].Replicas)
+	if planned := len(t.Step.Moves[0].After); has != planned {
+		return event.PartitionBlocker("topic_still", state.TopicPartition{Topic: t.Topic}, event.NoBroker, "Check why it was not moved.",
+			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
+			LastingIf(t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= session.MetadataGracePeriod)
+	}
+	return k.health.NewPartitionsGate(t.Step.Moves)
+}
+
+// Admit chooses the log dirs of the new replicas, and starts all tasks.
+func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
+	return ready, k.disks.AssignNewPartitions(ready)
+}
+
+func (k *AddPartitions) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AddPartitions(ctx, lists.Map(tasks, func(t *step.Task) state.NewPartitions {
+		return state.NewPartitions{Topic: t.Topic, Count: int32(t.Step.Growth().After), Assignments: step.ReplicaLists(t.Step.Moves)}
+	}))
+}

@@ -1,0 +1,199 @@
+package kinds
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// SetValues is the kind of step that sets and removes plain values, such as quotas and broker defaults.
+// Its requests are safe to repeat. Each broker uses its own copy of the values, so a step is done only
+// when every broker that answers shows the change.
+type SetValues struct {
+	step.Basic
+	session *session.Session
+	job     *step.Job
+	health  *health.Health
+
+	// shown has the answers that brokers gave in this round.
+	shown map[*state.ValueKind][]brokerValues
+}
+
+var (
+	_ step.Conditional = (*SetValues)(nil)
+	_ step.Destroyer   = (*SetValues)(nil)
+)
+
+// brokerValues is one broker's answer about one kind of values. Its map is indexed by entity, then by key.
+type brokerValues struct {
+	broker   state.BrokerID
+	entities map[string]map[string]string
+}
+
+// NewSetValues returns the kind for one run.
+func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValues {
+	return &SetValues{session: s, job: job, health: h}
+}
+
+func (*SetValues) Info() step.Info {
+	return step.Info{
+		Kind:        plans.SetValues,
+		Noun:        "change of",
+		Done:        "Changed",
+		WhyReverted: "the cluster has accepted its values, but does not show them. Somebody has changed them back, or the brokers do not know them",
+	}
+}
+
+func (k *SetValues) change(s *plans.Step) *plans.ValueChange {
+	return k.job.Plan.ValueChangeAt(s.Address)
+}
+
+func (k *SetValues) Rights(s *plans.Step) []state.Right {
+	kind := k.change(s).Kind()
+	return []state.Right{kind.ToRead, kind.ToWrite}
+}
+
+// withValues returns a copy of a snapshot with the live values of the kinds that the plan changes.
+func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
+	kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool {
+		return slices.ContainsFunc(k.job.Plan.Values, func(c plans.ValueChange) bool { return c.Kind() == kind })
+	})
+	live := *s
+	live.Unread = slices.Clip(live.Unread)
+	err := k.session.RetryRead("the values that the plan changes", session.MetadataGracePeriod, func(ctx context.Context) error {
+		err := k.session.Cluster.AddValues(ctx, &live, kinds)
+		for _, kind := range kinds {
+			if set := live.Values[kind.Block]; err == nil && set.Unreadable != "" && !set.Denied {
+				err = errors.New(set.Unreadable)
+			}
+		}
+		return err
+	})
+	return &live, err
+}
+
+// Precondition refuses the plan if its values cannot be read, have changed since it was made, or would now
+// delete records without consent.
+func (k *SetValues) Precondition() error {
+	live, err := k.withValues(k.job.Initial.Snapshot)
+	if err != nil {
+		return err
+	}
+	var unknown, losses []string
+	for i := range k.job.Plan.Values {
+		c := &k.job.Plan.Values[i]
+		if set := live.Values[c.Block]; !set.IsKnown() {
+			unknown = append(unknown, c.Kind().Noun+": "+cmp.Or(set.Unreadable, "the cluster does not offer them"))
+			// A loss that the plan itself shows without consent is left to apply.CheckPlan, which gives better
+			// advice.
+		} else if c.AllowDataLoss || !c.LosesData() {
+			losses = append(losses, c.UnconsentedLosses(live, k.job.Plan.Changes)...)
+		}
+	}
+	return cmp.Or(
+		session.RefuseIfAny(slices.Compact(unknown), "unsupported", "This plan changes values that cannot be read", "Nothing was written. "+session.PlanAgain),
+		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
+		session.RefuseIfLosses(losses),
+	)
+}
+
+func (k *SetValues) Destroys(s *plans.Step) bool {
+	kind := k.change(s).Kind()
+	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(kind.Key(c.Name).Topic) })
+}
+
+// Unconsented checks whether a new default would delete records in the topics that inherit it. It takes
+// the topics as they are now, because their own steps have already run. Topics that this plan has created
+// do not count.
+func (k *SetValues) Unconsented(s *plans.Step, snapshot *state.Snapshot) string {
+	c := k.change(s)
+	live, err := k.withValues(snapshot)
+	if err != nil || !live.Values[c.Block].IsKnown() {
+		return "its values cannot be read"
+	}
+	created := lists.Filter(k.job.Plan.Changes, func(topic plans.Change) bool { return topic.Action == plans.Create })
+	if losses := c.UnconsentedLosses(live, created); len(losses) > 0 {
+		return strings.Join(losses, "; ") + ", which the plan does not show"
+	}
+	return ""
+}
+
+func (k *SetValues) Read(tasks []*step.Task) error {
+	k.shown = map[*state.ValueKind][]brokerValues{}
+	for _, t := range tasks {
+		kind := k.change(t.Step).Kind()
+		if _, wasRead := k.shown[kind]; !wasRead && !t.Blocked {
+			k.shown[kind] = k.readFromAll(kind)
+		}
+	}
+	return k.session.StopReason()
+}
+
+// readFromAll asks every live broker for its values of a kind, and returns the answers of those that
+// responded.
+func (k *SetValues) readFromAll(kind *state.ValueKind) []brokerValues {
+	alive := k.session.View.LiveBrokers()
+	answers := make([]brokerValues, len(alive))
+	var readers errgroup.Group
+	readers.SetLimit(session.ParallelReads)
+	for i, id := range alive {
+		readers.Go(func() (err error) {
+			answers[i].broker = id
+			answers[i].entities, err = k.session.Cluster.ValuesFrom(k.session.ReadCtx, id, kind)
+			return err
+		})
+	}
+	_ = readers.Wait() // Brokers that have failed are filtered out by their nil entities.
+	return lists.Filter(answers, func(b brokerValues) bool { return b.entities != nil })
+}
+
+// Check completes a task once all answering brokers show it. If some brokers show it and others lag for
+// too long, the task keeps waiting for them instead of sending its request again.
+func (k *SetValues) Check(t *step.Task) step.Observation {
+	c := k.change(t.Step)
+	answers, wasRead := k.shown[c.Kind()]
+	if t.Blocked {
+		return step.NotStarted
+	} else if !wasRead || len(answers) == 0 {
+		return step.Unreadable("no broker returns its %s", c.Kind().Noun)
+	}
+	behind := lists.Filter(answers, func(b brokerValues) bool { return len(c.Pending(b.entities[c.Name])) > 0 })
+	for _, b := range behind {
+		if conflict := c.Conflict(b.entities[c.Name]); conflict != "" {
+			return step.Conflict("%s", conflict)
+		}
+	}
+	switch {
+	case len(behind) == 0:
+		return step.Completed
+	case t.Status == step.Submitted && len(behind) < len(answers) && t.MismatchLasts(k.session.View.At):
+		return step.Unreadable("broker %d does not show the changed %s", behind[0].broker, c.Kind().Noun)
+	}
+	return step.NotStarted
+}
+
+// Gate blocks a change of the default min.insync.replicas that would stop producers. Other values have no
+// gate.
+func (k *SetValues) Gate(t *step.Task) *event.Blocker {
+	v := k.change(t.Step).InheritedAs(state.MinISRConfig)
+	if v == nil {
+		return nil
+	}
+	return k.health.DefaultMinISRGate(v.NumberAfter())
+}
+
+func (k *SetValues) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.AlterValues(ctx, lists.Map(tasks, func(t *step.Task) state.AlterValues { return k.change(t.Step).Alteration() }))
+}

@@ -1,0 +1,164 @@
+package kinds
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"testing"
+
+	. "ballast/apply/internal/fixture"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+const (
+	defaultRetention = "log.retention.ms"
+	oneDay, oneWeek  = "86400000", "604800000"
+)
+
+func retentionOf(value string) map[string]map[string]string {
+	return map[string]map[string]string{"": {defaultRetention: value}}
+}
+
+// withDefaults is a cluster that answers requests for its broker defaults.
+type withDefaults struct {
+	session.Cluster
+	// reads has the results of successive calls of AddValues. The last one repeats.
+	reads []state.ValueSet
+	// shown has the default retention on brokers 1, 2 and so on. The remaining brokers do not answer.
+	shown []string
+	// asked counts the calls of ValuesFrom.
+	asked atomic.Int32
+}
+
+func (c *withDefaults) AddValues(_ context.Context, s *state.Snapshot, _ []*state.ValueKind) error {
+	s.Values = map[string]*state.ValueSet{state.BrokerDefaults.Block: &c.reads[0]}
+	if len(c.reads) > 1 {
+		c.reads = c.reads[1:]
+	}
+	return nil
+}
+
+func (c *withDefaults) ValuesFrom(_ context.Context, id state.BrokerID, _ *state.ValueKind) (map[string]map[string]string, error) {
+	c.asked.Add(1)
+	if int(id) > len(c.shown) {
+		return nil, errors.New("no answer")
+	}
+	return retentionOf(c.shown[id-1]), nil
+}
+
+// lowerRetention returns a SetValues kind and its task, which lowers the default retention from a week to a
+// day. The topic "orders" inherits that default.
+func lowerRetention(f *Fixture, cluster *withDefaults) (*SetValues, *step.Task) {
+	cluster.Cluster, f.Cluster = f.Stub, cluster
+	f.Orders.Config[state.RetentionMs] = state.ConfigValue{Value: oneWeek, Source: state.SourceCluster}
+	edit := plans.StepConfig{Name: defaultRetention, Before: new(oneWeek), After: new(oneDay)}
+	entity := state.Entity{Block: state.BrokerDefaults.Block}
+	f.Plan.Values = []plans.ValueChange{{Entity: entity, Values: []plans.ValueEdit{{StepConfig: edit}}}}
+	k := NewSetValues(f.Session, f.Job, f.Health)
+	return k, TaskOf(k, &plans.Step{Address: plans.EntityAddress(entity), Config: []plans.StepConfig{edit}})
+}
+
+func TestTheStageOfAPlainValue(t *testing.T) {
+	for name, c := range map[string]struct {
+		shown          []string
+		blocked        bool
+		atFirst, later step.Stage
+	}{
+		"no broker shows it":      {[]string{oneWeek, oneWeek}, false, step.StageNotStarted, step.StageNotStarted},
+		"all that answer show it": {[]string{oneDay, oneDay}, false, step.StageCompleted, step.StageCompleted},
+		"one broker lags":         {[]string{oneDay, oneWeek}, false, step.StageNotStarted, step.StageUnknown},
+		"a third value":           {[]string{oneDay, "1000"}, false, step.StageConflict, step.StageConflict},
+		"no answer":               {nil, false, step.StageUnknown, step.StageUnknown},
+		"before its turn":         {[]string{oneDay, oneDay}, true, step.StageNotStarted, step.StageNotStarted},
+	} {
+		f := NewFixture(t, "1")
+		k, change := lowerRetention(f, &withDefaults{shown: c.shown})
+		change.Status, change.Blocked = step.Submitted, c.blocked
+		f.Must(k.Read([]*step.Task{change}))
+		Expect(t, name, k.Check(change).Stage, c.atFirst)
+		f.Advance(session.MetadataGracePeriod)
+		Expect(t, name+", later", k.Check(change).Stage, c.later)
+	}
+}
+
+func TestADefaultChangesOnlyIfItIsReadableAndDeletesNoMoreThanAgreed(t *testing.T) {
+	asPlanned := state.ValueSet{Entities: retentionOf(oneWeek)}
+	for name, c := range map[string]struct {
+		reads []state.ValueSet
+		// shows says whether the plan shows the loss in "orders", and allows whether the block allows losses.
+		shows, allows bool
+		// newTopic adds a topic that inherits the default, after the plan was made.
+		newTopic             bool
+		refusal, unconsented string
+	}{
+		"as agreed":            {reads: []state.ValueSet{asPlanned}, shows: true, allows: true},
+		"after a timeout":      {reads: []state.ValueSet{{Unreadable: "timeout"}, asPlanned}, shows: true, allows: true},
+		"a loss is not shown":  {reads: []state.ValueSet{asPlanned}, refusal: "data_loss", unconsented: `topic "orders"`},
+		"one more topic loses": {reads: []state.ValueSet{asPlanned}, shows: true, allows: true, newTopic: true, refusal: "data_loss", unconsented: `topic "payments"`},
+		"it is not offered":    {reads: []state.ValueSet{{NotOffered: true}}, refusal: "unsupported", unconsented: "cannot be read"},
+		"it is denied":         {reads: []state.ValueSet{{Unreadable: "no right", Denied: true}}, refusal: "unsupported", unconsented: "cannot be read"},
+		"somebody changed it":  {reads: []state.ValueSet{{Entities: retentionOf("1000")}}, refusal: "stale_plan"},
+		// apply.CheckPlan refuses this plan, with better advice.
+		"a shown loss lacks consent": {reads: []state.ValueSet{asPlanned}, shows: true, unconsented: `topic "orders"`},
+	} {
+		f := NewFixture(t, "1")
+		k, change := lowerRetention(f, &withDefaults{reads: c.reads})
+		if f.Plan.Values[0].AllowDataLoss = c.allows; c.shows {
+			f.Plan.Values[0].FindInheritingTopics(f.Stub.Live, nil)
+		}
+		if c.newTopic {
+			payments := *f.Orders
+			payments.Name = "payments"
+			f.Stub.Live.Topics = append(slices.Clip(f.Stub.Live.Topics), payments)
+			f.Initial.Snapshot = f.Stub.Live
+		}
+		refusal := &session.Refusal{}
+		if err := k.Precondition(); !errors.As(err, &refusal) {
+			f.Must(err)
+		}
+		Expect(t, name, refusal.Code, c.refusal)
+		ExpectText(t, name+", before its request", k.Unconsented(change.Step, f.Stub.Live), c.unconsented)
+	}
+}
+
+func TestARefusalSaysWhyValuesCannotBeRead(t *testing.T) {
+	for want, set := range map[string]state.ValueSet{"no right": {Unreadable: "no right", Denied: true}, "does not offer": {NotOffered: true}} {
+		f := NewFixture(t, "1")
+		k, _ := lowerRetention(f, &withDefaults{reads: []state.ValueSet{set}})
+		ExpectText(t, "refusal", k.Precondition(), want)
+	}
+}
+
+func TestOnlyADefaultMinISRThatWouldStopProducersWaits(t *testing.T) {
+	for name, want := range map[string]string{state.MinISRConfig: "min_isr_change", defaultRetention: "open"} {
+		f := NewFixture(t, "1,2 isr=1")
+		f.Orders.Config[state.MinISRConfig] = state.ConfigValue{Value: "1", Source: state.SourceCluster}
+		k, change := lowerRetention(f, &withDefaults{})
+		f.Plan.Values[0].Values[0].StepConfig = plans.StepConfig{Name: name, Before: new("1"), After: new("2")}
+		Expect(t, name, GateOf(k.Gate(change)), want)
+	}
+}
+
+func TestARunNamesTheBrokerThatLacksAValue(t *testing.T) {
+	f := NewFixture(t, "1")
+	k, change := lowerRetention(f, &withDefaults{shown: []string{oneDay, oneWeek, oneDay}})
+	change.Status, change.MismatchSince = step.Submitted, f.View.At
+	f.Advance(session.MetadataGracePeriod)
+	f.Must(k.Read([]*step.Task{change}))
+	ExpectText(t, "reason", k.Check(change).Why, "broker 2 does not show")
+}
+
+func TestEachBrokerIsAskedOnceForTheValuesThatAreDue(t *testing.T) {
+	for blocked, want := range map[bool]int32{false: 5, true: 0} {
+		f := NewFixture(t, "1")
+		cluster := &withDefaults{}
+		k, change := lowerRetention(f, cluster)
+		change.Blocked = blocked
+		f.Must(k.Read([]*step.Task{change, change}))
+		Expect(t, "requests", cluster.asked.Load(), want)
+	}
+}

@@ -1,0 +1,232 @@
+package moves
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// cancelPoll is the time between two checks of a cancel.
+const cancelPoll = 200 * time.Millisecond
+
+// Cancel cancels moves between brokers (KIP-455), and waits until the cluster shows that. A move that ends
+// before its cancel arrives is returned neither as cancelled nor as refused.
+//
+// Kafka's cancel restores the set of replicas but not their order, so Cancel restores the order with a
+// second request. Kafka 4.4 refuses that request if a replica is on a cordoned broker. Such a partition
+// counts as cancelled, and Cancel warns that its order has changed.
+func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, refused []step.Left, err error) {
+	c := cancellation{
+		session: s,
+		pending: moves,
+		sentAt:  map[cancelRequest]time.Time{},
+		showsBy: map[state.TopicPartition]time.Time{},
+	}
+	if err := c.runRounds(); err != nil || len(c.cancelled) == 0 {
+		return c.cancelled, c.refused, err
+	}
+	slices.SortFunc(c.cancelled, func(a, b plans.Move) int { return a.Key().Compare(b.Key()) })
+	partitions := lists.Map(c.cancelled, plans.Move.Key)
+	err = s.RecordMoves(journal.KindLost, c.cancelled)
+	message := fmt.Sprintf("Cancelled %s: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
+	s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
+	if len(c.unordered) > 0 {
+		s.Warn("The preferred leader of %s can differ from before, because Kafka does not reorder replicas on a cordoned broker",
+			phrase.List("%s", c.unordered))
+	}
+	return c.cancelled, c.refused, err
+}
+
+// cancellation is the state of one call of Cancel.
+type cancellation struct {
+	session *session.Session
+
+	pending   []plans.Move
+	cancelled []plans.Move
+	refused   []step.Left
+	unordered []state.TopicPartition // These were cancelled, but are not in their old order.
+
+	// sentAt is when each request was last sent.
+	sentAt map[cancelRequest]time.Time
+	// showsBy has a deadline for each partition. If Kafka has carried out the last request, the metadata
+	// must show it by then.
+	showsBy map[state.TopicPartition]time.Time
+}
+
+type cancelRequest struct {
+	stage     cancelStage
+	partition state.TopicPartition
+}
+
+// runRounds reads the cluster and sends the requests that are due, until no move is pending or
+// CancelTimeout has passed.
+func (c *cancellation) runRounds() error {
+	began := c.session.Clock.Now()
+	for len(c.pending) > 0 {
+		if err := ObserveMoves(c.session); err != nil {
+			return err
+		}
+		due := c.update()
+		if len(c.pending) > 0 && c.session.View.At.Sub(began) > CancelTimeout {
+			partitions := lists.Map(c.pending, plans.Move.Key)
+			return fmt.Errorf("the moves of %s were cancelled, but the cluster still shows them", phrase.List("%s", partitions))
+		}
+		for _, stage := range []cancelStage{sendCancel, sendReorder} {
+			if err := c.send(stage, due[stage]); err != nil {
+				return err
+			}
+		}
+		if len(c.pending) == 0 {
+			break
+		}
+		if err := c.session.Sleep(cancelPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// update compares the pending moves with the cluster, and returns those whose request is due.
+func (c *cancellation) update() map[cancelStage][]plans.Move {
+	now := c.session.View.At
+	due := map[cancelStage][]plans.Move{}
+	var pending []plans.Move
+	for _, m := range c.pending {
+		switch stage := stageOfCancel(c.session.View, m); stage {
+		case undone:
+			c.cancelled = append(c.cancelled, m)
+		case wouldLoseData:
+			why := fmt.Sprintf("its old brokers %v are all down, so it would lose its leader", m.Before)
+			c.refused = append(c.refused, refusedCancel(m, why+". Start one of them, or let the move finish"))
+		case tooLate:
+			// Stale metadata of a cancelled move can look as if the move had finished. Keep waiting until
+			// the cancel has had time to become visible.
+			if c.session.View.Partition(m.Key()) != nil && now.Before(c.showsBy[m.Key()]) {
+				pending = append(pending, m)
+			}
+		case waitForEnd:
+			pending = append(pending, m)
+		case sendCancel, sendReorder:
+			pending = append(pending, m)
+			request := cancelRequest{stage: stage, partition: m.Key()}
+			if now.Sub(c.sentAt[request]) >= session.MetadataGracePeriod/2 {
+				c.sentAt[request] = now
+				due[stage] = append(due[stage], m)
+			}
+		}
+	}
+	c.pending = pending
+	return due
+}
+
+// send sends one request that cancels moves or restores their replica order, depending on stage. A move
+// whose request Kafka refuses is no longer pending.
+func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	write := journal.Write{Op: journal.OpCancel, Moves: moves}
+	requests := lists.Map(moves, func(m plans.Move) state.Reassignment { return state.Reassignment{TopicPartition: m.Key()} })
+	if stage == sendReorder {
+		write.Op = journal.OpReorder
+		for i, m := range moves {
+			requests[i].Replicas = m.Before
+		}
+	}
+	errs, err := c.session.Write(write, len(moves), func(ctx context.Context) ([]error, error) {
+		return c.session.Cluster.Reassign(ctx, requests)
+	})
+	if err != nil {
+		return err
+	}
+	for i, m := range moves {
+		switch answer := errs[i]; {
+		case session.OutcomeOf(answer) != session.Rejected:
+			c.showsBy[m.Key()] = c.session.Clock.Now().Add(settings.ResendAfter(answer))
+		case errors.Is(answer, kerr.NoReassignmentInProgress), errors.Is(answer, kerr.UnknownTopicOrPartition):
+			// The move is over. The next round shows how it ended.
+		case stage == sendReorder && state.IsCordonRefusal(answer):
+			c.cancelled = append(c.cancelled, m)
+			c.unordered = append(c.unordered, m.Key())
+			c.forget(m)
+		default:
+			c.refused = append(c.refused, refusedCancel(m, answer.Error()))
+			c.forget(m)
+		}
+	}
+	return nil
+}
+
+func (c *cancellation) forget(m plans.Move) {
+	c.pending = slices.DeleteFunc(c.pending, func(other plans.Move) bool { return other.Key() == m.Key() })
+}
+
+func refusedCancel(m plans.Move, why string) step.Left {
+	return step.Left{Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
+}
+
+// cancelStage says how far the cancellation of a move has come.
+type cancelStage int
+
+const (
+	sendCancel    cancelStage = iota // The move is still in progress.
+	sendReorder                      // The move was cancelled, but its replicas are in another order than before.
+	waitForEnd                       // The move is over, but the metadata does not show the outcome yet.
+	undone                           // The replicas are as before the move.
+	tooLate                          // The move finished before the cancel, or its topic was deleted.
+	wouldLoseData                    // A cancel would leave the partition without a live replica.
+)
+
+// stageOfCancel returns how far the cancellation of a move has come in a view. It never returns
+// sendReorder while the move is in progress, because submitting the old list would then start a second
+// move.
+func stageOfCancel(v *session.View, m plans.Move) cancelStage {
+	p := v.Partition(m.Key())
+	switch {
+	case p == nil:
+		return tooLate
+	case v.Unconfirmed[m.Topic]:
+		return waitForEnd
+	case p.InFlight() && len(v.Online(p, m.Before)) == 0:
+		return wouldLoseData
+	case p.InFlight():
+		return sendCancel
+	case slices.Equal(p.Replicas, m.Before):
+		return undone
+	case state.SameSet(p.Replicas, m.Before):
+		return sendReorder
+	case slices.Equal(p.Replicas, m.After):
+		return tooLate
+	}
+	return waitForEnd
+}
+
+// CancelTimeout is how long to wait for a cancel to become visible.
+const CancelTimeout = 2 * time.Minute
+
+// ObserveMoves refreshes the session's view, and retries until the view has the moves in progress. If
+// ballast lacks the right to list them and the journal has no moves, a view without the list is good
+// enough.
+func ObserveMoves(s *session.Session) error {
+	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
+		err := s.Observe(0)
+		if err == nil && s.View.MovesUnknown && (len(s.Recorded.Moves) > 0 || !s.View.DeniesMoves()) {
+			return errors.New("the controller does not list them. Check that it runs, and that ballast has Describe on the cluster")
+		}
+		return err
+	})
+}

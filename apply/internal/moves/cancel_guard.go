@@ -1,0 +1,73 @@
+package moves
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// SafeToCancel splits moves into those that can be cancelled, and those whose cancel would stop producers.
+// A cancel drops all new replicas of a move. That includes a replica that is already in sync, and that the
+// partition may now need to reach its min ISR.
+func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, refused []step.Left, err error) {
+	if len(moves) == 0 {
+		return nil, nil, nil
+	}
+	topics := lists.Map(moves, func(m plans.Move) string { return m.Topic })
+	topics = lists.SortedUnique(topics)
+	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
+	if err != nil {
+		return nil, nil, err
+	}
+	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
+	for _, m := range moves {
+		minISR := shown[temporary.MinISRKey(m.Topic)].Number()
+		stopsWrites := func(answer *state.Snapshot) bool {
+			return cancelStopsWrites(s.View, m, answer.Partition(m.Key()), minISR)
+		}
+		at := slices.IndexFunc(answers, stopsWrites)
+		if at < 0 {
+			safe = append(safe, m)
+			continue
+		}
+		left := len(afterCancel(m, answers[at].Partition(m.Key())).ISR)
+		refused = append(refused, refusedCancel(m, fmt.Sprintf(
+			"it would keep only %s in sync, and could refuse writes with acks=all. "+
+				"Start its brokers, or lower the topic's min.insync.replicas to %d",
+			phrase.Count(left, "replica"), left)))
+	}
+	return safe, refused, nil
+}
+
+// cancelStopsWrites reports whether a partition accepts writes with acks=all only because of the replicas
+// that its move adds. If minISR is 0, it is unknown, and the worst case is assumed.
+func cancelStopsWrites(v *session.View, m plans.Move, p *state.Partition, minISR int) bool {
+	if p == nil {
+		return false
+	}
+	after := afterCancel(m, p)
+	switch {
+	case len(after.ISR) == len(p.ISR):
+		return false
+	case len(after.ISR) == 0:
+		// No replica would be left in sync. The function Cancel, or Kafka itself, refuses such a cancel
+		// with a more exact reason, so it is not reported here.
+		return false
+	case minISR == 0:
+		return len(after.ISR) < len(after.Replicas)
+	}
+	return v.Writable(p, minISR) && !v.Writable(after, minISR)
+}
+
+// afterCancel returns the state that a partition would have if its move were cancelled now.
+func afterCancel(m plans.Move, p *state.Partition) *state.Partition {
+	added := state.Without(m.After, m.Before)
+	return &state.Partition{Replicas: m.Before, ISR: state.Without(p.ISR, added), Leader: p.Leader}
+}

@@ -1,0 +1,122 @@
+package moves
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// LogDirMovesToCancel returns the moves between log dirs that ballast has started, according to the
+// journal. If the argument all is true, it adds the moves of other tools.
+func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, error) {
+	moves := s.Recorded.SortedLogDirMoves()
+	if !all {
+		return moves, nil
+	}
+	snap, err := s.SnapshotOf(nil)
+	if err != nil {
+		return nil, err
+	}
+	others := lists.Filter(plans.LogDirMovesInFlight(snap), func(m plans.LogDirMove) bool { return !s.Recorded.HasLogDirMove(m.Request()) })
+	return append(moves, others...), nil
+}
+
+// CancelLogDirMoves cancels moves between log dirs, and waits until the brokers show that. Kafka has no
+// cancel request for them. Instead, a move is cancelled by asking for the log dir that the replica is
+// still in. Moves that are already over are returned neither as cancelled nor as refused.
+func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
+	var over []plans.LogDirMove
+	sent := map[state.AlterLogDir]error{}
+	for began := s.Clock.Now(); len(moves) > 0; {
+		answers := s.Cluster.ReplicaSizes(s.ReadCtx, partitionsByBroker(moves))
+		overdue := s.Clock.Now().Sub(began) > session.MetadataGracePeriod
+		var open, moving []plans.LogDirMove
+		var requests []state.AlterLogDir
+		for _, m := range moves {
+			answer, answered := answers[m.Broker]
+			dir, future := answer.Find(m.TopicPartition)
+			lastErr, wasSent := sent[m.Request()]
+			// If the move finishes right before the cancel arrives, the cancel starts a move back to the
+			// old log dir. That move has to be cancelled too.
+			isMoving := future == m.To || (wasSent && future == m.From)
+			switch {
+			case answered && !isMoving && wasSent && dir != m.To:
+				cancelled = append(cancelled, m)
+			case answered && !isMoving:
+				over = append(over, m)
+			case overdue, !s.View.Alive[m.Broker], session.OutcomeOf(lastErr) == session.Rejected:
+				refused = append(refused, refusedDirCancel(m, lastErr))
+			case answered:
+				moving = append(moving, m)
+				requests = append(requests, state.AlterLogDir{TopicPartition: m.TopicPartition, Broker: m.Broker, Path: dir})
+			default:
+				open = append(open, m)
+			}
+		}
+		errs, err := disks.AlterLogDirs(s, journal.OpCancelLogDir, requests)
+		for i := range errs {
+			sent[moving[i].Request()] = errs[i]
+		}
+		moves = append(open, moving...)
+		if err == nil && len(moves) > 0 {
+			err = s.Sleep(cancelPoll)
+		}
+		if err != nil {
+			return cancelled, refused, err
+		}
+	}
+	if partitions := PartitionsOfDirMoves(cancelled); len(partitions) > 0 {
+		s.Emit(event.Event{
+			Kind:       event.Canceled,
+			Partitions: partitions,
+			Message:    fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions)),
+		})
+	}
+	return cancelled, refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(cancelled, over))
+}
+
+// PartitionsOfDirMoves returns the partitions of the given moves between log dirs.
+func PartitionsOfDirMoves(moves []plans.LogDirMove) []state.TopicPartition {
+	return lists.Map(moves, func(m plans.LogDirMove) state.TopicPartition { return m.TopicPartition })
+}
+
+func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.TopicPartition {
+	partitions := map[state.BrokerID][]state.TopicPartition{}
+	for _, m := range moves {
+		partitions[m.Broker] = append(partitions[m.Broker], m.TopicPartition)
+	}
+	return partitions
+}
+
+// refusedDirCancel describes a cancel that had no effect. err is the error of its last request, or nil.
+func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
+	why := fmt.Sprintf("broker %d does not confirm the cancel. Check that it runs", m.Broker)
+	if errors.Is(err, kerr.InvalidReplicaAssignment) {
+		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: "+phrase.CancelCommand,
+			m.From, state.CordonConfig, m.Broker)
+	} else if err != nil {
+		why = fmt.Sprintf("broker %d refuses the cancel: %v", m.Broker, err)
+	}
+	return step.Left{Kind: plans.MoveLogDir, Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why}
+}
+
+// recordLogDirMoves writes a record of the given kind about moves between log dirs. It writes nothing if
+// there are none.
+func recordLogDirMoves(s *session.Session, kind journal.Kind, moves []plans.LogDirMove) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	return s.Record(journal.Record{Kind: kind, LogDirMoves: moves})
+}

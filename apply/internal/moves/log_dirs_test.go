@@ -1,0 +1,432 @@
+package moves
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	. "ballast/apply/internal/fixture"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/apply/throttle"
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// dirFixture is a fixture whose plan moves two partitions of broker 1 from "/a" to "/b". Each has
+// 100 bytes, and takes ten seconds at the throttle.
+type dirFixture struct {
+	*Fixture
+	kind          *MoveLogDir
+	first, second *dirMove
+	broker        *dirBroker
+	from, to      *disks.LogDir
+}
+
+func dirMoveOf(partition int32) plans.LogDirMove {
+	tp := state.TopicPartition{Topic: "orders", Partition: partition}
+	return plans.LogDirMove{TopicPartition: tp, Broker: 1, From: "/a", To: "/b", Bytes: new(int64(100)), Cause: "broker.1"}
+}
+
+func newMoveLogDir(f *Fixture) *MoveLogDir {
+	reassign := newReassign(f)
+	reassign.Tasks(nil)
+	return NewMoveLogDir(f.Session, f.Job, f.Health, f.Disks, f.Settings, reassign)
+}
+
+func newDirFixture(t *testing.T) *dirFixture {
+	f := &dirFixture{Fixture: NewFixture(t, "1", "1")}
+	f.Limits.Throttle.BytesPerSecond = 10
+	f.from, f.to = f.AddLogDir(1)
+	f.kind = newMoveLogDir(f.Fixture)
+	TasksOf(f.kind, &plans.Step{Kind: plans.MoveLogDir, LogDirMoves: []plans.LogDirMove{dirMoveOf(0), dirMoveOf(1)}})
+	f.first = f.kind.moves[0]
+	f.second = f.kind.moves[1]
+	f.broker = f.kind.brokers[1]
+	f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 1, Dir: "/a", Bytes: 100}}
+	f.readAfter(0)
+	return f
+}
+
+// readAfter advances the clock by d and lets the kind read the log dirs again.
+func (f *dirFixture) readAfter(d time.Duration) {
+	f.Advance(d)
+	f.Must(f.kind.Read([]*step.Task{f.first.Task}))
+}
+
+// start sends the request of the first move.
+func (f *dirFixture) start() {
+	f.Send(f.kind, f.first.Task)
+	f.copiedAfter(time.Second, 0, 100)
+}
+
+// copiedAfter is like readAfter, but the broker now reports that the first move has copied the
+// given bytes of a log of the given size.
+func (f *dirFixture) copiedAfter(d time.Duration, copied, size int64) {
+	f.Stub.Logs = []state.ReplicaSize{
+		{TopicPartition: Orders0, Broker: 1, Dir: "/a", Bytes: size},
+		{TopicPartition: Orders0, Broker: 1, Dir: "/b", Bytes: copied, Future: true},
+	}
+	f.readAfter(d)
+}
+
+// setThrottle replaces the run's throttle. A rate of 0 means no throttle.
+func (f *dirFixture) setThrottle(rate int64) {
+	f.kind.reassign.throttles.rates = nil
+	if rate > 0 {
+		f.kind.reassign.throttles.rates = throttle.NewRates(rate, true)
+	}
+}
+
+func TestHowManyLogDirMovesStartWithoutAThrottle(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*dirFixture)
+		want   int
+	}{
+		"small ones":           {func(*dirFixture) {}, 2},
+		"max_batch_partitions": {func(f *dirFixture) { f.Limits.MaxBatchPartitions = 1 }, 1},
+		"room for one":         {func(f *dirFixture) { f.to.Usable.Bytes = 200 }, 1},
+		"time for one":         {func(f *dirFixture) { f.MaxDuration = session.ShortestWait }, 1},
+	} {
+		f := newDirFixture(t)
+		f.setThrottle(0)
+		c.change(f)
+		Expect(t, name, f.Admitted(f.kind, f.first.Task, f.second.Task), c.want)
+		Expect(t, name+", gate of the second", GateOf(f.kind.Gate(f.second.Task)), "open")
+	}
+}
+
+func TestLogDirMovesStartOneByOneUnderTheirThrottle(t *testing.T) {
+	f := newDirFixture(t)
+	Expect(t, "before the throttle shows", f.Admitted(f.kind, f.first.Task, f.second.Task), 0)
+	f.Provide(f.kind)
+	Expect(t, "once it shows", f.Admitted(f.kind, f.first.Task, f.second.Task), 1)
+	f.start()
+	f.copiedAfter(time.Second, 90, 100)
+	Expect(t, "a second before the end", f.Admitted(f.kind, f.second.Task), 0)
+	f.copiedAfter(time.Second, 99, 100)
+	Expect(t, "right before the end", f.Admitted(f.kind, f.second.Task), 1)
+}
+
+func TestTheLogDirThrottleFollowsTheProducers(t *testing.T) {
+	f := newDirFixture(t)
+	f.second.writeRate = 99 // it is not in flight
+	f.start()
+	size := int64(100)
+	for _, c := range []struct {
+		produced int64
+		want     string
+	}{{0, "10"}, {10, "20"}, {9, "20"}, {3, "13"}} {
+		f.copiedAfter(time.Second, 0, size)
+		size += c.produced * int64(trafficWindow/time.Second)
+		f.copiedAfter(trafficWindow-time.Second, 0, size)
+		Expect(t, "write rate", f.first.writeRate, c.produced)
+		Expect(t, "throttle", WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
+	}
+}
+
+func TestWhichThrottleLogDirMovesNeed(t *testing.T) {
+	for name, c := range map[string]struct {
+		status                                       step.Status
+		foreign, admitted, flag, unlimited, stopping bool
+		produced, earlier                            int64
+		stuck                                        *event.Blocker
+		want                                         string
+	}{
+		"not its turn":        {want: "restore"},
+		"about to start":      {admitted: true, want: "10"},
+		"pending at a stop":   {admitted: true, stopping: true, want: "restore"},
+		"in flight":           {status: step.Submitted, admitted: true, want: "10"},
+		"of another tool":     {status: step.Submitted, admitted: true, foreign: true, want: "restore"},
+		"of an earlier run":   {status: step.Submitted, earlier: 4, want: "4"},
+		"with -throttle":      {status: step.Submitted, flag: true, want: "10"},
+		"with -throttle none": {status: step.Submitted, flag: true, unlimited: true, want: "restore"},
+		"with producers":      {status: step.Submitted, produced: 5, want: "15"},
+		"a plan without one":  {status: step.Submitted, produced: 5, unlimited: true, want: "keep"},
+		"cannot be cancelled": {status: step.Submitted, stuck: &event.Blocker{}, want: "1"},
+		"ended":               {status: step.Succeeded, admitted: true, stuck: &event.Blocker{}, want: "restore"},
+	} {
+		f := newDirFixture(t)
+		if !c.foreign {
+			f.start()
+		}
+		if c.unlimited {
+			f.setThrottle(0)
+		}
+		if c.earlier > 0 {
+			f.kind.reassign.throttles.rates.Inherit(map[temporary.Key]int64{temporary.LogDirRateKey(1): c.earlier})
+		}
+		f.second.Status = step.Succeeded
+		f.first.Status = c.status
+		f.first.stuck = c.stuck
+		f.broker.throttled = c.admitted
+		f.first.writeRate = c.produced
+		f.ThrottleGiven = c.flag
+		f.Stopping = c.stopping
+		Expect(t, name, WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
+	}
+}
+
+func TestAStalledLogDirMoveHoldsBackTheNextOne(t *testing.T) {
+	f := newDirFixture(t)
+	expectStall := func(what string, want bool) {
+		t.Helper()
+		Expect(t, what, f.kind.Check(f.first.Task).Blocker != nil, want)
+		Expect(t, what+", the next one", f.kind.Gate(f.second.Task) != nil, want)
+	}
+	f.Advance(time.Hour)
+	f.start()
+	expectStall("at the start", false)
+	f.copiedAfter(f.Limits.StallTimeout.Duration()+2*trafficWindow, 10, 110)
+	expectStall("no closer to its end", true)
+	ExpectText(t, "by default", f.kind.whyUnsafe(f.first), "")
+	f.Limits.OnFailedGate = config.CancelOnFailedGate
+	ExpectText(t, "with on_failed_gate", f.kind.whyUnsafe(f.first), "no progress")
+	f.copiedAfter(time.Second, 11, 110)
+	expectStall("closer", false)
+	ExpectText(t, "closer", f.kind.whyUnsafe(f.first), "")
+	f.Limits.StallTimeout = 0
+	f.readAfter(time.Hour)
+	expectStall("without stall_timeout", false)
+}
+
+func TestALogDirMoveMustNotFillItsSource(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.first.writeRate = 100
+	for free, want := range map[state.Size]string{state.KnownSize(1000): "", state.KnownSize(999): "stops retention", {}: ""} {
+		f.from.Usable = free
+		ExpectText(t, fmt.Sprint(free), f.kind.whyUnsafe(f.first), want)
+	}
+}
+
+func TestALogDirMoveIntoAFullDiskIsCancelled(t *testing.T) {
+	for name, c := range map[string]struct {
+		change           func(*dirFixture)
+		cancelled, stuck bool
+	}{
+		"full":            {func(*dirFixture) {}, true, false},
+		"Kafka refuses":   {func(f *dirFixture) { f.Stub.Answer = KafkaError(kerr.InvalidReplicaAssignment) }, false, true},
+		"already refused": {func(f *dirFixture) { f.first.stuck = &event.Blocker{} }, false, true},
+		"it just fits":    {func(f *dirFixture) { f.to.Usable.Bytes++ }, false, false},
+		"of another tool": {func(f *dirFixture) { clear(f.Recorded.LogDirMoves) }, false, false},
+		"an old reading":  {func(f *dirFixture) { f.broker.answered = false }, false, false},
+		"not in flight":   {func(f *dirFixture) { f.first.Status = step.Pending }, false, false},
+		"another target":  {func(f *dirFixture) { f.to.Path = "/c" }, false, false},
+		"no source":       {func(f *dirFixture) { f.Disks.Logs[f.first.replica] = disks.ReplicaLog{Future: f.to} }, false, false},
+		"arrived":         {func(f *dirFixture) { f.Disks.Logs[f.first.replica] = disks.ReplicaLog{Dir: f.to} }, false, false},
+	} {
+		f := newDirFixture(t)
+		f.start()
+		f.to.Usable.Bytes = 99
+		f.Stub.Effect = func() { f.Stub.Logs = f.Stub.Logs[:1] }
+		c.change(f)
+		f.Admitted(f.kind)
+		Expect(t, name, f.first.Status == step.Failed, c.cancelled)
+		Expect(t, name+", stuck", f.first.stuck != nil, c.stuck)
+		if c.cancelled {
+			Expect(t, "claims", len(f.to.Claims), 0)
+			ExpectText(t, "warning", f.Said(event.Warning), "Cancelling")
+		}
+	}
+}
+
+func TestWhichBrokersAreAskedForTheirLogDirs(t *testing.T) {
+	f := newDirFixture(t)
+	expectAfter := func(what string, d time.Duration, want step.Stage, gate string) {
+		t.Helper()
+		f.readAfter(d)
+		Expect(t, what, f.kind.Check(f.first.Task).Stage, want)
+		Expect(t, what, GateOf(f.kind.Gate(f.first.Task)), gate)
+	}
+	f.Stub.Silent = ParseBrokers("1")
+	expectAfter("just read", 0, step.StageNotStarted, "open")
+	expectAfter("no answer", time.Second, step.StageUnknown, "unknown")
+	f.Stub.Silent = nil
+	expectAfter("right after a timeout", 0, step.StageUnknown, "unknown")
+	expectAfter("later", time.Second, step.StageNotStarted, "open")
+	f.first.DirMove.InFlight = true
+	expectAfter("cancelled since the plan", time.Second, step.StageConflict, "open")
+	f.first.DirMove.To = "/c"
+	expectAfter("no such log dir", time.Second, step.StageConflict, "unknown")
+	f.first.DirMove.To = "/b"
+	f.first.Blocked = true
+	expectAfter("blocked", time.Second, step.StageNotStarted, "unknown")
+	f.first.Blocked = false
+	f.View.Broker(1).Alive = false
+	expectAfter("down", time.Second, step.StageUnknown, "unknown")
+	f.first.Step = nil
+	expectAfter("down, with a move of an earlier run", time.Second, step.StageInProgress, "unknown")
+	f.View.Broker(1).Alive = true
+	expectAfter("back without that move", time.Second, step.StageConflict, "open")
+}
+
+func TestLogDirMovesAreTakenOverUntilTheyEnd(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	watched := newMoveLogDir(f.Fixture).Tasks(nil)[0]
+	Expect(t, "by another plan", watched.Status, step.Submitted)
+	Expect(t, "address", watched.Address, "broker.1")
+	Expect(t, "topic", watched.Topic, "orders")
+
+	s := &plans.Step{LogDirMoves: []plans.LogDirMove{dirMoveOf(0), dirMoveOf(1)}}
+	s.LogDirMoves[1].InFlight = true
+	tasks := newMoveLogDir(f.Fixture).Tasks([]*plans.Step{s})
+	Expect(t, "tasks of a plan that has it", len(tasks), 2)
+	Expect(t, "in the journal", tasks[0].Status, step.Submitted)
+	Expect(t, "in flight in the plan", tasks[1].Status, step.Submitted)
+
+	f.first.Status = step.Succeeded
+	f.second.Status = step.Succeeded
+	f.Must(f.kind.Ended([]*step.Task{f.first.Task, f.second.Task}))
+	Expect(t, "recorded ends", len(f.Recorded.Last.LogDirMoves), 1)
+	Expect(t, "left in the journal", len(f.Recorded.LogDirMoves), 0)
+	Expect(t, "claims", len(f.to.Claims), 0)
+	f.Must(f.kind.reassign.Ended(nil))
+	ExpectText(t, "progress", f.Said(event.Progressed), "2 of 2")
+}
+
+func TestTheStageAndGateOfAMoveBetweenLogDirs(t *testing.T) {
+	type scene struct {
+		*Fixture
+		broker *dirBroker
+		to     *disks.LogDir
+		log    disks.ReplicaLog
+	}
+	for name, c := range map[string]struct {
+		change func(*scene)
+		stage  step.Stage
+		// gate is checked only if the move has not started.
+		gate string
+	}{
+		"as planned":         {func(*scene) {}, step.StageNotStarted, "open"},
+		"being reassigned":   {func(s *scene) { s.SetPartitions("1,2 adding=2") }, step.StageNotStarted, "foreign_move"},
+		"cordoned":           {func(s *scene) { s.to.Cordoned = true }, step.StageNotStarted, "disk"},
+		"full":               {func(s *scene) { s.to.Usable = state.KnownSize(1) }, step.StageNotStarted, "disk"},
+		"unhealthy cluster":  {func(s *scene) { s.Health.Unhealthy = &event.Blocker{Gate: "offline"} }, step.StageNotStarted, "offline"},
+		"it catches up":      {func(s *scene) { s.Health.CatchingUp[1] = &event.Blocker{Gate: "behind"} }, step.StageNotStarted, "behind"},
+		"another catches up": {func(s *scene) { s.Health.CatchingUp[2] = &event.Blocker{Gate: "behind"} }, step.StageNotStarted, "open"},
+		"no answer":          {func(s *scene) { s.broker.answered = false }, step.StageUnknown, ""},
+		"moving":             {func(s *scene) { s.log.Future = s.to }, step.StageInProgress, ""},
+		"arrived":            {func(s *scene) { s.log.Dir = s.to }, step.StageCompleted, ""},
+		"deleted":            {func(s *scene) { s.View.Topics = nil }, step.StageConflict, ""},
+		"on another broker":  {func(s *scene) { s.SetPartitions("2") }, step.StageConflict, ""},
+		"target has failed":  {func(s *scene) { s.to.Offline = true }, step.StageConflict, ""},
+		"source has failed":  {func(s *scene) { s.log.Dir = nil }, step.StageConflict, ""},
+		"moving elsewhere":   {func(s *scene) { s.log.Future = &disks.LogDir{} }, step.StageConflict, ""},
+		"moved elsewhere":    {func(s *scene) { s.log.Dir = &disks.LogDir{} }, step.StageConflict, ""},
+	} {
+		f := NewFixture(t, "1")
+		f.Advance(0)
+		f.Disks.Store(nil, state.BrokerLogDirs{Broker: 1, Dirs: []state.LogDir{{Path: "/a"}, {Path: "/b"}}})
+		k := newMoveLogDir(f)
+		m := TaskOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{{TopicPartition: Orders0, Broker: 1, From: "/a", To: "/b"}}})
+		k.byTask[m].size = 100
+		s := &scene{f, k.brokers[1], f.Disks.Dir(1, "/b"), disks.ReplicaLog{Dir: f.Disks.Dir(1, "/a")}}
+		s.broker.answered = true
+		c.change(s)
+		f.Disks.Logs[disks.ReplicaOf(Orders0, 1)] = s.log
+		Expect(t, name, k.Check(m).Stage, c.stage)
+		if c.stage == step.StageNotStarted {
+			Expect(t, name, GateOf(k.Gate(m)), c.gate)
+		}
+	}
+}
+
+func TestAnUnthrottledLogDirMoveEndsBeforeItsSourceIsFull(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.first.writeRate = 1000
+	ExpectText(t, "with the throttle", f.kind.whyUnsafe(f.first), "stops retention")
+	f.setThrottle(0)
+	ExpectText(t, "without it", f.kind.whyUnsafe(f.first), "")
+}
+
+func TestAReplicaThatNoLogDirHasCannotMove(t *testing.T) {
+	f := newDirFixture(t)
+	f.Stub.Logs = nil
+	f.readAfter(time.Second)
+	ExpectText(t, "conflict", f.kind.Check(f.first.Task).Why, "no working log dir")
+}
+
+func TestANewLogDirMoveEndsTheRateOfAnEarlierRun(t *testing.T) {
+	f := newDirFixture(t)
+	f.kind.reassign.throttles.rates.Inherit(map[temporary.Key]int64{temporary.LogDirRateKey(1): 4})
+	f.Admitted(f.kind, f.first.Task)
+	Expect(t, "throttle", WantedBy(f.kind, temporary.LogDirRateKey(1)), "10")
+}
+
+func TestALogDirRateDoesNotChangeWhileAMoveWaitsForItToShow(t *testing.T) {
+	for name, c := range map[string]struct {
+		first, second step.Status
+		silent, want  string
+	}{
+		"the first waits":  {step.Pending, step.Submitted, "1", "10"},
+		"the second waits": {step.Submitted, step.Pending, "1", "10"},
+		"it has shown":     {step.Submitted, step.Pending, "", "20"},
+		"none waits":       {step.Submitted, step.Submitted, "1", "20"},
+	} {
+		f := newDirFixture(t)
+		f.Admitted(f.kind, f.first.Task)
+		f.Send(f.kind, f.first.Task)
+		f.Send(f.kind, f.second.Task)
+		f.first.Status, f.second.Status = c.first, c.second
+		f.Stub.Silent = ParseBrokers(c.silent)
+		f.Provide(f.kind)
+		f.kind.reassign.throttles.rates.SetCeiling(20)
+		Expect(t, name, WantedBy(f.kind, temporary.LogDirRateKey(1)), c.want)
+	}
+}
+
+func TestAStuckLogDirMoveHoldsBackItsBrokerAlthoughAnotherOneAdvances(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.Stub.Logs = append(f.Stub.Logs, state.ReplicaSize{TopicPartition: f.second.Partition(), Broker: 1, Dir: "/b", Future: true})
+	f.Advance(time.Second)
+	f.Must(f.kind.Read([]*step.Task{f.first.Task, f.second.Task}))
+	f.first.stuck = &event.Blocker{Gate: "stuck"}
+	Expect(t, "the first", GateOf(f.kind.Check(f.first.Task).Blocker), "stuck")
+	Expect(t, "the second", f.kind.Check(f.second.Task), step.InProgress(nil))
+	Expect(t, "the gate of the broker", GateOf(f.kind.Gate(f.second.Task)), "stuck")
+}
+
+func TestTheLastBytesOfALogDirMoveCountForItsThroughput(t *testing.T) {
+	f := newDirFixture(t)
+	f.start()
+	f.first.Status = step.Submitted
+	f.Provide(f.kind)
+	limitAfter := func(d time.Duration) throttle.Limit {
+		f.readAfter(d)
+		limit, _ := f.kind.reassign.throttles.rates.Limit(f.View.At)
+		return limit
+	}
+	Expect(t, "before any bytes arrive", limitAfter(time.Second), "")
+	f.Stub.Logs = []state.ReplicaSize{{TopicPartition: Orders0, Broker: 1, Dir: "/b", Bytes: 100}}
+	Expect(t, "once all have arrived", limitAfter(8*time.Second), throttle.ByCeiling)
+}
+
+func TestOnlyALogDirRateOtherThanTheThrottleIsSteered(t *testing.T) {
+	for produced, want := range map[int64]bool{0: false, 5: true} {
+		f := newDirFixture(t)
+		f.start()
+		f.first.Status, f.first.writeRate = step.Submitted, produced
+		wanted := temporary.Wanted{}
+		f.kind.Temporary(wanted)
+		Expect(t, fmt.Sprint("with live writes of ", produced), wanted[temporary.LogDirRateKey(1)].Steered, want)
+	}
+}
+
+func TestTheDelayOfEachBrokerWithALogDirMoveIsMeasured(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	k := newMoveLogDir(f)
+	other := dirMoveOf(0)
+	other.Broker = 2
+	TasksOf(k, &plans.Step{LogDirMoves: []plans.LogDirMove{dirMoveOf(0), other}})
+	Expect(t, "brokers", state.SameSet(k.reassign.pacer.brokersOf(nil, k.moves), ParseBrokers("1,2")), true)
+}

@@ -1,0 +1,453 @@
+package moves
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// meter measures the moves between brokers: how large their partitions are, and how far their copies have
+// come. It reads both from the sizes in the log dirs. The offset lag that brokers report is of no use,
+// because it is 0 throughout a copy.
+type meter struct {
+	session *session.Session
+	job     *step.Job
+	disks   *disks.Disks
+
+	moves []*move
+	// brokers and indexOf convert between broker ids and the indexes that package schedule uses.
+	brokers []state.BrokerID
+	indexOf map[state.BrokerID]int32
+
+	// sizes has the size in bytes of each partition on its leader.
+	sizes map[state.TopicPartition]int64
+	// unresponsive has the brokers that gave no answer, with the time at which to ask them again.
+	unresponsive map[state.BrokerID]time.Time
+	// measured is when the receiving brokers were last asked.
+	measured time.Time
+	// sized is when the leaders were last asked.
+	sized time.Time
+
+	// received and sent count the bytes of this run's copies per broker.
+	received, sent map[state.BrokerID]int64
+}
+
+// copyProgress is the progress of one move. A move has one copy for each new replica.
+type copyProgress struct {
+	// remaining describes the move to package schedule, with only the copies that are not in sync yet.
+	remaining schedule.Move
+	// whole is the same description with all copies.
+	whole schedule.Move
+	// arrived is the number of bytes that all copies have received together.
+	arrived int64
+	// onDisk has the size in bytes of the copy on each receiver.
+	onDisk map[state.BrokerID]int64
+	// joined lists the receivers that were seen in sync at least once.
+	joined []state.BrokerID
+	// advanced is when bytes last arrived or a replica joined the ISR. It is zero before the move starts.
+	advanced time.Time
+
+	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
+	counted map[state.BrokerID]int64
+
+	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
+	// once the move has started.
+	copyFrom int64
+	// untiered is the size of each copy. It is known only if the copies skip records that are in tiered
+	// storage.
+	untiered state.Size
+
+	// backlog is the number of bytes left to copy, sampled once per backlogWindow.
+	backlog sample
+	// behindSince is when the backlog stopped shrinking. It is zero while the backlog shrinks.
+	behindSince time.Time
+	// leastBacklog is the backlog at behindSince.
+	leastBacklog int64
+	// warned is true once the run has warned that the move falls behind.
+	warned bool
+	writeMeter
+}
+
+type sample struct {
+	at    time.Time
+	bytes int64
+}
+
+// total returns the bytes of all copies, or 0 if the size is unknown.
+func (c *copyProgress) total() int64 { return max(c.whole.Bytes, 0) * int64(len(c.whole.To)) }
+
+// copySize returns how many bytes each copy must receive, given the size of the partition on its leader.
+// With tiered storage, that can be less than the leader has.
+func (c *copyProgress) copySize(ofLeader int64) int64 {
+	if !c.untiered.Known {
+		return ofLeader
+	}
+	bytes := c.untiered.Bytes
+	// A copy that an earlier run has started can begin at an earlier offset, and be larger.
+	for _, arrived := range c.onDisk {
+		bytes = max(bytes, arrived)
+	}
+	return min(bytes, ofLeader)
+}
+
+// arrivedPerCopy returns the mean size of the copies that are not in sync yet.
+func (c *copyProgress) arrivedPerCopy() int64 {
+	inSync := int64(len(c.whole.To)-len(c.remaining.To)) * max(c.whole.Bytes, 0)
+	return max(c.arrived-inSync, 0) / int64(max(len(c.remaining.To), 1))
+}
+
+const (
+	// sizesEvery is the usual time between two reads of the log dirs. A run reads them more often in its
+	// first seconds.
+	sizesEvery = 3 * time.Second
+	// unresponsiveFor is how long a broker that gave no answer is not asked again, so that it does not
+	// slow down every round.
+	unresponsiveFor = 30 * time.Second
+	// rateWindow is the period over which the reported rate is averaged, because a throttle lets bytes
+	// through in bursts.
+	rateWindow = 15 * time.Second
+	// slowStart is the extra time that a new move gets before it can count as stalled. After a large
+	// request, Kafka can take this long to start copying.
+	slowStart = 20 * time.Second
+	// backlogWindow is the period within which a move's backlog must shrink. Otherwise the move counts as
+	// falling behind.
+	backlogWindow = 40 * time.Second
+	// trafficWindow is the period over which the write rate of producers is measured.
+	trafficWindow = 15 * time.Second
+)
+
+func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) *meter {
+	m := &meter{
+		session:      s,
+		job:          job,
+		disks:        d,
+		moves:        moves,
+		indexOf:      map[state.BrokerID]int32{},
+		sizes:        map[state.TopicPartition]int64{},
+		unresponsive: map[state.BrokerID]time.Time{},
+		received:     map[state.BrokerID]int64{},
+		sent:         map[state.BrokerID]int64{},
+	}
+	for _, b := range s.View.Brokers {
+		m.indexOf[b.ID] = int32(len(m.brokers))
+		m.brokers = append(m.brokers, b.ID)
+	}
+	for _, mv := range moves {
+		mv.onDisk = map[state.BrokerID]int64{}
+		mv.counted = map[state.BrokerID]int64{}
+		if p := s.View.Partition(mv.Partition()); p != nil && p.Size.Known {
+			m.sizes[mv.Partition()] = p.Size.Bytes
+		}
+		if p := job.Initial.Partition(mv.Partition()); p != nil && p.Skipped > 0 {
+			mv.untiered = p.CopySize()
+		}
+		if p := s.View.Partition(mv.Partition()); p != nil && mv.Finished() {
+			m.updateCopies(mv, p) // The reported progress includes the bytes of earlier runs.
+		}
+	}
+	m.updateMoves()
+	return m
+}
+
+func (m *meter) indices(brokers []state.BrokerID) (out []int32) {
+	for _, id := range brokers {
+		if i, known := m.indexOf[id]; known {
+			out = append(out, i)
+		}
+	}
+	return out
+}
+
+// measure reads the log dirs if a reading is due, and reports whether it did. If the argument often is
+// true, a reading is due every second on a small cluster. Partition sizes change slowly, so on a large
+// cluster the leaders are asked less often than the receivers.
+func (m *meter) measure(often bool) bool {
+	now := m.session.Clock.Now()
+	least := max(min(m.session.Elapsed()/5, sizesEvery), time.Second)
+	if often {
+		least = time.Second
+	}
+	if now.Sub(m.measured) < m.session.Poll.Every(least, 2) {
+		return false
+	}
+	m.measured = now
+	withLeaders := now.Sub(m.sized) >= m.session.Poll.Every(least, 8)
+	ask := map[state.BrokerID][]state.TopicPartition{}
+	for _, mv := range m.moves {
+		if mv.Finished() || len(mv.receivers) == 0 {
+			continue
+		}
+		brokers := slices.Clone(mv.receivers)
+		if withLeaders {
+			brokers = state.Union(brokers, m.session.View.Leader(mv.Partition()))
+		}
+		for _, id := range m.session.View.Live(brokers) {
+			if !now.Before(m.unresponsive[id]) {
+				ask[id] = append(ask[id], mv.Partition())
+			}
+		}
+	}
+	if len(ask) == 0 {
+		return false
+	}
+	m.readLogDirs(ask)
+	if withLeaders {
+		m.sized = now
+		m.measureTraffic()
+	}
+	m.updateMoves()
+	return true
+}
+
+// copied returns how many bytes each broker has received and sent in this run, up to the last reading.
+// Received bytes are under the key of the follower throttle, and sent bytes under that of the leader
+// throttle. If the receiver of a copy has not answered, its values and those of the partition's leader are
+// -1, for unknown.
+func (m *meter) copied() map[temporary.Key]int64 {
+	var unknown []state.BrokerID
+	for _, mv := range m.moves {
+		for _, id := range mv.receivers {
+			if mv.Status == step.Submitted && m.isUnresponsive(id) {
+				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
+			}
+			bytes := mv.onDisk[id]
+			if mv.Status == step.Succeeded {
+				bytes = max(bytes, mv.whole.Bytes)
+			}
+			if added := bytes - mv.counted[id]; added > 0 && mv.whole.Source != schedule.None {
+				m.received[id] += added
+				m.sent[m.brokers[mv.whole.Source]] += added
+			}
+			mv.counted[id] = bytes
+		}
+	}
+	bytes := map[temporary.Key]int64{}
+	for _, id := range m.brokers {
+		received, sent := m.received[id], m.sent[id]
+		if slices.Contains(unknown, id) {
+			received, sent = -1, -1
+		}
+		bytes[temporary.BrokerKey(id, state.FollowerRate)] = received
+		bytes[temporary.BrokerKey(id, state.LeaderRate)] = sent
+	}
+	return bytes
+}
+
+func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
+	answers := m.disks.Read(ask)
+	for id := range ask {
+		answer, answered := answers[id]
+		if !answered {
+			m.unresponsive[id] = m.measured.Add(unresponsiveFor)
+			continue
+		}
+		delete(m.unresponsive, id)
+		for _, r := range answer.Replicas {
+			if !r.Future && m.session.View.Leader(r.TopicPartition) == id {
+				m.sizes[r.TopicPartition] = r.Bytes
+			}
+		}
+	}
+}
+
+// isUnresponsive reports whether the last request for a broker's log dirs has failed.
+func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
+
+// measureTraffic reads the offsets of the partitions that are still to be copied, to measure how fast
+// producers write to them. It uses the same method as the flag -traffic.
+func (m *meter) measureTraffic() {
+	due := lists.Filter(m.moves, func(mv *move) bool {
+		leader := m.session.View.Leader(mv.Partition())
+		answers := m.session.View.Alive[leader] && !m.sized.Before(m.unresponsive[leader])
+		return !mv.Finished() && len(mv.receivers) > 0 && answers && mv.isDue(m.sized, mv.Status == step.Submitted)
+	})
+	if len(due) == 0 {
+		return
+	}
+	skipsTiered := m.job.Initial.SkipsTiered()
+	// Partitions whose offsets cannot be read are skipped below. If the run must stop, Reassign.Read
+	// notices that.
+	offsets, _ := m.session.Cluster.PartitionOffsets(m.session.ReadCtx, lists.Map(due, func(mv *move) state.OffsetQuery {
+		t := m.job.Initial.Topic(mv.Topic)
+		return state.OffsetQuery{
+			TopicPartition: mv.Partition(),
+			Leader:         m.session.View.Leader(mv.Partition()),
+			Tiered:         t != nil && t.Tiered(),
+			SkipsTiered:    skipsTiered,
+		}
+	}))
+	for _, mv := range due {
+		o, hasOffsets := offsets[mv.Partition()]
+		size, hasSize := m.sizes[mv.Partition()]
+		if !hasOffsets || !hasSize {
+			continue
+		}
+		log := state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}
+		if !mv.duringCopy {
+			mv.copyFrom = o.CopyFrom
+		}
+		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: mv.copyFrom > o.Earliest}
+		mv.addReading(log, mv.Status == step.Submitted)
+	}
+}
+
+// updateMoves updates what each move has to copy, and the order in which they start.
+func (m *meter) updateMoves() {
+	for _, mv := range m.moves {
+		if p := m.session.View.Partition(mv.Partition()); p != nil && !mv.Finished() {
+			m.updateCopies(mv, p)
+		}
+	}
+	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
+}
+
+// updateCopies recomputes mv.whole, mv.remaining and the move's progress from the partition's metadata and
+// the last reading of the log dirs.
+func (m *meter) updateCopies(mv *move, p *state.Partition) {
+	c := schedule.Move{
+		Bytes:     -1,
+		Source:    schedule.None,
+		Successor: schedule.None,
+		WriteRate: mv.writeRate,
+		To:        m.indices(mv.receivers),
+		From:      m.indices(state.Without(mv.sources, mv.Move.After)),
+	}
+	if size, known := m.sizes[mv.Partition()]; known {
+		c.Bytes = mv.copySize(size)
+		c.Skipped = size - c.Bytes
+	}
+	if p.Leader != state.NoLeader {
+		c.Source = m.indexOf[mv.sender(p)]
+		// A move that only reorders the replicas also counts as a leader change. Kafka can elect new
+		// preferred leaders by itself (auto.leader.rebalance.enable), and then does so for all partitions
+		// at once. Moves that copy data end at different times, which spreads their elections out.
+		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
+		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
+		if next, exists := p.Successor(mv.Move.After, func(id state.BrokerID) bool { return m.session.View.Alive[id] }); exists {
+			c.Successor = m.indexOf[next]
+		}
+	}
+	c.Live = len(m.session.View.Online(p, mv.sources))
+	c.Urgent = len(m.session.View.Online(p, mv.Move.After)) > c.Live
+	previousSize := mv.whole.Bytes
+	mv.whole = c
+	c.To = m.indices(state.Without(mv.receivers, p.ISR))
+	mv.remaining = c
+
+	mv.arrived = 0
+	for _, id := range mv.receivers {
+		copied := m.disks.Logs[disks.ReplicaOf(mv.Partition(), id)].Bytes
+		inSync := slices.Contains(p.ISR, id)
+		if mv.Status == step.Submitted && mv.hasAdvanced(id, copied, inSync, previousSize) {
+			mv.advanced = m.measured
+		}
+		mv.onDisk[id] = copied
+		if inSync {
+			mv.joined = state.Union(mv.joined, id)
+			mv.arrived += max(c.Bytes, 0) + 1 // The extra byte makes joining the ISR count as progress.
+		} else {
+			mv.arrived += copied
+		}
+	}
+}
+
+// hasAdvanced reports whether the copy on a broker has made progress since the last reading. The argument
+// copied is the copy's size now, and previousSize is the partition's size at the last reading.
+func (c *copyProgress) hasAdvanced(id state.BrokerID, copied int64, inSync bool, previousSize int64) bool {
+	hasGrown := copied > c.onDisk[id]
+	if !slices.Contains(c.joined, id) {
+		return hasGrown || inSync
+	}
+	// A copy that has finished keeps growing with every new record, and stale metadata can show it as out
+	// of sync. Its growth counts as progress only if it has really fallen behind again.
+	return hasGrown && !inSync && copied < previousSize
+}
+
+const stallGate = "stall"
+
+// stalled reports whether a move in flight makes no progress.
+func (m *move) stalled() bool { return m.Blocker != nil && m.Blocker.Gate == stallGate }
+
+// stall returns a blocker if a move in progress is not expected to finish, and otherwise nil. That is the
+// case if it has not advanced for stall_timeout, or has been falling behind its producers for at least
+// twice as long. The run does not wait for such a move.
+func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
+	now := m.session.View.At
+	timeout := m.session.Poll.Every(m.job.Limits.StallTimeout.Duration(), 4)
+	if mv.advanced.IsZero() {
+		mv.advanced = now.Add(slowStart)
+	}
+	mv.noteBacklog(now, m.session.Poll.Every(backlogWindow, 16))
+	standsStill := now.Sub(mv.advanced) >= timeout
+	neverCatchesUp := mv.fallsBehind() && now.Sub(mv.behindSince) >= 2*max(timeout, 4*trafficWindow)
+	stalled := standsStill || neverCatchesUp
+	if m.job.Limits.StallTimeout == 0 || !stalled {
+		return nil
+	}
+	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
+	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
+	silent := lists.Filter(p.Adding, m.isUnresponsive)
+	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
+	case len(down) > 0:
+		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
+	case p.Leader == state.NoLeader:
+		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
+	case len(silent) > 0:
+		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
+			"broker %d does not report the progress of its copies", silent[0])
+	case standsStill:
+		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))
+	}
+	return blocker.LastingIf(true)
+}
+
+// noteBacklog samples the bytes that are left to copy, at the given interval, and updates behindSince.
+// This detects a copy that grows, but no faster than its leader.
+func (c *copyProgress) noteBacklog(now time.Time, every time.Duration) {
+	if now.Sub(c.backlog.at) < every {
+		return
+	}
+	backlog := c.total() - c.arrived
+	switch {
+	case c.backlog.at.IsZero(), backlog <= 0:
+		c.behindSince = time.Time{}
+	case c.fallsBehind() && backlog < c.leastBacklog:
+		c.behindSince = time.Time{}
+	case !c.fallsBehind() && backlog >= c.backlog.bytes:
+		c.behindSince = c.backlog.at
+		c.leastBacklog = c.backlog.bytes
+	}
+	c.backlog = sample{now, backlog}
+}
+
+// fallsBehind reports whether the copies of a move are not getting closer to their leader.
+func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
+
+// warnOfBacklogs warns of the moves that fall behind their producers, once per move.
+func (m *meter) warnOfBacklogs() {
+	behind := lists.Filter(m.moves, func(mv *move) bool {
+		return mv.Status == step.Submitted && mv.fallsBehind() && mv.writeRate > 0 && !mv.warned
+	})
+	if len(behind) == 0 {
+		return
+	}
+	var backlog, writeRate int64
+	for _, mv := range behind {
+		mv.warned = true
+		backlog += mv.backlog.bytes
+		writeRate += mv.writeRate
+	}
+	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
+	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). Check the network and the disks of their brokers",
+		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
+}

@@ -1,0 +1,213 @@
+package moves
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/delay"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/apply/throttle"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// pacer adapts the speed of copies to their effect on producers. It measures the write delay of the
+// brokers that copy, and passes it to throttle.Rates, which adjusts the throttles. It covers moves between
+// brokers and between log dirs. It also reports what currently limits the run's speed.
+type pacer struct {
+	session *session.Session
+	job     *step.Job
+
+	moves     []*move
+	dirMoves  []*dirMove
+	throttles *throttles
+	// monitor measures the write delay. It is nil if the run uses the fixed throttle.
+	monitor *delay.Monitor
+	// began is true once the pacer has tried to measure the baseline.
+	began bool
+
+	// writeDelay is the report for the run's result. It is nil until producers were measured during a
+	// copy.
+	writeDelay *throttle.Report
+	// delay is the latest write delay of the slowest broker in seconds, or nil if it is unknown.
+	delay    *float64
+	measured time.Time
+	// unmeasured is true if the run has warned that the measurements are failing.
+	unmeasured bool
+	// atLowest lists the brokers that the run has warned of, because they stay at the lowest rate.
+	atLowest []state.BrokerID
+	// recorded is when the pace was last written to the journal.
+	recorded time.Time
+}
+
+const (
+	// unmeasuredAfter is how long measurements can fail before the run says so.
+	unmeasuredAfter = 30 * time.Second
+	// lowestRateFor is how long a broker can copy at the lowest rate before the run warns of it.
+	lowestRateFor = 5 * time.Minute
+	// paceEvery is how often the pace is written to the journal, where `ballast status` reads it.
+	paceEvery = 15 * time.Second
+)
+
+// measure is called in every round. The first call measures the write delay before the copies, as a
+// baseline. Later calls measure it again and adjust the rates. A run that only watches the moves of an
+// earlier run does neither.
+func (p *pacer) measure() {
+	rates := p.throttles.rates
+	switch {
+	case rates == nil, p.job.Limits.MaxWriteDelay == 0:
+	case !p.began:
+		p.measureBaseline(rates)
+	case p.monitor != nil && p.monitor.Due() && p.session.Clock.Now().Sub(p.measured) >= p.session.Poll.Interval:
+		p.steer(rates)
+	}
+}
+
+func (p *pacer) measureBaseline(rates *throttle.Rates) {
+	isPlanned := func(t *step.Task) bool { return t.Step != nil && !t.Finished() }
+	planned := p.brokersOf(
+		lists.Filter(p.moves, func(m *move) bool { return isPlanned(m.Task) && len(m.receivers) > 0 }),
+		lists.Filter(p.dirMoves, func(m *dirMove) bool { return isPlanned(m.Task) }))
+	p.began = true
+	if len(planned) == 0 {
+		return
+	}
+	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), p.job.Limits.MaxWriteDelay.Duration())
+	switch err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned); {
+	case p.session.StopReason() != nil:
+	case errors.Is(err, delay.ErrNoFollowers):
+		p.session.Emit(event.Event{
+			Kind:    event.Skipped,
+			Message: "Copies use the fixed throttle. The write delay cannot be measured: " + err.Error(),
+		})
+	case err != nil:
+		p.session.Warn("Copies use the fixed throttle, even if writes slow down. The write delay cannot be measured: %v", err)
+	default:
+		p.monitor = monitor
+		p.measured = p.session.Clock.Now()
+		if monitor.SeesProducers() {
+			rates.StartSlowly()
+		}
+	}
+}
+
+func (p *pacer) steer(rates *throttle.Rates) {
+	copying := p.brokersOf(
+		lists.Filter(p.moves, func(m *move) bool { return p.throttles.listed[m] != nil }),
+		lists.Filter(p.dirMoves, func(m *dirMove) bool { return m.Status == step.Submitted }))
+	if len(copying) == 0 {
+		p.atLowest = nil
+		p.measured = p.session.Clock.Now()
+		return
+	}
+	readings, err := p.monitor.Measure(p.session.ReadCtx, p.session.View.Snapshot, copying)
+	now := p.session.Clock.Now()
+	if err != nil {
+		p.delay = nil
+		if !p.unmeasured && now.Sub(p.measured) >= unmeasuredAfter && p.session.StopReason() == nil {
+			p.unmeasured = true
+			p.session.Warn("The rates do not change while the write delay cannot be measured: %v", err)
+		}
+		return
+	}
+	rates.Steer(now, readings)
+	p.report(readings, now.Sub(p.measured))
+	p.warnOfLowestRate(rates.AtLowestRate(now, lowestRateFor), readings)
+	p.measured = now
+	p.unmeasured = false
+}
+
+// warnOfLowestRate warns of the brokers that have been at the lowest rate for lowestRateFor. It warns of a
+// broker again only after its rate has recovered in between.
+func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.BrokerID]delay.Reading) {
+	for _, id := range state.Without(brokers, p.atLowest) {
+		p.session.Emit(event.Event{
+			Kind:    event.Warning,
+			Brokers: []state.BrokerID{id},
+			Message: fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, because its write delay stays high: %d ms now, and %d ms "+
+				"before the copies. Check its load, network and disks. To copy faster anyway, stop the run, "+
+				"raise max_write_delay (now %s), and run `"+phrase.ResumeCommand+"`",
+				id, lowestRateFor.Minutes(), readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds(), p.job.Limits.MaxWriteDelay.Duration()),
+		})
+	}
+	p.atLowest = brokers
+}
+
+// report adds readings to the write delay in the run's result. The argument lasted is the time since the
+// previous readings. Readings without any producers are left out.
+func (p *pacer) report(readings map[state.BrokerID]delay.Reading, lasted time.Duration) {
+	p.delay = nil
+	if len(readings) == 0 || !p.monitor.SeesProducers() {
+		return
+	}
+	var slowest time.Duration
+	for _, r := range readings {
+		slowest = max(slowest, r.Delay)
+	}
+	p.delay = new(slowest.Seconds())
+	if p.writeDelay == nil {
+		p.writeDelay = &throttle.Report{Before: p.monitor.Baseline().Seconds()}
+	}
+	_, slowed := p.throttles.rates.Limit(p.session.Clock.Now())
+	p.writeDelay.Add(slowest, lasted, slowed)
+}
+
+// brokersOf returns the live brokers that take part in the given moves, as a receiver, as a possible
+// sender, or with a move between their log dirs.
+func (p *pacer) brokersOf(moves []*move, dirMoves []*dirMove) (brokers []state.BrokerID) {
+	for _, m := range dirMoves {
+		brokers = state.Union(brokers, m.replica.Broker)
+	}
+	for _, m := range moves {
+		brokers = state.Union(state.Union(brokers, m.sources...), m.receivers...)
+	}
+	return p.session.View.Live(brokers)
+}
+
+// pace returns what currently limits the speed of the run. The caller fills in the field Rate.
+func (p *pacer) pace() throttle.Pace {
+	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
+	var blocker *event.Blocker
+	anyReady := false
+	for _, m := range p.moves {
+		if m.Status == step.Pending {
+			blocker = cmp.Or(blocker, m.Blocker)
+			anyReady = anyReady || (m.Blocker == nil && !m.Blocked)
+		}
+		if m.Status == step.Submitted && m.fallsBehind() {
+			pace.Behind = append(pace.Behind, m.Partition())
+		}
+	}
+	slices.SortFunc(pace.Behind, state.TopicPartition.Compare)
+	if p.throttles.rates != nil {
+		pace.LimitedBy, pace.Slowed = p.throttles.rates.Limit(p.session.Clock.Now())
+	}
+	if blocker != nil && !anyReady && pace.LimitedBy != throttle.ByProducers {
+		pace.LimitedBy = throttle.ByGate
+		pace.Gate = blocker.Gate
+	}
+	return pace
+}
+
+// recordPace writes the pace to the journal once per paceEvery, as long as the run waits for moves.
+func (p *pacer) recordPace(pace throttle.Pace) error {
+	if p.recorded.IsZero() {
+		p.recorded = p.session.View.At
+	}
+	anyLeft := slices.ContainsFunc(p.moves, (*move).Active) || slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
+	if p.session.View.At.Sub(p.recorded) < paceEvery || !anyLeft {
+		return nil
+	}
+	p.recorded = p.session.View.At
+	return p.session.Record(journal.Record{Kind: journal.KindPace, Pace: &pace})
+}
+
+// WriteDelay returns a summary of the write delay during the copies, or nil if no producers were measured.
+func (k *Reassign) WriteDelay() *throttle.Report { return k.pacer.writeDelay }

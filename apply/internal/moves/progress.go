@@ -1,0 +1,78 @@
+package moves
+
+import (
+	"fmt"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/throttle"
+	"ballast/internal/phrase"
+)
+
+// addProgress adds one move to p. The last two arguments are the bytes that the move copies in total, and
+// the bytes that have arrived so far.
+func addProgress(p *event.Progress, s step.Status, total, arrived int64) {
+	p.Moves++
+	p.Bytes += total
+	switch s {
+	case step.Succeeded:
+		p.MovesDone++
+		p.BytesDone += total
+	case step.Submitted:
+		p.InFlight++
+		p.BytesDone += min(arrived, total)
+	case step.Pending, step.Failed:
+	}
+}
+
+// progressReporter emits the progress events of a run. They cover moves between brokers and between log
+// dirs.
+type progressReporter struct {
+	moves    []*move
+	dirMoves []*dirMove
+
+	reported     time.Time
+	reportedDone int
+	rate         float64  // This is the last event's bytes per second, or 0 while nothing moves.
+	samples      []sample // These are the copied bytes over the last rateWindow.
+}
+
+// report emits a progress event, at most once per second and only while moves run or finish. It computes
+// the rate itself, so pace.Rate need not be set.
+func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
+	now := s.View.At
+	if len(pr.moves)+len(pr.dirMoves) == 0 || now.Sub(pr.reported) < time.Second {
+		return
+	}
+	p := event.Progress{Pace: pace}
+	for _, m := range pr.moves {
+		addProgress(&p, m.Status, m.total(), m.arrived)
+	}
+	for _, m := range pr.dirMoves {
+		addProgress(&p, m.Status, m.size, m.arrived)
+	}
+	pr.reported = now
+	pr.rate = 0
+	p.Left = -1
+	p.Elapsed = s.Elapsed().Seconds()
+	if p.InFlight == 0 && p.MovesDone == pr.reportedDone {
+		return
+	}
+	pr.reportedDone = p.MovesDone
+	pr.samples = append(pr.samples, sample{now, p.BytesDone})
+	for len(pr.samples) > 2 && now.Sub(pr.samples[1].at) >= rateWindow {
+		pr.samples = pr.samples[1:]
+	}
+	if first := pr.samples[0]; now.After(first.at) && p.BytesDone > first.bytes {
+		p.Rate = float64(p.BytesDone-first.bytes) / now.Sub(first.at).Seconds()
+		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
+	}
+	pr.rate = p.Rate
+	message := fmt.Sprintf("%d of %s done, %s of %s copied", p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
+	if len(pr.samples) > 1 { // A rate needs two samples.
+		message += ", " + p.Pace.String()
+	}
+	s.Emit(event.Event{Kind: event.Progressed, Progress: &p, Message: message})
+}

@@ -1,0 +1,382 @@
+package moves
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Reassign is the kind of step that moves partitions to other brokers (KIP-455). It has one task per
+// partition, and divides its work among several parts.
+//
+// The meter measures the copies. The window limits how many moves run at a time. The throttles limit their
+// rate, and the pacer adapts that rate to the producers. The write guard keeps the partitions writable,
+// and the space guard keeps disks from filling up.
+type Reassign struct {
+	step.Basic
+	session       *session.Session
+	job           *step.Job
+	health        *health.Health
+	disks         *disks.Disks
+	settings      *settings.Settings
+	leaderChanges *step.LeaderBudget
+	rateFactors   <-chan float64
+
+	// moves is sorted in the order in which the moves should start. The meter keeps it that way.
+	moves  []*move
+	byTask map[*step.Task]*move
+	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
+	adopted   []*step.Task
+	meter     *meter
+	window    *window
+	throttles *throttles
+	pacer     *pacer
+	progress  *progressReporter
+	space     *spaceGuard
+	writes    *writeGuard
+}
+
+var _ step.Copier = (*Reassign)(nil)
+
+// NewReassign returns the kind for one run. The throttle is multiplied by each factor that arrives on
+// rateFactors.
+func NewReassign(
+	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, leaders *step.LeaderBudget, rateFactors <-chan float64,
+) *Reassign {
+	return &Reassign{session: s, job: job, health: h, disks: d, settings: temp, leaderChanges: leaders, rateFactors: rateFactors}
+}
+
+// move is a task of Reassign, with the progress of its copies.
+type move struct {
+	*step.Task
+	copyProgress
+	// receivers lists the brokers that get a new replica.
+	receivers []state.BrokerID
+	// sources lists the brokers that had a replica before the move.
+	sources []state.BrokerID
+	// handsOver is true if the planned leader still has to be elected at the start of the move. See
+	// handover.go.
+	handsOver bool
+	// targetFailed is true once the run has reported that a receiver's log dir has failed.
+	targetFailed bool
+}
+
+func (*Reassign) Info() step.Info {
+	return step.Info{
+		Kind:        plans.Reassign,
+		APIs:        []state.API{state.AlterReassignmentsAPI, state.ListReassignmentsAPI},
+		Noun:        "move of",
+		Started:     "Moving",
+		Done:        "Moved",
+		WhyReverted: "another tool has cancelled its move",
+	}
+}
+
+func (k *Reassign) Rights(s *plans.Step) []state.Right {
+	rights := []state.Right{{Operation: state.OpAlter}}
+	throttled := k.job.Limits.BytesPerSecond > 0
+	if throttled {
+		rights = append(rights, state.Right{Operation: state.OpAlterConfigs})
+	}
+	if throttled || k.job.MinISRHolds[s.Topic] != nil {
+		rights = append(rights, state.Right{Operation: state.OpAlterConfigs, Topic: s.Topic})
+	}
+	return rights
+}
+
+// Tasks returns one task per planned move. It adds a task for each unfinished move of an earlier run that
+// the plan does not have, so that such a move keeps its temporary settings until it ends. Tasks also
+// creates the parts of Reassign, because they need the moves.
+func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
+	tasks := step.PartitionTasks(steps)
+	planned := map[state.TopicPartition][]state.BrokerID{}
+	for _, t := range tasks {
+		planned[t.Partition()] = t.Move.After
+		if k.session.Recorded.Ended[t.Partition()] && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
+			t.SetStatus(step.Succeeded)
+		}
+	}
+	for _, m := range k.session.Recorded.SortedMoves() {
+		if !slices.Equal(planned[m.Key()], m.After) {
+			tasks = append(tasks, &step.Task{
+				Address:  plans.TopicAddress(m.Topic),
+				Topic:    m.Topic,
+				Move:     &m,
+				Status:   step.Submitted,
+				Accepted: true,
+			})
+		}
+	}
+	k.byTask = map[*step.Task]*move{}
+	for _, t := range tasks {
+		k.byTask[t] = k.newMove(t)
+		k.moves = append(k.moves, k.byTask[t])
+	}
+	k.meter = newMeter(k.session, k.job, k.disks, k.moves)
+	k.meter.planHandovers()
+	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.moves)
+	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter, rates: k.throttles.rates}
+	k.pacer = &pacer{session: k.session, job: k.job, moves: k.moves, throttles: k.throttles}
+	k.progress = &progressReporter{moves: k.moves}
+	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
+	k.writes = newWriteGuard(k.session, k.job, k.settings)
+	return tasks
+}
+
+func (k *Reassign) newMove(t *step.Task) *move {
+	before := t.Move.Before
+	if p := k.session.View.Partition(t.Partition()); p.IsMovingTo(t.Move.After) {
+		before = state.Without(p.Replicas, p.Adding)
+	}
+	return &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
+}
+
+// Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
+func (k *Reassign) Read([]*step.Task) error {
+	if rates := k.throttles.rates; k.meter.measure(rates != nil && rates.Gated()) && rates != nil {
+		rates.NoteCopied(k.meter.measured, k.meter.copied())
+	}
+	k.pacer.measure()
+	if err := k.session.StopReason(); err != nil {
+		return err
+	}
+	return k.writes.refresh()
+}
+
+func (k *Reassign) Check(t *step.Task) step.Observation {
+	p := k.session.View.Partition(t.Partition())
+	switch {
+	case p == nil:
+		return step.TopicMissing
+	case k.session.View.MovesUnknown:
+		return step.Unreadable("the moves in progress cannot be read")
+	case p.IsMovingTo(t.Move.After):
+		if t.Status == step.Pending {
+			k.adopted = append(k.adopted, t)
+		}
+		return step.InProgress(k.meter.stall(k.byTask[t], p))
+	case p.IsOn(t.Move.After):
+		if behind := k.session.View.CatchingUp(p); len(behind) > 0 && t.Status == step.Submitted {
+			return step.InProgress(event.PartitionBlocker("in_sync", t.Partition(), behind[0], event.WaitForReplica,
+				"its replica on broker %d is not in sync yet", behind[0]))
+		}
+		return step.Completed
+	case p.InFlight() && t.Status == step.Submitted:
+		return step.Conflict("another tool is moving it to %v", p.Target())
+	case p.InFlight(), p.IsOn(t.Move.Before):
+		return step.NotStarted // If another move is in progress, Gate waits for it.
+	case t.Status == step.Submitted:
+		return step.Conflict("%s", k.Info().WhyReverted)
+	case slices.Equal(t.Move.Before, t.Move.After):
+		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
+	}
+	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
+}
+
+// Ended records in the journal how ballast's moves have ended. Since the loop calls it in every round, it
+// also refreshes the disk claims and reports the progress of both kinds of move.
+func (k *Reassign) Ended(tasks []*step.Task) error {
+	if partitions := step.PartitionsOf(k.adopted); len(partitions) > 0 {
+		k.adopted = nil
+		moving := english.Plural(len(partitions), "partition is already moving", "partitions are already moving")
+		k.session.Emit(event.Event{
+			Kind:       event.Adopted,
+			Partitions: partitions,
+			Message:    moving + " as planned: " + phrase.List("%s", partitions),
+		})
+	}
+	var arrived, lost []plans.Move
+	for _, t := range tasks {
+		switch {
+		case !startedByBallast(k.session, t):
+		case t.Status == step.Succeeded && t.Step != nil:
+			arrived = append(arrived, k.session.Recorded.Moves[t.Partition()])
+		default:
+			lost = append(lost, k.session.Recorded.Moves[t.Partition()])
+		}
+	}
+	k.space.refresh()
+	k.meter.warnOfBacklogs()
+	pace := k.pacer.pace()
+	k.progress.report(k.session, pace)
+	pace.Rate = k.progress.rate
+	if err := k.pacer.recordPace(pace); err != nil {
+		return err
+	}
+	if err := k.session.RecordMoves(journal.KindEnded, arrived); err != nil {
+		return err
+	}
+	return k.session.RecordMoves(journal.KindLost, lost)
+}
+
+// Gate returns the blocker of the first gate that is closed for a move, or nil.
+func (k *Reassign) Gate(t *step.Task) *event.Blocker {
+	m := k.byTask[t]
+	if blocker := k.health.MoveGate(*t.Move); blocker != nil {
+		return blocker
+	}
+	return cmp.Or(k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
+}
+
+// spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
+// change that broker's free space. Admit then holds the move back, without starting gate_timeout.
+func (k *Reassign) spaceGate(m *move) *event.Blocker {
+	if blocker := k.space.gate(m); blocker != nil && !k.window.willChangeSpace(blocker.Broker) {
+		return blocker
+	}
+	return nil
+}
+
+// Admit returns the moves that fit into the limits on concurrent moves, and whose temporary settings are
+// in place. For the other moves that fit, it requests the settings, so that they can start in a later
+// round.
+func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
+	if err := k.handOver(); err != nil {
+		return nil, err
+	}
+	k.throttles.followSignal()
+	isReady := lists.Set(ready)
+	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && k.space.gate(m) == nil })
+	// Moves that were chosen in an earlier round, and are waiting for their throttle, go first.
+	isNext := func(m *move) bool { return k.throttles.next[m] }
+	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
+	chosen := k.window.choose(candidates)
+
+	// The loop writes these settings at the end of the round.
+	k.throttles.prepare(chosen)
+	k.writes.prepare(chosen)
+
+	chosen = lists.Filter(chosen, k.throttles.inPlace)
+	chosen, err := k.writes.confirm(chosen)
+	if err == nil {
+		chosen, err = k.space.reserve(chosen)
+	}
+	for _, m := range chosen {
+		if m.remaining.NewLeader {
+			k.leaderChanges.Count(m.Partition())
+		}
+	}
+	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err
+}
+
+func (*Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
+	w.Moves = lists.Map(tasks, func(t *step.Task) plans.Move { return *t.Move })
+}
+
+func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	return k.session.Cluster.Reassign(ctx, lists.Map(tasks, func(t *step.Task) state.Reassignment {
+		return state.Reassignment{TopicPartition: t.Partition(), Replicas: t.Move.After}
+	}))
+}
+
+func (k *Reassign) Temporary(wanted temporary.Wanted) {
+	k.throttles.temporary(wanted)
+	k.writes.temporary(wanted, k.moves)
+}
+
+// CancelUnsafe cancels the moves that would fill a disk. If there are none, it cancels the moves that are
+// stuck. It reports whether it has tried to cancel any.
+func (k *Reassign) CancelUnsafe() (bool, error) {
+	reasons, err := k.space.findUnsafe(k.throttles.ceiling())
+	if err != nil {
+		return false, err
+	}
+	if len(reasons) == 0 {
+		return k.cancelStuck()
+	}
+	unsafe := lists.Filter(k.moves, func(m *move) bool { return reasons[m] != "" })
+	for _, m := range unsafe {
+		k.session.Warn("Cancelling the %s: %s", m.Task, reasons[m])
+		// Cancel the move even if producers need its new replica, because a full disk would stop the
+		// producers of many more partitions.
+		if k.space.producersNeed(m) {
+			k.session.Warn("After the cancel, %s can refuse writes with acks=all. Start its brokers %v, or lower its min.insync.replicas",
+				m.Partition(), m.sources)
+		}
+	}
+	return true, k.cancel(unsafe, reasons)
+}
+
+// cancelStuck cancels ballast's moves into a failed log dir. If on_failed_gate asks for it, it also
+// cancels those that have stalled. It keeps any move whose cancel would stop producers. It reports whether
+// it has tried to cancel any.
+func (k *Reassign) cancelStuck() (bool, error) {
+	var stuck []*move
+	reasons := map[*move]string{}
+	for _, m := range lists.Filter(k.moves, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
+		switch dir := k.space.failedTarget(m); {
+		case dir != nil && !m.targetFailed:
+			m.targetFailed = true
+			reasons[m] = fmt.Sprintf("%s has failed", dir)
+			k.session.Warn("The %s cannot finish: %s", m.Task, reasons[m])
+		case m.stalled() && !m.Postponed && k.job.Limits.OnFailedGate == config.CancelOnFailedGate:
+			reasons[m] = m.Blocker.Why
+		default:
+			continue
+		}
+		stuck = append(stuck, m)
+	}
+	if len(stuck) == 0 {
+		return false, nil
+	}
+	safe, refused, err := SafeToCancel(k.session, lists.Map(stuck, func(m *move) plans.Move {
+		return k.session.Recorded.Moves[m.Partition()]
+	}))
+	if err != nil {
+		return false, err
+	}
+	k.warnNotCancelled(refused)
+	isSafe := lists.Set(lists.Map(safe, plans.Move.Key))
+	stuck = lists.Filter(stuck, func(m *move) bool { return isSafe[m.Partition()] })
+	return len(stuck) > 0, k.cancel(stuck, reasons)
+}
+
+// cancel cancels moves that ballast has started, and fails their tasks with the given reasons.
+func (k *Reassign) cancel(moves []*move, reasons map[*move]string) error {
+	cancelled, refused, err := Cancel(k.session, lists.Map(moves, func(m *move) plans.Move {
+		return k.session.Recorded.Moves[m.Partition()]
+	}))
+	isCancelled := lists.Set(lists.Map(cancelled, plans.Move.Key))
+	for _, m := range moves {
+		if isCancelled[m.Partition()] {
+			m.Fail(reasons[m] + ", so its move was cancelled")
+		}
+	}
+	k.warnNotCancelled(refused)
+	return err
+}
+
+func (k *Reassign) warnNotCancelled(refused []step.Left) {
+	for _, l := range refused {
+		k.session.Warn("Cannot cancel the move of %s-%d: %s", l.Topic, l.Partitions[0], l.Why)
+	}
+}
+
+// startedByBallast reports whether the journal has the move of a task.
+func startedByBallast(s *session.Session, t *step.Task) bool {
+	m, known := s.Recorded.Moves[t.Partition()]
+	return known && slices.Equal(m.After, t.Move.After)
+}
+
+// inFlight reports whether a move was submitted and is not known to have ended. This differs from the
+// task's status, which stays Submitted after the move until the replicas are in sync.
+func (m *move) inFlight(v *session.View) bool {
+	return m.Status == step.Submitted && (v.MovesUnknown || !v.Partition(m.Partition()).IsOn(m.Move.After))
+}

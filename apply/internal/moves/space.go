@@ -1,0 +1,277 @@
+package moves
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// spaceGuard keeps moves between brokers from filling a disk. It chooses the log dir of each copy, and
+// lets a move start only if it fits. It also finds the moves in progress that no longer fit, so that
+// Reassign can cancel them.
+type spaceGuard struct {
+	session *session.Session
+	job     *step.Job
+	health  *health.Health
+	disks   *disks.Disks
+
+	meter *meter
+	// chosen has the log dir that each copy should go to.
+	chosen map[disks.Replica]*disks.LogDir
+	// inFlight maps each copy in progress to its move. The move is nil if the run has no task for it.
+	inFlight map[disks.Replica]*move
+	// checked is the time of the last reading that findUnsafe has seen.
+	checked time.Time
+	warned  map[*disks.LogDir]bool
+}
+
+func newSpaceGuard(s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, m *meter) *spaceGuard {
+	return &spaceGuard{
+		session: s,
+		job:     job,
+		health:  h,
+		disks:   d,
+		meter:   m,
+		chosen:  map[disks.Replica]*disks.LogDir{},
+		warned:  map[*disks.LogDir]bool{},
+	}
+}
+
+// refresh claims the space of all copies in flight, including those of other tools.
+func (g *spaceGuard) refresh() {
+	inFlight := map[disks.Replica]*move{}
+	for tp, p := range g.session.View.Partitions {
+		for _, id := range p.Adding {
+			inFlight[disks.ReplicaOf(tp, id)] = nil
+		}
+	}
+	for _, m := range lists.Filter(g.meter.moves, func(m *move) bool { return m.inFlight(g.session.View) }) {
+		for _, id := range m.receivers {
+			inFlight[disks.ReplicaOf(m.Partition(), id)] = m
+		}
+	}
+	maps.DeleteFunc(inFlight, func(r disks.Replica, _ *move) bool { return g.inSync(r) })
+	for r := range g.inFlight {
+		if g.inSync(r) {
+			g.disks.Complete(r)
+		}
+		g.disks.Release(r)
+	}
+	g.inFlight = inFlight
+	for r := range inFlight {
+		g.disks.Claim(r, g.destination(r), g.sizeOf(r.TopicPartition))
+	}
+}
+
+func (g *spaceGuard) inSync(r disks.Replica) bool {
+	p := g.session.View.Partition(r.TopicPartition)
+	return p != nil && slices.Contains(p.ISR, r.Broker)
+}
+
+// destination returns the log dir in which a copy in flight will end, or nil if that is unknown.
+func (g *spaceGuard) destination(r disks.Replica) *disks.LogDir {
+	if dirs := g.disks.Dirs[r.Broker]; len(dirs) == 1 {
+		return dirs[0]
+	}
+	return cmp.Or(g.disks.Logs[r].Future, g.disks.Logs[r].Dir, g.chosen[r])
+}
+
+// sizeOf returns the last known size of a partition in bytes, or 0 if it is unknown.
+func (g *spaceGuard) sizeOf(tp state.TopicPartition) int64 {
+	size, measured := g.meter.sizes[tp]
+	if p := g.job.Initial.Partition(tp); !measured && p != nil {
+		return p.Size.Bytes
+	}
+	return size
+}
+
+// targets returns a log dir for each receiver of a move. It returns a blocker instead if a receiver lacks
+// the space, or if its space is unknown.
+func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
+	var targets []*disks.LogDir
+	size, sized := g.meter.sizes[m.Partition()]
+	planned := g.disks.PlannedDirs(m.Partition())
+	for _, id := range m.receivers {
+		switch dir := g.disks.Choose(id, planned.On(id), size); {
+		case g.plannedUnchecked(m):
+		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
+			return nil, event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
+		case !sized:
+			return nil, event.PartitionBlocker("unknown", m.Partition(), g.session.View.Leader(m.Partition()), "Check that it answers.",
+				"its leader does not report its size")
+		case dir == nil:
+			return nil, event.ClusterBlocker(disks.Gate, id, "Repair it, or plan again.",
+				"all log dirs of broker %d are offline, cordoned or draining", id)
+		case !g.disks.Fits(dir, size):
+			return nil, g.disks.NoSpace(dir, m.Partition(), size)
+		default:
+			targets = append(targets, dir)
+		}
+	}
+	return targets, nil
+}
+
+// plannedUnchecked reports whether a move can start without a check of disk space. It can if no broker
+// reports its log dirs, and the plan lacks the move's size too. Such a plan has warned its reviewer that
+// space is not checked. The reviewer of any other plan expects the check.
+func (g *spaceGuard) plannedUnchecked(m *move) bool {
+	return len(g.disks.Dirs) == 0 && g.disks.Assignment(m.Partition()).Bytes == nil
+}
+
+// gate returns a blocker if a move does not fit now, and otherwise nil.
+func (g *spaceGuard) gate(m *move) *event.Blocker {
+	_, blocker := g.targets(m)
+	return blocker
+}
+
+// reserve claims space for moves that are about to start, and assigns their log dirs. It
+// returns the moves for which both worked.
+func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
+	var fitting []*move
+	var choices []state.AlterLogDir
+	for _, m := range moves {
+		targets, blocker := g.targets(m)
+		if blocker != nil {
+			continue // An earlier move in this list has taken the space.
+		}
+		fitting = append(fitting, m)
+		for _, dir := range targets {
+			r := disks.ReplicaOf(m.Partition(), dir.Broker)
+			g.chosen[r] = dir
+			g.inFlight[r] = m
+			g.disks.Claim(r, dir, g.sizeOf(m.Partition()))
+			if g.disks.CanChoose(dir.Broker) {
+				choices = append(choices, dir.Request(m.Partition()))
+			}
+		}
+	}
+	failed, err := g.disks.AssignLogDirs(choices)
+	return lists.Filter(fitting, func(m *move) bool { return !failed[m.Partition()] }), err
+}
+
+// findUnsafe returns ballast's moves that would fill a disk, each with the reason. If another tool has
+// started such a move, it only warns. It first redirects the copies that are in the wrong log dir. The
+// argument rate is the throttle in bytes per second, or 0 without one. findUnsafe does nothing until there
+// is a new reading of the log dirs.
+func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
+	if g.checked.Equal(g.meter.measured) {
+		return nil, nil
+	}
+	g.checked = g.meter.measured
+	copies := g.cancelOrder()
+	ours := lists.Filter(copies, func(r disks.Replica) bool { return startedByBallast(g.session, g.inFlight[r].Task) })
+	if err := g.redirect(ours); err != nil {
+		return nil, err
+	}
+	reasons := map[*move]string{}
+	for _, r := range ours {
+		why := g.whyCopyUnsafe(r, rate)
+		// A log dir that has already failed cannot be saved. cancelStuck handles its copies.
+		if why == "" || g.disks.Claims[r].Dir.Offline {
+			continue
+		}
+		m := g.inFlight[r]
+		reasons[m] = why
+		for _, id := range m.receivers {
+			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // With this space released, the remaining copies may fit.
+		}
+	}
+	for _, r := range lists.Filter(copies, func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }) {
+		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
+			g.warned[g.disks.Claims[r].Dir] = true
+			g.session.Warn("Another tool is moving %s, and %s. Free space, or stop apply and run: "+phrase.CancelAllCommand, r.TopicPartition, why)
+		}
+	}
+	return reasons, nil
+}
+
+// failedTarget returns a failed log dir that a move is copying into, or nil.
+func (g *spaceGuard) failedTarget(m *move) *disks.LogDir {
+	for _, id := range m.receivers {
+		r := disks.ReplicaOf(m.Partition(), id)
+		if c := g.disks.Claims[r]; c != nil && c.Dir.Offline && g.inFlight[r] == m {
+			return c.Dir
+		}
+	}
+	return nil
+}
+
+// cancelOrder returns the run's copies in progress, in the order in which to cancel them if space runs
+// out. Copies with the most bytes left come first. Copies that producers depend on come last.
+func (g *spaceGuard) cancelOrder() []disks.Replica {
+	copies := lists.Filter(slices.Collect(maps.Keys(g.inFlight)), func(r disks.Replica) bool {
+		return g.inFlight[r] != nil && g.disks.Claims[r] != nil
+	})
+	slices.SortFunc(copies, func(a, b disks.Replica) int {
+		return cmp.Or(
+			cmp.Compare(g.disks.Claims[b].Left, g.disks.Claims[a].Left),
+			a.Compare(b.TopicPartition),
+			cmp.Compare(a.Broker, b.Broker),
+		)
+	})
+	var first, last []disks.Replica
+	for _, r := range copies {
+		if g.producersNeed(g.inFlight[r]) {
+			last = append(last, r)
+		} else {
+			first = append(first, r)
+		}
+	}
+	return append(first, last...)
+}
+
+// producersNeed reports whether a partition accepts writes only because of a replica that its
+// move has added.
+func (g *spaceGuard) producersNeed(m *move) bool {
+	submitted := plans.Move{Before: m.sources, After: m.Move.After}
+	return cancelStopsWrites(g.session.View, submitted, g.session.View.Partition(m.Partition()), g.health.MinISR[m.Topic])
+}
+
+// whyCopyUnsafe returns the reason why a copy must be cancelled, or "" if it can continue.
+func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
+	c := g.disks.Claims[r]
+	if c == nil {
+		return ""
+	}
+	// While a copy is being redirected, it also keeps growing in the wrong log dir.
+	untilNextCheck := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*int64(2*sizesEvery/time.Second))
+	if wrong := g.disks.Logs[r].Dir; wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
+		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
+	}
+	return g.disks.WhyUnsafe(c.Dir)
+}
+
+// redirect moves each copy that is in the wrong log dir to the chosen one. A copy can end up in the
+// wrong log dir because a broker forgets the choice when it restarts. A copy that an earlier run has
+// started stays where it is, unless that log dir is closed or too full.
+func (g *spaceGuard) redirect(copies []disks.Replica) error {
+	var choices []state.AlterLogDir
+	for _, r := range copies {
+		c := g.disks.Claims[r]
+		if g.chosen[r] == nil && (c.Dir.Closed || g.disks.WhyUnsafe(c.Dir) != "") {
+			g.chosen[r] = g.disks.Choose(r.Broker, g.disks.PlannedDirs(r.TopicPartition).On(r.Broker), c.Size)
+		}
+		chosen := cmp.Or(g.chosen[r], c.Dir)
+		g.chosen[r] = chosen
+		if chosen != c.Dir && g.disks.CanChoose(r.Broker) && chosen.Open() && g.disks.Fits(chosen, c.Size) {
+			g.session.Warn("Kafka has put %s into %s. Moving it to %q", r.TopicPartition, c.Dir, chosen.Path)
+			g.disks.Claim(r, chosen, c.Size)
+			choices = append(choices, chosen.Request(r.TopicPartition))
+		}
+	}
+	_, err := g.disks.AssignLogDirs(choices) // The next reading shows whether the brokers have followed.
+	return err
+}

@@ -1,0 +1,283 @@
+package moves
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strconv"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/apply/throttle"
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// throttles manages the replication throttles of the moves between brokers. It requests the values that
+// package throttle computes, and keeps each move from starting until its throttle is in place. Even an
+// empty partition is throttled, because it can receive data at any time.
+type throttles struct {
+	session     *session.Session
+	job         *step.Job
+	settings    *settings.Settings
+	rateFactors <-chan float64
+
+	moves []*move
+	rates *throttle.Rates // It is nil if the run has no throttle.
+
+	// next has the moves that start as soon as their throttle is confirmed.
+	next map[*move]bool
+	// listed has the moves that the last round has put into the throttled replica lists.
+	listed map[*move]*throttle.Copy
+	// asked has the values that the last round has requested.
+	asked map[temporary.Key]string
+}
+
+// newThrottles returns the throttles for a run's moves. Moves that an earlier run has started keep that
+// run's rates at first, unless -throttle is given.
+func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, moves []*move) *throttles {
+	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves}
+	if job.Limits.BytesPerSecond == 0 {
+		return t
+	}
+	earlier := map[temporary.Key]int64{}
+	for key, record := range s.Recorded.Settings {
+		id, isRate := key.Broker()
+		value := record.Latest()
+		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
+			value = key.OwnValue(b.Config) // The journal lacks later adjustments of the rate.
+		}
+		if isRate && value != nil && !job.ThrottleGiven {
+			earlier[key] = int64(topicconfig.IntValue(*value))
+		}
+	}
+	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
+	t.rates.Inherit(earlier) // These rates apply until this run starts a move of its own.
+	return t
+}
+
+func (t *throttles) bothSides() bool { return t.job.Limits.ThrottleSide == config.BothSides }
+
+// ceiling returns the throttle in bytes per second per broker, or 0 if there is none.
+func (t *throttles) ceiling() int64 {
+	if t.rates == nil {
+		return 0
+	}
+	return t.rates.Ceiling()
+}
+
+// followSignal multiplies the ceiling by a factor, if the user has sent a signal to change the speed.
+func (t *throttles) followSignal() {
+	select {
+	case factor := <-t.rateFactors:
+		before := t.ceiling()
+		if before == 0 {
+			t.session.Emit(event.Event{Kind: event.Skipped, Message: "Signal ignored: this run has no throttle"})
+			return
+		}
+		t.rates.SetCeiling(max(1, int64(float64(before)*factor)))
+		t.session.Warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(t.ceiling()))
+	default:
+	}
+}
+
+// applies reports whether a move needs a throttle, now or when it starts. The moves of other
+// tools get none.
+func (t *throttles) applies(m *move) bool {
+	switch p := t.session.View.Partition(m.Partition()); {
+	case t.rates == nil, len(m.receivers) == 0, p == nil:
+		return false
+	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
+		return true
+	case p.IsMovingTo(m.Move.After):
+		return startedByBallast(t.session, m.Task)
+	case m.Status == step.Pending:
+		// If another tool is moving the partition, ballast's list would slow down the very move that this
+		// one waits for.
+		return !t.session.Stopping && !p.InFlight()
+	}
+	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
+}
+
+// copyOf describes what a move still has to copy, for package throttle. It returns nil if all new replicas
+// are in sync.
+func (t *throttles) copyOf(m *move) *throttle.Copy {
+	p := t.session.View.Partition(m.Partition())
+	receivers := state.Without(m.receivers, p.ISR)
+	c := &throttle.Copy{
+		TopicPartition: m.Partition(),
+		Leader:         m.sender(p),
+		Sources:        m.sources,
+		Receivers:      receivers,
+		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),
+		WriteRate:      m.writeRate,
+		Pending:        m.Status == step.Pending,
+	}
+	if len(c.Receivers) == 0 {
+		return nil
+	}
+	if c.Leader != state.NoLeader {
+		c.Sources = state.Union(slices.Clone(m.sources), c.Leader)
+	}
+	c.Stalled = lists.Filter(c.Receivers, func(id state.BrokerID) bool { return m.stalled() || !t.session.View.Alive[id] })
+	return c
+}
+
+// prepare puts the chosen moves into t.next. Moves that were chosen earlier stay there if they are still
+// blocked by an unconfirmed throttle. Once a move is chosen, the rates of earlier runs no longer apply.
+func (t *throttles) prepare(chosen []*move) {
+	next := lists.Set(chosen)
+	for m := range t.next {
+		if m.Blocker != nil && m.Blocker.Gate == throttleGate {
+			next[m] = true
+		}
+	}
+	t.next = next
+	if len(chosen) > 0 && t.rates != nil {
+		t.rates.Inherit(nil)
+	}
+}
+
+// listCapacity returns how many bytes of a throttled replica list ballast can use. The entries of other
+// tools reduce that, but by at most half of the maximum size.
+func (t *throttles) listCapacity(key temporary.Key) int {
+	used := 0
+	if topic := t.job.Initial.Topic(key.Of); topic != nil {
+		if prior := t.settings.Prior(key, key.OwnValue(topic.Config)); prior != nil {
+			used = min(len(*prior), state.MaxConfigBytes/2)
+		}
+	}
+	return state.MaxConfigBytes - used
+}
+
+// settingsOf returns the throttle settings that a move depends on, each with the brokers that must confirm
+// it. It returns none if the move is not in the throttled replica lists.
+func (t *throttles) settingsOf(m *move) iter.Seq2[temporary.Key, []state.BrokerID] {
+	return func(yield func(temporary.Key, []state.BrokerID) bool) {
+		if t.listed[m] == nil {
+			return
+		}
+		for _, s := range t.listed[m].Sides(t.bothSides()) {
+			if !yield(s.List, s.Brokers) {
+				return
+			}
+			for _, id := range s.Brokers {
+				if !yield(temporary.BrokerKey(id, s.Rate), []state.BrokerID{id}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// inPlace reports whether a move can start as far as throttles are concerned. That is true if it needs
+// none, or if all of its live brokers have confirmed its throttle in this round.
+func (t *throttles) inPlace(m *move) bool {
+	if !t.applies(m) {
+		return true
+	}
+	for key, brokers := range t.settingsOf(m) {
+		if !t.settings.InPlace(key, t.asked[key], brokers...) {
+			return false
+		}
+	}
+	return t.listed[m] != nil
+}
+
+const throttleGate = "throttle"
+
+// gate closes if the brokers take unusually long to confirm the throttle of a move.
+func (t *throttles) gate(m *move) (blocker *event.Blocker) {
+	for key, brokers := range t.settingsOf(m) {
+		blocker = cmp.Or(blocker, t.settings.Gate(throttleGate, key, brokers...))
+	}
+	return blocker
+}
+
+// temporary requests the throttles of the copies in progress, and of those that start next. A broker keeps
+// its rate until its last copy has ended.
+func (t *throttles) temporary(wanted temporary.Wanted) {
+	values := t.choose()
+	for _, m := range t.moves {
+		brokers := slices.Concat(m.sources, m.receivers)
+		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven
+		switch applies := t.applies(m); {
+		case isInherited, applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
+			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // Keep the throttles that the earlier run has set.
+		case applies:
+			wanted.Keep(rateKeys(brokers)...)
+		}
+		for key, brokers := range t.settingsOf(m) {
+			isAwaited := m.Status == step.Pending
+			_, isRate := key.Broker()
+			if isRate && isAwaited && t.isUnconfirmed(key, t.asked[key], brokers...) {
+				values[key] = t.asked[key]
+			}
+			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
+		}
+	}
+	for key, value := range values {
+		w := wanted[key]
+		w.Value = value
+		w.Steered = key.Type == state.BrokerResource && t.isSteered(value)
+		wanted[key] = w
+	}
+	t.asked = values
+}
+
+// isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers
+// keep such a rate unchanged while a move waits for it. A rate that changed in every round would never be
+// confirmed.
+func (t *throttles) isUnconfirmed(key temporary.Key, asked string, brokers ...state.BrokerID) bool {
+	return asked != "" && !t.settings.InPlace(key, asked, brokers...)
+}
+
+// isSteered reports whether a rate differs from the configured throttle.
+func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatInt(t.ceiling(), 10) }
+
+// choose computes the throttled replica lists and the rates for this round, and returns their values. It
+// lists as many copies as fit into the lists, starting with those in progress, and notes them in t.listed.
+func (t *throttles) choose() map[temporary.Key]string {
+	t.listed = map[*move]*throttle.Copy{}
+	if t.rates == nil {
+		return nil
+	}
+	inFlight := lists.Filter(t.moves, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
+	next := lists.Filter(t.moves, func(m *move) bool {
+		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)
+	})
+	var copies []*throttle.Copy
+	moveOf := map[*throttle.Copy]*move{}
+	for _, m := range lists.Filter(slices.Concat(inFlight, next), t.applies) {
+		if c := t.copyOf(m); c != nil {
+			copies = append(copies, c)
+			moveOf[c] = m
+		}
+	}
+	values, listed := throttle.Lists(copies, t.bothSides(), t.listCapacity)
+	for _, c := range listed {
+		t.listed[moveOf[c]] = c
+	}
+	for key, rate := range t.rates.Throttles(t.session.View.At, listed) {
+		values[key] = strconv.FormatInt(rate, 10)
+	}
+	return values
+}
+
+// ThrottleKeys returns all throttles that a copy between the given brokers can depend on.
+func ThrottleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
+	return append(rateKeys(brokers), temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList))
+}
+
+func rateKeys(brokers []state.BrokerID) (keys []temporary.Key) {
+	for _, id := range brokers {
+		keys = append(keys, temporary.BrokerKey(id, state.FollowerRate), temporary.BrokerKey(id, state.LeaderRate))
+	}
+	return keys
+}

@@ -1,0 +1,87 @@
+package moves
+
+import (
+	"slices"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/throttle"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// window decides which moves can start in addition to those in progress. The rules are in package
+// schedule, so that the plan's estimate follows the same ones.
+type window struct {
+	session       *session.Session
+	job           *step.Job
+	leaderChanges *step.LeaderBudget
+
+	meter *meter
+	rates *throttle.Rates // It is nil if the run has no throttle.
+
+	// The method refresh computes the remaining fields once per round. countedIn is the view that it last
+	// used.
+	countedIn *session.View
+	schedule  *schedule.Window
+	// changing marks the brokers, by index, whose free space the moves in progress will change.
+	changing map[int32]bool
+}
+
+// refresh builds the schedule from the moves in progress, unless it has done so for the current view.
+func (w *window) refresh() {
+	if w.countedIn == w.session.View {
+		return
+	}
+	w.countedIn = w.session.View
+	w.changing = map[int32]bool{}
+	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // Disk space is left to the space guard.
+	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), unlimited)
+	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
+	if w.rates != nil {
+		w.schedule.Rate = w.rates.Ceiling()
+		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)
+		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
+	}
+	for _, m := range w.meter.moves {
+		if !m.inFlight(w.session.View) || m.stalled() {
+			continue
+		}
+		inFlight := m.remaining
+		inFlight.Arrived = m.arrivedPerCopy()
+		w.schedule.Add(&inFlight)
+		for _, b := range slices.Concat(inFlight.To, inFlight.From) {
+			w.changing[b] = true
+		}
+	}
+}
+
+// willChangeSpace reports whether moves in progress will change the free space of a broker.
+func (w *window) willChangeSpace(id state.BrokerID) bool {
+	w.refresh()
+	return w.changing[w.meter.indexOf[id]]
+}
+
+// choose returns the candidates that start now.
+func (w *window) choose(candidates []*move) []*move {
+	if len(candidates) == 0 {
+		return nil
+	}
+	w.refresh()
+	s := w.schedule
+	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
+	s.Seconds = w.session.TimeLeft().Seconds()
+	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
+
+	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
+	// candidate was chosen.
+	nothingInTheWay := len(w.changing) == 0 && s.LeaderChanges > 0
+	outOfTime := s.Seconds > 0 && len(chosen) == 0 && nothingInTheWay
+	for _, m := range candidates {
+		m.TooLong = outOfTime
+	}
+	slices.Sort(chosen)
+	return lists.Map(chosen, func(i int) *move { return candidates[i] })
+}

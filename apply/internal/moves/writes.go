@@ -1,0 +1,143 @@
+package moves
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// writeGuard keeps a move from stopping the producers of its partition. Kafka caps the min ISR at the
+// number of replicas, and a move raises that number before the new replicas are in sync. If that would
+// stop writes, the guard lowers the topic's min ISR during the copies, which is called a hold. See
+// plans.TemporaryMinISR.
+//
+// Right before a move starts, the guard also asks the leader for the min ISR that it really uses.
+type writeGuard struct {
+	session  *session.Session
+	job      *step.Job
+	settings *settings.Settings
+
+	// holding marks the topics whose hold this run has requested.
+	holding map[string]bool
+	// unsafe has the moves whose leader has reported too high a min ISR, or has not answered.
+	unsafe map[*move]*event.Blocker
+}
+
+func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
+	return &writeGuard{session: s, job: job, settings: temp, holding: map[string]bool{}, unsafe: map[*move]*event.Blocker{}}
+}
+
+// needsMinISRHold reports whether a move would stop producers without its topic's hold.
+func (g *writeGuard) needsMinISRHold(m *move) bool {
+	h := g.job.MinISRHolds[m.Topic]
+	return h != nil && (g.stopsWrites(m, h.Before) || g.prolongsOutage(m, h.Before))
+}
+
+// prolongsOutage reports whether a partition that refuses writes now would keep refusing them throughout
+// its move, even if its old replicas came back. Such a move is a repair, which must not wait for its hold.
+// So the result is false if the hold is blocked, and the move starts without one.
+func (g *writeGuard) prolongsOutage(m *move, minISR int) bool {
+	// Kafka caps the min ISR at the number of replicas, and a move raises that number at once.
+	losesCap := len(m.receivers) > 0 && len(m.sources) < minISR
+	return losesCap && g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...) == nil
+}
+
+// stopsWrites reports whether a partition that accepts writes with acks=all would refuse
+// them during its move, or after it.
+func (g *writeGuard) stopsWrites(m *move, minISR int) bool {
+	p := g.session.View.Partition(m.Partition())
+	if p == nil || !g.session.View.Writable(p, minISR) {
+		return false
+	}
+	removed := state.Without(m.sources, m.Move.After)
+	during := &state.Partition{Replicas: slices.Concat(m.sources, m.receivers), ISR: p.ISR}
+	after := &state.Partition{Replicas: m.Move.After, ISR: state.Union(state.Without(p.ISR, removed), m.receivers...)}
+	return !g.session.View.Writable(during, minISR) || !g.session.View.Writable(after, minISR)
+}
+
+func (g *writeGuard) gate(m *move) *event.Blocker {
+	if !g.needsMinISRHold(m) {
+		return g.unsafe[m]
+	}
+	return cmp.Or(g.settings.Gate("min_isr_hold", temporary.MinISRKey(m.Topic), m.sources...), g.unsafe[m])
+}
+
+// prepare marks the holds that the chosen moves need. The method temporary then requests them.
+func (g *writeGuard) prepare(moves []*move) {
+	for _, m := range lists.Filter(moves, g.needsMinISRHold) {
+		g.holding[m.Topic] = true
+	}
+}
+
+// confirm returns the moves that can start: their hold is in place if they need one, and their leader
+// reports a min ISR with which writes continue.
+func (g *writeGuard) confirm(moves []*move) ([]*move, error) {
+	moves = lists.Filter(moves, func(m *move) bool {
+		return !g.needsMinISRHold(m) || g.settings.InPlace(temporary.MinISRKey(m.Topic), g.heldValue(m.Topic), m.sources...)
+	})
+	changesReplicas := func(m *move) bool { return !state.SameSet(m.sources, m.Move.After) }
+	if err := g.askLeaders(lists.Filter(moves, changesReplicas)); err != nil {
+		return nil, err
+	}
+	return lists.Filter(moves, func(m *move) bool { return g.unsafe[m] == nil }), nil
+}
+
+// refresh asks the leaders again about the pending moves that were unsafe.
+func (g *writeGuard) refresh() error {
+	maps.DeleteFunc(g.unsafe, func(m *move, _ *event.Blocker) bool { return m.Status != step.Pending })
+	return g.askLeaders(slices.Collect(maps.Keys(g.unsafe)))
+}
+
+// askLeaders reads the min ISR from the leader of each move's partition, and updates g.unsafe.
+func (g *writeGuard) askLeaders(moves []*move) error {
+	leaders := map[temporary.Key][]state.BrokerID{}
+	for _, m := range moves {
+		key := temporary.MinISRKey(m.Topic)
+		leaders[key] = state.Union(leaders[key], g.session.View.Leader(m.Partition()))
+	}
+	shown, err := g.session.ReadConfigs(slices.Collect(maps.Keys(leaders)), leaders)
+	for _, m := range moves {
+		minISR := shown[temporary.MinISRKey(m.Topic)]
+		switch {
+		case minISR.Number() == 0, !slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition())):
+			g.unsafe[m] = health.MinISRUnknown(m.Topic)
+		case g.stopsWrites(m, minISR.Number()):
+			g.unsafe[m] = event.PartitionBlocker("writable", m.Partition(), event.NoBroker, "Plan again: the cluster has changed.",
+				"its move would stop writes with acks=all, because min.insync.replicas is %d", minISR.Number())
+		default:
+			delete(g.unsafe, m)
+		}
+	}
+	return err
+}
+
+func (g *writeGuard) heldValue(topic string) string {
+	return strconv.Itoa(g.job.MinISRHolds[topic].Value)
+}
+
+// temporary requests a topic's hold while a move that needs it has not started yet. While a move of the
+// topic is in progress, it keeps any existing hold, including one from an earlier run.
+func (g *writeGuard) temporary(wanted temporary.Wanted, moves []*move) {
+	for _, m := range moves {
+		key := temporary.MinISRKey(m.Topic)
+		held := g.session.Recorded.Setting(key) != nil
+		switch {
+		case m.inFlight(g.session.View):
+			wanted.Keep(key)
+		case m.Status != step.Pending, g.session.Stopping, m.Blocked:
+		case m.Postponed && g.gate(m) == nil: // The move waits for something else, possibly for a long time.
+		case (held || g.holding[m.Topic]) && g.needsMinISRHold(m):
+			wanted[key] = temporary.Want{Value: g.heldValue(m.Topic), Brokers: state.Union(wanted[key].Brokers, m.sources...)}
+		}
+	}
+}

@@ -1,0 +1,96 @@
+package session
+
+import (
+	"time"
+
+	"ballast/config"
+	"ballast/planner/plans"
+)
+
+// Poller decides how long the loop waits between two rounds. Every round reads the metadata
+// of the whole cluster, so that gates never decide on old data. Rounds on a large cluster are
+// therefore further apart.
+type Poller struct {
+	// Interval is the minimum average time between two rounds. It grows with the number of partitions.
+	Interval time.Duration
+	// Cost is how long the last read of the metadata took.
+	Cost time.Duration
+	// budgetUsedUntil is the time up to which past rounds have used the budget of one round per Interval.
+	budgetUsedUntil time.Time
+
+	// The remaining fields are set only in a rehearsal, which skips rounds to run quickly. For foresee,
+	// see apply.Options.Foresee.
+	foresee func() time.Duration
+	// skip is how far the rehearsal can jump ahead even right after a change.
+	skip time.Duration
+	// idleWait is the longest jump. It is short enough for a stalled copy to be noticed in time.
+	idleWait time.Duration
+}
+
+const (
+	// ShortestWait and LongestWait are the usual bounds of the time between two reads of the cluster.
+	ShortestWait = 50 * time.Millisecond
+	LongestWait  = time.Second
+
+	// partitionsPerSecond limits the metadata that a run reads to about 1 MB per second.
+	partitionsPerSecond = 25_000
+	// burstRounds is how many rounds can follow each other without waiting for Interval. It keeps a small
+	// change quick on a large cluster.
+	burstRounds = 6
+	// partitionsPerRehearsal limits the total number of partitions that all rounds of a rehearsal read.
+	partitionsPerRehearsal = 3_000_000
+	// skipsPerRehearsal is the number of skips into which the plan's estimated duration is divided. Each
+	// skip is then too short to change the result of the rehearsal.
+	skipsPerRehearsal = 500
+)
+
+// NewPoller returns the poller for a plan, on a cluster of the view's size. The function foresee is nil
+// unless the run is a rehearsal.
+func NewPoller(v *View, p *plans.Plan, foresee func() time.Duration) *Poller {
+	partitions := 0
+	for i := range v.Topics {
+		partitions += len(v.Topics[i].Partitions)
+	}
+	poll := &Poller{Interval: time.Duration(partitions) * time.Second / partitionsPerSecond, foresee: foresee}
+	if foresee != nil {
+		poll.skip = config.Seconds(p.Estimate.Seconds).Duration() / skipsPerRehearsal
+		share := float64(partitions) / partitionsPerRehearsal
+		poll.idleWait = p.Apply.StallTimeout.Duration() / 4
+		poll.Interval = max(poll.Interval, config.Seconds(share*float64(p.Estimate.Seconds)).Duration())
+	}
+	return poll
+}
+
+// Next returns how long to wait before the next round. The argument changed is when something last
+// happened in the run.
+// The longer ago that is, the longer the wait.
+func (p *Poller) Next(now, changed time.Time) time.Duration {
+	quiet := now.Sub(changed)
+	// The wait has an upper limit. The limit is higher if reads are slow, or if a rehearsal is idle.
+	longest := max(LongestWait, 5*p.Cost, min(quiet/50, p.idleWait))
+	wait := min(ShortestWait+quiet/2, longest)
+	if p.foresee != nil && quiet > 0 {
+		// A real run notices a change half a wait late on average, so the rehearsal adds the same delay.
+		if next := p.foresee(); next > 0 {
+			wait = max(wait, min(next+LongestWait/2, max(p.skip, quiet), p.idleWait))
+		}
+	}
+
+	// This is a token bucket. Each round costs one Interval, and up to burstRounds can be saved up.
+	p.budgetUsedUntil = Latest(p.budgetUsedUntil, now.Add(-burstRounds*p.Interval)).Add(p.Interval)
+	return max(wait, p.budgetUsedUntil.Sub(now))
+}
+
+// Every scales a period or a timeout to the size of the cluster. It returns the given duration, or the
+// time that the given number of rounds takes, whichever is longer.
+func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
+	return max(least, time.Duration(rounds)*p.Interval)
+}
+
+// Latest returns the later of two times.
+func Latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}

@@ -1,0 +1,349 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/journal"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Session is the state of one running command. All of the command's writes to the cluster and to the
+// journal go through it.
+//
+// A command stops in two stages. After the first signal, it starts nothing new, but a write in progress
+// gets writeGrace to finish. The second signal stops it at once.
+type Session struct {
+	Env
+	// Recorded is the journal's state. It is empty before Lock, and always up to date afterwards.
+	Recorded *journal.State
+	// View is the cluster as it was last read.
+	View  *View
+	Began time.Time
+	// MaxDuration is the time after Began at which the command must stop. 0 means no limit.
+	MaxDuration time.Duration
+	// JournalLost is true once the journal has failed or its lock is lost. Nothing more may be written.
+	JournalLost bool
+	// Wrote is true once a write was sent to the cluster.
+	Wrote bool
+	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
+	configReads uint64
+
+	// Poll decides how often to read the cluster. It is nil until a run begins.
+	Poll *Poller
+	// Stopping is true once the run is ending, and starts no more tasks.
+	Stopping bool
+
+	Ctx       context.Context // It ends with the second signal.
+	ReadCtx   context.Context // It ends with the first signal.
+	writeCtx  context.Context // It ends writeGrace after ReadCtx.
+	interrupt func()          // It ends ReadCtx.
+	End       func()          // It releases the contexts.
+}
+
+// writeGrace is how long a write can continue after the first signal.
+const writeGrace = 5 * time.Second
+
+// New starts a session. Closing e.Stop is the first signal, and the end of ctx is the second. Call End
+// when the command is over.
+func New(ctx context.Context, e Env) *Session {
+	if e.Clock == nil {
+		e.Clock = WallClock{}
+	}
+	if e.Events == nil {
+		e.Events = func(event.Event) {}
+	}
+	writes, endWrites := context.WithCancel(ctx)
+	reads, endReads := context.WithCancel(writes)
+	interrupt := sync.OnceFunc(func() {
+		endReads()
+		time.AfterFunc(writeGrace, endWrites)
+	})
+	go func() {
+		select {
+		case <-e.Stop: // A nil channel is never ready.
+			interrupt()
+		case <-reads.Done():
+		}
+	}()
+	return &Session{
+		Env:       e,
+		Recorded:  journal.Empty(),
+		Began:     e.Clock.Now(),
+		Ctx:       ctx,
+		ReadCtx:   reads,
+		writeCtx:  writes,
+		interrupt: interrupt,
+		End:       endWrites,
+	}
+}
+
+// lockPoll is the time between two tries to take a lock that another run holds.
+const lockPoll = time.Second
+
+// Lock takes the journal's lock, and reads what earlier runs have left.
+func (s *Session) Lock() error {
+	if err := s.waitForLock(); err != nil {
+		return err
+	}
+	var err error
+	s.Recorded, err = s.Journal.Read(s.ReadCtx)
+	return err
+}
+
+// waitForLock tries to take the lock until LockTimeout has passed. It warns once about each holder that it
+// waits for.
+func (s *Session) waitForLock() error {
+	var reported journal.Holder
+	for {
+		err := s.Journal.Lock(s.ReadCtx, s.Holder)
+		held, isHeld := errors.AsType[*journal.LockedError](err)
+		if !isHeld {
+			return err
+		}
+		if s.Elapsed()+lockPoll > s.LockTimeout || s.ReadCtx.Err() != nil {
+			return s.lockRefusal(held)
+		}
+		if held.Holder != reported {
+			reported = held.Holder
+			s.Warn("Waiting for the lock of %s, held by %s", s.Journal.Name(), held.Holder)
+		}
+		_ = s.Sleep(lockPoll) // The next iteration notices if the run must stop.
+	}
+}
+
+// lockRefusal returns a refusal that says who holds the lock, and what the user can do.
+func (s *Session) lockRefusal(held *journal.LockedError) error {
+	wait := "Wait for it with -lock-timeout 10m"
+	if held.Expires > 0 {
+		wait += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
+	}
+	return &Refusal{
+		Code:    "locked",
+		Summary: "Another run holds the lock of this cluster's journal",
+		Items:   []string{held.Holder.String(), "journal: " + s.Journal.Name()},
+		Next: wait + ", or interrupt that run and continue with `" + phrase.ResumeCommand + "`. " +
+			"`" + phrase.StatusCommand + "` shows its moves.",
+	}
+}
+
+// Emit sends an event to Env.Events, with the current time.
+func (s *Session) Emit(e event.Event) {
+	e.At = s.Clock.Now()
+	s.Events(e)
+}
+
+// Warn reports a warning.
+func (s *Session) Warn(format string, args ...any) {
+	s.Emit(event.Event{Kind: event.Warning, Message: fmt.Sprintf(format, args...)})
+}
+
+// Elapsed returns the time since Began.
+func (s *Session) Elapsed() time.Duration { return s.Clock.Now().Sub(s.Began) }
+
+var errInterrupted = errors.New("interrupted")
+
+// StopReason returns an error once a signal or -max-duration asks the run to stop.
+func (s *Session) StopReason() error {
+	if s.MaxDuration > 0 && s.Elapsed() >= s.MaxDuration {
+		return fmt.Errorf("-max-duration %s is over", s.MaxDuration)
+	}
+	select {
+	case <-s.Stop: // The goroutine in New may not have noticed the signal yet.
+		s.interrupt()
+	default:
+	}
+	if s.ReadCtx.Err() != nil {
+		return errInterrupted
+	}
+	return nil
+}
+
+// TimeLeft returns how much of -max-duration is left, or 0 if there is no limit.
+func (s *Session) TimeLeft() time.Duration {
+	if s.MaxDuration == 0 {
+		return 0
+	}
+	return max(s.MaxDuration-s.Elapsed(), time.Nanosecond)
+}
+
+// LimitTo calls the function work with a time limit, which counts from s.Began. A limit of 0 means none.
+// Once it has passed, StopReason returns an error. With the wall clock, the limit also interrupts requests
+// that hang.
+func (s *Session) LimitTo(maxDuration time.Duration, work func() error) error {
+	s.MaxDuration = maxDuration
+	defer func() { s.MaxDuration = 0 }()
+	if s.IsRealTime() && maxDuration > 0 {
+		defer time.AfterFunc(s.TimeLeft(), s.interrupt).Stop()
+	}
+	return work()
+}
+
+// AllowCleanUp lets an interrupted session read and write for another writeGrace, so that it can restore
+// its temporary settings. Call the returned function afterwards.
+func (s *Session) AllowCleanUp() (done func()) {
+	if s.ReadCtx.Err() == nil {
+		return func() {}
+	}
+	ctx, cancel := context.WithTimeout(s.Ctx, writeGrace)
+	s.ReadCtx = ctx
+	s.writeCtx = ctx
+	return cancel
+}
+
+// Sleep waits for d on the session's clock, or until the run must stop. It returns StopReason.
+func (s *Session) Sleep(d time.Duration) error {
+	_ = s.Clock.Sleep(s.ReadCtx, min(d, cmp.Or(s.TimeLeft(), d)))
+	return s.StopReason()
+}
+
+// RecordMoves writes a record of the given kind about the given moves. It writes nothing if there are
+// none.
+func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {
+	if len(moves) == 0 {
+		return nil
+	}
+	return s.Record(journal.Record{Kind: kind, Moves: moves})
+}
+
+// Record writes a record to the journal. If that fails, it sets JournalLost.
+func (s *Session) Record(r journal.Record) error {
+	if err := s.append(r); err != nil {
+		s.JournalLost = true
+		return fmt.Errorf("%w. Nothing more was written to the cluster", err)
+	}
+	return nil
+}
+
+// Begin records that a new plan begins. It takes over the moves and settings that earlier runs have left.
+func (s *Session) Begin(b *journal.Begin) error {
+	if err := s.append(journal.Record{Kind: journal.KindBegin, Holder: &s.Holder, Begin: b}); err != nil {
+		return fmt.Errorf("%w. Nothing was written to the cluster", err)
+	}
+	return nil
+}
+
+func (s *Session) append(r journal.Record) error {
+	r.At = s.Clock.Now().UTC()
+	defer s.reportIfSlow("the journal in " + s.Journal.Name())()
+	return s.Journal.Append(context.WithoutCancel(s.Ctx), r)
+}
+
+// Write sends a write with n items to the cluster, by calling the function send. Before the call, it
+// checks the lock and records w in the journal. Afterwards, it records the answer.
+//
+// The first result has one error per item, which OutcomeOf classifies. The second result is set if the run
+// must stop writing, because it lost the journal or was interrupted.
+func (s *Session) Write(w journal.Write, n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+	if err := s.checkLock(); err != nil {
+		return nil, err
+	}
+	if err := s.Record(journal.Record{Kind: journal.KindWrite, Write: &w}); err != nil {
+		return nil, err
+	}
+	errs, err := s.send(n, send)
+	if err != nil {
+		return nil, err
+	}
+	answer := answerTo(s.Recorded.Last.Seq, errs)
+	return errs, s.Record(journal.Record{Kind: journal.KindAnswer, Answer: answer})
+}
+
+// WriteUnrecorded is like Write, but adds no records to the journal. Use it only if earlier records
+// are enough for a later run to undo the write.
+func (s *Session) WriteUnrecorded(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+	if err := s.checkLock(); err != nil {
+		return nil, err
+	}
+	return s.send(n, send)
+}
+
+// checkLock returns an error if the lock is lost. It runs right before each write, because Kafka would
+// also accept the write from a run that no longer holds the lock.
+func (s *Session) checkLock() error {
+	done := s.reportIfSlow("the lock of " + s.Journal.Name())
+	err := s.Journal.Held(s.writeCtx)
+	done()
+	if err != nil {
+		s.JournalLost = true
+		return fmt.Errorf("the lock of %s was lost (%v). Another run may have started, so this one stopped writing",
+			s.Journal.Name(), err)
+	}
+	return nil
+}
+
+// send sends a write, and returns one error for each of its n items.
+func (s *Session) send(n int, send func(ctx context.Context) ([]error, error)) ([]error, error) {
+	s.Wrote = true
+	done := s.reportIfSlow("the answer to a write")
+	errs, failed := send(s.writeCtx)
+	done()
+	if failed != nil {
+		if s.Ctx.Err() != nil {
+			return nil, errInterrupted // The next run finds out whether the write was carried out.
+		}
+		// A write can consist of several requests. If only some of them were refused, keep the results of
+		// the items, so that those that succeeded do not count as refused.
+		isPartial := OutcomeOf(failed) != Unanswered && len(errs) == n && errors.Join(errs...) != nil
+		if !isPartial {
+			errs = slices.Repeat([]error{failed}, n)
+		}
+	}
+	return errs, nil
+}
+
+// answerTo returns the journal's form of the errors of a write.
+func answerTo(seq int64, errs []error) *journal.Answer {
+	a := &journal.Answer{Write: seq, Refused: map[int]string{}, Unknown: map[int]string{}}
+	for i, e := range errs {
+		switch OutcomeOf(e) {
+		case Rejected, Retriable:
+			a.Refused[i] = e.Error()
+		case Unanswered:
+			a.Unknown[i] = e.Error()
+		case Accepted:
+		}
+	}
+	return a
+}
+
+// Outcome is what became of one item of a write.
+type Outcome int
+
+// The outcomes of an item.
+const (
+	Accepted   Outcome = iota
+	Retriable          // It was not carried out, but the same request may succeed later.
+	Rejected           // It was not carried out, and a retry would not help.
+	Unanswered         // There was no answer, so it may have been carried out.
+)
+
+// transientErrors are the errors of Kafka that usually go away if the request is repeated.
+var transientErrors = []error{
+	kerr.NotController, kerr.ThrottlingQuotaExceeded, kerr.LeaderNotAvailable, kerr.NotLeaderForPartition,
+	kerr.BrokerNotAvailable, kerr.NetworkException, kerr.CoordinatorLoadInProgress,
+}
+
+// OutcomeOf classifies the error of one item of a write.
+func OutcomeOf(err error) Outcome {
+	var answer *state.Error
+	switch {
+	case err == nil:
+		return Accepted
+	case !errors.As(err, &answer) || answer.Is(kerr.RequestTimedOut):
+		return Unanswered
+	case slices.ContainsFunc(transientErrors, answer.Is):
+		return Retriable
+	}
+	return Rejected
+}

@@ -1,0 +1,132 @@
+package session
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// MetadataGracePeriod is how long a run waits for the effect of a request to become visible. It leaves a
+// wide margin: the longest lag of metadata that was measured is 1.5 seconds.
+const MetadataGracePeriod = 10 * time.Second
+
+// View is the cluster as one round of a run has read it. Usually it has only metadata, and no configs or
+// sizes.
+type View struct {
+	*state.Snapshot
+	// At is when the view was read.
+	At    time.Time
+	Alive map[state.BrokerID]bool
+	// MovesUnknown is true if the controller did not list the moves in progress.
+	MovesUnknown bool
+	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
+	// confirmed. The view shows them as they were last seen.
+	Unconfirmed map[string]bool
+
+	// endingSince is when markEndingMoves first corrected each partition.
+	endingSince map[state.TopicPartition]time.Time
+	// BrokerConfigs caches the broker configs that were read in this round.
+	BrokerConfigs map[temporary.Key]Reading
+}
+
+// NewView returns the view of a snapshot that was read at the given time.
+func NewView(snap *state.Snapshot, at time.Time) *View {
+	v := &View{
+		Snapshot:      snap,
+		At:            at,
+		Alive:         map[state.BrokerID]bool{},
+		MovesUnknown:  snap.MovesUnknown(),
+		Unconfirmed:   map[string]bool{},
+		endingSince:   map[state.TopicPartition]time.Time{},
+		BrokerConfigs: map[temporary.Key]Reading{},
+	}
+	for _, b := range snap.Brokers {
+		v.Alive[b.ID] = b.Alive
+	}
+	return v
+}
+
+// markEndingMoves corrects the view for moves that have just ended. The controller no longer lists such a
+// move, but a broker's metadata can still show the state before its end. The new replicas would then look
+// like ordinary replicas that are out of sync. So the move is shown as in progress, for at most
+// MetadataGracePeriod.
+func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]plans.Move) {
+	moves := maps.Clone(ours)
+	for tp, p := range previous.Partitions {
+		if len(p.Adding) > 0 {
+			moves[tp] = plans.Move{Before: state.Without(p.Replicas, p.Adding), After: p.Target()}
+		}
+	}
+	for tp, m := range moves {
+		p := v.Partition(tp)
+		added := state.Without(m.After, m.Before)
+		removed := state.Without(m.Before, m.After)
+		listsOldAndNew := p != nil && state.SameSet(p.Replicas, slices.Concat(m.After, removed))
+		if !listsOldAndNew || p.InFlight() || len(added) == 0 {
+			continue
+		}
+		if len(removed) == 0 && len(state.Without(added, p.ISR)) == 0 {
+			continue // The metadata already shows the end of the move.
+		}
+		v.endingSince[tp] = cmp.Or(previous.endingSince[tp], v.At)
+		if v.At.Sub(v.endingSince[tp]) < MetadataGracePeriod {
+			p.Adding = added
+			p.Removing = removed
+		}
+	}
+}
+
+// Leader returns the leader of a partition, or state.NoLeader.
+func (v *View) Leader(tp state.TopicPartition) state.BrokerID {
+	if p := v.Partition(tp); p != nil {
+		return p.Leader
+	}
+	return state.NoLeader
+}
+
+// Leaders returns the live brokers that lead a partition of a topic.
+func (v *View) Leaders(topic string) (leaders []state.BrokerID) {
+	if t := v.Topic(topic); t != nil {
+		for i := range t.Partitions {
+			leaders = state.Union(leaders, t.Partitions[i].Leader)
+		}
+	}
+	return v.Live(leaders)
+}
+
+// PartitionsOn lists the partitions with a replica on a broker.
+func (v *View) PartitionsOn(b state.BrokerID) (out []state.TopicPartition) {
+	for tp, p := range v.Partitions {
+		if slices.Contains(p.Replicas, b) {
+			out = append(out, tp)
+		}
+	}
+	return out
+}
+
+// CatchingUp returns the replicas of a partition that are out of sync, but can recover by themselves.
+// Their brokers are alive, and their log dirs have not failed.
+func (v *View) CatchingUp(p *state.Partition) []state.BrokerID {
+	return v.Online(p, p.OutOfSync())
+}
+
+// Live returns the brokers of a list that are alive.
+func (v *View) Live(brokers []state.BrokerID) []state.BrokerID {
+	return lists.Filter(brokers, func(id state.BrokerID) bool { return v.Alive[id] })
+}
+
+// Online returns the brokers of a list that are alive, and whose replica of p is not in a failed log dir.
+func (v *View) Online(p *state.Partition, brokers []state.BrokerID) []state.BrokerID {
+	return state.Without(v.Live(brokers), p.Offline)
+}
+
+// LiveBrokers returns all brokers that are alive.
+func (v *View) LiveBrokers() []state.BrokerID {
+	return v.Live(lists.Map(v.Brokers, func(b state.Broker) state.BrokerID { return b.ID }))
+}

@@ -1,0 +1,234 @@
+package settings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file restores the earlier values of temporary settings. The journal keeps the record of a setting
+// until brokers show that ballast's value is gone, so an interrupted restore is finished by a later run.
+
+// PriorValue returns the value that a setting had before ballast changed it. Pass it to Alter to restore
+// that value.
+func PriorValue(record temporary.Setting) *string { return record.Prior }
+
+// KeysOf returns the keys of the given records.
+func KeysOf(records []temporary.Setting) []temporary.Key {
+	return lists.Map(records, func(r temporary.Setting) temporary.Key { return r.Key })
+}
+
+func isThrottle(record temporary.Setting) bool { return !record.IsMinISR() }
+
+// topicOfMinISR returns the topic of a min ISR setting, and "" for a throttle.
+func topicOfMinISR(record temporary.Setting) string {
+	if record.IsMinISR() {
+		return record.Of
+	}
+	return ""
+}
+
+// Unused returns the journal's settings that are not wanted, and can be restored now. It leaves out the
+// throttles of brokers that are down, and reports each such broker once. A later run removes those
+// throttles after the broker has returned.
+func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
+	return lists.Filter(s.session.Recorded.SortedSettings(), func(record temporary.Setting) bool {
+		if _, needed := wanted[record.Key]; needed || s.KeepAll {
+			return false
+		}
+		if id, _ := record.Broker(); !s.reachable(record) && !s.skipped[id] {
+			s.skipped[id] = true
+			s.session.Emit(event.Event{
+				Kind:    event.Skipped,
+				Brokers: []state.BrokerID{id},
+				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. The next run after its return removes it", id),
+			})
+		}
+		return s.reachable(record)
+	})
+}
+
+// reachable reports whether a setting belongs to a topic or to a live broker.
+func (s *Settings) reachable(record temporary.Setting) bool {
+	id, ofBroker := record.Broker()
+	return !ofBroker || s.session.View.Alive[id]
+}
+
+// Remaining returns the temporary settings that are still set on topics and on live brokers.
+func (s *Settings) Remaining() (throttles []event.ThrottleChange, holds []HeldMinISR) {
+	records := lists.Filter(s.session.Recorded.SortedSettings(), s.reachable)
+	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
+		held := HeldMinISR{Topic: record.Of, Undo: record.UndoCommand()}
+		if h := s.blockers[record.Key]; h != nil {
+			held.Why = h.String()
+		}
+		holds = append(holds, held)
+	}
+	return changesOf(lists.Filter(records, isThrottle), temporary.Setting.Latest), holds
+}
+
+// ReleaseAll restores all settings except the wanted ones, and waits until the brokers show that. A
+// setting that is not restored within restoreTimeout stays in the journal. That is not an error.
+func (s *Settings) ReleaseAll(wanted temporary.Wanted) error {
+	began := s.session.Clock.Now()
+	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
+		if err := s.release(s.Unused(wanted)); err != nil {
+			return err
+		}
+		s.markReturnedBrokers()
+		if len(s.Unused(wanted)) == 0 || s.session.Clock.Now().Sub(began) >= restoreTimeout {
+			return nil
+		}
+		if err := s.session.Sleep(wait); err != nil {
+			return err
+		}
+		// Refresh the view during a longer wait. A broker may have died or returned, or a replica that
+		// blocks the restore of a min ISR may have caught up.
+		if wait == session.LongestWait || len(s.skipped) > 0 {
+			if err := s.session.Observe(restoreTimeout); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// markReturnedBrokers checks the brokers that have a throttle and that the view shows as down. The view
+// may be stale, because it can come from a broker that has lost contact with the controller. Other
+// metadata can be stale too, so a broker is marked as alive only if it also answers a request itself.
+func (s *Settings) markReturnedBrokers() {
+	down := map[state.BrokerID]temporary.Key{}
+	for key, record := range s.session.Recorded.Settings {
+		if id, _ := key.Broker(); !s.reachable(record) {
+			down[id] = key
+		}
+	}
+	if len(down) == 0 {
+		return
+	}
+	answers := s.session.Cluster.MetadataFromTwo(s.session.ReadCtx, s.session.View.LiveBrokers(), []string{})
+	for id, key := range down {
+		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
+		if slices.ContainsFunc(answers, showsAlive) {
+			_, errs := s.session.Cluster.ConfigsFrom(s.session.ReadCtx, id, []state.ConfigResource{key.Resource()}, []string{key.Name})
+			s.session.View.Alive[id] = errs[0] == nil
+		}
+	}
+}
+
+// release does the next step of restoring the given settings. It reads their current values, and writes
+// the earlier value where ballast's is still set. It drops the records of settings that are restored, or
+// that somebody else has changed.
+func (s *Settings) release(records []temporary.Setting) error {
+	shown, err := s.session.ReadConfigs(KeysOf(records), nil)
+	if err != nil {
+		return err
+	}
+	var restore, restored []temporary.Setting
+	var finished []temporary.Key
+	for _, record := range records {
+		seen := shown[record.Key]
+		isOfDeletedTopic := record.IsOfDeletedTopic(s.topicOf(record.Key))
+		if isOfDeletedTopic {
+			record.Prior = nil
+		}
+		switch s.releaseAction(record, seen) {
+		case temporary.Restore:
+			restore = append(restore, record)
+		case temporary.Forget:
+			finished = append(finished, record.Key)
+			if !seen.Deleted && !isOfDeletedTopic {
+				restored = append(restored, record)
+			}
+		case temporary.Yield:
+			finished = append(finished, record.Key)
+			s.session.Emit(event.Event{
+				Kind:      event.ThrottleLeft,
+				Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
+				Throttles: []event.ThrottleChange{{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}},
+			})
+		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
+		}
+	}
+	s.ReportRestored(restored)
+	if err := s.Forget(finished); err != nil {
+		return err
+	}
+	restore = session.ConfirmedByOthers(s.session, restore, topicOfMinISR)
+	errs, err := s.Alter(journal.OpRestore, restore, PriorValue)
+	for i := range errs {
+		s.restoring[restore[i].Key] = s.session.Clock.Now().Add(ResendAfter(errs[i]))
+	}
+	return err
+}
+
+// releaseAction decides what to do with a setting that is no longer needed. It follows temporary.Release,
+// but delays a restore while the gate for the min ISR is closed, or while an earlier restore can still
+// take effect.
+func (s *Settings) releaseAction(record temporary.Setting, seen session.Reading) temporary.Action {
+	if record.IsOfDeletedTopic(s.topicOf(record.Key)) {
+		return s.releaseOfDeletedTopic(record, seen)
+	}
+	inherited := 0
+	if record.IsMinISR() && record.Prior == nil {
+		inherited = cmp.Or(s.health.InheritedMinISR(record.Of), s.inherited[record.Of])
+	}
+	action := temporary.Release(*s.ours.WithShown(&record, seen.Own), seen.Observed, inherited)
+	if action != temporary.Restore {
+		return action
+	}
+	if record.IsMinISR() {
+		s.blockers[record.Key] = s.health.MinISRGate(record.Of, seen.Number(), record.PriorMinISR(inherited))
+	}
+	if s.blockers[record.Key] != nil || s.session.Clock.Now().Before(s.restoring[record.Key]) {
+		return temporary.Wait
+	}
+	return action
+}
+
+// Forget removes settings from the journal without restoring them. It ignores keys that the journal does
+// not have.
+func (s *Settings) Forget(keys []temporary.Key) error {
+	keys = lists.Filter(keys, func(key temporary.Key) bool { return s.session.Recorded.Setting(key) != nil })
+	if len(keys) == 0 {
+		return nil
+	}
+	return s.session.Record(journal.Record{Kind: journal.KindReleased, Released: keys})
+}
+
+// ReportRestored emits the events for settings that have their earlier values again.
+func (s *Settings) ReportRestored(records []temporary.Setting) {
+	for _, record := range lists.Filter(records, temporary.Setting.IsMinISR) {
+		s.session.Emit(event.Event{
+			Kind:    event.MinISRRestored,
+			Address: plans.TopicAddress(record.Of),
+			Topic:   record.Of,
+			Message: "Restored " + record.Key.String(),
+		})
+	}
+	if throttles := changesOf(lists.Filter(records, isThrottle), PriorValue); len(throttles) > 0 {
+		s.Restored = append(s.Restored, throttles...)
+		s.session.Emit(event.Event{
+			Kind:      event.ThrottleRestored,
+			Throttles: throttles,
+			Message:   "Restored " + phrase.Count(len(throttles), "throttle value"),
+		})
+	}
+}
+
+// HeldMinISR is a topic whose min.insync.replicas is still lowered at the end of a run.
+type HeldMinISR struct {
+	Topic string `json:"topic"`
+	// Why names the blocker that prevents the restore. It is empty if a copy still needs the lower value.
+	Why string `json:"why,omitempty"`
+	// Undo is the command that restores the value by hand.
+	Undo string `json:"undo"`
+}

@@ -1,0 +1,525 @@
+package settings
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Settings keeps the cluster's temporary settings in line with what the tasks need. In each round, the
+// loop calls Confirm before tasks start, and Reconcile at the end. Package temporary makes the decision
+// for each setting, and Settings does the reading, writing and reporting.
+type Settings struct {
+	session *session.Session
+	job     *step.Job
+	health  *health.Health
+
+	// inUse has the settings that tasks currently need.
+	inUse map[temporary.Key]*wantedValue
+	// restoring has the earliest time at which each setting's restore can be sent again.
+	restoring map[temporary.Key]time.Time
+	// blockers has the closed gates that prevent the restore of a min ISR.
+	blockers map[temporary.Key]*event.Blocker
+	// inherited has the min ISR that each topic inherited before this run lowered it.
+	inherited map[string]int
+	// ours has the values that this run has written.
+	ours temporary.History
+	// suffix has the last digits of every rate that this run keeps adjusting. See temporary.NewSuffix.
+	suffix string
+	// skipped has the brokers that are down, and whose remaining throttle was already reported.
+	skipped map[state.BrokerID]bool
+
+	// Written is when a value was last set.
+	Written time.Time
+	// verified is when the confirmed values were last read again.
+	verified time.Time
+	// released is when unused settings were last restored.
+	released time.Time
+	// Restored lists the throttles that this run has restored.
+	Restored []event.ThrottleChange
+	// KeepAll turns all restores off. Set it if the journal's settings belong to moves that this command
+	// does not manage.
+	KeepAll bool
+}
+
+// wantedValue tracks a value that tasks need, from its first write until brokers confirm it.
+type wantedValue struct {
+	temporary.Want
+	attempt temporary.Attempt
+	// shownBy lists the brokers that have confirmed the value.
+	shownBy []state.BrokerID
+	// since is when the value was first wanted, or was last known to be in place.
+	since time.Time
+	// resendAt is when to write the value again if it is still not visible. It is zero before the first
+	// write.
+	resendAt time.Time
+	// accepted is when Kafka accepted the value. It is reset once brokers show a value for the config. See
+	// noteAccepted.
+	accepted time.Time
+	// resent is true if accepted is the time of the second write.
+	resent bool
+	// missing is when brokers last agreed that the config is not set.
+	missing time.Time
+	// announce is true if the value was written, and no event has reported that yet.
+	announce bool
+	// blocker says why the value cannot be written now.
+	blocker *event.Blocker
+	// lost is true if somebody has changed or removed the value, and it is not back in place yet.
+	lost bool
+	// warned is true once the run has warned of such a change.
+	warned bool
+	// yielded is true if the run has given up on the value. Only a min ISR is given up.
+	yielded bool
+}
+
+const (
+	// verifyEvery is how often confirmed values are read again, to notice changes by others.
+	verifyEvery = 5 * time.Second
+	// droppedAfter is how long an accepted value can stay invisible. After that, the run assumes that the
+	// cluster has dropped it, as some hosted clusters do.
+	droppedAfter = 30 * time.Second
+	// releaseEvery is how often unused settings are restored during a run.
+	releaseEvery = time.Second
+	// restoreTimeout is how long the end of a run waits for its restores.
+	restoreTimeout = 30 * time.Second
+)
+
+// ResendAfter returns how long to wait for a write to become visible before sending it again. The argument
+// is the write's error. An accepted write gets a minute, because after a large change it can take well
+// over ten seconds.
+func ResendAfter(answer error) time.Duration {
+	if answer == nil {
+		return time.Minute
+	}
+	return 3 * time.Second
+}
+
+// New returns the Settings of a run. h provides the gates for changes of a min ISR.
+func New(s *session.Session, job *step.Job, h *health.Health) *Settings {
+	// The seed comes from the session's clock, so that a run on a simulated clock is reproducible.
+	random := rand.New(rand.NewPCG(uint64(s.Began.UnixNano()), 0))
+	return &Settings{
+		suffix:    temporary.NewSuffix(random.Uint64()),
+		session:   s,
+		job:       job,
+		health:    h,
+		inUse:     map[temporary.Key]*wantedValue{},
+		restoring: map[temporary.Key]time.Time{},
+		blockers:  map[temporary.Key]*event.Blocker{},
+		inherited: map[string]int{},
+		skipped:   map[state.BrokerID]bool{},
+	}
+}
+
+// InPlace reports whether a setting is wanted with the given value, and all live brokers in the list have
+// confirmed it.
+func (s *Settings) InPlace(key temporary.Key, value string, brokers ...state.BrokerID) bool {
+	v := s.inUse[key]
+	return v != nil && v.Value == value && len(state.Without(s.session.View.Live(brokers), v.shownBy)) == 0
+}
+
+// Gate returns a blocker if a wanted value cannot be written, or if the given brokers take unusually long
+// to confirm it. The blocker's gate gets the given name. During the usual short wait, Gate returns nil, so
+// callers must also check InPlace.
+func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerID) *event.Blocker {
+	v := s.inUse[key]
+	if v == nil {
+		return nil
+	}
+	late := state.Without(s.session.View.Live(brokers), v.shownBy)
+	overdue := s.session.View.At.Sub(v.since) > s.session.Poll.Every(session.MetadataGracePeriod, 2)
+	if v.blocker != nil || len(late) == 0 || !overdue {
+		return v.blocker
+	}
+	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
+		return event.ClusterBlocker(name, event.NoBroker, plans.HostedAdvice+".",
+			"the cluster accepted %s, and has dropped it. No copy starts without it", key).LastingIf(true)
+	}
+	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
+}
+
+// Prior returns the override that a config would have without ballast's temporary value. The argument own
+// is the override that the cluster shows, or nil.
+func (s *Settings) Prior(key temporary.Key, own *string) *string {
+	if record := s.recordOf(key); record != nil && record.IsOurs(own) {
+		return record.Prior
+	}
+	return own
+}
+
+// Confirm reads back the values that are not confirmed yet. A value that a task is about to start with
+// must be confirmed again in every round. Confirm writes nothing.
+func (s *Settings) Confirm() error {
+	for _, v := range s.inUse {
+		if v.Awaited {
+			v.shownBy = nil
+		}
+	}
+	_, err := s.compare(false)
+	return err
+}
+
+// Reconcile writes the wanted values that are not in place, and restores the settings that are no longer
+// wanted.
+func (s *Settings) Reconcile(wanted temporary.Wanted) error {
+	now := s.session.View.At
+	s.track(wanted)
+	verify := now.Sub(s.verified) >= s.session.Poll.Every(verifyEvery, 8)
+	if verify {
+		s.verified = now
+	}
+	decisions, err := s.compare(verify)
+	if err != nil {
+		return err
+	}
+	if err := s.set(decisions); err != nil {
+		return err
+	}
+	if now.Sub(s.released) < releaseEvery {
+		return nil
+	}
+	s.released = now
+	return s.release(s.Unused(wanted))
+}
+
+// PrepareToStop leaves the throttles in order for the copies that continue after the run. It writes the
+// wanted values a last time, which takes moves that never started out of the throttled replica lists. It
+// also puts back throttles that somebody has removed.
+func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
+	const tries, pause = 4, 200 * time.Millisecond
+	s.track(wanted)
+	for range tries {
+		decisions, err := s.compare(true)
+		if err != nil || len(decisions)+len(s.LostThrottles()) == 0 {
+			return err
+		}
+		if err := cmp.Or(s.set(decisions), s.session.Sleep(pause)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LostThrottles returns the throttles in use that somebody has changed or removed.
+func (s *Settings) LostThrottles() []temporary.Key {
+	keys := slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare)
+	return lists.Filter(keys, func(key temporary.Key) bool { return s.inUse[key].lost && !key.IsMinISR() })
+}
+
+// track makes inUse match the wanted values. A value that has changed must be confirmed again.
+func (s *Settings) track(wanted temporary.Wanted) {
+	maps.DeleteFunc(s.inUse, func(key temporary.Key, v *wantedValue) bool { return wanted[key].Value == "" && !v.yielded })
+	for key, w := range wanted {
+		if w.Value == "" {
+			continue
+		}
+		v := s.inUse[key]
+		if v == nil {
+			v = &wantedValue{}
+			s.inUse[key] = v
+		}
+		if v.Value == "" || s.InPlace(key, v.Value, v.Brokers...) {
+			v.since = s.session.View.At
+		}
+		if v.Value != w.Value {
+			v.shownBy = nil
+		}
+		if id, ofBroker := key.Broker(); ofBroker {
+			w.Brokers = []state.BrokerID{id}
+		}
+		v.Want = w
+		v.attempt.Suffix = ""
+		if w.Steered {
+			v.attempt.Suffix = s.suffix
+		}
+		delete(s.restoring, key)
+	}
+}
+
+// decision says what to do with a value that is not in place. The field next is the record to write, and
+// shown is what the brokers have answered.
+type decision struct {
+	key    temporary.Key
+	action temporary.Action
+	next   temporary.Setting
+	shown  session.Reading
+}
+
+// compare reads the values that are not confirmed yet, and returns a decision for each one that needs a
+// write. If verify is true, it also reads each confirmed value again from one broker.
+func (s *Settings) compare(verify bool) ([]decision, error) {
+	ask := map[temporary.Key][]state.BrokerID{}
+	for key, v := range s.inUse {
+		live := s.session.View.Live(v.Brokers)
+		switch unconfirmed := state.Without(live, v.shownBy); {
+		case s.isRecreated(key):
+			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
+		case v.yielded, len(live) == 0:
+		case len(unconfirmed) > 0:
+			ask[key] = live
+		case verify:
+			ask[key] = live[:1]
+		}
+	}
+	keys := slices.SortedFunc(maps.Keys(ask), temporary.Key.Compare)
+	shown, err := s.session.ReadConfigs(keys, ask)
+	if err != nil {
+		return nil, err
+	}
+	var decisions []decision
+	var confirmed []temporary.Setting
+	for _, key := range keys {
+		v := s.inUse[key]
+		v.attempt.InTransit = s.session.Clock.Now().Before(v.resendAt)
+		action, next := temporary.Set(key, s.ours.WithShown(s.recordOf(key), shown[key].Own), v.Value,
+			shown[key].Observed, v.attempt)
+		if shown[key].Known && shown[key].Own == nil {
+			v.missing = s.session.Clock.Now()
+		} else if shown[key].Known {
+			v.accepted = time.Time{}
+		}
+		switch {
+		case action == temporary.InPlace:
+			v.attempt.Confirmed = true
+			v.lost = false
+			v.blocker = nil
+			v.shownBy = state.Union(v.shownBy, shown[key].Brokers...)
+			if v.announce {
+				v.announce = false
+				confirmed = append(confirmed, s.session.Recorded.Settings[key])
+			}
+		case action != temporary.Wait:
+			v.shownBy = nil
+			v.lost = v.lost || action != temporary.Write
+			decisions = append(decisions, decision{key: key, action: action, next: next, shown: shown[key]})
+		}
+	}
+	s.reportThrottles(confirmed)
+	return decisions, nil
+}
+
+// set carries out the decisions of compare. It returns an error if somebody keeps changing a throttle,
+// because the run can then no longer control its copies.
+func (s *Settings) set(decisions []decision) error {
+	var values []temporary.Setting
+	var yielded error
+	for _, d := range s.withoutRecreated(decisions) {
+		switch {
+		case d.key.IsMinISR():
+			if !s.mayLowerMinISR(d) {
+				continue
+			}
+		case d.action == temporary.Yield:
+			yielded = fmt.Errorf("somebody has changed %s twice", d.key)
+			continue
+		case d.action != temporary.Write:
+			s.noteCorrection(d)
+		}
+		if t := s.topicOf(d.key); t != nil {
+			d.next.TopicID = t.ID
+		}
+		values = append(values, d.next)
+	}
+	values = session.ConfirmedByOthers(s.session, values, topicOfMinISR)
+	// Values that the journal's records already cover go in a write of their own, which needs no record.
+	covered := slices.DeleteFunc(slices.Clone(values), s.needsRecord)
+	others := lists.Filter(values, s.needsRecord)
+	if err := s.write(covered); err != nil {
+		return err
+	}
+	return cmp.Or(s.write(others), yielded)
+}
+
+// write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
+// throttle, write returns an error. If Kafka rejects a min ISR, only the moves that need it are blocked.
+func (s *Settings) write(values []temporary.Setting) error {
+	errs, err := s.Alter(journal.OpSet, values, temporary.Setting.Latest)
+	if err != nil {
+		return err
+	}
+	for i, value := range values {
+		v := s.inUse[value.Key]
+		s.ours.Add(value)
+		v.announce = !value.IsMinISR()
+		s.Written = s.session.Clock.Now()
+		v.resendAt = s.Written.Add(ResendAfter(errs[i]))
+		if errs[i] == nil && !v.lost {
+			v.noteAccepted(value.Key, s.Written, s.session.Poll.Every(droppedAfter, 8))
+		}
+		// Copies are running without this throttle. Retry soon, because it can be removed again before it
+		// becomes visible.
+		if v.lost {
+			v.resendAt = s.Written.Add(releaseEvery)
+		}
+		if session.OutcomeOf(errs[i]) != session.Rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
+			continue
+		}
+		if !value.IsMinISR() {
+			return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, errs[i])
+		}
+		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
+	}
+	return nil
+}
+
+// noteAccepted notes that Kafka has accepted the value. The argument patience is how long the value can
+// stay invisible before Gate treats it as dropped by the cluster. Another tool may have removed a
+// throttle, so a throttle is written once more halfway through, which restarts the wait.
+func (v *wantedValue) noteAccepted(key temporary.Key, now time.Time, patience time.Duration) {
+	switch {
+	case v.accepted.IsZero():
+		v.accepted, v.resent = now, false
+		if !key.IsMinISR() {
+			v.resendAt = now.Add(patience / 2)
+		}
+	case !v.resent:
+		v.accepted, v.resent = now, true
+	}
+}
+
+// noteCorrection notes that the run is about to rewrite a throttle that somebody has changed or removed,
+// and warns of it.
+func (s *Settings) noteCorrection(d decision) {
+	v := s.inUse[d.key]
+	v.attempt.Confirmed = false
+	switch {
+	case d.action == temporary.Correct:
+		v.attempt.Corrected = true
+		s.session.Warn("Somebody has changed %s. ballast restores it once", d.key)
+	case !v.warned:
+		s.session.Warn("Somebody has removed ballast's throttle from %s. ballast puts it back every time", d.key)
+	}
+	v.warned = true
+}
+
+// mayLowerMinISR reports whether a min ISR can be lowered now. Before the first write, it emits an event
+// with the command that undoes the change, in case the journal gets lost.
+func (s *Settings) mayLowerMinISR(d decision) bool {
+	v := s.inUse[d.key]
+	if d.action == temporary.Yield {
+		v.giveUp("somebody has changed %s during the copies", d.key)
+		return false
+	}
+	v.blocker = s.health.MinISRHoldGate(d.key.Of, d.shown.Number(), topicconfig.IntValue(v.Value))
+	if v.blocker != nil {
+		return false
+	}
+	if d.shown.Own == nil {
+		s.inherited[d.key.Of] = d.shown.Number()
+	}
+	if v.resendAt.IsZero() {
+		s.session.Emit(event.Event{
+			Kind:    event.MinISRHeld,
+			Address: plans.TopicAddress(d.key.Of),
+			Topic:   d.key.Of,
+			Message: fmt.Sprintf(
+				"Holding %s at %s during its copies. If the journal gets lost, undo this after they end: %s",
+				d.key, v.Value, d.next.UndoCommand()),
+		})
+	}
+	return true
+}
+
+// giveUp stops trying to lower a min ISR. The moves that need the lower value are blocked for the rest of
+// the run.
+func (v *wantedValue) giveUp(why string, args ...any) {
+	v.yielded = true
+	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
+		LastingIf(true)
+}
+
+// Alter writes one value for each record, and returns one error per record. The last argument is a
+// function that picks the value from a record, such as PriorValue. The records must be sorted by key.
+// Every write of a temporary setting goes through Alter, which refuses configs that cannot be temporary.
+func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string) ([]error, error) {
+	if len(records) == 0 {
+		return nil, nil
+	}
+	var alters []state.AlterConfigs
+	alterOf := make([]int, len(records))
+	for i, record := range records {
+		if err := record.Validate(); err != nil {
+			return nil, fmt.Errorf("cannot change %s: %w", record.Key, err)
+		}
+		if i == 0 || records[i-1].Resource() != record.Resource() {
+			alters = append(alters, state.AlterConfigs{Resource: record.Resource()})
+		}
+		alterOf[i] = len(alters) - 1
+		alter := &alters[alterOf[i]]
+		alter.Changes = append(alter.Changes, state.ConfigChange{Name: record.Name, Value: value(record)})
+	}
+	send := func(ctx context.Context) ([]error, error) {
+		errs, err := s.session.Cluster.AlterConfigs(ctx, alters)
+		if len(errs) != len(alters) {
+			return nil, err
+		}
+		return lists.Map(alterOf, func(i int) error { return errs[i] }), err
+	}
+	if op == journal.OpSet && !slices.ContainsFunc(records, s.needsRecord) {
+		for _, record := range records {
+			s.session.Recorded.Settings[record.Key] = record // The latest value is kept only in memory.
+		}
+		return s.session.WriteUnrecorded(len(records), send)
+	}
+	return s.session.Write(journal.Write{Op: op, Settings: records}, len(records), send)
+}
+
+// needsRecord reports whether a setting must be recorded in the journal before its latest value is
+// written. A rate that the run keeps adjusting usually needs a record only for its first value.
+func (s *Settings) needsRecord(next temporary.Setting) bool {
+	recorded := s.session.Recorded.Setting(next.Key)
+	return recorded == nil || !recorded.Covers(next)
+}
+
+// reportThrottles emits an event for throttles that brokers have just confirmed. Its message gives the
+// highest rate that is wanted on any broker.
+func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
+	if len(confirmed) == 0 {
+		return
+	}
+	var highest int64
+	for key, v := range s.inUse {
+		if key.Type == state.BrokerResource {
+			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
+		}
+	}
+	// Brokers confirm their throttles in different rounds, so the message names those of this round.
+	names := map[state.ResourceType][]string{}
+	for _, resource := range slices.Compact(lists.Map(confirmed, temporary.Setting.Resource)) {
+		names[resource.Type] = append(names[resource.Type], resource.Name)
+	}
+	where := "for " + phrase.List("%s", names[state.TopicResource])
+	if brokers := names[state.BrokerResource]; len(brokers) > 0 {
+		where = "on " + phrase.Brokers(brokers)
+	}
+	s.session.Emit(event.Event{
+		Kind:      event.ThrottleSet,
+		Throttles: changesOf(confirmed, temporary.Setting.Latest),
+		Message:   fmt.Sprintf("Throttle set to %s/s per broker, %s", phrase.Bytes(highest), where),
+	})
+}
+
+func changesOf(records []temporary.Setting, after func(temporary.Setting) *string) []event.ThrottleChange {
+	return lists.Map(records, func(r temporary.Setting) event.ThrottleChange {
+		return event.ThrottleChange{Resource: r.Resource(), Name: r.Name, Before: r.Prior, After: after(r)}
+	})
+}

@@ -1,0 +1,76 @@
+package step
+
+import (
+	"ballast/apply/internal/session"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Job holds the plan that a run carries out, and the state of the cluster at its start. It does not change
+// during the run.
+type Job struct {
+	Plan *plans.Plan
+	// Limits are the plan's apply settings, with the throttle from -throttle if that flag is given.
+	Limits config.Apply
+	// ThrottleGiven is true if -throttle is given. That throttle also applies to moves of earlier runs.
+	ThrottleGiven bool
+	// Changes has the plan's changes by topic name.
+	Changes map[string]*plans.Change
+	// MinISRHolds has the topics whose min ISR must be lowered during their copies. It is computed from
+	// the live cluster instead of taken from the plan.
+	MinISRHolds map[string]*plans.TemporaryMinISR
+	// Initial is the whole cluster before the first write, with configs and sizes. A min ISR that an
+	// earlier run has lowered appears with its earlier value.
+	Initial *session.View
+}
+
+// NewJob returns the job for a plan, starting from the session's current view. If throttle is not nil, it
+// replaces the plan's throttle. It is in bytes per second, and 0 turns the throttle off.
+func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
+	j := &Job{
+		Plan:          plan,
+		Limits:        plan.Apply,
+		ThrottleGiven: throttle != nil,
+		Changes:       map[string]*plans.Change{},
+		MinISRHolds:   map[string]*plans.TemporaryMinISR{},
+		Initial:       session.NewView(temporary.WithoutHolds(s.View.Snapshot, s.Recorded.SortedSettings()), s.View.At),
+	}
+	if j.ThrottleGiven {
+		j.Limits.Throttle = config.Throttle{BytesPerSecond: *throttle}
+	}
+	minISR := j.Initial.MinISRs()
+	for i := range plan.Changes {
+		c := &plan.Changes[i]
+		j.Changes[c.Topic] = c
+		if h := plans.TemporaryMinISRFor(c, j.Initial.Snapshot, minISR[c.Topic]); h != nil {
+			j.MinISRHolds[c.Topic] = h
+		}
+	}
+	return j
+}
+
+// StepsOf returns the plan's steps of a kind.
+func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
+	for i := range j.Plan.Steps {
+		if j.Plan.Steps[i].Kind == kind {
+			steps = append(steps, &j.Plan.Steps[i])
+		}
+	}
+	return steps
+}
+
+// Recreated is the observation for a task whose topic was deleted and created again.
+var Recreated = Conflict("it was deleted and created again")
+
+// IsRecreated reports whether a topic was deleted and created again under the same name. It compares the
+// topic's id (KIP-516) with the id in the plan or, if the plan has none, with the id at the start of the
+// run.
+func (j *Job) IsRecreated(t *state.Topic) bool {
+	if c := j.Changes[t.Name]; c != nil && c.TopicID != "" && t.ID != "" {
+		return c.TopicID != t.ID
+	}
+	was := j.Initial.Topic(t.Name)
+	return was != nil && was.HasDifferentID(t)
+}

@@ -1,0 +1,192 @@
+package step
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/journal"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Task is the unit of work of a run: a part of a step that succeeds or fails on its own. Moves and
+// elections have one task per partition. Other steps are a single task.
+type Task struct {
+	Kind Kind
+	// Step is nil for a move that an earlier run has started, and that is not in this plan.
+	Step    *plans.Step
+	Address plans.Address
+	// Topic is empty if the task is not about a topic.
+	Topic string
+	// Move is set if the task changes the replicas or the leader of one partition.
+	Move *plans.Move
+	// DirMove is set if the task moves a replica between log dirs.
+	DirMove *plans.LogDirMove
+
+	Status Status
+	// Ours is true once a run of this plan has sent the task's request.
+	Ours bool
+	// Accepted is true if Kafka has accepted the request, or has answered that it was already done.
+	Accepted bool
+	// Effective is true if Kafka has accepted the request without an error. The cluster's state is then
+	// the result of this request, and not of somebody else's.
+	Effective bool
+	// Failure says why the task failed. It is empty if the task only failed because another one did.
+	Failure string
+	// Outdated is true if the task failed because the cluster is no longer as the plan assumes.
+	Outdated bool
+
+	// AsAssumed is true if the last check found StageNotStarted. Only such a task can start.
+	AsAssumed bool
+	// MismatchSince is when the cluster began to show something unexpected. See MismatchLasts.
+	MismatchSince time.Time
+	// Retries counts the requests that had no effect. FirstTry is when the first of them failed, and
+	// NextTry is the earliest time for the next request.
+	Retries  int
+	FirstTry time.Time
+	NextTry  time.Time
+
+	// Blocked is true while the task waits for another task.
+	Blocked bool
+	// UnmetNeed is a task that this one needs, and that has failed or was postponed.
+	UnmetNeed *Task
+	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.
+	Blocker      *event.Blocker
+	BlockedSince time.Time
+	// Postponed is true if the run no longer waits for the gate. The task still starts if the gate opens
+	// before the run ends.
+	Postponed bool
+	// PostponedBy lists the keys of all blockers that have ever postponed the task.
+	PostponedBy []string
+	// TooLong is true if the task would not finish within -max-duration.
+	TooLong bool
+	// Unrelated is true for a move of an earlier run that is outside of this run's -target.
+	Unrelated bool
+}
+
+// Status is the state of a task.
+type Status int
+
+// The states of a task.
+const (
+	Pending   Status = iota // The request still has to be sent.
+	Submitted               // The request was sent, or the cluster is already working on the task.
+	Succeeded               // The cluster shows the result.
+	Failed                  // The run has given up on the task.
+)
+
+// transitions has the states that can follow each state.
+var transitions = map[Status][]Status{
+	Pending:   {Submitted, Succeeded, Failed},
+	Submitted: {Pending, Succeeded, Failed}, // A task becomes pending again if its request had no effect.
+	Succeeded: {},
+	Failed:    {},
+}
+
+// SetStatus changes the task's status, and clears Blocker and MismatchSince. It does nothing if the table
+// of transitions does not allow the change.
+func (t *Task) SetStatus(to Status) {
+	if !slices.Contains(transitions[t.Status], to) {
+		return
+	}
+	t.Status = to
+	t.MismatchSince = time.Time{}
+	t.WaitFor(nil, time.Time{})
+}
+
+// Fail ends the task without success.
+func (t *Task) Fail(why string) {
+	if !t.Finished() {
+		t.Failure = why
+		t.SetStatus(Failed)
+	}
+}
+
+// Finished reports whether the task has succeeded or failed.
+func (t *Task) Finished() bool { return t.Status == Succeeded || t.Status == Failed }
+
+// Active reports whether the run still waits for the task.
+func (t *Task) Active() bool {
+	return !t.Finished() && !t.Postponed && !t.Unrelated && t.UnmetNeed == nil
+}
+
+// WillRun reports whether the task is in progress, or is expected to start in this run.
+func (t *Task) WillRun(stopping bool) bool { return t.Status == Submitted || (t.Active() && !stopping) }
+
+// WaitFor sets the blocker that the task waits for. A nil blocker ends the wait.
+func (t *Task) WaitFor(blocker *event.Blocker, now time.Time) {
+	switch {
+	case blocker == nil:
+		t.Postponed = false
+	case t.Blocker == nil:
+		t.BlockedSince = now
+	}
+	t.Blocker = blocker
+}
+
+// MismatchLasts notes that the cluster shows something unexpected for the task. It reports whether the
+// mismatch has lasted longer than metadata can lag, so that a single stale answer never fails a task.
+func (t *Task) MismatchLasts(now time.Time) bool {
+	if t.MismatchSince.IsZero() {
+		t.MismatchSince = now
+	}
+	return now.Sub(t.MismatchSince) >= session.MetadataGracePeriod
+}
+
+// Partition returns the task's partition. The task must have a Move or a DirMove.
+func (t *Task) Partition() state.TopicPartition {
+	if t.DirMove != nil {
+		return t.DirMove.TopicPartition
+	}
+	return t.Move.Key()
+}
+
+func (t *Task) hasPartition() bool { return t.Move != nil || t.DirMove != nil }
+
+// PartitionsOf returns the partitions of the tasks. It skips tasks that are not about one partition.
+func PartitionsOf(tasks []*Task) []state.TopicPartition {
+	return lists.Map(lists.Filter(tasks, (*Task).hasPartition), (*Task).Partition)
+}
+
+// Item names the task in the journal.
+func (t *Task) Item() journal.Item {
+	if t.DirMove != nil {
+		return journal.LogDirItem(t.DirMove)
+	}
+	if t.Move != nil {
+		return journal.Item{Address: t.Address, Partition: t.Move.Partition}
+	}
+	return journal.Item{Address: t.Address, Step: t.Step.ID}
+}
+
+// Name returns what the task is about, for lists: "orders-0", "orders" or "broker 4".
+func (t *Task) Name() string {
+	if t.DirMove != nil {
+		return fmt.Sprintf("%s on broker %d", t.Partition(), t.DirMove.Broker)
+	}
+	if t.Move != nil {
+		return t.Partition().String()
+	}
+	return cmp.Or(t.Topic, t.Address.Words())
+}
+
+// Subject is like Name, but for use in a sentence: a topic becomes `topic "orders"`.
+func (t *Task) Subject() string {
+	if !t.hasPartition() && t.Topic != "" {
+		return fmt.Sprintf("topic %q", t.Topic)
+	}
+	return t.Name()
+}
+
+// String returns words such as "move of orders-0".
+func (t *Task) String() string { return t.Kind.Info().Noun + " " + t.Subject() }
+
+// ReplicaLists returns the target replica list of each move.
+func ReplicaLists(moves []plans.Move) [][]state.BrokerID {
+	return lists.Map(moves, func(m plans.Move) []state.BrokerID { return m.After })
+}

@@ -1,0 +1,148 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/placement"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Balance has the planner's reasons why a plan does not achieve all that the balance block asks for.
+type Balance struct {
+	// UnknownCapacity are the brokers whose disk capacity is unknown, while that of other brokers is known.
+	UnknownCapacity []state.BrokerID
+	// Unmeasured has at most one entry for disk and one for network.
+	Unmeasured []UnmeasuredLoad
+	// Down and Refilling are the brokers that pause the balance, because they are down or fetch their
+	// replicas again.
+	Down, Refilling []state.BrokerID
+	// Imbalances has an entry for each measure that stays beyond the tolerance.
+	Imbalances []Imbalance
+
+	// The other fields serve the advice about imbalances.
+
+	// BrokersByRack and BrokersBySite count the eligible brokers for a message: `rack "r1": 2, rack "r2": 1`.
+	BrokersByRack, BrokersBySite string
+	// UndeclaredTopics are the topics that cannot move because they have no block.
+	UndeclaredTopics []string
+	// EvensTopics is set if a topic has balance = "topic" for its replicas or its leaders.
+	EvensTopics bool
+}
+
+// UnmeasuredLoad lists the partitions for which one kind of load is unknown.
+type UnmeasuredLoad struct {
+	Measure    plans.Measure
+	Partitions []state.TopicPartition
+	// IsBalanced is set if these partitions are so few that the plan still balances the measure.
+	IsBalanced bool
+}
+
+// Imbalance is the broker that stays furthest from its share of one kind of load.
+type Imbalance struct {
+	Measure plans.Measure
+	Broker  state.BrokerID
+	// Percent is the broker's distance from its share. It is negative below the share.
+	Percent  float64
+	Obstacle placement.Obstacle
+	// Partition is set if Obstacle is placement.HeavyPartition.
+	Partition state.TopicPartition
+}
+
+// DiagnoseBalance returns the findings about a balance block that a plan cannot follow completely.
+func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding) {
+	add := func(code, summary, detail string) {
+		found = append(found, Finding{Code: code, Kind: Limitation, Address: plans.BalanceAddress, Source: block.Source, Summary: summary, Detail: detail})
+	}
+	if ids := b.UnknownCapacity; len(ids) > 0 {
+		add("balance_unknown", "The disk capacity is unknown for broker "+phrase.List("%d", ids),
+			fmt.Sprintf(`This plan does not balance disk. Declare the capacity, for instance: broker "%d" { disk = "4TB" }`, ids[0]))
+	}
+	for _, load := range b.Unmeasured {
+		summary, detail := load.describe()
+		add("balance_unknown", summary, detail)
+	}
+	if len(b.Down) > 0 {
+		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", b.Down)),
+			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
+	} else if len(b.Refilling) > 0 {
+		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling)),
+			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
+	}
+	// Measures with the same obstacle share one finding.
+	for _, same := range lists.GroupBy(b.Imbalances, func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }) {
+		words := b.describeObstacle(block, same[0])
+		add(words.code, words.summary, strings.Join(lists.Map(same, Imbalance.sentence), " ")+"\n"+words.advice)
+	}
+	return found
+}
+
+func (u UnmeasuredLoad) describe() (summary, detail string) {
+	what, skipped := "traffic", string(config.ByNetwork)
+	fix := "ballast needs a live leader, and Describe on the topics. Take snapshots without -traffic none."
+	if u.Measure == plans.DiskUse {
+		what, skipped = "size", string(config.ByDisk)
+		fix = "ballast needs a live leader, and Describe on the cluster (DescribeLogDirs)."
+	} else if u.Measure == plans.NetworkOut {
+		what, skipped = "consumer traffic", u.Measure.Words()
+		fix = "ballast needs Describe on all consumer groups."
+	}
+	summary = fmt.Sprintf("The %s of %s is unknown", what, phrase.Count(len(u.Partitions), "partition"))
+	if u.IsBalanced {
+		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", u.Partitions), fix)
+	}
+	return summary, fmt.Sprintf("This plan does not balance %s. %s", skipped, fix)
+}
+
+func (m Imbalance) sentence() string {
+	side := "above"
+	if m.Percent < 0 {
+		side = "below"
+	}
+	return fmt.Sprintf("Broker %d remains %g %% %s its share of %s.", m.Broker, math.Abs(m.Percent), side, m.Measure.Words())
+}
+
+// obstacleWords describes a placement.Obstacle to the user.
+type obstacleWords struct{ code, summary, advice string }
+
+func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) obstacleWords {
+	outOfReach := func(why string, advice ...string) obstacleWords {
+		return obstacleWords{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: joinSentences(advice...)}
+	}
+	switch m.Obstacle {
+	case placement.CopyLimit:
+		return obstacleWords{
+			code:    "balance_limited",
+			summary: "Balance is limited by max_copy = " + phrase.Bytes(*block.MaxCopy),
+			advice:  "Each plan copies at most that much for balance. To get further in one plan, raise max_copy.",
+		}
+	case placement.HeavyPartition:
+		return outOfReach(fmt.Sprintf("partition %s alone exceeds a broker's share", m.Partition),
+			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
+	case placement.UnequalSites:
+		return outOfReach("an even spread over sites gives some sites more load per broker",
+			fmt.Sprintf("Brokers by site: %s. Add brokers to the small sites.", b.BrokersBySite))
+	case placement.UnequalRacks:
+		return outOfReach("the rack rules give some racks more load per broker",
+			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.", b.BrokersByRack))
+	case placement.ImmovableLoad:
+		return outOfReach("too much load cannot move",
+			sentenceIf(len(b.UndeclaredTopics) > 0, `These undeclared topics stay: %s. `+
+				`Declare them, or set unmanaged { replicas = "place" } without excluding them.`, phrase.List("%q", b.UndeclaredTopics)),
+			"Balance does not move partitions that are pinned, out of sync or already moving.")
+	case placement.TopicRules:
+		return outOfReach("rules keep load on some brokers",
+			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. Balance evens out the load within these rules.")
+	case placement.DiskSpace:
+		return outOfReach("brokers lack the disk space for more copies", "Free some space. If this plan frees some, plan again after it is applied.")
+	case placement.NoUsefulStep:
+	}
+	return outOfReach("no further move gains enough",
+		"Partitions are too large for a finer split, or the measures conflict. Raise tolerance, or list fewer measures in by.",
+		sentenceIf(b.EvensTopics, `balance = "topic" also limits the possible moves.`))
+}

@@ -1,0 +1,258 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/specialtopics"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names failed brokers and log dirs, the data that is lost with them, and brokers with too much or too
+// little work.
+
+// Codes of the findings about brokers that other packages refer to.
+const (
+	BrokerDown   = "broker_down"
+	BrokerEmpty  = "broker_empty"
+	LogDirFailed = "log_dir_failed"
+)
+
+// brokersDown names the brokers that should run and do not. That includes brokers that are no longer registered,
+// but still appear in replica lists.
+func brokersDown(c *cluster) (found []Finding) {
+	down := map[state.BrokerID][]state.TopicPartition{}
+	for _, b := range c.snapshot.Brokers {
+		if !b.Alive {
+			down[b.ID] = nil
+		}
+	}
+	for tp, p := range c.snapshot.Partitions {
+		for _, id := range p.Target() {
+			// In a plan, a negative id stands for a broker that the cluster will choose.
+			if !c.alive.Get(id) && id >= 0 {
+				down[id] = append(down[id], tp)
+			}
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(down)) {
+		block := c.config.DeclaredBroker(id)
+		if block.Dead || (block.Drain && len(down[id]) == 0) {
+			continue
+		}
+		f := Finding{
+			Code:       BrokerDown,
+			Kind:       Broken,
+			Address:    plans.BrokerAddress(id),
+			Source:     block.Source,
+			Summary:    fmt.Sprintf("Broker %d is down", id),
+			Detail:     "It gets no new replicas. Start it, or declare dead = true if it never comes back.",
+			Partitions: down[id],
+			subject:    fmt.Sprint(id),
+		}
+		if n := len(f.Partitions); n > 0 {
+			f.Detail = fmt.Sprintf("It has replicas of %s. Start it. If it never comes back, declare dead = true for it to rebuild them.",
+				phrase.Count(n, "partition"))
+		}
+		if c.config.Cluster.Hosted {
+			f.Detail = fmt.Sprintf("It has replicas of %s.", phrase.Count(len(f.Partitions), "partition"))
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// EmptyBrokers returns a finding for each broker that is down and has no replicas, as after a drain. It leaves
+// out brokers that are declared dead, and returns nil if the configuration turns the finding off.
+func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
+	loads := s.Loads()
+	for _, b := range s.Brokers {
+		if !b.Alive && loads[b.ID].Replicas == 0 && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
+			found = append(found, Finding{
+				Code:    BrokerEmpty,
+				Kind:    Risky,
+				Address: plans.BrokerAddress(b.ID),
+				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
+				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
+			})
+		}
+	}
+	return found
+}
+
+// failedLogDirs names the offline log dirs of live brokers.
+func failedLogDirs(c *cluster) (found []Finding) {
+	for _, b := range c.snapshot.Brokers {
+		for _, dir := range b.LogDirs {
+			if dir.Offline && b.Alive {
+				found = append(found, failedLogDir(c, b.ID, dir.Path))
+			}
+		}
+	}
+	return found
+}
+
+func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
+	offline := c.partitionsWhere(func(p *state.Partition) bool { return slices.Contains(p.Offline, id) })
+	block := c.config.DeclaredBroker(id).LogDirs.At(path)
+	detail := fmt.Sprintf("These partitions have an offline replica on the broker: %s. ", phrase.List("%s", offline))
+	switch {
+	case len(offline) == 0:
+		detail = "No replica stays in it. Replace the disk or remove it from log.dirs, and restart the broker."
+	case block.Empties():
+		detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
+	default:
+		detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n"+
+			"  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", id, path)
+	}
+	return Finding{
+		Code:       LogDirFailed,
+		Kind:       Broken,
+		Address:    plans.BrokerAddress(id),
+		Source:     block.Source,
+		Summary:    fmt.Sprintf("Log dir %q of broker %d has failed", path, id),
+		Detail:     detail,
+		Partitions: offline,
+		subject:    fmt.Sprint(id, " ", path),
+	}
+}
+
+// lostPartitions names the partitions whose data was only on brokers or disks that are declared dead. Each special
+// topic, such as __consumer_offsets, gets its own finding, because it must not be deleted.
+func lostPartitions(c *cluster) (found []Finding) {
+	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. The election comes last,
+	// because Kafka 4.4 elects the empty broker by itself only if it reports its new log dir before it is
+	// unfenced.
+	const keepTheRest = "To lose only these partitions:\n" +
+		"  1. If one has a live replica out of sync, keep its records with kafka-leader-election --election-type unclean.\n" +
+		"  2. Start a broker with the same id and an empty disk, and remove dead = true.\n" +
+		"  3. Run that election for each partition that still has no leader."
+	advice := map[string]string{"": keepTheRest}
+	// The key is the name of a special topic, or "" for all ordinary topics.
+	lost := map[string][]state.TopicPartition{}
+	for _, tp := range c.partitionsWhere(c.isLost) {
+		group := ""
+		if kind, _ := specialtopics.Of(tp.Topic); kind != nil {
+			group = tp.Topic
+			advice[group] = "Keep the topic: " + kind.Owner + " needs its other partitions. " + keepTheRest
+		}
+		lost[group] = append(lost[group], tp)
+	}
+	for _, group := range slices.Sorted(maps.Keys(lost)) {
+		list := lost[group]
+		found = append(found, Finding{
+			Code:       "partitions_lost",
+			Kind:       Broken,
+			Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(list), "partition"), phrase.List("%s", list)),
+			Detail:     "No live broker has an in-sync replica, so the data stays unavailable unless a dead one comes back. " + advice[group],
+			Partitions: list,
+			subject:    group,
+		})
+	}
+	return found
+}
+
+// isLost reports whether a partition has no live leader, and has a replica on a broker or in a log dir
+// that the configuration declares dead or draining.
+func (c *cluster) isLost(p *state.Partition) bool {
+	return !c.alive.Get(p.Leader) && slices.ContainsFunc(p.Target(), func(id state.BrokerID) bool {
+		block := c.config.DeclaredBroker(id)
+		if !c.alive.Get(id) {
+			return block.Dead
+		}
+		isGivenUp := func(d state.LogDir) bool { return d.Offline && block.LogDirs.At(d.Path).Empties() }
+		return slices.Contains(p.Offline, id) && slices.ContainsFunc(c.snapshot.Broker(id).LogDirs, isGivenUp)
+	})
+}
+
+// replicaCounts is how many replicas a broker has, and for how many partitions it is the preferred leader.
+type replicaCounts struct{ replicas, leaders int }
+
+// countReplicas returns the counts of each broker once the moves in flight have ended.
+func (c *cluster) countReplicas() (all state.ByBroker[*replicaCounts]) {
+	for _, b := range c.snapshot.Brokers {
+		all.Set(b.ID, &replicaCounts{})
+	}
+	for _, p := range c.snapshot.Partitions {
+		for i, id := range p.Target() {
+			if a := all.Get(id); a != nil {
+				a.replicas++
+				if i == 0 {
+					a.leaders++
+				}
+			}
+		}
+	}
+	return all
+}
+
+// overloadedBrokers names the brokers with too many partitions. The limits are common advice for Kafka, and were
+// not measured.
+func overloadedBrokers(c *cluster) (found []Finding) {
+	const (
+		maxLeaders  = 2000
+		maxReplicas = 4000
+	)
+	loads := c.countReplicas()
+	var overloaded []state.BrokerID
+	most := 0
+	for _, b := range c.snapshot.Brokers {
+		if load := loads.Get(b.ID); load.leaders > maxLeaders || load.replicas > maxReplicas {
+			overloaded = append(overloaded, b.ID)
+			most = max(most, load.replicas)
+		}
+	}
+	if len(overloaded) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Code:    "broker_load",
+		Kind:    Risky,
+		Summary: fmt.Sprintf("Too many partitions per broker: up to %d", most),
+		Detail: fmt.Sprintf("These brokers lead more than %d partitions or have more than %d replicas: %s. "+
+			"Elections and restarts become slow.%s", maxLeaders, maxReplicas, phrase.List("%d", overloaded), howToTurnOff("broker_load")),
+		figure: figure{value: int64(most), words: strconv.Itoa(most)},
+	}}
+}
+
+// brokersWithoutLeaders names the brokers that could lead their share but lead nothing. That happens
+// to new brokers, and after leaders = false is removed.
+func brokersWithoutLeaders(c *cluster) (found []Finding) {
+	prefersLeaders := func(t config.Topic) bool { return t.Leaders.Places() > 0 }
+	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
+		return nil // A leader preference can keep leaders off a broker on purpose.
+	}
+	loads := c.countReplicas()
+	var leaders, alive int
+	for _, b := range c.snapshot.Brokers {
+		leaders += loads.Get(b.ID).leaders
+		if b.Alive {
+			alive++
+		}
+	}
+	share := leaders / max(1, alive)
+	if share < 2 {
+		return nil // With so few partitions, a broker can lead none by chance.
+	}
+	for _, b := range c.snapshot.Brokers {
+		block := c.config.DeclaredBroker(b.ID)
+		shouldLead := b.Alive && !block.Drain && !block.NoLeaders
+		if load := loads.Get(b.ID); shouldLead && load.leaders == 0 && load.replicas >= share {
+			found = append(found, Finding{
+				Code:    "leaders_away",
+				Kind:    Risky,
+				Address: plans.BrokerAddress(b.ID),
+				Summary: fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
+				Detail: "`" + phrase.ElectCommand + "` does not change that. " +
+					"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.",
+				subject: fmt.Sprint(b.ID),
+			})
+		}
+	}
+	return found
+}

@@ -1,0 +1,354 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"ballast/config/specialtopics"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// changeRules judge the change of one topic. This file has the rules that describe the change itself. clients.go
+// has the rules that depend on who uses the topic.
+var changeRules = []func(t *topicChange){
+	harmToOwner,
+	newPartitions,
+	otherFactorOfNewPartitions,
+	lowerMinISR,
+	dataLoss,
+	lowerBatchLimit,
+	lowerRedundancy,
+	lowerRackDiversity,
+	mayNotComplete,
+	copiesWithoutLeader,
+	deletion,
+	temporaryMinISR,
+	singlePartition,
+	deletedInUse,
+	grownInUse,
+	unreadRecords,
+	keylessRecords,
+	uncompressedBatches,
+	tooFewInSync,
+	copiesOfLargeBatches,
+	refusedTimestamps,
+	otherTimestamps,
+	changedMirror,
+}
+
+// topicChange is the input of the changeRules, and collects their findings.
+type topicChange struct {
+	*plans.Change
+	cluster *cluster
+	// before is nil for a new topic.
+	before *state.Topic
+	// after is nil for a deleted topic.
+	after   *state.Topic
+	configs plans.ConfigTransition
+	// temporaryMinISR is nil unless apply lowers the topic's min.insync.replicas while it copies.
+	temporaryMinISR *plans.TemporaryMinISR
+	found           []Finding
+}
+
+// diagnoseChanges returns the findings about a plan's changes of topics, broker defaults and ACLs. c is the
+// cluster after the plan.
+func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
+	lowered := map[string]*plans.TemporaryMinISR{}
+	for i := range p.TemporaryMinISRs {
+		lowered[p.TemporaryMinISRs[i].Topic] = &p.TemporaryMinISRs[i]
+	}
+	for i := range p.Changes {
+		name := p.Changes[i].Topic
+		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), temporaryMinISR: lowered[name]}
+		t.configs = plans.NewConfigTransition(t.before, t.Config, c.inheritance)
+		for _, rule := range changeRules {
+			rule(&t)
+		}
+		found = append(found, t.found...)
+	}
+	return slices.Concat(found, diagnoseInherited(c, p), revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
+}
+
+// describe adds a finding of the kind Consequence. The detail is a list of sentences, and empty ones are skipped.
+func (t *topicChange) describe(code, summary string, detail ...string) {
+	t.found = append(t.found, Finding{
+		Code:    code,
+		Kind:    Consequence,
+		Address: plans.TopicAddress(t.Topic),
+		Summary: summary,
+		Detail:  joinSentences(detail...),
+	})
+}
+
+// warn adds a Risky finding that points to an attribute of the topic.
+func (t *topicChange) warn(code, attribute, problem string, detail ...string) {
+	t.found = append(t.found, *t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...)))
+}
+
+// joinSentences joins the sentences that are not empty with spaces.
+func joinSentences(sentences ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(sentences), func(s string) bool { return s == "" }), " ")
+}
+
+// sentenceIf returns a sentence if a condition holds, and "" otherwise.
+func sentenceIf(holds bool, format string, args ...any) string {
+	if !holds {
+		return ""
+	}
+	return fmt.Sprintf(format, args...)
+}
+
+// grows reports whether an existing topic gets more partitions.
+func (t *topicChange) grows() bool { return t.Action == plans.Update && t.Partitions != nil }
+
+// updates reports whether a config of an existing topic changes.
+func (t *topicChange) updates(key string) bool {
+	return t.Action == plans.Update && t.Changed(key) != nil
+}
+
+// lowers returns the old and the new value of a config that is a limit, and whether the change lowers that limit.
+func (t *topicChange) lowers(key string) (before, after string, isLower bool) {
+	if !t.updates(key) {
+		return "", "", false
+	}
+	before, after = t.Changed(key).Values()
+	return before, after, plans.ParseLimit(after) < plans.ParseLimit(before)
+}
+
+// isKeyed reports whether the topic's block says that all records have keys.
+func (t *topicChange) isKeyed() bool {
+	block := t.cluster.config.Topic(t.Topic)
+	return block != nil && block.Keyed
+}
+
+// harmToOwner says what a change breaks for the program that keeps its state in the topic, such as Kafka Connect.
+// Package specialtopics has these consequences. They come from the programs' sources and documentation,
+// and were not tested.
+func harmToOwner(t *topicChange) {
+	kind, _ := specialtopics.Of(t.Topic)
+	if kind == nil || kind.LostRecords == "" {
+		return
+	}
+	var harm []string
+	isNew := t.Action == plans.Create
+	if t.grows() || (isNew && kind.SinglePartition && t.Partitions.After > 1) {
+		harm = append(harm, kind.MorePartitions, "Partitions cannot be removed again.")
+	}
+	if t.Action == plans.Delete || t.LosesData() {
+		harm = append(harm, kind.LostRecords)
+	}
+	if kind.Compacted && (isNew || t.updates(state.CleanupPolicy)) && t.cluster.value(t.after, state.CleanupPolicy) != "compact" {
+		harm = append(harm, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
+	}
+	if len(harm) > 0 {
+		t.describe("special_topic", strings.TrimSuffix(harm[0], "."), append(harm[1:], "By its name, this topic belongs to "+kind.Owner+".")...)
+	}
+}
+
+// singlePartition warns if a topic gets several partitions although its owner needs exactly one. The finding
+// points to the line that declares the number, which is often in defaults.
+func singlePartition(t *topicChange) {
+	if t.Partitions == nil || t.Partitions.After <= 1 {
+		return
+	}
+	if kind, _ := specialtopics.Of(t.Topic); kind != nil && kind.SinglePartition {
+		t.warn("single_partition", "partitions", "needs exactly one partition if it belongs to "+kind.Owner, "Declare partitions = 1 in its block.")
+	}
+}
+
+// newPartitions says what new partitions mean for consumers. A consumer with auto.offset.reset=latest notices a
+// new partition late, and skips the records that were written until then. Records with keys go to other partitions
+// than before, because producers choose by hash(key) modulo the number of partitions. Both claims come
+// from Kafka's documentation, and were not tested.
+func newPartitions(t *topicChange) {
+	if !t.grows() {
+		return
+	}
+	const latest = "Consumers with auto.offset.reset=latest skip records that are written before they see the new partitions, " +
+		"which takes up to 5 minutes (metadata.max.age.ms)."
+	compacted := state.Compacts(t.cluster.value(t.after, state.CleanupPolicy))
+	if !t.isKeyed() && !compacted {
+		t.describe("new_partitions", "New partitions can lose their first records for some consumers", latest)
+		return
+	}
+	t.describe("keys_remapped",
+		fmt.Sprintf("With %d instead of %d partitions, existing keys map to different partitions", t.Partitions.After, t.Partitions.Before),
+		"Per-key ordering breaks at the change, and stateful consumers may lose track of keys.",
+		sentenceIf(compacted, "The topic is compacted, so the old partitions also keep the last value of each of these keys."),
+		latest)
+}
+
+// lowerMinISR says that a lower min.insync.replicas weakens acks=all. Package clustertest tests that
+// config on real Kafka.
+func lowerMinISR(t *topicChange) {
+	if !t.updates(state.MinISRConfig) {
+		return
+	}
+	if before, after := t.cluster.minISR(t.before), t.cluster.minISR(t.after); after < before && after > 0 {
+		t.describe("min_isr_lowered", fmt.Sprintf(
+			"min.insync.replicas is lowered from %d to %d: Kafka then confirms writes with acks=all even if fewer replicas have them", before, after))
+	}
+}
+
+// temporaryMinISR says that apply lowers min.insync.replicas while it copies. That is needed because Kafka
+// counts a move's new replicas when it caps that config. Package clustertest tests this on real Kafka.
+func temporaryMinISR(t *topicChange) {
+	if h := t.temporaryMinISR; h != nil {
+		t.describe("min_isr_held", fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before),
+			"Otherwise Kafka would refuse writes with acks=all until they end.",
+			sentenceIf(h.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",
+				phrase.Count(h.Weakened, "other partition"), phrase.Count(h.Value, "replica")))
+	}
+}
+
+// dataLoss names the records that each changed config deletes. plans.ConfigTransition has worked out these
+// losses.
+func dataLoss(t *topicChange) {
+	for i := range t.Config {
+		if k := &t.Config[i]; k.LosesData() {
+			effective := t.configs.Describe(k.Name)
+			t.describe(lossCode(k), fmt.Sprintf("Deletes %s: %s", k.DataLoss, effective.Words()),
+				sentenceIf(!t.AllowDataLoss, "apply refuses this until the topic's block has allow_data_loss = true."))
+		}
+	}
+}
+
+// lossCode returns the code for a change of a config that deletes records.
+func lossCode(k *plans.ConfigChange) string {
+	before, after := k.Values()
+	switch {
+	case k.Name == state.RemoteStorage:
+		return "tiered_storage_deleted"
+	case k.Name == state.UncleanElection:
+		return "unclean_election_of_offline"
+	case k.Name != state.CleanupPolicy:
+		return "retention_lowered"
+	case state.Compacts(after) && !state.Compacts(before):
+		return "cleanup_policy_compact"
+	}
+	return "cleanup_policy_delete"
+}
+
+// deletion says how much data is deleted with a topic.
+func deletion(t *topicChange) {
+	if t.Action != plans.Delete {
+		return
+	}
+	size := t.before.Size()
+	if !size.Known && (t.AllowUnknownSize || !t.before.HasNoRecords()) {
+		t.describe("topic_deleted", "Deletes all records", "The cluster offers no sizes, so their amount is unknown.")
+		return
+	}
+	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
+	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", phrase.Bytes(size.Bytes)),
+		sentenceIf(isMoving, "One of its partitions is being moved."),
+		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s.", phrase.Bytes(*t.MaxBytes)))
+}
+
+// lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.
+func lowerRedundancy(t *topicChange) {
+	if factor := t.ReplicationFactor; factor != nil {
+		if t.Action == plans.Update && factor.After < factor.Before {
+			t.describe("redundancy_lowered", fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After),
+				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too."))
+		}
+		return
+	}
+	shrinks := func(a *plans.Assignment) bool {
+		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
+	}
+	if which := t.countPartitions(shrinks); which != "" {
+		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now")
+	}
+}
+
+// countPartitions counts the existing partitions of a change for which a condition holds, for
+// a message: "3 partitions (the first is orders-2)". It returns "" for zero.
+func (t *topicChange) countPartitions(holds func(a *plans.Assignment) bool) string {
+	n := 0
+	first := state.TopicPartition{Topic: t.Topic}
+	for i := range t.Assignments {
+		if a := &t.Assignments[i]; len(a.Before) > 0 && holds(a) {
+			if n++; n == 1 {
+				first.Partition = a.Partition
+			}
+		}
+	}
+	if n == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s (the first is %s)", phrase.Count(n, "partition"), first)
+}
+
+// lowerRackDiversity names the partitions that will span fewer racks than now. A partition that only loses
+// replicas, and keeps each remaining one in its own rack, does not count.
+func lowerRackDiversity(t *topicChange) {
+	countRacks := func(list []state.BrokerID) int {
+		racks := make([]string, 0, 8)
+		for _, id := range list {
+			if rack := t.cluster.racks.Get(id); rack != "" && !slices.Contains(racks, rack) {
+				racks = append(racks, rack)
+			}
+		}
+		return len(racks)
+	}
+	losesRack := func(a *plans.Assignment) bool { return countRacks(a.After) < min(countRacks(a.Before), len(a.After)) }
+	if which := t.countPartitions(losesRack); which != "" {
+		t.describe("rack_diversity_lowered", which+" will span fewer racks than now, so a rack failure takes more replicas down")
+	}
+}
+
+// mayNotComplete names the moves that keep a replica that is down or out of sync. Such a move hangs before Kafka
+// 4.3, as seen on Kafka 4.0. Since 4.3, it can end with fewer live replicas than the partition should
+// have.
+func mayNotComplete(t *topicChange) {
+	broker := state.NoLeader
+	which := t.countPartitions(func(a *plans.Assignment) bool {
+		if state.SameSet(a.Before, a.After) {
+			return false
+		}
+		p := &t.before.Partitions[a.Partition]
+		lagging := slices.IndexFunc(a.After, func(id state.BrokerID) bool {
+			isKept := slices.Contains(a.Before, id) && !slices.Contains(p.Adding, id)
+			inSync := t.cluster.alive.Get(id) && slices.Contains(p.ISR, id)
+			return isKept && !inSync
+		})
+		if lagging >= 0 && broker == state.NoLeader {
+			broker = a.After[lagging]
+		}
+		return lagging >= 0
+	})
+	if which != "" {
+		t.describe("may_not_complete", fmt.Sprintf("%s will keep a replica on broker %d that is dead or out of sync", which, broker),
+			"The move may not finish until that replica is in sync.")
+	}
+}
+
+// copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader,
+// as seen on Kafka 4.3.
+func copiesWithoutLeader(t *topicChange) {
+	which := t.countPartitions(func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) })
+	if which != "" {
+		t.describe("no_leader", which+" without a live leader cannot be copied",
+			"The move waits until an in-sync replica is back. Moving does not rescue data that is only on brokers that are down.")
+	}
+}
+
+// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
+// Trials on Kafka 4.3 indicate that new partitions must have as many replicas as partition 0.
+func otherFactorOfNewPartitions(t *topicChange) {
+	if !t.grows() {
+		return
+	}
+	existing := len(t.before.Partitions)
+	usual, added := (&state.Topic{Partitions: t.after.Partitions[:existing]}).UsualFactor(), len(t.after.Partitions[existing].Target())
+	if usual > 0 && added != usual {
+		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
+			"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
+		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d", t.Topic, phrase.Count(added, "replica"), usual)
+		t.found = append(t.found, *f)
+	}
+}

@@ -1,0 +1,285 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file says what the change of a topic does to its clients. TestClientsOnRealKafka tests each claim
+// on real Kafka, unless the rule's comment says otherwise. TestEveryTopicConfigIsJudgedForClients gives
+// the reason for each topic config that has no rule.
+
+// The topic configs that decide which records Kafka accepts from producers.
+const (
+	maxBatchBytes  = "max.message.bytes"
+	segmentBytes   = "segment.bytes"
+	compression    = "compression.type"
+	timestampType  = "message.timestamp.type"
+	maxPastMs      = "message.timestamp.before.max.ms"
+	maxFutureMs    = "message.timestamp.after.max.ms"
+	brokersSetTime = "LogAppendTime" // This is a value of timestampType.
+)
+
+// needsGroups reports whether the findings about a change depend on the topic's consumer groups.
+func needsGroups(c *plans.Change) bool {
+	return c.Action == plans.Delete || (c.Action == plans.Update && (c.Partitions != nil || c.LosesData() || c.Changed(timestampType) != nil))
+}
+
+// TopicsNeedingGroups returns the topics whose consumer groups a plan may need to know. Reading groups is slow on
+// a large cluster, so callers read only these. The function runs before the plan is made, and can therefore return
+// more topics than necessary.
+func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
+	losesAccess := slices.ContainsFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return takesAccess(a.Missing(), a.Surplus()) })
+	keys := append(lists.Filter(topicconfig.KnownKeys(), plans.CanDeleteRecords), timestampType)
+	return lists.Filter(s.Topics, func(t state.Topic) bool {
+		if slices.ContainsFunc(keys, func(key string) bool { return inheritsOtherValue(d, &t, key) }) {
+			return true
+		}
+		want := d.Topic(t.Name)
+		if losesAccess || want == nil {
+			return losesAccess || slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })
+		}
+		return want.Partitions > len(t.Partitions) || slices.ContainsFunc(keys, func(key string) bool {
+			if value, isDeclared := want.Config[key]; isDeclared {
+				return !topicconfig.SameValue(key, value, t.Config[key].Value)
+			}
+			return t.Config[key].Source == state.SourceTopic && !topicconfig.IsForeignKey(key, want.IgnoreConfig)
+		})
+	})
+}
+
+// users returns the clients of the topic, which must exist.
+func (t *topicChange) users() Users { return t.cluster.usage().Of(t.before) }
+
+// deletedInUse names the users of a topic that is deleted. According to Kafka's source, a Streams
+// application stops without its input (MissingSourceTopicException). This was not tested.
+func deletedInUse(t *topicChange) {
+	if t.Action != plans.Delete {
+		return
+	}
+	if u := t.users(); u.describeClients() != "" {
+		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", u.describeClients(), "Stop or move these clients first.")
+	}
+}
+
+// grownInUse names the users of a topic that gets more partitions. A Streams application has one task for each
+// partition of its largest input. It stops if one of its internal topics has a different number of partitions
+// (Kafka's class InternalTopicManager).
+func grownInUse(t *topicChange) {
+	if !t.grows() {
+		return
+	}
+	u := t.users()
+	for _, app := range u.Streams {
+		i := slices.IndexFunc(app.Topics, func(name string) bool {
+			internal := t.cluster.snapshot.Topic(name)
+			return internal != nil && len(internal.Partitions) >= t.Partitions.Before && len(internal.Partitions) < t.Partitions.After
+		})
+		if i >= 0 {
+			t.warn("streams_input_grows", "partitions", fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID),
+				fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.", app.ID, app.Topics[i]),
+				"Partitions cannot be removed again. Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
+		}
+	}
+	if u.describeClients() != "" {
+		t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.describeClients())
+	}
+}
+
+// unreadRecords names the groups that have not read the records that a change deletes. Kafka deletes
+// records without regard to committed offsets.
+func unreadRecords(t *topicChange) {
+	i := slices.IndexFunc(t.Config, func(k plans.ConfigChange) bool { return k.LosesData() })
+	if i < 0 {
+		return
+	}
+	behind := map[string]bool{}
+	for j := range t.before.Partitions {
+		if p := &t.before.Partitions[j]; p.Offsets != nil {
+			kept := t.keptShare(p)
+			for group, at := range p.Offsets.Committed {
+				isInTieredStorage := at < p.Offsets.Earliest && t.before.Tiered()
+				if isInTieredStorage || float64(p.Offsets.Lag(at)) > kept*float64(p.Offsets.Latest-p.Offsets.Earliest) {
+					behind[group] = true
+				}
+			}
+		}
+	}
+	if groups := lists.Filter(t.users().Groups, func(g Group) bool { return behind[g.Name] }); len(groups) > 0 {
+		t.warn("unread_records_deleted", "config."+t.Config[i].Name, "can lose records that consumers have not read",
+			groupSentence(groups), "This is an estimate from offsets and sizes. Let these groups catch up first.")
+	}
+}
+
+// keptShare estimates which share of a partition's records the change keeps, from 0 to 1. The kept records are the
+// newest ones. It assumes steady writes, and returns 0 if the snapshot allows no estimate.
+func (t *topicChange) keptShare(p *state.Partition) float64 {
+	// Kafka cleans logs only periodically, so even the shortest limit keeps records for about this many
+	// milliseconds.
+	const cleanerDelay = float64(time.Minute / time.Millisecond)
+	ofBytes := func(bytes float64) float64 {
+		if !p.Size.Known {
+			return 0
+		}
+		return bytes / float64(max(1, p.Size.Bytes))
+	}
+	ofAge := func(ms float64) float64 {
+		if p.WriteRate.Known {
+			return ofBytes(float64(p.WriteRate.BytesPerSecond) * ms / 1000)
+		}
+		if oldest, known := t.configs.Before.Number(state.RetentionMs); known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
+			return ms / float64(oldest)
+		}
+		return 0
+	}
+	kept := 1.0
+	for i := range t.Config {
+		for _, lost := range t.Config[i].Loss {
+			switch lost.Rule {
+			case plans.LossBySize:
+				kept = math.Min(kept, ofBytes(float64(lost.To)))
+			case plans.LossByAge, plans.LossByCompaction, plans.LossOfTombstones:
+				kept = math.Min(kept, ofAge(max(float64(lost.To), cleanerDelay)))
+			case plans.LossUnknown:
+				kept = 0
+			// These two losses do not lower the share. The loss of tiered storage spares the local
+			// records, and catching up does not protect a consumer from an election.
+			case plans.LossOfTieredStorage, plans.LossByElection:
+			}
+		}
+	}
+	return kept
+}
+
+// warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
+func (t *topicChange) warnProducers(code, key, problem, advice string) {
+	if u := t.users(); u.mayBeWritten(t.before) {
+		t.warn(code, "config."+key, problem, u.describeProducers(), sentenceIf(!u.Writes.Known, "Its traffic was not measured."), advice)
+	}
+}
+
+// keylessRecords warns if a topic becomes compacted. Kafka then refuses each batch that has a record
+// without a key (LogValidator).
+func keylessRecords(t *topicChange) {
+	gainsCompaction := !t.configs.Before.Has(state.CleanupPolicy, "compact") && t.configs.After.Has(state.CleanupPolicy, "compact")
+	if t.updates(state.CleanupPolicy) && gainsCompaction && !t.isKeyed() {
+		t.warnProducers("keyless_records_refused", state.CleanupPolicy, "becomes compacted, so Kafka will refuse records without a key",
+			"Check first that all producers set keys. Then declare keyed = true.")
+	}
+}
+
+// lowerBatchLimit warns if Kafka will refuse batches that it accepts now. The limit after decompression
+// comes from Kafka's documentation, and was not tested.
+func lowerBatchLimit(t *topicChange) {
+	for _, key := range []string{maxBatchBytes, "max.decompressed.message.bytes"} {
+		if before, after, isLower := t.lowers(key); isLower {
+			producers := t.users().describeProducers()
+			t.describe("max_message_bytes_lowered", fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after),
+				producers, sentenceIf(producers != "" && !t.before.Internal, "Lower their batch.size and max.request.size first."))
+		}
+	}
+}
+
+// uncompressedBatches warns if brokers begin to decompress batches. They compare a batch with
+// max.message.bytes again afterwards (UnifiedLog.append).
+func uncompressedBatches(t *topicChange) {
+	before, _ := t.configs.Before(compression)
+	if after, _ := t.configs.After(compression); t.updates(compression) && after == "uncompressed" && before != after {
+		t.warnProducers("batches_uncompressed", compression, "will refuse batches that fit max.message.bytes only while they are compressed",
+			"If producers compress, raise max.message.bytes first.")
+	}
+}
+
+// tooFewInSync warns if min.insync.replicas rises above the number of replicas that are in sync. Package
+// clustertest tests on real Kafka which writes are then refused.
+func tooFewInSync(t *topicChange) {
+	if !t.updates(state.MinISRConfig) {
+		return
+	}
+	c, refusing := t.cluster, 0
+	for i := range t.before.Partitions {
+		before, after := &t.before.Partitions[i], &t.after.Partitions[i]
+		if len(before.ISR) >= c.live.RequiredISR(before, c.minISR(t.before)) && len(after.ISR) < c.snapshot.RequiredISR(after, c.minISR(t.after)) {
+			refusing++
+		}
+	}
+	if refusing > 0 {
+		t.warnProducers("writes_refused", state.MinISRConfig, "will refuse acks=all writes to "+phrase.Count(refusing, "partition"),
+			"Too few replicas are in sync for the new min.insync.replicas. Wait for them, or add replicas first.")
+	}
+}
+
+// copiesOfLargeBatches warns if a topic gets new replicas while its segments are smaller than its largest batch.
+// If the plan itself changes one of the two sizes, smallSegments reports the problem instead.
+func copiesOfLargeBatches(t *topicChange) {
+	copies := slices.ContainsFunc(t.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 })
+	if !copies || t.updates(segmentBytes) || t.updates(maxBatchBytes) {
+		return
+	}
+	if f := smallSegment(t.cluster, t.after); f != nil {
+		t.found = append(t.found, *f)
+	}
+}
+
+// refusedTimestamps warns of a narrower range for the timestamps that producers set (Kafka's class LogValidator).
+// Two claims come from the documentation, and were not tested: the effect of
+// message.timestamp.difference.max.ms, which Kafka 4.0 has removed, and that Streams and MirrorMaker keep
+// the timestamps of their input.
+func refusedTimestamps(t *topicChange) {
+	if t.configs.After.Has(timestampType, brokersSetTime) {
+		return
+	}
+	beginsToApply := t.updates(timestampType) && t.configs.Before.Has(timestampType, brokersSetTime)
+	for _, limit := range []struct{ key, direction string }{
+		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {"message.timestamp.difference.max.ms", "from the broker's time"},
+	} {
+		value, _ := t.configs.After(limit.key)
+		if _, _, isLower := t.lowers(limit.key); isLower || (beginsToApply && plans.ParseLimit(value) < math.MaxInt64) {
+			t.warnProducers("timestamps_refused", limit.key,
+				fmt.Sprintf("will refuse records with timestamps more than %s %s", plans.ConfigWords(state.RetentionMs, value), limit.direction),
+				"Kafka Streams and MirrorMaker keep the timestamps of their input. Check the timestamps that producers send first.")
+		}
+	}
+}
+
+// otherTimestamps warns if consumers get the broker's time instead of the producer's, or the reverse.
+// According to its documentation, Streams builds its windows from these timestamps. This was not tested.
+func otherTimestamps(t *topicChange) {
+	byBroker := t.configs.After.Has(timestampType, brokersSetTime)
+	if !t.updates(timestampType) || byBroker == t.configs.Before.Has(timestampType, brokersSetTime) {
+		return
+	}
+	problem := "will give consumers the producer's timestamps instead of the broker's"
+	if byBroker {
+		problem = "will replace the timestamps of producers with the broker's time"
+	}
+	if consumers := t.users().describeConsumers(); consumers != "" {
+		t.warn("timestamps_change", "config."+timestampType, problem, consumers,
+			"Windows and joins of Kafka Streams use these timestamps. Check first that no consumer depends on them.")
+	}
+}
+
+// changedMirror warns of changed configs on a topic that MirrorMaker copies from another cluster.
+// MirrorMaker copies the source topic's configs, as seen on Kafka 4.3. According to its code, it does so
+// again every ten minutes, which undoes the change (MirrorSourceConnector.syncTopicConfigs). That was not
+// tested.
+func changedMirror(t *topicChange) {
+	isCopied := func(k plans.ConfigChange) bool { return k.Name != state.MinISRConfig && k.Name != timestampType }
+	if t.Action != plans.Update || !slices.ContainsFunc(t.Config, isCopied) {
+		return
+	}
+	if alias := t.cluster.usage().mirrorSource(t.Topic); alias != "" {
+		t.warn("mirror_changed", "", "gets its configs from MirrorMaker, which can undo this change",
+			fmt.Sprintf("This is a guess from names: it looks like a copy from cluster %s.", phrase.Quote(alias)),
+			"Change the source topic instead, and remove this block.")
+	}
+}

@@ -1,0 +1,574 @@
+package findings_test
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// offsets maps consumer groups to their committed offsets.
+type offsets = map[string]int64
+
+// findingsOfChanges returns the findings of a plan whose changes turn before into after.
+func findingsOfChanges(d *config.Desired, before, after *state.Snapshot, changes ...plans.Change) []findings.Finding {
+	return findingsOfWholePlan(d, before, after, &plans.Plan{Changes: changes})
+}
+
+var deletion = plans.Change{Topic: "a", Action: plans.Delete, MaxBytes: new(int64)}
+
+func growth(topic string, before, after int) plans.Change {
+	return plans.Change{Topic: topic, Action: plans.Update, Partitions: &plans.BeforeAfter{Before: before, After: after}}
+}
+
+// consumed gives each partition of a topic the offsets 0 to 1000, and the groups' committed
+// offsets.
+func consumed(t state.Topic, groups offsets) state.Topic {
+	for i := range t.Partitions {
+		t.Partitions[i].Offsets = &state.Positions{Offsets: state.Offsets{Latest: 1000}, Committed: groups}
+	}
+	return t
+}
+
+// topicOfSize returns a topic with n partitions on brokers 1, 2 and 3.
+func topicOfSize(name string, n int) state.Topic {
+	return topic(name, "", slices.Repeat([]ids{{1, 2, 3}}, n)...)
+}
+
+// topicWithDefaults returns a topic "a" that has Kafka's default for every config, except for the
+// given overrides. They are written as for topic.
+func topicWithDefaults(configs string) state.Topic {
+	t := topic("a", configs, ids{1, 2, 3})
+	for _, k := range state.TopicConfigs {
+		if _, isSet := t.Config[k.Name]; !isSet {
+			t.Config[k.Name] = state.ConfigValue{Value: k.Default, Source: state.SourceDefault}
+		}
+	}
+	return t
+}
+
+// findingsOfConfig returns the findings about clients for a plan that sets one config of the topic
+// "a". The block is that topic's declaration.
+func findingsOfConfig(block config.Topic, before state.Topic, key, value string) []findings.Finding {
+	after := before
+	after.Config = maps.Clone(before.Config)
+	after.Config[key] = state.ConfigValue{Value: value, Source: state.SourceTopic}
+	change := plans.Change{Topic: "a", Action: plans.Update, Config: []plans.ConfigChange{
+		{Name: key, Before: new(before.Config[key].Value), After: &value, AfterSource: state.SourceTopic},
+	}}
+	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(cluster(before))).Loss(key))
+	block.Name = "a"
+	found := findingsOfChanges(&config.Desired{Topics: []config.Topic{block}}, cluster(before), cluster(after), change)
+	return lists.Filter(found, func(f findings.Finding) bool { return diag.AffectsClients(f.Code) || f.Code == "segment_below_batch" })
+}
+
+func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
+	type edit struct{ before, value, want string }
+	harmful := map[string]edit{
+		"cleanup.policy":                  {"", "compact", "unread_records_deleted; keyless_records_refused"},
+		"compression.type":                {"", "uncompressed", "batches_uncompressed"},
+		"delete.retention.ms":             {"cleanup.policy compact", "1000", "unread_records_deleted"},
+		"max.decompressed.message.bytes":  {"", "1000", "max_message_bytes_lowered"},
+		"max.message.bytes":               {"", "1000", "max_message_bytes_lowered"},
+		"message.timestamp.after.max.ms":  {"", "1000", "timestamps_refused"},
+		"message.timestamp.before.max.ms": {"", "1000", "timestamps_refused"},
+		"message.timestamp.type":          {"", "LogAppendTime", "timestamps_change"},
+		"min.compaction.lag.ms":           {"cleanup.policy compact min.compaction.lag.ms 86400000", "0", "unread_records_deleted"},
+		"min.insync.replicas":             {"", "3", "writes_refused"},
+		"retention.bytes":                 {"", "1000000", "unread_records_deleted"},
+		"retention.ms":                    {"", "1000", "unread_records_deleted"},
+		"segment.bytes":                   {"max.message.bytes 9000000", "2000000", "segment_below_batch"},
+	}
+	harmless := map[string]string{
+		"it changes only the work of brokers": "compression.gzip.level compression.lz4.level compression.zstd.level file.delete.delay.ms " +
+			"flush.messages flush.ms index.interval.bytes preallocate segment.index.bytes segment.jitter.ms segment.ms " +
+			"follower.replication.throttled.replicas leader.replication.throttled.replicas",
+		"it changes only when allowed compaction runs": "max.compaction.lag.ms min.cleanable.dirty.ratio",
+		"consumers read the records from tiered storage": "local.retention.bytes local.retention.ms remote.copy.lag.bytes remote.copy.lag.ms " +
+			"remote.log.copy.disable remote.log.delete.on.disable",
+		"it has its own test":                     "remote.storage.enable",
+		"the rule about weak topics judges it":    "unclean.leader.election.enable",
+		"it only lets share groups use the topic": "errors.deadletterqueue.group.enable",
+	}
+	excused := strings.Fields(strings.Join(slices.Collect(maps.Values(harmless)), " "))
+	for _, k := range state.TopicConfigs {
+		e, isHarmful := harmful[k.Name]
+		if isHarmful == slices.Contains(excused, k.Name) {
+			t.Errorf("%s must be either harmful or harmless", k.Name)
+		}
+		if isHarmful {
+			busy := consumed(withWriteRate(topicWithDefaults(e.before), 1000), offsets{"slow": 10})
+			busy.Partitions[0].ISR = ids{1, 2}
+			equal(t, each(findingsOfConfig(config.Topic{}, busy, k.Name, e.value), code), e.want)
+		}
+	}
+}
+
+func TestHarmlessChangesAffectNoClient(t *testing.T) {
+	busy := func(configs string) state.Topic {
+		return consumed(withWriteRate(topicWithDefaults(configs), 200_000), offsets{"fast": 1000})
+	}
+	// The records that this topic's group has not read are already gone.
+	purged := consumed(topicWithDefaults(""), offsets{"late": 10})
+	purged.Partitions[0].Offsets.Earliest = 500
+	for _, test := range []struct {
+		topic      state.Topic
+		block      config.Topic
+		key, value string
+	}{
+		{topic: busy(""), block: config.Topic{Keyed: true}, key: "cleanup.policy", value: "compact"},
+		{topic: busy("cleanup.policy compact"), key: "cleanup.policy", value: "compact,delete"},
+		{topic: withWriteRate(topicWithDefaults(""), 0), key: "cleanup.policy", value: "compact"},
+		{topic: busy(""), key: "min.insync.replicas", value: "3"},
+		{topic: busy(""), key: "compression.type", value: "zstd"},
+		{topic: busy("compression.type uncompressed"), key: "compression.type", value: "uncompressed"},
+		{topic: busy(""), key: "cleanup.policy", value: "delete"},
+		{topic: topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1}, Leader: 1}), key: "min.insync.replicas", value: "3"},
+		{topic: busy(""), key: "max.message.bytes", value: "9000000"},
+		{topic: busy("max.message.bytes 9000000"), key: "max.message.bytes", value: "9000000"},
+		{topic: busy(""), key: "segment.bytes", value: "1048576"},
+		{topic: purged, key: "retention.bytes", value: "200000000000"},
+		{topic: busy(""), key: "retention.ms", value: "1000"},
+		{topic: busy(""), key: "message.timestamp.type", value: "CreateTime"},
+		{topic: busy(""), key: "message.timestamp.after.max.ms", value: "7200000"},
+		{topic: busy("message.timestamp.type LogAppendTime"), key: "message.timestamp.before.max.ms", value: "1000"},
+		{topic: withWriteRate(topicWithDefaults(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
+	} {
+		if found := findingsOfConfig(test.block, test.topic, test.key, test.value); len(found) > 0 {
+			t.Errorf("%s = %s: %+v", test.key, test.value, found)
+		}
+	}
+}
+
+func TestTheConfigsOfANewTopicAffectNoClient(t *testing.T) {
+	creation := setting("a", state.CleanupPolicy, "compact")
+	creation.Action, creation.Partitions, creation.ReplicationFactor = plans.Create, &plans.BeforeAfter{After: 1}, &plans.BeforeAfter{After: 3}
+	d := granting(config.Desired{}, acl("User:w", state.OpWrite, "a"))
+	expect(t, each(findingsOfChanges(d, cluster(), cluster(topicWithDefaults("cleanup.policy compact")), creation), summary))
+}
+
+func TestWhichSignsSuggestProducers(t *testing.T) {
+	empty, idle := state.Partition{Size: state.KnownSize(0)}, state.Partition{WriteRate: state.KnownRate(0)}
+	for name, test := range map[string]struct {
+		topic state.Topic
+		acls  []state.ACL
+		want  string
+	}{
+		"nothing":                   {topic: topicWith("", empty)},
+		"records in tiered storage": {topic: topicWith("remote.storage.enable true", empty), want: "Its traffic was not measured"},
+		"the right to write":        {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a")}, `Allowed to write: "User:w". If producers`},
+		"that right and a wildcard": {topicWith("", idle), []state.ACL{acl("User:w", state.OpWrite, "a"), acl("User:w", state.OpWrite, "*")}, `"User:w"`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := cluster(test.topic)
+			found := findingsOfChanges(granting(config.Desired{}, test.acls...), s, s, setting("a", "compression.type", "uncompressed"))
+			expectPart(t, each(withCode("batches_uncompressed", found), message), test.want)
+		})
+	}
+}
+
+func TestWhatAnotherTypeOfTimestampsDoes(t *testing.T) {
+	const key, limits = "message.timestamp.type", "message.timestamp.after.max.ms 3600000 message.timestamp.type "
+	for before, test := range map[string]struct{ after, want string }{
+		"CreateTime": {"LogAppendTime", `Topic "a" will replace the timestamps of producers with the broker's time`},
+		"LogAppendTime": {"CreateTime", `Topic "a" will refuse records with timestamps more than 1 hour in the future; ` +
+			`Topic "a" will give consumers the producer's timestamps instead of the broker's`},
+	} {
+		busy := consumed(withWriteRate(topicWithDefaults(limits+before), 1000), offsets{"g": 1000})
+		equal(t, each(findingsOfConfig(config.Topic{}, busy, key, test.after), summary), test.want)
+	}
+}
+
+func TestAHigherMinISRStopsAPartitionThatIsAtTheOldOne(t *testing.T) {
+	atMinISR := topicWith("min.insync.replicas 2", state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1, 2}, Leader: 1})
+	expect(t, only(t, "writes_refused", findingsOfConfig(config.Topic{}, atMinISR, state.MinISRConfig, "3")).Summary, "to 1 partition")
+}
+
+func TestOnlyProducersOfOrdinaryTopicsCanLowerTheirBatches(t *testing.T) {
+	busy := withWriteRate(topicWithDefaults(""), 1000)
+	for _, busy.Internal = range []bool{false, true} {
+		f := only(t, "max_message_bytes_lowered", findingsOfConfig(config.Topic{}, busy, "max.message.bytes", "1000"))
+		equal(t, strings.Contains(f.Detail, "Lower their batch.size"), !busy.Internal)
+	}
+}
+
+func TestUnmeasuredProducersCount(t *testing.T) {
+	f := only(t, "keyless_records_refused", findingsOfConfig(config.Topic{}, topicWithDefaults(""), "cleanup.policy", "compact"))
+	expect(t, f.Detail, "Its traffic was not measured")
+}
+
+func TestWhichGroupsLoseUnreadRecords(t *testing.T) {
+	groups := offsets{"done": 1000, "near": 990, "half": 500, "far": 100}
+	tiered := consumed(topicWithDefaults("remote.storage.enable true"), offsets{"local": 600, "first_local": 500, "remote": 100})
+	tiered.Partitions[0].Offsets.Earliest = 500
+	trimmed := consumed(topicWithDefaults(""), offsets{"near": 900, "far": 600})
+	trimmed.Partitions[0].Offsets.Earliest = 500
+	fast := consumed(withWriteRate(topicWithDefaults(""), gb), groups)
+	for name, test := range map[string]struct {
+		topic            state.Topic
+		key, value, want string
+	}{
+		"by size":              {consumed(topicWithDefaults(""), groups), "retention.bytes", "60000000000", "far"},
+		"by the old retention": {consumed(topicWithDefaults(""), groups), "retention.ms", day, "far half"},
+		"by the rate":          {consumed(withWriteRate(topicWithDefaults(""), 1_000_000), groups), "retention.ms", day, "far"},
+		"no longer written":    {consumed(withWriteRate(topicWithDefaults(""), 0), groups), "retention.ms", day, "far half near"},
+		"without an estimate":  {consumed(topicWithDefaults("retention.ms -1"), groups), "retention.ms", day, "far half near"},
+		"compacted until now":  {consumed(topicWithDefaults("cleanup.policy compact retention.ms "+day), groups), "cleanup.policy", "delete", "far half near"},
+		"in tiered storage":    {tiered, "remote.storage.enable", "false", "remote"},
+		"after old records":    {trimmed, "retention.bytes", "60000000000", "far"},
+		"a minute is kept":     {fast, "retention.ms", "1", "far"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := only(t, "unread_records_deleted", findingsOfConfig(config.Topic{}, test.topic, test.key, test.value))
+			named := lists.Map(regexp.MustCompile(`"(\w+)"`).FindAllStringSubmatch(f.Detail, -1), func(m []string) string { return m[1] })
+			equal(t, strings.Join(named, " "), test.want)
+		})
+	}
+}
+
+func TestWhenMorePartitionsStopAStreamsApplication(t *testing.T) {
+	for name, test := range map[string]struct {
+		internal string
+		// before and after are the partition counts of the internal topic.
+		before, after int
+		otherGroup    string
+		stops         bool
+	}{
+		"a changelog":            {"app-sums-changelog", 2, 2, "", true},
+		"a foreign-key join":     {"app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic", 2, 2, "", true},
+		"a slightly wider input": {"app-sums-changelog", 3, 3, "", true},
+		"a much wider input":     {"app-sums-changelog", 4, 4, "", false},
+		"of a narrower input":    {"app-sums-changelog", 1, 1, "", false},
+		"it grows, too":          {"app-sums-changelog", 2, 4, "", false},
+		"an ordinary topic":      {"app-sums", 2, 2, "", false},
+		"of another application": {"app-v2-sums-changelog", 2, 2, "app-v2", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before := cluster(consumed(topicOfSize("a", 2), offsets{"app": 1}), topicOfSize(test.internal, test.before))
+			before.Access = &state.Access{Groups: []string{test.otherGroup}}
+			found := findingsOfChanges(&config.Desired{}, before, cluster(topicOfSize("a", 4), topicOfSize(test.internal, test.after)), growth("a", 2, 4))
+			equal(t, len(withCode("streams_input_grows", found)) == 1, test.stops)
+		})
+	}
+}
+
+func TestApplicationsAreGuessedFromTheirGroups(t *testing.T) {
+	groups := offsets{"app": 1, "connect-archive": 1, "plain": 1}
+	s := cluster(consumed(topicOfSize("a", 1), groups), consumed(topicOfSize("app-sums-repartition", 1), groups))
+	f := only(t, "deleted_topic_in_use", findingsOfChanges(&config.Desired{}, s, cluster(s.Topics[1]), deletion))
+	expect(t, f.Detail, `Kafka Streams applications, guessed from names: "app". Sink connectors, guessed from names: "archive". Stop`)
+
+	// An application's own internal topic is not one of its inputs.
+	equal(t, findings.NewUsage(&config.Desired{}, s).Of(&s.Topics[1]).Streams, nil)
+
+	// An internal topic that the plan deletes cannot stop the application.
+	expect(t, each(withCode("streams_input_grows", findingsOfChanges(&config.Desired{}, s, cluster(topicOfSize("a", 2)), growth("a", 1, 2))), summary))
+}
+
+func TestSmallSegmentsAreNamedAgainIfReplicasAreCopied(t *testing.T) {
+	s := cluster(topicWithDefaults("segment.bytes 2000000 max.message.bytes 9000000"))
+	d := &config.Desired{Topics: []config.Topic{{Name: "a"}}}
+	move := plans.Change{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1, 2, 3}, After: ids{4, 2, 3}, LeaderBefore: 1}}}
+	only(t, "segment_below_batch", findingsOfChanges(d, s, s, move))
+
+	// If the plan also causes the problem, it is still named only once.
+	for key, before := range map[string]string{"segment.bytes": "max.message.bytes 9000000", "max.message.bytes": "segment.bytes 2000000"} {
+		both := setting("a", key, s.Topics[0].Config[key].Value)
+		both.Assignments = move.Assignments
+		only(t, "segment_below_batch", findingsOfChanges(d, cluster(topicWithDefaults(before)), s, both))
+	}
+
+	move.Assignments[0].After = ids{2, 1, 3}
+	equal(t, each(findingsOfChanges(d, s, s, move), code), "")
+}
+
+func TestSmallSegmentsAreNamedAgainIfTheyGetSmaller(t *testing.T) {
+	before := topicWithDefaults("segment.bytes 3000000 max.message.bytes 9000000")
+	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "2000000"), summary), "(3.0 MB and 9.0 MB without this plan)")
+	expect(t, each(findingsOfConfig(config.Topic{}, before, "segment.bytes", "4000000"), summary))
+}
+
+func TestAWildcardAloneIsNoUse(t *testing.T) {
+	d := granting(config.Desired{}, acl("User:audit", state.OpRead, "*"), acl("User:admin", state.OpAll, "*"))
+	equal(t, each(withCode("deleted_topic_in_use", findingsOfChanges(d, cluster(topicOfSize("a", 1)), cluster(), deletion)), code), "")
+}
+
+func onGroup(principal, name string) state.ACL {
+	a := acl(principal, state.OpRead, name)
+	a.Kind = state.OnGroup
+	return a
+}
+
+func TestWhoseAccessIsInUse(t *testing.T) {
+	type acls = []state.ACL
+	read, group, write := acl("User:a", state.OpRead, "fares"), onGroup("User:a", "g"), acl("User:a", state.OpWrite, "fares")
+	transactions := acl("User:a", state.OpWrite, "a-*")
+	transactions.Kind = state.OnTransactionalID
+	moreTransactions, ofAllUsers, describes := transactions, transactions, transactions
+	moreTransactions.Name, ofAllUsers.Principal, describes.Operation = "b-", state.AnyUser, state.OpDescribe
+	const consumes, writes = `"User:a" can no longer consume`, `"User:a" can no longer write`
+	for name, test := range map[string]struct {
+		stay, revoked, granted acls
+		rate                   state.Rate
+		want                   string
+	}{
+		"the topic":                     {stay: acls{group}, revoked: acls{read}, want: consumes},
+		"the group":                     {stay: acls{read}, revoked: acls{group}, want: consumes},
+		"a new DENY":                    {stay: acls{read, group}, granted: acls{deny(acl("User:*", state.OpRead, "f*"))}, want: consumes},
+		"another group":                 {stay: acls{onGroup("User:a", "h")}, revoked: acls{read}},
+		"a prefix replaces it":          {stay: acls{group}, revoked: acls{read}, granted: acls{acl("User:a", state.OpRead, "f*")}},
+		"all users keep it":             {stay: acls{group, acl("User:*", state.OpRead, "fares")}, revoked: acls{read}},
+		"another one fits too":          {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "g")}, revoked: acls{read}},
+		"another one fits worse":        {stay: acls{group, acl("User:b", state.OpRead, "fares"), onGroup("User:b", "*")}, revoked: acls{read}, want: consumes},
+		"a producer":                    {stay: acls{acl("User:admin", state.OpAll, "*")}, revoked: acls{write}, rate: state.KnownRate(5), want: writes},
+		"its transactional id":          {stay: acls{write}, revoked: acls{transactions}, want: "in transactions"},
+		"another transactional id":      {stay: acls{write, moreTransactions}, revoked: acls{transactions}},
+		"all users keep that id":        {stay: acls{write, ofAllUsers}, revoked: acls{transactions}},
+		"it can only describe that id":  {stay: acls{write, describes}, revoked: acls{transactions}, want: "in transactions"},
+		"no transactions on this topic": {revoked: acls{transactions}},
+		"idle transactions":             {stay: acls{write}, revoked: acls{transactions}, rate: state.KnownRate(0)},
+		"an unmeasured wildcard":        {revoked: acls{acl("User:a", state.OpWrite, "*")}},
+		"an idle producer":              {revoked: acls{write}, rate: state.KnownRate(0)},
+		"an unmeasured producer":        {revoked: acls{write}, want: "is the last that can write"},
+		"one of two producers":          {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{write}, rate: state.KnownRate(5)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			before, after := clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...)
+			consumed(before.Topics[0], offsets{"g": 1}).Partitions[0].WriteRate = test.rate
+			p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: test.granted, Revocations: test.revoked}}}
+			expectPart(t, each(withCode("revoked_access_in_use", findingsOfWholePlan(&config.Desired{}, before, after, p)), summary), test.want)
+		})
+	}
+}
+
+func TestALockoutPointsToTheClosestChangeOfAccess(t *testing.T) {
+	write := acl("User:a", state.OpWrite, "fares")
+	d := &config.Desired{Teams: []config.Team{{Name: "taxi", Topics: []string{"fa*"}}}}
+	ofTeam, ofTop := config.Grantee{Principal: "User:a", Team: "taxi"}, config.Grantee{Principal: "User:a"}
+	allUsers, another := config.Grantee{Principal: state.AnyUser}, config.Grantee{Principal: "User:b"}
+	for want, grantees := range map[config.Grantee][]config.Grantee{
+		ofTeam:   {allUsers, ofTeam, ofTop},
+		ofTop:    {ofTop, allUsers},
+		allUsers: {another, allUsers},
+	} {
+		p := &plans.Plan{Access: lists.Map(grantees, func(g config.Grantee) plans.AccessChange {
+			return plans.AccessChange{Grantee: g, Source: line(3), Revocations: []state.ACL{write}}
+		})}
+		f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
+		expectLocation(t, f, findings.Risky, plans.AccessAddress(want), line(3))
+		equal(t, f.Topic(), "fares")
+	}
+}
+
+func TestARevocationWithoutEffectIsNamed(t *testing.T) {
+	read := acl("User:a", state.OpRead, "fares")
+	for other, want := range map[state.ACL]string{
+		acl("User:a", state.OpRead, "f*"):  `"User:a" has Read on topic "f*"`,
+		acl("User:*", state.OpAll, "*"):    `"User:*" has All`,
+		acl("User:b", state.OpRead, "f*"):  "",
+		acl("User:a", state.OpWrite, "f*"): "",
+	} {
+		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}}}
+		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
+		found = withCode("access_remains", found)
+		expectPart(t, each(found, message), want)
+		for _, f := range found {
+			equal(t, f.Address, "principal.User:a")
+		}
+	}
+}
+
+func TestTheFirstACLOfAResourceIsNamed(t *testing.T) {
+	grants := []state.ACL{acl("User:a", state.OpRead, "f*"), acl("User:a", state.OpWrite, "fares")}
+	for existing, want := range map[string]string{"other": `This plan adds the first ACL to topic "fares"`, "fares": "", "fa*": ""} {
+		old := acl("User:b", state.OpRead, existing)
+		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Grants: grants}}}
+		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(old), clusterWithACLs(old, grants[0], grants[1]), p)
+		equal(t, each(withCode("first_acl", found), summary), want)
+	}
+}
+
+func TestAnOldReaderWithoutAGroupHidesNoNewOne(t *testing.T) {
+	old, added := acl("User:a", state.OpRead, "fares"), acl("User:b", state.OpRead, "fares")
+	found := findingsOfPlan(granting(config.Desired{}, old, added), clusterWithACLs(old), clusterWithACLs(old, added))
+	expectLocation(t, only(t, "reader_without_group", found), findings.Risky, "principal.User:b", line(2))
+}
+
+func TestAReaderNeedsAGroup(t *testing.T) {
+	read := acl("User:a", state.OpRead, "fares")
+	d := granting(config.Desired{}, read)
+	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read)))
+	only(t, "reader_without_group", findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(read, deny(onGroup("User:a", "g")))))
+	ofAllUsers, ofCluster := acl(state.AnyUser, state.OpRead, "fares"), read
+	ofCluster.Resource = state.WholeCluster
+	expect(t, diagnosed(granting(config.Desired{}, ofAllUsers), clusterWithACLs(ofAllUsers), "reader_without_group"))
+	for _, after := range []*state.Snapshot{
+		clusterWithACLs(read, onGroup("User:a", "g")), clusterWithACLs(read, onGroup("User:*", "*")),
+		clusterWithACLs(deny(read)), clusterWithACLs(acl("User:a", state.OpWrite, "fares")), clusterWithACLs(ofCluster),
+	} {
+		equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(), after)), code), "")
+	}
+	equal(t, each(withCode("reader_without_group", findingsOfPlan(d, clusterWithACLs(read), clusterWithACLs(read))), code), "")
+}
+
+func TestAReaderWithSeveralBlocksIsNamedOnce(t *testing.T) {
+	fares, trips := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpRead, "trips")
+	only(t, "reader_without_group", findings.Diagnose(granting(config.Desired{}, fares, trips), clusterWithACLs(fares, trips)))
+}
+
+func TestWhichConfigsHaveNoEffect(t *testing.T) {
+	for configs, want := range map[string]string{
+		"cleanup.policy compact retention.ms 5000":        `ignores retention.ms, because cleanup.policy is "compact"`,
+		"cleanup.policy compact retention.ms -1":          "",
+		"cleanup.policy compact,delete retention.ms 5000": "",
+		"min.compaction.lag.ms 5000":                      `ignores min.compaction.lag.ms, because cleanup.policy is "delete"`,
+		"min.compaction.lag.ms 0":                         "",
+		"local.retention.ms 5000":                         `ignores local.retention.ms, because remote.storage.enable is "false"`,
+		"local.retention.ms 5 remote.storage.enable true": "",
+		"compression.zstd.level 9":                        `ignores compression.zstd.level, because compression.type is "producer"`,
+	} {
+		live := topicWithDefaults(configs)
+		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: live.Overrides(), Lines: map[string]diag.Source{}}}}
+		got := each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary)
+		equal(t, strings.TrimPrefix(got, `Topic "a" `), want)
+
+		for key := range live.Overrides() {
+			d.Topics[0].Lines["config."+key] = line(3)
+		}
+		d.Defaults.Lines = d.Topics[0].Lines
+		equal(t, each(withCode("config_without_effect", findings.Diagnose(d, cluster(live))), summary), "")
+	}
+}
+
+func TestAConfigIsIneffectiveOnlyIfItIsDeclaredAndSet(t *testing.T) {
+	declared := &config.Desired{Topics: []config.Topic{{Name: "a", Config: map[string]string{state.LocalRetentionMs: "5000"}}}}
+
+	// A cluster that does not show remote.storage.enable has no tiered storage.
+	s := cluster(topic("a", "local.retention.ms 5000", ids{1, 2, 3}))
+	expect(t, diagnosed(declared, s, "config_without_effect"), "ignores local.retention.ms")
+	expect(t, diagnosed(&config.Desired{Topics: []config.Topic{{Name: "a"}}}, s, "config_without_effect"))
+	expect(t, diagnosed(declared, cluster(topicWithDefaults("")), "config_without_effect"))
+}
+
+func TestConfigsThatKafka4DoesNotAccept(t *testing.T) {
+	for configs, want := range map[string]int{"segment.bytes 100000 message.format.version 2.8": 2, "segment.bytes 1048576": 0} {
+		equal(t, len(withCode("config_blocks_upgrade", findings.Diagnose(&config.Desired{}, cluster(topicWithDefaults(configs))))), want)
+	}
+	s := cluster(topicWithDefaults("segment.bytes 100000"))
+	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, s)).Detail, "Raise it to 1048576 or more")
+	removed := cluster(topicWithDefaults("message.format.version 2.8"))
+	expect(t, only(t, "config_blocks_upgrade", findings.Diagnose(&config.Desired{}, removed)).Detail, "has removed this config")
+	s.Topics[0].Config["segment.bytes"] = state.ConfigValue{Value: "100000", Source: state.SourceStatic}
+	expect(t, diagnosed(&config.Desired{}, s, "config_blocks_upgrade"))
+}
+
+func TestAPlanRepeatsConfigsThatCannotWorkOnlyInItsScope(t *testing.T) {
+	for code, configs := range map[string][2]string{
+		"config_without_effect": {"min.compaction.lag.ms 5000", "compression.zstd.level 9"},
+		"config_blocks_upgrade": {"segment.bytes 100000", "message.format.version 2.8"},
+	} {
+		one, both := cluster(topicWithDefaults(configs[0])), cluster(topicWithDefaults(configs[0]+" "+configs[1]))
+		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: both.Topics[0].Overrides()}}}
+		equal(t, only(t, code, findingsOfPlan(d, one, one)).Kind, findings.Ineffective)
+
+		outside := findings.Change{Live: one, Without: one, With: both, InScope: plans.Only("topic.other").Has}
+		expect(t, only(t, code, findings.Compare(d, outside)).Summary, strings.Fields(configs[1])[0])
+	}
+}
+
+func TestWhoManagesATopic(t *testing.T) {
+	groups := acl("User:app", state.OpAll, "group-*")
+	groups.Kind = state.OnGroup
+	d := granting(config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}},
+		groups, deny(acl("User:app", state.OpAll, "denied-*")), acl("User:app", state.OpWrite, "written-*"),
+		acl("User:app", state.OpAll, "app-*"), acl("User:lead", state.OpAll, "shop.*"), acl("User:old", state.OpAll, "fares"))
+	s := cluster(topicOfSize("mm2-offsets.east.internal", 1), topicOfSize("west.checkpoints.internal", 1), topicOfSize("mm2-offset-syncs.north.internal", 1))
+	s.Access = &state.Access{Reader: []string{"User:deploy"}, ACLs: []state.ACL{acl("User:deploy", state.OpAll, "f*")}}
+	usage := findings.NewUsage(d, s)
+	for name, want := range map[string]string{
+		"east.orders": "MirrorMaker", "west.orders": "MirrorMaker", "north.orders": "", "eastern.orders": "",
+		"x-KTABLE-FK-JOIN-SUBSCRIPTION-REGISTRATION-0000000016-topic": "Kafka Streams",
+		"app-cache": `principal "User:app"`, "shop.carts": "", "fares": "",
+		"group-a": "", "denied-a": "", "written-a": "",
+	} {
+		equal(t, usage.ManagerOf(name).Name, want)
+	}
+	equal(t, usage.ManagerOf("app-cache").Glob, "app-*")
+	equal(t, usage.ManagerOf("east.orders").Glob, "east.*")
+}
+
+func TestAConfigOfAMirrorIsUndone(t *testing.T) {
+	s := cluster(topicOfSize("east.checkpoints.internal", 1), topicOfSize("east.orders", 1))
+	change := plans.Change{Topic: "east.orders", Action: plans.Update, Config: []plans.ConfigChange{{Name: "retention.ms", After: new(day)}}}
+	expect(t, only(t, "mirror_changed", findingsOfChanges(&config.Desired{}, s, s, change)).Detail, "guess from names", `"east"`)
+
+	// MirrorMaker leaves these two configs alone, and a new topic has no configs to undo.
+	creation := change
+	creation.Action, creation.Partitions = plans.Create, &plans.BeforeAfter{After: 1}
+	for _, c := range []plans.Change{setting("east.orders", state.MinISRConfig, "1"), setting("east.orders", "message.timestamp.type", "CreateTime"), creation} {
+		expect(t, each(withCode("mirror_changed", findingsOfChanges(&config.Desired{}, s, s, c)), summary))
+	}
+}
+
+func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
+	s := cluster(topicWithDefaults("retention.ms 5000"))
+	read := acl("User:a", state.OpRead, "a")
+	s.Access = &state.Access{ACLs: []state.ACL{read}}
+	declare := func(partitions int, configs map[string]string) *config.Desired {
+		return &config.Desired{Topics: []config.Topic{{Name: "a", Partitions: partitions, Config: configs}}}
+	}
+	same := map[string]string{"retention.ms": "5000", "segment.ms": day}
+	for name, test := range map[string]struct {
+		d    *config.Desired
+		want int
+	}{
+		"nothing that matters":             {declare(1, same), 0},
+		"more partitions":                  {declare(2, same), 1},
+		"another retention":                {declare(1, map[string]string{"retention.ms": "1000"}), 1},
+		"a reset":                          {declare(1, nil), 1},
+		"an ignored config":                {&config.Desired{Topics: []config.Topic{{Name: "a", IgnoreConfig: []string{"retention.*"}}}}, 0},
+		"a deletion":                       {&config.Desired{Absent: []config.AbsentTopic{{Name: "a"}}}, 1},
+		"a revocation on a declared topic": {granting(*declare(1, same), onGroup("User:a", "g")), 1},
+		"the same access":                  {granting(config.Desired{}, read), 0},
+		"a revocation":                     {granting(config.Desired{}, onGroup("User:a", "g")), 1},
+	} {
+		t.Run(name, func(t *testing.T) { equal(t, len(findings.TopicsNeedingGroups(test.d, s)), test.want) })
+	}
+}
+
+// A new warning needs its code in config/diag/warnings.go and in docs/monitoring.md.
+func TestEveryCodeIsListedAndDocumented(t *testing.T) {
+	read := func(path string) string {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(text)
+	}
+	manual := read("../../docs/monitoring.md")
+	for _, code := range diag.WarningCodes() {
+		if !strings.Contains(manual, "`"+code+"`") {
+			t.Errorf("docs/monitoring.md does not list %s", code)
+		}
+	}
+	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*)"([a-z_]+)",`)
+	ofFindings, _ := filepath.Glob("*.go")
+	ofPlanner, _ := filepath.Glob("../*.go")
+	for _, path := range slices.Concat(ofFindings, ofPlanner) {
+		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
+			if !strings.HasSuffix(path, "_test.go") && !slices.Contains(diag.WarningCodes(), m[1]) {
+				t.Errorf("%s: config/diag/warnings.go does not list %s", path, m[1])
+			}
+		}
+	}
+}

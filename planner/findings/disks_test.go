@@ -1,0 +1,255 @@
+package findings_test
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+const willFill = "disk_will_fill"
+
+// growingTopic returns a topic whose partitions start at 100 GB and grow by 1 MB/s, up to a
+// retention.bytes of limit GB.
+func growingTopic(name string, limit int, lists ...ids) state.Topic {
+	return withWriteRate(topic(name, fmt.Sprint("retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
+}
+
+func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
+	unreported := func(s *state.Snapshot) *state.Snapshot {
+		s.Brokers[0].LogDirs = nil
+		return s
+	}
+	leaving := growingTopic("a", 600, ids{1, 2})
+	leaving.Partitions[0].Removing = ids{1}
+	partlyMeasured := growingTopic("a", 600, ids{1}, ids{2})
+	partlyMeasured.Partitions[0].WriteRate = state.Rate{}
+	unreadable := growingTopic("a", 600, ids{1})
+	unreadable.Config = nil
+	for name, test := range map[string]struct {
+		s *state.Snapshot
+		// declared is the declared disk size of broker 1, in bytes.
+		declared int64
+		want     string
+	}{
+		"just fits":          {s: cluster(growingTopic("a", 500, ids{1}))},
+		"just too much":      {s: cluster(growingTopic("a", 501, ids{2})), want: "broker 2 fill up in 5 days, and lack 1.0 GB"},
+		"replicas add up":    {s: cluster(growingTopic("a", 400, ids{1}, ids{1})), want: "broker 1 fill up in 2 days, and lack 200 GB"},
+		"one stops early":    {s: cluster(growingTopic("a", 150, ids{1}), growingTopic("b", 600, ids{1})), want: "broker 1 fill up in 4 days, and lack 150 GB"},
+		"the soonest counts": {s: cluster(growingTopic("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
+		"a broker is down":   {s: down(cluster(growingTopic("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"a replica leaves":   {s: cluster(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"one unknown rate":   {s: cluster(partlyMeasured), want: "broker 2 fill up in 5 days, and lack 100 GB"},
+		"unknown retention":  {s: cluster(unreadable)},
+		"unknown disk":       {s: unreported(cluster(growingTopic("a", 600, ids{1})))},
+		"declared disk":      {unreported(cluster(growingTopic("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},
+		"already too full":   {unreported(cluster(growingTopic("a", 600, ids{1}))), 50 * gb, "broker 1 fill up in 0 minutes, and lack 500 GB"},
+		"after other topics": {s: cluster(topic("a", ""), topic("b", "", ids{1}), withWriteRate(topic("c", "cleanup.policy compact", ids{1}), gb), growingTopic("d", 600, ids{1})), want: "broker 1 fill up in 5 days, and lack 100 GB"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			want := ""
+			if test.want != "" {
+				want = "The disks of " + test.want + "\n"
+			}
+			equal(t, diagnosed(declaring(config.Broker{ID: 1, Disk: test.declared}), test.s, willFill), want)
+		})
+	}
+}
+
+func TestTheTopicThatFillsADisk(t *testing.T) {
+	d := &config.Desired{Topics: []config.Topic{{Name: "b", Lines: map[string]diag.Source{"config.retention.ms": line(5)}}}}
+	limited := func(a, b, c int) *state.Snapshot {
+		return cluster(growingTopic("a", a, ids{2}), growingTopic("b", b, ids{2}), growingTopic("c", c, ids{2}))
+	}
+	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
+	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
+
+	f = only(t, willFill, findingsOfPlan(d, limited(500, 100, 600), limited(500, 200, 600)))
+	expectLocation(t, f, findings.Risky, "topic.b", line(5))
+	expect(t, f.Detail, `Topic "b" adds 100 GB`)
+
+	for name, test := range map[string]struct {
+		before, after *state.Snapshot
+		want          string
+	}{
+		"the larger change":           {limited(100, 100, 100), limited(200, 500, 300), `Topic "b" adds 400 GB`},
+		"the first of equal ones":     {limited(100, 100, 100), limited(400, 400, 400), `Topic "a" adds 300 GB`},
+		"not a change without growth": {cluster(growingTopic("a", 200, ids{2}), growingTopic("b", 600, ids{1})), cluster(growingTopic("a", 100, ids{2}), growingTopic("b", 600, ids{2})), `Topic "b" adds 500 GB`},
+		"only what is on that broker": {cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2})), cluster(growingTopic("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
+		"the first of equal brokers":  {cluster(growingTopic("a", 100, ids{2, 3})), cluster(growingTopic("a", 600, ids{2, 3})), "Broker 2 has"},
+		"more partitions":             {cluster(growingTopic("a", 100, ids{1})), cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2}, ids{2})), `Topic "a" adds 300 GB`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			expect(t, only(t, willFill, findingsOfPlan(d, test.before, test.after)).Detail, test.want)
+		})
+	}
+}
+
+func TestEachPartitionGrowsAtItsOwnRate(t *testing.T) {
+	s := cluster(growingTopic("a", 600, ids{1}, ids{2}))
+	s.Topics[0].Partitions[0].WriteRate = state.KnownRate(0)
+	expect(t, diagnosed(&config.Desired{}, s, willFill), "broker 2 fill up in 5 days")
+}
+
+func TestATopicThatShrinksMakesRoomAtOnce(t *testing.T) {
+	before, after := cluster(growingTopic("a", 100, ids{1}), growingTopic("b", 100, ids{1})), cluster(growingTopic("a", 10, ids{1}), growingTopic("b", 700, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "fill up in 6 days, and lack 110 GB")
+}
+
+func TestAnIdleTopicDoesNotMakeAForecastAGuess(t *testing.T) {
+	empty := func(configs string) state.Topic {
+		return topicWith(configs, state.Partition{Replicas: ids{1}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(0)})
+	}
+	before, after := cluster(empty("retention.ms 1"), growingTopic("b", 100, ids{1})), cluster(empty("retention.ms 2"), growingTopic("b", 600, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "in 5 days", "measured rates")
+}
+
+func TestARiseThatDoesNotShowIsNotWorse(t *testing.T) {
+	before, after := cluster(growingTopic("a", 5000, ids{1})), cluster(growingTopic("a", 5001, ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, after))
+}
+
+func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
+	const tiered = "remote.storage.enable true retention.ms -1 retention.bytes 700000000000 "
+	for configs, want := range map[string]string{
+		tiered: "lack 200 GB",
+		tiered + "local.retention.bytes 600000000000": "lack 100 GB",
+		tiered + "local.retention.ms 550000000":       "lack 50 GB",
+	} {
+		expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", configs, ids{1}), 1_000_000)), willFill), want)
+	}
+}
+
+func TestWithoutAShownRetentionATopicKeepsAWeek(t *testing.T) {
+	expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 105 GB")
+}
+
+func TestLogDirsThatWereNearlyFull(t *testing.T) {
+	s := cluster()
+	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
+	s.Brokers[0].LogDirs[0].Offline = true
+	expect(t, diagnosed(&config.Desired{}, s, "log_dir_nearly_full"))
+
+	s.Brokers[1].LogDirs[0].Usable = state.KnownSize(1000)
+	s.Brokers[2].LogDirs[0].Usable = state.KnownSize(0)
+	f := only(t, "log_dir_nearly_full", findings.Diagnose(&config.Desired{}, s))
+	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expect(t, f.Summary+f.Detail, "2 nearly full log dirs", `"/data" of broker 2 (1.0 kB free), "/data" of broker 3 (0 B free). `)
+	expect(t, each(withCode("log_dir_nearly_full", findingsOfPlan(&config.Desired{}, cluster(), s)), summary))
+}
+
+func TestMorePartitionsOfAFullTopicCanFillADisk(t *testing.T) {
+	const full = "retention.bytes 100000000000"
+	after := cluster(topic("a", full, ids{1}, ids{2}, ids{2}, ids{2}))
+	f := only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(topic("a", full, ids{1})), after))
+	equal(t, f.Address, "topic.a")
+	expect(t, f.Summary, "broker 2 fill up, and lack 200 GB")
+}
+
+func TestGrowthAtAnUnknownSpeedCountsAtOnce(t *testing.T) {
+	before := cluster(growingTopic("a", 100, ids{1}), topic("b", "retention.bytes 100000000000", ids{2}))
+	after := cluster(growingTopic("a", 600, ids{1}), topic("b", "retention.bytes 600000000000", ids{2}))
+	expect(t, textOfPlan(&config.Desired{}, before, after), "2 brokers fill up, and lack 200 GB", "Broker 2 has")
+}
+
+func TestNoLimitIsNotAVeryHighLimit(t *testing.T) {
+	before := cluster(topic("a", "retention.ms -1 retention.bytes 100000000000", ids{1}))
+	expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms -1 retention.bytes -1", ids{1}))))
+}
+
+func TestAHugeShortageDoesNotOverflow(t *testing.T) {
+	s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{1}), 1000*gb))
+	expect(t, diagnosed(&config.Desired{}, s, willFill), "lack 4.6 EB")
+}
+
+func TestWhichRatesTheForecastBelieves(t *testing.T) {
+	const forever, week = "retention.ms -1", "retention.ms 604800000"
+	for name, test := range map[string]struct {
+		topic, configs  string
+		bytes, earliest int64
+		// period is the time over which the write rate of 10 MB/s was measured.
+		period        time.Duration
+		isApproximate bool
+		warns         bool
+	}{
+		"a surge of a whole day":       {"a", week, 100 * gb, 5, state.Day, false, true},
+		"a minute of a batch":          {"a", week, 1000 * gb, 5, time.Minute, false, false},
+		"a minute of a growing log":    {"a", week, 100 * gb, 0, time.Minute, false, true},
+		"a young topic":                {"a", week, 36 * gb, 0, time.Hour, true, true},
+		"purged":                       {"a", forever, 50e6, 5, 5 * time.Second, true, false},
+		"purged, period unknown":       {"a", forever, 50e6, 5, 0, false, false},
+		"days of data, period unknown": {"a", forever, 2000 * gb, 5, 0, false, true},
+		"a weekly batch":               {"a", week, 864 * gb, 5, state.Day, true, false},
+		"not yet purged by Streams":    {"app-counts-repartition", forever, 50e6, 0, time.Minute, true, false},
+	} {
+		s := cluster(topic(test.topic, test.configs, ids{1}))
+		p := &s.Topics[0].Partitions[0]
+		p.Size, p.Offsets = state.KnownSize(test.bytes), &state.Positions{Offsets: state.Offsets{Earliest: test.earliest, Latest: 9}}
+		p.WriteRate, p.TrafficPeriod = state.Rate{BytesPerSecond: 10e6, Known: true, Approximate: test.isApproximate}, test.period
+		if got := diagnosed(&config.Desired{}, s, willFill); (got != "") != test.warns {
+			t.Errorf("%s: got %q", name, got)
+		}
+	}
+}
+
+func TestAForecastNamesThePeriodOfItsRates(t *testing.T) {
+	for period, want := range map[time.Duration]string{0: "the measured rates", time.Minute: "the rates of only 1m0s", state.Day: "the mean rates of the last day"} {
+		s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{1}), gb))
+		s.TrafficPeriod = period
+		expect(t, only(t, willFill, findings.Diagnose(&config.Desired{}, s)).Detail, want)
+	}
+}
+
+func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
+	for _, limit := range []string{"retention.ms 10000000", "retention.bytes 100000000000"} {
+		before := cluster(withWriteRate(topic("a", limit, ids{1}), 10e6))
+		p := &before.Topics[0].Partitions[0]
+		p.Offsets, p.TrafficPeriod = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}, 10000*time.Second
+		expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured rates")
+	}
+}
+
+func TestAnUncertainRateWarnsOnlyIfTheRetentionIsRaised(t *testing.T) {
+	// The log's start has moved, although it holds only about three hours of writes.
+	retaining := func(ms string) *state.Snapshot {
+		s := cluster(withWriteRate(topic("a", "retention.ms "+ms, ids{1}), 10e6))
+		s.Topics[0].Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}
+		return s
+	}
+	before := retaining(day)
+	expect(t, diagnosed(&config.Desired{}, before, willFill))
+	expect(t, textOfPlan(&config.Desired{}, before, retaining("-1")), "in 11 hours", "This is uncertain")
+	expect(t, textOfPlan(&config.Desired{}, before, retaining("90000000")))
+}
+
+func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
+	const limit = "retention.bytes 300000000000 "
+	created := func(configs string, source state.ConfigSource) *state.Snapshot {
+		t := topic("a", configs, ids{1}, ids{1})
+		t.Config[state.RetentionBytes] = state.ConfigValue{Value: t.Config[state.RetentionBytes].Value, Source: source}
+		for i := range t.Partitions {
+			t.Partitions[i].Size = state.KnownSize(0)
+		}
+		return cluster(t)
+	}
+	d := &config.Desired{Topics: []config.Topic{{Name: "a", Lines: map[string]diag.Source{"config.retention.bytes": line(5)}}}}
+	f := only(t, willFill, findingsOfPlan(d, cluster(), created(limit, state.SourceTopic)))
+	expectLocation(t, f, findings.Risky, "topic.a", line(5))
+	only(t, willFill, findingsOfPlan(d, cluster(topic("a", limit)), created(limit, state.SourceTopic)))
+	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
+	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))
+	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created("remote.storage.enable true local."+limit, state.SourceCluster)))
+	for _, s := range []*state.Snapshot{
+		created(limit, state.SourceCluster),
+		created("retention.bytes 200000000000", state.SourceTopic),
+		created("retention.bytes -1 retention.ms -1", state.SourceTopic),
+		created(limit+"cleanup.policy compact", state.SourceTopic),
+	} {
+		equal(t, len(withCode(willFill, findingsOfPlan(&config.Desired{}, cluster(), s))), 0)
+	}
+}

@@ -1,0 +1,232 @@
+package findings
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// rules judge a state of the cluster. Findings of the same Kind are shown in this order.
+var rules = []func(c *cluster) []Finding{
+	brokersDown,
+	failedLogDirs,
+	lostPartitions,
+	unhealthyPartitions,
+	fillingDisks,
+	nearlyFullLogDirs,
+	removedDenials,
+	ineffectiveGrants,
+	readersWithoutGroup,
+	configsWithoutEffect,
+	configsOfKafka3,
+	smallSegments,
+	accessElsewhere,
+	remainsOfAbsentPrincipals,
+	ineffectiveQuotas,
+	hiddenDefaults,
+	unlessHosted(brokersWithoutSite),
+	unlessHosted(emptySites),
+	unlessHosted(failureRisks),
+	weakTopics,
+	unlessHosted(overloadedBrokers),
+	unlessHosted(brokersWithoutLeaders),
+}
+
+// unlessHosted wraps a rule about placement, so that it is skipped if the cluster places replicas itself.
+func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
+	return func(c *cluster) []Finding {
+		if c.config.Cluster.Hosted {
+			return nil
+		}
+		return rule(c)
+	}
+}
+
+// Finding is one problem of a cluster or of a plan.
+type Finding struct {
+	// Code is stable, so that programs and policies can rely on it. An example is "broker_down".
+	Code string
+	Kind Kind
+	// Address is the subject of the finding, or its main cause. It is "" for the whole cluster.
+	Address plans.Address
+	// Source is the line of the configuration to change. It is zero if there is none.
+	Source diag.Source
+	// Summary is one line that states the problem and its size.
+	Summary string
+	// Detail says why the problem matters, and what to do.
+	Detail string
+
+	// Partitions are the affected partitions, sorted by topic and id. The summary can count more, because
+	// partitions that another finding explains are not listed.
+	Partitions []state.TopicPartition
+
+	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
+	topic string
+	// subject distinguishes findings with the same code. Compare uses the code and the subject to
+	// recognize the same finding before and after a plan.
+	subject string
+	figure  figure
+	// detailOf returns a Detail that names the given partitions. If it is set, the finding is shown only
+	// if it has Partitions. A plan then shows it only for the partitions that are newly affected.
+	detailOf func([]state.TopicPartition) string
+}
+
+// Kind says how serious a finding is. The most serious is the lowest.
+type Kind int
+
+// The kinds of findings.
+const (
+	Broken      Kind = iota + 1 // A broker or a disk has failed, or data is lost.
+	Outage                      // Clients fail now.
+	Degraded                    // Partitions work, but not as they are assigned.
+	Ineffective                 // A declaration cannot work.
+	Risky                       // Everything works now, but not after a failure or in the future.
+	Limitation                  // A plan lacks a fact, or cannot achieve all that is declared.
+	Consequence                 // A change affects its own topic. Plans list this only among the risks of that change.
+)
+
+// figure is the size of a problem, by which Compare decides whether a plan makes it worse. A finding with the zero
+// figure cannot get worse.
+type figure struct {
+	// A higher value is worse.
+	value int64
+	// words is the value as the summary shows it.
+	words string
+	// none is the text for the size in a cluster without the problem, such as "0". If it is "", the
+	// summary shows no old value.
+	none string
+}
+
+// Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
+// that the configuration turns off.
+func Diagnose(d *config.Desired, s *state.Snapshot) []Finding {
+	return slices.DeleteFunc(diagnose(newCluster(d, s, s)), func(f Finding) bool {
+		return (f.detailOf != nil && len(f.Partitions) == 0) || d.IgnoredWarnings.Has(f.Code, f.Topic())
+	})
+}
+
+func diagnose(c *cluster) (found []Finding) {
+	for _, rule := range rules {
+		found = append(found, rule(c)...)
+	}
+	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind, b.Kind) })
+	return found
+}
+
+// Change is the effect of a plan. Its snapshots are normalized.
+type Change struct {
+	// Live is the cluster as it was read. Sizes, rates and free space were measured in this state.
+	Live *state.Snapshot
+	// Without is the cluster once the moves in flight have ended.
+	Without *state.Snapshot
+	// With is the cluster once those moves have ended and the plan is applied.
+	With *state.Snapshot
+	// InScope reports whether the plan covers an address.
+	InScope func(plans.Address) bool
+	// Plan provides the changes of topics, broker defaults and ACLs. It can be nil.
+	Plan *plans.Plan
+}
+
+// Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has
+// the problems that are new or worse with the plan, and their summaries also give the size without it. The third
+// has the problems in the plan's scope that are Broken or Ineffective, even if they are old.
+//
+// The result includes the findings that the configuration turns off, since policies see them.
+func Compare(d *config.Desired, c Change) (shown []Finding) {
+	type key struct{ code, subject string }
+	before := map[key]*Finding{}
+	var diagnosing sync.WaitGroup
+	diagnosing.Go(func() {
+		for _, f := range diagnose(newCluster(d, c.Live, c.Without)) {
+			before[key{f.Code, f.subject}] = &f
+		}
+	})
+	with := newCluster(d, c.Live, c.With)
+	shown = diagnoseChanges(with, cmp.Or(c.Plan, &plans.Plan{}))
+	after := diagnose(with)
+	diagnosing.Wait()
+	for _, f := range after {
+		old := before[key{f.Code, f.subject}]
+		isBroken := f.Kind == Broken || f.Kind == Ineffective
+		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope)) {
+			shown = append(shown, f)
+		}
+	}
+	return shown
+}
+
+// markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to
+// its summary. A rise that is too small to change the words does not count.
+func (f *Finding) markIfWorse(old *Finding) bool {
+	if old == nil {
+		old = &Finding{figure: figure{words: f.figure.none}}
+	} else if f.figure.value <= old.figure.value || f.figure.words == old.figure.words {
+		return false
+	}
+	if f.detailOf != nil {
+		listed := map[state.TopicPartition]bool{}
+		for _, tp := range old.Partitions {
+			listed[tp] = true
+		}
+		added := slices.DeleteFunc(slices.Clone(f.Partitions), func(tp state.TopicPartition) bool { return listed[tp] })
+		if len(added) == 0 {
+			return false
+		}
+		f.Detail = f.detailOf(added)
+	}
+	if old.figure.words != "" {
+		f.Summary += " (" + old.figure.words + " without this plan)"
+	}
+	return true
+}
+
+// Concerns reports whether a scope has the finding's address, or a topic that it affects.
+func (f *Finding) Concerns(inScope func(plans.Address) bool) bool {
+	return inScope(f.Address) ||
+		slices.ContainsFunc(f.Partitions, func(tp state.TopicPartition) bool { return inScope(plans.TopicAddress(tp.Topic)) })
+}
+
+// Topic returns the name of the topic that the finding is about, or "".
+func (f *Finding) Topic() string {
+	if name, isTopic := f.Address.Topic(); isTopic {
+		return name
+	}
+	return f.topic
+}
+
+// Warning returns the finding as a diagnostic.
+func (f *Finding) Warning() diag.Diagnostic {
+	return diag.Diagnostic{
+		Severity: diag.SeverityWarning,
+		Code:     f.Code,
+		Summary:  f.Summary,
+		Detail:   f.Detail,
+		Topic:    f.Topic(),
+		Address:  string(f.Address),
+		File:     f.Source.File,
+		Line:     f.Source.Line,
+	}
+}
+
+// Risk returns the finding as a risk of its topic's change.
+func (f *Finding) Risk() plans.Risk {
+	return plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: joinSentences(f.Summary+".", f.Detail)}
+}
+
+// Diagnostics converts findings for a report on a live cluster. Those of the kinds Broken and Outage become
+// errors, and the others warnings. The result is never nil.
+func Diagnostics(found []Finding) []diag.Diagnostic {
+	out := make([]diag.Diagnostic, len(found))
+	for i := range found {
+		out[i] = found[i].Warning()
+		if found[i].Kind <= Outage {
+			out[i].Severity = diag.SeverityError
+		}
+	}
+	return out
+}

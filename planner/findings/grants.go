@@ -1,0 +1,191 @@
+package findings
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the declared ACLs that cannot work, and the DENY rules that a plan removes.
+
+// GrantWithoutTopic is the code of the finding about an ACL on a topic that does not exist.
+const GrantWithoutTopic = "grant_without_topic"
+
+// ineffectiveGrants names the declared ACLs that cannot give a client access.
+func ineffectiveGrants(c *cluster) (found []Finding) {
+	if len(c.config.Principals) == 0 {
+		return nil
+	}
+	denials := slices.DeleteFunc(slices.Clone(c.snapshot.ACLs()), func(acl state.ACL) bool { return !acl.Deny })
+	others := undeclaredPrincipals(c)
+	seen := map[[2]string]bool{}
+	for i := range c.config.Principals {
+		block := &c.config.Principals[i]
+		add := func(code, subject string, g config.Grantee, topic, summary, detail string) {
+			if key := [2]string{code, subject}; !seen[key] {
+				seen[key] = true
+				found = append(found, Finding{Code: code, Kind: Ineffective, Address: plans.AccessAddress(g), Source: block.Source,
+					Summary: summary, Detail: detail, subject: subject, topic: topic})
+			}
+		}
+		meant := usualSpelling(block.Name, others)
+		for _, acl := range block.ACLs {
+			g := c.config.GranteeOf(acl)
+			if meant != block.Name {
+				add("principal_misspelt", block.Name, g, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
+					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
+			}
+			if acl.Deny {
+				continue
+			}
+			if c.lacksTopicOf(acl) {
+				why, advice := "does not exist and is not declared", ""
+				if c.live.Topic(acl.Name) != nil {
+					why, advice = "will be deleted", "The access would apply to any later topic of that name. Remove it from the block."
+				}
+				add(GrantWithoutTopic, acl.Principal+" "+acl.Name, g, acl.Name,
+					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
+			}
+			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return denies(deny, acl) }); j >= 0 {
+				add("grant_denied", acl.Principal+" "+acl.String(), g, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
+					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
+			}
+		}
+	}
+	return found
+}
+
+// readersWithoutGroup names the declared principals that can read a topic, but cannot join any group. Only a
+// consumer that assigns itself partitions and commits no offsets works like that. TestAccessOnRealKafka
+// tests a consumer without the right to its group.
+func readersWithoutGroup(c *cluster) (found []Finding) {
+	hasGroup := map[string]bool{}
+	reads := map[string]state.ACL{}
+	for _, acl := range slices.Backward(c.snapshot.ACLs()) {
+		switch {
+		case acl.Kind == state.OnGroup && acl.Allows(state.OpRead, acl.Resource):
+			hasGroup[acl.Principal] = true
+		case acl.Kind == state.OnTopic && acl.Operation == state.OpRead && !acl.Deny:
+			reads[acl.Principal] = acl
+		}
+	}
+	for i := range c.config.Principals {
+		block := &c.config.Principals[i]
+		read, isReader := reads[block.Name]
+		if !isReader || hasGroup[block.Name] || hasGroup[state.AnyUser] || block.Name == state.AnyUser {
+			continue
+		}
+		delete(reads, block.Name) // A principal with several blocks gets only one finding.
+		found = append(found, Finding{
+			Code:    "reader_without_group",
+			Kind:    Risky,
+			Address: plans.AccessAddress(c.config.GranteeOf(read)),
+			Source:  block.Source,
+			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
+			Detail:  "A consumer fails when it joins a group or commits offsets. Add its group to groups.",
+			subject: block.Name,
+		})
+	}
+	return found
+}
+
+// denies reports whether a rule is a DENY that cancels everything that another ACL allows. A DENY of an operation
+// does not extend to the operations that it implies. This comes from Kafka's source
+// (StandardAuthorizerData), and was not tested.
+func denies(rule, allowed state.ACL) bool {
+	return rule.Deny &&
+		(rule.Principal == allowed.Principal || rule.Principal == state.AnyUser) &&
+		(rule.Operation == allowed.Operation || rule.Operation == state.OpAll) &&
+		(rule.Host == allowed.Host || rule.Host == state.Wildcard) &&
+		rule.Covers(allowed.Resource)
+}
+
+// lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor an
+// application is going to create.
+func (c *cluster) lacksTopicOf(acl state.ACL) bool {
+	if _, isPrefix := acl.Prefix(); isPrefix || acl.Kind != state.OnTopic || c.snapshot.Topic(acl.Name) != nil {
+		return false
+	}
+	d := c.config
+	isUnknown := slices.Contains(d.Broken, acl.Name) || d.IsOfBrokenTeam(acl.Name)
+	if d.Topic(acl.Name) != nil || isUnknown || acl.Name == d.Journal.Topic || d.Expects(&state.Topic{Name: acl.Name}) {
+		return false
+	}
+	mayBeHidden := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
+	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) })
+	})
+	isDeclaredAbsent := d.Mentions(acl.Name)
+	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
+}
+
+// undeclaredPrincipals returns the principals that have live ACLs but no block. The keys are their names in lower
+// case. A name is left out if a declared principal that differs only in case also has live ACLs, because then both
+// spellings are in use.
+func undeclaredPrincipals(c *cluster) map[string]string {
+	declared := map[string]bool{}
+	for i := range c.config.Principals {
+		declared[c.config.Principals[i].Name] = true
+	}
+	others := map[string]string{}
+	for _, acl := range c.live.ACLs() {
+		if !declared[acl.Principal] {
+			others[strings.ToLower(acl.Principal)] = acl.Principal
+		}
+	}
+	for _, acl := range c.live.ACLs() {
+		if declared[acl.Principal] {
+			delete(others, strings.ToLower(acl.Principal))
+		}
+	}
+	return others
+}
+
+// certificatePart matches the start of a part of a distinguished name, with the spaces around it.
+var certificatePart = regexp.MustCompile(`(?i)(^|[^\\ ] *,) *(CN|OU|O|L|ST|C|DC|UID|STREET) *= *`)
+
+// usualSpelling returns a principal in the spelling that Kafka gives to clients. The type is "User". A certificate
+// is named as in RFC 2253, with upper-case keys and no spaces around commas. This comes from Kafka's
+// source (DefaultKafkaPrincipalBuilder), and was not tested. If a principal in the map others differs only
+// in case, its spelling is returned.
+func usualSpelling(principal string, others map[string]string) string {
+	kind, name, _ := strings.Cut(principal, ":")
+	if strings.EqualFold(kind, "User") {
+		kind = "User"
+	}
+	name = certificatePart.ReplaceAllStringFunc(strings.TrimSpace(name), func(part string) string {
+		m := certificatePart.FindStringSubmatch(part)
+		return strings.ReplaceAll(m[1], " ", "") + strings.ToUpper(m[2]) + "="
+	})
+	spelling := kind + ":" + name
+	if other, exists := others[strings.ToLower(spelling)]; exists {
+		return other
+	}
+	return spelling
+}
+
+// removedDenials names the DENY rules that a plan removes. That widens access, although it looks like a
+// revocation.
+func removedDenials(c *cluster) (found []Finding) {
+	for _, acl := range c.live.ACLs() {
+		if !acl.Deny {
+			continue
+		}
+		if _, stays := slices.BinarySearchFunc(c.snapshot.ACLs(), acl, state.ACL.Compare); !stays {
+			found = append(found, Finding{
+				Code:    "deny_removed",
+				Kind:    Risky,
+				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
+				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
+				Detail:  "Grants that this rule overrides take effect. To keep it, declare it in the principal's block.",
+				subject: acl.Principal + " " + acl.String(),
+			})
+		}
+	}
+	return found
+}

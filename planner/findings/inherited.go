@@ -1,0 +1,83 @@
+package findings
+
+import (
+	"fmt"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file says what a new broker default does to the clients of the topics that inherit it.
+
+// inheritedRules are the changeRules that say what a changed config does to clients.
+var inheritedRules = []func(t *topicChange){
+	lowerMinISR,
+	lowerBatchLimit,
+	unreadRecords,
+	keylessRecords,
+	uncompressedBatches,
+	tooFewInSync,
+	refusedTimestamps,
+	otherTimestamps,
+}
+
+// internalRules are the inheritedRules that matter for Kafka's internal topics. The brokers write these topics
+// with acks=all, and choose the keys, timestamps and compression themselves. That comes from Kafka's
+// source, and was not tested.
+var internalRules = []func(t *topicChange){lowerMinISR, lowerBatchLimit, tooFewInSync}
+
+// diagnoseInherited returns the findings about the topics that inherit a plan's new broker defaults. c is the
+// cluster after the plan.
+func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
+	defaults := p.DefaultsChange()
+	if defaults == nil {
+		return nil
+	}
+	for i := range c.live.Topics {
+		before := &c.live.Topics[i]
+		after, change := c.snapshot.Topic(before.Name), p.InheritedChange(before.Name)
+		if change == nil || after == nil {
+			continue
+		}
+		t := topicChange{Change: change, cluster: c, before: before, after: after}
+		t.configs = plans.NewConfigTransition(before, nil, c.inheritance)
+		t.configs.After = plans.NewConfigTransition(after, nil, c.inheritance).After
+		for i := range t.Config {
+			if value, known := t.configs.Before(t.Config[i].Name); known {
+				t.Config[i].Before = &value
+			}
+		}
+		applicable := inheritedRules
+		if before.Internal {
+			applicable = internalRules
+		}
+		for _, rule := range applicable {
+			rule(&t)
+		}
+		for _, f := range t.found {
+			// A Consequence is shown with the change of its topic, and the plan has no such change here.
+			if f.Kind == Consequence {
+				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", t.Topic, f.Summary)
+			}
+			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".",
+				sentenceIf(before.Internal, "Kafka keeps the state of groups or transactions in it."), f.Detail)
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// inheritsOtherValue reports whether a topic would get another value for a config from the declared defaults.
+func inheritsOtherValue(d *config.Desired, t *state.Topic, key string) bool {
+	defaults := d.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
+	if defaults == nil || t.Config[key].Source == state.SourceTopic {
+		return false
+	}
+	known, _ := topicconfig.KnownKey(key)
+	if value, isDeclared := defaults.Values[known.Broker]; isDeclared {
+		return !topicconfig.SameValue(key, value, t.Config[key].Value)
+	}
+	return t.Config[key].Source == state.SourceCluster // The plan resets the cluster's default.
+}

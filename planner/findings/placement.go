@@ -1,0 +1,166 @@
+package findings
+
+import (
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has the facts that the planner reports about the placement that it chose. The rules that turn
+// them into findings are in placement_brokers.go, placement_topics.go and placement_copies.go.
+
+// placementRules judge how far a plan gets, and what can slow down its copies.
+var placementRules = []func(p *placedPlan) []Finding{
+	incompleteDrains,
+	stuckPartitions,
+	incompleteLogDirDrains,
+	unevenLogDirs,
+	unevenBytes,
+	unevenForLackOfSpace,
+	smallDomains,
+	misplacedLeaders,
+	waitingPartitions,
+	unknownMoves,
+	unknownSizes,
+	slowCopies,
+	existingThrottles,
+	lowDiskSpace,
+	unknownDiskSpace,
+	fixedLogDirs,
+	sharedFileSystems,
+	filledLogDirs,
+}
+
+// Placement has the facts about a plan that the planner knows, but the plan document does not show.
+type Placement struct {
+	// Brokers has an entry for each of the plan's brokers, in the same order.
+	Brokers []PlacedBroker
+	// Topics are the topics whose replicas the plan places, sorted by name.
+	Topics []PlacedTopic
+	// Domains are the sites, followed by the racks.
+	Domains []Domain
+	// BrokersByRack counts the eligible brokers for a message: `rack "r1": 2, rack "r2": 1`.
+	BrokersByRack string
+	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker.
+	EvensReplicaCounts bool
+	// SlowCopies are the partitions whose producers write too fast for the throttle of their copies.
+	SlowCopies []state.TopicPartition
+}
+
+// PlacedBroker is what a plan means for one broker. All sizes are in bytes.
+type PlacedBroker struct {
+	// Eligible is set if the broker can get new replicas.
+	Eligible bool
+	// Weight is the broker's share of the load. An ordinary broker has 1.
+	Weight int64
+
+	// Capacity is the size of the log dirs that accept replicas, or 0 if it is unknown.
+	Capacity int64
+	// Free is the space that the plan's copies can use, or -1 if it is unknown.
+	Free int64
+	// WaitsForSpace is set if a copy to the broker must wait until another move has freed some space.
+	WaitsForSpace bool
+	// LacksSpaceFor names the topics with balance = "topic" whose share does not fit on the broker.
+	LacksSpaceFor []string
+
+	// Remaining is empty unless the broker drains.
+	Remaining RemainingTopics
+	// Stuck has the partitions that stay on the broker although a user would expect them to change.
+	Stuck   map[StuckReason][]state.TopicPartition
+	LogDirs PlacedLogDirs
+}
+
+// RemainingTopics are the topics that keep a replica on a draining broker after the plan.
+type RemainingTopics struct {
+	All []string
+	// WithErrors and OutOfScope are the topics that stay because they have errors, or because the plan
+	// does not cover them.
+	WithErrors, OutOfScope []string
+	// HasUndeclared is set if a topic stays because it has no block.
+	HasUndeclared bool
+}
+
+// StuckReason says why a plan cannot change the partitions on a broker.
+type StuckReason int
+
+// The reasons for which partitions stay as they are.
+const (
+	Unregistered  StuckReason = iota // Kafka refuses every replica list that names the broker.
+	UnknownRack                      // The broker is down, and rack rules need its rack.
+	NoOtherLeader                    // The broker has leaders = false, but still leads the partitions.
+	PinOutOfScope                    // The replicas must leave the broker, but their pins are outside of the scope.
+	Cordoned                         // The broker is cordoned, but does not drain.
+)
+
+// PlacedLogDirs is what a plan means for the log dirs of a broker. It is zero if the plan lists no log
+// dirs for that broker.
+type PlacedLogDirs struct {
+	// PeakGrowth is the most bytes that each log dir gains during apply, in the order of the snapshot.
+	PeakGrowth []int64
+	// Remaining are the replicas that cannot leave a draining log dir.
+	Remaining []state.TopicPartition
+	// DrainsUnknownReplicas is set if a log dir drains, and the snapshot does not say which replicas it holds.
+	DrainsUnknownReplicas bool
+	// Uneven is set if the balance block tried to even out the log dirs, and did not reach its tolerance.
+	Uneven bool
+}
+
+// PlacedTopic lists the partitions of a topic that do not end as its rules ask.
+type PlacedTopic struct {
+	Name string
+	// Rules is the topic's block, or the rules for undeclared topics. It is nil if the topic only leaves draining brokers.
+	Rules *config.Topic
+	// WithoutLeaderPlace are the partitions without a replica on the brokers, racks or sites that should lead.
+	WithoutLeaderPlace []state.TopicPartition
+	// LosingLeaderPlace are the partitions of a topic outside of the scope that lose their last replica
+	// in a place that leaders.required demands.
+	LosingLeaderPlace []state.TopicPartition
+	// LaggingLeaders are the partitions whose pin or leader preference names a replica that is out of sync.
+	LaggingLeaders Waiting
+	// AwaitingSync are the partitions that do not change, because they would keep no replica in sync.
+	AwaitingSync Waiting
+}
+
+// Waiting is a list of partitions that wait for their replicas on some brokers to catch up.
+type Waiting struct {
+	Partitions []state.TopicPartition
+	Brokers    []state.BrokerID
+}
+
+// Domain is a rack or a site.
+type Domain struct {
+	// Kind is "rack" or "site".
+	Kind, Name string
+	Brokers    []state.BrokerID
+	// RequiredReplicas is how many replicas the rack rules of all topics put into the domain at least.
+	RequiredReplicas int
+}
+
+// placedPlan is the input of the placementRules.
+type placedPlan struct {
+	Placement
+	config *config.Desired
+	live   *state.Snapshot
+	plan   *plans.Plan
+}
+
+// DiagnosePlacement returns the findings about the placement and the copies of a plan. The argument live
+// is the snapshot that the plan was made from. The plan's summary and broker table must be complete. Like
+// Compare, it includes the findings that the configuration turns off.
+func DiagnosePlacement(d *config.Desired, live *state.Snapshot, plan *plans.Plan, facts Placement) (found []Finding) {
+	p := &placedPlan{Placement: facts, config: d, live: live, plan: plan}
+	for _, rule := range placementRules {
+		found = append(found, rule(p)...)
+	}
+	return found
+}
+
+// aboutBroker returns a Limitation that points to the block of a broker.
+func (p *placedPlan) aboutBroker(code string, id state.BrokerID, summary, detail string) Finding {
+	return Finding{Code: code, Kind: Limitation, Address: plans.BrokerAddress(id), Source: p.config.DeclaredBroker(id).Source, Summary: summary, Detail: detail}
+}
+
+// aboutPlan returns a Limitation that no single line of the configuration causes.
+func aboutPlan(code, summary, detail string) Finding {
+	return Finding{Code: code, Kind: Limitation, Summary: summary, Detail: detail}
+}

@@ -1,0 +1,194 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the brokers that a plan cannot empty, or that it leaves with an uneven load.
+
+// incompleteDrains names the draining and dead brokers that will not be empty, and says how to move the rest.
+func incompleteDrains(p *placedPlan) (found []Finding) {
+	for i, row := range p.plan.Brokers {
+		remaining := &p.Brokers[i].Remaining
+		if len(remaining.All) == 0 {
+			continue
+		}
+		var widenScope string
+		if outside := remaining.OutOfScope; len(outside) > 0 && p.plan.Scope.ByKeys {
+			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
+		} else if len(outside) > 0 {
+			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", phrase.List("%q", outside), plans.TopicAddress(outside[0]))
+		}
+		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), joinSentences(
+			fmt.Sprintf("This plan does not move these topics away from it: %s.", phrase.List("%q", remaining.All)),
+			sentenceIf(remaining.HasUndeclared, `Declare them, or set unmanaged { replicas = "drain" }.`),
+			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
+			widenScope)))
+	}
+	return found
+}
+
+// stuckWords has the finding for each StuckReason. The summary is a format for the broker's id and the
+// number of partitions, and the detail is a format for their names.
+var stuckWords = [...]struct{ code, summary, detail string }{
+	Unregistered: {
+		code:    "broker_unregistered",
+		summary: "Broker %d is not registered, so ballast cannot change %s",
+		detail: "It has a replica of %s, and Kafka refuses every list that names it. " +
+			"To rebuild its replicas on other brokers, declare dead = true for it. Or start it again.",
+	},
+	UnknownRack: {
+		code:    "rack_unknown",
+		summary: "Broker %d is down and its rack is unknown, so ballast cannot move %s",
+		detail:  "It has a replica of %s. Declare the broker's rack, or dead = true if it never comes back.",
+	},
+	NoOtherLeader: {
+		code:    "leaders_stay",
+		summary: "Broker %d will still lead %s",
+		detail: "No other broker has an in-sync replica, or this plan does not change the topic: %s. " +
+			"Such partitions are unavailable while the broker is down.",
+	},
+	PinOutOfScope: {
+		code:    "pin_outside_scope",
+		summary: "Broker %d keeps %s with a pin outside of the scope",
+		detail:  "This plan cannot follow the pins of %s. Change a pin that names the broker. To follow any other one, add its topic with -target.",
+	},
+	Cordoned: {
+		code:    "broker_cordoned",
+		summary: "Broker %d is cordoned, so ballast cannot change %s",
+		detail: "It has a replica of %s. To empty the broker, declare drain = true for it. " +
+			"To remove the cordon, declare drain = false.",
+	},
+}
+
+// stuckPartitions names the partitions that a plan cannot change because of one of their brokers.
+func stuckPartitions(p *placedPlan) (found []Finding) {
+	for reason, words := range stuckWords {
+		for i, row := range p.plan.Brokers {
+			if stuck := p.Brokers[i].Stuck[StuckReason(reason)]; len(stuck) > 0 {
+				found = append(found, p.aboutBroker(words.code, row.ID,
+					fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition")), fmt.Sprintf(words.detail, phrase.List("%s", stuck))))
+			}
+		}
+	}
+	return found
+}
+
+// incompleteLogDirDrains names the brokers with a draining log dir that will not be empty.
+func incompleteLogDirDrains(p *placedPlan) (found []Finding) {
+	for i, row := range p.plan.Brokers {
+		var detail string
+		switch dirs := &p.Brokers[i].LogDirs; {
+		case len(dirs.Remaining) > 0:
+			detail = fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them. "+
+				`To move them to other brokers, declare the topics, or set unmanaged { replicas = "drain" }.`, phrase.List("%s", dirs.Remaining))
+		case dirs.DrainsUnknownReplicas:
+			detail = "The snapshot does not have the log dir of each replica. Take a new one: ballast snapshot -out FILE"
+		default:
+			continue
+		}
+		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("A draining log dir of broker %d will not be empty", row.ID), detail))
+	}
+	return found
+}
+
+// unevenLogDirs names the brokers whose log dirs the balance block cannot even out.
+func unevenLogDirs(p *placedPlan) []Finding {
+	uneven := p.brokersWhere(func(b *PlacedBroker, _ *plans.Broker) bool { return b.LogDirs.Uneven })
+	if len(uneven) == 0 {
+		return nil
+	}
+	f := aboutPlan("log_dirs_uneven", "Log dirs stay uneven on broker "+phrase.List("%d", uneven),
+		"No other move helps within max_copy. Large partitions, undeclared topics and data that is not Kafka's can also prevent it.")
+	f.Source = p.config.Balance.Source
+	return []Finding{f}
+}
+
+// brokersWhere returns the ids of the brokers for which a condition holds.
+func (p *placedPlan) brokersWhere(holds func(b *PlacedBroker, row *plans.Broker) bool) (ids []state.BrokerID) {
+	for i := range p.Brokers {
+		if row := &p.plan.Brokers[i]; holds(&p.Brokers[i], row) {
+			ids = append(ids, row.ID)
+		}
+	}
+	return ids
+}
+
+// unevenBytes suggests the balance block if a plan evens out the numbers of replicas, but not their bytes.
+func unevenBytes(p *placedPlan) []Finding {
+	// The emptiest broker can hold this many percent less than the fullest one without a finding.
+	const maxGapPercent = 20
+	var bytesPerWeight []int64
+	for i, b := range p.Brokers {
+		if b.Eligible {
+			bytesPerWeight = append(bytesPerWeight, p.plan.Brokers[i].After.Bytes/b.Weight)
+		}
+	}
+	if !p.EvensReplicaCounts || p.plan.Summary.ReplicasAdded == 0 || p.plan.Balance != nil || len(bytesPerWeight) == 0 {
+		return nil
+	}
+	least, most := slices.Min(bytesPerWeight), slices.Max(bytesPerWeight)
+	if (most-least)*100 <= most*maxGapPercent {
+		return nil
+	}
+	return []Finding{aboutPlan("bytes_uneven", fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
+		`The plan balances the number of replicas. To balance bytes, too, add the block: balance { by = ["disk"] }`)}
+}
+
+// unevenForLackOfSpace names the topics with balance = "topic" that stay uneven because a broker is too full.
+func unevenForLackOfSpace(p *placedPlan) (found []Finding) {
+	for i, row := range p.plan.Brokers {
+		if topics := p.Brokers[i].LacksSpaceFor; len(topics) > 0 {
+			f := aboutPlan("no_room", fmt.Sprintf("Broker %d has too little disk space for its share of %s", row.ID, phrase.Count(len(topics), "topic")),
+				fmt.Sprintf(`These stay uneven despite balance = "topic": %s. Free some space, or give the other brokers a higher weight.`,
+					phrase.List("%q", topics)))
+			f.Source = p.config.DeclaredBroker(row.ID).Source
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// smallDomains warns if rack rules copy replicas to a rack or a site whose brokers then hold far more
+// than the others. The first broker of a new rack is the usual case. Each broker is named only once.
+func smallDomains(p *placedPlan) (found []Finding) {
+	const maxRatio = 1.5
+	if p.plan.Summary.ReplicasAdded == 0 {
+		return nil
+	}
+	var named []state.BrokerID
+	for _, d := range p.Domains {
+		var growing []state.BrokerID
+		var weight, otherWeight, otherReplicas float64
+		for i, b := range p.Brokers {
+			switch row := &p.plan.Brokers[i]; {
+			case !b.Eligible:
+			case !slices.Contains(d.Brokers, row.ID):
+				otherWeight += float64(b.Weight)
+				otherReplicas += float64(row.After.Replicas)
+			default:
+				weight += float64(b.Weight)
+				if row.After.Replicas > row.Before.Replicas && !slices.Contains(named, row.ID) {
+					growing = append(growing, row.ID)
+				}
+			}
+		}
+		if len(growing) == 0 || otherReplicas == 0 {
+			continue
+		}
+		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
+			named = append(named, growing...)
+			found = append(found, aboutPlan("small_"+d.Kind,
+				fmt.Sprintf("Broker %s will hold %.1f times the replicas of brokers in other %ss", phrase.List("%d", growing), ratio, d.Kind),
+				fmt.Sprintf("The rack rule puts %s in %s %q, which has few brokers (%s). "+
+					"Add brokers to the %[2]s first, or keep topics out of it with replicas.racks.",
+					phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack)))
+		}
+	}
+	return found
+}

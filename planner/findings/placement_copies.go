@@ -1,0 +1,170 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// This file names what can slow down or stop the copies of a plan: throttles, producers and disk space.
+
+// unknownSizes counts the partitions of unknown size that the plan copies.
+func unknownSizes(p *placedPlan) []Finding {
+	n := 0
+	for _, change := range p.plan.Changes {
+		for i := range change.Assignments {
+			if a := &change.Assignments[i]; a.Bytes == nil && a.Copies() > 0 {
+				n++
+			}
+		}
+	}
+	if n == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("sizes_unknown", fmt.Sprintf("The size of %s to copy is unknown", phrase.Count(n, "partition")),
+		"Estimates and disk space checks do not include unknown sizes.")}
+}
+
+// slowCopies names the copies that may never catch up with their producers, and the throttle that is enough for all.
+func slowCopies(p *placedPlan) []Finding {
+	if len(p.SlowCopies) == 0 {
+		return nil
+	}
+	writeRate := func(tp state.TopicPartition) int64 { return p.live.Partition(tp).WriteRate.BytesPerSecond }
+	busiest := slices.MaxFunc(p.SlowCopies, func(a, b state.TopicPartition) int { return cmp.Compare(writeRate(a), writeRate(b)) })
+	writes := writeRate(busiest)
+	needed := max(schedule.NeededThrottle(writes), p.config.Apply.BytesPerSecond)
+	f := aboutPlan("copy_too_slow", fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", p.SlowCopies)),
+		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
+			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
+			phrase.Bytes(writes), phrase.Bytes(writes+needed), phrase.Bytes(needed)))
+	f.Address = plans.TopicAddress(busiest.Topic)
+	return []Finding{f}
+}
+
+// existingThrottles names the replication throttles that are already set on the brokers that send or
+// receive copies. Another tool can have left them.
+func existingThrottles(p *placedPlan) []Finding {
+	var rates []string
+	for _, row := range p.plan.Brokers {
+		b := p.live.Broker(row.ID)
+		addIf := func(copies bool, key string) {
+			if copies && b != nil && b.Config[key].Value != "" {
+				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(topicconfig.IntValue(b.Config[key].Value))), b.ID, key))
+			}
+		}
+		addIf(row.BytesIn > 0, state.FollowerRate)
+		addIf(row.BytesOut > 0, state.LeaderRate)
+	}
+	if len(rates) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("throttles_present", "Replication throttles are already set",
+		phrase.List("%s", rates)+". Apply replaces them while it copies. "+
+			"Afterwards it removes those that an earlier apply has left, and restores the others. "+
+			`With throttle = "none" they stay, and the estimate counts with them. `+
+			"`"+phrase.ClearThrottlesCommand+"` removes what is left over.")}
+}
+
+// lowDiskSpace returns a Consequence for each topic that copies to a broker with little space left at its peak.
+func lowDiskSpace(p *placedPlan) (found []Finding) {
+	summaries := map[state.BrokerID]string{}
+	for i, row := range p.plan.Brokers {
+		b, growth := &p.Brokers[i], row.Peak.Bytes-row.Before.Bytes
+		if row.BytesIn > 0 && b.Free >= 0 && (b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)) {
+			summaries[row.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more", row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth))
+		}
+	}
+	if len(summaries) == 0 {
+		return nil
+	}
+	for _, change := range p.plan.Changes {
+		for _, id := range receivers(change.Assignments) {
+			if summary, isLow := summaries[id]; isLow {
+				found = append(found, Finding{Code: "disk_headroom", Kind: Consequence, Address: plans.TopicAddress(change.Topic), Summary: summary})
+			}
+		}
+	}
+	return found
+}
+
+// receivers returns the brokers that get copies of known size, sorted.
+func receivers(assignments []plans.Assignment) (ids []state.BrokerID) {
+	for _, a := range assignments {
+		if a.Bytes != nil {
+			ids = append(ids, state.Without(a.After, a.Before)...)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// unknownDiskSpace names the brokers that get copies although their free space is unknown.
+func unknownDiskSpace(p *placedPlan) []Finding {
+	unknown := p.brokersWhere(func(b *PlacedBroker, row *plans.Broker) bool { return row.BytesIn > 0 && b.Free < 0 })
+	if len(unknown) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("disk_unchecked", "Unknown free disk space on "+phrase.Brokers(unknown),
+		"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")}
+}
+
+// fixedLogDirs warns if a plan would choose log dirs, but the cluster does not allow that. The message
+// describes how Kafka chooses instead, as seen on Kafka 4.3.
+func fixedLogDirs(p *placedPlan) []Finding {
+	balancesDisks := p.plan.Scope.Has(plans.BalanceAddress) && p.config.Balance.Uses(config.ByDisk)
+	if !p.live.FixedLogDirs || (p.plan.Summary.ReplicasAdded == 0 && !balancesDisks) {
+		return nil
+	}
+	return []Finding{aboutPlan("log_dirs_fixed", "This cluster does not let ballast choose log dirs",
+		"It does not support AlterReplicaLogDirs. Kafka puts each copy into the log dir with the fewest replicas. "+
+			"Apply cancels a copy that does not fit there.")}
+}
+
+// sharedFileSystems names the brokers whose copies fit only if log dirs with identical figures are separate disks.
+// Two log dirs on one file system each report all of its space, as seen on Kafka 4.3.
+func sharedFileSystems(p *placedPlan) (found []Finding) {
+	for i, row := range p.plan.Brokers {
+		growth := p.Brokers[i].LogDirs.PeakGrowth
+		for first := range growth {
+			dirs := p.live.Broker(row.ID).LogDirs
+			var paths []string
+			var arriving int64
+			for j := first; j < len(dirs); j++ {
+				if d := dirs[j]; d.Usable.Known && d.Usable == dirs[first].Usable && d.Total == dirs[first].Total {
+					paths = append(paths, d.Path)
+					arriving += growth[j]
+				}
+			}
+			if free := dirs[first].Usable.Bytes; len(paths) > 1 && arriving > free {
+				found = append(found, aboutPlan("log_dirs_may_share", fmt.Sprintf("Log dirs of broker %d may share a file system", row.ID),
+					fmt.Sprintf("%s each report %s free, and together they get %s. That fits only if they are separate disks. "+
+						"Check this before you apply.", phrase.List("%q", paths), phrase.Bytes(free), phrase.Bytes(arriving))))
+				break
+			}
+		}
+	}
+	return found
+}
+
+// filledLogDirs names the log dirs that are nearly full after the plan's copies.
+func filledLogDirs(p *placedPlan) (found []Finding) {
+	for _, row := range p.plan.Brokers {
+		for _, d := range row.LogDirs {
+			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(d.TotalBytes - d.UsedAfter)}
+			if d.UsedAfter > d.UsedBefore && after.NearlyFull() {
+				found = append(found, aboutPlan("log_dir_nearly_full", fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, row.ID),
+					fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",
+						phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.TotalBytes))))
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,330 @@
+package findings_test
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/planner/placement"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
+	block := &config.ClusterBalance{MaxCopy: new(int64(1_000_000_000)), Source: line(7)}
+	found := findings.DiagnoseBalance(block, &findings.Balance{
+		BrokersByRack: `rack "a": 2, rack "b": 1`,
+		Imbalances: []findings.Imbalance{
+			{Measure: plans.DiskUse, Broker: 1, Percent: 12.5, Obstacle: placement.CopyLimit},
+			{Measure: plans.ReplicaCount, Broker: 3, Percent: 40, Obstacle: placement.UnequalRacks},
+			{Measure: plans.NetworkIn, Broker: 2, Percent: -20, Obstacle: placement.CopyLimit},
+		},
+	})
+	if len(found) != 2 || found[0].Code != "balance_limited" || found[1].Code != "balance_out_of_reach" {
+		t.Fatalf("got %+v", found)
+	}
+	expect(t, found[0].Detail, "Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
+	expect(t, found[1].Detail, "Broker 3 remains 40 % above", `rack "a": 2, rack "b": 1`)
+	expectLocation(t, found[0], findings.Limitation, plans.BalanceAddress, line(7))
+}
+
+func TestCopiesThatNeedSeparateFileSystemsAreNamed(t *testing.T) {
+	dir := func(path string, free int64) state.LogDir {
+		return state.LogDir{Path: path, Total: state.KnownSize(1000), Usable: state.KnownSize(free)}
+	}
+	for name, c := range map[string]struct {
+		second state.LogDir
+		growth int64
+		want   int
+	}{
+		"the copies fit only on two disks": {second: dir("/b", 100), growth: 51, want: 1},
+		"the copies fit on one disk":       {second: dir("/b", 100), growth: 50},
+		"the log dirs differ":              {second: dir("/b", 101), growth: 51},
+		"their capacities differ":          {second: state.LogDir{Path: "/b", Total: state.KnownSize(2000), Usable: state.KnownSize(100)}, growth: 51},
+		"one log dir is too small":         {second: dir("/b", 500), growth: 101},
+	} {
+		live := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true, LogDirs: []state.LogDir{dir("/a", 100), c.second}}}}
+		facts := findings.Placement{Brokers: []findings.PlacedBroker{{LogDirs: findings.PlacedLogDirs{PeakGrowth: []int64{c.growth, c.growth}}}}}
+		found := findings.DiagnosePlacement(&config.Desired{}, live, &plans.Plan{Brokers: []plans.Broker{{ID: 1}}}, facts)
+		if len(found) != c.want || (c.want > 0 && found[0].Code != "log_dirs_may_share") {
+			t.Errorf("%s: got %+v", name, found)
+		}
+	}
+}
+
+func TestLogDirsOfUnknownSizeDoNotSeemToShareAFileSystem(t *testing.T) {
+	p := newPlaced()
+	p.live.Brokers[0].LogDirs = []state.LogDir{{Path: "/a"}, {Path: "/b"}}
+	p.Brokers[0].LogDirs.PeakGrowth = []int64{gb, gb}
+	expect(t, each(p.diagnose(), message))
+}
+
+func TestWhatAnUnmeasuredLoadMeansForTheBalance(t *testing.T) {
+	for _, test := range []struct {
+		measure    plans.Measure
+		isBalanced bool
+		want, fix  string
+	}{
+		{plans.DiskUse, false, "The size of 1 partition is unknown. This plan does not balance disk.", "DescribeLogDirs"},
+		{plans.DiskUse, true, "Balance neither counts their size nor moves them: a-0.", "DescribeLogDirs"},
+		{plans.NetworkIn, false, "The traffic of 1 partition is unknown. This plan does not balance network.", "Describe on the topics"},
+		{plans.NetworkOut, false, "The consumer traffic of 1 partition is unknown. This plan does not balance network out.", "all consumer groups"},
+	} {
+		load := findings.UnmeasuredLoad{Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, IsBalanced: test.isBalanced}
+		found := findings.DiagnoseBalance(&config.ClusterBalance{}, &findings.Balance{Unmeasured: []findings.UnmeasuredLoad{load}})
+		expect(t, message(only(t, "balance_unknown", found)), test.want, test.fix)
+	}
+}
+
+// placed is the input of DiagnosePlacement.
+type placed struct {
+	findings.Placement
+	config config.Desired
+	live   *state.Snapshot
+	plan   plans.Plan
+}
+
+// newPlaced returns a plan that changes nothing on the eligible brokers 1 to 4. The block of each broker is on the
+// line with its id.
+func newPlaced(topics ...state.Topic) *placed {
+	p := &placed{live: cluster(topics...)}
+	for _, b := range p.live.Brokers {
+		p.config.Brokers = append(p.config.Brokers, config.Broker{ID: b.ID, Source: line(int(b.ID))})
+		p.plan.Brokers = append(p.plan.Brokers, plans.Broker{ID: b.ID})
+		p.Brokers = append(p.Brokers, findings.PlacedBroker{Eligible: true, Weight: 1, Capacity: 1000 * gb, Free: 400 * gb})
+	}
+	return p
+}
+
+func (p *placed) diagnose() []findings.Finding {
+	return findings.DiagnosePlacement(&p.config, p.live, &p.plan, p.Placement)
+}
+
+func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
+	a := []string{"a"}
+	for name, test := range map[string]struct {
+		remaining findings.RemainingTopics
+		byKeys    bool
+		advice    string
+	}{
+		"undeclared":            {findings.RemainingTopics{HasUndeclared: true}, false, `Declare them, or set unmanaged { replicas = "drain" }.`},
+		"with errors":           {findings.RemainingTopics{WithErrors: a}, true, `Fix the errors of "a".`},
+		"outside of the target": {findings.RemainingTopics{OutOfScope: a}, false, `A plan that also covers "a" may move more: add -target topic.a.`},
+		"outside of a merge":    {findings.RemainingTopics{OutOfScope: a}, true, `The change is pending until the rules of "a" let them move.`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			test.remaining.All = a
+			p.Brokers[1].Remaining, p.plan.Scope.ByKeys = test.remaining, test.byKeys
+			f := only(t, "drain_incomplete", p.diagnose())
+			expectLocation(t, f, findings.Limitation, "broker.2", line(2))
+			equal(t, f.Detail, `This plan does not move these topics away from it: "a". `+test.advice)
+		})
+	}
+}
+
+func TestWhyLogDirsDoNotEndAsDeclared(t *testing.T) {
+	for want, dirs := range map[string]findings.PlacedLogDirs{
+		"": {},
+		"log dir of broker 2 will not be empty. These replicas stay: a-0.":  {Remaining: []state.TopicPartition{{Topic: "a"}}},
+		"log dir of broker 2 will not be empty. The snapshot does not have": {DrainsUnknownReplicas: true},
+		"Log dirs stay uneven on broker 2. ":                                {Uneven: true},
+	} {
+		p := newPlaced()
+		p.config.Balance, p.Brokers[1].LogDirs = &config.ClusterBalance{}, dirs
+		expectPart(t, each(p.diagnose(), message), want)
+	}
+}
+
+func TestWhenTheBalanceBlockIsSuggested(t *testing.T) {
+	for name, test := range map[string]struct {
+		edit func(*placed)
+		want string
+	}{
+		"uneven bytes":        {func(*placed) {}, "Brokers will hold between 79 GB and 100 GB"},
+		"a gap of a fifth":    {func(p *placed) { p.plan.Brokers[0].After.Bytes = 80 * gb }, ""},
+		"as the weights ask":  {func(p *placed) { p.plan.Brokers[0].After.Bytes, p.Brokers[0].Weight = 200*gb, 2 }, ""},
+		"it is not eligible":  {func(p *placed) { p.Brokers[0].Eligible = false }, ""},
+		"none is eligible":    {func(p *placed) { p.Brokers = make([]findings.PlacedBroker, 4) }, ""},
+		"counts stay uneven":  {func(p *placed) { p.EvensReplicaCounts = false }, ""},
+		"no replica is added": {func(p *placed) { p.plan.Summary.ReplicasAdded = 0 }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			p.EvensReplicaCounts, p.plan.Summary.ReplicasAdded = true, 1
+			for i, size := range []int64{79, 100, 100, 100} {
+				p.plan.Brokers[i].After.Bytes = size * gb
+			}
+			test.edit(p)
+			equal(t, each(p.diagnose(), summary), test.want)
+		})
+	}
+}
+
+func TestALackOfSpacePointsToItsBroker(t *testing.T) {
+	p := newPlaced()
+	p.Brokers[2].LacksSpaceFor = []string{"a", "b"}
+	f := only(t, "no_room", p.diagnose())
+	expectLocation(t, f, findings.Limitation, "", line(3))
+	expect(t, message(f), "Broker 3 has too little disk space for its share of 2 topics", `"a", "b"`)
+}
+
+func TestWhichRacksAndSitesAreTooSmall(t *testing.T) {
+	domain := func(kind string, replicas int, brokers ...state.BrokerID) findings.Domain {
+		return findings.Domain{Kind: kind, Name: "x", Brokers: brokers, RequiredReplicas: replicas}
+	}
+	type domains = []findings.Domain
+	const twice = "Broker 1 will hold 2.0 times the replicas of brokers in other "
+	for name, test := range map[string]struct {
+		domains domains
+		want    string
+	}{
+		"a small rack":            {domains{domain("rack", 20, 1)}, twice + "racks"},
+		"half as many more":       {domains{domain("rack", 15, 1)}, ""},
+		"its broker gets nothing": {domains{domain("rack", 40, 2)}, ""},
+		"one of its two grows":    {domains{domain("rack", 40, 1, 2)}, twice + "racks"},
+		"the only rack of a site": {domains{domain("site", 20, 1), domain("rack", 20, 1)}, twice + "sites"},
+		"the only rack":           {domains{domain("rack", 50, 1, 2, 3, 4)}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			for i := range p.plan.Brokers {
+				p.plan.Brokers[i].Before.Replicas, p.plan.Brokers[i].After.Replicas = 10, 10
+			}
+			p.Domains, p.plan.Brokers[0].After.Replicas, p.plan.Summary.ReplicasAdded = test.domains, 20, 10
+			equal(t, each(p.diagnose(), summary), test.want)
+		})
+	}
+}
+
+func TestMisplacedLeadersPointToTheirPreference(t *testing.T) {
+	lines := map[string]diag.Source{"leaders.brokers": line(1), "leaders.racks": line(2), "leaders.sites": line(3)}
+	for at, leaders := range map[int]config.Leaders{1: {Brokers: ids{1}}, 2: {Racks: []string{"a"}}, 3: {Sites: []string{"east"}}} {
+		p := newPlaced()
+		rules := &config.Topic{Leaders: leaders, Lines: lines}
+		p.Topics = []findings.PlacedTopic{{Name: "a", Rules: rules, WithoutLeaderPlace: []state.TopicPartition{{Topic: "a"}}}}
+		expectLocation(t, only(t, "leaders_no_replica", p.diagnose()), findings.Limitation, "topic.a", line(at))
+	}
+}
+
+func TestALaggingReplicaCanBeAMoveOnlyIfMovesAreUnread(t *testing.T) {
+	p := newPlaced(topicWith("", state.Partition{Replicas: ids{1, 2}, ISR: ids{1}, Leader: 1}), topicOfSize("b", 1))
+	p.Topics = []findings.PlacedTopic{{Name: "a"}, {Name: "b"}, {Name: "new"}}
+	expect(t, each(p.diagnose(), summary))
+	p.live.Unread = []state.Unread{{What: state.PartReassignments}}
+	equal(t, each(p.diagnose(), summary), `Moves can be in progress for topic "a"`)
+}
+
+func TestOnlyCopiesCountAsUnknownSizes(t *testing.T) {
+	p := newPlaced()
+	p.plan.Changes = []plans.Change{{Topic: "a", Assignments: []plans.Assignment{
+		{Before: ids{1}, After: ids{2}, Bytes: new(int64(gb))},
+		{Before: ids{1, 2}, After: ids{2, 1}},
+		{After: ids{1}},
+	}}}
+	expect(t, each(p.diagnose(), summary))
+	p.plan.Changes[0].Assignments[0].Bytes = nil
+	equal(t, each(p.diagnose(), summary), "The size of 1 partition to copy is unknown")
+}
+
+func TestSlowCopiesPointToTheBusiestTopic(t *testing.T) {
+	p := newPlaced(withWriteRate(topicOfSize("a", 1), 1e6), withWriteRate(topicOfSize("b", 1), 50e6))
+	p.SlowCopies = []state.TopicPartition{{Topic: "a"}, {Topic: "b"}}
+	f := only(t, "copy_too_slow", p.diagnose())
+	equal(t, f.Address, "topic.b")
+	expect(t, message(f), "a-0, b-0", "up to 50 MB/s")
+
+	p.config.Apply.BytesPerSecond = 900e6
+	expect(t, only(t, "copy_too_slow", p.diagnose()).Detail, "needs 950 MB/s", "at least 900 MB/s")
+}
+
+func TestOnlyThrottlesThatLimitACopyAreNamed(t *testing.T) {
+	p := newPlaced()
+	for i := range p.live.Brokers {
+		p.live.Brokers[i].Config = map[string]state.ConfigValue{state.LeaderRate: {Value: "1000000"}, state.FollowerRate: {Value: "2000000"}}
+	}
+	expect(t, each(p.diagnose(), summary))
+
+	// Broker 3 has no throttle, and broker 9 is not registered.
+	p.live.Brokers[2].Config = nil
+	p.plan.Brokers = []plans.Broker{{ID: 1, BytesOut: gb}, {ID: 2, BytesIn: gb}, {ID: 3, BytesIn: gb}, {ID: 9, BytesOut: gb}}
+	equal(t, strings.Split(only(t, "throttles_present", p.diagnose()).Detail, ". ")[0],
+		"1.0 MB/s on broker 1 ("+state.LeaderRate+"), 2.0 MB/s on broker 2 ("+state.FollowerRate+")")
+}
+
+func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {
+	for name, test := range map[string]struct {
+		// The broker has a disk of 1 TB, and so a reserve of 100 GB.
+		free, gets int64
+		waits      bool
+		want       string
+	}{
+		"the reserve stays free":    {free: 400 * gb, gets: 300 * gb},
+		"it uses the reserve":       {free: 400 * gb, gets: 301 * gb, want: "Low disk space: broker 2 has 400 GB free and gets up to 301 GB more"},
+		"it waits for space":        {free: 400 * gb, gets: gb, waits: true, want: "Low disk space: broker 2 has 400 GB free and gets up to 1.0 GB more"},
+		"it is full":                {gets: gb, want: "Low disk space: broker 2 has 0 B free and gets up to 1.0 GB more"},
+		"full, but gets no bytes":   {},
+		"unknown":                   {free: -1, gets: gb, want: "Unknown free disk space on broker 2"},
+		"unknown, but gets nothing": {free: -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			p.Brokers[1].Free, p.Brokers[1].WaitsForSpace = test.free, test.waits
+			row := &p.plan.Brokers[1]
+			row.BytesIn, row.Before.Bytes, row.Peak.Bytes = test.gets, 600*gb, 600*gb+test.gets
+			p.plan.Changes = []plans.Change{
+				{Topic: "a", Assignments: []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: &test.gets}}},
+				{Topic: "b", Assignments: []plans.Assignment{{Before: ids{2}, After: ids{2, 3}, Bytes: new(int64)}}},
+			}
+			equal(t, each(p.diagnose(), summary), test.want)
+		})
+	}
+}
+
+func TestFixedLogDirsMatterOnlyIfAPlanWouldChooseOne(t *testing.T) {
+	for name, test := range map[string]struct {
+		added   int
+		balance *config.ClusterBalance
+		scope   plans.Scope
+		matters bool
+	}{
+		"nothing is copied":      {},
+		"a copy":                 {added: 1, matters: true},
+		"a balance of disks":     {balance: &config.ClusterBalance{}, matters: true},
+		"a balance of traffic":   {balance: &config.ClusterBalance{By: []config.Measure{config.ByNetwork}}},
+		"a balance out of scope": {balance: &config.ClusterBalance{}, scope: plans.Only("topic.a")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPlaced()
+			p.plan.Summary.ReplicasAdded, p.config.Balance, p.plan.Scope = test.added, test.balance, test.scope
+			expect(t, each(p.diagnose(), code))
+			p.live.FixedLogDirs = true
+			equal(t, each(p.diagnose(), code) == "log_dirs_fixed", test.matters)
+		})
+	}
+}
+
+func TestOnlyALogDirThatAPlanFillsIsNamed(t *testing.T) {
+	p := newPlaced()
+	p.plan.Brokers[1].LogDirs = []plans.LogDir{
+		{Path: "/filled", TotalBytes: 1000, UsedBefore: 500, UsedAfter: 901},
+		{Path: "/roomy", TotalBytes: 1000, UsedBefore: 500, UsedAfter: 900},
+		{Path: "/unchanged", TotalBytes: 1000, UsedBefore: 950, UsedAfter: 950},
+		{Path: "/relieved", TotalBytes: 1000, UsedBefore: 990, UsedAfter: 950},
+		{Path: "/unknown", UsedAfter: 950},
+	}
+	expect(t, message(only(t, "log_dir_nearly_full", p.diagnose())), `Log dir "/filled" of broker 2`, "99 B of 1.0 kB free")
+}
+
+func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
+	p := newPlaced(topic("a", "", ids{1}), topic("b", "", ids{1}))
+	p.plan.Changes = []plans.Change{
+		{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{2}, Bytes: new(int64(400 * gb))}}},
+		{Topic: "b", Action: plans.Update, Assignments: []plans.Assignment{{Before: ids{1}, After: ids{3}, Bytes: new(int64(gb))}}},
+	}
+	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 400*gb, 400*gb
+	p.plan.Brokers[2].BytesIn, p.plan.Brokers[2].Peak.Bytes = gb, gb
+	expectLocation(t, only(t, "disk_headroom", p.diagnose()), findings.Consequence, "topic.a", diag.Source{})
+}

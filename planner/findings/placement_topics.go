@@ -1,0 +1,88 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the partitions that do not follow the rules of their topic after a plan.
+
+// misplacedLeaders names the partitions that have no replica in the places that the topic prefers for leaders.
+func misplacedLeaders(p *placedPlan) (found []Finding) {
+	for _, t := range p.Topics {
+		if list := t.WithoutLeaderPlace; len(list) > 0 {
+			attribute := "leaders.sites"
+			if len(t.Rules.Leaders.Brokers) > 0 {
+				attribute = "leaders.brokers"
+			} else if len(t.Rules.Leaders.Racks) > 0 {
+				attribute = "leaders.racks"
+			}
+			found = append(found, t.about("leaders_no_replica", attribute, "%s without a replica in the preferred place for leaders", list,
+				fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. A preference copies no data. "+
+					"To copy replicas for it, declare required = true.", t.Rules.Leaders.Words(), phrase.List("%s", list))))
+		}
+		if list := t.LosingLeaderPlace; len(list) > 0 {
+			found = append(found, t.about("leaders_no_replica", "leaders.required", "%s will have no replica where leaders are required", list,
+				fmt.Sprintf("Leaders must be %s, but this plan moves %s away. To enforce the rule, add -target %s.",
+					t.Rules.Leaders.Words(), phrase.List("%s", list), plans.TopicAddress(t.Name))))
+		}
+	}
+	return found
+}
+
+// waitingPartitions names the partitions that a later plan can change, once some replicas have caught up.
+func waitingPartitions(p *placedPlan) (found []Finding) {
+	const advice = " Wait for %s to catch up, and plan again."
+	for _, t := range p.Topics {
+		if w := t.LaggingLeaders; len(w.Partitions) > 0 {
+			found = append(found, t.about("leader_lags", "", "the declared leader of %s is out of sync", w.Partitions,
+				fmt.Sprintf("Replicas in sync lead them for now: %s."+advice, phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))))
+		}
+		if w := t.AwaitingSync; len(w.Partitions) > 0 {
+			found = append(found, t.about(plans.AwaitsSync, "replication_factor", "%s would keep no replica in sync", w.Partitions,
+				fmt.Sprintf("Nothing changes for now in %s."+advice, phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))))
+		}
+	}
+	return found
+}
+
+// about returns a Limitation that points to an attribute of the topic. The argument problem is a format
+// with one %s, for a text such as "3 partitions".
+func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.TopicPartition, detail string) Finding {
+	f := Finding{
+		Code:       code,
+		Kind:       Limitation,
+		Address:    plans.TopicAddress(t.Name),
+		Summary:    fmt.Sprintf("Topic %q: "+problem, t.Name, phrase.Count(len(partitions), "partition")),
+		Detail:     detail,
+		Partitions: partitions,
+	}
+	if t.Rules != nil {
+		f.Source = t.Rules.At(attribute)
+	}
+	return f
+}
+
+// unknownMoves warns if the list of moves could not be read, and some topics can have a move in flight.
+// A partition that is being moved always has a replica that is out of sync.
+func unknownMoves(p *placedPlan) []Finding {
+	if !p.live.IsUnread(state.PartReassignments) {
+		return nil
+	}
+	var names []string
+	mayBeMoving := func(partition state.Partition) bool { return len(partition.OutOfSync()) > 0 }
+	for _, t := range p.Topics {
+		if live := p.live.Topic(t.Name); live != nil && slices.ContainsFunc(live.Partitions, mayBeMoving) {
+			names = append(names, t.Name)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan(plans.MovesUnknown, "Moves can be in progress for "+phrase.NounAndList("topic", "%q", names),
+		"Some replicas are out of sync, and the list of moves could not be read. The plan takes the present replicas as final.")}
+}

@@ -1,0 +1,93 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the access that a principal keeps, although a plan seems to remove all of it.
+
+// remainsOfAbsentPrincipals names what a principal keeps despite its absent_principal block: ACLs that ballast
+// cannot declare, and its credentials. The credentials are mentioned only by the plan that removes the principal's
+// access.
+func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
+	for _, absent := range c.config.AbsentPrincipals {
+		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
+		allowed, denied := plans.SplitDenials(left)
+		f := Finding{Kind: Ineffective, Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
+		if unknown := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) }); len(unknown) > 0 {
+			f.Code, f.Summary = "principal_keeps_access", fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", unknown))
+			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
+			found = append(found, f)
+		}
+		if countGrants(c.snapshot, absent.Name) == countGrants(c.live, absent.Name) {
+			continue
+		}
+		f.Code, f.Summary = "password_stays", fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
+		f.Detail = "It can still log in, and do what \"User:*\" is allowed. Remove its credentials, too: for SCRAM, use kafka-configs."
+		if len(denied) > 0 {
+			f.Detail += " Its DENY rules stay, too: " + phrase.List("%s", denied) + "."
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// countGrants returns how many ALLOW rules and plain values a principal has.
+func countGrants(s *state.Snapshot, principal string) int {
+	n := len(lists.Filter(s.ACLs(), func(acl state.ACL) bool { return acl.Principal == principal && !acl.Deny }))
+	for _, kind := range state.ValueKinds {
+		for _, e := range s.Entities(kind) {
+			if values, _ := s.ValuesOf(e); e.Principal() == principal {
+				n += len(values)
+			}
+		}
+	}
+	return n
+}
+
+// accessElsewhere warns if a principal loses all its access to the resources of one team, but keeps access to
+// others. The resources outside of all teams count as one more team. The principal blocks of all folders add up,
+// so emptying one of them does not retire the principal.
+func accessElsewhere(c *cluster) (found []Finding) {
+	lost := map[config.Grantee]bool{}
+	// loses has the principals that lose some access.
+	loses := map[string]bool{}
+	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
+		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
+			lost[c.config.GranteeOf(acl)], loses[acl.Principal] = true, true
+		}
+	}
+	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
+		// A principal that also gets new access is not being retired.
+		loses[acl.Principal] = loses[acl.Principal] && acl.Deny
+	}
+	kept := map[string][]state.ACL{}
+	for _, acl := range c.snapshot.ACLs() {
+		if !acl.Deny && loses[acl.Principal] {
+			delete(lost, c.config.GranteeOf(acl))
+			kept[acl.Principal] = append(kept[acl.Principal], acl)
+		}
+	}
+	for _, g := range slices.SortedFunc(maps.Keys(lost), config.Grantee.Compare) {
+		if len(kept[g.Principal]) == 0 {
+			continue
+		}
+		f := Finding{Code: "principal_keeps_access", Kind: Ineffective, Address: plans.AccessAddress(g), subject: g.Address()}
+		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))
+		f.Detail = fmt.Sprintf("This plan revokes its access only to some resources. To retire it, add to the top folder: absent_principal %q {}", g.Principal)
+		isBlock := func(p config.Principal) bool { return p.Name == g.Principal && p.Folder == g.Team }
+		if i := slices.IndexFunc(c.config.Principals, isBlock); i >= 0 {
+			f.Source = c.config.Principals[i].Source
+		}
+		found = append(found, f)
+	}
+	return found
+}

@@ -1,0 +1,101 @@
+package findings_test
+
+import (
+	"slices"
+	"testing"
+
+	"ballast/config"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// withQuotas gives a snapshot quotas, by the name of their entity.
+func withQuotas(s *state.Snapshot, quotas map[string]map[string]string) *state.Snapshot {
+	s.Values = map[string]*state.ValueSet{state.Quotas.Block: {Entities: quotas}}
+	return s
+}
+
+func TestWhatAnAbsentPrincipalKeeps(t *testing.T) {
+	read, ofAnother := acl("User:a", state.OpRead, "fares"), acl("User:b", state.OpRead, "fares")
+	limited := func(principal string) *state.Snapshot {
+		return withQuotas(clusterWithACLs(), map[string]map[string]string{principal: {"producer_byte_rate": "1"}})
+	}
+	unknown := clusterWithACLs(acl("User:a", "Teleport", "fares"))
+	for name, test := range map[string]struct {
+		before, after *state.Snapshot
+		code, detail  string
+	}{
+		"its access goes":        {clusterWithACLs(read), clusterWithACLs(), "password_stays", "use kafka-configs.\n"},
+		"its quota goes":         {limited("User:a"), clusterWithACLs(), "password_stays", "use kafka-configs.\n"},
+		"its DENY rule stays":    {clusterWithACLs(read, deny(read)), clusterWithACLs(deny(read)), "password_stays", "Its DENY rules stay, too: DENY Read"},
+		"a rule is unknown":      {unknown, unknown, "principal_keeps_access", "kafka-acls"},
+		"it is already gone":     {clusterWithACLs(), clusterWithACLs(), "", ""},
+		"it gets a DENY rule":    {clusterWithACLs(), clusterWithACLs(deny(read)), "", ""},
+		"another loses access":   {clusterWithACLs(ofAnother), clusterWithACLs(), "", ""},
+		"another loses its rate": {limited("User:b"), clusterWithACLs(), "", ""},
+		"it keeps an unknown rule as well": {
+			clusterWithACLs(append(slices.Clone(unknown.ACLs()), read)...), unknown, "principal_keeps_access; password_stays", "kafka-acls",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := &config.Desired{AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a", Source: line(5)}}}
+			found := findingsOfPlan(d, test.before, test.after)
+			equal(t, each(found, code), test.code)
+			expectPart(t, textOfPlan(d, test.before, test.after), test.detail)
+			for _, f := range found {
+				expectLocation(t, f, findings.Ineffective, "principal.User:a", line(5))
+			}
+		})
+	}
+}
+
+func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
+	type acls = []state.ACL
+	carts, orders, fares := acl("User:a", state.OpWrite, "shop.carts"), acl("User:a", state.OpWrite, "shop.orders"), acl("User:a", state.OpWrite, "fares")
+	d := &config.Desired{
+		Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}},
+		Principals: []config.Principal{
+			{Name: "User:0", Folder: "shop", Source: line(1)}, {Name: "User:a", Source: line(2)}, {Name: "User:a", Folder: "shop", Source: line(3)},
+		},
+	}
+	for name, test := range map[string]struct {
+		stay, revoked, granted acls
+		warns                  bool
+	}{
+		"it keeps other access":     {stay: acls{fares}, revoked: acls{carts}, warns: true},
+		"it also gets a DENY rule":  {stay: acls{fares}, revoked: acls{carts}, granted: acls{deny(orders)}, warns: true},
+		"it stays in the team":      {stay: acls{fares, orders}, revoked: acls{carts}},
+		"it gets new access":        {revoked: acls{carts}, granted: acls{fares}},
+		"it gets access and a DENY": {revoked: acls{carts}, granted: acls{fares, deny(orders)}},
+		"it keeps nothing":          {revoked: acls{carts}},
+		"it keeps only a DENY rule": {stay: acls{deny(fares)}, revoked: acls{carts}},
+		"it loses only a DENY rule": {stay: acls{carts}, revoked: acls{deny(fares)}},
+		"another keeps access":      {stay: acls{acl("User:b", state.OpWrite, "fares")}, revoked: acls{carts}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found := findingsOfPlan(d, clusterWithACLs(slices.Concat(test.stay, test.revoked)...), clusterWithACLs(slices.Concat(test.stay, test.granted)...))
+			if !test.warns {
+				expect(t, each(withCode("principal_keeps_access", found), summary))
+				return
+			}
+			f := only(t, "principal_keeps_access", found)
+			expectLocation(t, f, findings.Ineffective, "team.shop.principal.User:a", line(3))
+			equal(t, f.Summary, `Principal "User:a" keeps Write on topic "fares"`)
+			expect(t, f.Detail, `absent_principal "User:a" {}`)
+		})
+	}
+}
+
+func TestAnAbsentPrincipalIsNotAdvisedToBeDeclaredAbsent(t *testing.T) {
+	d := &config.Desired{Teams: []config.Team{{Name: "shop", Topics: []string{"shop.*"}}}, AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}}}
+	unknown := acl("User:a", "Teleport", "fares")
+	found := findingsOfPlan(d, clusterWithACLs(unknown, acl("User:a", state.OpWrite, "shop.carts")), clusterWithACLs(unknown))
+	expect(t, only(t, "principal_keeps_access", found).Detail, "kafka-acls")
+}
+
+func TestWhatOneAbsentPrincipalKeepsHidesNothingOfAnother(t *testing.T) {
+	old, added := acl("User:a", "Teleport", "fares"), acl("User:b", "Teleport", "fares")
+	d := &config.Desired{AbsentPrincipals: []config.AbsentPrincipal{{Name: "User:a"}, {Name: "User:b"}}}
+	found := findingsOutsideThePlan(d, clusterWithACLs(old), clusterWithACLs(old, added))
+	equal(t, only(t, "principal_keeps_access", found).Address, "principal.User:b")
+}

@@ -1,0 +1,179 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file says what a change of ACLs does to clients.
+
+// revokedInUse names the consumer groups and the producers that lose their access to a topic. Kafka does not say
+// which principal a client uses, so the rule assumes the principal whose ACLs fit the client best.
+// TestAccessOnRealKafka tests what clients can do without each right.
+func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
+	grants, revocations := plans.ChangedACLs(changes)
+	if !takesAccess(grants, revocations) {
+		return nil
+	}
+	before, after := NewPermissions(c.live.ACLs()), NewPermissions(c.snapshot.ACLs())
+	keepsTransactions := lists.Set(transactionalPrincipals(c.snapshot.ACLs()))
+	lostTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
+		return !keepsTransactions[principal] && !keepsTransactions[state.AnyUser]
+	})
+	for i := range c.live.Topics {
+		t := &c.live.Topics[i]
+		if c.snapshot.Topic(t.Name) == nil {
+			continue // deletedInUse names the users of a deleted topic.
+		}
+		topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
+		add := func(principal, problem string, detail ...string) {
+			f := Finding{Code: "revoked_access_in_use", Kind: Risky, Summary: fmt.Sprintf("Principal %q %s", principal, problem), topic: t.Name,
+				Detail: joinSentences(append(detail, "That they use this principal is a guess from the ACLs. Stop or move them first.")...)}
+			if change := causeOf(c, changes, principal, topic); change != nil {
+				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
+			}
+			found = append(found, f)
+		}
+		u := UsersOf(t)
+		stopped := map[string][]Group{}
+		for _, g := range u.Groups {
+			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, state.Resource{Kind: state.OnGroup, Name: g.Name}); principal != "" {
+				stopped[principal] = append(stopped[principal], g)
+			}
+		}
+		for _, principal := range slices.Sorted(maps.Keys(stopped)) {
+			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name), groupSentence(stopped[principal]))
+		}
+		if principal := lockedOutPrincipal(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
+			if u.Writes.BytesPerSecond > 0 {
+				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
+			} else if before.allowedPrincipals(state.OpWrite, topic)[principal] {
+				add(principal, fmt.Sprintf("is the last that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
+			}
+		}
+		for _, principal := range lostTransactions {
+			if u.mayBeWritten(t) && after.allowedPrincipals(state.OpWrite, topic)[principal] {
+				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
+					"It loses its last transactional id, which transactional producers need.", u.describeProducers())
+			}
+		}
+	}
+	return found
+}
+
+// takesAccess reports whether a change of ACLs can take access away: it removes an ACL, or adds a DENY rule.
+func takesAccess(added, removed []state.ACL) bool {
+	return len(removed) > 0 || slices.ContainsFunc(added, func(acl state.ACL) bool { return acl.Deny })
+}
+
+// transactionalPrincipals returns the principals that the ACLs allow to use some transactional id, sorted.
+func transactionalPrincipals(acls []state.ACL) []string {
+	acls = lists.Filter(acls, func(acl state.ACL) bool {
+		return acl.Kind == state.OnTransactionalID && acl.Allows(state.OpWrite, acl.Resource)
+	})
+	return lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal }))
+}
+
+// lockedOutPrincipal guesses the principal of a client that needs an operation on all of the given
+// resources. It returns that principal if it loses the right, and "" otherwise.
+//
+// A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
+// weigh more than earlier ones. If an equally good candidate keeps the right, the client may use that one, and the
+// result is "".
+func lockedOutPrincipal(before, after *Permissions, op state.Operation, resources ...state.Resource) string {
+	fit := map[string]int{}
+	for i, r := range resources {
+		for principal, isNamed := range before.allowedPrincipals(op, r) {
+			points := 0
+			if isNamed {
+				points = 1 << i
+			}
+			fit[principal] += points
+		}
+	}
+	hasAll := func(p *Permissions, principal string) bool {
+		return !slices.ContainsFunc(resources, func(r state.Resource) bool { return !p.allows(principal, op, r) })
+	}
+	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), func(principal string) bool { return hasAll(before, principal) })
+	if len(candidates) == 0 {
+		return ""
+	}
+	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
+	if slices.ContainsFunc(candidates, func(principal string) bool { return fit[principal] == fit[likeliest] && hasAll(after, principal) }) {
+		return ""
+	}
+	return likeliest
+}
+
+// causeOf returns the change that takes away a principal's access to a topic. It prefers the change that
+// the topic's team has made.
+func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic state.Resource) (cause *plans.AccessChange) {
+	for i := range changes {
+		switch change := &changes[i]; {
+		case change.Grantee == c.config.GranteeOf(state.ACL{Principal: principal, Resource: topic}):
+			return change
+		case change.Principal == principal, change.Principal == state.AnyUser && cause == nil:
+			cause = change
+		}
+	}
+	return cause
+}
+
+// firstACLs names the existing resources that get their first ACL. With allow.everyone.if.no.acl.found=true, that
+// locks out all other clients. This comes from Kafka's documentation, and was not tested.
+func firstACLs(c *cluster, changes []plans.AccessChange) []Finding {
+	if c.live.Access == nil || len(changes) == 0 {
+		return nil
+	}
+	unprotected := plans.FindUnprotected(c.live)
+	grants, _ := plans.ChangedACLs(changes)
+	var names []string
+	for _, acl := range grants {
+		names = append(names, lists.Map(unprotected.Within(acl.Resource), state.Resource.Words)...)
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Code:    "first_acl",
+		Kind:    Risky,
+		Summary: "This plan adds the first ACL to " + phrase.List("%s", lists.SortedUnique(names)),
+		Detail: "If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, " +
+			"also ballast. Declare every principal that needs access.",
+	}}
+}
+
+// remainingAccess names the revocations without effect, because another ACL allows the same.
+func remainingAccess(c *cluster, changes []plans.AccessChange) (found []Finding) {
+	_, revocations := plans.ChangedACLs(changes)
+	if len(revocations) == 0 {
+		return nil
+	}
+	staying := map[string][]state.ACL{}
+	for _, acl := range state.ACLsWithout(c.live.ACLs(), revocations) {
+		staying[acl.Principal] = append(staying[acl.Principal], acl)
+	}
+	for _, change := range changes {
+		others := slices.Concat(staying[change.Principal], staying[state.AnyUser])
+		for _, revoked := range change.Revocations {
+			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
+			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
+				found = append(found, Finding{
+					Code:    "access_remains",
+					Kind:    Risky,
+					Address: plans.AccessAddress(change.Grantee),
+					Source:  change.Source,
+					Summary: fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, revoked),
+					Detail:  fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]),
+				})
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,115 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the topics whose settings make an outage or a loss of records likely.
+
+// weakTopics names the topics with risky settings. It skips undeclared topics that Kafka, ballast or an
+// application manages.
+func weakTopics(c *cluster) (found []Finding) {
+	for i := range c.snapshot.Topics {
+		t := &c.snapshot.Topics[i]
+		if c.config.Topic(t.Name) == nil && (c.config.Expects(t) || t.Name == c.config.Journal.Topic) {
+			continue
+		}
+		factor := t.ReplicationFactor()
+		weak := []*Finding{uncleanElection(c, t)}
+		if !c.snapshot.NotOffered.Replicas {
+			weak = slices.Insert(weak, 0, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
+		}
+		for _, f := range weak {
+			if f != nil {
+				found = append(found, *f)
+			}
+		}
+	}
+	return found
+}
+
+// aboutTopic returns a Risky finding that points to an attribute of a topic.
+func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Finding {
+	return &Finding{
+		Code:    code,
+		Kind:    Risky,
+		Address: plans.TopicAddress(topic),
+		Source:  c.source(topic, attribute),
+		Summary: fmt.Sprintf("Topic %q %s", topic, problem),
+		Detail:  detail,
+		subject: topic,
+	}
+}
+
+// fewReplicas warns of fewer than three replicas, if the cluster has enough brokers for three.
+func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
+	if factor >= 3 || len(c.snapshot.Brokers) < 3 || isTestTopic(t.Name) {
+		return nil
+	}
+	problem := "has fewer than three replicas"
+	effect := "One broker failure leaves a single copy."
+	if factor == 1 {
+		problem += ": only 1"
+		effect = "It is unavailable whenever a broker with a replica is down."
+	}
+	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect+howToTurnOff("few_replicas"))
+	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
+	return f
+}
+
+// noSpareReplica warns if min.insync.replicas is as high as the replication factor, or higher. Since Kafka 3.7, a
+// write needs at most as many replicas as the partition has. Package clustertest tests that on real Kafka.
+func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
+	const attribute = "config." + state.MinISRConfig
+	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
+	minISR := c.minISR(t)
+	if minISR == factor && factor > 1 {
+		return c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
+			fmt.Sprintf("has min.insync.replicas as high as the replication factor (%d)", factor),
+			ifOneIsDown+howToTurnOff("min_isr_equals_rf"))
+	}
+	if minISR <= factor {
+		return nil
+	}
+	f := c.aboutTopic("rf_below_min_isr", t.Name, attribute,
+		fmt.Sprintf("has %s, but min.insync.replicas is %d", phrase.Count(factor, "replica"), minISR), "")
+	switch capped := c.snapshot.MinISRCapped; {
+	case capped == nil:
+		f.Detail = "Before Kafka 3.7, producers with acks=all fail. Since then, they fail if one broker is down."
+	case *capped:
+		f.Detail = ifOneIsDown
+	default:
+		f.Detail = "Producers with acks=all fail."
+		f.Kind = Ineffective
+	}
+	f.Detail += " Add replicas, or lower min_insync_replicas."
+	return f
+}
+
+// uncleanElection warns of unclean.leader.election.enable. The loss of records comes from Kafka's
+// documentation, and was not tested.
+func uncleanElection(c *cluster, t *state.Topic) *Finding {
+	if !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
+		return nil
+	}
+	return c.aboutTopic("unclean_leader_election", t.Name, "config."+state.UncleanElection, "has "+state.UncleanElection+" = true",
+		"After a failure, a replica that lacks records can become leader. Those records are then lost."+howToTurnOff("unclean_leader_election"))
+}
+
+// howToTurnOff returns the last line of a warning that users often accept on purpose.
+func howToTurnOff(code string) string {
+	return fmt.Sprintf("\nTo turn off this warning: ignore_warning %q {}", code)
+}
+
+// isTestTopic reports whether one of the words in a topic's name is "test" or "tests".
+func isTestTopic(name string) bool {
+	words := strings.FieldsFunc(name, func(r rune) bool { return strings.ContainsRune(".-_", r) })
+	return slices.Contains(words, "test") || slices.Contains(words, "tests")
+}

@@ -1,0 +1,113 @@
+package findings
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/dustin/go-humanize/english"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file describes the parts of a cluster that could not be read, in the same words for every command.
+
+// Unread returns a warning for each cause for which parts of a cluster could not be read. The warning names the
+// parts, the brokers with their addresses, and what to try.
+func Unread(list []state.Unread) []diag.Diagnostic {
+	return lists.Map(unreadParts(list), func(f Finding) diag.Diagnostic { return f.Warning() })
+}
+
+// UnreadForPlan is like Unread for the parts of a snapshot that can matter to a plan.
+func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Finding {
+	revokes := slices.ContainsFunc(p.Access, func(a plans.AccessChange) bool { return takesAccess(a.Grants, a.Revocations) })
+	needsOffsets := revokes || (p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork)) ||
+		slices.ContainsFunc(p.Values, func(change plans.ValueChange) bool { return change.LosesData() }) ||
+		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return needsGroups(&change) })
+	unread := lists.Filter(s.UnexpectedUnread(), func(u state.Unread) bool {
+		switch u.What {
+		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas, state.PartACLs:
+			return false // The declarations that need these parts have their own errors.
+		case state.PartJournal:
+			return false // Package workflow warns of an unreadable journal.
+		case state.PartGroups:
+			return needsOffsets || len(p.Access) > 0
+		case state.PartGroupOffsets, state.PartOffsets:
+			return needsOffsets
+		default:
+			return u.What.ValueKind() == nil // The blocks of plain values have their own errors.
+		}
+	})
+	// A cluster that refuses to list its moves is probably a hosted one.
+	isDeniedMoves := func(u state.Unread) bool { return u.What == state.PartReassignments && u.Cause.IsDenial() }
+	found := unreadParts(lists.Filter(unread, isDeniedMoves))
+	for i := range found {
+		found[i].Detail += "\n" + plans.HostedAdvice + "."
+	}
+	return append(found, unreadParts(slices.DeleteFunc(unread, isDeniedMoves))...)
+}
+
+func unreadParts(list []state.Unread) []Finding {
+	type group struct {
+		cause  state.Cause
+		what   state.Part
+		reason string
+	}
+	groups := lists.GroupBy(list, func(u state.Unread) group {
+		// A broker that does not answer makes several parts unreadable, and they share one warning.
+		if u.Address != "" {
+			return group{cause: u.Cause}
+		}
+		return group{cause: u.Cause, what: u.What, reason: u.Reason}
+	})
+	return lists.Map(groups, func(same []state.Unread) Finding {
+		return Finding{Code: plans.Unread, Kind: Limitation, Summary: phrase.Safe("Cannot read " + partWords(same)), Detail: WhyUnread(same...)}
+	})
+}
+
+// WhyUnread returns the reasons of parts with the same cause, one per line, and what to try.
+func WhyUnread(same ...state.Unread) string {
+	const shownReasons = 6
+	reasons := lists.SortedUnique(lists.Map(same, func(u state.Unread) string { return u.Reason }))
+	advice := same[0].Cause.Advice()
+	if right, isMissing := same[0].MissingRight(); isMissing {
+		if len(same) > 1 {
+			right = right.OnAll()
+		}
+		advice = "Grant it:\n  " + right.GrantCommand("")
+	}
+	return phrase.Safe(strings.TrimSpace(phrase.Lines(reasons, shownReasons) + "\n" + advice))
+}
+
+// partWords names parts, such as "the configs and the log dirs of broker 3".
+func partWords(list []state.Unread) string {
+	var owners []string
+	// nouns has the names of the parts for each owner.
+	nouns := map[string][]string{}
+	for _, same := range lists.GroupBy(list, func(u state.Unread) state.Part { return u.What }) {
+		owner := ownerWords(same)
+		if !slices.Contains(owners, owner) {
+			owners = append(owners, owner)
+		}
+		nouns[owner] = append(nouns[owner], same[0].What.Noun())
+	}
+	return strings.Join(lists.Map(owners, func(owner string) string { return english.WordSeries(nouns[owner], "and") + owner }), ", and ")
+}
+
+// ownerWords says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole
+// cluster.
+func ownerWords(same []state.Unread) string {
+	names := slices.Compact(lists.Map(same, func(u state.Unread) string { return u.Name }))
+	switch kind := same[0].What.Of(); {
+	case kind == "" || names[0] == "":
+		return ""
+	case kind == "broker":
+		return " of " + phrase.Brokers(names)
+	default:
+		return " of " + phrase.NounAndList(kind, "%q", names)
+	}
+}

@@ -1,0 +1,104 @@
+package findings_test
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+func TestUnreadPartsWithTheSameCauseShareAWarning(t *testing.T) {
+	type parts = []state.Unread
+	silent := func(what state.Part, broker string) state.Unread {
+		return state.Unread{What: what, Name: broker, Reason: "no answer from " + broker, Cause: state.CauseSilent, Address: "kafka:9092"}
+	}
+	denied := func(what state.Part, name string) state.Unread {
+		return state.Unread{What: what, Name: name, Reason: "denied", Cause: state.CauseUnauthorized}
+	}
+	for _, test := range []struct {
+		unread          parts
+		summary, advice string
+	}{
+		{parts{silent(state.PartBrokerConfig, "3"), silent(state.PartLogDirs, "3")}, "the configs and the log dirs of broker 3", "Check the broker's log"},
+		{parts{silent(state.PartBrokerConfig, "2"), silent(state.PartLogDirs, "3")}, "the configs of broker 2, and the log dirs of broker 3", "from 2\nno answer from 3"},
+		{parts{denied(state.PartTopicConfig, "a")}, `the configs of topic "a"`, "Grant it:"},
+		{parts{denied(state.PartGroups, "")}, "the consumer groups", "Grant it:"},
+		{parts{denied(state.PartACLs, ""), denied(state.PartQuorum, "3")}, "the ACLs; the KRaft quorum", "Grant it:"},
+	} {
+		warnings := findings.Unread(test.unread)
+		summaries := lists.Map(warnings, func(d diag.Diagnostic) string { return strings.TrimPrefix(d.Summary, "Cannot read ") })
+		equal(t, strings.Join(summaries, "; "), test.summary)
+		expect(t, warnings[0].Detail, test.advice)
+	}
+}
+
+func TestAPlanWarnsOfUnreadOffsetsOnlyIfItNeedsThem(t *testing.T) {
+	changing := func(c plans.Change) plans.Plan { return plans.Plan{Changes: []plans.Change{c}} }
+	loss := plans.RecordLoss{{Rule: plans.LossUnknown}}
+	shorter := setting("a", state.RetentionMs, "1")
+	shorter.Config[0].SetLoss(loss)
+	read := []state.ACL{acl("User:a", state.OpRead, "a")}
+	byNetwork := &config.ClusterBalance{By: []config.Measure{config.ByNetwork}}
+	const both, groups = "Cannot read the consumer groups; Cannot read the offsets", "Cannot read the consumer groups"
+	for name, test := range map[string]struct {
+		plan    plans.Plan
+		balance *config.ClusterBalance
+		want    string
+	}{
+		"a deletion":            {plan: changing(deletion), want: both},
+		"more partitions":       {plan: changing(growth("a", 1, 2)), want: both},
+		"a shorter retention":   {plan: changing(shorter), want: both},
+		"other timestamps":      {plan: changing(setting("a", "message.timestamp.type", "LogAppendTime")), want: both},
+		"another config":        {plan: changing(setting("a", "segment.ms", day))},
+		"a new topic":           {plan: changing(plans.Change{Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}})},
+		"a shorter default":     {plan: plans.Plan{Values: []plans.ValueChange{{Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{Loss: loss}}}}}}}, want: both},
+		"a revocation":          {plan: plans.Plan{Access: []plans.AccessChange{{Revocations: read}}}, want: both},
+		"a grant":               {plan: plans.Plan{Access: []plans.AccessChange{{Grants: read}}}, want: groups},
+		"a balance of traffic":  {balance: byNetwork, want: both},
+		"it is not in the plan": {plan: plans.Plan{Scope: plans.Only("topic.a")}, balance: byNetwork},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := cluster()
+			s.Unread = []state.Unread{{What: state.PartGroups}, {What: state.PartOffsets}}
+			equal(t, each(findings.UnreadForPlan(&config.Desired{Balance: test.balance}, s, &test.plan), summary), test.want)
+		})
+	}
+}
+
+func TestOnlyDeniedMovesSuggestAHostedCluster(t *testing.T) {
+	for unread, want := range map[state.Unread]bool{
+		{What: state.PartReassignments, Cause: state.CauseRejected}: true,
+		{What: state.PartReassignments, Cause: state.CauseTimeout}:  false,
+		{What: state.PartLogDirs, Cause: state.CauseRejected}:       false,
+	} {
+		f := only(t, plans.Unread, findings.UnreadForPlan(&config.Desired{}, &state.Snapshot{Unread: []state.Unread{unread}}, &plans.Plan{}))
+		equal(t, strings.Contains(f.Detail, plans.HostedAdvice), want)
+		equal(t, f.Kind, findings.Limitation)
+	}
+}
+
+func TestUnreadPartsWithDifferentCausesGetTheirOwnWarnings(t *testing.T) {
+	for name, pair := range map[string][]state.Unread{
+		"the cause at an address": {{Address: "kafka:9092", Cause: state.CauseSilent}, {Address: "kafka:9093", Cause: state.CauseUnreachable}},
+		"the cause":               {{Cause: state.CauseTimeout}, {Cause: state.CauseUnauthorized}},
+		"the reason":              {{Reason: "one"}, {Reason: "another"}},
+	} {
+		pair[0].What, pair[0].Name = state.PartLogDirs, "1"
+		pair[1].What, pair[1].Name = state.PartLogDirs, "2"
+		if warnings := findings.Unread(pair); len(warnings) != 2 {
+			t.Errorf("%s differs, but the warnings are %+v", name, warnings)
+		}
+	}
+}
+
+func TestTheRightForSeveralUnreadTopicsIsGrantedOnAll(t *testing.T) {
+	a := state.Unread{What: state.PartTopicConfig, Name: "orders", Cause: state.CauseUnauthorized}
+	b := state.Unread{What: state.PartTopicConfig, Name: "fares", Cause: state.CauseUnauthorized}
+	expect(t, findings.WhyUnread(a), "orders")
+	expect(t, findings.WhyUnread(a, b), "--topic '*'")
+}

@@ -1,0 +1,111 @@
+package findings_test
+
+import (
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// committed returns a partition with the given range of offsets and the groups' committed offsets.
+func committed(earliest, latest int64, groups map[string]int64) state.Partition {
+	return state.Partition{Offsets: &state.Positions{Offsets: state.Offsets{Earliest: earliest, Latest: latest}, Committed: groups}}
+}
+
+func TestTheGroupsOfATopic(t *testing.T) {
+	type at = map[string]int64
+	type groups = []findings.Group
+	for name, test := range map[string]struct {
+		topic state.Topic
+		want  groups
+	}{
+		"offsets not read":       {topicWith("", state.Partition{}), nil},
+		"groups not read":        {topicWith("", committed(0, 9, nil), committed(0, 9, at{})), nil},
+		"none":                   {topicWith("", committed(0, 9, at{})), groups{}},
+		"some partitions unread": {topicWith("", state.Partition{}, committed(0, 9, at{"g": 5})), groups{{"g", 4}}},
+		"lags add up":            {topicWith("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{"g", 6}}},
+		"deleted records":        {topicWith("", committed(6, 9, at{"g": 2})), groups{{"g", 3}}},
+		"past the end":           {topicWith("", committed(0, 9, at{"g": 12})), groups{{"g", 0}}},
+		"by lag, then by name":   {topicWith("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})), groups{{"c", 8}, {"a", 1}, {"b", 1}}},
+	} {
+		t.Run(name, func(t *testing.T) { equal(t, findings.UsersOf(&test.topic).Groups, test.want) })
+	}
+}
+
+func TestTheRatesOfPartitionsAddUp(t *testing.T) {
+	rough := func(n int64) state.Rate { return state.Rate{BytesPerSecond: n, Known: true, Approximate: true} }
+	for _, test := range []struct{ a, b, sum state.Rate }{
+		{state.KnownRate(2), state.KnownRate(3), state.KnownRate(5)},
+		{state.Rate{}, state.KnownRate(3), state.Rate{BytesPerSecond: 3}},
+		{state.KnownRate(2), state.Rate{}, state.Rate{BytesPerSecond: 2}},
+		{rough(2), state.KnownRate(3), rough(5)},
+		{state.KnownRate(2), rough(3), rough(5)},
+	} {
+		writes := topicWith("", state.Partition{WriteRate: test.a}, state.Partition{WriteRate: test.b})
+		equal(t, findings.UsersOf(&writes), findings.Users{Writes: test.sum})
+		reads := topicWith("", state.Partition{ReadRate: test.a}, state.Partition{ReadRate: test.b})
+		equal(t, findings.UsersOf(&reads), findings.Users{Reads: test.sum})
+	}
+}
+
+func TestWhoIsAllowedToReadATopic(t *testing.T) {
+	read := acl("User:a", state.OpRead, "fares")
+	all := acl("User:a", state.OpAll, "*")
+	group := read
+	group.Kind = state.OnGroup
+	a, nobody := []string{"User:a"}, []string{}
+	for name, test := range map[string]struct {
+		acls []state.ACL
+		want []string
+	}{
+		"sorted, each once":    {[]state.ACL{acl("User:b", state.OpRead, "fares"), read, acl("User:b", state.OpRead, "f*")}, []string{"User:a", "User:b"}},
+		"everything":           {[]state.ACL{all}, a},
+		"other topics":         {[]state.ACL{acl("User:a", state.OpRead, "t*"), acl("User:a", state.OpRead, "trips")}, nobody},
+		"a group of that name": {[]state.ACL{group}, nobody},
+		"another operation":    {[]state.ACL{acl("User:a", state.OpWrite, "fares")}, nobody},
+		"an exception":         {[]state.ACL{all, deny(read)}, nobody},
+		"denied by prefix":     {[]state.ACL{read, deny(acl("User:*", state.OpRead, "f*"))}, nobody},
+		"denied to another":    {[]state.ACL{read, deny(acl("User:b", state.OpRead, "fares"))}, a},
+		"denied from one host": {[]state.ACL{read, deny(from("10.0.0.1", read))}, a},
+		"denied from its host": {[]state.ACL{from("10.0.0.1", read), deny(from("10.0.0.1", read))}, nobody},
+	} {
+		t.Run(name, func(t *testing.T) {
+			equal(t, findings.NewPermissions(test.acls).Allowed(state.OpRead, "fares"), test.want)
+		})
+	}
+}
+
+func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
+	six := map[string]int64{"a": 1, "b": 1, "c": 1, "d": 1, "e": 0, "f": 1}
+	const behind = " (0 records behind)"
+	for _, test := range []struct {
+		p    state.Partition
+		acls []state.ACL
+		want string
+	}{
+		{p: state.Partition{WriteRate: state.KnownRate(1)}, want: "Producers write 1 B/s."},
+		{p: state.Partition{ReadRate: state.KnownRate(1)}, want: "Consumers read 1 B/s."},
+		{p: committed(0, 1, map[string]int64{"g": 1}), want: `Consumer groups: "g"` + behind + "."},
+		{p: committed(0, 1, six), want: `Consumer groups: "e" (1 record behind), "a"` + behind + `, "b"` + behind + `, "c"` + behind + `, "d"` + behind + " and 1 more."},
+		{acls: []state.ACL{acl("User:w", state.OpWrite, "a")}, want: `Allowed to write: "User:w".`},
+		{acls: []state.ACL{acl("User:r", state.OpRead, "a")}, want: `Allowed to read: "User:r".`},
+		{acls: []state.ACL{acl("User:r", state.OpRead, "a"), acl("User:s", state.OpRead, "a")}, want: `Allowed to read: "User:r", "User:s".`},
+	} {
+		d := granting(config.Desired{Absent: []config.AbsentTopic{{Name: "a", Source: line(7)}, {Name: "b", Source: line(8)}}}, test.acls...)
+		f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(topicWith("", test.p)), cluster(), deletion))
+		expectLocation(t, f, findings.Risky, "topic.a", line(7))
+		equal(t, f.Detail, test.want+" Stop or move these clients first.")
+	}
+}
+
+func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
+	list := ids{1, 2, 3}
+	before := cluster(withWriteRate(topic("a", "", list), 5), topic("b", "", list), withWriteRate(topic("c", "", list), 7))
+	after := cluster(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
+	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
+	f := only(t, "grown_topic_in_use", findingsOfChanges(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
+	expectLocation(t, f, findings.Risky, "topic.c", line(2))
+	equal(t, f.Detail, "Producers write 7 B/s.")
+}

@@ -1,0 +1,105 @@
+package findings
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the mistakes in quotas and broker defaults that Kafka accepts without an error.
+
+// ineffectiveQuotas names the quotas that limit no client: those that another quota hides, and those for a user
+// named "User:…". Both mistakes were reproduced on Kafka 4.3. The rule reports nothing unless the
+// configuration declares a quota.
+func ineffectiveQuotas(c *cluster) (found []Finding) {
+	quotas := map[state.Entity]map[string]string{}
+	for _, b := range c.config.Values {
+		if b.Kind() == state.Quotas {
+			quotas[b.Entity] = b.Values
+		}
+	}
+	if len(quotas) == 0 {
+		return nil
+	}
+	for _, e := range c.snapshot.Entities(state.Quotas) {
+		if _, isDeclared := quotas[e]; !isDeclared {
+			quotas[e], _ = c.snapshot.ValuesOf(e)
+		}
+	}
+	for _, e := range slices.SortedFunc(maps.Keys(quotas), state.Entity.Compare) {
+		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
+			found = append(found, c.ineffectiveValue("quota_without_user", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
+				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
+		}
+		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {
+			first := overridingQuotas(e)
+			i := slices.IndexFunc(first, func(other state.Entity) bool { return quotas[other][key] != "" })
+			if i < 0 {
+				continue
+			}
+			f := c.ineffectiveValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
+				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
+					"Remove one of the two, or give this one both a principal and a client_id.", first[i].Words()))
+			if hider := c.config.ValueBlock(first[i]); hider != nil && c.config.ValueBlock(e) == nil {
+				f.Address, f.Source = plans.EntityAddress(hider.Entity), hider.At(key)
+			}
+			found = append(found, f)
+		}
+	}
+	return found
+}
+
+// overridingQuotas returns the quotas that match all clients of a quota, and that Kafka prefers to it (KIP-55).
+func overridingQuotas(e state.Entity) []state.Entity {
+	q := state.ParseQuotaEntity(e.Name)
+	user, hasUser := q[state.QuotaPrincipal]
+	client, hasClient := q[state.QuotaClientID]
+	var before []state.QuotaEntity
+	switch {
+	case hasUser && !hasClient:
+		before = []state.QuotaEntity{{state.QuotaPrincipal: user, state.QuotaClientID: nil}}
+	case hasClient && !hasUser:
+		before = []state.QuotaEntity{
+			{state.QuotaPrincipal: nil, state.QuotaClientID: client},
+			{state.QuotaPrincipal: nil, state.QuotaClientID: nil},
+			{state.QuotaPrincipal: nil},
+		}
+	}
+	return lists.Map(before, func(other state.QuotaEntity) state.Entity { return state.Entity{Block: e.Block, Name: other.String()} })
+}
+
+// hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has its
+// own value. This precedence comes from Kafka's source, and was not tested.
+func hiddenDefaults(c *cluster) (found []Finding) {
+	b := c.config.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
+	if b == nil {
+		return nil
+	}
+	for _, key := range slices.Sorted(maps.Keys(b.Values)) {
+		hiding := lists.Filter(c.snapshot.Brokers, func(broker state.Broker) bool { return broker.Config[key].Source == state.SourceBroker })
+		if len(hiding) == 0 {
+			continue
+		}
+		ids := lists.Map(hiding, func(broker state.Broker) state.BrokerID { return broker.ID })
+		found = append(found, c.ineffectiveValue("default_hidden", b.Entity, key, fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids)),
+			fmt.Sprintf("Broker %d has its own value, %s. To remove it: "+
+				"kafka-configs --bootstrap-server HOST:PORT --alter --broker %[1]d --delete-config %[3]s",
+				ids[0], plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value)), key)))
+	}
+	return found
+}
+
+// ineffectiveValue returns an Ineffective finding that points to a key of a quota or of the broker defaults.
+func (c *cluster) ineffectiveValue(code string, e state.Entity, key, summary, detail string) Finding {
+	f := Finding{Code: code, Kind: Ineffective, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
+	if b := c.config.ValueBlock(e); b != nil {
+		f.Source = b.At(key)
+	}
+	return f
+}

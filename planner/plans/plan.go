@@ -1,0 +1,233 @@
+package plans
+
+import (
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/state"
+)
+
+// These constants identify the format of the plan documents that this build writes.
+//
+// Version is for other programs that read plans. It changes if a field is removed or gets another
+// meaning. Revision is for ballast itself, which applies only plans of its own revision. It changes
+// if the digest or the order of steps is computed differently.
+//
+// Decode verifies the checksum of a saved plan by encoding the plan again. So a new field must have
+// omitempty, or else it needs a new revision.
+const (
+	Format   = "ballast-plan"
+	Version  = 1
+	Revision = 1
+)
+
+// Plan is the plan document, which `ballast plan -out` and `-json` write. It is complete in itself:
+// views and apply read nothing else from the planner. docs/schemas/plan.schema.json describes its JSON.
+type Plan struct {
+	Format   string `json:"format"`
+	Version  int    `json:"version"`
+	Revision int    `json:"revision"`
+	// Tool names the program that made the plan, such as "ballast 0.1.0".
+	Tool string `json:"tool"`
+	// Digest identifies what apply would do. The function Digest computes it.
+	Digest string `json:"digest"`
+	// Errored is true if Diagnostics has an error. Apply then refuses the plan, unless LeftOut is
+	// set.
+	Errored    bool       `json:"errored"`
+	Cluster    Cluster    `json:"cluster"`
+	Config     ConfigRef  `json:"config"`
+	Summary    Summary    `json:"summary"`
+	Optimality Optimality `json:"optimality"`
+	// Balance is nil unless the scope has a balance block.
+	Balance *Balance `json:"balance,omitempty"`
+	// Changes has one entry per topic that changes, sorted by name.
+	Changes []Change       `json:"changes"`
+	Access  []AccessChange `json:"access,omitempty"`
+	// Values has the changes of quotas and broker defaults, sorted by entity.
+	Values           []ValueChange     `json:"values,omitempty"`
+	TemporaryMinISRs []TemporaryMinISR `json:"min_isr_holds,omitempty"`
+	// LogDirMoves is sorted by broker and partition.
+	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
+	InFlight    []InFlight   `json:"in_flight"`
+	Brokers     []Broker     `json:"brokers"`
+	// Takeover is nil if fewer than two brokers are alive.
+	Takeover *Takeover `json:"takeover,omitempty"`
+	// WhatIf lists the brokers that do not exist yet, but that -what-if takes as new and empty. A
+	// plan with such brokers cannot be applied.
+	WhatIf []state.BrokerID `json:"what_if,omitempty"`
+	// Targets has the values of the -target flags.
+	Targets []string `json:"targets,omitempty"`
+	Scope   Scope    `json:"scope,omitzero"`
+	// LeftOut lists the teams whose files have errors, if the plan has no other errors. The plan changes
+	// nothing that belongs to these teams, so it can still be applied for the others.
+	LeftOut []Address `json:"left_out,omitempty"`
+	Outside Outside   `json:"outside_scope,omitzero"`
+	// Review is nil unless the plan was made with -base.
+	Review      *Review           `json:"review,omitempty"`
+	Steps       []Step            `json:"steps"`
+	Estimate    Estimate          `json:"estimate"`
+	Apply       config.Apply      `json:"apply"`
+	Journal     config.Journal    `json:"journal"`
+	Diagnostics []diag.Diagnostic `json:"diagnostics"`
+	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
+	// from Diagnostics.
+	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
+	// IgnoredByTopic has the same codes for each topic that inherits a changed broker default. Such a
+	// topic can lack a Change whose Risks would keep them for policies.
+	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
+	Assumptions    Assumptions         `json:"bound"`
+	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
+	// the text that it has hashed.
+	Checksum string `json:"checksum"`
+}
+
+// Cluster is the cluster that the plan was made from.
+type Cluster struct {
+	ID   string `json:"id"`
+	Name string `json:"name"`
+	// TakenAt is the time of the snapshot, in the format of RFC 3339.
+	TakenAt string `json:"taken_at"`
+}
+
+// ConfigRef is the configuration that the plan was made from.
+type ConfigRef struct {
+	Digest string   `json:"digest"`
+	Files  []string `json:"files"`
+}
+
+// Optimality compares the work of the plan with the least that any plan needs.
+type Optimality struct {
+	ReplicaCopies BoundedCount `json:"replica_copies"`
+	LeaderMoves   BoundedCount `json:"leader_moves"`
+}
+
+// BoundedCount is a number in the plan, together with a proven minimum that no plan can go below.
+type BoundedCount struct {
+	Planned    int `json:"planned"`
+	LowerBound int `json:"lower_bound"`
+}
+
+// InFlight is a reassignment that was already running when the plan was made.
+type InFlight struct {
+	Topic     string           `json:"topic"`
+	Partition int32            `json:"partition"`
+	Target    []state.BrokerID `json:"target"`
+	Adding    []state.BrokerID `json:"adding"`
+	Removing  []state.BrokerID `json:"removing,omitempty"`
+	// Ours is true if the journal shows that ballast started the reassignment.
+	Ours bool `json:"ours"`
+	// Wanted is true if the reassignment ends with the planned replicas. Apply then waits
+	// for it and submits nothing.
+	Wanted bool `json:"wanted,omitempty"`
+	// Cause is set if Wanted is true. It is the address of the declaration that asks for these replicas.
+	Cause Address `json:"cause,omitempty"`
+}
+
+// Broker shows how the plan affects one broker. It has the load before the plan, at its highest
+// point during apply, and after the plan.
+type Broker struct {
+	ID   state.BrokerID `json:"id"`
+	Rack string         `json:"rack,omitempty"`
+	Site string         `json:"site,omitempty"`
+	// Drains is true if all replicas must leave the broker.
+	Drains bool `json:"drains,omitempty"`
+	// Cordons is true if apply cordons the broker (KIP-1066), and false if apply removes the cordon.
+	// It is nil if the cordon stays as it is.
+	Cordons  *bool `json:"cordons,omitempty"`
+	Before   Load  `json:"before"`
+	Peak     Load  `json:"peak"`
+	After    Load  `json:"after"`
+	BytesIn  int64 `json:"bytes_in"`
+	BytesOut int64 `json:"bytes_out"`
+	// LogDirs is set only if the broker has several log dirs, or if one of them is drained.
+	LogDirs []LogDir `json:"log_dirs,omitempty"`
+}
+
+// Load is what a broker holds. Leaders counts preferred leaders. Bytes leaves out replicas of
+// unknown size.
+type Load struct {
+	Replicas int   `json:"replicas"`
+	Leaders  int   `json:"leaders"`
+	Bytes    int64 `json:"bytes"`
+	state.Usage
+}
+
+// Takeover describes what happens if any one broker, rack or site fails.
+type Takeover struct {
+	// MostLeadersAfter is the most partitions that a broker would lead after another broker fails,
+	// once the plan is applied. MostLeadersBefore is the same number without the plan.
+	MostLeadersAfter  int `json:"most_leaders_after"`
+	MostLeadersBefore int `json:"most_leaders_before"`
+	// WorstBroker is the broker whose failure results in MostLeadersAfter.
+	WorstBroker state.BrokerID `json:"worst_broker"`
+	// BrokerLoss, RackLoss and SiteLoss are the worst failures of each kind, once the plan is
+	// applied. RackLoss is nil with fewer than two racks, and SiteLoss with fewer than two sites.
+	BrokerLoss *FailureImpact `json:"broker_loss"`
+	RackLoss   *FailureImpact `json:"rack_loss,omitempty"`
+	SiteLoss   *FailureImpact `json:"site_loss,omitempty"`
+	// TrafficBefore and TrafficAfter name the brokers that would send the most after a failure,
+	// without and with the plan. They are nil if the traffic of a partition is unknown.
+	TrafficBefore *state.Failover `json:"traffic_before,omitempty"`
+	TrafficAfter  *state.Failover `json:"traffic_after,omitempty"`
+}
+
+// FailureImpact is the damage that the failure of one broker, rack or site does. Exactly one of
+// Broker, Rack and Site says what fails.
+type FailureImpact struct {
+	Broker *state.BrokerID `json:"broker,omitempty"`
+	Rack   string          `json:"rack,omitempty"`
+	Site   string          `json:"site,omitempty"`
+	// Offline counts the partitions that have no in-sync replica left.
+	Offline int `json:"offline"`
+	// Partitions names the first few offline partitions, such as "orders-0".
+	Partitions []string `json:"partitions,omitempty"`
+	// BelowMinISR counts the partitions that stay online, but refuse writes with acks=all.
+	BelowMinISR int `json:"below_min_isr"`
+}
+
+// Estimate says how much apply copies, and how long that takes at the planned throttle. Bytes and
+// Seconds leave out partitions of unknown size, so they are minimums if UnknownSizes is not 0.
+type Estimate struct {
+	Bytes   int64 `json:"bytes"`
+	Seconds int64 `json:"seconds"`
+	// RestoredSeconds is the time until all replicas of dead brokers are rebuilt on other brokers.
+	RestoredSeconds  int64           `json:"restored_seconds,omitempty"`
+	BottleneckBroker *state.BrokerID `json:"bottleneck_broker,omitempty"`
+	// WriteRate is the measured rate at which producers write to the copied partitions, in bytes per
+	// second.
+	WriteRate int64 `json:"write_bytes_per_second,omitempty"`
+	// UnknownSizes counts the copied partitions whose size is unknown.
+	UnknownSizes int `json:"unknown_sizes,omitempty"`
+}
+
+// Assumptions is the state of the cluster that the plan relies on, but that its changes do not
+// show. Stale compares it with the live cluster.
+type Assumptions struct {
+	Brokers []AssumedBroker `json:"brokers"`
+	// Overrides has the config overrides of each changed topic, by topic and key. It leaves out the
+	// keys that ballast does not manage (see topicconfig.IsForeignKey). A topic is missing if its
+	// configs could not be read.
+	Overrides map[string]map[string]string `json:"overrides"`
+	// Ignored has the ignore_config patterns of each changed topic.
+	Ignored map[string][]string `json:"ignored,omitempty"`
+}
+
+// AssumedBroker is a broker that was registered when the plan was made, with its rack.
+type AssumedBroker struct {
+	ID   state.BrokerID `json:"id"`
+	Rack string         `json:"rack,omitempty"`
+}
+
+// Drains returns the addresses of the brokers that the plan empties.
+func (p *Plan) Drains() []Address {
+	var drains []Address
+	for i := range p.Brokers {
+		if p.Brokers[i].Drains {
+			drains = append(drains, BrokerAddress(p.Brokers[i].ID))
+		}
+	}
+	return drains
+}
+
+// Hosted reports whether the plan changes topics in a cluster that places replicas itself. It is
+// false for any plan that changes no topic.
+func (p *Plan) Hosted() bool { return len(p.Changes) > 0 && p.Changes[0].Hosted }

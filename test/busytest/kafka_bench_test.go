@@ -1,0 +1,384 @@
+package busytest
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+	"ballast/test/wait"
+)
+
+var (
+	picture = flag.String("picture", "", "draw the write delay of the drain, with and without the gate, into this SVG file")
+	verbose = flag.Bool("output", false, "print the output of apply, and the write delay of each second")
+)
+
+const (
+	// goodput is the fraction of a link that carries data, after the headers of TCP, IP and Ethernet.
+	goodput = 0.956
+	// load is the producers' rate in bytes per second. With replication and the consumer, it uses about a
+	// third of a link of 8 MB/s.
+	load = 3.2 * mb
+
+	calmBefore = 10 * time.Second
+	// doubleAfter is the time from the first move until the producers double their rate.
+	doubleAfter  = 20 * time.Second
+	recoveryTime = 15 * time.Second
+	// watchDoubled is how long the run continues after that. The links are then too full to wait for its end.
+	watchDoubled = 45 * time.Second
+
+	mostMedian = 150 * time.Millisecond
+
+	gateOff = `max_write_delay = "none"`
+)
+
+// network describes the brokers' network links. config has the broker settings for the size of replica
+// fetches.
+type network struct {
+	// link is the speed of each link in bytes per second.
+	link   int64
+	config map[string]string
+}
+
+var (
+	// smallFetches has fetches of an eighth of Kafka's default size. Its links of 8 MB/s therefore have the
+	// timing of links of 64 MB/s with default fetches.
+	smallFetches   = network{8 * mb, map[string]string{"replica.fetch.max.bytes": "131072", "replica.fetch.response.max.bytes": "1310720"}}
+	defaultFetches = network{link: 20 * mb}
+	fastLinks      = network{link: 100 * mb}
+)
+
+// scenario describes one benchmark run. It moves a quarter of the replicas of 32 partitions off broker 4, or
+// onto it.
+type scenario struct {
+	network
+	partitionBytes int64
+	// If newBroker is true, broker 4 starts empty and gets its share. Otherwise it is drained.
+	newBroker bool
+	// settings is the body of the apply block.
+	settings string
+
+	// during starts a disturbance once the first partition moves, and can kill the run. It can be nil.
+	during func(c *cluster, clients *clients, kill func()) (stop func())
+}
+
+// outcome is the result of a scenario. p50 and p99 are percentiles of the write delay during the moves.
+type outcome struct {
+	*clients
+	// seconds is the time from the first move to the last.
+	seconds float64
+	// allowed is the shortest time in which the links could carry the copies, in seconds.
+	allowed  float64
+	p50, p99 time.Duration
+}
+
+// BenchmarkKafkaBehindLinks prints the producers' write delay while ballast copies 360 MB over links
+// that are much slower than its default throttle. The "gate" runs use max_write_delay, and fail if they
+// exceed the limits. The "fixed" runs turn it off, for comparison.
+//
+//	make bench-kafka PICTURE=docs/images/write-delay.svg
+func BenchmarkKafkaBehindLinks(b *testing.B) {
+	const mostRatio, mostP99 = 2.3, time.Second
+	drained := scenario{network: smallFetches, partitionBytes: 15 * mb}
+	var gate, fixed outcome
+	b.Run("drain/gate", func(b *testing.B) {
+		gate = drained.run(b)
+		gate.check(b, mostRatio, mostP99)
+	})
+	b.Run("drain/fixed", func(b *testing.B) { fixed = drained.with(gateOff).run(b) })
+	grown := drained
+	grown.newBroker = true
+	b.Run("new-broker/gate", func(b *testing.B) { grown.run(b).check(b, mostRatio, mostP99) })
+	b.Run("new-broker/fixed", func(b *testing.B) { grown.with(gateOff).run(b) })
+	doubled := drained
+	doubled.during = doubleProducers
+	b.Run("producers-double/gate", func(b *testing.B) {
+		if p50 := doubled.run(b).reportDoubled(b); p50 > mostMedian {
+			b.Errorf("the median write took %s; the limit is %s", p50, mostMedian)
+		}
+	})
+	b.Run("producers-double/fixed", func(b *testing.B) { doubled.with(gateOff).run(b).reportDoubled(b) })
+	if *picture == "" {
+		return
+	}
+	if gate.clients == nil || fixed.clients == nil {
+		b.Fatal("the picture needs both runs of the drain")
+	}
+	if err := os.WriteFile(*picture, draw(gate.clients, fixed.clients), 0o644); err != nil {
+		b.Fatal(err)
+	}
+}
+
+// BenchmarkKafkaWithDefaultFetches drains 900 MB three times with the gate, and once with each of three fixed
+// throttles. It prints the median drain beside the fastest throttle that keeps the same limits.
+func BenchmarkKafkaWithDefaultFetches(b *testing.B) {
+	const mostRatio, mostP99 = 4.5, 1200 * time.Millisecond
+	s := scenario{network: defaultFetches, partitionBytes: 37.5 * mb}
+	var drains []outcome
+	for i := range 3 {
+		b.Run(fmt.Sprint("gate-", i+1), func(b *testing.B) {
+			o := s.run(b)
+			o.check(b, mostRatio, mostP99)
+			drains = append(drains, o)
+		})
+	}
+	best := "none keeps the limits"
+	for _, throttle := range []string{"4MB", "5.5MB", "7MB"} {
+		b.Run("fixed-"+throttle, func(b *testing.B) {
+			if o := s.with(gateOff + fmt.Sprintf("\nthrottle = \"%s/s\"", throttle)).run(b); o.p50 <= mostMedian && o.p99 <= mostP99 {
+				best = fmt.Sprintf("%s/s, %s", throttle, o)
+			}
+		})
+	}
+	if slices.SortFunc(drains, func(x, y outcome) int { return cmp.Compare(x.seconds, y.seconds) }); len(drains) > 0 {
+		fmt.Printf("The median drain: %s\nThe best fixed throttle: %s\n", drains[len(drains)/2], best)
+	}
+}
+
+// BenchmarkKafkaBesideAStutteringBroker drains 1 GB twice: with healthy brokers, and while one of the
+// receivers is paused for more than half of the time.
+func BenchmarkKafkaBesideAStutteringBroker(b *testing.B) {
+	const mostRatio = 3
+	s := scenario{network: fastLinks, partitionBytes: 42 * mb}
+	var healthy outcome
+	b.Run("healthy", func(b *testing.B) { healthy = s.run(b) })
+	s.during = stutter
+	b.Run("stuttering", func(b *testing.B) {
+		if o := s.run(b); healthy.seconds > 0 && o.seconds > mostRatio*healthy.seconds {
+			b.Errorf("it took %.1f times as long; the limit is %d", o.seconds/healthy.seconds, mostRatio)
+		}
+	})
+}
+
+// BenchmarkKafkaComesToRest drains for more than ten minutes, and counts how often the throttles of
+// each broker change. It needs 35 GB of disk space.
+func BenchmarkKafkaComesToRest(b *testing.B) {
+	const firstMinutes, leastMinutes, mostWrites = 2, 10, 4
+	var changes map[int32][]time.Time
+	s := scenario{network: smallFetches, partitionBytes: 220 * mb}
+	s.during = func(c *cluster, _ *clients, _ func()) func() {
+		stop := c.watchThrottles()
+		return func() { changes = stop() }
+	}
+	o := s.run(b)
+	o.check(b, 2.3, time.Second)
+	if o.seconds < 60*leastMinutes {
+		b.Errorf("the drain took only %.0f s", o.seconds)
+	}
+	most := 0
+	for _, id := range slices.Sorted(maps.Keys(changes)) {
+		perMinute := make([]int, int(o.seconds/60)+1)
+		for _, at := range changes[id] {
+			perMinute[min(max(int(at.Sub(o.moving().from).Minutes()), 0), len(perMinute)-1)]++
+		}
+		fmt.Printf("Writes to broker %d in each minute: %v\n", id, perMinute)
+		most = max(most, slices.Max(perMinute[min(firstMinutes, len(perMinute)-1):]))
+	}
+	b.ReportMetric(float64(most), "most-writes/min")
+	if most > mostWrites {
+		b.Errorf("%d writes in a minute; the limit is %d", most, mostWrites)
+	}
+}
+
+func (s scenario) with(settings string) scenario {
+	s.settings = settings
+	return s
+}
+
+// run starts a cluster, applies the change, and reports the write delay during the copies.
+func (s scenario) run(b *testing.B) outcome {
+	c := newCluster(b, realkafka.Options{Links: true, Config: s.config})
+	var sizes []int64
+	for p := range int64(32) {
+		sizes = append(sizes, s.partitionBytes*(70+10*(p%7))/100)
+	}
+	before, after, change := int32(4), 3.0, drain
+	if s.newBroker {
+		before, after, change = 3, 4, `balance { by = ["disk", "replicas", "leaders"] }`
+	}
+	c.create(before, sizes)
+	c.must(c.LimitLinks(s.link))
+	c.declare(change, "apply {", s.settings, "}")
+	o := outcome{clients: c.startClients(load, 2)}
+	time.Sleep(calmBefore)
+	o.allowed = c.mostReceived() / (goodput*float64(s.link) - load*replicas/after)
+	s.apply(c, o.clients)
+	o.stop()
+	for _, w := range o.writes {
+		if w.err != nil {
+			b.Fatalf("a write failed: %v", w.err)
+		}
+	}
+	during := o.moving()
+	o.seconds = during.to.Sub(during.from).Seconds()
+	o.p50, o.p99 = o.percentile(during, 50), o.percentile(during, 99)
+	o.report(b)
+	return o
+}
+
+// mostReceived returns the most bytes that the plan copies to one broker.
+func (c *cluster) mostReceived() (most float64) {
+	out, err := c.ballast(c.Context(), "plan", "-json", "-traffic", "none").Output()
+	c.must(err)
+	var plan struct {
+		Brokers []struct {
+			BytesIn float64 `json:"bytes_in"`
+		}
+	}
+	c.must(json.Unmarshal(out, &plan))
+	for _, b := range plan.Brokers {
+		most = max(most, b.BytesIn)
+	}
+	return most
+}
+
+func (s scenario) apply(c *cluster, clients *clients) {
+	limited, cancel := context.WithTimeout(c.Context(), 20*time.Minute)
+	defer cancel()
+	ctx, kill := context.WithCancel(limited)
+	defer kill()
+	apply := c.start(ctx, "apply", "-auto-approve")
+	if s.during != nil {
+		wait.Until(c, "a partition moves", func() bool { return !clients.moving().from.IsZero() || apply.ended() })
+		defer s.during(c, clients, kill)()
+	}
+	if err := apply.wait(); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+		c.Error(err)
+	}
+	if *verbose {
+		fmt.Printf("%s\n", apply.output)
+	}
+}
+
+// doubleProducers doubles the load during the copies, and kills the run some time later.
+func doubleProducers(_ *cluster, clients *clients, kill func()) (stop func()) {
+	double, end := time.AfterFunc(doubleAfter, clients.double), time.AfterFunc(doubleAfter+watchDoubled, kill)
+	return func() {
+		double.Stop()
+		end.Stop()
+	}
+}
+
+// stutter pauses broker 2 for 0.4 s of every 0.7 s, starting three seconds after the first move.
+func stutter(c *cluster, _ *clients, _ func()) (stop func()) {
+	ctx, cancel := context.WithCancel(c.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for time.Sleep(3 * time.Second); ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
+			paused := c.Pause(2)
+			time.Sleep(400 * time.Millisecond)
+			if err := errors.Join(paused, c.Resume(2)); err != nil {
+				c.Error(err)
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// watchThrottles reads the throttle rates of all brokers four times per second. stop returns the times at
+// which each broker showed a new rate. The removal of a throttle does not count.
+func (c *cluster) watchThrottles() (stop func() map[int32][]time.Time) {
+	ctx, cancel := context.WithCancel(c.Context())
+	client := c.client()
+	request := kmsg.NewPtrDescribeConfigsRequest()
+	for _, id := range c.Brokers() {
+		request.Resources = append(request.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: kmsg.ConfigResourceTypeBroker,
+			ResourceName: fmt.Sprint(id),
+			ConfigNames:  []string{state.LeaderRate, state.FollowerRate},
+		})
+	}
+	changes := map[int32][]time.Time{}
+	last := map[[2]string]string{}
+	var running sync.WaitGroup
+	running.Go(func() {
+		for tick := time.Tick(250 * time.Millisecond); ctx.Err() == nil; <-tick {
+			response, err := request.RequestWith(ctx, client)
+			if err != nil {
+				continue
+			}
+			for _, r := range response.Resources {
+				hasChanged := false
+				for _, rate := range r.Configs {
+					if key := [2]string{r.ResourceName, rate.Name}; rate.Source == kmsg.ConfigSourceDynamicBrokerConfig && *rate.Value != last[key] {
+						last[key], hasChanged = *rate.Value, true
+					}
+				}
+				if id, _ := strconv.Atoi(r.ResourceName); hasChanged {
+					changes[int32(id)] = append(changes[int32(id)], time.Now())
+				}
+			}
+		}
+	})
+	return func() map[int32][]time.Time {
+		cancel()
+		running.Wait()
+		return changes
+	}
+}
+
+func (o outcome) String() string {
+	return fmt.Sprintf("%.0f s, %.1f times what the links allow, write p50 %.0f ms, p99 %.0f ms", o.seconds, o.seconds/o.allowed, millis(o.p50), millis(o.p99))
+}
+
+func (o outcome) report(b *testing.B) {
+	began := o.moving().from
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(millis(o.percentile(span{began.Add(-calmBefore), began}, 50)), "p50-ms-before")
+	b.ReportMetric(o.seconds, "s")
+	b.ReportMetric(o.seconds/o.allowed, "times-what-links-allow")
+	b.ReportMetric(millis(o.p50), "p50-ms")
+	b.ReportMetric(millis(o.p99), "p99-ms")
+	if *verbose {
+		fmt.Println("The median of each second, in ms:", o.medians())
+	}
+}
+
+// check fails if the copies took more than mostRatio times what the links allow, or if writes were too slow.
+func (o outcome) check(b *testing.B, mostRatio float64, mostP99 time.Duration) {
+	if o.seconds > mostRatio*o.allowed || o.p50 > mostMedian || o.p99 > mostP99 {
+		b.Errorf("%s; the limits are %g times, %s and %s", o, mostRatio, mostMedian, mostP99)
+	}
+}
+
+// reportDoubled reports the write delay with doubled producers, and returns its median. It skips the first
+// recoveryTime after the doubling.
+func (o outcome) reportDoubled(b *testing.B) time.Duration {
+	during := o.moving()
+	during.from = during.from.Add(doubleAfter + recoveryTime)
+	if !during.from.Before(during.to) {
+		b.Fatal("the copy ended too early to judge the doubling")
+	}
+	b.ReportMetric(millis(o.percentile(during, 50)), "p50-ms-doubled")
+	b.ReportMetric(millis(o.percentile(during, 99)), "p99-ms-doubled")
+	return o.percentile(during, 50)
+}
+
+// medians returns the median write delay of each second in ms. It covers the copies, and calmBefore ahead of
+// them.
+func (cs *clients) medians() (out []float64) {
+	during := cs.moving()
+	for at := during.from.Add(-calmBefore); at.Before(during.to); at = at.Add(time.Second) {
+		out = append(out, millis(cs.percentile(span{at, at.Add(time.Second)}, 50)))
+	}
+	return out
+}
+
+func millis(d time.Duration) float64 { return float64(d.Milliseconds()) }

@@ -1,0 +1,110 @@
+package checker
+
+import (
+	"slices"
+
+	"ballast/state"
+)
+
+// plan is the part of a plan document that the checker reads; docs/schemas/plan.schema.json describes the fields. The
+// checker declares its own types, so that it does not depend on package plans.
+type plan struct {
+	Targets []string
+	Changes []change
+	Steps   []step
+	Values  []struct {
+		state.Entity
+		AllowDataLoss bool `json:"allow_data_loss"`
+		Values        []struct{ Losses []struct{ Topics []string } }
+	}
+	Brokers []struct {
+		ID      state.BrokerID
+		Cordons *bool
+	}
+	LogDirMoves []struct {
+		state.TopicPartition
+		Broker   state.BrokerID
+		From, To string
+	} `json:"log_dir_moves"`
+	TemporaryMinISRs []struct {
+		Topic string
+		Value int
+	} `json:"min_isr_holds"`
+	Apply    limits
+	Estimate *struct {
+		Seconds      int64
+		UnknownSizes int `json:"unknown_sizes"`
+	}
+}
+
+// limits are the settings of the apply block. Rates are in bytes per second.
+type limits struct {
+	Rate         int64   `json:"throttle_bytes_per_second"`
+	GateTimeout  float64 `json:"gate_timeout_seconds"`
+	GateSettle   float64 `json:"gate_settle_seconds"`
+	StallTimeout float64 `json:"stall_timeout_seconds"`
+	ElectEvery   float64 `json:"elections_every_seconds"`
+}
+
+type change struct {
+	Topic  string
+	Action string
+	Config []struct {
+		Name        string
+		After       string
+		AfterSource string `json:"after_source"`
+	}
+	Partitions        *struct{ After int }
+	ReplicationFactor struct{ After int } `json:"replication_factor"`
+	Hosted            bool
+	Assignments       []assignment
+	MaxBytes          int64 `json:"max_bytes"`
+	AllowRemote       bool  `json:"allow_remote"`
+	AllowUnknownSize  bool  `json:"allow_unknown_size"`
+	AllowDataLoss     bool  `json:"allow_data_loss"`
+}
+
+type assignment struct {
+	Partition     int32
+	Before, After []state.BrokerID
+	LeaderBefore  state.BrokerID `json:"leader_before"`
+}
+
+type step struct {
+	Kind    string
+	Address string
+	Topic   string
+	// Config has the configs that the step writes. After is "" if it deletes the override.
+	Config []struct{ Name, After string }
+	ACLs   []state.ACL
+	Moves  []assignment
+
+	// Partitions and ReplicationFactor are set instead of Moves if the cluster places replicas itself.
+	Partitions        *struct{ After int32 }
+	ReplicationFactor int16 `json:"replication_factor"`
+}
+
+// change returns the plan's change of a topic, or the zero value if it has none.
+func (p *plan) change(topic string) change {
+	for _, c := range p.Changes {
+		if c.Topic == topic {
+			return c
+		}
+	}
+	return change{}
+}
+
+// allowsInheritedLoss reports whether the plan shows that a topic loses records because of a new broker
+// default, and has the consent for that.
+func (p *plan) allowsInheritedLoss(topic string) bool {
+	for _, c := range p.Values {
+		for _, v := range c.Values {
+			for _, lost := range v.Losses {
+				if c.AllowDataLoss && slices.Contains(lost.Topics, topic) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}

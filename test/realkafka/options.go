@@ -1,0 +1,102 @@
+package realkafka
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"ballast/state"
+)
+
+// DefaultVersion is the newest Kafka that ballast is tested with.
+const DefaultVersion = "4.4.0"
+
+// versionVariable is the environment variable that sets the version for all tests whose Options
+// name none, such as 3.9.1-zookeeper. `make test-versions` sets it.
+const versionVariable = "BALLAST_TEST_KAFKA"
+
+// withZooKeeper is the suffix of a version that runs with ZooKeeper instead of KRaft.
+const withZooKeeper = "-zookeeper"
+
+// Options say which cluster to start. The zero value is six brokers, 1 to 6, in
+// three racks: r1 has 1 and 2, r2 has 3 and 4, r3 has 5 and 6.
+type Options struct {
+	Brokers int
+	Racks   int
+	// Version is Kafka's version, such as "4.4.0" or "2.8.2-zookeeper".
+	Version string
+	// Config has more server properties for every node that runs Kafka.
+	Config map[string]string
+	// Disks gives each broker one log dir per entry, on a file system with that many bytes.
+	Disks []int64
+	// Links puts each broker behind a link that LimitLinks can slow down. It cannot be combined
+	// with Secure.
+	Links bool
+	// Secure adds a second listener to every broker, unless it is nil.
+	Secure *Secure
+	// Authorizer makes ACLs decide what the clients of the secure listener can do.
+	Authorizer bool
+}
+
+func (o Options) withDefaults() Options {
+	if o.Brokers == 0 {
+		o.Brokers = 6
+	}
+	if o.Racks == 0 {
+		o.Racks = 3
+	}
+	if o.Version == "" {
+		o.Version = cmp.Or(os.Getenv(versionVariable), DefaultVersion)
+	}
+	return o
+}
+
+// ZooKeeper reports whether the cluster runs with ZooKeeper instead of KRaft.
+func (o Options) ZooKeeper() bool { return strings.HasSuffix(o.Version, withZooKeeper) }
+
+// Major returns the first number of the version: 2, 3 or 4.
+func (o Options) Major() int { return int(o.Version[0] - '0') }
+
+// release returns the version without its suffix, as Maven knows it.
+func (o Options) release() string { return strings.TrimSuffix(o.Version, withZooKeeper) }
+
+// rack returns the rack of a broker: r1 for the first ones, and so on.
+func (o Options) rack(id state.BrokerID) string {
+	perRack := (o.Brokers + o.Racks - 1) / o.Racks
+	return fmt.Sprintf("r%d", 1+(int(id)-1)/perRack)
+}
+
+// RequireAll is like Require, for slow tests that `make test` leaves out. It also skips the test
+// unless BALLAST_TEST_STORIES is "all".
+func RequireAll(t testing.TB) {
+	t.Helper()
+	Require(t)
+	if os.Getenv("BALLAST_TEST_STORIES") != "all" {
+		t.Skip("BALLAST_TEST_STORIES=all runs this test")
+	}
+}
+
+// Require skips the test if a real cluster cannot run here. With CI=true it
+// fails the test instead. With -short no test starts a cluster.
+func Require(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("starts Apache Kafka, which -short leaves out")
+	}
+	for _, program := range []string{"java", "mvn"} {
+		if _, err := exec.LookPath(program); err == nil {
+			continue
+		}
+		const reason = "NOT TESTED ON A REAL CLUSTER: %s is not installed (Java 17 and Maven run Apache Kafka for this test)"
+		if os.Getenv("CI") == "true" {
+			t.Fatalf(reason, program)
+		}
+		t.Skipf(reason, program)
+	}
+}
+
+// allowRetry marks a test as one that test/runtests runs a second time if it fails.
+func allowRetry(t testing.TB, o Options) { t.Attr("real-kafka", o.withDefaults().Version) }

@@ -1,0 +1,102 @@
+package files
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// ReadPlan reads a saved plan.
+func ReadPlan(file string) (*plans.Plan, error) {
+	f, err := Open(file, "a plan", "ballast plan -out PLAN_FILE")
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	p, err := plans.Decode(f, strconv.Quote(file))
+	if err != nil {
+		return nil, diag.Fail("Cannot use the plan", "%v", err)
+	}
+	return p, nil
+}
+
+// ReadSnapshot reads a saved snapshot. It also returns warnings about fields that are missing or unknown.
+func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
+	f, err := Open(file, "a snapshot", "ballast snapshot -out "+phrase.ShellWord(file))
+	if err != nil {
+		return nil, nil, err
+	}
+	defer f.Close()
+	snap, warnings, err := state.Decode(f, file)
+	if err != nil {
+		return nil, nil, diag.Fail("Cannot use the snapshot", "%v", err)
+	}
+	var diags []diag.Diagnostic
+	for _, w := range warnings {
+		diags = append(diags, diag.Diagnostic{
+			Severity: diag.SeverityWarning,
+			Code:     "snapshot_field",
+			Summary:  "The snapshot has missing or unknown fields",
+			Detail:   w,
+		})
+	}
+	return snap, diags, nil
+}
+
+// Open opens a document for reading. If the file does not exist, the error says what it should be,
+// such as "a plan", and suggests the given command to create it.
+func Open(file, what, create string) (*os.File, error) {
+	f, err := os.Open(file)
+	if err == nil {
+		return f, nil
+	}
+	if file == "-" {
+		return nil, diag.Fail("\"-\" is not supported", "Use /dev/stdin for standard input.")
+	}
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, diag.Fail("File "+strconv.Quote(file)+" not found", "It should be %s. Create it with: %s", what, create)
+	}
+	return nil, diag.Fail("Cannot read "+strconv.Quote(file), "%v.", errors.Unwrap(err))
+}
+
+// HCLFiles returns the paths of the *.hcl files in a directory and in its subfolders, except hidden ones. For a
+// file it returns the file itself. A link that leads out of the directory is an error.
+func HCLFiles(target string) ([]string, error) {
+	info, err := os.Stat(target)
+	if err != nil {
+		return nil, diag.Fail(strconv.Quote(target)+" not found", "Give a directory with *.hcl files, or one such file.")
+	}
+	dir, names := filepath.Dir(target), []string{filepath.Base(target)}
+	if info.IsDir() {
+		dir = target
+		names, _ = hclfile.List(hclfile.Disk(dir)) // A directory that cannot be read is reported below as having no files.
+		names = append(names, hclfile.ListSubfolders(hclfile.Disk(dir)).Files...)
+	}
+	if len(names) == 0 {
+		return nil, diag.Fail("No *.hcl files in "+strconv.Quote(target), "To create a configuration, run `ballast init`.")
+	}
+	for i, name := range names {
+		names[i] = filepath.Join(dir, name)
+		if err := hclfile.CheckFile(hclfile.Disk(dir), name); err != nil {
+			return nil, diag.Fail("Cannot read "+strconv.Quote(names[i]), "%v.", err)
+		}
+	}
+	return names, nil
+}
+
+// HasConfiguration reports whether a directory has configuration files. It is also true for a file, so that
+// loading reports that mistake.
+func HasConfiguration(dir string) bool {
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return true
+	}
+	names, _ := hclfile.List(hclfile.Disk(dir))
+	return len(names) > 0
+}

@@ -1,0 +1,175 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/schema"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+)
+
+// This file writes the clusters attribute, which says in which clusters a block exists. The imported cluster
+// is added to each block that fits it, and removed from each block that does not. addBlocks then writes
+// separate blocks for whatever the cluster has that is no longer declared for it.
+
+// declaration is one thing that a block declares, together with whether the imported cluster has it. A block
+// with for_each has several.
+type declaration struct {
+	// at is the line of the block.
+	at diag.Source
+	// keys identify what is declared, such as "topic orders". Different kinds of blocks never have the same
+	// key.
+	keys []string
+	fit  fit
+}
+
+// fit says whether a declaration is true of the imported cluster.
+type fit int
+
+const (
+	// unknownFit means that the options do not select the declaration, or that the snapshot lacks the facts.
+	unknownFit fit = iota
+	// fits means that the cluster has what is declared, apart from values that an on block can override.
+	fits
+	doesNotFit
+)
+
+// declarations compares what a configuration declares with the imported cluster. A kind of block that
+// import writes must be listed here, and in addBlocks.
+func (im *importer) declarations(d *config.Desired) []declaration {
+	return slices.Concat(im.topicDeclarations(d), im.principalDeclarations(d), im.valueDeclarations(d))
+}
+
+// addCluster adds a cluster block. Existing blocks that act on brokers or delete something could harm the new
+// cluster. They get a clusters attribute that limits them to the clusters they were written for.
+func (im *importer) addCluster(c config.Cluster) {
+	existing := im.loaded.Clusters
+	added := []newBlock{clusterBlock(c, im.snapshot)}
+	if len(existing) == 0 {
+		im.loaded = im.load("", true)
+		if im.desired().Journal.Source.File == "" {
+			added = append(added, journalBlock())
+		}
+	} else {
+		im.loaded = im.load(existing[0], true)
+	}
+	if im.loaded.Desired == nil {
+		return // The files have errors, which Import reports.
+	}
+	edited := map[*block]string{}
+	for _, b := range im.blocks() {
+		mustStay := b.Type == "balance" || (schema.NeedsClusters(b.Type) && len(existing) == 1)
+		if len(existing) > 0 && mustStay && b.Body.Attributes["clusters"] == nil {
+			edited[b] = im.editedText(b, []edit{{path: "clusters", value: stringList(existing)}})
+		}
+		if b.Type == "cluster" {
+			added[0].after = b
+		}
+	}
+	im.change(edited, added)
+}
+
+// shareBlocksOf adds the imported cluster to blocks of the other clusters. It chooses the blocks that fit the
+// cluster, and that declare something that is not yet declared for it.
+func (im *importer) shareBlocksOf(others []*config.Desired) {
+	isDeclared := map[string]bool{}
+	for _, own := range im.declarations(im.desired()) {
+		for _, key := range own.keys {
+			isDeclared[key] = isDeclared[key] || own.fit != doesNotFit
+		}
+	}
+	edits := map[*block][]edit{}
+	for _, other := range others {
+		for _, theirs := range im.declarations(other) {
+			b := im.blockAt(theirs.at)
+			if b == nil || b.Body.Attributes["for_each"] != nil || theirs.fit != fits {
+				continue
+			}
+			names, isKnown := im.clustersOf(b)
+			addsSomething := slices.ContainsFunc(theirs.keys, func(key string) bool { return !isDeclared[key] })
+			if !isKnown || !addsSomething || slices.Contains(names, im.inputs.Cluster) {
+				continue
+			}
+			edits[b] = []edit{im.setClusters(b, append(names, im.inputs.Cluster))}
+			for _, key := range theirs.keys {
+				isDeclared[key] = true
+			}
+		}
+	}
+	im.edit(edits)
+}
+
+// excludeBlocks removes the imported cluster from the shared blocks that do not fit it. If it is
+// unknown whether a block fits, the cluster is removed only if this import adds the cluster.
+func (im *importer) excludeBlocks() {
+	edits := map[*block][]edit{}
+	for _, instances := range lists.GroupBy(im.declarations(im.desired()), func(d declaration) diag.Source { return d.at }) {
+		has := func(f fit) bool {
+			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
+		}
+		leaves := has(doesNotFit)
+		if has(unknownFit) {
+			leaves = im.isAddingCluster()
+		}
+		if b := im.blockAt(instances[0].at); leaves {
+			edits[b] = im.exclusionEdits(b)
+		}
+	}
+	im.edit(edits)
+}
+
+// exclusionEdits returns the edit that removes the imported cluster from a block. It returns none
+// if the block is for this cluster alone, because the difference is then a change that has not been
+// applied yet.
+func (im *importer) exclusionEdits(b *block) []edit {
+	names, isKnown := im.clustersOf(b)
+	if !isKnown {
+		im.warn(b.source(), "Cannot update the clusters of "+b.header(),
+			fmt.Sprintf("It does not match cluster %s. ballast does not change expressions. Edit it by hand.", phrase.Quote(im.inputs.Cluster)))
+		return nil
+	}
+	if names = without(names, im.inputs.Cluster); len(names) == 0 {
+		return nil
+	}
+	return []edit{im.setClusters(b, names)}
+}
+
+// clustersOf returns the clusters that a block exists in. It returns false if an expression decides that.
+func (im *importer) clustersOf(b *block) (names []string, isKnown bool) {
+	a := b.Body.Attributes["clusters"]
+	if a == nil {
+		return slices.Clone(im.loaded.Clusters), true
+	}
+	v, diags := a.Expr.Value(nil)
+	switch {
+	case diags.HasErrors():
+		return nil, false
+	case v.IsNull():
+		return slices.Clone(im.loaded.Clusters), true
+	}
+	return lists.Filter(im.loaded.Clusters, func(name string) bool {
+		return slices.ContainsFunc(v.AsValueSlice(), cty.StringVal(name).RawEquals)
+	}), true
+}
+
+// isShared reports whether a block can exist in another cluster, too.
+func (im *importer) isShared(b *block) bool {
+	names, isKnown := im.clustersOf(b)
+	return im.hasOtherClusters() && (!isKnown || len(names) > 1)
+}
+
+// setClusters returns the edit that makes a block exist in exactly the named clusters. If these are all
+// clusters, the edit removes the attribute, unless the type of block requires it.
+func (im *importer) setClusters(b *block, names []string) edit {
+	ordered := lists.Filter(im.loaded.Clusters, func(name string) bool { return slices.Contains(names, name) })
+	e := edit{subject: b.header(), path: "clusters", value: stringList(ordered), at: b.source()}
+	if len(ordered) == len(im.loaded.Clusters) && !schema.NeedsClusters(b.Type) {
+		e.value = null
+	}
+	return e
+}

@@ -1,0 +1,324 @@
+package importer
+
+import (
+	"cmp"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/phrase"
+	"ballast/workflow/files"
+)
+
+// draft is a configuration with edits that are only in memory. After each change it is evaluated again, so
+// that the next step of the import sees the result.
+type draft struct {
+	dir string
+	// The field inputs has the options for loading the draft. inputs.Edited has the texts of the
+	// files that changed.
+	inputs config.Options
+
+	// loaded is the draft as evaluated for the imported cluster, with IgnoreContradictions.
+	loaded *config.Loaded
+	// parsed caches the results of blocksIn until the next change.
+	parsed map[string][]*block
+	// created has the names of the new files.
+	created map[string]bool
+	// changed maps each type of block to the labels of the blocks that were added or edited.
+	changed  map[string]map[string]bool
+	warnings diag.Set
+}
+
+// block is a top-level block of a draft. It is valid until the draft changes.
+type block struct {
+	*hclsyntax.Block
+	// text is the block's source, including a comment that follows its closing brace.
+	text string
+}
+
+func (b *block) file() string { return b.TypeRange.Filename }
+
+func (b *block) source() diag.Source {
+	return diag.Source{File: b.file(), Line: b.TypeRange.Start.Line}
+}
+
+// label returns the block's label, or "" if it has none.
+func (b *block) label() string { return strings.Join(b.Labels, " ") }
+
+// header returns the kind and the label for a message: `topic "orders"`.
+func (b *block) header() string {
+	if len(b.Labels) == 0 {
+		return "the " + b.Type + " block"
+	}
+	return b.Type + " " + phrase.Quote(b.label())
+}
+
+// newBlock is a block to add to a draft.
+type newBlock struct {
+	kind, label string
+	// text includes the comments above the block.
+	text string
+	file string
+	// If the field after is set, the new block is inserted after that block, and the field file is
+	// ignored.
+	after *block
+}
+
+func newDraft(dir string, inputs config.Options) *draft {
+	inputs.Offline = true // The other clusters are evaluated too, and their secrets are not available.
+	inputs.Edited = map[string][]byte{}
+	d := &draft{dir: dir, inputs: inputs, created: map[string]bool{}, changed: map[string]map[string]bool{}}
+	d.reload()
+	return d
+}
+
+// load evaluates the draft for a cluster.
+func (d *draft) load(cluster string, ignoreContradictions bool) *config.Loaded {
+	if len(d.inputs.Edited) == 0 && !files.HasConfiguration(d.dir) {
+		return config.Empty()
+	}
+	o := d.inputs
+	o.Cluster, o.IgnoreContradictions = cluster, ignoreContradictions
+	return config.Load(d.dir, o)
+}
+
+// reload evaluates the draft after a change. It ignores contradictions, because they are normal between two
+// steps. For instance, a topic can have its live replication factor but not yet its live min ISR.
+func (d *draft) reload() {
+	d.loaded = d.load(d.inputs.Cluster, true)
+	d.parsed = map[string][]*block{}
+}
+
+// desired returns what the draft declares for the imported cluster. It is empty if the files cannot be evaluated.
+func (d *draft) desired() *config.Desired {
+	if d.loaded.Desired == nil {
+		return &config.Desired{}
+	}
+	return d.loaded.Desired
+}
+
+func (d *draft) hasOtherClusters() bool { return len(d.loaded.Clusters) > 1 }
+
+// otherClusters returns what the draft declares for each cluster except the imported one. If the
+// files have errors for one of these clusters, it returns only that cluster's load, as the second
+// result.
+func (d *draft) otherClusters() (others []*config.Desired, invalid *config.Loaded) {
+	if !d.hasOtherClusters() {
+		return nil, nil
+	}
+	for _, name := range without(d.loaded.Clusters, d.inputs.Cluster) {
+		l := d.load(name, false)
+		if diag.HasErrors(l.Diagnostics) {
+			return nil, l
+		}
+		others = append(others, l.Desired)
+	}
+	return others, nil
+}
+
+func (d *draft) warn(at diag.Source, summary, detail string) {
+	d.warnings.Add(diag.WarningAt("", summary, detail, at.Range()))
+}
+
+// blocksIn returns the top-level blocks of a file. It returns none if the imported cluster does not read the file.
+func (d *draft) blocksIn(file string) []*block {
+	if blocks, isParsed := d.parsed[file]; isParsed {
+		return blocks
+	}
+	d.parsed[file] = nil
+	src := d.loaded.Text(file)
+	if body := hclfile.Parse(file, src).Body; body != nil {
+		for _, syntax := range body.Blocks {
+			end := syntax.Range().End.Byte
+			end += len(trailingComment.Find(src[end:]))
+			d.parsed[file] = append(d.parsed[file], &block{Block: syntax, text: string(src[syntax.Range().Start.Byte:end])})
+		}
+	}
+	return d.parsed[file]
+}
+
+var trailingComment = regexp.MustCompile(`^[ \t]*(#|//).*`)
+
+// blocks returns the top-level blocks of all files that the imported cluster reads.
+func (d *draft) blocks() (all []*block) {
+	for _, file := range d.desired().Files {
+		all = append(all, d.blocksIn(file)...)
+	}
+	return all
+}
+
+// blockAt returns the top-level block around a line, or nil.
+func (d *draft) blockAt(at diag.Source) *block {
+	blocks := d.blocksIn(at.File)
+	i, _ := slices.BinarySearchFunc(blocks, at.Line, func(b *block, line int) int { return b.Range().End.Line - line })
+	if i == len(blocks) || at.Line < blocks[i].Range().Start.Line {
+		return nil
+	}
+	return blocks[i]
+}
+
+// edit applies edits to blocks. It adds a warning for each edit that it cannot apply.
+func (d *draft) edit(edits map[*block][]edit) {
+	edited := map[*block]string{}
+	for _, b := range d.blocks() {
+		if text := d.editedText(b, edits[b]); text != b.text {
+			edited[b] = text
+		}
+	}
+	d.change(edited, nil)
+}
+
+// editIfValid tries edits on a copy of the draft, and applies them only if the copy then has no
+// error that stops all plans. See diag.IsGeneralError.
+func (d *draft) editIfValid(edits map[*block][]edit) {
+	trial := *d
+	trial.inputs.Edited, trial.changed = maps.Clone(d.inputs.Edited), map[string]map[string]bool{}
+	trial.warnings = diag.Set{}
+	trial.edit(edits)
+	if !slices.ContainsFunc(trial.load(d.inputs.Cluster, false).Diagnostics, diag.IsGeneralError) {
+		d.edit(edits)
+	}
+}
+
+// hasGeneralErrorIn reports whether a block has an error that is not about one topic.
+func (d *draft) hasGeneralErrorIn(b *block) bool {
+	return slices.ContainsFunc(d.load(d.inputs.Cluster, false).Diagnostics, func(found diag.Diagnostic) bool {
+		return diag.IsGeneralError(found) && d.blockAt(diag.Source{File: found.File, Line: found.Line}) == b
+	})
+}
+
+// editedText returns the text of a block after the edits that are possible.
+func (d *draft) editedText(b *block, edits []edit) string {
+	text := b.text
+	for _, e := range edits {
+		edited, obstacle := e.applyTo(text)
+		if obstacle == nil {
+			text = edited
+			continue
+		}
+		at := e.at
+		if a := b.Body.Attributes[obstacle.Name]; a != nil && (d.blockAt(at) != b || at == b.source()) {
+			at = diag.Source{File: b.file(), Line: a.SrcRange.Start.Line}
+		}
+		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
+			e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+	}
+	return text
+}
+
+// change replaces the texts of the edited blocks, adds new blocks, and evaluates the draft again.
+//
+// If the configuration has one cluster, new blocks go into new files. If it has several, a new block follows
+// the last block with the same type and label in its folder. Without such a block, it goes to the end of its
+// file.
+func (d *draft) change(edited map[*block]string, added []newBlock) {
+	if len(edited)+len(added) == 0 {
+		return
+	}
+	replacements := map[*block]string{}
+	for b, text := range edited {
+		replacements[b] = text
+		d.noteChange(b.Type, b.label())
+	}
+	siblings := d.lastBlocksByHeader()
+	appended := map[string][]string{} // The keys are file names.
+	for _, n := range added {
+		d.noteChange(n.kind, n.label)
+		if b := cmp.Or(n.after, siblings[[3]string{path.Dir(n.file), n.kind, n.label}]); b != nil {
+			replacements[b] = cmp.Or(replacements[b], b.text) + "\n\n" + n.text
+		} else {
+			appended[n.file] = append(appended[n.file], n.text)
+		}
+	}
+	texts := d.replaced(replacements)
+	for file, blocks := range appended {
+		if !d.hasOtherClusters() || d.loaded.Text(file) == nil {
+			file = files.UnusedName(d.dir, file)
+			d.created[file] = true
+		}
+		before := cmp.Or(texts[file], string(d.loaded.Text(file)))
+		texts[file] = strings.TrimRight(before, "\r\n") + "\n\n" + strings.Join(blocks, "\n\n")
+	}
+	for file, text := range texts {
+		d.inputs.Edited[file] = []byte(strings.TrimLeft(text, "\r\n"))
+	}
+	d.reload()
+}
+
+// format formats the files that changed. Formatting takes longer than loading, so it is done only once, at the
+// end. It moves no line, so the line numbers of warnings stay right.
+func (d *draft) format() {
+	for file, text := range d.inputs.Edited {
+		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 { // A file that is too large to format is reported by the final load.
+			d.inputs.Edited[file] = formatted
+		}
+	}
+}
+
+// lastBlocksByHeader returns the last block for each folder, kind and label. With one cluster it returns none.
+func (d *draft) lastBlocksByHeader() map[[3]string]*block {
+	last := map[[3]string]*block{}
+	if d.hasOtherClusters() {
+		for _, b := range d.blocks() {
+			last[[3]string{path.Dir(b.file()), b.Type, b.label()}] = b
+		}
+	}
+	return last
+}
+
+// replaced returns the new texts of the files that have a block in replacements, keyed by file name.
+func (d *draft) replaced(replacements map[*block]string) map[string]string {
+	texts := map[string]string{}
+	for b := range replacements {
+		if texts[b.file()] != "" {
+			continue
+		}
+		src := d.loaded.Text(b.file())
+		var text strings.Builder
+		copied := 0 // The builder has everything before this offset of src.
+		for _, next := range d.blocksIn(b.file()) {
+			if replacement, isReplaced := replacements[next]; isReplaced {
+				start := next.Range().Start.Byte
+				text.WriteString(string(src[copied:start]) + replacement)
+				copied = start + len(next.text)
+			}
+		}
+		texts[b.file()] = text.String() + string(src[copied:])
+	}
+	return texts
+}
+
+func (d *draft) noteChange(kind, label string) {
+	if d.changed[kind] == nil {
+		d.changed[kind] = map[string]bool{}
+	}
+	d.changed[kind][label] = true
+}
+
+// files returns the files that changed, in the order in which to write them. With several clusters, the file
+// with the imported cluster's block comes last. If writing is interrupted, a new cluster is then not yet
+// declared, instead of being declared with only some of its differences.
+func (d *draft) files() (changed []File) {
+	var last []File
+	for _, name := range slices.Sorted(maps.Keys(d.inputs.Edited)) {
+		f := File{Name: name, Text: d.inputs.Edited[name], IsNew: d.created[name]}
+		if d.hasOtherClusters() && name == d.desired().Cluster.Source.File {
+			last = append(last, f)
+		} else {
+			changed = append(changed, f)
+		}
+	}
+	return append(changed, last...)
+}
+
+// without returns a new list that lacks a name.
+func without(names []string, name string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(other string) bool { return other == name })
+}

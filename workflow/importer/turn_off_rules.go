@@ -1,0 +1,192 @@
+package importer
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/planner"
+	"ballast/planner/plans"
+)
+
+// Placement rules and policies in shared blocks were written for other clusters, and the imported cluster may
+// not follow them. This file turns them off for that cluster, so that its first plan is empty.
+//
+// Only the planner can say whether a rule is followed. These steps therefore run after all live values are
+// declared. Anything that a plan still changes or refuses then comes from a rule.
+
+// turnOffPlacement turns off the placement rules of the topics that do not follow them. A rule for undeclared
+// topics is turned off only if the cluster is being added.
+func (im *importer) turnOffPlacement() {
+	d := im.desired()
+	describe := im.topicDescriber()
+	// The edits are grouped by block and keyed by path, because all topics of a for_each must get the same
+	// edits.
+	byBlock := map[diag.Source]map[string]edit{}
+	var ofUndeclared []*block
+	var losingRules []*config.Topic
+	conflicts := im.placementConflicts()
+	for _, name := range slices.Sorted(maps.Keys(conflicts)) {
+		live, want := im.snapshot.Topic(name), d.Topic(name)
+		switch {
+		case live == nil:
+		case want != nil && im.selects(name):
+			if byBlock[want.Source] == nil {
+				byBlock[want.Source] = map[string]edit{}
+			}
+			for _, e := range placementEdits(want, describe(live).spread, conflicts[name]) {
+				if e.value.IsNull() {
+					losingRules = append(losingRules, want)
+				}
+				if earlier, exists := byBlock[want.Source][e.path]; !exists || earlier.value.IsNull() {
+					byBlock[want.Source][e.path] = e
+				}
+			}
+		case want == nil && im.isAddingCluster():
+			if rules, _ := d.UndeclaredRules(name); rules != nil && !slices.Contains(ofUndeclared, im.blockAt(rules.Source)) {
+				ofUndeclared = append(ofUndeclared, im.blockAt(rules.Source))
+			}
+		}
+	}
+	if len(ofUndeclared) > 0 {
+		im.spareUndeclaredTopics(ofUndeclared)
+		return
+	}
+	im.editTopics(func(t *config.Topic) []edit {
+		return slices.SortedFunc(maps.Values(byBlock[t.Source]), func(a, b edit) int { return strings.Compare(a.path, b.path) })
+	})
+	for _, before := range losingRules {
+		after := im.desired().Topic(before.Name)
+		// A rule that is an expression stays as it is, and already has a warning.
+		keptRules := after != nil && reflect.DeepEqual(after.Replicas, before.Replicas) && reflect.DeepEqual(after.Leaders, before.Leaders)
+		if !keptRules {
+			im.withoutRules = append(im.withoutRules, before.Name)
+		}
+	}
+}
+
+// conflict says how far a topic is from its rules for placement.
+type conflict int
+
+const (
+	// otherLeaders means that the replicas are on the right brokers, and only the leaders would change.
+	otherLeaders conflict = iota + 1
+	// otherReplicas means that replicas would move, or that the rules cannot be met.
+	otherReplicas
+)
+
+// placementConflicts returns the topics that a plan would move or refuse because of their own rules.
+func (im *importer) placementConflicts() map[string]conflict {
+	loaded := im.load(im.inputs.Cluster, false)
+	if loaded.Desired == nil {
+		return nil
+	}
+	rulesOnly := *loaded.Desired
+	rulesOnly.Balance = nil
+	p := planner.Make(&rulesOnly, im.snapshot, planner.Options{OnlyEdits: true, ConfigDiagnostics: loaded.Diagnostics})
+	conflicts := map[string]conflict{}
+	for e := range p.Edits() {
+		if e.Assignment != nil && slices.Contains(e.Causes, plans.TopicAddress(e.Topic())) {
+			conflicts[e.Topic()] = max(conflicts[e.Topic()], otherLeaders)
+			if e.Copies > 0 {
+				conflicts[e.Topic()] = otherReplicas
+			}
+		}
+	}
+	for _, d := range p.Diagnostics {
+		if d.Severity == diag.SeverityError && d.Topic != "" {
+			conflicts[d.Topic] = otherReplicas
+		}
+	}
+	return conflicts
+}
+
+// placementEdits returns the edits that turn off enough of a topic's rules for it to stay where it
+// is. The argument spread is the rack_spread that a newly imported block for the topic would have.
+func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
+	add := func(path string, value cty.Value) {
+		edits = append(edits, edit{subject: fmt.Sprintf("topic %q", want.Name), path: path, value: value, inherited: true, at: want.At(path)})
+	}
+	const spreadPath = "replicas.rack_spread"
+	paths := slices.Sorted(maps.Keys(want.Lines))
+	for _, path := range paths {
+		if strings.HasPrefix(path, "leaders.") {
+			add(path, null)
+		}
+	}
+	if c == otherLeaders && len(edits) > 0 {
+		return edits
+	}
+	for _, path := range paths {
+		if strings.HasPrefix(path, "replicas.") && path != spreadPath {
+			add(path, null)
+		}
+	}
+	switch declared := want.Replicas.RackSpread; {
+	case declared == spread || declared == config.SpreadKeep || declared == config.SpreadNone:
+	case spread == config.SpreadDefault:
+		add(spreadPath, null)
+	default:
+		add(spreadPath, cty.StringVal(string(spread)))
+	}
+	return edits
+}
+
+// spareUndeclaredTopics keeps the given defaults and unmanaged blocks from changing the undeclared
+// topics of the imported cluster. It removes the cluster from each block. The cluster gets its own
+// copy of the block, without the attribute that makes it apply to undeclared topics.
+func (im *importer) spareUndeclaredTopics(blocks []*block) {
+	edited := map[*block]string{}
+	var copies []newBlock
+	for _, b := range blocks {
+		attribute := "undeclared"
+		if b.Type == "unmanaged" {
+			attribute = "replicas"
+		}
+		removal := edit{subject: b.header(), path: attribute, value: null, at: b.source()}
+		if im.editedText(b, []edit{removal}) == b.text {
+			continue // The attribute is an expression, so a copy would apply to undeclared topics, too.
+		}
+		if edited[b] = im.editedText(b, im.exclusionEdits(b)); edited[b] == b.text {
+			delete(edited, b)
+			continue
+		}
+		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal}
+		copies = append(copies, newBlock{kind: b.Type, label: b.label(), after: b, text: im.editedText(b, own)})
+		im.notice(fmt.Sprintf("In cluster %q, %s leaves undeclared topics alone", im.inputs.Cluster, b.header()),
+			fmt.Sprintf("It would change some of them. The cluster has its own block in %s, without %s.", b.file(), attribute))
+	}
+	im.change(edited, copies)
+}
+
+// turnOffPolicies removes a cluster that is being added from the policies that it fails. A cluster that was
+// already declared keeps its policies.
+func (im *importer) turnOffPolicies() {
+	if !im.isAddingCluster() || len(im.desired().Policies) == 0 {
+		return
+	}
+	edits := map[*block][]edit{}
+	for _, d := range planner.Make(im.desired(), im.snapshot, planner.Options{}).Diagnostics {
+		b := im.blockAt(diag.Source{File: d.File, Line: d.Line})
+		if _, seen := edits[b]; seen || d.Severity != diag.SeverityError || b == nil || b.Type != "policy" {
+			continue
+		}
+		if edits[b] = im.exclusionEdits(b); edits[b] != nil {
+			im.notice(fmt.Sprintf("Cluster %q is left out of %s", im.inputs.Cluster, b.header()),
+				fmt.Sprintf("The cluster fails it: %s\nTo enforce it, remove its clusters in %s.", phrase.Safe(d.Detail), b.file()))
+		}
+	}
+	im.edit(edits)
+}
+
+// notice reports an edit that a person must not overlook.
+func (im *importer) notice(summary, detail string) {
+	im.notices = append(im.notices, diag.WarningAt("", summary, detail, diag.Source{}.Range()))
+}

@@ -1,0 +1,152 @@
+package importer
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file imports plain values: simple key-value settings such as quotas. The imported cluster
+// shares a block with other clusters only if it has exactly the block's values.
+
+// selectsValues reports whether the options ask for plain values. They belong to no topic and no team.
+func (im *importer) selectsValues() bool { return im.options.Topics == nil && im.team == nil }
+
+// valueEdits returns the edits after which a block has the live values of its entity.
+func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
+	live, _ := im.snapshot.ValuesOf(b.Entity)
+	kind := b.Kind()
+	for i := range kind.Keys {
+		key := &kind.Keys[i]
+		declared, value := plans.ValueIn(b.Values, key.Name), plans.ValueIn(live, key.Name)
+		if config.SameValue(key, declared, value) || (declared == nil && !kind.Removes(key.Name)) {
+			continue
+		}
+		e := edit{subject: b.Words(), path: key.Name, value: null, at: b.At(key.Name), isPlainValue: true}
+		if kind.InConfig {
+			e.path = "config." + key.Name
+		}
+		if value != nil && !config.CanDeclareValue(b.Entity, key.Name, *value) {
+			im.warn(b.Source, "Cannot update "+key.Name+" of "+b.Words(), "No block can have its value, "+phrase.Quote(*value)+". Change it in the cluster.")
+			continue
+		} else if value != nil {
+			e.value = valueLiteral(key, *value)
+		}
+		edits = append(edits, e)
+	}
+	return edits
+}
+
+// valueDeclarations compares the blocks of plain values with the imported cluster.
+func (im *importer) valueDeclarations(d *config.Desired) (all []declaration) {
+	for i := range d.Values {
+		b := &d.Values[i]
+		found := declaration{at: b.Source, keys: []string{b.Address()}}
+		switch set := im.snapshot.Values[b.Block]; {
+		case !im.selectsValues():
+		case set.IsKnown() && len(im.valueEdits(b)) == 0:
+			found.fit = fits
+		case set.IsKnown() || (set != nil && set.NotOffered && !im.options.Update):
+			found.fit = doesNotFit
+		}
+		all = append(all, found)
+	}
+	return all
+}
+
+// updateValues writes the live values into the blocks that no other cluster shares.
+func (im *importer) updateValues() {
+	d := im.desired()
+	edits := map[*block][]edit{}
+	for i := range d.Values {
+		declared := &d.Values[i]
+		if b := im.blockAt(declared.Source); im.selectsValues() && im.snapshot.Values[declared.Block].IsKnown() && !im.isShared(b) {
+			edits[b] = append(edits[b], im.valueEdits(declared)...)
+		}
+	}
+	im.edit(edits)
+}
+
+// valueBlocks returns new blocks for the live entities that have none.
+//
+// A kind with a single entity, such as broker_defaults, gets a block even if it has no values, so that drift
+// watches it. Hosted clusters are the exception, because the service owns their brokers. With Options.Update,
+// a block is added only to replace a shared block that no longer fits the cluster.
+func (im *importer) valueBlocks() (added []newBlock) {
+	if !im.selectsValues() {
+		return nil
+	}
+	d, s := im.desired(), im.snapshot
+	for _, kind := range state.ValueKinds {
+		set, entities := s.Values[kind.Block], s.Entities(kind)
+		if set != nil && set.Unreadable != "" && !set.NotOffered && !d.Cluster.Hosted {
+			im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
+		}
+		if single := (state.Entity{Block: kind.Block}); kind.IsSingle && set.IsKnown() {
+			entities = lists.Filter([]state.Entity{single}, func(e state.Entity) bool { return !d.Cluster.Hosted || im.declaredBefore[e] })
+		}
+		for _, e := range entities {
+			live, _ := s.ValuesOf(e)
+			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
+			switch {
+			case d.ValueBlock(e) != nil, d.AbsentPrincipal(e.Principal()) != nil, im.options.Update && !im.declaredBefore[e]:
+			case slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid):
+				im.warn(diag.Source{}, "Left alone: "+e.Words(), "No block can have its name or its values.")
+			default:
+				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
+				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, func(body *hclwrite.Body) { writeValues(body, e, live) }))
+			}
+		}
+	}
+	return added
+}
+
+// writeValues writes the attributes of a block of plain values.
+func writeValues(body *hclwrite.Body, e state.Entity, values map[string]string) {
+	kind := e.Kind()
+	for _, attribute := range kind.Selectors {
+		if name, has := kind.SelectorsOf(e.Name)[attribute]; has {
+			body.SetAttributeValue(attribute, cty.StringVal(name))
+		}
+	}
+	configs := map[string]cty.Value{}
+	for i := range kind.Keys {
+		key := &kind.Keys[i]
+		if value, isSet := values[key.Name]; isSet && kind.InConfig {
+			configs[key.Name] = valueLiteral(key, value)
+		} else if isSet {
+			body.SetAttributeValue(key.Name, valueLiteral(key, value))
+		}
+	}
+	if len(configs) > 0 {
+		body.SetAttributeValue("config", cty.ObjectVal(configs))
+	}
+}
+
+// valueLiteral returns a plain value as a person would write it. See configLiteral.
+func valueLiteral(key *state.ValueKey, value string) cty.Value {
+	n, notWhole := strconv.ParseInt(value, 10, 64)
+	switch {
+	case key.Topic != "":
+		return configLiteral(key.Topic, value)
+	case key.Unit == state.BytesPerSecond && notWhole == nil && n > 0 && n < math.MaxInt64:
+		return cty.StringVal(withUnit(n, math.MaxInt64, byteUnits).AsString() + "/s")
+	case key.Unit == state.Milliseconds:
+		return configLiteral(state.RetentionMs, value)
+	case key.Unit == state.Bytes:
+		return configLiteral(state.RetentionBytes, value)
+	}
+	return literalOfType(key.Type, value)
+}

@@ -1,0 +1,207 @@
+package git
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"ballast/workflow/merge"
+)
+
+// Checkout is a directory in the working tree of a git repository. Its methods answer questions about the
+// repository's commits by running git.
+type Checkout struct {
+	// Dir is the directory's path in the repository, with slashes. It is "." for the repository's root.
+	Dir string
+	// Head is the commit that was checked out when Open was called.
+	Head string
+
+	root  string
+	blobs blobReader
+}
+
+// Open finds the repository that contains a directory. If the caller reads files from the checkout, it
+// must call Close afterwards.
+func Open(ctx context.Context, dir string) (*Checkout, error) {
+	root, below := findRoot(dir)
+	if root == "" {
+		return nil, fmt.Errorf("%q is not in a git repository\nCommit the configuration, or leave out -base and -changed", dir)
+	}
+	c := &Checkout{Dir: below, root: root}
+	var err error
+	c.Head, err = c.text(ctx, "rev-parse", "--verify", "HEAD")
+	return c, err
+}
+
+// findRoot returns the nearest directory at or above dir that contains .git, and the path of dir relative
+// to it. root is "" if there is none.
+//
+// Letting git search would be unsafe. A pull request can make dir look like a bare repository, and git would
+// then run commands from that repository's configuration.
+func findRoot(dir string) (root, below string) {
+	root, err := realPath(dir)
+	if err != nil {
+		return "", ""
+	}
+	for below = "."; root != ""; {
+		if _, err := os.Stat(filepath.Join(root, ".git")); err == nil {
+			return root, below
+		}
+		if root == filepath.Dir(root) {
+			break
+		}
+		root, below = filepath.Dir(root), path.Join(filepath.Base(root), below)
+	}
+	return "", ""
+}
+
+func realPath(name string) (string, error) {
+	absolute, err := filepath.Abs(name)
+	if err != nil {
+		return "", err
+	}
+	return filepath.EvalSymlinks(absolute)
+}
+
+// command prepares a call of git in the repository. Its options keep git from writing to the index, from
+// following replacement refs, and from treating paths as patterns.
+func (c *Checkout) command(ctx context.Context, args ...string) *exec.Cmd {
+	options := []string{"-C", c.root, "--no-optional-locks", "--no-replace-objects", "--literal-pathspecs"}
+	return exec.CommandContext(ctx, "git", append(options, args...)...)
+}
+
+// run runs git, and returns its output.
+func (c *Checkout) run(ctx context.Context, args ...string) ([]byte, error) {
+	cmd := c.command(ctx, args...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if errors.Is(err, exec.ErrNotFound) {
+		return nil, errors.New("the program git is not installed\nInstall it, or use an image that has it")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("git %s has failed\n%w: %s", args[0], err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, nil
+}
+
+// text runs git, and returns its output without surrounding whitespace.
+func (c *Checkout) text(ctx context.Context, args ...string) (string, error) {
+	out, err := c.run(ctx, args...)
+	return strings.TrimSpace(string(out)), err
+}
+
+// entries runs git, and splits its output at NUL bytes.
+func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error) {
+	out, err := c.run(ctx, args...)
+	return strings.FieldsFunc(string(out), func(r rune) bool { return r == 0 }), err
+}
+
+// Uncommitted returns the files in the directory that differ from the head. Untracked files count only if
+// they are HCL files and not hidden. A committed .gitattributes can make this call fail, so callers must
+// be able to continue without its result.
+func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
+	entries, err := c.entries(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
+	for _, entry := range entries {
+		code, name := entry[:2], entry[len("?? "):]
+		isTracked := code != "??" && code != "!!"
+		if isTracked || (path.Ext(name) == ".hcl" && !isHidden(strings.TrimPrefix(name, c.Dir+"/"))) {
+			changed = append(changed, name)
+		}
+	}
+	return changed, err
+}
+
+func isHidden(name string) bool {
+	return slices.ContainsFunc(strings.Split(name, "/"), func(part string) bool {
+		return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..")
+	})
+}
+
+// Resolve returns the commit that a name such as HEAD~1 stands for.
+func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
+	commit, err := c.text(ctx, "rev-parse", "--verify", "--end-of-options", name+"^{commit}")
+	if err == nil {
+		return commit, nil
+	}
+	if c.isShallow(ctx) {
+		return "", tooShallow(name)
+	}
+	return "", fmt.Errorf("the repository has no commit %q\nUse a commit, a branch or a tag, such as HEAD~1 or origin/main", name)
+}
+
+// CommonAncestor returns the latest commit that both the head and another commit contain. The error wraps
+// merge.ErrUnusableCommit if the repository has no such commit.
+func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, error) {
+	if !commitID.MatchString(commit) {
+		return "", merge.Unusable("%q is not a commit", commit)
+	}
+	ancestor, err := c.text(ctx, "merge-base", commit, c.Head)
+	switch {
+	case err == nil:
+		return ancestor, nil
+	case c.isShallow(ctx):
+		return "", tooShallow(commit)
+	}
+	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
+}
+
+// FirstCommit returns the first commit of the head's branch, which identifies the repository. It returns
+// "" in a shallow checkout.
+func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
+	if c.isShallow(ctx) {
+		return "", nil
+	}
+	return c.text(ctx, "rev-list", "--first-parent", "--max-parents=0", c.Head)
+}
+
+var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
+
+// CheckAncestor returns nil if a commit is the head or one of its ancestors. Otherwise the error wraps
+// merge.ErrUnusableCommit, except in a shallow checkout, where fetching more history could help. The commit
+// can be untrusted input, such as a value from the journal.
+func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
+	switch {
+	case commit == c.Head:
+		return nil
+	case !commitID.MatchString(commit):
+		return merge.Unusable("%q is not a commit", commit)
+	case c.isAncestor(ctx, commit, c.Head):
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case c.IsOlderThan(ctx, commit):
+		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
+	case c.isShallow(ctx):
+		return tooShallow(commit)
+	}
+	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
+}
+
+// IsOlderThan reports whether the head is an ancestor of a commit, and not that commit itself.
+func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
+	return commit != c.Head && commitID.MatchString(commit) && c.isAncestor(ctx, c.Head, commit)
+}
+
+func (c *Checkout) isAncestor(ctx context.Context, older, newer string) bool {
+	_, err := c.text(ctx, "merge-base", "--is-ancestor", older, newer)
+	return err == nil
+}
+
+func (c *Checkout) isShallow(ctx context.Context) bool {
+	answer, _ := c.text(ctx, "rev-parse", "--is-shallow-repository")
+	return answer == "true"
+}
+
+func tooShallow(commit string) error {
+	return fmt.Errorf("the checkout is too shallow: its history ends before commit %.12s\n"+
+		"Deepen it: git fetch --unshallow\nIn GitHub Actions, set fetch-depth: 0 for actions/checkout. In GitLab CI, set GIT_DEPTH: 0", commit)
+}

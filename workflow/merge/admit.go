@@ -1,0 +1,321 @@
+package merge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A plan with an error cannot be applied at all, but one bad change must not block the other changes of a
+// merge. This file searches for a set of changes whose plan has no errors. It admits as many changes as it
+// can, and leaves the others pending with their error as the reason.
+
+// Planner makes a plan for the keys in a scope, from the configuration d and the live cluster. One run
+// can call it many times.
+type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
+
+// unit is a group of changes that are applied together or not at all.
+type unit struct {
+	// address is the address under which a plan reports errors about the unit.
+	address plans.Address
+	// team is the team that owns the address, or "".
+	team    string
+	changes []*change
+	// keys lists what the unit adds to the scope of a plan.
+	keys []plans.Key
+	// reason says why the unit was not admitted. It is empty if it was.
+	reason string
+}
+
+// unitsOf groups the changes that are ready to be written into units. All keys of a new topic are one unit.
+// The ACLs that one merge has changed at one address are one unit too. The same goes for retention configs,
+// and for plain values such as quotas. Any other change is a unit of its own.
+//
+// Units with new changes come first. Otherwise old changes that keep failing could use up maxPlans, or a
+// policy's limit on the size of a plan, and so block the new ones.
+func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*unit {
+	type group struct {
+		key         plans.Key
+		since, team string
+	}
+	var units []*unit
+	groups := map[group]*unit{}
+	for _, c := range changes {
+		if c.verdict != writes {
+			continue
+		}
+		g := group{key: c.Key}
+		switch topic := topicOf(c.Key); {
+		case topic != "" && live.Topic(topic) == nil:
+			g = group{key: plans.Key{Address: c.Address}}
+		case c.Field == plans.FieldACL, c.Field == plans.FieldValue, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
+			// A revocation must not be applied without the grant that replaces it. Plain values, and
+			// retention configs, can depend on each other too.
+			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
+		}
+		if c.Field == plans.FieldACL {
+			g.team = head.GranteeOf(c.acl()).Team
+		}
+		if groups[g] == nil {
+			groups[g] = &unit{address: c.Address}
+			units = append(units, groups[g])
+		}
+		groups[g].add(c, head, live)
+	}
+	for _, u := range units {
+		u.team = u.address.Team(&head.Desired)
+	}
+	isOld := func(u *unit) bool {
+		return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.isFromThisRun })
+	}
+	return slices.Concat(slices.DeleteFunc(slices.Clone(units), isOld), slices.DeleteFunc(units, func(u *unit) bool { return !isOld(u) }))
+}
+
+// add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
+// partly done gets one key per remaining partition. A revocation also gets the keys of the live ACLs that the
+// revoked ACL implies.
+func (u *unit) add(c *change, head *declarations, live *state.Snapshot) {
+	u.changes = append(u.changes, c)
+	if len(c.Closed) > 0 && len(c.partitions) > 0 {
+		for _, p := range c.partitions {
+			u.keys = append(u.keys, plans.TopicKey(topicOf(c.Key), c.Field, strconv.Itoa(int(p))))
+		}
+		return
+	}
+	u.keys = append(u.keys, c.Key)
+	if c.Field != plans.FieldACL {
+		return
+	}
+	u.address = plans.AccessAddress(head.GranteeOf(c.acl()))
+	if c.target.isDeclared() {
+		return
+	}
+	for _, acl := range c.implied(live.Access) {
+		if !head.implies(acl) {
+			u.keys = append(u.keys, plans.ACLKey(acl))
+		}
+	}
+}
+
+// scopeOf returns the scope of a plan that applies the given units.
+func scopeOf(units []*unit) plans.Scope {
+	var keys []plans.Key
+	var addresses []plans.Address
+	for _, u := range units {
+		keys = append(keys, u.keys...)
+		addresses = append(addresses, u.address)
+	}
+	return plans.OnlyKeys(keys, addresses...)
+}
+
+// desiredFor returns the configuration to plan from. It is the head's configuration, plus three facts that
+// only the changes show: which drains were stopped, which blocks of plain values were removed, and how much
+// of max_copy is left for balancing.
+func desiredFor(changes []*change, head *config.Desired) *config.Desired {
+	d := *head
+	d.Values = withRemovedBlocks(d.Values, changes)
+	for _, c := range changes {
+		if c.Key == plans.BalanceKey && d.Balance != nil && d.Balance.MaxCopy != nil {
+			d.Balance = new(*d.Balance)
+			d.Balance.MaxCopy = new(max(0, *d.Balance.MaxCopy-c.Copied))
+		}
+		if id, _ := c.Address.Broker(); c.stopsDrain() {
+			block := d.DeclaredBroker(id)
+			block.Undrain = true
+			d.Brokers = append(slices.DeleteFunc(slices.Clone(d.Brokers), func(b config.Broker) bool { return b.ID == id }), block)
+			slices.SortFunc(d.Brokers, func(a, b config.Broker) int { return cmp.Compare(a.ID, b.ID) })
+		}
+	}
+	return &d
+}
+
+// maxPlans limits the search for the changes that cause an error. It is the number of failed plans per
+// team, so that one team's errors cannot use up the tries of another. Changes without a team share one
+// limit.
+const maxPlans = 16
+
+// admission is the state of the search. It adds units to a plan as long as the plan has no errors.
+type admission struct {
+	makePlan Planner
+	desired  *config.Desired
+	live     *state.Snapshot
+
+	plan     *plans.Plan // plan applies the units that are admitted so far.
+	admitted []*unit
+	refused  []*unit
+	failures map[string]int // failures counts the failed plans per team.
+}
+
+// admitAll returns a plan with as many units as possible, and marks the changes of the other units as
+// waiting. The returned plan has errors only if a plan without any units has them too.
+func (a *admission) admitAll(units []*unit) *plans.Plan {
+	all := a.makePlan(a.desired, scopeOf(units))
+	errs := a.errorsOf(all)
+	if len(errs) == 0 || len(units) == 0 {
+		return all
+	}
+	if a.plan = a.makePlan(a.desired, scopeOf(nil)); a.plan.Errored {
+		return a.plan
+	}
+	a.failures = map[string]int{}
+	a.split(units, errs)
+	// Try a refused unit again if another unit of its address was admitted, because it may have needed
+	// that one. For example, a higher min ISR can need more replicas.
+	progressed := map[plans.Address]bool{}
+	for _, u := range a.admitted {
+		progressed[u.address] = true
+	}
+	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] || a.isOutOfTries(u) }))
+	for _, u := range a.refused {
+		if u.reason == "" {
+			continue
+		}
+		for _, c := range u.changes {
+			c.wait(u.reason)
+		}
+	}
+	return a.plan
+}
+
+// admit adds as many candidates to the plan as it can. It tries all of them together first, and splits
+// them if that fails.
+func (a *admission) admit(candidates []*unit) {
+	a.refuse(lists.Filter(candidates, a.isOutOfTries), map[plans.Address]string{"": "too many other changes have errors"})
+	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isOutOfTries); len(candidates) == 0 {
+		return
+	}
+	p := a.makePlan(a.desired, scopeOf(slices.Concat(a.admitted, candidates)))
+	if errs := a.errorsOf(p); len(errs) > 0 {
+		a.split(candidates, errs)
+		return
+	}
+	a.plan = p
+	a.admitted = append(a.admitted, candidates...)
+	for _, u := range candidates {
+		u.reason = ""
+	}
+}
+
+// isOutOfTries reports whether a unit's team has reached maxPlans.
+func (a *admission) isOutOfTries(u *unit) bool { return a.failures[u.team] >= maxPlans }
+
+// split handles candidates whose joint plan has failed. It uses the addresses of the errors to divide them
+// into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided
+// any further.
+func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
+	// Of the units at an address with an error, one goes into the list first, and the rest into the list
+	// further.
+	var unaffected, first, further []*unit
+	seen := map[plans.Address]bool{}
+	for _, u := range candidates {
+		switch {
+		case errs[u.address] == "":
+			unaffected = append(unaffected, u)
+		case seen[u.address]:
+			further = append(further, u)
+		default:
+			first = append(first, u)
+		}
+		seen[u.address] = true
+	}
+	teams, failing := teamsOf(candidates), teamsOf(first)
+	if len(teams) == 1 {
+		failing = teams
+	}
+	for _, team := range failing {
+		a.failures[team]++
+	}
+	switch {
+	case len(candidates) == 1, len(first) == len(candidates):
+		a.refuse(candidates, errs)
+	// The error names no candidate, as with a policy about the whole plan. Bisect the teams.
+	case len(failing) == 0:
+		for half := range slices.Chunk(teams, (len(teams)+1)/2) {
+			a.admit(lists.Filter(candidates, func(u *unit) bool { return slices.Contains(half, u.team) }))
+		}
+	case len(first) == 0:
+		a.admit(unaffected[:len(unaffected)/2])
+		a.admit(unaffected[len(unaffected)/2:])
+	default:
+		a.admit(unaffected)
+		a.admit(first)
+		a.admit(further)
+	}
+}
+
+// teamsOf returns the distinct teams of the given units, in the order in which they first appear.
+func teamsOf(units []*unit) (teams []string) {
+	for _, u := range units {
+		if !slices.Contains(teams, u.team) {
+			teams = append(teams, u.team)
+		}
+	}
+	return teams
+}
+
+// refuse leaves units out of the plan. The reason for each is the error at its address or, if there is
+// none, another error of the plan.
+func (a *admission) refuse(units []*unit, errs map[plans.Address]string) {
+	other := errs[slices.Min(slices.Collect(maps.Keys(errs)))]
+	for _, u := range units {
+		u.reason = cmp.Or(errs[u.address], other)
+	}
+	a.refused = append(a.refused, units...)
+}
+
+// errorsOf returns the reasons why a plan cannot be applied, one per address. Deleting records without
+// allow_data_loss is one such reason. An error of the whole plan has the empty address.
+func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
+	errs := map[plans.Address]string{}
+	for i := range p.Changes {
+		if why := a.whyLossIsRefused(&p.Changes[i]); why != "" {
+			errs[plans.TopicAddress(p.Changes[i].Topic)] = why
+		}
+	}
+	for _, c := range plans.ValueChangesWithoutConsent(p) {
+		errs[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
+	}
+	for _, d := range slices.Backward(p.Diagnostics) {
+		if d.Severity == diag.SeverityError {
+			errs[plans.Address(d.Address)] = reasonOf(d)
+		}
+	}
+	return errs
+}
+
+// whyLossIsRefused returns the reason to refuse a topic's change that deletes records. It returns "" if the
+// change deletes none, or if the loss is allowed. allow_data_loss covers only the configs as they are
+// declared. So the change is also refused if somebody has set another retention config of the topic by hand.
+func (a *admission) whyLossIsRefused(c *plans.Change) string {
+	if !c.LosesData() {
+		return ""
+	}
+	if !c.AllowDataLoss {
+		return "it deletes records, and the topic's block does not have allow_data_loss = true"
+	}
+	want, t := a.desired.Topic(c.Topic), a.live.Topic(c.Topic)
+	overrides := t.Overrides()
+	maps.Copy(overrides, want.Config)
+	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+		declared := plans.Absent
+		if text, isSet := want.Config[name]; isSet {
+			declared = strconv.Quote(text)
+		} else if topicconfig.IsForeignKey(name, want.IgnoreConfig) {
+			continue
+		}
+		key, live := plans.TopicKey(c.Topic, plans.FieldConfig, name), liveConfig(t, name)
+		if state.IsRetentionKey(name) && c.Changed(name) == nil && !sameValue(key, live, declared) {
+			return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, formatValue(key, live))
+		}
+	}
+	return ""
+}

@@ -1,0 +1,183 @@
+package merge
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/wildcard"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// change is a pending change during one run. It extends the journal's record with the values from git, and
+// with the run's verdict: whether the change is dropped, waits or is written.
+type change struct {
+	journal.PendingChange
+	// before is the old declared value. target is the new one, which the head declares.
+	before, target value
+	// isFromThisRun is true if the key differs between this run's base and head. It is false if the change
+	// is only left over from an earlier run.
+	isFromThisRun bool
+	// oldVersion is the version that declares the old value, or nil if that declaration has errors in every
+	// version.
+	oldVersion *Version
+	// expiredRequests lists the requests of earlier runs whose outcome is unknown, and which are too old to
+	// send again. See repeatWithin.
+	expiredRequests []journal.Sent
+
+	verdict verdict
+	// conflict says how the cluster differs from what the change expects. It is empty if there is no
+	// conflict.
+	conflict string
+	// isImplied is true for a live ACL that is no longer declared, and stays only because another declared
+	// ACL implies it.
+	isImplied bool
+	// partitions lists the partitions that a change of the replication factor still has to change.
+	partitions []int32
+}
+
+// collectChanges returns all changes that this run considers, sorted by key. These are the differences
+// between the base and the head, and the changes that earlier runs have left pending.
+//
+// The journal is not trusted. A pending change counts only if git shows that its key has changed since the
+// commit in its field Since. The keys of the other pending changes are returned as unconfirmed.
+func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
+	all := map[plans.Key]*change{}
+	for _, c := range m.newChanges(base, head) {
+		all[c.Key] = c
+	}
+	var earlier []journal.PendingChange
+	for _, key := range m.Cursor.Pending {
+		if c := all[key.Key]; c != nil {
+			c.continueFrom(key)
+		} else {
+			earlier = append(earlier, key)
+		}
+	}
+	for _, keys := range lists.GroupBy(earlier, func(k journal.PendingChange) [2]string { return [2]string{k.Since, k.SinceDir} }) {
+		old, err := m.declarationsBefore(keys)
+		if err != nil {
+			return nil, nil, err
+		}
+		for _, key := range keys {
+			if old == nil || !differs(key.Key, old, head) {
+				unconfirmed = append(unconfirmed, key.Key)
+				continue
+			}
+			c := newChange(withoutPlanState(key), old, head)
+			c.expiredRequests = expiredRequestsOf(key, m.Now)
+			all[key.Key] = c
+		}
+	}
+	return slices.SortedFunc(maps.Values(all), func(a, b *change) int { return a.Compare(b.Key) }), unconfirmed, nil
+}
+
+// declarationsBefore returns the declarations from before the given pending changes, which must all have the
+// same commit in Since. It returns nil if that commit cannot be used. It evaluates only the top folder and
+// the teams and topics of these changes, so that pending changes add little to the time of a run.
+func (m *Merge) declarationsBefore(keys []journal.PendingChange) (*declarations, error) {
+	names := lists.SortedUnique(lists.Map(keys, func(k journal.PendingChange) string { return ownedName(k.Key) }))
+	isNamed := lists.Set(names)
+	v, err := m.Read.usable(keys[0].Since, cmp.Or(keys[0].SinceDir, m.Cursor.Dir), config.Part{
+		Team: func(t *config.Team) bool {
+			return slices.ContainsFunc(names, func(name string) bool { return wildcard.MatchAny(t.Topics, name) })
+		},
+		Topic: func(name string) bool { return isNamed[name] },
+	})
+	if v == nil {
+		return nil, err
+	}
+	return declare(Versions{v}), nil
+}
+
+// newChange returns a change with its old value and its target. It also sets Since to the commit that
+// declares the old value.
+func newChange(key journal.PendingChange, old, head *declarations) *change {
+	c := &change{PendingChange: key, before: old.value(key.Key), target: head.value(key.Key)}
+	c.oldVersion = old.source(key.Key, c.target)
+	if v := cmp.Or(c.oldVersion, old.versions.latest()); v != nil {
+		c.Since, c.SinceDir = v.Commit, v.Dir
+	}
+	return c
+}
+
+// newChanges returns a change for each key that differs between the base and the head, sorted by key. Each
+// change expects the cluster to have the old declared value. If no value was declared, the function judge
+// later takes the live value as the expected one.
+func (m *Merge) newChanges(base, head *declarations) []*change {
+	return lists.Map(diff(base, head, m.Live), func(key plans.Key) *change {
+		c := newChange(journal.PendingChange{Key: key, Opened: m.Now.UTC()}, base, head)
+		c.isFromThisRun = true
+		switch {
+		case !canConflict(key):
+		case c.before.isDeclared():
+			c.Expected = []string{c.before.text}
+		case key.Field == plans.FieldACL:
+			c.Expected = []string{plans.Absent}
+		}
+		if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && c.target.text == plans.Absent {
+			c.TopicID = t.ID
+		}
+		return c
+	})
+}
+
+// continueFrom merges an earlier pending change of the same key into c. The earlier change was not
+// applied, so c takes over the values that it expected.
+func (c *change) continueFrom(earlier journal.PendingChange) {
+	c.Opened = earlier.Opened
+	c.Copying = isCopying(earlier) && c.before.text == c.target.text
+	// Some partitions already have the earlier target, which is the old value of c. So c expects that
+	// value as well.
+	if len(earlier.Closed) > 0 {
+		c.Expected = slices.Concat(earlier.Expected, c.Expected)
+	} else {
+		c.Expected = earlier.Expected
+	}
+}
+
+// withoutPlanState returns a pending change without the fields that refer to the last run's plan.
+func withoutPlanState(k journal.PendingChange) journal.PendingChange {
+	k.Copying = isCopying(k)
+	k.Reason, k.Started, k.Partial, k.Awaits, k.Copies = "", false, false, nil, nil
+	k.Copied = max(0, k.Copied) // A forged negative value must not let balancing copy more than max_copy.
+	return k
+}
+
+// isCopying reports whether an unfinished plan copies replicas for a change. Older journals, which lack
+// SinceDir, also lack the field Copying. For them, every started change that can move replicas counts.
+func isCopying(k journal.PendingChange) bool {
+	return k.Copying || (k.SinceDir == "" && k.Started && canMove(k.Key))
+}
+
+// repeatWithin is how long a request with an unknown outcome can be sent again, if the cluster still has the
+// old value. After that time, it is also possible that the request succeeded and somebody reverted it by
+// hand. The change then counts as a conflict, so that it does not undo that person's work.
+const repeatWithin = 2 * time.Minute
+
+// expiredRequestsOf returns the requests of a change that are older than repeatWithin.
+func expiredRequestsOf(k journal.PendingChange, now time.Time) []journal.Sent {
+	return slices.DeleteFunc(slices.Clone(k.Sent), func(s journal.Sent) bool { return now.Sub(s.At) <= repeatWithin })
+}
+
+// expects reports whether the change is allowed to overwrite a live value.
+func (c *change) expects(live string) bool {
+	return slices.ContainsFunc(c.Expected, func(expected string) bool { return sameValue(c.Key, expected, live) })
+}
+
+// acl returns the ACL that the change grants or revokes. Its key must be that of an ACL.
+func (c *change) acl() state.ACL {
+	if c.target.acl != nil {
+		return *c.target.acl
+	}
+	return *c.before.acl
+}
+
+// factorOf returns the replication factor that a partition has once its move has ended.
+func factorOf(p *state.Partition) string { return strconv.Itoa(len(p.Target())) }

@@ -1,0 +1,325 @@
+package merge
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file flattens a configuration into keys and values, and compares two configurations key by key.
+
+// value is what a configuration declares for a key. The zero value means that the key is not declared.
+type value struct {
+	// text is the value in a form that can be compared with the cluster's. For a config or a plain value such
+	// as a quota, it is a quoted string, or plans.Absent if the config must not be set.
+	text string
+	// context describes other declarations that affect what the value does. If they change, the key counts
+	// as changed.
+	context string
+	// sites has the site blocks that a placement rule depends on. See regroupsRacks.
+	sites config.Sites
+	// The remaining fields are set only for the key of an ACL. The field block identifies the principal block
+	// that declares the ACL, by its principal and its team's folder.
+	acl   *state.ACL
+	block config.Grantee
+}
+
+func (v value) isDeclared() bool { return v.text != "" }
+
+// values maps keys to their declared values.
+type values map[plans.Key]value
+
+// declarations gives access to the declared value of every key of one configuration.
+type declarations struct {
+	*combination
+	// values has all keys except those of topics. Topics have too many keys to store, so topicValues computes
+	// them on demand.
+	values values
+}
+
+// declare returns the declarations of the first version. If a part of it has errors, that part is taken from
+// one of the other versions.
+func declare(versions Versions) *declarations {
+	d := &declarations{combination: versions.combine(), values: values{}}
+	for _, b := range d.Brokers {
+		d.addBroker(b)
+	}
+	for _, p := range d.Principals {
+		for _, acl := range p.ACLs {
+			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // If several versions declare the ACL, the latest one counts.
+				d.values[key] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
+			}
+		}
+	}
+	d.addBalance()
+	d.addValues()
+	d.values[plans.ThrottleKey] = value{text: asJSON(d.Apply.Throttle)}
+	return d
+}
+
+// source returns the version that a key's declaration is taken from, or nil if that part has errors in every
+// version. The argument other is the key's value on the opposite side of the diff. If d does not declare an
+// ACL, that value shows which block the ACL belongs to.
+func (d *declarations) source(key plans.Key, other value) *Version {
+	v, isDeclared := d.values[key]
+	if !isDeclared {
+		v = other
+	}
+	switch {
+	case topicOf(key) != "":
+		return d.versions.ofTopic(topicOf(key))
+	case v.acl != nil && !d.isOfAbsentPrincipal(key):
+		return d.versions.ofGrant(*v.acl, v.block)
+	}
+	return d.versions.latest()
+}
+
+// allowDataLoss is the Item of the key for allow_data_loss, whose Field is plans.FieldConsent.
+const allowDataLoss = "allow_data_loss"
+
+// topicValues returns the keys and values of a topic. For a topic without a block, they come from the rules
+// for undeclared topics. It returns nil if the topic has errors in every version.
+//
+// Attributes that give consent, such as allow_data_loss, also have keys, although they have no value in the
+// cluster. A pending change can be waiting for such an attribute, so a review must show when the attribute
+// changes.
+func (d *declarations) topicValues(name string) values {
+	all := values{}
+	setIf := func(isDeclared bool, field plans.Field, item, text string) {
+		if isDeclared {
+			all[plans.TopicKey(name, field, item)] = value{text: text}
+		}
+	}
+	source := d.versions.ofTopic(name)
+	if source == nil {
+		return nil
+	}
+	t := d.Topic(name)
+	i, isAbsent := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int { return cmp.Compare(a.Name, name) })
+	setIf(t != nil, plans.FieldExists, "", plans.Present)
+	setIf(isAbsent, plans.FieldExists, "", plans.Absent)
+	if isAbsent {
+		a := &d.Absent[i]
+		setIf(a.MaxBytes > 0, plans.FieldConsent, "max_bytes", strconv.FormatInt(a.MaxBytes, 10))
+		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
+		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
+	}
+	if !source.Desired.Declares(name) {
+		t, _ = source.Desired.UndeclaredRules(name) // The plan reports the errors of these rules.
+	}
+	if t == nil {
+		return all
+	}
+	setIf(t.AllowDataLoss, plans.FieldConsent, allowDataLoss, on)
+	setIf(t.Partitions > 0, plans.FieldPartitions, "", strconv.Itoa(t.Partitions))
+	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", strconv.Itoa(t.ReplicationFactor))
+	for item, text := range t.Config {
+		setIf(true, plans.FieldConfig, item, strconv.Quote(text))
+	}
+	all[plans.TopicKey(name, plans.FieldReplicas, "")], all[plans.TopicKey(name, plans.FieldLeaders, "")] = placementOf(t, source.Desired)
+	return all
+}
+
+// placementOf returns the values of a topic's rules for replicas and for leaders. The argument from is the
+// configuration that declares the topic, with its broker classes and sites.
+func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders value) {
+	replicas, leaders := t.Replicas, t.Leaders
+	for _, balance := range []*config.Balance{&replicas.Balance, &leaders.Balance} {
+		if *balance == config.BalanceKeep {
+			*balance = "" // Spelling out the default is not a change.
+		}
+	}
+	rules := asJSON(replicas)
+	for _, class := range from.Classes {
+		if class.Name == replicas.Class {
+			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
+		}
+	}
+	ofReplicas.text, ofLeaders.text = rules, asJSON(leaders)
+	if followsSites(&replicas) {
+		ofReplicas.sites = from.Sites
+	}
+	if len(leaders.Sites) > 0 {
+		ofLeaders.sites = from.Sites
+	}
+	return ofReplicas, ofLeaders
+}
+
+// These are the values of boolean keys.
+const (
+	on  = "true"
+	off = "false"
+)
+
+func (d *declarations) addBroker(b config.Broker) {
+	setIf := func(declared bool, field plans.Field, logDir string, v value) {
+		if declared {
+			d.values[plans.BrokerKey(b.ID, field, logDir)] = v
+		}
+	}
+	drains := value{text: on, context: d.movableTopics()}
+	setIf(b.Drain, plans.FieldDrain, "", drains)
+	setIf(b.Undrain, plans.FieldDrain, "", value{text: off})
+	setIf(b.Dead, plans.FieldDead, "", value{text: on})
+	setIf(b.NoLeaders, plans.FieldLeaders, "", value{text: off})
+	for _, dir := range b.LogDirs {
+		setIf(dir.Drain, plans.FieldDrain, dir.Path, drains)
+		setIf(dir.Dead, plans.FieldDead, dir.Path, value{text: on})
+	}
+}
+
+// addBalance adds the key of the balance block. Its context has the attributes that decide each broker's
+// share, so that changing them rebalances the cluster too.
+func (d *declarations) addBalance() {
+	if d.Balance == nil {
+		return
+	}
+	context := d.movableTopics()
+	for _, b := range d.Brokers {
+		context += fmt.Sprint(";", b.ID, max(1, b.Weight), b.Disk, b.NoLeaders)
+	}
+	d.values[plans.BalanceKey] = value{text: asJSON(d.Balance), context: context}
+}
+
+// movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into
+// value.context.
+func (d *declarations) movableTopics() string {
+	if d.Unmanaged.Replicas == "" || d.Unmanaged.Replicas == config.UnmanagedKeep {
+		return ""
+	}
+	return fmt.Sprint(d.Unmanaged.Replicas, d.Unmanaged.Exclude)
+}
+
+func asJSON(v any) string {
+	text, _ := json.Marshal(v) // Encoding cannot fail for lists, maps, strings and finite numbers.
+	return string(text)
+}
+
+// value returns what is declared for a key. A topic's block declares all configs of the topic, so a config
+// that it does not name has the value plans.Absent. The same is true for a block of plain values.
+func (d *declarations) value(key plans.Key) value {
+	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
+		return value{text: plans.Absent}
+	}
+	if topicOf(key) == "" {
+		return d.values[key]
+	}
+	v, named := d.topicValues(topicOf(key))[key]
+	if named || key.Field != plans.FieldConfig {
+		return v
+	}
+	if t := d.Topic(topicOf(key)); t != nil && !topicconfig.IsForeignKey(key.Item, t.IgnoreConfig) {
+		return value{text: plans.Absent}
+	}
+	return value{}
+}
+
+// differs reports whether two configurations declare a key differently.
+func differs(key plans.Key, a, b *declarations) bool {
+	return valuesDiffer(key, a.value(key), b.value(key))
+}
+
+func valuesDiffer(key plans.Key, before, after value) bool {
+	return !sameValue(key, before.text, after.text) || before.context != after.context || regroupsRacks(before.sites, after.sites)
+}
+
+// diff returns the sorted keys whose values differ between two configurations. It also compares the live
+// topics that have no block, because the rules for undeclared topics apply to them.
+func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
+	names := lists.Map(live.Topics, func(t state.Topic) string { return t.Name })
+	for _, d := range []*declarations{base, head} {
+		names = append(names, lists.Map(d.Topics, func(t config.Topic) string { return t.Name })...)
+		names = append(names, lists.Map(d.Absent, func(t config.AbsentTopic) string { return t.Name })...)
+	}
+	changed := map[plans.Key]bool{}
+	compare := func(before, after values) {
+		for _, side := range []values{before, after} {
+			for key := range side {
+				// valuesDiffer is a cheap first test. The function differs is exact: it also treats a config
+				// that is missing from a block as declared absent.
+				if valuesDiffer(key, before[key], after[key]) && differs(key, base, head) && !head.leavesAlone(key, base) {
+					changed[key] = true
+				}
+			}
+		}
+	}
+	compare(base.values, head.values)
+	for _, name := range lists.SortedUnique(names) {
+		compare(base.topicValues(name), head.topicValues(name))
+	}
+	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
+}
+
+// leavesAlone reports whether something that base declares must stay in the cluster, although d no longer
+// declares it. That applies to the DENY rules of an absent principal. It also applies to an ACL or a plain
+// value that another cluster block for the same Kafka cluster still declares. That block has not changed, so
+// no merge would restore the removed value.
+func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
+	if d.value(key).isDeclared() {
+		return false
+	}
+	if acl := base.value(key).acl; acl != nil {
+		return d.Neighbors.ACLs[*acl] || (acl.Deny && d.isOfAbsentPrincipal(key))
+	}
+	return key.Field == plans.FieldValue && d.Neighbors.Values[entityOf(key)]
+}
+
+// sameValue reports whether two values of a key mean the same, such as "0.5" and "0.50".
+func sameValue(key plans.Key, a, b string) bool {
+	if isKnownValue(key) && valueOrNil(a) != nil {
+		return config.SameValue(entityOf(key).Kind().Key(key.Item), valueOrNil(a), valueOrNil(b))
+	}
+	if a == b || key.Field != plans.FieldConfig {
+		return a == b
+	}
+	first, isSet := unquote(a)
+	second, isAlsoSet := unquote(b)
+	return isSet && isAlsoSet && topicconfig.SameValue(key.Item, first, second)
+}
+
+// unquote returns the text of a config's value. It returns false for a config that is not set.
+func unquote(value string) (string, bool) {
+	text, err := strconv.Unquote(value)
+	return text, err == nil
+}
+
+// topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.
+func topicOf(key plans.Key) string {
+	if name, isTopic := key.Address.Topic(); isTopic {
+		return name
+	}
+	return ""
+}
+
+// ownedName returns the name that decides which team owns a key. That is the name of its topic, or of its
+// ACL's resource. It returns "" for other keys.
+func ownedName(key plans.Key) string {
+	if key.Field == plans.FieldACL {
+		return state.ResourceNameIn(key.Item)
+	}
+	return topicOf(key)
+}
+
+// canConflict reports whether a key has a value in the cluster, which somebody could change by hand.
+// Placement rules, drains, consent and the balance have none.
+func canConflict(key plans.Key) bool {
+	return slices.Contains([]plans.Field{
+		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL, plans.FieldValue,
+	}, key.Field)
+}
+
+// canMove reports whether a key can change the replicas of existing partitions.
+func canMove(key plans.Key) bool {
+	return slices.Contains([]plans.Field{
+		plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead, plans.FieldBalance,
+	}, key.Field)
+}

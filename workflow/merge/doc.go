@@ -1,0 +1,29 @@
+// Package merge decides what `apply -changed` applies after a merge, and what `plan -base` shows for a
+// pull request. Both cover only the difference between two commits, the base and the head. Everything
+// else keeps its live value, so a merge does not undo a fix that somebody has made by hand.
+//
+// A key names one declared value, such as the retention.ms of a topic. A change is a key whose value
+// differs between the base and the head. The journal keeps a change as pending until it is closed, which
+// means that it was applied or was reported as a conflict. The journal's cursor holds the last applied
+// commit and the pending changes.
+//
+// Read decide.go first. It runs these files, roughly in this order:
+//
+//	versions.go      replaces each team, topic or principal that has errors by its last version without errors
+//	errors.go        tells errors that block everything from those that block one part
+//	declarations.go  turns a configuration into keys and values, and compares two of them
+//	changes.go       collects the new and the pending changes, and the old values that each one can overwrite
+//	judge.go         decides whether a change is done, conflicts, waits or is written
+//	values.go        does the same for quotas and broker defaults
+//	waiting.go       makes changes wait for other changes, or for errors to be corrected
+//	admit.go         finds the changes that together give a plan without errors
+//	stuck.go         lets a drain skip the topics that cannot move
+//	sites.go         applies the placement rules again if a merge groups racks into other sites
+//	work.go          maps each change to the Kafka writes that must succeed before it is closed
+//	notes.go         reports what is not applied
+//
+// review.go uses the same parts for a pull request. A new kind of key needs its declared value in
+// declarations.go, its live value in judge.go, and its request in work.go.
+//
+// This package reads no files, no clock and no cluster. Package workflow/internal/git reads the repository.
+package merge

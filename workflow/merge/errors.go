@@ -1,0 +1,60 @@
+package merge
+
+import (
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+)
+
+// IsIsolated reports whether a diagnostic is an error that affects only one topic, one principal or one
+// team's folder. The rest of the configuration can be applied in spite of it.
+func IsIsolated(d diag.Diagnostic) bool {
+	kind, _, _ := strings.Cut(d.Address, ".")
+	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, kind)
+}
+
+// SharedErrors returns the errors that make a whole configuration unusable.
+func SharedErrors(l *config.Loaded) []diag.Diagnostic {
+	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d diag.Diagnostic) bool {
+		return d.Severity != diag.SeverityError || (IsIsolated(d) && l.Desired != nil)
+	})
+}
+
+// ownErrors returns the head's errors in single teams, topics or principals that are blamed on the commits
+// since the base. An error counts if its part of the configuration had no errors in the base. It also counts
+// if its team's folder has changed, because nobody can review a change to a folder that cannot be read. If
+// the whole base is unusable, a team's errors count only if its folder has changed.
+func ownErrors(base, head *Version) []diag.Diagnostic {
+	hadErrors := map[string]bool{}
+	for _, d := range lists.Filter(base.Diagnostics, IsIsolated) {
+		hadErrors[d.Address] = true
+	}
+	isUnusable := len(SharedErrors(base.Loaded)) > 0
+	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
+		if !IsIsolated(d) {
+			return false
+		}
+		team := plans.Address(d.Address).Team(head.Desired)
+		wasBroken := hadErrors[d.Address] || hadErrors[string(plans.TeamAddress(team))] || (isUnusable && team != "")
+		return !wasBroken || base.folders[team] != head.folders[team]
+	})
+}
+
+// newWarnings returns the warnings that are new in the head, but outside of the plan's scope. A block that
+// has no effect changes no key, so without these warnings its author would not notice the mistake.
+func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic) []diag.Diagnostic {
+	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
+	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
+	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
+		return d.Severity == diag.SeverityWarning && d.Address != "" && !scope.Has(plans.Address(d.Address)) && !isKnown[identify(d)]
+	})
+}
+
+// reasonOf formats an error as the Reason of a Note.
+func reasonOf(d diag.Diagnostic) string {
+	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
+}

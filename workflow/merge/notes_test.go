@@ -1,0 +1,90 @@
+package merge
+
+import (
+	"testing"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+func noteAt(address plans.Address, own bool) Note {
+	return Note{Key: plans.Key{Address: address}, Reason: "why", Own: own}
+}
+
+func TestOnlyARunsOwnNotesFailIt(t *testing.T) {
+	n := &Notes{
+		Conflicts:   []Note{noteAt("c", true), noteAt("old", false)},
+		Waiting:     []Note{noteAt("b", true), noteAt("old", false)},
+		Unreadable:  []Note{noteAt("a", true), noteAt("old", false)},
+		Unconfirmed: []Note{noteAt("d", true)},
+		Drift:       []Note{noteAt("e", true)},
+	}
+	expectEqual(t, "addresses", n.Addresses(), []plans.Address{"a", "b", "c"})
+	expectEqual(t, "own lines", n.Own().Lines(), []string{"Conflict: c: why.", "Pending: b: why.", "Cannot be read: a: why."})
+	expectEqual(t, "the last lines", n.Lines()[5:], []string{"Cannot be read: old: why.", "Dropped: d: why.", "Drift: e: why."})
+}
+
+func TestEachAddressWithErrorsHasOneNote(t *testing.T) {
+	var n Notes
+	n.addErrors(versionOf(t, commitOf("a=!"), config.Part{}), versionOf(t, commitOf("a=! t: +! +!"), config.Part{}))
+	const waits = ". Its changes wait until a merge fixes that"
+	expectEqual(t, "notes", n.Unreadable, []Note{
+		{Key: plans.Key{Address: "topic.a"}, Reason: "Invalid value for brokers (main.hcl:3)" + waits},
+		{Key: plans.Key{Address: "team.t.principal.User:app"}, Reason: `Invalid name "!" in reads (teams/t/main.hcl:1)` + waits, Own: true},
+	})
+}
+
+func TestWhichDriftARunNames(t *testing.T) {
+	const surplus = `Drift: principal "User:app": Write on topic "a": no merge has declared it, so only a plain apply revokes it.`
+	acls := clusterAllowing(t, "Read", "Write").Access.ACLs
+	readKey, writeKey := plans.ACLKey(acls[0]), plans.ACLKey(acls[1])
+	app := config.Grantee{Principal: "User:app"}
+	byHand := plans.Plan{Access: []plans.AccessChange{{Grantee: app, Revocations: acls[1:]}}}
+	missing := plans.Plan{Access: []plans.AccessChange{{Grantee: app, Grants: acls[1:]}}}
+	segment := plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: "segment.ms", Before: new("1"), After: new("2")}}}}}
+	created := plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}}}}
+	deleted := plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Delete}}}
+	moved := plans.Plan{
+		Changes:     []plans.Change{{Topic: "a", Assignments: []plans.Assignment{{After: []state.BrokerID{1}}, {Partition: 1, After: []state.BrokerID{1}}}}},
+		LogDirMoves: []plans.LogDirMove{{Broker: 1, Cause: "broker.1"}},
+	}
+	errored := plans.Plan{Diagnostics: []diag.Diagnostic{errorAt("topic.a", "Too many"), errorAt("", "Shared")}}
+	for name, test := range map[string]struct {
+		drift   plans.Plan
+		written plans.Key
+		all     bool
+		notes   Notes
+		want    []string
+	}{
+		"an ACL by hand":             {drift: byHand, written: readKey, want: []string{surplus}},
+		"one of another principal":   {drift: byHand},
+		"one that the run revokes":   {drift: byHand, written: writeKey, all: true},
+		"a missing ACL":              {drift: missing, written: readKey},
+		"a config":                   {drift: segment, written: factorKey},
+		"a config, with all":         {drift: segment, all: true, want: []string{`Drift: topic "a": segment.ms: it is 1, declared 2.`}},
+		"a config that conflicts":    {drift: segment, all: true, notes: Notes{Conflicts: []Note{{Key: segmentKey}}}},
+		"a config that waits":        {drift: segment, all: true, notes: Notes{Waiting: []Note{{Key: segmentKey}}}},
+		"a missing topic":            {drift: created, all: true, want: []string{`Drift: topic "a": it is absent, declared present.`}},
+		"a topic that should go":     {drift: deleted, all: true, want: []string{`Drift: topic "a": it is present, declared absent.`}},
+		"an error":                   {drift: errored},
+		"an error, with all":         {drift: errored, all: true, notes: Notes{Waiting: []Note{{Key: readKey}}}, want: []string{`Drift: topic "a": Too many.`}},
+		"an error of a waiting key":  {drift: errored, all: true, notes: Notes{Waiting: []Note{{Key: segmentKey}}}},
+		"an error that has its note": {drift: errored, all: true, notes: Notes{Unreadable: []Note{noteAt("topic.a", false)}}},
+		"misplaced replicas": {drift: moved, all: true, want: []string{
+			`Drift: topic "a": replicas: some are not placed as declared.`, "Drift: broker 1: log_dir: some are not placed as declared.",
+		}},
+	} {
+		test.notes.AddDrift(&plans.Plan{Scope: plans.OnlyKeys([]plans.Key{test.written})}, &test.drift, test.all)
+		expectEqual(t, name, (&Notes{Drift: test.notes.Drift}).Lines(), test.want)
+	}
+}
+
+func TestAnErrorFailsOnlyTheRunThatAddsIt(t *testing.T) {
+	for base, want := range map[string][]plans.Address{`topic "a" {}`: {"topic.a"}, brokenTopic: nil} {
+		d := decide(t, base, brokenTopic+"\n", cluster(""), acceptAll)
+		expectEqual(t, base+": notes", len(d.Unreadable), 1)
+		expectEqual(t, base+": own", d.Addresses(), want)
+	}
+}

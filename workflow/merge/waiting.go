@@ -1,0 +1,105 @@
+package merge
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file overrides the verdicts of the function judge. A change that could be written must still wait if
+// its declaration has errors, or if another change must be applied first.
+
+// deferUnreadable makes a change wait if it depends on a declaration that has errors in the head. So a value
+// is only ever written as the head declares it, never from an earlier commit.
+func deferUnreadable(changes []*change, head *declarations) {
+	for _, c := range changes {
+		source := head.source(c.Key, c.before)
+		if source == nil || (c.verdict == writes && (source != head.versions[0] || c.awaitsRepair(head))) {
+			c.conflict = ""
+			c.wait(hasErrors)
+		}
+	}
+}
+
+const hasErrors = "its declaration, or the folder of its team, has errors"
+
+// awaitsRepair reports whether the change of an ACL must wait, because another block that can declare the
+// same ACL has errors.
+//
+// Usually the last valid version of such a block is used, and the change does not wait. So a broken folder
+// cannot prevent revoking the access of a leaked principal. But the change waits if that block has errors in
+// every version. A revocation also waits if the ACL's declaration may just have moved into the block with
+// errors.
+func (c *change) awaitsRepair(head *declarations) bool {
+	if c.Field != plans.FieldACL || head.isOfAbsentPrincipal(c.Key) {
+		return false
+	}
+	owner, latest := head.GranteeOf(c.acl()), head.versions[0]
+	top := config.Grantee{Principal: owner.Principal}
+	switch {
+	case head.versions.ofBlock(owner) == nil, head.versions.ofBlock(top) == nil:
+		return true
+	case !c.revokes():
+		return false
+	case !latest.canReadBlock(top):
+		return true
+	}
+	hasChanged := c.oldVersion == nil || c.oldVersion.folders[owner.Team] != latest.folders[owner.Team]
+	return !latest.canReadBlock(owner) && hasChanged && latest.mentions(owner)
+}
+
+// mentions reports whether the name of g's principal appears anywhere in the files of g's team. It
+// searches the text, because the files cannot be evaluated.
+func (v *Version) mentions(g config.Grantee) bool {
+	folder := (&config.Team{Name: g.Team}).Folder()
+	return slices.ContainsFunc(v.Desired.Files, func(name string) bool {
+		return strings.HasPrefix(name, folder) && bytes.Contains(v.Text(name), []byte(g.Principal))
+	})
+}
+
+// closeWithoutOldValue drops the changes whose old declaration has errors in every version. Without the old
+// value, a difference from the cluster could also be a fix by hand. Changes of a topic that does not exist
+// yet are kept, since there is nothing to overwrite.
+func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
+	for _, c := range changes {
+		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.oldVersion != nil || c.verdict != writes || isNewTopic {
+			continue
+		}
+		c.verdict = closes
+		if canConflict(c.Key) {
+			c.conflict = "it is not as declared, and no applied commit shows whether a merge or a person has caused that"
+		}
+	}
+}
+
+// deferACLs makes the change of an ACL wait if it needs another change that is waiting. See
+// plans.ACLChange.Needs. A new change waits only for changes of its own merge, so that nobody can block a
+// future change by leaving one pending. deferACLs reports whether it has deferred any change.
+func deferACLs(changes []*change) (deferred bool) {
+	waiting := lists.Filter(changes, func(c *change) bool { return c.verdict == waits && c.Field == plans.FieldACL })
+	for _, c := range changes {
+		isDue := c.verdict == writes || (c.verdict == closes && c.isImplied)
+		if c.Field != plans.FieldACL || !isDue {
+			continue
+		}
+		first := slices.IndexFunc(waiting, func(other *change) bool {
+			return (other.Since == c.Since || !c.isFromThisRun) && c.aclChange().Needs(other.aclChange())
+		})
+		if first >= 0 {
+			c.wait("it waits for " + waiting[first].Words())
+			deferred = true
+		}
+	}
+	return deferred
+}
+
+func (c *change) aclChange() plans.ACLChange {
+	return plans.ACLChange{ACL: c.acl(), Revokes: c.revokes()}
+}
+
+func (c *change) revokes() bool { return c.Field == plans.FieldACL && !c.target.isDeclared() }

@@ -1,0 +1,183 @@
+package merge
+
+import (
+	"strings"
+	"testing"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// decideOver decides a run for each commit but the first, and applies none of them. The cluster has
+// the topic t1 and the ACLs of the first commit. It returns the keys that the last run plans and
+// the keys that wait.
+func decideOver(t *testing.T, makePlan Planner, commits ...string) (written, waiting string) {
+	t.Helper()
+	live := cluster("")
+	live.Topics[0].Name = "t1"
+	for _, p := range versionOf(t, commits[0], config.Part{}).Desired.Principals {
+		live.Access.ACLs = state.SortedACLs(live.Access.ACLs, p.ACLs)
+	}
+	d := &Decision{Cursor: journal.Cursor{Commit: commits[0]}}
+	for _, commit := range commits[1:] {
+		d = mustDecide(t, mergeOf(t, commit, d.Cursor, live), makePlan)
+	}
+	var keys []plans.Key
+	for _, note := range d.Waiting {
+		keys = append(keys, note.Key)
+	}
+	return formatKeysShort(d.Plan.Scope.Keys), formatKeysShort(keys)
+}
+
+func TestNoValueIsWrittenFromAnEarlierCommit(t *testing.T) {
+	const (
+		folder     = "---\n" // begins the folder of team t
+		unreadable = folder + `topic "t1" {`
+		t1         = `topic "t1" {}` + "\n"
+		reads      = `principal "User:app" { reads = ["t1"] }` + "\n"
+		wrong      = `principal "User:app" { reads = 1 }` + "\n"
+		readsAll   = `principal "User:app" { reads = ["*"] }` + "\n"
+	)
+	with := func(config string) string { return folder + `topic "t1" { config = { ` + config + ` } }` }
+	for name, test := range map[string]struct {
+		commits          []string
+		written, waiting string
+	}{
+		"a deletion":                         {[]string{folder + t1, folder + `absent_topic "t1" {}`, unreadable}, "", "t1 exists"},
+		"one that can be read":               {[]string{folder + t1, folder + `absent_topic "t1" {}`}, "t1 exists", ""},
+		"a config":                           {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable}, "", "t1 config segment.ms"},
+		"only its topic is wrong":            {[]string{folder + t1, with(`"segment.ms" = 1`), with(`"segment.ms" = "x"`)}, "", "t1 config segment.ms"},
+		"after the fix":                      {[]string{folder + t1, with(`"segment.ms" = 1`), unreadable, with(`"segment.ms" = 1`)}, "t1 config segment.ms", ""},
+		"a grant":                            {[]string{folder + t1, folder + t1 + reads, unreadable}, "", "app Read t1"},
+		"a revocation":                       {[]string{folder + t1 + reads, folder + t1, unreadable}, "", "app Read t1"},
+		"only its block is wrong":            {[]string{folder + reads, folder, folder + wrong}, "", "app Read t1"},
+		"a topic that is new":                {[]string{folder, folder + `topic "t2" {}`, unreadable}, "", "t2 exists"},
+		"a team has no veto":                 {[]string{readsAll + folder + t1, unreadable}, "app Read *", ""},
+		"not on its own topics":              {[]string{reads + folder + t1, unreadable}, "app Read t1", ""},
+		"nor by naming it before":            {[]string{reads + folder, reads + folder + wrong + "{", folder + wrong + "{"}, "app Read t1", ""},
+		"a grant of the top":                 {[]string{folder + t1, reads + unreadable}, "app Read t1", ""},
+		"a block that moves":                 {[]string{reads + folder, folder + reads + "{"}, "", "app Read t1"},
+		"one that moves up":                  {[]string{folder + reads, wrong + folder}, "", "app Read t1"},
+		"it was never readable":              {[]string{unreadable, reads + unreadable}, "", "app Read t1"},
+		"what that grant narrows":            {[]string{readsAll + unreadable, reads + unreadable}, "", "app Read *, app Read t1"},
+		"a top block was never readable":     {[]string{wrong + folder, wrong + folder + reads}, "", "app Read t1"},
+		"a team changes its grants":          {[]string{reads + folder, folder + `principal "User:app" { writes = ["t2"] }`}, "app Read t1, app Write t2", ""},
+		"the name is in another folder":      {[]string{reads + folder, "# User:app\n" + unreadable}, "app Read t1", ""},
+		"a grant that a broken folder names": {[]string{folder, reads + folder + wrong + "{"}, "app Read t1", ""},
+	} {
+		written, waiting := decideOver(t, acceptAll, test.commits...)
+		expectEqual(t, name+": written", written, test.written)
+		expectEqual(t, name+": waiting", waiting, test.waiting)
+	}
+}
+
+// refusingUser returns a planner that refuses all changes of a user's ACLs.
+func refusingUser(user string) Planner {
+	return func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		for _, a := range scope.Addresses {
+			if strings.HasSuffix(string(a), "principal.User:"+user) {
+				return &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{errorAt(string(a), "No")}}
+			}
+		}
+		return &plans.Plan{Scope: scope}
+	}
+}
+
+func TestOnlyARevocationThatHasWaitedWaitsForOtherMerges(t *testing.T) {
+	const all, guest, wider = `principal "User:*" { reads = ["a"] }` + "\n", `principal "User:guest" { reads = ["a"] }`, `principal "User:guest" { reads = ["a*"] }`
+	live := cluster("")
+	live.Access.ACLs = load(t, all).Principals[0].ACLs
+	held := decide(t, all, guest, live, refusingUser("guest"))
+	expectEqual(t, "after a correction that fails", formatKeys(decide(t, guest, wider, live, refusingUser("guest"), held.Cursor.Pending...).Plan.Scope.Keys), "")
+
+	planted := decide(t, all, all+guest, live, refusingUser("guest"))
+	expectEqual(t, "after an earlier grant", len(decide(t, all+guest, guest, live, refusingUser("guest"), planted.Cursor.Pending...).Plan.Scope.Keys), 1)
+}
+
+func TestAGrantGoesAlthoughOneThatImpliedItNeverCame(t *testing.T) {
+	const reads, owns = `principal "User:app" { reads = ["a"] }`, `principal "User:app" { owns = ["a"] }`
+	live := cluster("")
+	live.Access.ACLs = load(t, reads).Principals[0].ACLs
+	refused := decide(t, reads, owns, live, refusingUser("app"))
+	expectEqual(t, "written", formatKeys(decide(t, owns, "", live, acceptAll, refused.Cursor.Pending...).Plan.Scope.Keys), `principal.User:app acl Read on topic "a"`)
+	expectEqual(t, "waiting, if it comes", len(decide(t, reads, owns, live, acceptAll).Waiting), 0)
+}
+
+func TestARevocationWaitsForWhatMustChangeFirst(t *testing.T) {
+	reads := func(principal, topic string) string {
+		return `principal "User:` + principal + `" { reads = ["` + topic + `"] }` + "\n"
+	}
+	denied := func(principal string) string {
+		return `principal "User:` + principal + `" {` + "\n deny {\n resources = [\"topic:a\"]\n operations = [\"Read\"]\n }\n}\n"
+	}
+	for name, test := range map[string]struct {
+		base, head string
+		// goes is true if the ACL of the first block of base is revoked.
+		goes bool
+	}{
+		"everybody's grant is replaced":   {reads("*", "a"), reads("guest", "a"), false},
+		"by one on a part of its topics":  {reads("*", "a*"), reads("guest", "a1"), false},
+		"by one on another topic":         {reads("*", "a"), reads("guest", "b"), true},
+		"another principal's grant":       {reads("app", "a"), reads("guest", "a"), true},
+		"a grant, by a DENY":              {reads("*", "a"), denied("guest"), true},
+		"everybody's DENY is replaced":    {denied("*"), denied("guest"), false},
+		"a DENY, by a grant":              {denied("*"), reads("guest", "a"), true},
+		"a DENY that hides a grant":       {denied("*") + reads("guest", "a"), "", false},
+		"a DENY, by one for everybody":    {denied("app"), denied("*"), false},
+		"a grant, by another operation":   {reads("*", "a"), `principal "User:guest" { writes = ["a"] }`, true},
+		"a grant, by one that implies it": {reads("guest", "a"), `principal "User:guest" { owns = ["a"] }`, false},
+		"a grant beside another one":      {reads("*", "a") + reads("guest", "a"), "", true},
+	} {
+		refused := "guest"
+		if !strings.Contains(test.base+test.head, refused) {
+			refused = "*"
+		}
+		written, waiting := decideOver(t, refusingUser(refused), test.base, test.head)
+		if (written != "") != test.goes || (!test.goes && !strings.Contains(waiting, ", ")) {
+			t.Errorf("%s: %q is written, and %q waits", name, written, waiting)
+		}
+	}
+}
+
+func TestAGrantWaitsForTheDenialThatLimitsIt(t *testing.T) {
+	const team = "team \"one\" { topics = [\"one*\"] }\n"
+	const head = team + `principal "User:app" {
+  reads = ["one*"]
+  deny {
+    resources  = ["topic:one.secret"]
+    operations = ["All"]
+  }
+}`
+	expectEqual(t, "without the DENY", formatKeys(decide(t, team, head, cluster(""), plannerRefusing("", "secret")).Plan.Scope.Keys), "")
+	expectEqual(t, "with it", len(decide(t, team, head, cluster(""), acceptAll).Plan.Scope.Keys), 2)
+}
+
+func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
+	live := cluster("")
+	live.NotOffered.Replicas = true
+	d := decide(t, `topic "a" { replication_factor = 3 }`, `topic "a" { replication_factor = 4 }`, live, acceptAll)
+	expectEqual(t, "notes", d.Lines(), []string{`Pending: topic "a": replication_factor: the cluster does not show the replication factor.`})
+}
+
+func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
+	const unknown = `Conflict: topic "a": no applied commit can read it, so this run only creates its missing topics.`
+	expectEqual(t, "it is as declared", outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), unknown)
+	expectEqual(t, "it differs", len(decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Conflicts), 2)
+}
+
+func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
+	pending := journal.PendingChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}}
+	for live, want := range map[string]int{"1": 1, "2": 0} {
+		expectEqual(t, "pending with "+live, len(decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Pending), want)
+	}
+}
+
+func TestAChangeThatWaitsForAFixIsNoConflictYet(t *testing.T) {
+	pending := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	for head, want := range map[string]int{withFactor(3): 1, brokenTopic: 0} {
+		expectEqual(t, head, len(decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Conflicts), want)
+	}
+}

@@ -1,0 +1,140 @@
+package merge
+
+import (
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/planner/plans"
+)
+
+// work maps each key that a plan changes to the writes to Kafka that change it. With that, the journal can
+// mark a pending change as done as soon as its last write has succeeded.
+type work struct {
+	// requests has the requests that must succeed for each key. The keys of brokers have none. Their changes
+	// are done when the whole plan is.
+	requests map[plans.Key][]journal.Request
+	// balance lists the copies that count towards max_copy in the balance block.
+	balance []journal.Copy
+	// byAddress marks the addresses that cause at least one edit of the plan.
+	byAddress map[plans.Address]bool
+	// copying marks the addresses that cause at least one copy.
+	copying map[plans.Address]bool
+	// unfinished has the reason for each key that the plan applies only in part.
+	unfinished map[plans.Key]string
+}
+
+func workOf(p *plans.Plan) *work {
+	w := &work{requests: map[plans.Key][]journal.Request{}, byAddress: map[plans.Address]bool{}, unfinished: map[plans.Key]string{}}
+	w.copying = map[plans.Address]bool{}
+	for _, u := range p.Scope.Unfinished {
+		w.unfinished[u.Key] = u.Reason
+	}
+	for i := range p.Steps {
+		w.addStep(&p.Steps[i])
+	}
+	for e := range p.Edits() {
+		for i, cause := range e.Causes {
+			w.byAddress[cause] = true
+			w.copying[cause] = w.copying[cause] || i < e.Copies
+		}
+		w.addBalance(&e)
+	}
+	return w
+}
+
+func (w *work) addStep(s *plans.Step) {
+	add := func(field plans.Field, item string, request journal.Request) {
+		key := plans.TopicKey(s.Topic, field, item)
+		w.requests[key] = append(w.requests[key], request)
+	}
+	switch s.Kind {
+	case plans.CreateTopic, plans.DeleteTopic:
+		add(plans.FieldExists, "", journal.StepRequest(s))
+	case plans.AddPartitions:
+		add(plans.FieldPartitions, "", journal.StepRequest(s))
+	case plans.SetConfig:
+		for _, k := range s.Config {
+			add(plans.FieldConfig, k.Name, journal.StepRequest(s))
+		}
+	case plans.Grant, plans.Revoke:
+		for _, acl := range s.ACLs {
+			w.requests[plans.ACLKey(acl)] = []journal.Request{journal.StepRequest(s)}
+		}
+		w.addAbsent(s.ACLs[0].Principal, s)
+	case plans.SetValues:
+		e, _ := s.Address.Entity()
+		for _, k := range s.Config {
+			w.requests[plans.ValueKey(e, k.Name)] = []journal.Request{journal.StepRequest(s)}
+		}
+		w.addAbsent(e.Principal(), s)
+	case plans.Reassign, plans.ElectLeaders:
+		for _, m := range s.Moves {
+			request := journal.MoveRequest(s.Kind, m.Topic, m.Partition)
+			add(plans.FieldReplicas, "", request)
+			add(plans.FieldLeaders, "", request)
+			if s.Kind == plans.Reassign {
+				add(plans.FieldReplicationFactor, "", request)
+			}
+		}
+	case plans.Cordon, plans.MoveLogDir:
+	}
+}
+
+// addAbsent adds a step about a principal to the requests that an absent_principal block for it would wait
+// for.
+func (w *work) addAbsent(principal string, s *plans.Step) {
+	key := plans.AbsentKey(principal)
+	w.requests[key] = append(w.requests[key], journal.StepRequest(s))
+}
+
+// addBalance adds the request of an edit to w.balance, if the balance causes any of its copies.
+func (w *work) addBalance(e *plans.Edit) {
+	var bytes int64
+	for _, cause := range e.Causes[:min(e.Copies, len(e.Causes))] {
+		if cause == plans.BalanceAddress {
+			bytes += e.CopySize.Bytes
+		}
+	}
+	switch {
+	case bytes == 0:
+	case e.LogDirMove != nil:
+		request := journal.Request{Op: journal.Op(plans.MoveLogDir), Item: journal.LogDirItem(e.LogDirMove)}
+		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
+	default:
+		request := journal.MoveRequest(plans.Reassign, e.Topic(), e.Assignment.Partition)
+		w.balance = append(w.balance, journal.Copy{Request: request, Bytes: bytes})
+	}
+}
+
+// start records in the change that a plan is about to apply it. It also adds the new value to those that the
+// change expects in the cluster, because a run can be killed after the write and before recording it.
+func (c *change) start(w *work, head *declarations) {
+	c.Reason = w.unfinished[c.Key]
+	c.Partial = c.Reason != ""
+	c.Awaits = w.requests[c.Key]
+	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
+		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
+	}
+	c.Started = !c.Partial || len(c.Awaits) > 0 || (topicOf(c.Key) == "" && w.byAddress[c.Address])
+	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
+	if c.Key == plans.BalanceKey {
+		c.Copies = w.balance
+	}
+	target := c.target.text
+	if !c.target.isDeclared() {
+		target = plans.Absent
+	}
+	if canConflict(c.Key) && !c.expects(target) {
+		c.Expected = append(slices.Clip(c.Expected), target)
+	}
+}
+
+// canCopy reports whether a change of this kind can be the cause of copies. Rules for leaders cause copies
+// only if they have required = true.
+func (c *change) canCopy(head *declarations) bool {
+	if c.Field == plans.FieldLeaders {
+		t := head.Topic(topicOf(c.Key))
+		return t != nil && t.Leaders.Required
+	}
+	return canMove(c.Key)
+}

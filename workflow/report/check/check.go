@@ -1,0 +1,358 @@
+package check
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// Options say what to check. If they name no brokers, racks or sites to stop, only the present health is
+// checked.
+type Options struct {
+	// Tool names the program and its version, such as "ballast 0.1.0".
+	Tool string
+	// WithoutBrokers are the nodes that would stop. They can also be KRaft controllers.
+	WithoutBrokers []state.BrokerID
+	WithoutRacks   []string
+	// WithoutSites are the names of site blocks in Config.
+	WithoutSites []string
+	// Accept has globs of topics that are allowed to be unavailable during the stop. It applies only to
+	// partitions that have too few replicas to survive the stop.
+	Accept []string
+	// Config says which brokers are dead, and gives the racks of brokers that are down. It can be nil.
+	Config *config.Desired
+}
+
+// Observation is the state of a cluster that a check is based on.
+type Observation struct {
+	Snapshot *state.Snapshot
+	// Voters are the controllers of the KRaft quorum. A cluster with ZooKeeper has none.
+	Voters []state.Voter
+	// VotersErr says why the voters could not be read.
+	VotersErr error
+	// FromFile is set if the snapshot comes from a file, which does not record the voters.
+	FromFile bool
+}
+
+// Make checks an observation. It returns an error if the options name a broker, a rack or a site
+// that the cluster does not have.
+func Make(seen Observation, o Options) (*Report, error) {
+	d := cmp.Or(o.Config, &config.Desired{})
+	seen.Snapshot = d.Cluster.View(seen.Snapshot)
+	if d.Cluster.Hosted && state.CauseOf(seen.VotersErr).IsDenial() {
+		// Hosted clusters often hide their quorum. View has returned a copy, so the caller's snapshot does not
+		// change.
+		seen.Snapshot.MarkNotOffered(state.DescribeQuorumAPI)
+		seen.VotersErr = nil
+	}
+	unread := seen.Snapshot.UnexpectedUnread()
+	if seen.VotersErr != nil {
+		unread = append(unread, state.NewUnread(state.PartQuorum, "", seen.VotersErr))
+	}
+	all := newBrokers(seen.Snapshot, d.Brokers)
+	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)
+	if err != nil {
+		return nil, err
+	}
+	o.WithoutRacks = slices.Concat(o.WithoutRacks, ofSites)
+	knowsAllNodes := seen.VotersErr == nil && !seen.Snapshot.IsUnread(state.PartFencedBrokers)
+	stopping, err := all.nodesToStop(o, seen.Voters, knowsAllNodes)
+	if err != nil {
+		return nil, err
+	}
+	c := checker{Observation: seen, brokers: all, stopping: stopping, accept: o.Accept, hosted: d.Cluster.Hosted}
+	partitions, accepted := c.partitionFindings()
+	needed, notNeeded := c.unreadFindings(unread)
+	reasons := slices.Concat(c.missingBrokers(), c.quorumFindings(), needed, partitions)
+	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
+		reasons = []Finding{{Code: NotOffered, Summary: "The cluster does not list its replicas, so the effect of a stop is unknown"}}
+	}
+	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
+	r.Without = state.NotNil(stopping)
+	r.Warnings = state.NotNil(slices.Concat(c.emptyBrokers(d), accepted, notNeeded, c.notOffered(), c.notChecked(o)))
+	r.Unread = unread
+	r.Leaders = state.NotNil(c.leaderChanges())
+	c.addTraffic(r)
+	r.Findings = otherFindings(d, seen.Snapshot)
+	return r, nil
+}
+
+// otherFindings returns the cluster's findings as warnings, except those about brokers that are down and about the
+// health of partitions. The check judges these two itself and more strictly, since it also knows which brokers do
+// not answer.
+func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
+	for _, f := range findings.Diagnose(d, s) {
+		if f.Code != findings.BrokerDown && f.Kind != findings.Outage && f.Kind != findings.Degraded {
+			warnings = append(warnings, f.Warning())
+		}
+	}
+	return warnings
+}
+
+// Unreadable returns the failed check of a cluster that could not be read.
+func Unreadable(clusterID string, at time.Time, o Options, why error) *Report {
+	return newReport(clusterID, at, o, []Finding{{Code: Unknown, Summary: "Cannot read the cluster", Detail: findings.WhyUnread(state.NewUnread(state.PartMetadata, "", why))}})
+}
+
+func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Report {
+	return &Report{
+		Format:    Format,
+		Version:   Version,
+		Tool:      o.Tool,
+		ClusterID: clusterID,
+		TakenAt:   at,
+		OK:        len(reasons) == 0,
+		Without:   state.NotNil(o.WithoutBrokers),
+		Reasons:   state.NotNil(reasons),
+		Warnings:  []Finding{},
+		Leaders:   []LeaderChange{},
+	}
+}
+
+// checker has the input of all rules of a check.
+type checker struct {
+	Observation
+	brokers brokers
+	// stopping lists the nodes that would stop, sorted.
+	stopping []state.BrokerID
+	accept   []string
+	// hosted is set if the cluster places replicas itself.
+	hosted bool
+}
+
+func (c checker) stops(id state.BrokerID) bool { return slices.Contains(c.stopping, id) }
+
+// brokers maps the id of each broker to what is known about it. An id that is missing counts as down.
+type brokers map[state.BrokerID]broker
+
+type broker struct {
+	rack  string
+	alive bool
+	// dead is set if the broker is declared dead and does not answer.
+	dead bool
+	// noAnswer says why a broker that is listed as alive did not answer. It is nil if the broker answered.
+	noAnswer *state.Unread
+}
+
+// newBrokers combines what a snapshot and a configuration say about the brokers.
+//
+// Kafka lists a broker that was killed as alive and in sync until its session expires. Only the broker itself
+// reports its log dirs, so any reply to that request, even a refusal, proves that the broker runs.
+func newBrokers(s *state.Snapshot, declared []config.Broker) brokers {
+	all := brokers{}
+	for _, b := range s.Brokers {
+		known := broker{rack: b.Rack, alive: b.Alive}
+		u, isUnread := s.FindUnread(state.PartLogDirs, strconv.Itoa(int(b.ID)))
+		if isUnread && (u.Cause.IsConnectionFailure() || u.Cause == state.CauseDown || u.Cause == "") {
+			known.noAnswer = &u
+		}
+		all[b.ID] = known
+	}
+	for _, d := range declared {
+		b, known := all[d.ID]
+		if !known {
+			continue
+		}
+		b.rack = cmp.Or(b.rack, d.Rack)
+		answers := b.alive && b.noAnswer == nil
+		if d.Dead && !answers {
+			b.dead = true
+			b.alive = false
+		}
+		all[d.ID] = b
+	}
+	return all
+}
+
+// nodesToStop returns the nodes that the options stop, sorted. An unknown rack is an error. An unknown id is
+// an error only if knowsAllNodes is set. Otherwise the id can belong to a node that ballast failed to read.
+func (all brokers) nodesToStop(o Options, voters []state.Voter, knowsAllNodes bool) ([]state.BrokerID, error) {
+	chosen := slices.Clone(o.WithoutBrokers)
+	var nodes []state.BrokerID
+	var racks []string
+	for id, b := range all {
+		nodes = append(nodes, id)
+		if b.rack != "" {
+			racks = append(racks, b.rack)
+		}
+		if slices.Contains(o.WithoutRacks, b.rack) {
+			chosen = append(chosen, id)
+		}
+	}
+	for _, v := range voters {
+		nodes = append(nodes, v.ID)
+	}
+	if missing := state.Without(chosen, nodes); len(missing) > 0 && knowsAllNodes {
+		return nil, fmt.Errorf("the cluster has no broker %d\nIts brokers and controllers: %s",
+			missing[0], phrase.List("%d", sortedSet(nodes)))
+	}
+	for _, rack := range o.WithoutRacks {
+		if !slices.Contains(racks, rack) {
+			return nil, fmt.Errorf("no broker is in rack %q\nThe cluster's racks: %s",
+				rack, cmp.Or(phrase.List("%q", sortedSet(racks)), "none"))
+		}
+	}
+	return sortedSet(chosen), nil
+}
+
+func sortedSet[T cmp.Ordered](list []T) []T {
+	return slices.Compact(slices.Sorted(slices.Values(list)))
+}
+
+// emptyBrokers returns the warnings about brokers that are down and have no replicas. It skips the brokers
+// that would stop.
+func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
+	for _, f := range findings.EmptyBrokers(d, c.Snapshot) {
+		if id, _ := f.Address.Broker(); !c.stops(id) {
+			warnings = append(warnings, Finding{Code: BrokerEmpty, Summary: f.Summary, Detail: f.Detail, Brokers: []state.BrokerID{id}})
+		}
+	}
+	return warnings
+}
+
+// missingBrokers names the brokers that should run and do not. A broker that is down and has no
+// replicas puts nothing at risk, so it does not fail the check.
+func (c checker) missingBrokers() (found []Finding) {
+	loads := c.Snapshot.Loads()
+	for _, listed := range c.Snapshot.Brokers {
+		id := listed.ID
+		switch b := c.brokers[id]; {
+		case b.dead || c.stops(id):
+		case !b.alive && loads[id].Replicas == 0:
+		case !b.alive:
+			found = append(found, Finding{
+				Code:    BrokerDown,
+				Summary: fmt.Sprintf("Broker %d is down", id),
+				Detail:  fmt.Sprintf(`Start it. If it never comes back, declare: broker "%d" { dead = true }`, id),
+				Brokers: []state.BrokerID{id},
+			})
+		case b.noAnswer != nil:
+			found = append(found, Finding{
+				Code:    BrokerSilent,
+				Summary: fmt.Sprintf("Broker %d does not answer", id),
+				Detail:  findings.WhyUnread(*b.noAnswer),
+				Brokers: []state.BrokerID{id},
+			})
+		}
+	}
+	return found
+}
+
+// quorumFindings checks that a majority of the KRaft voters keeps working (KIP-595). Without a majority, no
+// partition gets a new leader.
+func (c checker) quorumFindings() []Finding {
+	var missing []state.BrokerID
+	for _, v := range c.Voters {
+		b, isBroker := c.brokers[v.ID]
+		isDown := isBroker && !b.alive
+		if isDown || !v.CaughtUp || c.stops(v.ID) {
+			missing = append(missing, v.ID)
+		}
+	}
+	left := len(c.Voters) - len(missing)
+	majority := len(c.Voters)/2 + 1
+	if len(c.Voters) == 0 || left >= majority {
+		return nil
+	}
+	return []Finding{{
+		Code: QuorumLost,
+		Summary: fmt.Sprintf("The KRaft quorum would lose its majority: %d of %s left, %d needed",
+			left, phrase.Count(len(c.Voters), "voter"), majority),
+		Detail:  "Voters that stop, are down or lag: " + phrase.List("%d", missing) + ". See: kafka-metadata-quorum describe --replication",
+		Brokers: missing,
+	}}
+}
+
+// unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
+// others are warnings. It leaves out what could not be read from a broker that does not answer. Such a broker
+// is either declared dead, or missingBrokers reports it.
+func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Finding) {
+	unread = lists.Filter(unread, func(u state.Unread) bool {
+		id, ofBroker := u.Broker()
+		return !ofBroker || c.brokers[id].noAnswer == nil || c.stops(id) || u.What == state.PartMetadata
+	})
+	describe := func(list []state.Unread) []Finding {
+		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding { return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail} })
+	}
+	return describe(lists.Filter(unread, c.needs)), describe(slices.DeleteFunc(unread, c.needs))
+}
+
+// needs reports whether an unread part can hide a reason to fail the check. A new kind of part counts as needed
+// until it is listed here.
+func (c checker) needs(u state.Unread) bool {
+	if u.What.ValueKind() != nil {
+		return false
+	}
+	switch u.What {
+	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
+		return false
+	case state.PartTopicConfig:
+		return false // The method outage already fails the check for each partition whose min ISR is unknown.
+	case state.PartLogDirs:
+		// Log dirs prove that a broker runs, and reveal topics that the metadata hides. Neither can be expected
+		// from a broker that does not answer and is about to stop anyway.
+		id, _ := u.Broker()
+		return !c.stops(id) || c.brokers[id].noAnswer == nil
+	default:
+		return true
+	}
+}
+
+// notOffered returns one warning that lists what was not checked because the cluster does not offer it.
+func (c checker) notOffered() []Finding {
+	s := c.Snapshot
+	var skipped []string
+	skipIf := func(lacks bool, what string) {
+		if lacks {
+			skipped = append(skipped, what)
+		}
+	}
+	skipIf(s.NotOffered.Replicas, "replicas")
+	skipIf(s.Lacks(state.ListReassignmentsAPI), "moves in progress")
+	skipIf(s.Lacks(state.DescribeLogDirsAPI), "disks")
+	skipIf(s.LacksConfig(state.MinISRConfig), state.MinISRConfig)
+	// A cluster that lacks only this request uses ZooKeeper, and has no quorum to check.
+	skipIf(s.Lacks(state.DescribeQuorumAPI) && (c.hosted || len(skipped) > 0), "the KRaft quorum")
+	if len(skipped) == 0 {
+		return nil
+	}
+	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
+}
+
+// notChecked warns of the controllers that the check cannot judge. A snapshot file does not show the
+// controllers at all. If a rack stops, dedicated controllers could be in it, because Kafka does not report
+// their racks.
+func (c checker) notChecked(o Options) []Finding {
+	if c.FromFile {
+		return []Finding{{
+			Code:    Unknown,
+			Summary: "A snapshot does not show the KRaft quorum",
+			Detail:  "Check the live cluster before you stop a broker.",
+		}}
+	}
+	var controllers []state.BrokerID
+	for _, v := range c.Voters {
+		if _, isBroker := c.brokers[v.ID]; !isBroker && !c.stops(v.ID) {
+			controllers = append(controllers, v.ID)
+		}
+	}
+	if len(o.WithoutRacks) == 0 || len(controllers) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Code:    Unknown,
+		Summary: "Kafka does not report the racks of controllers: " + phrase.List("%d", controllers),
+		Detail:  "If one of them stops with the brokers, add its id with -without-broker.",
+		Brokers: controllers,
+	}}
+}

@@ -1,0 +1,266 @@
+package check_test
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/config"
+	"ballast/state"
+	"ballast/workflow/report/check"
+)
+
+type ids = []state.BrokerID
+
+// scenario is the input of one check. It starts with brokers 1 and 2 in rack a, and 3 and 4 in rack
+// b. Its only partition is on brokers 1, 2 and 3, with a min ISR of 2.
+type scenario struct {
+	check.Observation
+	check.Options
+	partition *state.Partition
+}
+
+func newScenario() *scenario {
+	s := &scenario{}
+	s.Snapshot = &state.Snapshot{Topics: []state.Topic{{
+		Name:       "orders",
+		Config:     map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
+		Partitions: []state.Partition{{Replicas: ids{1, 2, 3}, ISR: ids{1, 2, 3}, Leader: 1}},
+	}}}
+	for i, rack := range []string{"a", "a", "b", "b"} {
+		s.Snapshot.Brokers = append(s.Snapshot.Brokers, state.Broker{ID: state.BrokerID(i + 1), Rack: rack, Alive: true})
+	}
+	s.partition = &s.Snapshot.Topics[0].Partitions[0]
+	return s
+}
+
+// An edit changes the cluster or the options of a scenario.
+type edit func(*scenario)
+
+func stop(list ...state.BrokerID) edit   { return func(s *scenario) { s.WithoutBrokers = list } }
+func stopRack(rack string) edit          { return func(s *scenario) { s.WithoutRacks = []string{rack} } }
+func accept(glob string) edit            { return func(s *scenario) { s.Accept = []string{glob} } }
+func on(list ...state.BrokerID) edit     { return func(s *scenario) { s.partition.Replicas = list } }
+func isr(list ...state.BrokerID) edit    { return func(s *scenario) { s.partition.ISR = list } }
+func adding(list ...state.BrokerID) edit { return func(s *scenario) { s.partition.Adding = list } }
+func down(id state.BrokerID) edit        { return func(s *scenario) { s.Snapshot.Broker(id).Alive = false } }
+
+func dead(id state.BrokerID) edit {
+	return func(s *scenario) { s.Config = &config.Desired{Brokers: []config.Broker{{ID: id, Dead: true}}} }
+}
+
+func unread(what state.Part, name string) edit {
+	return func(s *scenario) { s.Snapshot.Unread = []state.Unread{{What: what, Name: name}} }
+}
+
+// unreadBecause adds a part that could not be read for a cause.
+func unreadBecause(cause state.Cause, what state.Part, name string) edit {
+	return func(s *scenario) {
+		s.Snapshot.Unread = append(s.Snapshot.Unread, state.Unread{What: what, Name: name, Cause: cause})
+	}
+}
+
+func hosted(s *scenario) { s.Config = &config.Desired{Cluster: config.Cluster{Hosted: true}} }
+
+func votersFail(err error) edit { return func(s *scenario) { s.VotersErr = err } }
+
+func voters(caughtUp bool, list ...state.BrokerID) edit {
+	return func(s *scenario) {
+		for _, id := range list {
+			s.Voters = append(s.Voters, state.Voter{ID: id, CaughtUp: caughtUp})
+		}
+	}
+}
+
+func TestReasons(t *testing.T) {
+	claim := func(name, want string, edits ...edit) {
+		t.Helper()
+		s := newScenario()
+		for _, change := range edits {
+			change(s)
+		}
+		r, err := check.Make(s.Observation, s.Options)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		var codes []string
+		for _, f := range r.Reasons {
+			codes = append(codes, string(f.Code))
+		}
+		if got := strings.Join(codes, " "); got != want || r.OK != (want == "") {
+			t.Errorf("%s: ok is %t, with reasons %q, want %q", name, r.OK, got, want)
+		}
+	}
+	claim("healthy", "")
+	claim("one of three stops", "", stop(1))
+	claim("two of three stop", "cannot_survive", stopRack("a"))
+	claim("a replica lags", "lagging", isr(1, 2))
+	claim("a replica lags and another stops", "would_be_under_min_isr lagging", isr(1, 2), stop(1), accept("*"))
+	claim("too few in sync", "under_min_isr lagging", isr(1))
+	claim("a disk has failed", "lagging", func(s *scenario) { s.partition.Offline = ids{3} })
+	claim("no leader", "offline", func(s *scenario) { s.partition.Leader = state.NoLeader })
+
+	claim("one replica is writable", "", on(1), isr(1), stop(2))
+	claim("but not before Kafka 3.7", "too_few_replicas", on(1), isr(1), func(s *scenario) { s.Snapshot.MinISRCapped = new(false) })
+	claim("the only replica stops", "cannot_survive", on(1), isr(1), stop(1), accept("other"))
+	claim("that is accepted", "", on(1), isr(1), stop(1), accept("ord*"))
+	claim("as many replicas as min ISR", "cannot_survive", on(1, 2), isr(1, 2), stop(2))
+	claim("accepting hides no other failure", "would_be_offline", down(3), dead(3), stopRack("a"), accept("*"))
+	claim("a copy does not lag", "", on(1, 2, 3, 4), adding(4), stop(1))
+	claim("but it counts for min ISR", "under_min_isr", on(1, 4), isr(1), adding(4))
+
+	claim("another broker is down", "broker_down", on(1, 2, 3, 4), down(4), stop(1))
+	claim("it is declared dead", "", on(1, 2, 3, 4), down(4), dead(4), stop(1))
+	claim("it has no replicas", "", down(4), stop(1))
+	claim("but it is a voter", "quorum_lost", voters(true, 1, 2, 4), down(4), stop(1))
+	claim("the broker itself is down", "", down(3), isr(1, 2), stop(3))
+	claim("a broker is silent", "broker_silent", unread("log_dirs", "3"), stop(1))
+	claim("it cannot be reached", "broker_silent", unreadBecause(state.CauseUnreachable, state.PartLogDirs, "3"))
+	claim("it is no longer listed", "broker_silent", unreadBecause(state.CauseDown, state.PartLogDirs, "3"))
+	claim("it refuses, and so it runs", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"))
+	claim("the silent broker stops", "", unread("log_dirs", "3"), stop(3))
+	claim("the refusing broker stops", "unknown", unreadBecause(state.CauseUnauthorized, state.PartLogDirs, "3"), stop(3))
+	claim("a silent broker stops with hidden topics", "unknown", unread("log_dirs", "3"), unreadBecause("", state.PartReplicas, "3"), stop(3))
+	claim("a silent broker disagrees", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartMetadata, "3"))
+	claim("a topic is named like a silent broker", "broker_silent unknown", unread("log_dirs", "3"), unreadBecause("", state.PartTopic, "3"))
+	claim("a broker that answers is not dead", "", dead(3), stop(1))
+	claim("a dead broker is still listed in sync", "would_be_under_min_isr", unread("log_dirs", "3"), dead(3), stop(1))
+
+	claim("configs are unknown", "unknown", func(s *scenario) { s.Snapshot.Topics[0].Config = nil })
+	claim("topics are hidden", "unknown", unread("replicas", "1"))
+	claim("brokers disagree", "unknown", unread("metadata", "1"))
+	claim("the quorum is unknown", "unknown", votersFail(errors.New("no answer")))
+	claim("the quorum is refused", "unknown", votersFail(state.ErrClosedOnRequest))
+	claim("a hosted cluster hides its quorum", "", hosted, votersFail(state.ErrClosedOnRequest))
+	claim("a hosted cluster does not answer", "unknown", hosted, votersFail(errors.New("no answer")))
+	claim("an unknown id can be a controller", "unknown", votersFail(errors.New("no answer")), stop(9))
+	claim("or a broker that is down", "unknown", unread(state.PartFencedBrokers, ""), stop(9))
+	claim("quotas decide nothing", "", unread(state.Quotas.Part(), ""))
+
+	claim("one of three voters stops", "", voters(true, 1, 2, 4), stop(1))
+	claim("another voter is dead", "quorum_lost", voters(true, 1, 2, 4), down(4), dead(4), stop(1))
+	claim("another controller lags", "quorum_lost", voters(true, 7, 8), voters(false, 9), stop(7))
+	claim("half is not a majority", "quorum_lost", voters(true, 1, 2), stop(1))
+}
+
+func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
+	s := newScenario()
+	s.partition.ISR = ids{3, 1}
+	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: ids{1}})
+	if want := []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}; err != nil || !slices.Equal(r.Leaders, want) {
+		t.Errorf("%+v, %v", r, err)
+	}
+}
+
+func TestATypoIsNotSafeToStop(t *testing.T) {
+	for _, typo := range []edit{stop(9), stopRack("c"), stopRack("")} {
+		s := newScenario()
+		typo(s)
+		if _, err := check.Make(s.Observation, s.Options); err == nil {
+			t.Errorf("no error for %+v", s.Options)
+		}
+	}
+}
+
+func TestASiteStopsOnlyIfItsBrokersAreKnown(t *testing.T) {
+	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "north", Racks: []string{"c"}}, {Name: "west", Racks: []string{"b"}}}
+	for site, want := range map[string]string{
+		"west": "[3 4]", "north": "no broker is known to be in site", "south": `Its sites: "east", "north", "west"`,
+	} {
+		r, err := check.Make(newScenario().Observation, check.Options{WithoutSites: []string{site}, Config: &config.Desired{Sites: sites}})
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = fmt.Sprint(r.Without)
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", site, got, want)
+		}
+	}
+}
+
+func TestABrokerInNoSitePreventsTheCheckOfASiteOnlyWhileItIsUp(t *testing.T) {
+	sites := config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "west", Racks: []string{"b"}}}
+	for _, isUp := range []bool{true, false} {
+		s := newScenario()
+		s.Snapshot.Broker(1).Rack = ""
+		if !isUp {
+			down(1)(s)
+		}
+		_, err := check.Make(s.Observation, check.Options{WithoutSites: []string{"west"}, Config: &config.Desired{Sites: sites}})
+		if isUp != (err != nil) || (isUp && !strings.Contains(err.Error(), "broker 1 is in no site")) {
+			t.Errorf("up: %t, error: %v", isUp, err)
+		}
+	}
+}
+
+func TestWaitingCannotAddReplicas(t *testing.T) {
+	s := newScenario()
+	s.Snapshot.MinISRCapped = new(false)
+	on(1)(s)
+	isr(1)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.FailsPermanently() || !strings.Contains(r.Reasons[0].Detail, "-accept") {
+		t.Errorf("%+v", r.Reasons)
+	}
+	accept("orders")(s)
+	if r, _ := check.Make(s.Observation, s.Options); !r.OK {
+		t.Errorf("accepted: %+v", r.Reasons)
+	}
+}
+
+func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
+	s := newScenario()
+	down(4)(s)
+	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
+		t.Errorf("%+v", r.Warnings)
+	}
+	ignoring := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{string(check.BrokerEmpty): nil}}
+	for _, o := range []check.Options{{Config: ignoring}, {WithoutBrokers: ids{4}}} {
+		if r, _ := check.Make(s.Observation, o); len(r.Warnings) > 0 {
+			t.Errorf("with %+v: %+v", o, r.Warnings)
+		}
+	}
+}
+
+func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
+	for name, test := range map[string]struct {
+		edits   []edit
+		code    check.Code
+		summary string
+	}{
+		"an empty broker":      {[]edit{down(4)}, check.BrokerEmpty, "Broker 4 is down"},
+		"an accepted outage":   {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
+		"unread quotas":        {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
+		"a snapshot":           {[]edit{func(s *scenario) { s.FromFile = true }}, check.Unknown, "does not show the KRaft quorum"},
+		"racks of controllers": {[]edit{voters(true, 7, 8, 9), stopRack("b")}, check.Unknown, "racks of controllers: 7, 8, 9"},
+	} {
+		s := newScenario()
+		for _, change := range test.edits {
+			change(s)
+		}
+		r, err := check.Make(s.Observation, s.Options)
+		if err != nil {
+			t.Fatalf("%s: %v", name, err)
+		}
+		if !r.OK || len(r.Warnings) != 1 || r.Warnings[0].Code != test.code || !strings.Contains(r.Warnings[0].Summary, test.summary) {
+			t.Errorf("%s: ok is %t, with the warnings %+v", name, r.OK, r.Warnings)
+		}
+	}
+}
+
+func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
+	s := newScenario()
+	s.Snapshot.Unread = []state.Unread{{What: state.PartLogDirs, Name: "3", Reason: "no route"}}
+	silent, err := check.Make(s.Observation, s.Options)
+	if err != nil {
+		t.Fatal(err)
+	}
+	unreadable := check.Unreadable("abc", time.Time{}, s.Options, errors.New("no route"))
+	for code, r := range map[check.Code]*check.Report{check.BrokerSilent: silent, check.Unknown: unreadable} {
+		if r.OK || len(r.Reasons) != 1 || r.Reasons[0].Code != code || !strings.Contains(r.Reasons[0].Detail, "no route") {
+			t.Errorf("%s: ok is %t, with the reasons %+v", code, r.OK, r.Reasons)
+		}
+	}
+}

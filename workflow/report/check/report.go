@@ -1,0 +1,99 @@
+// Package check decides whether a cluster is healthy, and whether it stays so if some
+// brokers stop. It works on one observation and does no I/O.
+//
+// Read Make in check.go first. report.go has the document.
+package check
+
+import (
+	"slices"
+	"time"
+
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// Format and Version are in the header of each check document.
+const (
+	Format  = "ballast-check"
+	Version = 1
+)
+
+// Report is the result of a check, as docs/schemas/check.schema.json describes it. Only the lists Findings and Unread can
+// be nil.
+type Report struct {
+	Format    string    `json:"format"`
+	Version   int       `json:"version"`
+	Tool      string    `json:"tool"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// OK is set if Reasons is empty.
+	OK bool `json:"ok"`
+	// Without lists the nodes that would stop.
+	Without []state.BrokerID `json:"without"`
+	// Reasons say why the check fails.
+	Reasons []Finding `json:"reasons"`
+	// Warnings do not fail the check.
+	Warnings []Finding `json:"warnings"`
+	// Findings are the other problems of the cluster, from package findings. They do not fail the check.
+	Findings []diag.Diagnostic `json:"findings,omitempty"`
+	// Leaders are the brokers that would lead more partitions.
+	Leaders []LeaderChange `json:"leaders"`
+	// Busiest is the broker that would send most after the stop. It is nil if the traffic is unknown, or if
+	// nothing stops.
+	Busiest *state.Peak `json:"busiest,omitempty"`
+	// Unread lists the parts that could not be read, except those of brokers that are down. Reasons and
+	// Warnings describe them in words.
+	Unread []state.Unread `json:"unread,omitempty"`
+}
+
+// Finding is one result of a check.
+type Finding struct {
+	Code    Code   `json:"code"`
+	Summary string `json:"summary"`
+	// Detail ends with what to do.
+	Detail     string                 `json:"detail,omitempty"`
+	Brokers    []state.BrokerID       `json:"brokers,omitempty"`
+	Partitions []state.TopicPartition `json:"partitions,omitempty"`
+}
+
+// Code is the kind of a Finding.
+type Code string
+
+// The kinds of findings.
+const (
+	BrokerDown         Code = "broker_down"
+	BrokerEmpty        Code = findings.BrokerEmpty // The broker is down, but has no replicas. This is only a warning.
+	BrokerSilent       Code = "broker_silent"      // The broker is listed as alive, but does not answer.
+	QuorumLost         Code = "quorum_lost"
+	Unknown            Code = "unknown"
+	NotOffered         Code = "not_offered" // The cluster never reports some data. The check fails only if it needs that data.
+	Offline            Code = "offline"
+	UnderMinISR        Code = "under_min_isr"
+	WouldBeOffline     Code = "would_be_offline"
+	WouldBeUnderMinISR Code = "would_be_under_min_isr"
+	Lagging            Code = "lagging"
+	CannotSurvive      Code = "cannot_survive"   // The stop causes an outage even if all replicas are in sync.
+	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than min.insync.replicas, before Kafka 3.7.
+	Accepted           Code = "accepted"         // A partition cannot survive the stop, but Options.Accept has its topic.
+)
+
+// LeaderChange is how many partitions a broker leads before and after others stop.
+type LeaderChange struct {
+	Broker state.BrokerID `json:"broker"`
+	Rack   string         `json:"rack,omitempty"`
+	Before int            `json:"before"`
+	After  int            `json:"after"`
+
+	// OutBefore and OutAfter are the bytes per second that the broker sends. They are nil if the traffic is
+	// unknown.
+	OutBefore *int64 `json:"network_out_before_bytes_per_second,omitempty"`
+	OutAfter  *int64 `json:"network_out_after_bytes_per_second,omitempty"`
+}
+
+// FailsPermanently reports whether the check fails for a reason that waiting cannot remove.
+func (r *Report) FailsPermanently() bool {
+	return slices.ContainsFunc(r.Reasons, func(f Finding) bool {
+		return f.Code == CannotSurvive || f.Code == TooFewReplicas || f.Code == NotOffered
+	})
+}

@@ -1,0 +1,39 @@
+package drift
+
+import (
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+)
+
+// Load changes all the time, and a scheduled apply evens it out. So all moves that the balance block asks for
+// count as one temporary difference of the cluster. They are not drift of the teams whose topics would move.
+
+// servesOnlyBalance reports whether the balance block is the only reason why a partition changes.
+func servesOnlyBalance(topic string, a *plans.Assignment) bool {
+	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return cause != plans.BalanceAddress })
+}
+
+// imbalance returns an Unbalanced item if the plan changes anything to even out the load, and nothing
+// otherwise.
+func imbalance(p *plans.Plan) []Item {
+	work := p.Work()[plans.BalanceAddress]
+	if work == nil {
+		return nil
+	}
+	does := "copy " + phrase.Bytes(work.Bytes)
+	if work.Copies == 0 && work.Bytes == 0 {
+		does = "reorder followers"
+		if slices.ContainsFunc(p.Changes, movesLeadersForBalance) {
+			does = "move leaders"
+		}
+	}
+	return []Item{{Kind: Unbalanced, Detail: "the load is uneven; `" + phrase.BalanceCommand + "` would " + does}}
+}
+
+func movesLeadersForBalance(c plans.Change) bool {
+	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
+		return a.LeaderBefore != a.LeaderAfter && servesOnlyBalance(c.Topic, &a)
+	})
+}

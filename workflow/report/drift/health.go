@@ -1,0 +1,96 @@
+package drift
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has the temporary differences that concern the health of brokers and partitions.
+
+// healthKinds are the kinds of temporary differences of partitions. The field code names the finding that
+// lists the affected partitions. InFlight has no such finding.
+var healthKinds = []struct {
+	kind       Kind
+	code, text string
+}{
+	{kind: Offline, code: findings.Offline, text: "without a leader"},
+	{kind: UnderMinISR, code: findings.UnderMinISR, text: "under min ISR"},
+	{kind: UnderReplicated, code: findings.UnderReplicated, text: "under-replicated"},
+	{kind: Leader, code: findings.NotPreferred, text: "not led by the preferred leader"},
+	{kind: InFlight, text: "being reassigned"},
+}
+
+// addFindings adds the temporary differences, which end without an apply. Other findings within scope become
+// warnings.
+func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
+	for _, b := range s.Brokers {
+		if !b.Alive {
+			r.Transient = append(r.Transient, Item{Kind: DeadBroker, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is down", b.ID)})
+		}
+	}
+	var moving []state.TopicPartition
+	for tp, p := range s.Partitions {
+		if p.InFlight() {
+			moving = append(moving, tp)
+		}
+	}
+	var items []Item
+	for _, h := range healthKinds {
+		list := moving
+		if h.code != "" {
+			list = findings.PartitionsOf(found, h.code)
+		}
+		items = append(items, itemsByTopic(s, h.kind, h.text, list)...)
+	}
+	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
+	r.Transient = append(r.Transient, items...)
+
+	for _, f := range found {
+		isItem := f.Kind == findings.Outage || f.Kind == findings.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		if !isItem && f.Concerns(scope.Has) {
+			r.Warnings = append(r.Warnings, f.Warning())
+		}
+	}
+}
+
+// itemsByTopic returns one item for each topic in a sorted list of partitions.
+func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicPartition) (items []Item) {
+	for len(list) > 0 {
+		topic := list[0].Topic
+		n := 1
+		for n < len(list) && list[n].Topic == topic {
+			n++
+		}
+		detail := fmt.Sprintf("%d of %d partitions %s", n, len(s.Topic(topic).Partitions), text)
+		items = append(items, Item{Kind: kind, Topic: topic, Count: n, Detail: detail})
+		list = list[n:]
+	}
+	return items
+}
+
+// Summarize shortens a list of temporary differences. If the number of topics with the same kind of
+// difference exceeds the limit, it replaces their items with one.
+func Summarize(items []Item, limit int) []Item {
+	items = slices.Clone(items)
+	for _, h := range healthKinds {
+		var topics, partitions int
+		for _, item := range items {
+			if item.Kind == h.kind {
+				topics++
+				partitions += item.Count
+			}
+		}
+		if topics > limit {
+			items = slices.DeleteFunc(items, func(item Item) bool { return item.Kind == h.kind })
+			detail := fmt.Sprintf("%s of %s %s", phrase.Count(partitions, "partition"), phrase.Count(topics, "topic"), h.text)
+			items = append(items, Item{Kind: h.kind, Count: partitions, Detail: detail})
+		}
+	}
+	return items
+}

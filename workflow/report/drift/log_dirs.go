@@ -1,0 +1,59 @@
+package drift
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// These are the kinds of differences in the log dirs of a broker.
+const (
+	// FailedLogDir means that a log dir is offline. That counts as drift until a block declares the log dir
+	// drained or dead, and its replicas are rebuilt.
+	FailedLogDir Kind = "failed_log_dir"
+	// LogDirMove means that replicas belong in other log dirs of the same broker.
+	LogDirMove Kind = "log_dir"
+)
+
+// addLogDirs adds the failed log dirs, and the plan's moves between log dirs.
+func (r *Report) addLogDirs(p *plans.Plan, s *state.Snapshot, d *config.Desired) {
+	offline := map[state.BrokerID]int{}
+	for _, partition := range s.Partitions {
+		for _, id := range partition.Offline {
+			offline[id]++
+		}
+	}
+	moves := map[state.BrokerID]int{}
+	for _, m := range p.LogDirMoves {
+		// The function imbalance reports the moves that even out the load.
+		if m.Cause != plans.BalanceAddress {
+			moves[m.Broker]++
+		}
+	}
+	for _, b := range s.Brokers {
+		if len(b.LogDirs) > 1 || slices.ContainsFunc(b.LogDirs, func(dir state.LogDir) bool { return dir.Offline }) {
+			r.withLogDirs = append(r.withLogDirs, b)
+		}
+		for _, dir := range b.LogDirs {
+			if !dir.Offline {
+				continue
+			}
+			detail := fmt.Sprintf("log dir %q of broker %d has failed, and the broker has %s",
+				dir.Path, b.ID, phrase.Count(offline[b.ID], "offline replica"))
+			item := Item{Kind: FailedLogDir, Broker: &b.ID, Name: dir.Path, Detail: detail}
+			if offline[b.ID] == 0 && d.DeclaredBroker(b.ID).LogDirs.At(dir.Path).Empties() {
+				r.Transient = append(r.Transient, item)
+			} else {
+				r.Durable = append(r.Durable, item)
+			}
+		}
+		if n := moves[b.ID]; n > 0 {
+			detail := fmt.Sprintf("broker %d has %s to move between its log dirs", b.ID, phrase.Count(n, "replica"))
+			r.Durable = append(r.Durable, Item{Kind: LogDirMove, Broker: &b.ID, Count: n, Detail: detail})
+		}
+	}
+}

@@ -1,0 +1,220 @@
+package drift
+
+import (
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Format and Version are in the header of each drift document.
+const (
+	Format  = "ballast-drift"
+	Version = 1
+)
+
+// Report is the result of `ballast drift`. docs/schemas/drift.schema.json describes its JSON form.
+type Report struct {
+	Format  string        `json:"format"`
+	Version int           `json:"version"`
+	Tool    string        `json:"tool"`
+	Cluster plans.Cluster `json:"cluster"`
+	Drifted bool          `json:"drifted"`
+	// Errored is true if there are errors, which can hide differences.
+	Errored bool `json:"errored"`
+	// BrokenTeams has the sorted names of the teams with errors.
+	BrokenTeams []string `json:"teams_with_errors,omitempty"`
+	// Durable has the lasting differences, which stay until somebody acts.
+	Durable []Item `json:"durable"`
+	// Transient has the temporary differences, such as a broker that is down.
+	Transient []Item `json:"transient"`
+	// Leftovers has settings that maintenance may have left behind. Apply does not remove them.
+	Leftovers []Item `json:"leftovers"`
+	// Unmanaged counts all topics that are not declared.
+	Unmanaged int `json:"topics_unmanaged"`
+	// Undeclared lists the undeclared topics, except those that need no declaration. See UndeclaredTopic.
+	Undeclared []UndeclaredTopic `json:"undeclared,omitempty"`
+	// Principals lists the undeclared principals. It is nil if the ACLs are unknown.
+	Principals []UndeclaredPrincipal `json:"undeclared_principals,omitzero"`
+	// Pending has the merged changes that are not applied yet.
+	Pending []Pending `json:"pending,omitempty"`
+	Brokers []Broker  `json:"brokers"`
+	// Failover is nil if the traffic is unknown.
+	Failover *state.Failover `json:"failover,omitempty"`
+	// Diagnostics has only errors.
+	Diagnostics []diag.Diagnostic `json:"diagnostics,omitempty"`
+	// Warnings has findings and policy warnings, which are not drift.
+	Warnings []diag.Diagnostic `json:"warnings,omitempty"`
+	// Unread lists what could not be read, except from brokers that are down.
+	Unread []state.Unread `json:"unread,omitempty"`
+
+	// UnreadWarnings describes the entries of Unread that are not errors.
+	UnreadWarnings []diag.Diagnostic `json:"-"`
+
+	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
+	withLogDirs []state.Broker
+	// onlyTeamsFail is true if every error belongs to a team, so the report is complete for the other teams.
+	onlyTeamsFail bool
+}
+
+// Item is one difference between the cluster and its configuration.
+type Item struct {
+	Kind      Kind   `json:"kind"`
+	Topic     string `json:"topic,omitempty"`
+	Team      string `json:"team,omitempty"`
+	Principal string `json:"principal,omitempty"`
+	// Address is set for a plain value, such as a quota.
+	Address plans.Address `json:"address,omitempty"`
+	// Name is the name of the config or plain value, or the path of the log dir.
+	Name string `json:"name,omitempty"`
+	// Broker is set if the item is about one broker.
+	Broker *state.BrokerID `json:"broker,omitempty"`
+	// Count is the number of affected partitions, for the kinds that are about partitions.
+	Count  int    `json:"count"`
+	Detail string `json:"detail"`
+	// Fix is a command that removes the difference, if there is a better one than a plain apply.
+	Fix string `json:"fix,omitempty"`
+
+	// causes has the addresses of the blocks that ask for the change. It is set for Placement, Order and
+	// Value.
+	causes []plans.Address
+	// acl is set for ACLMissing and ACLSurplus.
+	acl state.ACL
+
+	// harmful is true for a leftover that counts as drift.
+	harmful bool
+	// isTemporary is true for a difference that the plan would remove, but that does not count as drift.
+	isTemporary bool
+}
+
+// Kind is the kind of a difference.
+type Kind string
+
+// These are the kinds of lasting differences.
+const (
+	// Missing means that a declared topic does not exist.
+	Missing Kind = "missing"
+	// Present means that a topic exists although it is declared absent.
+	Present Kind = "present"
+	Config  Kind = "config"
+	// Value means that a plain value differs, such as a quota.
+	Value             Kind = "value"
+	Partitions        Kind = "partitions"
+	ReplicationFactor Kind = "replication_factor"
+	// Placement means that replicas are on the wrong brokers.
+	Placement Kind = "placement"
+	// Drain means that replicas or leaders must still leave a broker.
+	Drain Kind = "drain"
+	// Order means that the replicas are on the right brokers, but in the wrong order. The preferred leader
+	// can therefore be wrong.
+	Order Kind = "order"
+	// Cordon means that a broker's cordon differs. A missing cordon is listed as a temporary difference
+	// instead, and an undeclared cordon as a leftover.
+	Cordon Kind = "cordon"
+)
+
+// These are the kinds of temporary differences.
+const (
+	DeadBroker Kind = "dead_broker"
+	// Offline means that partitions have no leader.
+	Offline         Kind = "offline"
+	UnderMinISR     Kind = "under_min_isr"
+	UnderReplicated Kind = "under_replicated"
+	// Applying marks a lasting difference that a running apply is removing.
+	Applying Kind = "applying"
+	// Unbalanced means that applying the balance block would make the load more even.
+	Unbalanced Kind = "unbalanced"
+	InFlight   Kind = "in_flight"
+	// Leader means that partitions are not led by their preferred leader.
+	Leader Kind = "leader"
+)
+
+// Broker is the load of a broker.
+type Broker struct {
+	ID       state.BrokerID `json:"id"`
+	Rack     string         `json:"rack,omitempty"`
+	Alive    bool           `json:"alive"`
+	Replicas int            `json:"replicas"`
+	Leaders  int            `json:"leaders"`
+	// Bytes leaves out replicas of unknown size.
+	Bytes int64 `json:"bytes"`
+	state.Usage
+}
+
+// Make returns the drift report. The plan p must be made from the configuration Comparable(d, s) and the
+// snapshot s. If nothing could be read, s is nil, and the report has only the errors.
+func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Report {
+	r := &Report{
+		Format:    Format,
+		Version:   Version,
+		Tool:      tool,
+		Cluster:   p.Cluster,
+		Durable:   []Item{},
+		Transient: []Item{},
+		Leftovers: []Item{},
+		Brokers:   []Broker{},
+	}
+	for _, item := range differencesOf(p) {
+		if item.isTemporary {
+			r.Transient = append(r.Transient, item)
+		} else {
+			r.Durable = append(r.Durable, item)
+		}
+	}
+	r.addDiagnostics(p.Diagnostics)
+	if s != nil {
+		r.Durable = append(r.Durable, unplannable(d, s, p.Scope)...)
+		r.addFindings(findings.Diagnose(d, s), s, p.Scope)
+		r.Transient = append(r.Transient, imbalance(p)...)
+		r.Leftovers = append(r.Leftovers, leftovers(s, d)...)
+		r.Unmanaged = countUndeclared(s, d)
+		r.Brokers = brokerLoads(s, d)
+		r.Failover = s.Failover(s, d.Sites.Of)
+		r.addLogDirs(p, s, d)
+		r.addUnread(s)
+		r.addDeniedValues(d, s)
+	}
+	r.Drifted = r.hasDrift()
+	return r
+}
+
+// addDiagnostics adds the errors of a plan, and its warnings about declarations. A warning that
+// hides differences is an error.
+func (r *Report) addDiagnostics(list []diag.Diagnostic) {
+	for _, d := range list {
+		switch {
+		// This error hides nothing, because the value's difference is listed anyway.
+		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe:
+			d.Severity = diag.SeverityWarning
+			r.Warnings = append(r.Warnings, d)
+		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
+			d.Severity = diag.SeverityError
+			r.Diagnostics = append(r.Diagnostics, d)
+			r.Errored = true
+		case d.Code == "policy" || d.Code == "consent_unused":
+			r.Warnings = append(r.Warnings, d)
+		}
+	}
+}
+
+func brokerLoads(s *state.Snapshot, d *config.Desired) []Broker {
+	all := s.Loads()
+	network := s.NetworkUsage(s)
+	brokers := []Broker{}
+	for _, b := range s.Brokers {
+		load := all[b.ID]
+		usage := network[b.ID]
+		usage.DiskPercent = b.DiskPercent(load, 0, d.DeclaredBroker(b.ID).Disk)
+		brokers = append(brokers, Broker{
+			ID:       b.ID,
+			Rack:     b.Rack,
+			Alive:    b.Alive,
+			Replicas: load.Replicas,
+			Leaders:  load.Leaders,
+			Bytes:    load.Bytes,
+			Usage:    usage,
+		})
+	}
+	return brokers
+}

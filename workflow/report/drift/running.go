@@ -1,0 +1,52 @@
+package drift
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/planner/plans"
+)
+
+// MarkInProgress moves the differences that a running apply is removing from Durable to Transient, so that a
+// normal apply raises no drift alert. The argument is the plan of that apply.
+func (r *Report) MarkInProgress(running *plans.Plan) {
+	planned := map[string]bool{}
+	work := &Report{Durable: differencesOf(running)}
+	for _, move := range running.LogDirMoves {
+		work.Durable = append(work.Durable, Item{Kind: LogDirMove, Broker: &move.Broker})
+	}
+	for _, item := range work.Durable {
+		planned[item.changeKey()] = true
+		// Once most partitions have the new factor, the remaining ones appear as Placement.
+		if item.Kind == ReplicationFactor {
+			planned[Item{Kind: Placement, Topic: item.Topic}.changeKey()] = true
+		}
+	}
+	durable := []Item{}
+	for _, item := range r.Durable {
+		if !planned[item.changeKey()] {
+			durable = append(durable, item)
+			continue
+		}
+		item.Kind = Applying
+		item.Fix = ""
+		item.Detail += "; apply is working on it"
+		r.Transient = append(r.Transient, item)
+	}
+	r.Durable = durable
+	// The running apply keeps its throttles even while no copy is running, so they are not leftovers.
+	r.Leftovers = slices.DeleteFunc(r.Leftovers, func(i Item) bool { return i.Kind == Throttle })
+	r.Drifted = r.hasDrift()
+}
+
+// changeKey returns the same text for differences that the same change removes. It ignores the target brokers
+// of a placement, since two plans can choose different ones.
+func (item Item) changeKey() string {
+	if item.Kind == Placement || item.Kind == Order {
+		return fmt.Sprint(Placement, " ", item.Topic)
+	}
+	if item.Kind == LogDirMove || item.Kind == Drain {
+		return fmt.Sprint(item.Kind, " ", *item.Broker)
+	}
+	return fmt.Sprint(item.Kind, " ", item.Topic, item.Principal, item.Address, " ", item.Detail)
+}

@@ -1,0 +1,64 @@
+package drift
+
+import (
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/wildcard"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// UndeclaredTopic is a topic that should have a block, but has none. It is not drift, since apply would not
+// remove it. A topic needs no block if Kafka, an application or another cluster block manages it, or if it
+// matches unmanaged.expected.
+type UndeclaredTopic struct {
+	Topic string `json:"topic"`
+	Team  string `json:"team,omitempty"`
+}
+
+// AddOwners sets the team of each item that is about a topic, and finds the teams with errors. It also lists
+// the undeclared topics and principals. If there are targets, it lists only those that match.
+func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
+	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
+		for i := range items {
+			if items[i].Topic != "" {
+				items[i].Team = d.TeamOf(items[i].Topic)
+			}
+		}
+	}
+	r.onlyTeamsFail = len(targets) == 0
+	for _, failure := range r.Diagnostics {
+		if team := plans.Address(failure.Address).Team(d); team != "" {
+			r.BrokenTeams = append(r.BrokenTeams, team)
+		} else {
+			r.onlyTeamsFail = false
+		}
+	}
+	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
+	// The plan already reports an invalid target.
+	globs, _ := d.ExpandTargets(targets)
+	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
+	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
+	usage := findings.NewUsage(d, s)
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		if isTargeted(plans.TopicAddress(t.Name)) && !d.Mentions(t.Name) && !d.Expects(t) && usage.ManagerOf(t.Name).Name == "" {
+			r.Undeclared = append(r.Undeclared, UndeclaredTopic{Topic: t.Name, Team: d.TeamOf(t.Name)})
+		}
+	}
+}
+
+// Failed reports whether the report has an error that does not belong to a team. With targets, any error
+// counts.
+func (r *Report) Failed() bool { return r.Errored && !r.onlyTeamsFail }
+
+// countUndeclared counts the topics without a block, including those that need none.
+func countUndeclared(s *state.Snapshot, d *config.Desired) (n int) {
+	for _, t := range s.Topics {
+		if !d.Mentions(t.Name) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,88 @@
+package drift
+
+import (
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// addUnread lists the parts of the cluster that could not be read. A part that can hide drift becomes an
+// error, and the others become warnings. The plan has its own errors for declarations that it could not
+// compare.
+func (r *Report) addUnread(s *state.Snapshot) {
+	r.Unread = s.UnexpectedUnread()
+	var needed, others []state.Unread
+	for _, u := range r.Unread {
+		if mayHideDrift(s, u) {
+			needed = append(needed, u)
+		} else {
+			others = append(others, u)
+		}
+	}
+	for _, d := range findings.Unread(needed) {
+		d.Severity = diag.SeverityError
+		r.Diagnostics = append(r.Diagnostics, d)
+		r.Errored = true
+	}
+	r.UnreadWarnings = findings.Unread(others)
+}
+
+// addDeniedValues adds an Unread entry for each declared kind of plain value that the cluster refused to
+// return. The snapshot has no such entries, because it does not know which kinds are declared. The plan
+// already has errors for them.
+func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
+	for _, b := range d.Values {
+		set, part := s.Values[b.Block], b.Kind().Part()
+		if set == nil || set.Unreadable == "" || r.IsUnread(part) {
+			continue
+		}
+		cause := state.CauseUnauthorized
+		if set.NotOffered {
+			cause = state.CauseRejected
+		}
+		r.Unread = append(r.Unread, state.Unread{What: part, Reason: set.Unreadable, Cause: cause})
+	}
+}
+
+// mayHideDrift reports whether an unread part can hide drift. It leaves out the cases for which the plan
+// already has an error.
+func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
+	switch u.What {
+	case state.PartMetadata:
+		return true
+	// A denial does not count, because it is common to have rights only on the declared topics.
+	case state.PartTopic, state.PartTopicConfig:
+		return !u.Cause.IsDenial() && u.Cause != ""
+	// A list of throttled replicas counts as drift if nothing moves. Without the list of moves, ballast
+	// cannot tell.
+	case state.PartReassignments:
+		return slices.ContainsFunc(s.Topics, func(t state.Topic) bool {
+			return t.Config[state.LeaderList].Value+t.Config[state.FollowerList].Value != ""
+		})
+	// Offline replicas on a live broker are a sign of a failed log dir.
+	case state.PartLogDirs:
+		id, _ := u.Broker()
+		for _, p := range s.Partitions {
+			if slices.Contains(p.Offline, id) {
+				return true
+			}
+		}
+		return false
+	default:
+		return false
+	}
+}
+
+// MayHideTransient reports whether an unread part can hide a temporary difference, a leftover or a pending change.
+func (r *Report) MayHideTransient() bool {
+	return r.IsUnread(state.PartTopic, state.PartTopicConfig, state.PartBrokerConfig, state.PartLogDirs,
+		state.PartReassignments, state.PartFencedBrokers, state.PartJournal)
+}
+
+// IsUnread reports whether any of the parts could not be read.
+func (r *Report) IsUnread(parts ...state.Part) bool {
+	return slices.ContainsFunc(r.Unread, func(u state.Unread) bool { return slices.Contains(parts, u.What) })
+}

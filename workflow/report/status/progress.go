@@ -1,0 +1,116 @@
+package status
+
+import (
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/apply/throttle"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Progress is how far the moves of an unfinished apply have come, including moves that have not started. It
+// comes from comparing the journal's plan with the cluster, so it is correct even if the run has crashed.
+type Progress struct {
+	// Plan is the digest of the plan.
+	Plan      string `json:"plan"`
+	Moves     int    `json:"moves"`
+	MovesDone int    `json:"moves_done"`
+	// Bytes is the total to copy, according to the sizes in the plan.
+	Bytes     int64 `json:"bytes"`
+	BytesDone int64 `json:"bytes_done"`
+	// Rate is the bytes per second since the previous report, or nil if unknown.
+	Rate *float64 `json:"bytes_per_second,omitempty"`
+	// Left is the number of seconds that remain at that rate. It is never less than the time that any single
+	// copy needs.
+	Left *float64 `json:"left_seconds,omitempty"`
+
+	// Pace is the throttle's state as the apply last recorded it. It is nil unless the apply is running.
+	Pace *throttle.Pace `json:"pace,omitempty"`
+}
+
+// addProgress adds the progress of an unfinished apply. The previous report can be nil.
+func (rep *Report) addProgress(snap *state.Snapshot, recorded *journal.State, previous *Report) {
+	if !rep.Unfinished {
+		return
+	}
+	plan, err := recorded.Begin.DecodePlan(rep.Journal)
+	if err != nil {
+		rep.addUnread(state.PartPlan, "", err)
+		return
+	}
+	progress := &Progress{Plan: plan.Digest}
+	if rep.Holder != nil {
+		progress.Pace = recorded.Pace
+	}
+	for _, c := range plan.Changes {
+		topic := snap.Topic(c.Topic)
+		for _, a := range c.Assignments {
+			isMove := c.Action == plans.Update && len(a.Before) > 0 && !slices.Equal(a.Before, a.After)
+			if isMove {
+				progress.addMove(a, topic)
+			}
+		}
+	}
+	for _, m := range plan.LogDirMoves {
+		progress.addLogDirMove(m, snap.Partition(m.TopicPartition))
+	}
+	if previous != nil && previous.Progress != nil {
+		progress.addRate(previous.Progress, rep.TakenAt.Sub(previous.TakenAt).Seconds())
+	}
+	rep.Progress = progress
+	rep.accountForSlowestCopy()
+}
+
+// addMove adds a planned move to the progress. The argument topic is nil if the cluster does not show the
+// topic.
+func (p *Progress) addMove(a plans.Assignment, topic *state.Topic) {
+	var planned int64
+	if a.Bytes != nil {
+		planned = *a.Bytes
+	}
+	p.Moves++
+	p.Bytes += planned
+	if topic == nil || int(a.Partition) >= len(topic.Partitions) {
+		return
+	}
+	switch live := &topic.Partitions[a.Partition]; {
+	// This move has not started.
+	case !slices.Equal(live.Target(), a.After):
+	case live.InFlight():
+		var copied int64
+		for _, id := range live.Adding {
+			copied += live.Copied[id]
+		}
+		p.BytesDone += min(copied, planned)
+	default:
+		p.MovesDone++
+		p.BytesDone += planned
+	}
+}
+
+// addRate sets Rate and Left by comparing with an earlier reading, which is the given number of seconds old.
+func (p *Progress) addRate(earlier *Progress, seconds float64) {
+	copied := p.BytesDone - earlier.BytesDone
+	if earlier.Plan != p.Plan || copied <= 0 || seconds <= 0 {
+		return
+	}
+	rate := float64(copied) / seconds
+	p.Rate = &rate
+	p.Left = new(float64(p.Bytes-p.BytesDone) / rate)
+}
+
+// accountForSlowestCopy makes sure that Progress.Left is at least the time that the slowest copy still needs.
+// The total rate would be too optimistic if one large partition is still copying after all others are done.
+func (rep *Report) accountForSlowestCopy() {
+	if rep.Progress == nil || rep.Progress.Left == nil {
+		return
+	}
+	for _, m := range rep.Moves {
+		for _, c := range m.Copies {
+			if m.Ours && c.Left != nil {
+				*rep.Progress.Left = max(*rep.Progress.Left, *c.Left)
+			}
+		}
+	}
+}

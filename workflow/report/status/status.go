@@ -1,0 +1,421 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Report is the health of a cluster, with its moves and throttles. docs/schemas/status.schema.json describes its JSON
+// form. In JSON, lists are never null, and unknown values are left out. "Ours" means that the journal shows
+// ballast as the origin of a move or throttle.
+type Report struct {
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// Unfinished is true if the last apply is still running or has stopped early.
+	Unfinished bool `json:"unfinished"`
+	// Note says why that apply has stopped.
+	Note    string `json:"note,omitempty"`
+	Journal string `json:"journal,omitempty"`
+	// JournalError says why the journal could not be read. Ours is then false for all moves and throttles.
+	JournalError string `json:"journal_error,omitempty"`
+	// Holder is the run that holds the journal's lock. It is set only while an apply is unfinished.
+	Holder *Holder `json:"holder,omitempty"`
+
+	Moves     []Move               `json:"moves"`
+	Throttles []temporary.Throttle `json:"throttles"`
+	// HeldMinISR lists the topics whose min ISR an apply has temporarily lowered for a copy.
+	HeldMinISR []string `json:"held_min_isr,omitempty"`
+
+	LogDirMoves []LogDirMove `json:"log_dir_moves,omitempty"`
+
+	// Findings has the problems that package findings has diagnosed.
+	Findings []diag.Diagnostic `json:"findings"`
+
+	// Offline lists the partitions without a leader.
+	Offline     []state.TopicPartition `json:"offline"`
+	UnderMinISR []state.TopicPartition `json:"under_min_isr"`
+	// AtMinISR lists degraded partitions for which one more failure would stop writes.
+	AtMinISR []state.TopicPartition `json:"at_min_isr"`
+	// UnderReplicated ignores replicas that a move is still adding.
+	UnderReplicated []state.TopicPartition `json:"under_replicated"`
+	// NotPreferred lists the partitions that are led by another replica than the preferred one.
+	NotPreferred []state.TopicPartition `json:"not_preferred_led"`
+
+	Brokers []Broker `json:"brokers"`
+	Unread  []Unread `json:"unread"`
+
+	// NoBrokerAnswers is true if no broker answers at its advertised address. The report then has only what a
+	// bootstrap address has returned.
+	NoBrokerAnswers bool `json:"-"`
+
+	// Failover is nil if the traffic is unknown.
+	Failover *state.Failover `json:"failover,omitempty"`
+	// SiteLosses has the effect of the failure of each site. It counts only the topics and configs that could
+	// be read.
+	SiteLosses []plans.FailureImpact `json:"site_losses,omitempty"`
+
+	// Progress is set if an apply is unfinished.
+	Progress *Progress       `json:"progress,omitempty"`
+	Largest  []PartitionLoad `json:"largest_partitions"`
+	// Busiest is empty if the traffic is unknown.
+	Busiest []PartitionLoad `json:"busiest_partitions"`
+}
+
+// Holder is a journal.Holder with the JSON field names of the status document.
+type Holder struct {
+	User    string    `json:"user,omitempty"`
+	Host    string    `json:"host,omitempty"`
+	PID     int       `json:"pid,omitempty"`
+	Command string    `json:"verb,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+	Commit  string    `json:"commit,omitempty"`
+}
+
+func (h Holder) String() string { return journal.Holder(h).String() }
+
+// Unread is a state.Unread that leaves an empty name out of JSON.
+type Unread struct {
+	What    state.Part  `json:"what"`
+	Name    string      `json:"name,omitempty"`
+	Reason  string      `json:"reason"`
+	Cause   state.Cause `json:"cause,omitempty"`
+	Address string      `json:"address,omitempty"`
+}
+
+// IsUnread reports whether any of the parts could not be read, ignoring brokers that are down. If
+// state.PartLock is unread, an apply can be running although the report has no Holder.
+func (rep *Report) IsUnread(parts ...state.Part) bool {
+	return slices.ContainsFunc(rep.UnexpectedUnread(), func(u state.Unread) bool { return slices.Contains(parts, u.What) })
+}
+
+// UnexpectedUnread returns Unread without the parts of brokers that are down.
+func (rep *Report) UnexpectedUnread() []state.Unread {
+	s := state.Snapshot{
+		Brokers: lists.Map(rep.Brokers, func(b Broker) state.Broker { return state.Broker{ID: b.ID, Alive: b.Alive} }),
+		Unread:  lists.Map(rep.Unread, func(u Unread) state.Unread { return state.Unread(u) }),
+	}
+	return s.UnexpectedUnread()
+}
+
+func (rep *Report) addUnread(what state.Part, name string, err error) {
+	rep.Unread = append(rep.Unread, Unread(state.NewUnread(what, name, err)))
+}
+
+// Move is a partition reassignment in progress.
+type Move struct {
+	state.TopicPartition
+	Target   []state.BrokerID `json:"target"`
+	Adding   []state.BrokerID `json:"adding"`
+	Removing []state.BrokerID `json:"removing"`
+	Ours     bool             `json:"ours"`
+	Copies   []Copy           `json:"copies"`
+}
+
+// Copy is the progress of one replica that a move adds.
+type Copy struct {
+	Broker state.BrokerID `json:"broker"`
+	Alive  bool           `json:"alive"`
+	InSync bool           `json:"in_sync"`
+	// Bytes is how much is copied so far, and the field Of is the total to copy. Each is nil if it could not
+	// be read.
+	Bytes *int64 `json:"bytes,omitempty"`
+	Of    *int64 `json:"leader_bytes,omitempty"`
+	// Rate is the bytes per second since the previous report, or nil if unknown.
+	Rate *float64 `json:"bytes_per_second,omitempty"`
+	// Left is the number of seconds that remain at that rate. It is nil if the copy does not advance.
+	Left *float64 `json:"left_seconds,omitempty"`
+}
+
+// Broker is a broker's load and its log dirs.
+type Broker struct {
+	ID       state.BrokerID `json:"id"`
+	Rack     string         `json:"rack,omitempty"`
+	Site     string         `json:"site,omitempty"`
+	Alive    bool           `json:"alive"`
+	Replicas int            `json:"replicas"`
+	Leaders  int            `json:"leaders"`
+	// Bytes is the size of all replicas on the broker, or nil if unknown.
+	Bytes   *int64   `json:"bytes,omitempty"`
+	LogDirs []LogDir `json:"log_dirs"`
+	state.Usage
+}
+
+// Cluster is what a report needs of a Kafka cluster; state/kafka implements it.
+type Cluster interface {
+	// Snapshot reads the whole cluster.
+	Snapshot(ctx context.Context) (*state.Snapshot, error)
+	// LogDirs reads replica sizes and disks of the named brokers, with one error per broker.
+	LogDirs(ctx context.Context, brokers []state.BrokerID) ([]state.BrokerLogDirs, []error, error)
+}
+
+// Source is what a report is read from.
+type Source struct {
+	Cluster Cluster
+	Journal *journal.Journal
+	// Config can be nil.
+	Config *config.Desired
+	// Now replaces time.Now if it is not nil.
+	Now func() time.Time
+}
+
+// replica identifies one replica of a partition.
+type replica struct {
+	state.TopicPartition
+	broker state.BrokerID
+}
+
+// Read reads the cluster's health, its moves and its throttles. It reads the journal without taking the lock,
+// to see which moves and throttles are ballast's own. The argument previous is an earlier report from which
+// to calculate the speed of copies, or nil. It returns an error only if the cluster cannot be read.
+func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
+	if from.Now == nil {
+		from.Now = time.Now
+	}
+	began := from.Now()
+	snap, err := from.Cluster.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	d := cmp.Or(from.Config, &config.Desired{})
+	snap = d.Cluster.View(snap)
+	rep := newReport(snap, from.Now())
+	recorded := rep.readJournal(ctx, from.Journal, began)
+	stored, err := rep.readSizes(ctx, from.Cluster, snap)
+	if err != nil {
+		return nil, err
+	}
+	rep.describe(snap, d, recorded, stored)
+	rep.addRates(previous)
+	rep.addProgress(snap, recorded, previous)
+	return rep, nil
+}
+
+// OfSnapshot returns the report for a snapshot file. A snapshot has no journal, and does not show the speed of
+// copies.
+func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
+	snap = d.Cluster.View(snap)
+	rep := newReport(snap, snap.TakenAt)
+	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
+	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
+		rep.JournalError = "A snapshot does not have it."
+	}
+	return rep
+}
+
+func newReport(snap *state.Snapshot, at time.Time) *Report {
+	rep := &Report{
+		ClusterID: snap.ClusterID,
+		TakenAt:   at.UTC(),
+		Moves:     []Move{},
+		Throttles: []temporary.Throttle{},
+		Brokers:   []Broker{},
+		Unread:    []Unread{},
+
+		NoBrokerAnswers: snap.NoBrokerAnswers(),
+	}
+	for _, u := range snap.Unread {
+		rep.Unread = append(rep.Unread, Unread(u))
+	}
+	return rep
+}
+
+// describe fills in the parts of the report that need only one reading of the cluster.
+func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *journal.State, stored sizes) {
+	rep.addFindings(findings.Diagnose(d, snap))
+	rep.addMoves(snap, recorded, stored.replicas)
+	rep.Throttles = temporary.ListThrottles(snap, recorded.Settings)
+	rep.addBrokers(snap, stored.brokers)
+	rep.HeldMinISR = topicsWithLoweredMinISR(recorded)
+	rep.addLogDirs(snap, recorded)
+	rep.addUsage(snap, d)
+	rep.useDeclaredDisks(d)
+	rep.addSites(snap, d)
+}
+
+// readJournal adds the state of the last apply to the report, and returns the journal's contents. The
+// argument began is the time at which the reading of the cluster started.
+func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began time.Time) *journal.State {
+	rep.Journal = j.Name()
+	recorded, err := j.Read(ctx)
+	if err != nil {
+		rep.JournalError = err.Error()
+	}
+	rep.Unfinished = recorded.Unfinished()
+	rep.Note = recorded.Note
+	if rep.Unfinished {
+		holder, err := j.HeldBy(ctx)
+		if err != nil {
+			rep.addUnread(state.PartLock, "", err)
+		}
+		rep.Holder = (*Holder)(holder)
+	}
+	if rep.Holder == nil {
+		return recorded
+	}
+	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished
+	// since. Those must still count as ballast's own.
+	return recorded.WithFinishedSince(began)
+}
+
+func topicsWithLoweredMinISR(recorded *journal.State) (topics []string) {
+	for _, s := range recorded.SortedSettings() {
+		if s.Name == state.MinISRConfig {
+			topics = append(topics, s.Resource().Name)
+		}
+	}
+	return topics
+}
+
+// sizes has the bytes of each replica and of each live broker. Unknown sizes have no entry.
+type sizes struct {
+	replicas map[replica]int64
+	brokers  map[state.BrokerID]int64
+}
+
+// readSizes reads the size of each replica. It asks only the brokers that have returned their log dirs for the
+// snapshot, so that it does not wait for an unresponsive broker twice.
+func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
+	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
+	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }))
+	for i, d := range dirs {
+		if errs[i] != nil {
+			rep.addUnread(state.PartLogDirs, fmt.Sprint(d.Broker), errs[i])
+			continue
+		}
+		s.brokers[d.Broker] = 0
+		for _, r := range d.Replicas {
+			s.brokers[d.Broker] += r.Bytes
+			if !r.Future {
+				s.replicas[replica{r.TopicPartition, d.Broker}] = r.Bytes
+			}
+		}
+	}
+	return s, err
+}
+
+// savedSizes estimates the sizes from a snapshot file. It assumes that each replica is as large as its
+// leader's.
+func savedSizes(snap *state.Snapshot) sizes {
+	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
+	loads := snap.Loads()
+	for _, id := range snap.LiveBrokers() {
+		if loads[id].UnknownSizes == 0 {
+			s.brokers[id] = loads[id].Bytes
+		}
+	}
+	for tp, p := range snap.Partitions {
+		if p.InFlight() && p.Size.Known {
+			s.replicas[replica{tp, p.Leader}] = p.Size.Bytes
+		}
+		for id, bytes := range p.Copied {
+			s.replicas[replica{tp, id}] = bytes
+		}
+	}
+	return s
+}
+
+func (rep *Report) addFindings(found []findings.Finding) {
+	rep.Findings = findings.Diagnostics(found)
+	rep.Offline = findings.PartitionsOf(found, findings.Offline)
+	rep.UnderMinISR = findings.PartitionsOf(found, findings.UnderMinISR)
+	rep.AtMinISR = findings.PartitionsOf(found, findings.AtMinISR)
+	rep.UnderReplicated = findings.PartitionsOf(found, findings.UnderReplicated)
+	rep.NotPreferred = findings.PartitionsOf(found, findings.NotPreferred)
+}
+
+func (rep *Report) addMoves(snap *state.Snapshot, recorded *journal.State, sizes map[replica]int64) {
+	alive := snap.LiveBrokers()
+	for tp, p := range snap.Partitions {
+		if !p.InFlight() {
+			continue
+		}
+		m := Move{
+			TopicPartition: tp,
+			Target:         state.NotNil(p.Target()),
+			Adding:         state.NotNil(p.Adding),
+			Removing:       state.NotNil(p.Removing),
+			Copies:         []Copy{},
+		}
+		m.Ours = recorded.OwnsMove(tp, m.Target)
+		for _, b := range p.Adding {
+			c := Copy{Broker: b, Alive: slices.Contains(alive, b), InSync: slices.Contains(p.ISR, b)}
+			if n, ok := sizes[replica{tp, b}]; ok {
+				c.Bytes = &n
+			}
+			if n, ok := sizes[replica{tp, p.Leader}]; ok {
+				// With tiered storage, a new replica can skip a part of the leader's log.
+				c.Of = new(max(n-p.Skipped, min(n, sizes[replica{tp, b}])))
+			}
+			m.Copies = append(m.Copies, c)
+		}
+		rep.Moves = append(rep.Moves, m)
+	}
+}
+
+// addRates calculates the speed of each copy since an earlier report, which can be nil.
+func (rep *Report) addRates(previous *Report) {
+	if previous == nil {
+		return
+	}
+	passed := rep.TakenAt.Sub(previous.TakenAt).Seconds()
+	had := map[replica]int64{}
+	for _, m := range previous.Moves {
+		for _, c := range m.Copies {
+			if c.Bytes != nil {
+				had[replica{m.TopicPartition, c.Broker}] = *c.Bytes
+			}
+		}
+	}
+	for _, m := range rep.Moves {
+		for i := range m.Copies {
+			c := &m.Copies[i]
+			before, ok := had[replica{m.TopicPartition, c.Broker}]
+			if !ok || c.Bytes == nil || passed <= 0 || *c.Bytes < before {
+				continue
+			}
+			rate := float64(*c.Bytes-before) / passed
+			c.Rate = &rate
+			if c.Of != nil && rate > 0 && !c.InSync {
+				left := float64(max(*c.Of-*c.Bytes, 0)) / rate
+				c.Left = &left
+			}
+		}
+	}
+}
+
+func (rep *Report) addBrokers(snap *state.Snapshot, sizes map[state.BrokerID]int64) {
+	loads := snap.Loads()
+	for _, b := range snap.Brokers {
+		s := Broker{
+			ID:       b.ID,
+			Rack:     b.Rack,
+			Alive:    b.Alive,
+			Replicas: loads[b.ID].Replicas,
+			Leaders:  loads[b.ID].Leaders,
+			LogDirs:  []LogDir{},
+		}
+		if n, ok := sizes[b.ID]; ok {
+			s.Bytes = &n
+		}
+		rep.Brokers = append(rep.Brokers, s)
+	}
+}
+
+func knownBytes(s state.Size) *int64 {
+	if !s.Known {
+		return nil
+	}
+	return &s.Bytes
+}

@@ -1,0 +1,230 @@
+package topics
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/internal/wildcard"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// Report is the result of `ballast topics`. docs/schemas/topics.schema.json describes its JSON form.
+type Report struct {
+	Format    string    `json:"format"`
+	Version   int       `json:"version"`
+	Tool      string    `json:"tool"`
+	ClusterID string    `json:"cluster_id"`
+	TakenAt   time.Time `json:"taken_at"`
+	// TrafficSeconds is the length of the period over which traffic was measured.
+	TrafficSeconds int64 `json:"traffic_seconds,omitempty"`
+	// Topics is sorted by size, the largest first.
+	Topics []Topic `json:"topics"`
+	// Teams is sorted in the same way. It is nil unless Options.ByTeam is set.
+	Teams []Team `json:"teams,omitzero"`
+	// Unmeasured counts the topics that Options.Idle leaves out because their traffic is unknown for
+	// some of the period.
+	Unmeasured int `json:"unmeasured,omitempty"`
+}
+
+// Load is the size and the traffic of one or more topics. Unknown figures are nil.
+type Load struct {
+	Partitions int `json:"partitions"`
+	// Bytes counts each partition once, and StoredBytes counts all replicas.
+	Bytes       *int64 `json:"bytes,omitempty"`
+	StoredBytes *int64 `json:"stored_bytes,omitempty"`
+	Writes      *int64 `json:"write_bytes_per_second,omitempty"`
+	Reads       *int64 `json:"read_bytes_per_second,omitempty"`
+	// Approximate is true if the rates are estimates.
+	Approximate bool `json:"traffic_approximate,omitempty"`
+}
+
+// Topic is one topic. Its lists are nil if they are unknown.
+type Topic struct {
+	Name              string `json:"name"`
+	Team              string `json:"team,omitempty"`
+	ReplicationFactor int    `json:"replication_factor"`
+	Load
+	// TrafficSeconds is the shortest period that the rates of any partition cover.
+	TrafficSeconds int64            `json:"traffic_seconds,omitempty"`
+	Groups         []findings.Group `json:"groups,omitzero"`
+	// Writers and Readers are the principals that the cluster's ACLs allow to write and read.
+	Writers []string `json:"writers,omitzero"`
+	Readers []string `json:"readers,omitzero"`
+	// ManagedBy is the application that seems to manage the topic, by its name or its ACLs.
+	ManagedBy string `json:"managed_by,omitempty"`
+}
+
+// Team is the total of a team's listed topics. Topics without a team are summed up under the name "".
+type Team struct {
+	Name   string `json:"name"`
+	Topics int    `json:"topics"`
+	Load
+}
+
+// Options select the topics to list. A topic must pass every filter that is set.
+type Options struct {
+	// Tool is the program's name and version, such as "ballast 0.1.0".
+	Tool string
+	// Globs selects the topics whose name matches any glob.
+	Globs []string
+	// Team selects the topics of a team.
+	Team string
+	// Brokers selects the topics with a replica on any of these brokers.
+	Brokers []state.BrokerID
+	// Idle selects the topics that nobody wrote or read during the whole measured period.
+	Idle bool
+	// ByTeam makes Make fill in Report.Teams.
+	ByTeam bool
+}
+
+// Make lists the topics of a snapshot. It returns an error if the options name a team or a broker
+// that does not exist, or ask for idle topics without any measured traffic.
+func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
+	if err := o.check(d, s); err != nil {
+		return nil, err
+	}
+	r := &Report{Format: "ballast-topics", Version: 1, Tool: o.Tool, ClusterID: s.ClusterID, TakenAt: s.TakenAt.UTC(), Topics: []Topic{}}
+	r.TrafficSeconds = int64(s.TrafficPeriod.Seconds())
+	var permissions *findings.Permissions
+	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
+		permissions = findings.NewPermissions(a.ACLs)
+	}
+	usage := findings.NewUsage(d, s)
+	for i := range s.Topics {
+		if !o.selects(d, &s.Topics[i]) {
+			continue
+		}
+		t := describe(d, &s.Topics[i], permissions)
+		t.ManagedBy = usage.ManagerOf(t.Name).Name
+		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0
+		switch {
+		case o.Idle && isUsed:
+		case o.Idle && (t.Writes == nil || t.Reads == nil || t.TrafficSeconds < r.TrafficSeconds):
+			r.Unmeasured++
+		default:
+			r.Topics = append(r.Topics, t)
+		}
+	}
+	if r.Unmeasured > 0 && !hasRates(s) {
+		return nil, errors.New("the traffic is unknown, so no topic is known to be idle\nRead the cluster without -traffic none")
+	}
+	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
+	if o.ByTeam {
+		r.Teams = byTeam(r.Topics)
+	}
+	return r, nil
+}
+
+func (o Options) check(d *config.Desired, s *state.Snapshot) error {
+	if o.Team != "" {
+		if _, err := d.Team(o.Team); err != nil {
+			return err
+		}
+	}
+	for _, id := range o.Brokers {
+		if s.Broker(id) == nil && s.Loads()[id].Replicas == 0 {
+			return fmt.Errorf("the cluster has no broker %d\n`"+phrase.StatusCommand+"` lists the brokers", id)
+		}
+	}
+	return nil
+}
+
+func (o Options) selects(d *config.Desired, t *state.Topic) bool {
+	return (len(o.Globs) == 0 || wildcard.MatchAny(o.Globs, t.Name)) &&
+		(o.Team == "" || d.TeamOf(t.Name) == o.Team) &&
+		(len(o.Brokers) == 0 || slices.ContainsFunc(o.Brokers, t.HasReplicasOn))
+}
+
+func hasRates(s *state.Snapshot) bool {
+	for _, p := range s.Partitions {
+		if p.WriteRate.Known {
+			return true
+		}
+	}
+	return false
+}
+
+// describe returns the report's entry for a topic. The argument permissions is nil if the ACLs are unknown,
+// or if the cluster has no authorizer.
+func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissions) Topic {
+	users := findings.UsersOf(t)
+	size := t.Size()
+	var stored int64
+	period := time.Duration(math.MaxInt64)
+	for i := range t.Partitions {
+		period = min(period, t.Partitions[i].TrafficPeriod)
+		stored += t.Partitions[i].Size.Bytes * int64(len(t.Partitions[i].Target()))
+	}
+	row := Topic{
+		Name:              t.Name,
+		Team:              d.TeamOf(t.Name),
+		ReplicationFactor: t.ReplicationFactor(),
+		Groups:            users.Groups,
+		Load: Load{
+			Partitions:  len(t.Partitions),
+			Bytes:       ifKnown(size.Bytes, size.Known),
+			StoredBytes: ifKnown(stored, size.Known),
+			Writes:      ifKnown(users.Writes.BytesPerSecond, users.Writes.Known),
+			Reads:       ifKnown(users.Reads.BytesPerSecond, users.Reads.Known),
+			Approximate: users.Writes.Known && users.Writes.Approximate,
+		},
+	}
+	if users.Writes.Known && len(t.Partitions) > 0 {
+		row.TrafficSeconds = int64(period.Seconds())
+	}
+	if permissions != nil {
+		row.Writers = permissions.Allowed(state.OpWrite, t.Name)
+		row.Readers = permissions.Allowed(state.OpRead, t.Name)
+	}
+	return row
+}
+
+func ifKnown(n int64, known bool) *int64 {
+	if !known {
+		return nil
+	}
+	return &n
+}
+
+// valueOf returns the figure that n points to, or -1 if it is unknown.
+func valueOf(n *int64) int64 { return *cmp.Or(n, new(int64(-1))) }
+
+func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(a.Bytes)) }
+
+// Sum returns the total load of topics. A figure of the total is unknown if it is unknown for any topic.
+func Sum(topics []Topic) Load {
+	add := func(a, b *int64) *int64 { return ifKnown(valueOf(a)+valueOf(b), a != nil && b != nil) }
+	zero := new(int64)
+	sum := Load{Bytes: zero, StoredBytes: zero, Writes: zero, Reads: zero}
+	for _, t := range topics {
+		sum = Load{
+			Partitions:  sum.Partitions + t.Partitions,
+			Bytes:       add(sum.Bytes, t.Bytes),
+			StoredBytes: add(sum.StoredBytes, t.StoredBytes),
+			Writes:      add(sum.Writes, t.Writes),
+			Reads:       add(sum.Reads, t.Reads),
+			Approximate: sum.Approximate || t.Approximate,
+		}
+	}
+	return sum
+}
+
+func byTeam(topics []Topic) []Team {
+	members := map[string][]Topic{}
+	for _, t := range topics {
+		members[t.Team] = append(members[t.Team], t)
+	}
+	teams := []Team{}
+	for name, list := range members {
+		teams = append(teams, Team{Name: name, Topics: len(list), Load: Sum(list)})
+	}
+	slices.SortFunc(teams, func(a, b Team) int { return cmp.Or(largestFirst(a.Load, b.Load), cmp.Compare(a.Name, b.Name)) })
+	return teams
+}
