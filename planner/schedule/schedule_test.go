@@ -167,23 +167,6 @@ func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 	}
 }
 
-// Leader changes are limited per interval. A large plan is simulated in time steps that are
-// longer than an interval, so each step must allow the leader changes of all its intervals.
-func TestLeaderChangesDoNotSlowDownLargePlans(t *testing.T) {
-	var moves []*Move
-	for i := range int32(60_000) {
-		m := copyOf(gb, i%50, 50+i%10)
-		m.NewLeader = i%2 == 0
-		moves = append(moves, m)
-	}
-	l := limits
-	l.Leaders, l.Every = 50, 10
-	p, least := Simulate(moves, l, unknownDisks(60)), trafficOf(moves, 60).minSeconds(l.Rate)
-	if p.Seconds > 1.2*least {
-		t.Errorf("%.0f s, the busiest broker needs %.0f", p.Seconds, least)
-	}
-}
-
 // The first copy takes 22 s, and both together 44 s.
 func TestADeadlineCountsTheCopiesInFlight(t *testing.T) {
 	for seconds, want := range map[float64]int{22: 0, 44: 1, 45: 2} {

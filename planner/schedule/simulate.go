@@ -43,11 +43,19 @@ type Simulation struct {
 // throttle's rate. Pass them in the order of [Compare].
 func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	s := newSimulator(moves, l, brokers)
-	for waiting := len(moves); waiting > 0 || len(s.active) > 0; {
+	if len(moves) > maxExactMoves {
+		s.lookahead = max(minLookahead, candidatesPerRound/len(s.queues))
+		s.slack = coarseSlack
+	}
+	return s.run()
+}
+
+func (s *simulator) run() Simulation {
+	for waiting := len(s.moves); waiting > 0 || len(s.active) > 0; {
 		started := s.startMoves()
 		waiting -= started
 		switch {
-		case started > 0 && (s.hasSpareBytes() || len(s.active) == 0):
+		case started > 0 && (s.seesNewMoves || len(s.active) == 0):
 			// More moves can start before any time passes.
 		case len(s.active) > 0:
 			s.advance()
@@ -66,10 +74,17 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	return s.Simulation
 }
 
-// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time. With more
-// moves, the simulation takes longer time steps, and considers only the first few waiting moves of
-// each broker.
-const maxExactMoves = 2000
+const (
+	// maxExactMoves is the most moves that are simulated exactly, which takes quadratic time.
+	maxExactMoves = 2000
+	// With more moves, the queues share candidatesPerRound, but each gets at least minLookahead.
+	candidatesPerRound = 100
+	minLookahead       = 5
+	// coarseSlack is the simulator's slack with more moves.
+	coarseSlack = 0.06
+	// smallestConsidered is how many moves at the back of each queue are considered.
+	smallestConsidered = 2
+)
 
 // simulator is the state of a running simulation.
 type simulator struct {
@@ -82,10 +97,13 @@ type simulator struct {
 	// started says for each move whether it has started.
 	started []bool
 	active  []*activeMove
-	// lookahead is how many moves at the front of each queue are considered, and minStep is the
-	// shortest time step in seconds. They limit the work only above maxExactMoves.
+	// lookahead is how many moves at the front of each queue are considered.
 	lookahead int
-	minStep   float64
+	// seesNewMoves means that the last round started all moves at one end of a queue, so more may fit.
+	seesNewMoves bool
+	// slack is how late the end of a copy can be noticed, as a fraction of its duration. Copies that end at
+	// nearly the same time then share a round. It never makes a copy faster than its links.
+	slack float64
 
 	// candidates has the moves that are considered in this round, and indexes has their positions in
 	// s.moves.
@@ -99,10 +117,6 @@ type simulator struct {
 	// addedBytes and addedReplicas are how much more the broker holds than at the start.
 	addedBytes    []int64
 	addedReplicas []int
-	// spareBytes is how much more the broker could have received in the last time step, after its
-	// copies ended. Its next copies are credited with these bytes, so that long steps do not make the
-	// estimate too high.
-	spareBytes []float64
 
 	// leaderChanges counts the leader changes in the current interval of Limits.Every seconds. That
 	// interval ends at the time intervalEnd.
@@ -138,7 +152,6 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		out:           make([]float64, n),
 		addedBytes:    make([]int64, n),
 		addedReplicas: make([]int, n),
-		spareBytes:    make([]float64, n),
 	}
 	for b, broker := range brokers {
 		s.Free = append(s.Free, broker.Free)
@@ -155,15 +168,6 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 	s.queues = slices.DeleteFunc(s.queues, func(queue []int) bool { return len(queue) == 0 })
 	for _, queue := range s.queues {
 		s.compactInMemory(moves, queue)
-	}
-	if len(moves) > maxExactMoves {
-		s.minStep = trafficOf(moves, n).minSeconds(l.Rate) / 100
-		s.lookahead = l.PerBroker
-	}
-	// If a time step spans several intervals, it gets the leader changes of all of them.
-	if l.Every > 0 && l.Every < s.minStep {
-		l.Leaders = int(float64(l.Leaders) * s.minStep / l.Every)
-		l.Every = s.minStep
 	}
 	s.window = NewWindow(l, s.Free)
 	return s
@@ -219,14 +223,19 @@ func (s *simulator) refreshWindow() {
 	w.LeaderChanges = w.Leaders - s.leaderChanges
 }
 
-// front returns the part of a queue that is considered in a round.
-func (s *simulator) front(queue []int) []int { return queue[:min(s.lookahead, len(queue))] }
+// ends returns the parts of a queue that are considered in a round. The front has the next moves. The back
+// has the smallest, which can start out of turn.
+func (s *simulator) ends(queue []int) (front, back []int) {
+	n := min(s.lookahead, len(queue))
+	return queue[:n], queue[max(n, len(queue)-smallestConsidered):]
+}
 
-// findCandidates collects the moves at the front of all queues, in the order of [Compare].
+// findCandidates collects the moves at the ends of all queues, in the order of [Compare].
 func (s *simulator) findCandidates() {
 	s.indexes = s.indexes[:0]
 	for _, queue := range s.queues {
-		s.indexes = append(s.indexes, s.front(queue)...)
+		front, back := s.ends(queue)
+		s.indexes = append(append(s.indexes, front...), back...)
 	}
 	slices.Sort(s.indexes)
 	s.candidates = s.candidates[:0]
@@ -235,18 +244,23 @@ func (s *simulator) findCandidates() {
 	}
 }
 
-// dequeueStarted removes started moves from the queues. It shifts only the front of a queue,
+// dequeueStarted removes started moves from the queues. It shifts only the ends of a queue,
 // since the rest can be long.
 func (s *simulator) dequeueStarted() {
+	hasStarted := func(i int) bool { return s.started[i] }
+	s.seesNewMoves = false
 	for b, queue := range s.queues {
-		front := s.front(queue)
-		waiting := slices.DeleteFunc(front, func(i int) bool { return s.started[i] })
-		s.queues[b] = queue[len(front)-len(waiting):]
-		copy(s.queues[b], waiting)
+		front, back := s.ends(queue)
+		frontLeft, backLeft := slices.DeleteFunc(front, hasStarted), slices.DeleteFunc(back, hasStarted)
+		s.queues[b] = queue[len(front)-len(frontLeft) : len(queue)-len(back)+len(backLeft)]
+		copy(s.queues[b], frontLeft)
+		if hasMiddle := len(queue) > len(front)+len(back); hasMiddle && min(len(frontLeft), len(backLeft)) == 0 {
+			s.seesNewMoves = true
+		}
 	}
 }
 
-// start puts a move in flight. It ends at once if its receivers have enough spare bytes.
+// start puts a move in flight. It ends at once if it has nothing to copy.
 func (s *simulator) start(m *Move) {
 	if m.NewLeader {
 		s.leaderChanges++
@@ -258,21 +272,15 @@ func (s *simulator) start(m *Move) {
 		s.addedReplicas[b]++
 		s.PeakBytes[b] = max(s.PeakBytes[b], s.addedBytes[b])
 		s.PeakReplicas[b] = max(s.PeakReplicas[b], s.addedReplicas[b])
-		headStart := min(float64(m.size()), s.spareBytes[b])
-		s.spareBytes[b] -= headStart
 		active.copies = append(active.copies, activeCopy{
 			Flow:      Flow{From: m.Source, To: b},
-			remaining: float64(m.size()) - headStart,
+			remaining: float64(m.size()),
 			writeRate: m.WriteRate,
 		})
 	}
 	if ended := s.copyFor(active, 0); !ended {
 		s.active = append(s.active, active)
 	}
-}
-
-func (s *simulator) hasSpareBytes() bool {
-	return slices.ContainsFunc(s.spareBytes, func(bytes float64) bool { return bytes > 0 })
 }
 
 // activeCopies iterates over the copies of all moves in flight.
@@ -298,18 +306,22 @@ func (s *simulator) shareBandwidth() {
 	}
 }
 
-// advance lets time pass until the next copy ends, but at least for minStep.
+// advance lets time pass until the next copy ends, or until leaders can change again.
 func (s *simulator) advance() {
 	// A step lasts at least a millisecond, so that it ends a copy of which only a rounding error
 	// remains.
 	const millisecond = 0.001
-	clear(s.spareBytes)
 	s.shareBandwidth()
 	step := math.Inf(1)
-	for c := range s.activeCopies {
-		step = min(step, c.remaining/c.Rate)
+	if s.leaderChanges > 0 && s.leaderChanges >= s.window.Leaders {
+		step = s.intervalEnd - s.Seconds
 	}
-	step = max(step, s.minStep, millisecond)
+	for _, m := range s.active {
+		for _, c := range m.copies {
+			step = min(step, (c.remaining+s.slack*float64(m.size()))/c.Rate)
+		}
+	}
+	step = max(step, millisecond)
 	s.Seconds += step
 	stillActive := s.active[:0]
 	for _, m := range s.active {
@@ -330,7 +342,6 @@ func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
 			continue
 		}
 		b := m.To[i]
-		s.spareBytes[b] -= c.remaining
 		if s.Free[b] >= 0 {
 			s.Free[b] = max(0, s.Free[b]-m.Space())
 		}
