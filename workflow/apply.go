@@ -3,117 +3,176 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"ballast/apply"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
-	"ballast/state/sandbox"
 	"ballast/workflow/files"
+	"ballast/workflow/merge"
 )
 
-// ApplyRequest has the settings of an apply that are not part of the workspace's Options.
-type ApplyRequest struct {
-	// ExpectDigest is the digest that the plan must have. If it is "", any plan is accepted.
-	ExpectDigest string
-	// Speed is how many times faster than real time a rehearsal (`apply -sandbox`) runs. 0 means as fast as
-	// possible.
-	Speed float64
-	// Link is the network bandwidth of each broker in a rehearsal, in bytes per second. If it is 0, the
-	// rehearsal chooses a bandwidth that does not slow the plan down.
-	Link int64
-
-	// Execute and StartCluster are apply.Run and sandbox.Start, unless a test wraps them.
-	Execute      func(context.Context, apply.Options) (apply.Result, error)
-	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)
+// Applied is the outcome of Apply.
+type Applied struct {
+	// Exit is apply.ExitDone only if everything that was asked for is applied and recorded.
+	Exit apply.Exit
+	// Plan is nil if Apply failed before it had a plan.
+	Plan *plans.Plan
+	// Result describes the run of the plan. Its Exit is apply.ExitRefused if the run did not start.
+	Result apply.Result
+	// Unapplied names what is left to do besides the plan: teams with errors, or merged changes that conflict
+	// or must wait. It is nil if there is nothing.
+	Unapplied error
+	// Unrecorded is set if the result of a merge could not be written to the journal. The next merge checks
+	// those changes again.
+	Unrecorded error
 }
 
-// Apply is one run that changes a cluster. Give it a plan with UseNewPlan, UseSavedPlan or UsePlanFromJournal.
-// Then call UseJournal and Run.
-type Apply struct {
-	// Plan is the plan to apply. For a resumed run, it is nil until Run has read the journal.
+// Apply makes or reads a plan, checks it and carries it out. With Options.Sandbox, it changes only an embedded
+// cluster. If ctx ends, the run starts nothing new, and moves in progress continue with their throttle.
+//
+// An error means that nothing was written, such as for a plan with errors, a wrong digest, a missing right or
+// a lock that another run holds. A run that stops part way returns no error, so check Applied.Exit.
+func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error) {
+	r := &applyRun{ws: newWorkspace(o), request: request.withDefaults()}
+	defer r.close()
+	r.ws.repairFlags = request.repairFlags()
+	a, err := r.apply(ctx)
+	if err != nil {
+		a.Result.Exit = apply.ExitRefused
+	}
+	a.Plan, a.Exit = r.Plan, a.Result.Exit
+	if a.Unapplied != nil || a.Unrecorded != nil {
+		a.Exit = apply.ExitStopped
+	}
+	return a, err
+}
+
+// applyRun is one call of Apply.
+type applyRun struct {
+	// Plan is the plan to apply. A resumed run gets it once it has the lock.
 	Plan *plans.Plan
 
-	ws      *Workspace
+	ws      *workspace
 	request ApplyRequest
-	source  source
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
 }
 
-// NewApply returns a run on the cluster of a workspace. When the run is over, call Workspace.Close before
-// Apply.Close, because the workspace can be connected to the run's embedded cluster.
-func NewApply(ws *Workspace, request ApplyRequest) *Apply { return &Apply{ws: ws, request: request} }
-
-// source is the origin of a run's plan.
-type source int
-
-const (
-	planned source = iota + 1 // This process has made the plan.
-	saved                     // The plan comes from a file.
-	resumed                   // The plan comes from the journal.
-)
-
-// Close stops the embedded cluster of a rehearsal, if there is one.
-func (r *Apply) Close() {
+func (r *applyRun) close() {
+	r.ws.Close()
 	if r.rehearsal != nil {
 		r.rehearsal.close()
 	}
 }
 
-// IsRehearsal reports whether the run changes only an embedded cluster.
-func (r *Apply) IsRehearsal() bool { return r.rehearsal != nil }
-
-// UseNewPlan takes a plan that this process has made. The caller shows it, and then calls CheckPlan.
-// For a rehearsal, call StartRehearsal before the plan is made.
-func (r *Apply) UseNewPlan(p *plans.Plan) {
-	r.source = planned
-	r.Plan = p
+func (r *applyRun) apply(ctx context.Context) (Applied, error) {
+	if err := r.request.check(r.ws.Options); err != nil {
+		return Applied{}, err
+	}
+	if r.request.Changed {
+		return r.applyMerge(ctx)
+	}
+	if err := r.StartRehearsal(); err != nil {
+		return Applied{}, err
+	}
+	if err := r.choosePlan(ctx); err != nil {
+		return Applied{}, err
+	}
+	if err := r.openJournal(ctx); err != nil {
+		return Applied{}, err
+	}
+	commit := r.request.Commit
+	if commit == "" {
+		commit = r.ws.Commit(ctx)
+	}
+	result, err := r.run(ctx, apply.Options{Env: r.env(commit)})
+	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
+		refusal.Next = "Plan again, review the new plan, and apply it: " + r.PlanAgain(r.request.PlanFile)
+	}
+	if err != nil {
+		return Applied{}, err
+	}
+	return Applied{Result: result, Unapplied: r.LeftOutError()}, nil
 }
 
-// UseSavedPlan reads and checks a plan file, and connects to the cluster. It also selects the journal that
-// the plan names. Errors in the configuration matter only if they concern the plan. Run checks for such
-// errors later.
-func (r *Apply) UseSavedPlan(ctx context.Context, file string) (err error) {
-	r.source = saved
-	r.ws.scope = plans.Only()
-	if r.Plan, err = files.ReadPlan(file); err != nil {
+// choosePlan connects to the cluster, and gets the plan from a file or by planning. Only a new plan needs
+// confirmation.
+func (r *applyRun) choosePlan(ctx context.Context) error {
+	switch {
+	case r.request.Resume:
+		return r.connectForOlderPlan(ctx)
+	case r.request.PlanFile != "":
+		return r.useSavedPlan(ctx)
+	}
+	if err := r.useNewPlan(planToApply(ctx, r.ws), merge.Notes{}); err != nil {
+		return err
+	}
+	if r.Plan.Empty() || r.rehearsal != nil || r.request.AutoApprove {
+		return nil
+	}
+	return r.request.Confirm("Apply this plan to " + r.ws.DescribeCluster() + "?")
+}
+
+// useNewPlan shows a plan that was just made. It returns an error if the plan cannot be applied.
+func (r *applyRun) useNewPlan(planned Planned, notes merge.Notes) error {
+	r.Plan = planned.Plan
+	if planned.Snapshot == nil {
+		r.ws.Options.View.GroupedDiagnostics(r.ws.Loaded, errorsOf(r.Plan))
+		return shownError(r.Plan.Diagnostics)
+	}
+	if err := r.request.Show(planned, notes); err != nil {
+		return err
+	}
+	return r.CheckPlan()
+}
+
+// useSavedPlan reads and checks the plan file, and connects to the cluster. It also selects the journal that
+// the plan names.
+func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
+	if r.Plan, err = files.ReadPlan(r.request.PlanFile); err != nil {
 		return err
 	}
 	if err := r.CheckPlan(); err != nil {
 		return err
 	}
-	if err := r.StartRehearsal(); err != nil {
-		return err
-	}
-	if err := r.ws.Connect(ctx); err != nil {
+	if err := r.connectForOlderPlan(ctx); err != nil {
 		return err
 	}
 	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
 }
 
-// UsePlanFromJournal connects to the cluster, so that Run can resume the plan in the journal. Errors in the
-// configuration matter only if they concern that plan. Run checks for such errors later.
-func (r *Apply) UsePlanFromJournal(ctx context.Context) error {
-	r.source = resumed
+// connectForOlderPlan connects to the cluster for a saved or resumed plan. Errors in the configuration matter
+// only if they concern that plan, which approve checks later.
+func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
 	r.ws.scope = plans.Only()
 	return r.ws.Connect(ctx)
 }
 
-// UseJournal opens the journal that the run writes to. A rehearsal gets a temporary one.
-func (r *Apply) UseJournal(ctx context.Context) error {
+// openJournal opens the journal that the run writes to. A rehearsal gets a temporary one.
+func (r *applyRun) openJournal(ctx context.Context) error {
 	if r.rehearsal != nil {
 		return r.ws.openLocalJournal(r.rehearsal.dir)
 	}
 	return r.ws.OpenJournal(ctx, r.Plan)
 }
 
-// Run applies the plan. It completes o with the options that follow from the plan and the configuration. An
+// env returns the environment of a run that applies the given commit.
+func (r *applyRun) env(commit string) apply.Env {
+	holder := Holder("apply")
+	holder.Commit = commit
+	return apply.Env{Cluster: r.ws.Client, Journal: r.ws.Journal, Events: r.request.Events, Holder: holder, LockTimeout: r.request.LockTimeout}
+}
+
+// run applies the plan. It completes o with the options that follow from the request and the configuration. An
 // error means that nothing was written.
-func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) {
+func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, error) {
 	o.Plan = r.Plan
 	o.Approve = r.approve
 	o.Principal = r.ws.principal(ctx)
-	o.Resume = r.source == resumed
+	o.MaxDuration = r.request.MaxDuration
+	o.Resume = r.request.Resume
 	if o.Resume && len(r.ws.Loaded.Desired.Files) > 0 {
 		o.Settings = &r.ws.Loaded.Desired.Apply
 	}
@@ -127,17 +186,25 @@ func (r *Apply) Run(ctx context.Context, o apply.Options) (apply.Result, error) 
 	if r.ws.Options.Throttle != nil {
 		o.Throttle = &r.ws.Options.Throttle.BytesPerSecond
 	}
-	result, err := r.request.Execute(ctx, o)
+	if ctx.Err() != nil {
+		return apply.Result{}, diag.Interrupted()
+	}
+	// The run outlives ctx, because it must still record what it leaves behind.
+	o.Stop = ctx.Done()
+	result, err := r.request.Execute(context.WithoutCancel(ctx), o)
 	if err == nil && result.Exit == apply.ExitDone {
 		// Brokers learn of changes one after another. Without this wait, the next plan could show the same
 		// changes again.
 		r.ws.Client.AwaitAgreement(ctx, changedTopics(r.Plan))
 	}
+	if r.rehearsal != nil {
+		result.CanResume, result.CanCancel = false, false
+	}
 	return result, err
 }
 
 // principal returns ballast's own principal, quoted for a shell, or "" if it is unknown.
-func (ws *Workspace) principal(ctx context.Context) string {
+func (ws *workspace) principal(ctx context.Context) string {
 	if own := ws.Client.Principals(ctx); len(own) > 0 {
 		return phrase.ShellWord(own[0])
 	}

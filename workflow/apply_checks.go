@@ -19,15 +19,13 @@ import (
 
 // approve checks a plan against the current configuration. A saved plan can be older than the configuration,
 // and a resumed plan could come from anyone with write access to the journal.
-func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
+func (r *applyRun) approve(p *plans.Plan, live *state.Snapshot) error {
 	r.Plan = p
-	switch r.source {
-	case planned:
+	if r.request.Resume {
+		r.ws.Options.View.Resuming(p)
+	} else if r.request.PlanFile == "" {
 		// This process has just made the plan from the configuration.
 		return nil
-	case resumed:
-		r.ws.View.Resuming(p)
-	case saved:
 	}
 	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
 		return err
@@ -37,7 +35,7 @@ func (r *Apply) approve(p *plans.Plan, live *state.Snapshot) error {
 
 // CheckPlan refuses a plan that does not have the expected digest, has errors, or deletes records without
 // consent.
-func (r *Apply) CheckPlan() error {
+func (r *applyRun) CheckPlan() error {
 	p := r.Plan
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return diag.Fail("This is not the expected plan",
@@ -49,14 +47,14 @@ func (r *Apply) CheckPlan() error {
 
 // digestAsDeclared returns the digest that the plan would have without the flag -throttle. `ballast plan` has
 // no such flag, so this is the digest that a reviewer has seen.
-func (r *Apply) digestAsDeclared() string {
+func (r *applyRun) digestAsDeclared() string {
 	p := *r.Plan
 	p.Apply.Throttle = *cmp.Or(r.ws.declaredThrottle, &p.Apply.Throttle)
 	return plans.Digest(&p)
 }
 
 // checkDeclarationErrors refuses a plan if the blocks that caused its changes have errors now.
-func (r *Apply) checkDeclarationErrors() error {
+func (r *applyRun) checkDeclarationErrors() error {
 	var causes []plans.Address
 	for e := range r.Plan.Edits() {
 		causes = append(causes, e.Causes...)
@@ -65,21 +63,21 @@ func (r *Apply) checkDeclarationErrors() error {
 	if !diag.HasErrors(diags) {
 		return nil
 	}
-	r.ws.View.Diagnostics(r.ws.Loaded, diags)
+	r.ws.Options.View.Diagnostics(r.ws.Loaded, diags)
 	return diag.Fail("The configuration of this plan has errors", "Nothing was written. Correct them, and run the command again.")
 }
 
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
 // anyone who can write to a shared journal could change topics. A saved plan can differ from the
 // configuration, so only its changes that delete records are checked.
-func (r *Apply) checkDeclared() error {
+func (r *applyRun) checkDeclared() error {
 	d := r.ws.Loaded.Desired
 	if len(d.Files) == 0 {
 		return nil
 	}
 	name := "The journal's plan "
 	p := r.Plan
-	if r.source == saved {
+	if r.request.PlanFile != "" {
 		name = "The plan "
 		p = &plans.Plan{Assumptions: p.Assumptions, Values: lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })}
 		for _, c := range r.Plan.Changes {
@@ -96,12 +94,12 @@ func (r *Apply) checkDeclared() error {
 
 // checkPolicies evaluates the current policies for a saved or resumed plan, because they can have changed
 // since the plan was made.
-func (r *Apply) checkPolicies(snap *state.Snapshot) error {
+func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	if len(r.ws.Loaded.Desired.Policies) == 0 || r.Plan.Empty() {
 		return nil
 	}
 	diags := planner.CheckPolicies(r.ws.Loaded.Desired, r.Plan, snap)
-	r.ws.View.GroupedDiagnostics(r.ws.Loaded, diags)
+	r.ws.Options.View.GroupedDiagnostics(r.ws.Loaded, diags)
 	if diag.HasErrors(diags) {
 		return diag.Fail("This plan fails policies and cannot be applied",
 			"Nothing was written. Correct the configuration and plan again: %s", r.PlanAgain("FILE"))
@@ -111,7 +109,7 @@ func (r *Apply) checkPolicies(snap *state.Snapshot) error {
 
 // useJournalOfPlan selects the journal that a saved plan names. If there is a configuration, it must name the
 // same journal, because runs with different journals do not lock each other out.
-func (r *Apply) useJournalOfPlan() error {
+func (r *applyRun) useJournalOfPlan() error {
 	ofPlan := r.Plan.Journal
 	declared := &r.ws.Loaded.Desired.Journal
 	differs := declared.Backend != ofPlan.Backend || declared.Topic != ofPlan.Topic
@@ -134,7 +132,7 @@ func describeJournal(j config.Journal) string {
 
 // PlanAgain returns the command line that makes a new plan with the same scope and saves it to the given
 // file.
-func (r *Apply) PlanAgain(file string) string {
+func (r *applyRun) PlanAgain(file string) string {
 	var flags []string
 	if r.Plan.Review != nil {
 		flags = append(flags, "-base", "COMMIT")

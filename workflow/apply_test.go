@@ -16,7 +16,7 @@ func planOf(t *testing.T, hcl, label string, snap *state.Snapshot) *plans.Plan {
 	ws := workspaceOf(t, hcl)
 	ws.Options.Config.Cluster = label
 	useSnapshot(t, ws, snap)
-	p := Plan(t.Context(), ws).Plan
+	p := Plan(t.Context(), ws.Options).Plan
 	if p.Errored {
 		t.Fatalf("got %+v", errorsOf(p))
 	}
@@ -39,7 +39,8 @@ func TestASavedPlanMustHaveTheLabelAndTheJournalOfTheConfiguration(t *testing.T)
 		ws := workspaceOf(t, prodBlock+devBlock+journalIn("log"))
 		ws.Options.Config.Cluster = "prod"
 		useCluster(t, ws, snapshotOf())
-		expectError(t, name, NewApply(ws, ApplyRequest{}).UseSavedPlan(t.Context(), file), test.want)
+		_, err := Apply(t.Context(), ws.Options, ApplyRequest{PlanFile: file, Execute: executeNothing})
+		expectError(t, name, err, test.want)
 	}
 }
 
@@ -53,10 +54,11 @@ topic "a" {
   config          = { "retention.ms" = "1d" }
   replicas { class = "east" }
 }`
+	resumed, saved := ApplyRequest{Resume: true}, ApplyRequest{PlanFile: "plan.json"}
 	snap := snapshotOf("a")
 	snap.Brokers[0].Rack, snap.Topics[0].Partitions[0].Size = "r1", state.KnownSize(0)
 	for name, test := range map[string]struct {
-		source                         source
+		request                        ApplyRequest
 		label, planned, declared, want string
 	}{
 		"a resumed plan is declared":    {resumed, "prod", grows, grows, ""},
@@ -70,7 +72,7 @@ topic "a" {
 		ws := workspaceOf(t, prodBlock+devBlock+test.declared)
 		ws.Options.Config.Cluster = "prod"
 		must(t, ws.LoadValid())
-		r := &Apply{ws: ws, source: test.source}
+		r := &applyRun{ws: ws, request: test.request}
 		expectError(t, name, r.approve(planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
 	}
 }
@@ -81,6 +83,6 @@ func TestTheCommandThatPlansAgainKeepsTheScope(t *testing.T) {
 		"ballast plan -base COMMIT -out FILE":    {Review: &plans.Review{}},
 		"ballast plan -target topic.a -out FILE": {Targets: []string{"topic.a"}},
 	} {
-		expectText(t, "the command", (&Apply{ws: newWorkspace(t, "."), Plan: p}).PlanAgain("FILE"), want)
+		expectText(t, "the command", (&applyRun{ws: workspaceIn(t, "."), Plan: p}).PlanAgain("FILE"), want)
 	}
 }

@@ -10,15 +10,39 @@ import (
 	"ballast/workflow/report/check"
 )
 
-// Check reads the cluster and returns the report of `ballast check`. It repeats the check until it passes
+// Check returns the report of `ballast check` for the live cluster or the snapshot file. It waits up to the
+// given time for a live cluster to pass. It fails if there is no verdict, such as for an unreachable cluster.
+func Check(ctx context.Context, o Options, asked check.Options, wait time.Duration) (*check.Report, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	if len(asked.WithoutSites) > 0 {
+		ws.NeedOnly("broker", "site")
+	} else {
+		ws.NeedOnly("broker")
+	}
+	if o.Snapshot == "" {
+		return ws.checkLive(ctx, asked, wait)
+	}
+	if wait > 0 {
+		return nil, diag.Fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
+	}
+	snap, err := ws.ReadWithUsers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	asked.Config = ws.Declarations()
+	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, asked)
+}
+
+// checkLive reads the cluster and checks it. It repeats the check until it passes
 // twice in a row, for at most the duration in the argument wait. One pass is not enough: brokers learn of a
 // change one after another, and the next command could ask a slower broker.
-func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
+func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
 	if err := ws.LoadForCluster(); err != nil {
 		return nil, err
 	}
 	o.Config = ws.Declarations()
-	traffic, err := ws.TrafficMeter(false)
+	traffic, err := ws.trafficMeter(false)
 	if err != nil {
 		return nil, err
 	}
@@ -36,7 +60,7 @@ func (ws *Workspace) Check(ctx context.Context, o check.Options, wait time.Durat
 			return r, err
 		}
 		if !passed && obstacle != announced {
-			ws.View.Notice("Waiting: " + phrase.Safe(obstacle))
+			ws.Options.View.Notice("Waiting: " + phrase.Safe(obstacle))
 			announced = obstacle
 		}
 		passedBefore = passed
@@ -63,7 +87,7 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 }
 
 // checkOnce connects to the cluster, reads it and checks it.
-func (ws *Workspace) checkOnce(ctx context.Context, traffic *TrafficMeter, o check.Options) (*check.Report, error) {
+func (ws *workspace) checkOnce(ctx context.Context, traffic *trafficMeter, o check.Options) (*check.Report, error) {
 	client, err := Dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
 	if err != nil {
 		return nil, err

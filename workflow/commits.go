@@ -25,15 +25,15 @@ import (
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
 // planner's options. The options leave out the errors that affect only one team, topic or principal, because
 // package merge handles those. If err is nil, the caller must close the History.
-func loadHead(ctx context.Context, ws *Workspace) (h *git.History, options planner.Options, err error) {
-	ws.Loaded = config.Empty()
+func loadHead(ctx context.Context, ws *workspace) (h *git.History, options planner.Options, err error) {
+	ws.setLoaded(config.Empty())
 	checkout, err := git.Open(ctx, ws.Options.Dir)
 	if err != nil {
 		return nil, options, err
 	}
 	options = ws.loadWithSnapshot(func() {
 		if h, err = checkout.ReadHead(ctx, ws.Options.Dir, ws.Options.Config); err == nil {
-			ws.Loaded = h.Latest.Loaded
+			ws.setLoaded(h.Latest.Loaded)
 		}
 	})
 	if err != nil {
@@ -57,7 +57,7 @@ func warning(code, summary, detail string, args ...any) diag.Diagnostic {
 }
 
 // failedPlan returns a plan that has nothing but an error. An error without a code gets the code "git".
-func failedPlan(ctx context.Context, ws *Workspace, err error) Planned {
+func failedPlan(ctx context.Context, ws *workspace, err error) Planned {
 	if ctx.Err() != nil {
 		err = diag.Interrupted()
 	}
@@ -89,7 +89,7 @@ func cursorOf(cursors map[string]journal.Cursor, label, dir string) (name string
 
 // readCursor returns the cursor of the loaded configuration, or the zero Cursor if there is none. It takes no
 // lock, so it is for commands that do not change the cursor.
-func (ws *Workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
+func (ws *workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 	recorded, err := ws.Journal.Read(ctx)
 	cursors := recorded.Cursors()
 	name, c := cursorOf(cursors, ws.Loaded.Desired.Cluster.Name, "")
@@ -104,7 +104,7 @@ func (ws *Workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 
 // AddLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
 // snapshot needs them if its base commit has errors.
-func (ws *Workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) error {
+func (ws *workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) error {
 	if len(ws.Loaded.Desired.Files) == 0 {
 		// Without a configuration, the location of the journal is unknown.
 		return nil
@@ -120,7 +120,7 @@ func (ws *Workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) e
 // chooseCursor returns the cursor that a merge continues from, and its name in the journal. For the first
 // merge of a label, the cursor has no commit. It returns an error if the label's cursor belongs to another
 // repository or directory, or if the head does not contain the last applied commit.
-func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cursor) (name string, c journal.Cursor, err error) {
+func (m *mergeRun) chooseCursor(ctx context.Context, cursors map[string]journal.Cursor) (name string, c journal.Cursor, err error) {
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
 	// A cursor keeps its name if the label or the directory changes later.
 	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
@@ -155,7 +155,7 @@ func (m *Merge) chooseCursor(ctx context.Context, cursors map[string]journal.Cur
 // checkNeighbors refuses a merge if the journal shows that another cluster block of the configuration has
 // applied merges to the same Kafka cluster. The two blocks could undo each other's changes. It checks only
 // blocks without a cluster_id, because Dial checks the others.
-func (m *Merge) checkNeighbors(cursors map[string]journal.Cursor) error {
+func (m *mergeRun) checkNeighbors(cursors map[string]journal.Cursor) error {
 	d := m.ws.Loaded.Desired
 	for _, label := range d.SeparateClusters() {
 		_, c := cursorOf(cursors, label, "")
@@ -182,7 +182,7 @@ func renamedCursor(ctx context.Context, h *git.History, label string, cursors ma
 	return "", journal.Cursor{}, nil
 }
 
-func (m *Merge) labelIsTaken(by string) error {
+func (m *mergeRun) labelIsTaken(by string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
 		"On this Kafka cluster, that label belongs to %s. Nothing was written. An old job that runs again needs no action.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
@@ -192,7 +192,7 @@ func (m *Merge) labelIsTaken(by string) error {
 // historyHasChanged returns the error for a head that does not contain the last applied commit, as after a
 // force push. If possible, it advises continuing from the latest common ancestor of the head and an applied
 // commit.
-func (m *Merge) historyHasChanged(ctx context.Context, c journal.Cursor, why error) error {
+func (m *mergeRun) historyHasChanged(ctx context.Context, c journal.Cursor, why error) error {
 	const summary = "Cannot compare with the commit that was applied last"
 	const intro = "Nothing was written, because %v. An old job that runs again needs no action.\n"
 	for _, applied := range slices.Concat([]string{c.Commit}, c.Earlier) {
@@ -205,17 +205,17 @@ func (m *Merge) historyHasChanged(ctx context.Context, c journal.Cursor, why err
 }
 
 // adviseFreshStart returns the second half of a sentence that advises starting again from the head.
-func (m *Merge) adviseFreshStart() string {
+func (m *mergeRun) adviseFreshStart() string {
 	return "start again from this commit. That applies nothing, and lists the drift:\n  " + m.suggestSince(m.history.Head)
 }
 
-func (m *Merge) suggestSince(commit string) string {
+func (m *mergeRun) suggestSince(commit string) string {
 	return m.ws.Suggest("apply", "-changed", "-since", fmt.Sprintf("%.12s", commit))
 }
 
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
 // given with -since, or else of the last applied commit. Earlier ones follow if parts of it have errors.
-func (m *Merge) readBase(ctx context.Context) (merge.Versions, error) {
+func (m *mergeRun) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
 		return nil, diag.Fail("The journal does not say which commit was applied last",
 			"This is the first run for this cluster block, or the journal was lost. Nothing was written.\n"+
@@ -233,7 +233,7 @@ func (m *Merge) readBase(ctx context.Context) (merge.Versions, error) {
 
 // readStart reads the configuration at the commit of -since, or else at the last applied commit. The error
 // wraps merge.ErrUnusableCommit if that configuration cannot be compared with the head.
-func (m *Merge) readStart(ctx context.Context) (v *merge.Version, err error) {
+func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) {
 	h, commit, dir := m.history, m.cursor.Commit, m.cursor.Dir
 	if m.options.Since != "" {
 		if commit, err = h.Resolve(ctx, m.options.Since); err != nil {

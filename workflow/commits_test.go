@@ -54,20 +54,20 @@ func (r *repository) commit(all configs) string {
 }
 
 // workspace returns a workspace for the cluster "prod" in the directory "kafka".
-func (r *repository) workspace() *Workspace {
-	ws := newWorkspace(r.T, filepath.Join(r.root, "kafka"))
+func (r *repository) workspace() *workspace {
+	ws := workspaceIn(r.T, filepath.Join(r.root, "kafka"))
 	ws.Options.Config.Cluster = "prod"
 	return ws
 }
 
 // merge returns a Merge that has loaded the head, but has not read the journal.
-func (r *repository) merge() *Merge {
+func (r *repository) merge() *mergeRun {
 	r.Helper()
 	ws := r.workspace()
 	h, _, err := loadHead(r.Context(), ws)
 	must(r.T, err)
 	r.Cleanup(h.Close)
-	return &Merge{ws: ws, history: h}
+	return &mergeRun{ws: ws, history: h}
 }
 
 const prodBlock, devBlock = "cluster \"prod\" {}\n", "cluster \"dev\" {}\n"
@@ -179,7 +179,7 @@ func TestAMergeSaysHowToContinueAfterADamagedJournal(t *testing.T) {
 	for failure, needsSince := range map[error]bool{&journal.DamagedError{}: true, diag.Fail("Locked", "Wait."): false} {
 		ws := r.workspace()
 		useCluster(t, ws, snapshotOf())
-		planned, m := PlanMerge(t.Context(), ws, MergeOptions{Lock: func(context.Context, string) (*journal.State, error) { return nil, failure }})
+		planned, m := planMerge(t.Context(), ws, mergeOptions{Lock: func(context.Context, string) (*journal.State, error) { return nil, failure }})
 		if p := planned.Plan; m != nil || !p.Errored || strings.Contains(errorsOf(p)[0].Detail, "needs -since") != needsSince {
 			t.Errorf("after %v: %+v", failure, p.Diagnostics)
 		}
@@ -208,9 +208,9 @@ func TestACursorWithoutADirectoryIsFoundOnlyByItsName(t *testing.T) {
 }
 
 func TestAReviewOutsideOfGitFailsWithAnEmptyConfiguration(t *testing.T) {
-	ws := newWorkspace(t, filepath.Join(t.TempDir(), "missing"))
+	ws := workspaceIn(t, filepath.Join(t.TempDir(), "missing"))
 	ws.Options.Tool = "ballast 1.2.3"
-	if p := Review(t.Context(), ws, "HEAD").Plan; !p.Errored || p.Tool != ws.Options.Tool || ws.Loaded == nil {
+	if p := Review(t.Context(), ws.Options, "HEAD").Plan; !p.Errored || p.Tool != ws.Options.Tool || ws.Loaded == nil {
 		t.Errorf("got %+v, %+v", p.Diagnostics, ws.Loaded)
 	}
 }

@@ -3,22 +3,45 @@ package workflow
 import (
 	"context"
 
+	"ballast/calculators/consumers"
 	"ballast/config/diag"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/files"
 )
 
-// PlanForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the
+// Consumers reads the groups that match the globs, or all groups, with the cluster before and after a plan. The
+// plan comes from the given file, or from the configuration if file is "". isComplete is false if the plan has
+// errors, or if a group was missed. It fails if the plan or the cluster cannot be read.
+func Consumers(ctx context.Context, o Options, file string, globs []string) (r *consumers.Reading, isComplete bool, err error) {
+	if o.Snapshot != "" {
+		return nil, false, diag.Fail("A snapshot does not have the members of groups", "Read a live cluster instead.")
+	}
+	ws := newWorkspace(o)
+	defer ws.Close()
+	p, snap, err := planForConsumers(ctx, ws, file)
+	if err != nil {
+		return nil, false, err
+	}
+	r = &consumers.Reading{Tool: o.Tool, Before: snap, After: snap}
+	if p != nil {
+		r.Plan = p.Digest
+		r.After = consumers.After(snap, p)
+	}
+	missed, err := r.ReadGroups(ctx, ws.Client, globs)
+	return r, !missed && (p == nil || !p.Errored), err
+}
+
+// planForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the
 // plan's effect on consumer groups. It reads the plan from the given file, or makes a new plan if file is "".
 // If there is no file and no configuration, it only reads the cluster that the flags specify, and the plan is
 // nil.
-func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
+func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
 		p, seen := planTargets(ctx, ws, extraReads{})
 		if p.Errored {
-			ws.View.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
+			ws.Options.View.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}
 		if seen.snapshot == nil {
 			return nil, nil, diag.ErrShown
@@ -38,7 +61,7 @@ func PlanForConsumers(ctx context.Context, ws *Workspace, file string) (p *plans
 			"It is for cluster %q, but the brokers belong to cluster %q. Check -config and -bootstrap.", p.Cluster.ID, ws.Client.ClusterID())
 	}
 	if p != nil && p.Errored {
-		ws.View.Notice("Warning: the plan has errors, so the prediction can be incomplete.")
+		ws.Options.View.Notice("Warning: the plan has errors, so the prediction can be incomplete.")
 	}
 	if snap, err = ws.Client.Metadata(ctx, nil); err != nil {
 		return nil, nil, ReadError(ctx, err)

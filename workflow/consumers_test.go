@@ -17,7 +17,7 @@ func TestAPredictionForConsumersShowsThatItsPlanHasErrors(t *testing.T) {
 		ws := workspaceOf(t, hcl)
 		useCluster(t, ws, snapshotOf("a"))
 		view := record(ws)
-		p, _, err := PlanForConsumers(t.Context(), ws, "")
+		p, _, err := planForConsumers(t.Context(), ws, "")
 		if err != nil || p.Errored != fails || (view.shown != "") != fails {
 			t.Fatalf("%s: got %q, %v", hcl, view.shown, err)
 		}
@@ -26,24 +26,24 @@ func TestAPredictionForConsumersShowsThatItsPlanHasErrors(t *testing.T) {
 		must(t, plans.Encode(&text, p))
 		file := filepath.Join(t.TempDir(), "plan.json")
 		must(t, os.WriteFile(file, text.Bytes(), 0o644))
-		ws = newWorkspace(t, t.TempDir())
+		ws = workspaceIn(t, t.TempDir())
 		useCluster(t, ws, snapshotOf("a"))
 		view = record(ws)
-		if _, _, err = PlanForConsumers(t.Context(), ws, file); err != nil || strings.Contains(view.shown, "the plan has errors") != fails {
+		if _, _, err = planForConsumers(t.Context(), ws, file); err != nil || strings.Contains(view.shown, "the plan has errors") != fails {
 			t.Errorf("%s, from a file: got %q, %v", hcl, view.shown, err)
 		}
 	}
 }
 
 func TestConsumersNeedNoConfigurationOnlyIfTheFlagsNameTheCluster(t *testing.T) {
-	ws := newWorkspace(t, t.TempDir())
+	ws := workspaceIn(t, t.TempDir())
 	useCluster(t, ws, snapshotOf("a"))
-	if p, snap, err := PlanForConsumers(t.Context(), ws, ""); err != nil || p != nil || snap.Topic("a") == nil {
+	if p, snap, err := planForConsumers(t.Context(), ws, ""); err != nil || p != nil || snap.Topic("a") == nil {
 		t.Errorf("got %+v, %+v, %v", p, snap, err)
 	}
-	ws = newWorkspace(t, t.TempDir())
+	ws = workspaceIn(t, t.TempDir())
 	view := record(ws)
-	if _, _, err := PlanForConsumers(t.Context(), ws, ""); !errors.Is(err, diag.ErrShown) || view.shown == "" {
+	if _, _, err := planForConsumers(t.Context(), ws, ""); !errors.Is(err, diag.ErrShown) || view.shown == "" {
 		t.Errorf("without the flags: got %q, %v", view.shown, err)
 	}
 }

@@ -1,8 +1,14 @@
 // Package workflow carries out commands: it loads the configuration, reads the cluster, plans and applies.
-// It parses no flags and does not use the terminal. A command passes it Options and a View.
+// It parses no flags and does not use the terminal.
 //
-// Read workspace.go first: a Workspace holds the configuration, the connection and the journal. The
-// stages follow each other, and each returns what the next one needs:
+// Each command is one function that takes [Options], such as [Plan], [Review], [Drift] and [Apply]. It opens
+// and closes what it needs, and makes all of its checks. To apply exactly the plan that was reviewed:
+//
+//	o := workflow.Options{Dir: "prod"}
+//	planned := workflow.Plan(ctx, o)
+//	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{ExpectDigest: planned.Plan.Digest, AutoApprove: true})
+//
+// Read apply.go first. The stages follow each other:
 //
 //	load.go     reads the configuration
 //	observe.go  reads the cluster, or a snapshot file
@@ -10,6 +16,6 @@
 //	commits.go  chooses the commits that a review and a merge compare
 //	apply.go    checks a plan and carries it out
 //
-// import.go writes a cluster into the configuration. check.go and drift.go read the inputs of the
-// reports of the same names.
+// import.go writes a cluster into the configuration. check.go, drift.go and read.go read the inputs of the
+// reports.
 package workflow

@@ -16,7 +16,9 @@ import (
 // Drift compares the cluster, or the snapshot file, with the configuration, and returns the report of
 // `ballast drift`. If either cannot be read, the report has only the errors, and the result compared is
 // false.
-func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) {
+func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
+	ws := newWorkspace(o)
+	defer ws.Close()
 	p, seen := planTargets(ctx, ws, extraReads{acls: true})
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
@@ -43,7 +45,7 @@ func Drift(ctx context.Context, ws *Workspace) (r *drift.Report, compared bool) 
 
 // pendingKeys returns the merged changes within scope that are not applied yet. It returns none if the journal
 // was not read.
-func pendingKeys(ctx context.Context, ws *Workspace, snap *state.Snapshot, scope plans.Scope) []journal.PendingChange {
+func pendingKeys(ctx context.Context, ws *workspace, snap *state.Snapshot, scope plans.Scope) []journal.PendingChange {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil
 	}

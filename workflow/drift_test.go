@@ -14,12 +14,13 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 	pending := []journal.PendingChange{{Key: plans.TopicKey("a", plans.FieldPartitions, ""), Expected: []string{"1"}}}
 	ws := workspaceOf(t, prodBlock+`topic "a" { partitions = 2 }`)
 	useCluster(t, ws, snapshotOf("a"))
-	if r, _ := Drift(t.Context(), ws); !r.Drifted || len(r.Pending) > 0 {
+	if r, _ := Drift(t.Context(), ws.Options); !r.Drifted || len(r.Pending) > 0 {
 		t.Fatalf("before the merge: got %+v", r)
 	}
+	must(t, ws.Open(t.Context()))
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.saveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: ".", Pending: pending}))
-	if r, _ := Drift(t.Context(), ws); r.Drifted || len(r.Pending) != 1 {
+	if r, _ := Drift(t.Context(), ws.Options); r.Drifted || len(r.Pending) != 1 {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -27,7 +28,7 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 func TestDriftNamesTheTeamThatFailsAPolicyAboutThePlan(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+"topic \"t1\" { partitions = 9 }\ntopic \"u1\" { partitions = 2 }")
 	useSnapshot(t, ws, snapshotOf("t1", "u1"))
-	if r, compared := Drift(t.Context(), ws); !compared || !slices.Equal(r.BrokenTeams, []string{"t"}) {
+	if r, compared := Drift(t.Context(), ws.Options); !compared || !slices.Equal(r.BrokenTeams, []string{"t"}) {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -35,7 +36,7 @@ func TestDriftNamesTheTeamThatFailsAPolicyAboutThePlan(t *testing.T) {
 func TestDriftReadsTheACLsAlthoughNoneAreDeclared(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	box := useCluster(t, ws, snapshotOf())
-	if Drift(t.Context(), ws); len(box.Requests(kmsg.DescribeACLs.Int16())) == 0 {
+	if Drift(t.Context(), ws.Options); len(box.Requests(kmsg.DescribeACLs.Int16())) == 0 {
 		t.Error("the ACLs were not read")
 	}
 }

@@ -30,7 +30,7 @@ func Holder(command string) journal.Holder {
 // Commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's
 // answer to the variables of GitHub Actions and GitLab CI, because a job can check out a later commit than
 // the one that started it.
-func (ws *Workspace) Commit(ctx context.Context) string {
+func (ws *workspace) Commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }
 

@@ -32,7 +32,9 @@ type Imported struct {
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
 // cluster has none yet. It passes the path of each file that it writes to the callback written.
-func Import(ctx context.Context, ws *Workspace, o importer.Options, written func(path string)) (*Imported, error) {
+func Import(ctx context.Context, from Options, o importer.Options, written func(path string)) (*Imported, error) {
+	ws := newWorkspace(from)
+	defer ws.Close()
 	// An import from a snapshot does not connect, so it needs no secrets.
 	ws.Options.Config.Offline = ws.Options.Snapshot != ""
 	isNew, err := ws.loadForImport(o.Update)
@@ -65,7 +67,7 @@ func Import(ctx context.Context, ws *Workspace, o importer.Options, written func
 	if err != nil {
 		return nil, err
 	}
-	ws.View.GroupedDiagnostics(r.Loaded, r.Diagnostics)
+	ws.Options.View.GroupedDiagnostics(r.Loaded, r.Diagnostics)
 	if err := ws.checkImportResult(r, snap, o); err != nil {
 		return nil, err
 	}
@@ -73,7 +75,7 @@ func Import(ctx context.Context, ws *Workspace, o importer.Options, written func
 		return nil, err
 	}
 	if whyHosted != "" {
-		ws.View.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
+		ws.Options.View.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
 			"%s\nWith that line, ballast plans no moves, drains or elections. "+
 				"If you run the brokers yourself and only a right is missing, remove it.", whyHosted)})
 	}
@@ -102,7 +104,7 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 // loadForImport loads the configuration, and reports whether the import must add a cluster block. For a new
 // cluster, ws.Loaded gets only the cluster labels. So the new cluster never receives the settings and secrets
 // of other clusters.
-func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
+func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
 	exists := files.HasConfiguration(dir)
 	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
@@ -112,7 +114,7 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 	case !hasSource && !exists:
 		return false, diag.Fail("No cluster is configured", "To import one, use -bootstrap HOST:PORT.")
 	}
-	ws.Loaded = config.Empty()
+	ws.setLoaded(config.Empty())
 	labels := config.ClusterNames(dir)
 	switch {
 	case update || slices.Contains(labels, name) || (name == "" && len(labels) > 0):
@@ -139,7 +141,7 @@ func (ws *Workspace) loadForImport(update bool) (isNew bool, err error) {
 		// A snapshot has no addresses to write into a cluster block.
 		return false, nil
 	}
-	ws.Loaded = config.Empty()
+	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name, ws.Loaded.Desired.Clusters = name, labels
 	return true, nil
 }
@@ -153,7 +155,7 @@ func declaresSomething(d *config.Desired) bool {
 
 // readForImport reads the snapshot file, or else the live cluster. It skips topics whose names are not valid
 // in a configuration, and warns of them.
-func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state.Snapshot, err error) {
+func (ws *workspace) readForImport(ctx context.Context, isNew bool) (snap *state.Snapshot, err error) {
 	if ws.Options.Snapshot != "" {
 		snap, err = ws.readSnapshotFile()
 	} else {
@@ -165,7 +167,7 @@ func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state
 	snap.Topics = slices.DeleteFunc(snap.Topics, func(t state.Topic) bool {
 		err := config.CheckTopicName(t.Name)
 		if err != nil {
-			ws.View.Notice("Warning: skipped topic " + strconv.Quote(t.Name) + ": " + phrase.Safe(err.Error()))
+			ws.Options.View.Notice("Warning: skipped topic " + strconv.Quote(t.Name) + ": " + phrase.Safe(err.Error()))
 		}
 		return err != nil
 	})
@@ -175,7 +177,7 @@ func (ws *Workspace) readForImport(ctx context.Context, isNew bool) (snap *state
 // readLiveForImport reads the cluster with its ACLs, quotas and broker defaults. If an apply has temporarily
 // lowered a min ISR, the snapshot has the original value. Otherwise the import would make the low value
 // permanent.
-func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.Snapshot, error) {
+func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.Snapshot, error) {
 	if err := ws.dial(ctx); err != nil {
 		return nil, err
 	}
@@ -199,7 +201,7 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 	}
 	recorded, err := ws.Journal.Read(ctx)
 	if err != nil {
-		ws.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
+		ws.Options.View.Notice("Warning: cannot read the journal: " + phrase.Safe(err.Error()) +
 			"\nIf an apply is running, check min_insync_replicas in the result.")
 	}
 	return temporary.WithoutHolds(snap, recorded.SortedSettings()), nil
@@ -207,7 +209,7 @@ func (ws *Workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 
 // newClusterBlock returns the cluster block for the imported cluster, with the connection settings of the
 // flags.
-func (ws *Workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
+func (ws *workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 	var flags ConnectFlags
 	// An import from a snapshot ignores the addresses: they can come from the environment and belong to
 	// another cluster.
@@ -222,7 +224,7 @@ func (ws *Workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 
 // whyHosted returns the reason to believe that the cluster places replicas itself, as hosted services do, or
 // "". It counts only refusals that are specific to the service, and not a missing right to move replicas.
-func (ws *Workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
+func (ws *workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (string, error) {
 	moves, _ := snap.FindUnread(state.PartReassignments, "")
 	switch {
 	case snap.NotOffered.Replicas:
@@ -253,7 +255,7 @@ var importedParts = []state.Part{
 // reading a needed part failed for a reason other than missing rights. The files would then be incomplete,
 // and a later plan would remove the missing settings from the cluster. It also returns an error if a missing
 // right hides all topics.
-func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
+func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
 		return (slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil) && !u.Cause.IsDenial() && u.Cause != ""
@@ -276,12 +278,12 @@ func (ws *Workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 		return diag.Fail("ballast's principal cannot see any topic", "%s", advice)
 	}
 	// Package importer has its own warning for unread ACLs.
-	ws.View.Diagnostics(ws.Loaded, findings.Unread(lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })))
+	ws.Options.View.Diagnostics(ws.Loaded, findings.Unread(lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })))
 	return nil
 }
 
 // checkImportedID refuses to import one Kafka cluster under the label of another.
-func (ws *Workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
+func (ws *workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
 	d := ws.Loaded.Desired
 	if want := d.Cluster.ClusterID; want != "" && want != snap.ClusterID {
 		return diag.Fail("This is another cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
@@ -304,7 +306,7 @@ func (ws *Workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
 
 // checkImportResult returns an error if an import has nothing to write, or if the new files would have
 // errors.
-func (ws *Workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
+func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
 	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	switch {
 	case diag.HasErrors(r.Diagnostics):

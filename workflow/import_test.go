@@ -66,7 +66,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"a right hides some topics":    {snap: with(snapshotOf("a"), state.PartTopicList, state.CauseUnauthorized)},
 		"a right hides all of them":    {snap: with(snapshotOf(), state.PartTopicList, state.CauseUnauthorized), want: "cannot see any topic"},
 	} {
-		ws := newWorkspace(t, t.TempDir())
+		ws := workspaceIn(t, t.TempDir())
 		ws.Options.Config.Cluster = test.label
 		if test.hcl != "" {
 			writeConfig(t, ws.Options.Dir, test.hcl)
@@ -74,7 +74,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		if test.snap != nil {
 			useSnapshot(t, ws, test.snap)
 		}
-		_, err := Import(t.Context(), ws, test.options, func(path string) {
+		_, err := Import(t.Context(), ws.Options, test.options, func(path string) {
 			if test.want != "" {
 				t.Errorf("%s: %s was written", name, path)
 			}
@@ -99,11 +99,11 @@ func TestAnImportMarksAClusterAsHostedOnlyIfItRefusesMoves(t *testing.T) {
 		"it rejects the request": {unreadMoves(state.CauseRejected), true},
 		"the cause is unknown":   {unreadMoves(""), false},
 	} {
-		ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+		ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 		ws.Options.Config.Cluster = "prod"
 		test.change(snap)
 		useSnapshot(t, ws, snap)
-		r, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 		must(t, err)
 		if got := r.Loaded.Desired.Cluster.Hosted; got != test.isHosted || r.AddedCluster != "" {
 			t.Errorf("%s: hosted: %t, added beside others: %q", name, got, r.AddedCluster)
@@ -112,9 +112,9 @@ func TestAnImportMarksAClusterAsHostedOnlyIfItRefusesMoves(t *testing.T) {
 }
 
 func TestAFirstImportOfAnEmptyClusterWritesNothing(t *testing.T) {
-	ws := newWorkspace(t, t.TempDir())
+	ws := workspaceIn(t, t.TempDir())
 	useCluster(t, ws, snapshotOf())
-	_, err := Import(t.Context(), ws, importer.Options{}, func(path string) { t.Errorf("%s was written", path) })
+	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { t.Errorf("%s was written", path) })
 	expectError(t, "the import", err, "has no topics yet")
 }
 
@@ -131,12 +131,12 @@ func TestWhichClusterBlockAnImportAdds(t *testing.T) {
 		"one beside another":         {hcl: other, label: "dev", want: "dev prod", added: "dev"},
 		"none for one that is known": {hcl: other + devBlock, label: "dev", want: "dev prod"},
 	} {
-		ws := newWorkspace(t, filepath.Join(t.TempDir(), "shop"))
+		ws := workspaceIn(t, filepath.Join(t.TempDir(), "shop"))
 		writeConfig(t, ws.Options.Dir, test.hcl)
 		ws.Options.Config.Cluster = test.label
 		useCluster(t, ws, snapshotOf("a"))
 		var written []string
-		r, err := Import(t.Context(), ws, importer.Options{}, func(path string) { written = append(written, path) })
+		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { written = append(written, path) })
 		must(t, err)
 		if got := strings.Join(lists.SortedUnique(config.ClusterNames(ws.Options.Dir)), " "); got != test.want || r.AddedCluster != test.added {
 			t.Errorf("%s: got the labels %q, added: %q", name, got, r.AddedCluster)
@@ -153,25 +153,25 @@ func TestAFirstImportWritesWhatAClusterHasBesidesTopicsOfUsers(t *testing.T) {
 	withQuota.Values = map[string]*state.ValueSet{state.Quotas.Block: {Entities: map[string]map[string]string{"User:app": {"request_percentage": "5"}}}}
 	for name, test := range map[string]struct {
 		snap   *state.Snapshot
-		source func(*Workspace, *state.Snapshot)
+		source func(*workspace, *state.Snapshot)
 	}{
-		"an internal topic": {snapshotOf("__consumer_offsets"), func(ws *Workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
-		"an ACL":            {withACL, func(ws *Workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
-		"a quota":           {withQuota, func(ws *Workspace, s *state.Snapshot) { useSnapshot(t, ws, s) }},
+		"an internal topic": {snapshotOf("__consumer_offsets"), func(ws *workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
+		"an ACL":            {withACL, func(ws *workspace, s *state.Snapshot) { useCluster(t, ws, s) }},
+		"a quota":           {withQuota, func(ws *workspace, s *state.Snapshot) { useSnapshot(t, ws, s) }},
 	} {
-		ws := newWorkspace(t, t.TempDir())
+		ws := workspaceIn(t, t.TempDir())
 		test.source(ws, test.snap)
-		_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+		_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 		expectError(t, name, err, "")
 	}
 }
 
 func TestAnImportWarnsOfWhatItCouldNotRead(t *testing.T) {
-	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 	snap.AddUnread(state.Unread{What: state.PartQuorum, Reason: "why", Cause: state.CauseTimeout})
 	useSnapshot(t, ws, snap)
 	view := record(ws)
-	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	must(t, err)
 	expectText(t, "shown", view.shown, "quorum")
 }
@@ -181,17 +181,17 @@ func TestAnImportComparesIDsWithoutTheSecretsAndBlocksOfOtherClusters(t *testing
 	ws := workspaceOf(t, "cluster \"prod\" {\n cluster_id = \"id\"\n"+sasl+"}\nbroker \"1\" { drain = 5 }")
 	ws.Options.Config.Cluster = "dev"
 	useCluster(t, ws, snapshotOf("a"))
-	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	expectError(t, "the import", err, `This is cluster "prod"`)
 }
 
 func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
-	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 	ws.Options.Config.Cluster = "prod"
 	snap.AddUnread(state.Unread{What: state.PartReassignments, Reason: "why", Cause: state.CauseRejected})
 	useSnapshot(t, ws, snap)
 	view := record(ws)
-	_, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	must(t, err)
 	if !strings.Contains(view.shown, "place_replicas = false") || strings.Contains(view.shown, findings.Unread(snap.Unread)[0].Summary) {
 		t.Errorf("got %q", view.shown)
@@ -200,14 +200,14 @@ func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
 
 func TestANewClusterBlockGetsTheAddressesOnlyOfALiveImport(t *testing.T) {
 	for _, isLive := range []bool{true, false} {
-		ws := newWorkspace(t, t.TempDir())
+		ws := workspaceIn(t, t.TempDir())
 		ws.Options.Config.Cluster = "prod"
 		useCluster(t, ws, snapshotOf("a"))
 		ws.Options.Connect.Bootstrap = append(ws.Options.Connect.Bootstrap, "alias:9092")
 		if !isLive {
 			useSnapshot(t, ws, snapshotOf("a"))
 		}
-		r, err := Import(t.Context(), ws, importer.Options{}, func(string) {})
+		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 		must(t, err)
 		if got := r.Loaded.Desired.Cluster.Bootstrap; slices.Contains(got, "alias:9092") != isLive {
 			t.Errorf("live: %t: got %q", isLive, got)

@@ -21,7 +21,7 @@ import (
 // OpenJournal opens the journal that the configuration declares, or the one given with -local-journal. It
 // writes nothing. p is the plan to apply, or nil. If the journal's topic must be created later, the plan
 // helps to choose its brokers.
-func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
+func (ws *workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	declared := ws.Loaded.Desired.Journal
 	switch {
 	case ws.Options.LocalJournal != "":
@@ -46,7 +46,7 @@ func (ws *Workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	return nil
 }
 
-func (ws *Workspace) openLocalJournal(dir string) error {
+func (ws *workspace) openLocalJournal(dir string) error {
 	// Taking the lock would create a missing directory, and hide a typo in its name.
 	if _, err := os.Stat(dir); err != nil {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
@@ -60,7 +60,7 @@ func (ws *Workspace) openLocalJournal(dir string) error {
 }
 
 // setJournal makes log the journal of the workspace, and closes the previous one.
-func (ws *Workspace) setJournal(log journal.Log) {
+func (ws *workspace) setJournal(log journal.Log) {
 	if ws.Journal != nil {
 		ws.Journal.Close()
 	}
@@ -73,7 +73,7 @@ func (ws *Workspace) setJournal(log journal.Log) {
 // a min ISR that was lowered temporarily, it never goes above the declared value. So a forged record cannot
 // stop producers. The function reads the cluster only for a topic that inherits its min ISR, and keeps the
 // result for later calls.
-func (ws *Workspace) declaredMinISR() journal.DeclaredMinISR {
+func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 	var inheritance *state.Inheritance
 	return func(ctx context.Context, topic string) (state.ConfigValue, bool) {
 		d := ws.Loaded.Desired
@@ -127,15 +127,15 @@ func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 }
 
 // localJournalAdvice returns the advice for a journal topic whose brokers are down.
-func (ws *Workspace) localJournalAdvice() string {
-	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.Options.RepairFlags)
+func (ws *workspace) localJournalAdvice() string {
+	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.repairFlags)
 	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.Suggest("apply", flags...) +
 		"\nA local journal locks nobody out. First make sure that no other run is active"
 }
 
 // unfinishedPlan returns the plan of an apply that has not finished, or nil, and reports whether that apply is
 // still running. If the journal or its lock cannot be read, it adds that to snap.Unread and returns nil.
-func (ws *Workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, runs bool) {
+func (ws *workspace) unfinishedPlan(ctx context.Context, snap *state.Snapshot) (p *plans.Plan, runs bool) {
 	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
 		return nil, false
 	}

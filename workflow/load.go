@@ -3,8 +3,10 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 
 	"ballast/config"
@@ -20,16 +22,16 @@ import (
 // they work without a configuration.
 
 // Load reads the configuration into ws.Loaded. It does not show the diagnostics.
-func (ws *Workspace) Load() {
+func (ws *workspace) Load() {
 	o := ws.Options.Config
 	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
 	// that gives errors, load again without them.
 	if o.Blocks != nil {
 		o.Blocks = append([]string{"broker", "ignore_warning"}, o.Blocks...)
 	}
-	ws.Loaded = load(ws.Options.Dir, o)
+	ws.setLoaded(load(ws.Options.Dir, o))
 	if o.Blocks != nil && diag.HasErrors(ws.Loaded.Diagnostics) {
-		ws.Loaded = load(ws.Options.Dir, ws.Options.Config)
+		ws.setLoaded(load(ws.Options.Dir, ws.Options.Config))
 	}
 }
 
@@ -43,14 +45,14 @@ func load(dir string, o config.Options) *config.Loaded {
 
 // NeedOnly limits loading to the cluster and journal blocks, and to blocks of the given kinds. Errors in other
 // blocks then do not stop the command.
-func (ws *Workspace) NeedOnly(kinds ...string) {
+func (ws *workspace) NeedOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
 // Declarations returns as much of the configuration as can be read. A command that has called NeedOnly uses
 // it to diagnose the cluster. That is the whole configuration if it can be evaluated, and otherwise the
 // blocks that are already loaded. It shows no errors.
-func (ws *Workspace) Declarations() *config.Desired {
+func (ws *workspace) Declarations() *config.Desired {
 	whole := ws.Options.Config
 	whole.Blocks = nil
 	return cmp.Or(load(ws.Options.Dir, whole).Desired, ws.Loaded.Desired)
@@ -58,29 +60,39 @@ func (ws *Workspace) Declarations() *config.Desired {
 
 // LoadValid is Load for commands that need a valid configuration. It shows all
 // diagnostics, and returns diag.ErrShown if there are errors.
-func (ws *Workspace) LoadValid() error {
+func (ws *workspace) LoadValid() error {
 	ws.Load()
 	return ws.checkLoaded(ws.scope)
 }
 
 // checkLoaded shows the diagnostics that matter to a scope, and returns diag.ErrShown if
 // there are errors.
-func (ws *Workspace) checkLoaded(scope plans.Scope) error {
+func (ws *workspace) checkLoaded(scope plans.Scope) error {
 	diags := planner.DiagnosticsIn(scope, ws.Loaded.Desired, ws.Loaded.Diagnostics)
-	ws.View.Diagnostics(ws.Loaded, diags)
+	ws.Options.View.Diagnostics(ws.Loaded, diags)
 	if ws.Loaded.Desired == nil || diag.HasErrors(diags) {
-		return diag.ErrShown
+		return shownError(diags)
 	}
 	return nil
 }
 
+// shownError returns an error that matches diag.ErrShown. It also has the first error among the diagnostics, for
+// a caller without a view.
+func shownError(diags []diag.Diagnostic) error {
+	if i := slices.IndexFunc(diags, isError); i >= 0 {
+		return errors.Join(&diag.Failure{Diagnostic: diags[i]}, diag.ErrShown)
+	}
+	return diag.ErrShown
+}
+
 // Validate checks the configuration for the chosen cluster, or else for each of its clusters, and returns one
 // result per cluster. It shows each diagnostic once, and returns diag.ErrShown if there are errors.
-func (ws *Workspace) Validate() ([]*config.Desired, error) {
+func Validate(options Options) ([]*config.Desired, error) {
+	ws := newWorkspace(options)
 	o := ws.Options.Config
 	// Validation runs on pull requests that nobody has reviewed yet, so it must not read secrets.
 	o.Offline = true
-	ws.Loaded = load(ws.Options.Dir, o)
+	ws.setLoaded(load(ws.Options.Dir, o))
 	names := ws.Loaded.Clusters
 	if o.Cluster != "" || len(names) <= 1 {
 		return []*config.Desired{ws.Loaded.Desired}, ws.checkLoaded(plans.Scope{})
@@ -104,9 +116,9 @@ func (ws *Workspace) Validate() ([]*config.Desired, error) {
 			diags[i].Clusters = clusters
 		}
 	}
-	ws.View.Diagnostics(ws.Loaded, diags)
+	ws.Options.View.Diagnostics(ws.Loaded, diags)
 	if diag.HasErrors(diags) {
-		return nil, diag.ErrShown
+		return nil, shownError(diags)
 	}
 	return declared, nil
 }
@@ -114,7 +126,7 @@ func (ws *Workspace) Validate() ([]*config.Desired, error) {
 // checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
 // labels, because cluster_id is optional and two labels can share one id. The argument what is "snapshot" or
 // "plan".
-func (ws *Workspace) checkLabel(what, label string) error {
+func (ws *workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {
 		return nil
@@ -125,7 +137,7 @@ func (ws *Workspace) checkLabel(what, label string) error {
 
 // LoadOptional is like LoadValid, but accepts a directory without a configuration. The directory must exist,
 // so that a typo cannot skip the policies and the check of cluster_id.
-func (ws *Workspace) LoadOptional() error {
+func (ws *workspace) LoadOptional() error {
 	dir := ws.Options.Dir
 	if files.HasConfiguration(dir) {
 		return ws.LoadValid()
@@ -133,13 +145,13 @@ func (ws *Workspace) LoadOptional() error {
 	if _, err := os.ReadDir(dir); err != nil {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
 	}
-	ws.Loaded = config.Empty()
+	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster
 	return nil
 }
 
 // LoadForCluster is like LoadValid, but needs no configuration if the flags specify the cluster.
-func (ws *Workspace) LoadForCluster() error {
+func (ws *workspace) LoadForCluster() error {
 	if ws.Options.Connect.SpecifiesCluster() {
 		return ws.LoadOptional()
 	}

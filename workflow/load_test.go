@@ -31,7 +31,7 @@ func TestACommandThatNeedsOnlyTheClusterAlsoGetsTheBrokersIfTheyAreValid(t *test
 }
 
 func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
-	ws := newWorkspace(t, t.TempDir())
+	ws := workspaceIn(t, t.TempDir())
 	ws.Options.Config.Cluster = "prod"
 	must(t, ws.LoadOptional())
 	if got := ws.Loaded.Desired.Cluster.Name; got != "prod" {
@@ -42,8 +42,9 @@ func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
 func TestValidationKeepsTheFilesOfAllClustersForItsMessages(t *testing.T) {
 	ws := workspaceOf(t, prodBlock+devBlock+`team "t" { topics = ["t*"] }`)
 	writeConfig(t, filepath.Join(ws.Options.Dir, "teams", "t"), `topic "t1" { partitions = -1 }`)
-	if _, err := ws.Validate(); !errors.Is(err, diag.ErrShown) || ws.Loaded.Text("teams/t/main.hcl") == nil {
-		t.Errorf("got %v, and the text %q", err, ws.Loaded.Text("teams/t/main.hcl"))
+	view := record(ws)
+	if _, err := Validate(ws.Options); !errors.Is(err, diag.ErrShown) || view.loaded.Text("teams/t/main.hcl") == nil {
+		t.Errorf("got %v, and the text %q", err, view.loaded.Text("teams/t/main.hcl"))
 	}
 }
 
@@ -51,7 +52,7 @@ func TestValidationReturnsTheChosenClusterOrElseEachOne(t *testing.T) {
 	for label, want := range map[string][]string{"": {"dev", "prod"}, "prod": {"prod"}} {
 		ws := workspaceOf(t, devBlock+prodBlock)
 		ws.Options.Config.Cluster = label
-		declared, err := ws.Validate()
+		declared, err := Validate(ws.Options)
 		must(t, err)
 		if got := lists.Map(declared, func(d *config.Desired) string { return d.Cluster.Name }); !slices.Equal(got, want) {
 			t.Errorf("with the label %q: got %q", label, got)

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
@@ -25,8 +23,46 @@ import (
 // Package merge decides what to apply. This file reads the inputs for that decision, and updates the
 // journal.Cursor, which records the last applied commit and the pending changes.
 
-// MergeOptions are the options of `apply -changed`.
-type MergeOptions struct {
+// applyMerge plans what has changed in git since the last applied commit, records that in the journal as
+// pending, applies it, and records the result.
+func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
+	began := time.Now()
+	planned, m := planMerge(ctx, r.ws, mergeOptions{Since: r.request.Since, Lock: r.lock})
+	var notes merge.Notes
+	if m != nil {
+		notes = m.Notes
+	}
+	if err := r.useNewPlan(planned, notes); err != nil {
+		return Applied{}, err
+	}
+	if err := m.SaveCursor(ctx); err != nil {
+		return Applied{}, err
+	}
+	result, refused := r.run(ctx, apply.Options{Env: r.env(m.history.Head), Began: began, LeftOut: notes.Addresses(), Throttle: m.decision.Throttle})
+	unrecorded := m.RecordResult(context.WithoutCancel(ctx), result, refused)
+	if refused != nil {
+		// The cluster is unchanged, but the journal now has pending changes.
+		return Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: refused, Unrecorded: unrecorded}, nil
+	}
+	// The way to continue is -changed, so the result must not suggest -resume.
+	result.CanResume = false
+	return Applied{Result: result, Unapplied: m.UnappliedError(result), Unrecorded: unrecorded}, nil
+}
+
+// lock takes the journal's lock for the run that applies the given commit, and returns the contents of the
+// journal.
+func (r *applyRun) lock(ctx context.Context, commit string) (*journal.State, error) {
+	env := r.env(commit)
+	env.LockTimeout = apply.LockTimeoutWithin(env.LockTimeout, r.request.MaxDuration)
+	recorded, err := apply.Lock(ctx, env)
+	if ctx.Err() != nil {
+		return nil, diag.Interrupted()
+	}
+	return recorded, err
+}
+
+// mergeOptions are the options of `apply -changed`.
+type mergeOptions struct {
 	// Since is a commit to compare with instead of the last applied one, or "".
 	Since string
 	// Lock takes the journal's lock, and returns the contents of the journal. The lock records the given
@@ -34,14 +70,13 @@ type MergeOptions struct {
 	Lock func(ctx context.Context, commit string) (*journal.State, error)
 }
 
-// Merge is one run of `apply -changed`. Call SaveCursor before its plan is applied, and RecordResult
-// afterwards.
-type Merge struct {
+// mergeRun is the state of one run of `apply -changed`.
+type mergeRun struct {
 	// Notes has what the run reports besides its plan, such as conflicts.
 	Notes merge.Notes
 
-	ws      *Workspace
-	options MergeOptions
+	ws      *workspace
+	options mergeOptions
 	history *git.History
 	// name is the name of the cursor in the journal.
 	name     string
@@ -49,9 +84,9 @@ type Merge struct {
 	decision *merge.Decision
 }
 
-// PlanMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
-// run could still be changing the cluster and the journal. Use the Merge only if the plan has no errors.
-func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Merge) {
+// planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
+// run could still be changing the cluster and the journal. The mergeRun is nil if no plan was made.
+func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *mergeRun) {
 	h, options, err := loadHead(ctx, ws)
 	if err != nil {
 		return failedPlan(ctx, ws, err), nil
@@ -62,7 +97,7 @@ func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Me
 			"Nothing was written. Merge a fix: its run also applies all that was merged meanwhile.")
 		return Planned{Plan: planner.Errored(options, []diag.Diagnostic{diag.FromError(advice, "head_unreadable")})}, nil
 	}
-	m := &Merge{ws: ws, options: o, history: h}
+	m := &mergeRun{ws: ws, options: o, history: h}
 	base, seen, err := m.observe(ctx, options)
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, nil
@@ -75,7 +110,7 @@ func PlanMerge(ctx context.Context, ws *Workspace, o MergeOptions) (Planned, *Me
 }
 
 // observe takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
-func (m *Merge) observe(ctx context.Context, options planner.Options) (base merge.Versions, seen observation, err error) {
+func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base merge.Versions, seen observation, err error) {
 	if err := m.ws.openForPlan(ctx); err != nil {
 		return nil, seen, err
 	}
@@ -95,7 +130,7 @@ func (m *Merge) observe(ctx context.Context, options planner.Options) (base merg
 }
 
 // lockCursor takes the journal's lock, and sets m.cursor and m.name.
-func (m *Merge) lockCursor(ctx context.Context) error {
+func (m *mergeRun) lockCursor(ctx context.Context) error {
 	recorded, err := m.options.Lock(ctx, m.history.Head)
 	if errors.As(err, new(*journal.DamagedError)) {
 		return diag.Fail("Cannot read the journal", "%v\nAfter that, -changed needs -since.", err)
@@ -123,7 +158,7 @@ func balanceScope(base merge.Versions, head *merge.Version, open []journal.Pendi
 
 // decide lets package merge choose the changes to apply, and returns their plan. It also counts the drift that
 // the plan leaves alone.
-func (m *Merge) decide(ctx context.Context, base merge.Versions, seen observation) (p *plans.Plan, err error) {
+func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observation) (p *plans.Plan, err error) {
 	run := &merge.Merge{
 		Head: m.history.Latest, Base: base, Cursor: m.cursor, Read: readerOf(ctx, m.history), Live: seen.snapshot, Now: time.Now(),
 	}
@@ -149,7 +184,7 @@ func (m *Merge) decide(ctx context.Context, base merge.Versions, seen observatio
 
 // withRefusal adds an error to a plan that apply would refuse, such as for a missing right. The changes that
 // cause the refusal then stay pending, instead of stopping every later merge.
-func withRefusal(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *plans.Plan) *plans.Plan {
+func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) *plans.Plan {
 	if !p.Errored {
 		refusal := refusalByCluster(ctx, ws, snap, p)
 		p.Diagnostics, p.Errored = append(p.Diagnostics, refusal...), len(refusal) > 0
@@ -167,32 +202,23 @@ func driftPlan(loaded *config.Loaded, snap *state.Snapshot) *plans.Plan {
 
 // SaveCursor records the head commit and the pending changes together in the journal. Call it before any write
 // to the cluster.
-func (m *Merge) SaveCursor(ctx context.Context) error {
+func (m *mergeRun) SaveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
 	return m.ws.saveCursor(context.WithoutCancel(ctx), m.name, m.decision.Cursor)
 }
 
-func (ws *Workspace) saveCursor(ctx context.Context, name string, c journal.Cursor) error {
+func (ws *workspace) saveCursor(ctx context.Context, name string, c journal.Cursor) error {
 	if err := ws.Journal.SaveCursor(ctx, name, c, time.Now()); err != nil {
 		return diag.Fail("Cannot record the pending changes", "%v\nRun the command again.", err)
 	}
 	return nil
 }
 
-// RunOptions completes the options of the run. It adds the merge's commit, its throttle, and the addresses of
-// the changes that the plan leaves out.
-func (m *Merge) RunOptions(o apply.Options) apply.Options {
-	o.Holder.Commit = m.history.Head
-	o.LeftOut = m.Notes.Addresses()
-	o.Throttle = m.decision.Throttle
-	return o
-}
-
 // RecordResult updates the pending changes in the journal after the run: it removes those that are applied,
-// and records why the others remain. Its arguments are the results of Apply.Run.
-func (m *Merge) RecordResult(ctx context.Context, result apply.Result, refused error) error {
+// and records why the others remain. Its arguments are the results of applyRun.run.
+func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refused error) error {
 	if result.JournalLost {
 		// This run can no longer write to the journal. The next run checks the pending changes again.
 		return nil
@@ -215,7 +241,7 @@ func (m *Merge) RecordResult(ctx context.Context, result apply.Result, refused e
 
 // UnappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
 // run is complete.
-func (m *Merge) UnappliedError(result apply.Result) error {
+func (m *mergeRun) UnappliedError(result apply.Result) error {
 	again := m.ws.Suggest("apply", "-changed")
 	own := m.Notes.Own()
 	lines := own.Lines()
@@ -234,22 +260,4 @@ func (m *Merge) UnappliedError(result apply.Result) error {
 		lines = append(lines, "The next run continues with the pending changes: "+again)
 	}
 	return diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
-}
-
-// DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns
-// them. No later merge starts them again. The caller must hold the journal's lock.
-func (ws *Workspace) DropCancelledChanges(ctx context.Context) (dropped []plans.Key, err error) {
-	recorded, err := ws.Journal.Read(ctx)
-	cursors := recorded.Cursors()
-	for _, name := range slices.Sorted(maps.Keys(cursors)) {
-		cursor, keys := merge.Cancelled(cursors[name])
-		if len(keys) == 0 {
-			continue
-		}
-		if err := ws.saveCursor(ctx, name, cursor); err != nil {
-			return dropped, err
-		}
-		dropped = append(dropped, keys...)
-	}
-	return dropped, err
 }

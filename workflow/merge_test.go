@@ -16,13 +16,13 @@ import (
 const balanceByNetwork = "balance { by = [\"network\"] }\n"
 
 // planMerge plans the merge of the repository's head into a cluster whose journal has the given cursor.
-func (r *repository) planMerge(snap *state.Snapshot, cursor journal.Cursor) (Planned, *Merge) {
+func (r *repository) planMerge(snap *state.Snapshot, cursor journal.Cursor) (Planned, *mergeRun) {
 	r.Helper()
 	ws := r.workspace()
 	ws.Options.LocalJournal = r.TempDir()
 	useCluster(r.T, ws, snap)
 	cursor.Cluster, cursor.Dir = "prod", "kafka"
-	planned, m := PlanMerge(r.Context(), ws, MergeOptions{Lock: func(ctx context.Context, _ string) (*journal.State, error) {
+	planned, m := planMerge(r.Context(), ws, mergeOptions{Lock: func(ctx context.Context, _ string) (*journal.State, error) {
 		must(r.T, ws.Journal.Lock(ctx, Holder("apply")))
 		must(r.T, ws.saveCursor(ctx, "prod", cursor))
 		return ws.Journal.Read(ctx)
@@ -68,7 +68,7 @@ func TestOnlyAChangeOfTheBalanceMakesAMergeOrItsReviewMeasureTraffic(t *testing.
 		ws := r.workspace()
 		useCluster(t, ws, snapshotOf("a"))
 		merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: base})
-		for name, planned := range map[string]Planned{"merge": merged, "review": Review(t.Context(), ws, base)} {
+		for name, planned := range map[string]Planned{"merge": merged, "review": Review(t.Context(), ws.Options, base)} {
 			if got := planned.Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
 				t.Errorf("the %s measures: %t, want %t", name, got, want)
 			}
@@ -83,7 +83,7 @@ func TestAMergeAndItsReviewCountWhatTheyLeaveAlone(t *testing.T) {
 	ws := r.workspace()
 	useSnapshot(t, ws, snapshotOf("a"))
 	merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: head})
-	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws, head).Plan} {
+	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws.Options, head).Plan} {
 		if p.Errored || p.Outside != (plans.Outside{Drifted: 1, Errors: 1}) {
 			t.Errorf("the %s: got %+v, %+v", name, p.Outside, p.Diagnostics)
 		}
@@ -99,7 +99,7 @@ func TestAMergeAndItsReviewReadWhatOnlyTheBaseDeclares(t *testing.T) {
 		ws := r.workspace()
 		useCluster(t, ws, snapshotOf())
 		merged, _ := r.planMerge(snapshotOf(), journal.Cursor{Commit: base})
-		for name, snap := range map[string]*state.Snapshot{"merge": merged.Snapshot, "review": Review(t.Context(), ws, base).Snapshot} {
+		for name, snap := range map[string]*state.Snapshot{"merge": merged.Snapshot, "review": Review(t.Context(), ws.Options, base).Snapshot} {
 			if (snap.Access != nil) != want || (snap.Values[state.Quotas.Block] != nil) != want {
 				t.Errorf("the %s has read %+v and %+v, want both: %t", name, snap.Access, snap.Values, want)
 			}
@@ -145,7 +145,7 @@ func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
 		"its own conflicts":    {merge.Notes{Conflicts: own}, apply.Result{Exit: apply.ExitDone}, "overwrite it: ballast apply -target topic.a"},
 		"the run has stopped":  {result: apply.Result{Exit: apply.ExitStopped}, want: continues},
 	} {
-		err := (&Merge{Notes: test.notes, ws: newWorkspace(t, ".")}).UnappliedError(test.result)
+		err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).UnappliedError(test.result)
 		expectError(t, name, err, test.want)
 		if err != nil && strings.Contains(err.Error(), continues) != (test.want == continues) {
 			t.Errorf("%s: got %v", name, err)

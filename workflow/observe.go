@@ -25,6 +25,7 @@ import (
 // get it from observe, so that they see the same changes.
 type observation struct {
 	snapshot *state.Snapshot
+	desired  *config.Desired
 	options  planner.Options
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
@@ -45,10 +46,10 @@ type savedSnapshot struct {
 
 // loadForPlan loads the configuration and the snapshot file, and returns the planner's options. It reads them
 // concurrently, because each takes about as long as the other for thousands of topics.
-func (ws *Workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
+func (ws *workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
 
 // loadWithSnapshot is like loadForPlan, but leaves it to the given function to set ws.Loaded.
-func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
+func (ws *workspace) loadWithSnapshot(load func()) planner.Options {
 	var reading sync.WaitGroup
 	if file := ws.Options.Snapshot; file != "" {
 		reading.Go(func() { ws.saved.snapshot, ws.saved.warnings, ws.saved.err = files.ReadSnapshot(file) })
@@ -64,7 +65,7 @@ func (ws *Workspace) loadWithSnapshot(load func()) planner.Options {
 
 // openForPlan connects to the cluster and opens its journal. It does nothing if the workspace is already
 // connected.
-func (ws *Workspace) openForPlan(ctx context.Context) error {
+func (ws *workspace) openForPlan(ctx context.Context) error {
 	if ws.Client != nil {
 		return nil
 	}
@@ -75,12 +76,12 @@ func (ws *Workspace) openForPlan(ctx context.Context) error {
 }
 
 // observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.
-func observe(ctx context.Context, ws *Workspace, options planner.Options, extra extraReads) (observation, error) {
-	traffic, err := ws.TrafficMeter(false)
+func observe(ctx context.Context, ws *workspace, options planner.Options, extra extraReads) (observation, error) {
+	traffic, err := ws.trafficMeter(false)
 	if err != nil {
 		return observation{}, diag.WithCode("traffic_invalid", err)
 	}
-	seen := observation{options: options}
+	seen := observation{desired: ws.Loaded.Desired, options: options}
 	if ws.Options.Snapshot != "" {
 		err = seen.readSaved(ws)
 	} else {
@@ -94,7 +95,7 @@ func observe(ctx context.Context, ws *Workspace, options planner.Options, extra 
 }
 
 // readSaved uses the file of -snapshot as the state, after checking its cluster label and its age.
-func (seen *observation) readSaved(ws *Workspace) error {
+func (seen *observation) readSaved(ws *workspace) error {
 	saved := ws.saved
 	if saved.err != nil {
 		return diag.WithCode("snapshot_unreadable", saved.err)
@@ -109,7 +110,7 @@ func (seen *observation) readSaved(ws *Workspace) error {
 
 // readLive connects to the cluster and reads it. If an apply has temporarily lowered a min ISR, the snapshot
 // has the original value, because otherwise a new plan would restore that value too early.
-func (seen *observation) readLive(ctx context.Context, ws *Workspace, t *TrafficMeter, extra extraReads) error {
+func (seen *observation) readLive(ctx context.Context, ws *workspace, t *trafficMeter, extra extraReads) error {
 	if err := ws.openForPlan(ctx); err != nil {
 		return err
 	}
@@ -177,7 +178,7 @@ func declaredNames(d *config.Desired) (names []string) {
 
 // readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the plan need
 // them.
-func (ws *Workspace) readCluster(ctx context.Context, t *TrafficMeter, options planner.Options) (*state.Snapshot, error) {
+func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, options planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
 		return readRehearsal(ctx, ws.Client, file)
 	}

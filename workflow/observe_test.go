@@ -30,7 +30,7 @@ func TestWhichPlansMeasureTraffic(t *testing.T) {
 		ws, snap := workspaceOf(t, hcl), snapshotOf("a")
 		snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
 		useCluster(t, ws, snap)
-		if got := Plan(t.Context(), ws).Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
+		if got := Plan(t.Context(), ws.Options).Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
 			t.Errorf("%s: got %t", hcl, got)
 		}
 	}
@@ -43,7 +43,7 @@ func TestAPlanReadsTheGroupsOfATopicOnceAndNotesAFailure(t *testing.T) {
 		ws.Options.Traffic = traffic
 		box := useCluster(t, ws, snapshotOf("a"))
 		box.InjectFault(sandbox.Fault{Key: kmsg.ListGroups.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-		if snap := Plan(t.Context(), ws).Snapshot; !snap.IsUnread(state.PartGroups) {
+		if snap := Plan(t.Context(), ws.Options).Snapshot; !snap.IsUnread(state.PartGroups) {
 			t.Errorf("with -traffic %s: got %+v", traffic, snap.Unread)
 		}
 		reads[traffic] = len(box.Requests(kmsg.ListGroups.Int16()))
@@ -56,7 +56,7 @@ func TestAPlanReadsTheGroupsOfATopicOnceAndNotesAFailure(t *testing.T) {
 func TestEvenAFailedPlanNamesTheJournalOfItsConfiguration(t *testing.T) {
 	ws := workspaceOf(t, "journal {\n backend = \"kafka\"\n topic = \"log\"\n}")
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
-	if got := Plan(t.Context(), ws).Plan.Journal; got.Backend != config.KafkaJournal || got.Topic != "log" {
+	if got := Plan(t.Context(), ws.Options).Plan.Journal; got.Backend != config.KafkaJournal || got.Topic != "log" {
 		t.Errorf("got %+v", got)
 	}
 }
@@ -66,12 +66,12 @@ func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	useCluster(t, ws, snapshotOf())
 	must(t, os.Mkdir(filepath.Join(ws.Options.Dir, journal.LocalDir), 0o755))
 	must(t, os.WriteFile(filepath.Join(ws.Options.Dir, journal.LocalDir, "id.journal"), []byte("damaged\ndamaged\n"), 0o644))
-	planned := Plan(t.Context(), ws)
+	planned := Plan(t.Context(), ws.Options)
 	warnings := lists.Filter(planned.Plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.JournalUnreadable })
 	if !planned.Snapshot.IsUnread(state.PartJournal) || len(warnings) != 1 {
 		t.Errorf("for a plan: got %+v, %+v", planned.Snapshot.Unread, planned.Plan.Diagnostics)
 	}
-	r, _ := Drift(t.Context(), ws)
+	r, _ := Drift(t.Context(), ws.Options)
 	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
 		t.Errorf("for drift: got %+v", r.Unread)
 	}
@@ -92,5 +92,5 @@ func TestAPlanNamesTheProgramThatHasMadeIt(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	ws.Options.Tool = "ballast 1.2.3"
 	useSnapshot(t, ws, snapshotOf())
-	expectText(t, "the tool", Plan(t.Context(), ws).Plan.Tool, ws.Options.Tool)
+	expectText(t, "the tool", Plan(t.Context(), ws.Options).Plan.Tool, ws.Options.Tool)
 }

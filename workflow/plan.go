@@ -3,6 +3,7 @@ package workflow
 import (
 	"cmp"
 	"context"
+	"errors"
 
 	"ballast/apply"
 	"ballast/config"
@@ -23,20 +24,25 @@ type Planned struct {
 	// Snapshot is nil if the configuration or the cluster could not be read.
 	Snapshot *state.Snapshot
 
+	desired *config.Desired
 	options planner.Options
 }
 
 // Plan loads the configuration, reads the snapshot file or the cluster, and plans the addresses in
 // Options.Targets. If all errors belong to teams, it leaves those teams out, so that the others can still
 // apply their changes.
-func Plan(ctx context.Context, ws *Workspace) Planned {
+func Plan(ctx context.Context, o Options) Planned {
+	// A plan from a snapshot can be for an unreviewed pull request, so it must not read secrets.
+	o.Config.Offline = o.Config.Offline || o.Snapshot != ""
+	ws := newWorkspace(o)
+	defer ws.Close()
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
 }
 
-// PlanToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
+// planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion
 // without consent.
-func PlanToApply(ctx context.Context, ws *Workspace) Planned {
+func planToApply(ctx context.Context, ws *workspace) Planned {
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, func(p *plans.Plan) []diag.Diagnostic {
 		if p.Errored {
@@ -49,14 +55,18 @@ func PlanToApply(ctx context.Context, ws *Workspace) Planned {
 	}))
 }
 
-// Explain returns the reasons for the placement of one partition. planned.Snapshot must not be nil.
-func Explain(d *config.Desired, planned Planned, topic string, partition int32) (*planner.Explanation, error) {
-	return planner.Explain(d, planned.Snapshot, planned.options, topic, partition)
+// Explain returns the reasons for the placement of one partition. It fails if the partition does not exist, or
+// if the cluster was not read.
+func (planned Planned) Explain(topic string, partition int32) (*planner.Explanation, error) {
+	if planned.Snapshot == nil {
+		return nil, errors.New("the configuration or the cluster could not be read")
+	}
+	return planner.Explain(planned.desired, planned.Snapshot, planned.options, topic, partition)
 }
 
 // planTargets loads the configuration, observes the cluster and plans the targets. If loading or observing
 // fails, the plan has the errors, and the observation has no snapshot.
-func planTargets(ctx context.Context, ws *Workspace, extra extraReads) (*plans.Plan, observation) {
+func planTargets(ctx context.Context, ws *workspace, extra extraReads) (*plans.Plan, observation) {
 	options := ws.loadForPlan()
 	options.Targets = ws.Options.Targets
 	d := ws.Loaded.Desired
@@ -105,5 +115,5 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 }
 
 func (seen observation) result(p *plans.Plan) Planned {
-	return Planned{Plan: p, Snapshot: seen.snapshot, options: seen.options}
+	return Planned{Plan: p, Snapshot: seen.snapshot, desired: seen.desired, options: seen.options}
 }

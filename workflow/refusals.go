@@ -131,7 +131,7 @@ func mustWait(snap *state.Snapshot, change *plans.Change) bool {
 
 // refusalByCluster returns the reason why apply would refuse a plan on this cluster, such as a missing right.
 // It returns nil if there is none.
-func refusalByCluster(ctx context.Context, ws *Workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
+func refusalByCluster(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) []diag.Diagnostic {
 	if p.Empty() {
 		return nil
 	}

@@ -48,7 +48,7 @@ func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
 		"one with a missing broker": {kerr.InvalidReplicaAssignment, 2, false},
 		"a policy beside that":      {kerr.PolicyViolation, 2, true},
 	} {
-		ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+		ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 		useCluster(t, ws, snap).InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: test.refusal.Code})
 		must(t, ws.Connect(t.Context()))
 		p := &plans.Plan{Changes: []plans.Change{{
@@ -64,11 +64,11 @@ func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
 func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 	ws := workspaceOf(t, `quota "User:app" { request_percentage = 5 }`)
 	box := useCluster(t, ws, snapshotOf())
-	if p := Plan(t.Context(), ws).Plan; p.Errored {
+	if p := Plan(t.Context(), ws.Options).Plan; p.Errored {
 		t.Fatalf("without a refusal: got %+v", p.Diagnostics)
 	}
 	box.InjectFault(sandbox.Fault{Key: kmsg.AlterClientQuotas.Int16(), Code: kerr.PolicyViolation.Code})
-	if errs := errorsOf(Plan(t.Context(), ws).Plan); len(errs) != 1 || errs[0].Code != plans.ValueRefused {
+	if errs := errorsOf(Plan(t.Context(), ws.Options).Plan); len(errs) != 1 || errs[0].Code != plans.ValueRefused {
 		t.Errorf("got %+v", errs)
 	}
 }
@@ -95,7 +95,7 @@ func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
 	} {
 		ws := workspaceOf(t, test.hcl)
 		useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: test.key.Int16(), Only: test.refuses, Code: kerr.PolicyViolation.Code})
-		if errs := errorsOf(Plan(t.Context(), ws).Plan); len(errs) != 1 || !strings.Contains(errs[0].Detail, test.want) {
+		if errs := errorsOf(Plan(t.Context(), ws.Options).Plan); len(errs) != 1 || !strings.Contains(errs[0].Detail, test.want) {
 			t.Errorf("%s: got %+v", name, errs)
 		}
 	}
@@ -107,7 +107,7 @@ func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
 			ws := workspaceOf(t, "quota \"User:app\" { request_percentage = 5 }\ntopic \"a\" { partitions = 2 }")
 			useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: key.Int16(), Delay: time.Hour})
 			defer ws.Close()
-			p := Plan(t.Context(), ws).Plan
+			p := Plan(t.Context(), ws.Options).Plan
 			isUnanswered := func(d diag.Diagnostic) bool { return strings.Contains(d.Summary, "which changes the brokers accept") }
 			if p.Errored || slices.ContainsFunc(p.Diagnostics, isUnanswered) != want {
 				t.Errorf("%s: got %+v", key.Name(), p.Diagnostics)

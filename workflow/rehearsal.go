@@ -35,7 +35,7 @@ func (r *rehearsal) close() {
 
 // StartRehearsal starts the embedded cluster if Options.Sandbox is set. It replaces the connection flags, so
 // that the rest of the command uses that cluster.
-func (r *Apply) StartRehearsal() error {
+func (r *applyRun) StartRehearsal() error {
 	file := r.ws.Options.Sandbox
 	speed := r.request.Speed
 	if file == "" {
@@ -71,7 +71,7 @@ func (r *Apply) StartRehearsal() error {
 
 // prepareRehearsal sets the bandwidth of the embedded brokers high enough for the plan's throttle, unless
 // -link has set it. Then it shows the speeds that the rehearsal assumes.
-func (r *Apply) prepareRehearsal() {
+func (r *applyRun) prepareRehearsal() {
 	limits := r.Plan.Apply
 	rate := cmp.Or(r.ws.Options.Throttle, &limits.Throttle).BytesPerSecond
 	if limits.ThrottleSide == config.FollowerSide {
@@ -92,5 +92,5 @@ func (r *Apply) prepareRehearsal() {
 	if speed := r.request.Speed; speed > 0 {
 		pace = fmt.Sprintf("%g times as fast as real time", speed)
 	}
-	r.ws.View.Notice("This is a rehearsal on an embedded cluster with " + speeds + ".\nIt runs " + pace + ". Your cluster is not changed.\n")
+	r.ws.Options.View.Notice("This is a rehearsal on an embedded cluster with " + speeds + ".\nIt runs " + pace + ". Your cluster is not changed.\n")
 }

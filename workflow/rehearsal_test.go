@@ -6,30 +6,31 @@ import (
 
 	"ballast/apply"
 	"ballast/state"
-	"ballast/state/sandbox"
+	"ballast/workflow/merge"
 )
 
+func executeNothing(context.Context, apply.Options) (apply.Result, error) { return apply.Result{}, nil }
+
 // rehearse starts a rehearsal from a snapshot, and plans the configuration of the workspace.
-func rehearse(t *testing.T, ws *Workspace, snap *state.Snapshot, request ApplyRequest) (*Apply, Planned) {
+func rehearse(t *testing.T, ws *workspace, snap *state.Snapshot, request ApplyRequest) (planned Planned, err error) {
 	t.Helper()
 	useSnapshot(t, ws, snap)
 	ws.Options.Sandbox, ws.Options.Snapshot = ws.Options.Snapshot, ""
-	request.StartCluster = sandbox.Start
-	request.Execute = func(context.Context, apply.Options) (apply.Result, error) { return apply.Result{}, nil }
-	r := NewApply(ws, request)
-	t.Cleanup(r.Close)
-	must(t, r.StartRehearsal())
-	planned := Plan(t.Context(), ws)
-	r.UseNewPlan(planned.Plan)
-	return r, planned
+	request.Execute = executeNothing
+	request.Show = func(shown Planned, _ merge.Notes) error {
+		planned = shown
+		return nil
+	}
+	_, err = Apply(t.Context(), ws.Options, request)
+	return planned, err
 }
 
 func TestARehearsalRefusesTheSnapshotOfAnotherLabel(t *testing.T) {
 	for label, fails := range map[string]bool{"prod": false, "dev": true} {
 		ws, snap := workspaceOf(t, prodBlock+devBlock), snapshotOf()
 		ws.Options.Config.Cluster, snap.ClusterName = "prod", label
-		if _, planned := rehearse(t, ws, snap, ApplyRequest{}); planned.Plan.Errored != fails {
-			t.Errorf("of %s: got %+v", label, planned.Plan.Diagnostics)
+		if _, err := rehearse(t, ws, snap, ApplyRequest{}); (err != nil) != fails {
+			t.Errorf("of %s: got %v, want an error: %t", label, err, fails)
 		}
 	}
 }
@@ -37,7 +38,8 @@ func TestARehearsalRefusesTheSnapshotOfAnotherLabel(t *testing.T) {
 func TestARehearsalPlansWithTheRatesOfItsSnapshot(t *testing.T) {
 	snap := snapshotOf("a")
 	snap.Topics[0].Partitions[0].WriteRate = state.KnownRate(1e6)
-	_, planned := rehearse(t, workspaceOf(t, prodBlock), snap, ApplyRequest{})
+	planned, err := rehearse(t, workspaceOf(t, prodBlock), snap, ApplyRequest{})
+	must(t, err)
 	if got := planned.Snapshot.Topics[0].Partitions[0].WriteRate; got != state.KnownRate(1e6) {
 		t.Errorf("got %+v", got)
 	}
@@ -50,8 +52,7 @@ func TestARehearsalSaysWhichSpeedsItAssumes(t *testing.T) {
 	} {
 		ws := workspaceOf(t, prodBlock)
 		view := record(ws)
-		r, _ := rehearse(t, ws, snapshotOf(), request)
-		_, err := r.Run(t.Context(), apply.Options{})
+		_, err := rehearse(t, ws, snapshotOf(), request)
 		must(t, err)
 		expectText(t, "the notice", view.shown, want)
 	}

@@ -20,7 +20,9 @@ import (
 // Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out
 // commit has changed since it branched from the given base revision. If the plan has errors, the pull request
 // should not be merged.
-func Review(ctx context.Context, ws *Workspace, base string) Planned {
+func Review(ctx context.Context, o Options, base string) Planned {
+	ws := newWorkspace(o)
+	defer ws.Close()
 	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
 	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
@@ -39,7 +41,7 @@ func Review(ctx context.Context, ws *Workspace, base string) Planned {
 
 // review is one run of `plan -base`.
 type review struct {
-	ws      *Workspace
+	ws      *workspace
 	history *git.History
 	options planner.Options
 	request merge.PullRequest

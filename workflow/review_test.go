@@ -23,14 +23,14 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 	t.Parallel()
 	const withA, withB = prodBlock + "topic \"a\" {}\n", "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}\n"
 	// Each of these functions gives a workspace its source. applied is the commit before the base.
-	type source func(t *testing.T, ws *Workspace, applied string)
-	nothing := func(*testing.T, *Workspace, string) {}
-	live := func(t *testing.T, ws *Workspace, _ string) { useCluster(t, ws, snapshotOf("a")) }
-	missing := func(t *testing.T, ws *Workspace, _ string) {
+	type source func(t *testing.T, ws *workspace, applied string)
+	nothing := func(*testing.T, *workspace, string) {}
+	live := func(t *testing.T, ws *workspace, _ string) { useCluster(t, ws, snapshotOf("a")) }
+	missing := func(t *testing.T, ws *workspace, _ string) {
 		ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
 	}
 	saved := func(label, dir string, age time.Duration) source {
-		return func(t *testing.T, ws *Workspace, applied string) {
+		return func(t *testing.T, ws *workspace, applied string) {
 			snap := snapshotOf("a")
 			snap.ClusterName, snap.TakenAt, snap.LastApplied = label, time.Now().Add(-age), []state.AppliedCommit{{Commit: applied, Dir: dir}}
 			ws.Options.MaxSnapshotAge = time.Hour
@@ -71,7 +71,7 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 			r.commit(configs{"kafka": withA + withB})
 			ws := r.workspace()
 			test.source(t, ws, applied)
-			if p := Review(t.Context(), ws, base).Plan; summarize(p) != test.want {
+			if p := Review(t.Context(), ws.Options, base).Plan; summarize(p) != test.want {
 				t.Errorf("got %q, want %q\n%+v", summarize(p), test.want, p.Diagnostics)
 			}
 		})
@@ -84,7 +84,7 @@ func TestAReviewDoesNotConnectWithoutItsSecrets(t *testing.T) {
 	r.commit(configs{"kafka": "cluster \"prod\" {\n sasl {\n mechanism = \"PLAIN\"\n username = \"u\"\n password = env(\"BALLAST_TEST_UNSET\")\n }\n}\n"})
 	ws := r.workspace()
 	useCluster(t, ws, snapshotOf())
-	errs := errorsOf(Review(t.Context(), ws, "HEAD").Plan)
+	errs := errorsOf(Review(t.Context(), ws.Options, "HEAD").Plan)
 	if ws.Client != nil || len(errs) != 1 || !strings.Contains(errs[0].Summary+errs[0].Detail, "BALLAST_TEST_UNSET") {
 		t.Errorf("got %+v", errs)
 	}
@@ -98,7 +98,7 @@ func TestAReviewWarnsOnlyOfABranchThatIsBehind(t *testing.T) {
 	for base, want := range map[string]string{common: "", newer: "branch_behind"} {
 		ws := r.workspace()
 		useSnapshot(t, ws, snapshotOf("a"))
-		if got := summarize(Review(t.Context(), ws, base).Plan); got != want {
+		if got := summarize(Review(t.Context(), ws.Options, base).Plan); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
@@ -109,9 +109,9 @@ func TestAFirstConfigurationWithoutALabelNeedsNoSnapshotAndShowsEachErrorOnce(t 
 	r := newRepository(t)
 	base := r.commit(nil)
 	r.commit(configs{"kafka": `topic "a" { partitions = -1 }`})
-	ws := newWorkspace(t, filepath.Join(r.root, "kafka"))
+	ws := workspaceIn(t, filepath.Join(r.root, "kafka"))
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
-	if p := Review(t.Context(), ws, base).Plan; summarize(p) != "no_snapshot" || len(errorsOf(p)) != 1 {
+	if p := Review(t.Context(), ws.Options, base).Plan; summarize(p) != "no_snapshot" || len(errorsOf(p)) != 1 {
 		t.Errorf("got %+v", p.Diagnostics)
 	}
 }
@@ -122,7 +122,7 @@ func TestAReviewWithErrorsSaysWhetherItsBaseHasSomeToo(t *testing.T) {
 	sound, broken := r.commit(configs{"kafka": prodBlock}), r.commit(configs{"kafka": "{"})
 	r.commit(configs{"kafka": prodBlock + `broker "1" { drain = 5 }`})
 	for base, want := range map[string]bool{sound: false, broken: true} {
-		p := Review(t.Context(), r.workspace(), base).Plan
+		p := Review(t.Context(), r.workspace().Options, base).Plan
 		if len(errorsOf(p)) != 1 || strings.Contains(summarize(p), "base_unreadable") != want {
 			t.Errorf("the base has errors: %t: got %+v", want, p.Diagnostics)
 		}

@@ -5,41 +5,49 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/config"
 	"ballast/internal/phrase"
 )
 
 // This file builds the commands that messages suggest. When they are pasted, they must reach the
 // same cluster, configuration and journal as the command that printed them.
 
+// Invocation is the options of a command, with the configuration that they lead to.
+type Invocation struct {
+	Options Options
+	// Loaded is never nil. Without a configuration, it is config.Empty().
+	Loaded *config.Loaded
+}
+
 // Suggest returns a command line for a command with the given flags. It adds this run's directory, throttle
 // and connection flags, so that the command uses the same configuration and cluster.
-func (ws *Workspace) Suggest(command string, flags ...string) string {
+func (in Invocation) Suggest(command string, flags ...string) string {
 	words := slices.Concat([]string{"ballast", command}, flags)
-	if ws.Options.ThrottleFlag != "" && ws.Options.HasFlag(command, "throttle") {
-		words = append(words, "-throttle", ws.Options.ThrottleFlag)
+	if in.Options.ThrottleFlag != "" && in.Options.hasFlag(command, "throttle") {
+		words = append(words, "-throttle", in.Options.ThrottleFlag)
 	}
-	words = append(words, ws.inheritedFlags(command)...)
-	if ws.Options.Dir != "." {
-		words = append(words, ws.Options.Dir)
+	words = append(words, in.inheritedFlags(command)...)
+	if in.Options.Dir != "." {
+		words = append(words, in.Options.Dir)
 	}
 	return phrase.ShellLine(words...)
 }
 
 // SuggestApplyOf returns the command line that applies a saved plan with the same configuration.
-func (ws *Workspace) SuggestApplyOf(file string) string {
-	words := append([]string{"ballast", "apply"}, ws.inheritedFlags("apply")...)
-	if ws.Options.Dir != "." {
-		words = append(words, "-config", ws.Options.Dir)
+func (in Invocation) SuggestApplyOf(file string) string {
+	words := append([]string{"ballast", "apply"}, in.inheritedFlags("apply")...)
+	if in.Options.Dir != "." {
+		words = append(words, "-config", in.Options.Dir)
 	}
 	return phrase.ShellLine(append(words, file)...)
 }
 
 // inheritedFlags returns the flags of this run that a suggested command needs to reach the same cluster. It
 // hides the values of variables that can be secret.
-func (ws *Workspace) inheritedFlags(command string) (words []string) {
-	o := &ws.Options
+func (in Invocation) inheritedFlags(command string) (words []string) {
+	o := &in.Options
 	inherit := func(flag, value string) {
-		if value != "" && o.HasFlag(command, flag) {
+		if value != "" && o.hasFlag(command, flag) {
 			words = append(words, "-"+flag, value)
 		}
 	}
@@ -57,7 +65,7 @@ func (ws *Workspace) inheritedFlags(command string) (words []string) {
 		inherit("var-file", file)
 	}
 	for _, assignment := range o.Config.Vars {
-		if name, _, _ := strings.Cut(assignment, "="); ws.Loaded == nil || !ws.Loaded.CanShowVariable(name) {
+		if name, _, _ := strings.Cut(assignment, "="); !in.Loaded.CanShowVariable(name) {
 			assignment = name + "=…"
 		}
 		inherit("var", assignment)
@@ -74,11 +82,12 @@ func targetFlags(addresses []string) (words []string) {
 }
 
 // CompleteCommand is like Suggest, but takes a short command such as phrase.ResumeCommand, whose words are
-// separated by spaces. It returns the command unchanged if no configuration is loaded.
-func (ws *Workspace) CompleteCommand(command string) string {
-	if ws.Loaded == nil {
-		return command
-	}
+// separated by spaces.
+func (in Invocation) CompleteCommand(command string) string {
 	words := strings.Fields(command)
-	return ws.Suggest(words[1], words[2:]...)
+	return in.Suggest(words[1], words[2:]...)
+}
+
+func (o Options) hasFlag(command, flag string) bool {
+	return o.HasFlag == nil || o.HasFlag(command, flag)
 }

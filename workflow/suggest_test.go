@@ -7,7 +7,7 @@ import (
 )
 
 func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
-	ws := &Workspace{Options: Options{
+	ws := Invocation{Loaded: config.Empty(), Options: Options{
 		Dir:          "kafka",
 		Config:       config.Options{Cluster: "prod"},
 		Connect:      ConnectFlags{Bootstrap: []string{"localhost:9092"}},
@@ -21,7 +21,7 @@ func TestASuggestedCommandKeepsTheConnectionOfANamedCluster(t *testing.T) {
 }
 
 func TestACommandThatIsSuggestedForASnapshotHasNoConnection(t *testing.T) {
-	ws := &Workspace{Options: Options{
+	ws := Invocation{Loaded: config.Empty(), Options: Options{
 		Dir:      ".",
 		Snapshot: "state.json",
 		Connect:  ConnectFlags{Bootstrap: []string{"localhost:9092"}},

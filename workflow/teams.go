@@ -53,7 +53,7 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 }
 
 // LeftOutError returns an error that names the teams which the plan leaves out, or nil if there are none.
-func (r *Apply) LeftOutError() error {
+func (r *applyRun) LeftOutError() error {
 	if r.Plan == nil || len(r.Plan.LeftOut) == 0 {
 		return nil
 	}

@@ -43,7 +43,7 @@ func TestWhichTeamsAPlanLeavesOut(t *testing.T) {
 		}
 		ws := workspaceOf(t, hcl)
 		useSnapshot(t, ws, snapshotOf(topics...))
-		if p := Plan(t.Context(), ws).Plan; !slices.Equal(p.LeftOut, test.want) || p.Errored == (name == "nobody has errors") {
+		if p := Plan(t.Context(), ws.Options).Plan; !slices.Equal(p.LeftOut, test.want) || p.Errored == (name == "nobody has errors") {
 			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))
 		}
 	}
@@ -78,7 +78,7 @@ func TestARevocationWaitsForTheOverlappingChangesOfATeamThatIsLeftOut(t *testing
 		ws, snap := workspaceOf(t, teamsWithPolicy+principal(test.declared)+`topic "t1" { partitions = -1 }`), snapshotOf("t1")
 		snap.Access = &state.Access{Authorizer: true, ACLs: state.SortedACLs(declaredBy(t, principal(test.live)).Principals[0].ACLs)}
 		useSnapshot(t, ws, snap)
-		p := Plan(t.Context(), ws).Plan
+		p := Plan(t.Context(), ws.Options).Plan
 		waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
 		if waits != test.waits || (len(p.LeftOut) == 0) != test.waits {
 			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))

@@ -28,15 +28,15 @@ const (
 	minTrafficWindow = time.Second
 	maxTrafficWindow = time.Hour
 
-	// sampleReadings is the most readings that TrafficMeter.sample takes.
+	// sampleReadings is the most readings that trafficMeter.sample takes.
 	sampleReadings = 4
 	// dayRatesLifetime is how long the mean rates of the last day are cached, for commands that read a
 	// cluster repeatedly.
 	dayRatesLifetime = 5 * time.Minute
 )
 
-// TrafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
-type TrafficMeter struct {
+// trafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
+type trafficMeter struct {
 	view View
 	isOn bool
 	// window is the time between the two readings that are compared. 0 means the mean of the last day.
@@ -52,11 +52,11 @@ type TrafficMeter struct {
 	samples *state.Samples
 }
 
-// TrafficMeter returns the meter that Options.Traffic asks for. Without that option, it takes the mean
+// trafficMeter returns the meter that Options.Traffic asks for. Without that option, it takes the mean
 // of the last day if byDefault is set, and otherwise measures nothing.
-func (ws *Workspace) TrafficMeter(byDefault bool) (*TrafficMeter, error) {
+func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
-	t := &TrafficMeter{view: ws.View, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
+	t := &trafficMeter{view: ws.Options.View, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
 	if text == "" || text == NoTraffic {
 		return t, nil
 	}
@@ -74,7 +74,7 @@ func (ws *Workspace) TrafficMeter(byDefault bool) (*TrafficMeter, error) {
 }
 
 // read reads a cluster, with its rates if the meter is on.
-func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.isOn && t.window > 0 {
 		return t.readWindow(ctx, client)
 	}
@@ -87,7 +87,7 @@ func (t *TrafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 
 // addLastDay adds the offsets and the mean rates of the last day to a snapshot. It returns an error only if
 // ctx ends.
-func (t *TrafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
+func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
 	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < dayRatesLifetime {
 		snap.CopyTraffic(t.earlier)
 		return nil
@@ -109,7 +109,7 @@ func (t *TrafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 
 // sample measures how fast the queried partitions grow, by reading them again after one sampleInterval. If
 // any of them was written to, it takes a few more readings.
-func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
+func (t *trafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
 	if len(queries) == 0 {
 		return nil
 	}
@@ -132,7 +132,7 @@ func (t *TrafficMeter) sample(ctx context.Context, client *kafka.Client, snap *s
 // readWindow reads a cluster, and calculates its rates by comparing with an earlier reading. The first call
 // waits for the length of the window. Later calls do not wait: they use a reading that is at least one window
 // old.
-func (t *TrafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.earlier == nil {
 		first, err := ReadWithOffsets(ctx, client)
 		if err != nil {
@@ -171,15 +171,15 @@ func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot
 	return snap, client.AddOffsets(ctx, snap)
 }
 
-// MeasuredCluster is a client that adds traffic rates to each snapshot that it reads.
-type MeasuredCluster struct {
+// measuredCluster is a client that adds traffic rates to each snapshot that it reads.
+type measuredCluster struct {
 	*kafka.Client
-	Traffic *TrafficMeter
+	Traffic *trafficMeter
 }
 
 // Snapshot reads the cluster, with its rates. If no broker answers at its advertised address, it
 // returns what the bootstrap address shows: see state.Snapshot.NoBrokerAnswers.
-func (m MeasuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
+func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	snap, err := m.Traffic.read(ctx, m.Client)
 	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {
 		return failure.Snapshot, nil

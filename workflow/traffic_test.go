@@ -28,7 +28,7 @@ func TestWhichValuesOfTrafficAreRefused(t *testing.T) {
 		{Options{Traffic: "1s", Sandbox: "file"}, needsCluster},
 		{Options{Traffic: NoTraffic, Snapshot: "file"}, ""},
 	} {
-		_, err := (&Workspace{Options: test.options}).TrafficMeter(true)
+		_, err := newWorkspace(test.options).trafficMeter(true)
 		expectError(t, test.options.Traffic, err, test.want)
 	}
 }
@@ -36,16 +36,16 @@ func TestWhichValuesOfTrafficAreRefused(t *testing.T) {
 func TestRepeatedReadingsFollowTheTraffic(t *testing.T) {
 	for traffic, wait := range map[string]time.Duration{"1m": time.Minute, DayTraffic: 13 * time.Hour} {
 		synctest.Test(t, func(t *testing.T) {
-			ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+			ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 			ws.Options.Traffic = traffic
 			snap.Topics[0].Partitions[0].Size, snap.Topics[0].Partitions[0].WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
 			box := useCluster(t, ws, snap)
 			must(t, ws.Connect(t.Context()))
-			meter, err := ws.TrafficMeter(false)
+			meter, err := ws.trafficMeter(false)
 			must(t, err)
 			expectRate := func(want int64) {
 				t.Helper()
-				snap, err := MeasuredCluster{ws.Client, meter}.Snapshot(t.Context())
+				snap, err := measuredCluster{ws.Client, meter}.Snapshot(t.Context())
 				must(t, err)
 				if got := snap.Topics[0].Partitions[0].WriteRate; !got.Known || got.BytesPerSecond < want*9/10 || got.BytesPerSecond > want*11/10 {
 					t.Errorf("with -traffic %s: got %+v, want about %d", traffic, got, want)
@@ -60,17 +60,17 @@ func TestRepeatedReadingsFollowTheTraffic(t *testing.T) {
 }
 
 // meterOf connects to a cluster with the compacted topic "a", to which producers write.
-func meterOf(t *testing.T, traffic string, sampleInterval time.Duration) (MeasuredCluster, *sandbox.Sandbox) {
+func meterOf(t *testing.T, traffic string, sampleInterval time.Duration) (measuredCluster, *sandbox.Sandbox) {
 	t.Helper()
-	ws, snap := newWorkspace(t, t.TempDir()), snapshotOf("a")
+	ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 	ws.Options.Traffic, ws.Options.SampleInterval = traffic, sampleInterval
 	snap.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
 	snap.Topics[0].Partitions[0].Size, snap.Topics[0].Partitions[0].WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
 	box := useCluster(t, ws, snap)
 	must(t, ws.Connect(t.Context()))
-	meter, err := ws.TrafficMeter(false)
+	meter, err := ws.trafficMeter(false)
 	must(t, err)
-	return MeasuredCluster{ws.Client, meter}, box
+	return measuredCluster{ws.Client, meter}, box
 }
 
 func TestOnlyCompleteRatesOfTheLastDayAreReused(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -17,64 +16,10 @@ import (
 	"ballast/workflow/files"
 )
 
-// Options says where a command finds its configuration, its cluster and its journal.
-type Options struct {
-	// Tool is the program's name and version, such as "ballast 0.1.0".
-	Tool string
-	// Dir is the directory of the configuration.
-	Dir     string
-	Config  config.Options
-	Connect ConnectFlags
-	// LocalJournal is a directory whose journal replaces the configured one, or "".
-	LocalJournal string
-
-	// Snapshot is a snapshot file to read instead of the cluster, or "".
-	Snapshot string
-	// MaxSnapshotAge is the age above which that file is refused. 0 allows any age.
-	MaxSnapshotAge time.Duration
-	// Sandbox is the snapshot file that a rehearsal starts from, or "".
-	Sandbox string
-	// Traffic is DayTraffic, NoTraffic, a duration, or "" for the command's default.
-	Traffic string
-	// SampleInterval is the time between two readings of a log whose timestamps do not show its rate.
-	SampleInterval time.Duration
-
-	// Targets has globs of the addresses to plan. If it is empty, everything is planned.
-	Targets []string
-	// Throttle replaces the configured throttle, unless it is nil.
-	Throttle *config.Throttle
-	// ThrottleFlag is Throttle as the user typed it, for suggested commands.
-	ThrottleFlag string
-	// WhatIf treats declared brokers that do not exist as new and empty.
-	WhatIf bool
-
-	// HasFlag reports whether a command has a flag, so that a suggested command gets only valid flags.
-	HasFlag func(command, flag string) bool
-	// RepairFlags are extra flags for the `ballast apply` command that is suggested when the journal's
-	// brokers are down.
-	RepairFlags []string
-}
-
-// View shows messages while a command is working. The caller shows the final result and any returned error.
-type View interface {
-	// Notice shows a warning or a remark.
-	Notice(text string)
-	// Diagnostics shows errors and warnings with their source lines.
-	Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
-	// GroupedDiagnostics is like Diagnostics, but merges entries that are the same for many topics.
-	GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
-	// Resuming shows the plan that a run continues.
-	Resuming(p *plans.Plan)
-	// Wait waits for a length of time and shows the reason. It returns the error of ctx if ctx ends first.
-	Wait(ctx context.Context, why string, length time.Duration) error
-}
-
-// Workspace is a cluster with the configuration and the journal that belong to it. A command sets Options and
-// View. Loaded, Client and Journal are nil until a method loads, connects or opens them.
-type Workspace struct {
-	Options Options
-	View    View
-	Loaded  *config.Loaded
+// workspace holds what one command has opened so far. Client and Journal are nil until it connects, and stay
+// nil if it reads a snapshot file.
+type workspace struct {
+	Invocation
 	Client  *kafka.Client
 	Journal *journal.Journal
 
@@ -90,10 +35,27 @@ type Workspace struct {
 	// declaredThrottle keeps the configured throttle after Options.Throttle has overwritten it in Loaded.
 	// Until then it is nil.
 	declaredThrottle *config.Throttle
+	// repairFlags are extra flags for the `ballast apply` command that is suggested when the journal's
+	// brokers are down.
+	repairFlags []string
+}
+
+// newWorkspace returns a workspace with an empty configuration.
+func newWorkspace(o Options) *workspace {
+	if o.View == nil {
+		o.View = silentView{}
+	}
+	return &workspace{Invocation: Invocation{Options: o, Loaded: config.Empty()}}
+}
+
+// setLoaded replaces the configuration, and passes it to the view.
+func (ws *workspace) setLoaded(loaded *config.Loaded) {
+	ws.Loaded = loaded
+	ws.Options.View.Loaded(ws.Invocation)
 }
 
 // Close closes the journal and the connection, if they are open.
-func (ws *Workspace) Close() {
+func (ws *workspace) Close() {
 	if ws.Journal != nil {
 		ws.Journal.Close()
 	}
@@ -103,7 +65,7 @@ func (ws *Workspace) Close() {
 }
 
 // Open loads the configuration, and opens its cluster and its journal.
-func (ws *Workspace) Open(ctx context.Context) error {
+func (ws *workspace) Open(ctx context.Context) error {
 	if err := ws.Connect(ctx); err != nil {
 		return err
 	}
@@ -112,7 +74,7 @@ func (ws *Workspace) Open(ctx context.Context) error {
 
 // Connect loads the configuration and connects to its cluster. If the flags specify the cluster, it needs no
 // configuration.
-func (ws *Workspace) Connect(ctx context.Context) error {
+func (ws *workspace) Connect(ctx context.Context) error {
 	if err := ws.LoadForCluster(); err != nil {
 		return err
 	}
@@ -120,7 +82,10 @@ func (ws *Workspace) Connect(ctx context.Context) error {
 }
 
 // dial connects to the cluster of the loaded configuration, or to that of a rehearsal.
-func (ws *Workspace) dial(ctx context.Context) (err error) {
+func (ws *workspace) dial(ctx context.Context) (err error) {
+	if ws.Options.Sandbox != "" && !ws.Options.Connect.Embedded {
+		return diag.Fail("Only apply can rehearse", "Leave out -sandbox. To read the same file, use -snapshot.")
+	}
 	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
 		return err
 	}
@@ -130,7 +95,7 @@ func (ws *Workspace) dial(ctx context.Context) (err error) {
 
 // ReadState loads the configuration, and reads the snapshot file or else the live cluster. With a snapshot
 // file, the configuration is optional.
-func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
+func (ws *workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		if err := ws.Connect(ctx); err != nil {
 			return nil, err
@@ -149,30 +114,30 @@ func (ws *Workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 
 // readSnapshotFile reads the file of Options.Snapshot, and shows its warnings. The configuration must be
 // loaded.
-func (ws *Workspace) readSnapshotFile() (*state.Snapshot, error) {
+func (ws *workspace) readSnapshotFile() (*state.Snapshot, error) {
 	snap, warnings, err := files.ReadSnapshot(ws.Options.Snapshot)
 	if err != nil {
 		return nil, err
 	}
-	ws.View.Diagnostics(ws.Loaded, warnings)
+	ws.Options.View.Diagnostics(ws.Loaded, warnings)
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
 // ReadWithUsers is like ReadState, but also reads the consumer groups, ACLs and traffic of a live cluster.
-func (ws *Workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
+func (ws *workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		return ws.TakeSnapshot(ctx)
 	}
 	// This call only refuses -traffic, which cannot be used with a snapshot file.
-	if _, err := ws.TrafficMeter(false); err != nil {
+	if _, err := ws.trafficMeter(false); err != nil {
 		return nil, err
 	}
 	return ws.ReadState(ctx)
 }
 
 // TakeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
-func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
-	traffic, err := ws.TrafficMeter(true)
+func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
+	traffic, err := ws.trafficMeter(true)
 	if err != nil {
 		return nil, err
 	}
@@ -198,7 +163,7 @@ func (ws *Workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 }
 
 // DescribeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
-func (ws *Workspace) DescribeCluster() string {
+func (ws *workspace) DescribeCluster() string {
 	name, id := ws.Loaded.Desired.Cluster.Name, ws.Client.ClusterID()
 	if name == "" {
 		return fmt.Sprintf("cluster %q", id)
@@ -208,8 +173,8 @@ func (ws *Workspace) DescribeCluster() string {
 
 // WarnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
 // result does not list them.
-func (ws *Workspace) WarnOfUnread(snap *state.Snapshot) {
-	ws.View.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
+func (ws *workspace) WarnOfUnread(snap *state.Snapshot) {
+	ws.Options.View.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
 }
 
 // ReadError turns a failed read of the cluster into an error for the user. If ctx has ended, it reports the

@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,31 +12,19 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
 	"ballast/state/sandbox"
 )
 
-// silentView is a View that shows nothing.
-type silentView struct{}
-
-func (silentView) Notice(string)                                        {}
-func (silentView) Diagnostics(*config.Loaded, []diag.Diagnostic)        {}
-func (silentView) GroupedDiagnostics(*config.Loaded, []diag.Diagnostic) {}
-func (silentView) Resuming(*plans.Plan)                                 {}
-
-// Wait must only be called on the simulated clock of package synctest.
-func (silentView) Wait(_ context.Context, _ string, length time.Duration) error {
-	time.Sleep(length)
-	return nil
-}
-
 // recordingView is a View that keeps the notices, and the summaries of the diagnostics.
 type recordingView struct {
 	silentView
-	shown string
+	shown  string
+	loaded *config.Loaded
 }
+
+func (v *recordingView) Loaded(in Invocation) { v.loaded = in.Loaded }
 
 func (v *recordingView) Notice(text string) { v.shown += text + "\n" }
 
@@ -52,9 +39,9 @@ func (v *recordingView) GroupedDiagnostics(l *config.Loaded, diags []diag.Diagno
 }
 
 // record makes a workspace keep what it shows.
-func record(ws *Workspace) *recordingView {
+func record(ws *workspace) *recordingView {
 	v := &recordingView{}
-	ws.View = v
+	ws.Options.View = v
 	return v
 }
 
@@ -81,9 +68,9 @@ func expectError(t *testing.T, name string, err error, want string) {
 	}
 }
 
-// newWorkspace returns a workspace for a directory. It is closed at the end of the test.
-func newWorkspace(t *testing.T, dir string) *Workspace {
-	ws := &Workspace{View: silentView{}, Options: Options{Dir: dir, HasFlag: func(string, string) bool { return false }}}
+// workspaceIn returns a workspace for a directory. It is closed at the end of the test.
+func workspaceIn(t *testing.T, dir string) *workspace {
+	ws := newWorkspace(Options{Dir: dir, HasFlag: func(string, string) bool { return false }})
 	t.Cleanup(ws.Close)
 	return ws
 }
@@ -96,9 +83,9 @@ func writeConfig(t *testing.T, dir, hcl string) {
 }
 
 // workspaceOf returns a workspace for a new directory with the given main.hcl.
-func workspaceOf(t *testing.T, hcl string) *Workspace {
+func workspaceOf(t *testing.T, hcl string) *workspace {
 	t.Helper()
-	ws := newWorkspace(t, t.TempDir())
+	ws := workspaceIn(t, t.TempDir())
 	writeConfig(t, ws.Options.Dir, hcl)
 	return ws
 }
@@ -114,14 +101,14 @@ func snapshotOf(topics ...string) *state.Snapshot {
 }
 
 // useSnapshot makes a workspace read snap from a file.
-func useSnapshot(t *testing.T, ws *Workspace, snap *state.Snapshot) {
+func useSnapshot(t *testing.T, ws *workspace, snap *state.Snapshot) {
 	t.Helper()
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "snapshot.json")
 	must(t, state.WriteFile(ws.Options.Snapshot, snap))
 }
 
 // useCluster starts an embedded cluster from snap, and gives the workspace the flags to reach it in memory.
-func useCluster(t *testing.T, ws *Workspace, snap *state.Snapshot) *sandbox.Sandbox {
+func useCluster(t *testing.T, ws *workspace, snap *state.Snapshot) *sandbox.Sandbox {
 	t.Helper()
 	network := &sandbox.Network{}
 	box, err := sandbox.Start(sandbox.Options{Snapshot: snap, Network: network})

@@ -1,24 +1,25 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/urfave/cli/v2"
 
 	"ballast/apply"
 	"ballast/apply/event"
+	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state/sandbox"
 	"ballast/workflow"
 	"ballast/workflow/files"
+	"ballast/workflow/merge"
 )
-
-// This file defines `ballast apply`. apply_changed.go has the variant -changed, and apply_result.go prints the
-// result.
 
 func applyCommand() *cli.Command {
 	return &cli.Command{
@@ -69,124 +70,109 @@ var (
 	startRehearsalCluster = sandbox.Start
 )
 
-// applyRun is one run of `ballast apply`.
-type applyRun struct {
-	c   *cli.Context
-	ws  *workflow.Workspace
-	run *workflow.Apply
-}
-
 func runApply(c *cli.Context) error {
 	if err := files.Report.Check(c.String("report")); err != nil {
 		return err
 	}
 	dir, file, err := planArgument(c)
-	ws := newWorkspace(c, dir)
-	r := &applyRun{c: c, ws: ws, run: workflow.NewApply(ws, workflow.ApplyRequest{
+	if err = cmp.Or(err, checkApplyFlags(c, file)); err != nil {
+		return endRefused(c, nil, err)
+	}
+	a, err := workflow.Apply(c.Context, optionsOf(c, dir), withoutUnusedVariables(c, applyRequest(c, file)))
+	if err != nil {
+		return endRefused(c, a.Plan, err)
+	}
+	reportErr := writeReport(c, a.Plan, a.Result, a.Unapplied)
+	return exitAfterWrites(c, a.Exit, printResult(c, a.Result), a.Unrecorded, a.Unapplied, reportErr)
+}
+
+// applyRequest turns the flags into a request. The argument file is the PLAN_FILE, or "".
+func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
+	events := render.NewEvents(c.App.ErrWriter, eventOptions(c))
+	return workflow.ApplyRequest{
+		PlanFile:     file,
+		Resume:       c.Bool("resume"),
+		Changed:      c.Bool("changed"),
+		Since:        c.String("since"),
+		AutoApprove:  c.Bool("auto-approve"),
+		Confirm:      func(question string) error { return confirm(c, question) },
 		ExpectDigest: c.String("expect-digest"),
+		Commit:       c.String("commit"),
+		LockTimeout:  c.Duration("lock-timeout"),
+		MaxDuration:  c.Duration("max-duration"),
 		Speed:        c.Float64("speed"),
 		Link:         linkOf(c),
-		Execute:      executePlan,
+		Show:         func(planned workflow.Planned, notes merge.Notes) error { return showNewPlan(c, planned.Plan, notes) },
+		Events:       events.Event,
 		StartCluster: startRehearsalCluster,
-	})}
-	defer r.run.Close()
-	defer ws.Close()
-	if err != nil {
-		return r.endRefused(err)
+		Execute: func(_ context.Context, o apply.Options) (apply.Result, error) {
+			return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
+				o.Rate = rateFactors(ctx)
+				o.Events = warnOfLocalJournal(c, o.Events)
+				return executePlan(ctx, o)
+			})
+		},
 	}
-	if err := checkApplyFlags(c, file); err != nil {
-		return r.endRefused(err)
-	}
-	ws.Options.RepairFlags = repairFlags(c, file)
-	if c.Bool("changed") {
-		return r.applyChanged()
-	}
-	result, err := r.execute(file)
-	if err != nil {
-		return r.endRefused(err)
-	}
-	return r.end(result)
 }
 
-// execute gets the plan, checks it and applies it. The argument file is the PLAN_FILE, or "". An error means
-// that nothing was written.
-func (r *applyRun) execute(file string) (apply.Result, error) {
-	if err := r.prepare(file); err != nil {
-		return apply.Result{}, err
+// withoutUnusedVariables drops the settings that come from the environment, and that this kind of run does not
+// use. Several commands share one environment, so only a flag without effect is an error.
+func withoutUnusedVariables(c *cli.Context, q workflow.ApplyRequest) workflow.ApplyRequest {
+	if c.String("sandbox") == "" && !given(c, "speed") && !given(c, "link") {
+		q.Speed, q.Link = 0, 0
 	}
-	if err := r.run.UseJournal(r.c.Context); err != nil {
-		return apply.Result{}, err
+	if !q.Changed && !given(c, "since") {
+		q.Since = ""
 	}
-	result, err := runInterruptibly(r.c, r.ws, eventOptions(r.c), r.applyPlan)
-	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && file != "" {
-		refusal.Next = "Plan again, review the new plan, and apply it: " + r.run.PlanAgain(file)
+	if q.Changed && !given(c, "commit") {
+		q.Commit = ""
 	}
-	return result, err
+	return q
 }
 
-// prepare connects to the cluster, and gets the plan from the journal, from a file, or by planning. Only a new
-// plan needs confirmation.
-func (r *applyRun) prepare(file string) error {
-	c := r.c
-	switch {
-	case c.Bool("resume"):
-		return r.run.UsePlanFromJournal(c.Context)
-	case file != "":
-		return r.run.UseSavedPlan(c.Context, file)
-	}
-	if err := r.run.StartRehearsal(); err != nil {
-		return err
-	}
-	err := r.showNewPlan(workflow.PlanToApply(c.Context, r.ws))
-	if err != nil || r.run.Plan.Empty() || r.run.IsRehearsal() || c.Bool("auto-approve") {
-		return err
-	}
-	return confirm(c, "Apply this plan to "+r.ws.DescribeCluster()+"?")
-}
-
-// showNewPlan hands a new plan to the run and prints it. It returns an error if the plan cannot be applied.
-func (r *applyRun) showNewPlan(planned workflow.Planned) error {
-	c := r.c
-	r.run.UseNewPlan(planned.Plan)
-	if planned.Snapshot == nil {
-		printErrors(c, r.ws.Loaded, planned.Plan)
-		return diag.ErrShown
-	}
-	if err := printNewPlan(c, r.run.Plan); err != nil {
+// showNewPlan prints a plan and the notes of its merge. The notes come before the run, because the run can
+// take hours or be killed.
+func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
+	if err := printNewPlan(c, p); err != nil {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer)
-	printErrors(c, r.ws.Loaded, planned.Plan)
-	return r.run.CheckPlan()
+	printErrors(c, invocationOf(c.App).Loaded, p)
+	return render.MergeNotes(c.App.ErrWriter, notes, textOptions(c))
 }
 
-// applyPlan runs the plan, and records the commit of the configuration with it.
-func (r *applyRun) applyPlan(ctx context.Context, env apply.Env) (apply.Result, error) {
-	if env.Holder.Commit = r.c.String("commit"); env.Holder.Commit == "" {
-		env.Holder.Commit = r.ws.Commit(r.c.Context)
+// endRefused reports why a run was refused before any write. It also replaces the file of -report, which would
+// otherwise still show the success of an earlier run. The plan can be nil.
+func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
+	printError(c.App, reason)
+	if errors.Is(reason, diag.ErrShown) {
+		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}
-	return r.run.Run(ctx, r.options(ctx, env))
+	if err := writeReport(c, p, apply.Result{Exit: apply.ExitRefused}, reason); err != nil {
+		return err
+	}
+	return exit(exitError)
 }
 
-// options returns the options of a run that come from flags and signals.
-func (r *applyRun) options(ctx context.Context, env apply.Env) apply.Options {
-	env.Events = r.warnOfLocalJournal(env.Events)
-	return apply.Options{Env: env, Rate: rateFactors(ctx), MaxDuration: r.c.Duration("max-duration")}
+// printResult prints how the run ended, if it has started.
+func printResult(c *cli.Context, result apply.Result) error {
+	if result.Exit == apply.ExitRefused {
+		return nil
+	}
+	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {
+		return err
+	}
+	if c.String("sandbox") != "" {
+		fmt.Fprintln(c.App.Writer, render.RehearsalSummary(result))
+	}
+	return nil
 }
 
-// repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
-func repairFlags(c *cli.Context, file string) (flags []string) {
-	for _, limit := range []string{"expect-digest", "max-duration"} {
-		if value := c.String(limit); value != "" {
-			flags = append(flags, "-"+limit, value)
-		}
-	}
-	// Confirmation is skipped only if the suggested command does the same as this one.
-	plansTheSame := file == "" && !c.Bool("resume") && !c.Bool("changed")
-	if plansTheSame && c.Bool("auto-approve") {
-		flags = append(flags, "-auto-approve")
-	}
-	return flags
+// writeReport writes the result as Markdown to the file of -report, if that flag is set.
+func writeReport(c *cli.Context, p *plans.Plan, result apply.Result, failed error) error {
+	return files.Report.Write(c.App.Writer, c.String("report"), func(w io.Writer) error {
+		return render.Report(w, p, result, failed, textOptions(c))
+	})
 }
 
 // throttleOf returns the value of -throttle, or nil if it is not set.
@@ -201,10 +187,10 @@ func throttleOf(c *cli.Context) *config.Throttle {
 
 // warnOfLocalJournal wraps an event handler to add a warning: no other machine can resume the run. The
 // warning is meant for CI jobs. It appears only if there is no terminal and no journal block.
-func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) {
-	declared := r.ws.Loaded.Desired.Journal.Source != (diag.Source{})
-	interactive := isTerminal(r.c.App.Reader) || isTerminal(r.c.App.ErrWriter)
-	if interactive || declared || r.run.IsRehearsal() {
+func warnOfLocalJournal(c *cli.Context, next func(event.Event)) func(event.Event) {
+	declared := invocationOf(c.App).Loaded.Desired.Journal.Source != (diag.Source{})
+	interactive := isTerminal(c.App.Reader) || isTerminal(c.App.ErrWriter)
+	if interactive || declared || c.String("sandbox") != "" {
 		return next
 	}
 	const warning = "The journal is a local file, so locking and -resume work only on this machine. " +
@@ -220,30 +206,15 @@ func (r *applyRun) warnOfLocalJournal(next func(event.Event)) func(event.Event) 
 	}
 }
 
-// checkApplyFlags refuses flags that contradict each other or the PLAN_FILE.
+// checkApplyFlags refuses flags that would have no effect. If their values come from the environment, they are
+// ignored instead.
 func checkApplyFlags(c *cli.Context, file string) error {
-	rehearses := c.String("sandbox") != ""
-	resumes := c.Bool("resume")
-	hasTargets := len(targets(c)) > 0
 	switch {
 	case given(c, "bootstrap") && given(c, "sandbox"):
 		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
-	case given(c, "speed") && !rehearses:
-		return fail("-speed needs -sandbox", "Leave it out for a live cluster.")
-	case given(c, "link") && !rehearses:
-		return fail("-link needs -sandbox", "Leave it out for a live cluster.")
-	case resumes && rehearses:
-		return fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
-	case resumes && hasTargets:
-		return fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
-	case resumes && file != "":
-		return fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
-	case given(c, "traffic") && (resumes || file != ""):
+	case given(c, "traffic") && (c.Bool("resume") || file != ""):
 		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
 			"The plan is already made. Leave out -traffic: apply measures what its throttle needs by itself.")
-	case file != "" && hasTargets:
-		return fail("-target cannot be used with a PLAN_FILE",
-			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", phrase.ShellWord(file))
 	}
-	return checkChangedFlags(c, file)
+	return nil
 }

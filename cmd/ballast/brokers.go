@@ -7,6 +7,7 @@ import (
 
 	"ballast/config"
 	"ballast/state"
+	"ballast/workflow"
 	"ballast/workflow/files"
 )
 
@@ -52,8 +53,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	defer ws.Close()
+	o := optionsOf(c, pathArgument(c))
 	switch source {
 	case "brokers":
 		snap, err := assumedBrokers(c)
@@ -61,14 +61,14 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	case "snapshot":
 		if c.NArg() > 0 && !files.HasConfiguration(pathArgument(c)) {
 			// Loading fails here, with an error that says what is wrong with the directory.
-			return nil, nil, ws.LoadValid()
+			_, err := workflow.Validate(o)
+			return nil, nil, err
 		}
 	default:
 		// A snapshot from the environment must not override -bootstrap.
-		ws.Options.Snapshot = ""
+		o.Snapshot = ""
 	}
-	snap, err := ws.ReadState(c.Context)
-	return ws.Loaded, snap, err
+	return workflow.ReadState(c.Context, o)
 }
 
 // assumedBrokers returns the empty cluster that -brokers and -racks describe. Its disk sizes are unknown.

@@ -31,40 +31,40 @@ func cancelCommand() *cli.Command {
 }
 
 func runCancel(c *cli.Context) error {
-	ws, err := openWorkspace(c, pathArgument(c))
+	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)))
 	if err != nil {
 		return err
 	}
-	defer ws.Close()
-	if err := confirmCancel(c, ws); err != nil {
+	defer cluster.Close()
+	if err := confirmCancel(c, cluster); err != nil {
 		return err
 	}
 	o := eventOptions(c)
 	// In a text log, the events would only repeat the result.
 	o.Quiet = o.Quiet || !o.JSON
-	result, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
+	result, err := runOn(c, cluster, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
 		return apply.Cancel(ctx, env, c.Bool("all"))
 	})
 	if err != nil {
 		return err
 	}
 	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
-	dropped, err := ws.DropCancelledChanges(context.WithoutCancel(c.Context))
+	dropped, err := cluster.DropCancelledChanges(context.WithoutCancel(c.Context))
 	return exitAfterWrites(c, result.Exit, printed, err, render.CancelledChanges(c.App.ErrWriter, dropped, textOptions(c)))
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.
-func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
+func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if c.Bool("auto-approve") {
 		return nil
 	}
-	moves, err := ws.Client.Reassignments(c.Context)
+	moves, err := cluster.Client.Reassignments(c.Context)
 	// Go on if ballast lacks the right to list reassignments. apply.Cancel then cancels none of them, so only log
 	// dir moves need confirmation.
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return workflow.ReadError(c.Context, err)
 	}
-	snap, err := ws.Client.Snapshot(c.Context)
+	snap, err := cluster.Client.Snapshot(c.Context)
 	if err != nil {
 		return workflow.ReadError(c.Context, err)
 	}
@@ -75,7 +75,7 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		}
 		return nil
 	}
-	recorded, err := ws.Journal.Read(c.Context)
+	recorded, err := cluster.Journal.Read(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -95,5 +95,5 @@ func confirmCancel(c *cli.Context, ws *workflow.Workspace) error {
 		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), ws.DescribeCluster()))
+	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), cluster))
 }

@@ -52,13 +52,7 @@ func runCheck(c *cli.Context) error {
 	if o.WithoutBrokers, err = brokerIDsOf(c, "without-broker"); err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	if len(o.WithoutSites) > 0 {
-		ws.NeedOnly("broker", "site")
-	} else {
-		ws.NeedOnly("broker")
-	}
-	r, err := checkReport(c, ws, o)
+	r, err := workflow.Check(c.Context, optionsOf(c, pathArgument(c)), o, c.Duration("wait"))
 	if err != nil {
 		return err
 	}
@@ -69,20 +63,4 @@ func runCheck(c *cli.Context) error {
 		return exit(exitChanges)
 	}
 	return nil
-}
-
-// checkReport returns the report for the live cluster, or for the file of -snapshot.
-func checkReport(c *cli.Context, ws *workflow.Workspace, o check.Options) (*check.Report, error) {
-	if c.String("snapshot") == "" {
-		return ws.Check(c.Context, o, c.Duration("wait"))
-	}
-	if c.Duration("wait") > 0 {
-		return nil, fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
-	}
-	snap, err := ws.ReadWithUsers(c.Context)
-	if err != nil {
-		return nil, err
-	}
-	o.Config = ws.Declarations()
-	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, o)
 }

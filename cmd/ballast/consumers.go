@@ -44,21 +44,11 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	ws := newWorkspace(c, dir)
-	defer ws.Close()
-	p, snap, err := workflow.PlanForConsumers(c.Context, ws, file)
+	r, isComplete, err := workflow.Consumers(c.Context, optionsOf(c, dir), file, c.StringSlice("group"))
 	if err != nil {
 		return err
 	}
-	r := &consumers.Reading{Tool: toolName(), Before: snap, After: snap, Assignors: assignors}
-	if p != nil {
-		r.Plan = p.Digest
-		r.After = consumers.After(snap, p)
-	}
-	missed, err := r.ReadGroups(c.Context, ws.Client, c.StringSlice("group"))
-	if err != nil {
-		return err
-	}
+	r.Assignors = assignors
 	d := consumers.Make(r)
 	if formatOf(c) == formatMarkdown {
 		err = render.ConsumersMarkdown(c.App.Writer, d)
@@ -68,7 +58,7 @@ func runConsumers(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if missed || (p != nil && p.Errored) {
+	if !isComplete {
 		return exit(exitError)
 	}
 	return nil

@@ -42,10 +42,8 @@ func runDrift(c *cli.Context) error {
 	if err := errors.Join(files.Metrics.Check(c.String("metrics")), checkSource(c)); err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	defer ws.Close()
-	r, compared := workflow.Drift(c.Context, ws)
-	printWithSource(c, ws.Loaded, r.Diagnostics)
+	r, compared := workflow.Drift(c.Context, optionsOf(c, pathArgument(c)))
+	printWithSource(c, invocationOf(c.App).Loaded, r.Diagnostics)
 	if !compared {
 		// The metrics file is left unchanged, so that an alert can notice the age of the last success.
 		if c.Bool("json") {

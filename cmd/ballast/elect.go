@@ -32,16 +32,16 @@ func electCommand() *cli.Command {
 }
 
 func runElect(c *cli.Context) error {
-	ws, err := openWorkspace(c, pathArgument(c), "apply")
+	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)), "apply")
 	if err != nil {
 		return err
 	}
-	defer ws.Close()
-	if ws.Loaded.Desired.Cluster.Hosted {
+	defer cluster.Close()
+	if cluster.Config.Cluster.Hosted {
 		return fail("This cluster chooses its leaders itself", "Nothing was written. The cluster block has %s. %s",
-			ws.Loaded.Desired.Cluster.HostedLine(), config.NotHostedAdvice)
+			cluster.Config.Cluster.HostedLine(), config.NotHostedAdvice)
 	}
-	snap, err := ws.Client.Metadata(c.Context, nil)
+	snap, err := cluster.Client.Metadata(c.Context, nil)
 	if err != nil {
 		return workflow.ReadError(c.Context, err)
 	}
@@ -49,11 +49,11 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if n, err := confirmElections(c, ws, snap, chosen); err != nil || n == 0 {
+	if n, err := confirmElections(c, cluster, snap, chosen); err != nil || n == 0 {
 		return err
 	}
-	result, err := runInterruptibly(c, ws, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
-		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, ws.Loaded.Desired.Apply.Elections)
+	result, err := runOn(c, cluster, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
+		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, cluster.Config.Apply.Elections)
 	})
 	if err != nil {
 		return err
@@ -63,7 +63,7 @@ func runElect(c *cli.Context) error {
 
 // confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.
 // It returns how many preferred leaders can be elected.
-func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapshot, chosen map[string]bool) (int, error) {
+func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool) (int, error) {
 	electable, blocked := render.Elections(snap, chosen)
 	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
@@ -79,5 +79,5 @@ func confirmElections(c *cli.Context, ws *workflow.Workspace, snap *state.Snapsh
 		return len(electable), nil
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), ws.DescribeCluster()))
+	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), cluster))
 }

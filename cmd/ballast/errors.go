@@ -6,11 +6,9 @@ import (
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
 	"ballast/internal/phrase"
-	"ballast/workflow"
 )
 
 // These are the exit codes. Scripts depend on them.
@@ -42,14 +40,10 @@ func printError(app *cli.App, err error) int {
 	case errors.Is(err, diag.ErrShown):
 		return exitError
 	}
-	loaded := &config.Loaded{}
-	if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok && ws.Loaded != nil {
-		loaded = ws.Loaded
-	}
 	d := diag.FromError(err, "")
 	d.Summary = phrase.CompleteCommands(d.Summary, commandCompleter(app))
 	d.Detail = phrase.CompleteCommands(d.Detail, commandCompleter(app))
 	// Lines are not wrapped, because they can contain commands to copy.
-	loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
+	invocationOf(app).Loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
 	return exitError
 }

@@ -6,6 +6,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/state"
+	"ballast/workflow"
 )
 
 func historyCommand() *cli.Command {
@@ -33,12 +34,12 @@ type historyDocument struct {
 }
 
 func runHistory(c *cli.Context) error {
-	ws, err := openWorkspace(c, pathArgument(c))
+	cluster, err := workflow.Open(c.Context, optionsOf(c, pathArgument(c)))
 	if err != nil {
 		return err
 	}
-	defer ws.Close()
-	past, err := ws.Journal.History(c.Context)
+	defer cluster.Close()
+	past, err := cluster.Journal.History(c.Context)
 	if err != nil {
 		return fail("Cannot read the journal", "%v", err)
 	}
@@ -47,10 +48,10 @@ func runHistory(c *cli.Context) error {
 			Format:    "ballast-history",
 			Version:   1,
 			Tool:      toolName(),
-			ClusterID: ws.Client.ClusterID(),
-			Journal:   ws.Journal.Name(),
+			ClusterID: cluster.Client.ClusterID(),
+			Journal:   cluster.Journal.Name(),
 			Runs:      state.NotNil(past),
 		})
 	}
-	return render.History(c.App.Writer, ws.Journal.Name(), past, textOptions(c))
+	return render.History(c.App.Writer, cluster.Journal.Name(), past, textOptions(c))
 }

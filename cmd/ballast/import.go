@@ -58,9 +58,7 @@ func runImport(c *cli.Context) error {
 	if o.Update && (given(c, "separator") || given(c, "internal")) {
 		return fail("-update cannot be used with -separator or -internal", "It adds no topics. Run import again without -update for that.")
 	}
-	ws := newWorkspace(c, dir)
-	defer ws.Close()
-	r, err := workflow.Import(c.Context, ws, o, func(path string) { fmt.Fprintln(c.App.Writer, phrase.Safe(path)) })
+	r, err := workflow.Import(c.Context, optionsOf(c, dir), o, func(path string) { fmt.Fprintln(c.App.Writer, phrase.Safe(path)) })
 	if err != nil {
 		return err
 	}
@@ -83,7 +81,7 @@ func runImport(c *cli.Context) error {
 	if r.Matches {
 		next = "has no changes"
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%s Next: `%s`, which %s.\n", done, ws.Suggest("plan"), next)
+	fmt.Fprintf(c.App.ErrWriter, "%s Next: `%s`, which %s.\n", done, invocationOf(c.App).Suggest("plan"), next)
 	return nil
 }
 

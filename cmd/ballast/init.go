@@ -25,9 +25,9 @@ func initCommand() *cli.Command {
 }
 
 func runInit(c *cli.Context) error {
-	ws := newWorkspace(c, pathArgument(c))
+	in := workflow.Invocation{Options: optionsOf(c, pathArgument(c)), Loaded: config.Empty()}
 	var block config.Cluster
-	if flags := ws.Options.Connect; flags.SpecifiesCluster() {
+	if flags := in.Options.Connect; flags.SpecifiesCluster() {
 		client, err := workflow.Dial(c.Context, flags, &config.Desired{})
 		if err != nil {
 			return err
@@ -40,6 +40,6 @@ func runInit(c *cli.Context) error {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer, phrase.Safe(file))
-	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", ws.Suggest("plan"))
+	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", in.Suggest("plan"))
 	return nil
 }

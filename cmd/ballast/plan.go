@@ -57,19 +57,16 @@ func runPlan(c *cli.Context) error {
 	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c), checkWhatIf(c)); err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	defer ws.Close()
-	ws.Options.WhatIf = c.Bool("what-if")
-	// A plan from a snapshot can be for an unreviewed pull request, so it must not read secrets.
-	ws.Options.Config.Offline = ws.Options.Snapshot != ""
+	o := optionsOf(c, pathArgument(c))
 	var planned workflow.Planned
 	if base := c.String("base"); base != "" {
-		planned = workflow.Review(c.Context, ws, base)
+		planned = workflow.Review(c.Context, o, base)
 	} else {
-		planned = workflow.Plan(c.Context, ws)
+		planned = workflow.Plan(c.Context, o)
 	}
+	in := invocationOf(c.App)
 	if c.String("explain") != "" {
-		return explain(c, ws.Loaded, planned)
+		return explain(c, in.Loaded, planned)
 	}
 	if planned.Snapshot != nil {
 		if err := files.Plan.Write(c.App.Writer, out, func(w io.Writer) error { return writePlan(w, planned.Plan) }); err != nil {
@@ -81,14 +78,14 @@ func runPlan(c *cli.Context) error {
 	}
 	if formatOf(c) != formatText {
 		// The plan goes to a file or a program, so the user sees its diagnostics on standard error.
-		printWithSource(c, ws.Loaded, planned.Plan.Diagnostics)
+		printWithSource(c, in.Loaded, planned.Plan.Diagnostics)
 	} else if planned.Plan.Errored {
 		// An empty line separates the summary from the errors.
 		fmt.Fprintln(c.App.ErrWriter)
-		printErrors(c, ws.Loaded, planned.Plan)
+		printErrors(c, in.Loaded, planned.Plan)
 	}
 	if out != "" && planned.Snapshot != nil {
-		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(ws, planned.Plan, out))
+		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(in, planned.Plan, out))
 	} else if out != "" {
 		fmt.Fprintf(c.App.ErrWriter, "\nNo plan was made, so %s was not written.\n", strconv.Quote(out))
 	}
@@ -129,7 +126,7 @@ func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnos
 }
 
 // nextAfterSaving says what to do with a saved plan.
-func nextAfterSaving(ws *workflow.Workspace, p *plans.Plan, file string) string {
+func nextAfterSaving(in workflow.Invocation, p *plans.Plan, file string) string {
 	switch {
 	case p.Errored && len(p.LeftOut) == 0:
 		return "It has errors and cannot be applied. To see it again: " + phrase.ShellLine("ballast", "show", file)
@@ -140,7 +137,7 @@ func nextAfterSaving(ws *workflow.Workspace, p *plans.Plan, file string) string 
 	case len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return "It deletes records, which apply refuses until the block of the default sets allow_data_loss = true."
 	}
-	return "To apply exactly this plan: " + ws.SuggestApplyOf(file)
+	return "To apply exactly this plan: " + in.SuggestApplyOf(file)
 }
 
 // checkWhatIf refuses to save a plan for brokers that do not exist.
@@ -177,7 +174,7 @@ func explain(c *cli.Context, loaded *config.Loaded, planned workflow.Planned) er
 	if err != nil {
 		return fail("Invalid -explain", "%v", err)
 	}
-	e, err := workflow.Explain(loaded.Desired, planned, topic, partition)
+	e, err := planned.Explain(topic, partition)
 	if err != nil {
 		printErrors(c, loaded, planned.Plan)
 		return fail("Cannot explain this partition", "%v", err)

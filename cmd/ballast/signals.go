@@ -23,21 +23,25 @@ import (
 // Ctrl-C also ends tee, and the run must still be able to clean up.
 var brokenPipes = make(chan os.Signal, 1)
 
-// runInterruptibly calls the given function, which runs a command of package apply, and shows its events. The
-// first signal closes Env.Stop, so that the run starts nothing new. The second signal cancels the function's
-// context.
-func runInterruptibly[T any](
-	c *cli.Context, ws *workflow.Workspace, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
-) (result T, err error) {
+// runOn runs a command of package apply on a cluster, and shows its events.
+func runOn[T any](
+	c *cli.Context, cluster *workflow.Cluster, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+) (T, error) {
 	events := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
-		Cluster:     ws.Client,
-		Journal:     ws.Journal,
+		Cluster:     cluster.Client,
+		Journal:     cluster.Journal,
 		Stop:        c.Done(),
 		Events:      events.Event,
 		Holder:      workflow.Holder(c.Command.Name),
 		LockTimeout: c.Duration("lock-timeout"),
 	}
+	return runInterruptibly(c, events, func(ctx context.Context) (T, error) { return do(ctx, env) })
+}
+
+// runInterruptibly calls a function that changes a cluster. The first signal ends c.Context, which closes
+// Env.Stop, so that the run starts nothing new. The second signal cancels the function's context.
+func runInterruptibly[T any](c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error)) (result T, err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))
 	defer cancel()
 	signals := make(chan os.Signal, 2)
@@ -57,7 +61,7 @@ func runInterruptibly[T any](
 			}
 		}
 	}()
-	result, err = do(ctx, env)
+	result, err = do(ctx)
 	switch {
 	case errors.As(err, new(*journal.DamagedError)):
 		err = fail("Cannot read the journal", "%v", err)

@@ -10,6 +10,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow"
 	"ballast/workflow/files"
 )
 
@@ -35,16 +36,9 @@ func runSnapshot(c *cli.Context) error {
 	if err := files.Snapshot.Check(out); err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	ws.NeedOnly()
-	defer ws.Close()
-	snap, err := ws.TakeSnapshot(c.Context)
+	snap, err := workflow.Snapshot(c.Context, optionsOf(c, pathArgument(c)))
 	if err != nil {
 		return err
-	}
-	ws.WarnOfUnread(snap)
-	if err := ws.AddLastApplied(c.Context, snap); err != nil {
-		fmt.Fprintf(c.App.ErrWriter, "Warning: could not read the last applied commit: %s\n", layout.OneLine(err.Error()))
 	}
 	if err := files.Snapshot.Write(c.App.Writer, out, func(w io.Writer) error {
 		return state.Encode(layout.Visible(w), snap)

@@ -57,20 +57,16 @@ func runStatus(c *cli.Context) error {
 	if err := checkSource(c); err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	ws.NeedOnly()
-	defer ws.Close()
-	if c.String("snapshot") != "" {
-		return savedStatus(c, ws)
+	o := optionsOf(c, pathArgument(c))
+	if o.Snapshot != "" {
+		return savedStatus(c, o)
 	}
-	traffic, err := ws.TrafficMeter(true)
+	cluster, err := workflow.Open(c.Context, o)
 	if err != nil {
 		return err
 	}
-	if err := ws.Open(c.Context); err != nil {
-		return err
-	}
-	from := status.Source{Cluster: workflow.MeasuredCluster{Client: ws.Client, Traffic: traffic}, Journal: ws.Journal, Config: ws.Declarations()}
+	defer cluster.Close()
+	from := cluster.StatusSource()
 	if c.Bool("watch") {
 		return watchStatus(c, from)
 	}
@@ -91,15 +87,15 @@ func runStatus(c *cli.Context) error {
 }
 
 // savedStatus prints the status of the file of -snapshot.
-func savedStatus(c *cli.Context, ws *workflow.Workspace) error {
+func savedStatus(c *cli.Context, o workflow.Options) error {
 	if c.Bool("watch") {
 		return fail("-watch and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
-	snap, err := ws.ReadWithUsers(c.Context)
+	r, err := workflow.SavedStatus(c.Context, o)
 	if err != nil {
 		return err
 	}
-	return printStatus(c, status.OfSnapshot(snap, ws.Declarations()))
+	return printStatus(c, r)
 }
 
 // watchStatus prints reports until it is interrupted. It continues if the cluster

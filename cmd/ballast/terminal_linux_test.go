@@ -20,6 +20,7 @@ import (
 	"ballast/config"
 	"ballast/state"
 	"ballast/state/sandbox"
+	"ballast/workflow"
 )
 
 // pty opens a pseudo-terminal of 80 columns. The program gets theirs, and the test reads its output from
@@ -244,7 +245,7 @@ func TestCancelAsksAboutMovesBetweenLogDirs(t *testing.T) {
 func TestCommandsInTheOutputGetTheDirectoryOfTheWorkspace(t *testing.T) {
 	c := cli.NewContext(newApp(), flag.NewFlagSet("plan", flag.ContinueOnError), nil)
 	c.App.Metadata = map[string]any{}
-	newWorkspace(c, "prod").Loaded = &config.Loaded{Desired: &config.Desired{}}
+	view{c}.Loaded(workflow.Invocation{Options: optionsOf(c, "prod"), Loaded: config.Empty()})
 	if got := textOptions(c).Complete("ballast cancel"); got != "ballast cancel prod" {
 		t.Errorf("got %q", got)
 	}

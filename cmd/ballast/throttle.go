@@ -39,20 +39,20 @@ func runThrottle(c *cli.Context) error {
 	if c.NArg() == 2 {
 		dir = c.Args().Get(1)
 	}
-	ws, err := openWorkspace(c, dir)
+	cluster, err := workflow.Open(c.Context, optionsOf(c, dir))
 	if err != nil {
 		return err
 	}
-	defer ws.Close()
-	return clearThrottles(c, ws)
+	defer cluster.Close()
+	return clearThrottles(c, cluster)
 }
 
 // clearThrottles removes the throttles that the user chooses.
-func clearThrottles(c *cli.Context, ws *workflow.Workspace) error {
+func clearThrottles(c *cli.Context, cluster *workflow.Cluster) error {
 	o := eventOptions(c)
 	// In a text log, the events would only repeat the result.
 	o.Quiet = o.Quiet || !o.JSON
-	removed, err := runInterruptibly(c, ws, o, func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
+	removed, err := runOn(c, cluster, o, func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
 		return apply.ClearThrottles(ctx, env, func(t temporary.Throttle) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil

@@ -9,6 +9,7 @@ import (
 	"ballast/cmd/ballast/internal/render"
 	"ballast/internal/phrase"
 	"ballast/state"
+	"ballast/workflow"
 	"ballast/workflow/report/topics"
 )
 
@@ -49,14 +50,7 @@ func runTopics(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	ws := newWorkspace(c, pathArgument(c))
-	defer ws.Close()
-	snap, err := ws.ReadWithUsers(c.Context)
-	if err != nil {
-		return err
-	}
-	ws.WarnOfUnread(snap)
-	r, err := topics.Make(ws.Loaded.Desired, snap, topics.Options{
+	r, err := workflow.Topics(c.Context, optionsOf(c, pathArgument(c)), topics.Options{
 		Tool:    toolName(),
 		Globs:   c.StringSlice("topic"),
 		Team:    c.String("team"),

@@ -101,7 +101,7 @@ func TestAWorkspaceSamplesTrafficAtTheDefaultInterval(t *testing.T) {
 	defer func(old time.Duration) { sampleInterval = old }(sampleInterval)
 	sampleInterval = time.Minute
 	c := cli.NewContext(&cli.App{Metadata: map[string]any{}}, flag.NewFlagSet("plan", flag.ContinueOnError), nil)
-	if got := newWorkspace(c, t.TempDir()).Options.SampleInterval; got != time.Minute {
+	if got := optionsOf(c, t.TempDir()).SampleInterval; got != time.Minute {
 		t.Errorf("the interval is %s", got)
 	}
 }

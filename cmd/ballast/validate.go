@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/internal/phrase"
+	"ballast/workflow"
 )
 
 func validateCommand() *cli.Command {
@@ -24,7 +25,7 @@ func validateCommand() *cli.Command {
 }
 
 func runValidate(c *cli.Context) error {
-	declared, err := newWorkspace(c, pathArgument(c)).Validate()
+	declared, err := workflow.Validate(optionsOf(c, pathArgument(c)))
 	if err != nil {
 		return err
 	}

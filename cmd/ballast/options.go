@@ -19,9 +19,9 @@ import (
 
 // This file turns flags into the options of package workflow, and shows the messages of that package.
 
-// workspaceKey is the key under which cli.App.Metadata has the command's workspace. Errors and suggested
-// commands need it.
-const workspaceKey = "workspace"
+// invocationKey is the key under which cli.App.Metadata has the command's workflow.Invocation. Errors and
+// suggested commands need it.
+const invocationKey = "invocation"
 
 // dialKey is the key under which tests put a dial function into cli.App.Metadata, to use an in-memory network.
 const dialKey = "dial"
@@ -33,9 +33,10 @@ const sampleIntervalKey = "sample interval"
 // sampleInterval is the default of workflow.Options.SampleInterval. Tests that use the real clock set it to 0.
 var sampleInterval = time.Second
 
-// newWorkspace returns the workspace of the configuration in a directory. Nothing is loaded yet.
-func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
-	ws := &workflow.Workspace{View: view{c}, Options: workflow.Options{
+// optionsOf returns the options for the configuration in a directory.
+func optionsOf(c *cli.Context, dir string) workflow.Options {
+	o := workflow.Options{
+		View: view{c},
 		Tool: toolName(),
 		Dir:  dir,
 		Config: config.Options{
@@ -52,42 +53,38 @@ func newWorkspace(c *cli.Context, dir string) *workflow.Workspace {
 		Traffic:        c.String("traffic"),
 		SampleInterval: sampleInterval,
 		Targets:        targets(c),
+		WhatIf:         c.Bool("what-if"),
 		Throttle:       throttleOf(c),
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
-	}}
-	ws.Options.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
-	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
-		ws.Options.SampleInterval = interval
 	}
-	c.App.Metadata[workspaceKey] = ws
-	return ws
+	o.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
+	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
+		o.SampleInterval = interval
+	}
+	return o
 }
 
-// openWorkspace opens the cluster and the journal of the configuration in dir. It reads only the cluster and
-// journal blocks, and blocks of the given kinds.
-func openWorkspace(c *cli.Context, dir string, kinds ...string) (*workflow.Workspace, error) {
-	ws := newWorkspace(c, dir)
-	ws.NeedOnly(kinds...)
-	if err := ws.Open(c.Context); err != nil {
-		ws.Close()
-		return nil, err
+// invocationOf returns the options and the configuration that the command has loaded. Before that, they are
+// empty.
+func invocationOf(app *cli.App) workflow.Invocation {
+	if in, ok := app.Metadata[invocationKey].(workflow.Invocation); ok {
+		return in
 	}
-	return ws, nil
+	return workflow.Invocation{Options: workflow.Options{Dir: "."}, Loaded: config.Empty()}
 }
 
 // commandCompleter returns the function that adds this run's flags and directory to a suggested command.
 func commandCompleter(app *cli.App) func(command string) string {
 	return func(command string) string {
-		if ws, ok := app.Metadata[workspaceKey].(*workflow.Workspace); ok {
-			return ws.CompleteCommand(command)
-		}
-		return command
+		return invocationOf(app).CompleteCommand(command)
 	}
 }
 
 // view implements workflow.View by writing to standard error.
 type view struct{ c *cli.Context }
+
+func (v view) Loaded(in workflow.Invocation) { v.c.App.Metadata[invocationKey] = in }
 
 func (v view) Notice(text string) { fmt.Fprintln(v.c.App.ErrWriter, text) }
 

@@ -1,0 +1,142 @@
+package workflow
+
+import (
+	"context"
+	"time"
+
+	"ballast/apply"
+	"ballast/apply/event"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/state/sandbox"
+	"ballast/workflow/merge"
+)
+
+// ApplyRequest says which plan Apply carries out, and within which limits. Set at most one of PlanFile, Resume
+// and Changed. Without them, Apply makes a new plan, which needs AutoApprove or Confirm.
+type ApplyRequest struct {
+	// PlanFile is the name of a saved plan.
+	PlanFile string
+	// Resume continues the unfinished plan in the journal.
+	Resume bool
+	// Changed applies what git shows as changed since the last applied commit.
+	Changed bool
+	// Since replaces the last applied commit for Changed, unless it is "".
+	Since string
+
+	// AutoApprove applies a new plan without calling Confirm.
+	AutoApprove bool
+	// Confirm asks a person about a new plan that changes a live cluster. An error declines the plan.
+	Confirm func(question string) error
+	// ExpectDigest is the digest that the plan must have. If it is "", any plan is accepted.
+	ExpectDigest string
+
+	// Commit is recorded in the history. It defaults to the commit that is checked out in Options.Dir.
+	Commit string
+	// LockTimeout is how long to wait if another run holds the lock.
+	LockTimeout time.Duration
+	// MaxDuration is the time after which the run stops, including the wait for the lock. 0 means no limit.
+	MaxDuration time.Duration
+
+	// Speed is how many times faster than real time a rehearsal (Options.Sandbox) runs. 0 means as fast as
+	// possible.
+	Speed float64
+	// Link is the network bandwidth of each broker in a rehearsal, in bytes per second. If it is 0, the
+	// rehearsal chooses a bandwidth that does not slow the plan down.
+	Link int64
+
+	// Show gets a new or merged plan before it is checked, with the notes of a merge. An error refuses the
+	// plan. Show can be nil.
+	Show func(Planned, merge.Notes) error
+	// Events receives the progress of the run. It can be nil.
+	Events func(event.Event)
+
+	// Execute and StartCluster default to apply.Run and sandbox.Start. A caller can wrap those, for example
+	// to handle signals during the run.
+	Execute      func(context.Context, apply.Options) (apply.Result, error)
+	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)
+}
+
+// withDefaults fills in the functions that the caller has left out.
+func (q ApplyRequest) withDefaults() ApplyRequest {
+	if q.Confirm == nil {
+		q.Confirm = func(string) error {
+			return diag.Fail("The plan is not approved", "Nothing was written. Set AutoApprove or Confirm.")
+		}
+	}
+	if q.Show == nil {
+		q.Show = func(Planned, merge.Notes) error { return nil }
+	}
+	if q.Execute == nil {
+		q.Execute = apply.Run
+	}
+	if q.StartCluster == nil {
+		q.StartCluster = sandbox.Start
+	}
+	return q
+}
+
+// check refuses settings that contradict each other. Its errors name the flags of `ballast apply`.
+func (q ApplyRequest) check(o Options) error {
+	rehearses, hasTargets, hasFile := o.Sandbox != "", len(o.Targets) > 0, q.PlanFile != ""
+	switch {
+	case o.Snapshot != "":
+		return diag.Fail("A snapshot file cannot be changed", "To rehearse on it, use -sandbox.")
+	case o.WhatIf:
+		return diag.Fail("A plan with -what-if cannot be applied", "Start the new brokers first.")
+	case q.Speed != 0 && !rehearses:
+		return diag.Fail("-speed needs -sandbox", "Leave it out for a live cluster.")
+	case q.Link != 0 && !rehearses:
+		return diag.Fail("-link needs -sandbox", "Leave it out for a live cluster.")
+	case q.Resume && rehearses:
+		return diag.Fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
+	case q.Resume && hasTargets:
+		return diag.Fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
+	case q.Resume && hasFile:
+		return diag.Fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
+	case hasFile && hasTargets:
+		return diag.Fail("-target cannot be used with a PLAN_FILE",
+			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", phrase.ShellWord(q.PlanFile))
+	case q.Changed:
+		return q.checkChanged(o)
+	case q.Since != "":
+		return diag.Fail("-since needs -changed", "To apply what has changed since that commit, add -changed.")
+	}
+	return nil
+}
+
+// checkChanged refuses settings that would make a merge apply anything other than the changes in git.
+func (q ApplyRequest) checkChanged(o Options) error {
+	refuse := func(flag, why string) error {
+		return diag.Fail("-changed and -"+flag+" cannot be used together", "%s", why)
+	}
+	switch {
+	case q.PlanFile != "":
+		return diag.Fail("-changed cannot be used with a PLAN_FILE", "It plans from git. Give it the DIR of the configuration.")
+	case q.Resume:
+		return refuse("resume", "-changed continues its own work.")
+	case len(o.Targets) > 0:
+		return refuse("target", "-changed applies all that was merged.")
+	case q.Commit != "":
+		return refuse("commit", "-changed applies the commit that is checked out.")
+	case o.Sandbox != "":
+		return refuse("sandbox", "To rehearse a merge, save its review with plan -base -out FILE, and apply that file with -sandbox.")
+	}
+	return nil
+}
+
+// repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
+func (q ApplyRequest) repairFlags() (flags []string) {
+	if q.ExpectDigest != "" {
+		flags = append(flags, "-expect-digest", q.ExpectDigest)
+	}
+	if q.MaxDuration > 0 {
+		flags = append(flags, "-max-duration", q.MaxDuration.String())
+	}
+	// Confirmation is skipped only if the suggested command does the same as this one.
+	plansTheSame := q.PlanFile == "" && !q.Resume && !q.Changed
+	if plansTheSame && q.AutoApprove {
+		flags = append(flags, "-auto-approve")
+	}
+	return flags
+}

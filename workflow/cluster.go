@@ -1,0 +1,72 @@
+package workflow
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state/kafka"
+	"ballast/workflow/merge"
+	"ballast/workflow/report/status"
+)
+
+// Cluster is a connected cluster with its journal. It is for commands that need no plan, such as cancel.
+type Cluster struct {
+	// Config has only the blocks that Open has loaded.
+	Config *config.Desired
+	Client *kafka.Client
+	// Journal is not locked yet.
+	Journal *journal.Journal
+
+	ws      *workspace
+	traffic *trafficMeter
+}
+
+// Open connects to a cluster and opens its journal. It loads the cluster and journal blocks, and the blocks of
+// the given kinds, such as "apply". It fails if those have errors, or if the cluster cannot be reached. The
+// caller must close the result.
+func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
+	ws := newWorkspace(o)
+	ws.NeedOnly(kinds...)
+	traffic, err := ws.trafficMeter(true)
+	if err != nil {
+		return nil, err
+	}
+	if err := ws.Open(ctx); err != nil {
+		ws.Close()
+		return nil, err
+	}
+	return &Cluster{Config: ws.Loaded.Desired, Client: ws.Client, Journal: ws.Journal, ws: ws, traffic: traffic}, nil
+}
+
+// Close releases the lock, if it is held, and closes the connections.
+func (c *Cluster) Close() { c.ws.Close() }
+
+// String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
+func (c *Cluster) String() string { return c.ws.DescribeCluster() }
+
+// StatusSource returns what status.Read needs to report on the cluster.
+func (c *Cluster) StatusSource() status.Source {
+	return status.Source{Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic}, Journal: c.Journal, Config: c.ws.Declarations()}
+}
+
+// DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns
+// them. No later merge starts them again. The caller must hold the journal's lock.
+func (c *Cluster) DropCancelledChanges(ctx context.Context) (dropped []plans.Key, err error) {
+	recorded, err := c.Journal.Read(ctx)
+	cursors := recorded.Cursors()
+	for _, name := range slices.Sorted(maps.Keys(cursors)) {
+		cursor, keys := merge.Cancelled(cursors[name])
+		if len(keys) == 0 {
+			continue
+		}
+		if err := c.ws.saveCursor(ctx, name, cursor); err != nil {
+			return dropped, err
+		}
+		dropped = append(dropped, keys...)
+	}
+	return dropped, err
+}

@@ -1,0 +1,82 @@
+package workflow
+
+import (
+	"context"
+	"time"
+
+	"ballast/apply"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/plans"
+)
+
+// Options says where a command finds its configuration, its cluster and its journal. Only Dir is
+// required.
+type Options struct {
+	// Tool is the program's name and version, such as "ballast 0.1.0".
+	Tool string
+	// Dir is the directory of the configuration.
+	Dir string
+	// Config chooses the cluster block, and gives variables their values.
+	Config config.Options
+	// Connect replaces the connection settings of the cluster block.
+	Connect ConnectFlags
+	// LocalJournal is a directory whose journal replaces the configured one, or "".
+	LocalJournal string
+
+	// Snapshot is a snapshot file to read instead of the cluster, or "".
+	Snapshot string
+	// MaxSnapshotAge is the age above which that file is refused. 0 allows any age.
+	MaxSnapshotAge time.Duration
+	// Sandbox is the snapshot file that a rehearsal starts from, or "". Only Apply accepts it.
+	Sandbox string
+	// Traffic is DayTraffic, NoTraffic, a duration, or "" for the command's default.
+	Traffic string
+	// SampleInterval is the time between two readings of a log whose timestamps do not show its rate.
+	SampleInterval time.Duration
+
+	// Targets has globs of the addresses to plan. If it is empty, everything is planned.
+	Targets []string
+	// Throttle replaces the configured throttle, unless it is nil.
+	Throttle *config.Throttle
+	// ThrottleFlag is Throttle as the user typed it, for suggested commands.
+	ThrottleFlag string
+	// WhatIf treats declared brokers that do not exist as new and empty.
+	WhatIf bool
+
+	// View shows warnings while the command works. If it is nil, they are dropped.
+	View View
+	// HasFlag reports whether a command has a flag, so that a suggested command gets only valid flags. If it
+	// is nil, every command is assumed to have every flag.
+	HasFlag func(command, flag string) bool
+}
+
+// View shows messages while a command is working. The caller shows the final result and any returned error.
+type View interface {
+	// Loaded is called whenever the configuration has been read. A view needs the configuration to show source
+	// lines, to hide secrets and to suggest commands.
+	Loaded(Invocation)
+	// Notice shows a warning or a remark.
+	Notice(text string)
+	// Diagnostics shows errors and warnings with their source lines.
+	Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
+	// GroupedDiagnostics is like Diagnostics, but merges entries that are the same for many topics.
+	GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
+	// Resuming shows the plan that a run continues.
+	Resuming(p *plans.Plan)
+	// Wait waits for a length of time and shows the reason. It returns the error of ctx if ctx ends first.
+	Wait(ctx context.Context, why string, length time.Duration) error
+}
+
+// silentView is a View that shows nothing.
+type silentView struct{}
+
+func (silentView) Loaded(Invocation)                                    {}
+func (silentView) Notice(string)                                        {}
+func (silentView) Diagnostics(*config.Loaded, []diag.Diagnostic)        {}
+func (silentView) GroupedDiagnostics(*config.Loaded, []diag.Diagnostic) {}
+func (silentView) Resuming(*plans.Plan)                                 {}
+
+func (silentView) Wait(ctx context.Context, _ string, length time.Duration) error {
+	return apply.WallClock{}.Sleep(ctx, length)
+}

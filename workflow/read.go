@@ -1,0 +1,68 @@
+package workflow
+
+import (
+	"context"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/state"
+	"ballast/workflow/report/status"
+	"ballast/workflow/report/topics"
+)
+
+// This file has the commands that only read a cluster or a snapshot file, and make no plan.
+
+// Snapshot reads the live cluster with its ACLs, offsets, traffic and last applied commits. It fails if the
+// cluster block has errors, or if the cluster cannot be reached. Parts that cannot be read are listed in the
+// snapshot.
+func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	ws.NeedOnly()
+	snap, err := ws.TakeSnapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ws.WarnOfUnread(snap)
+	if err := ws.AddLastApplied(ctx, snap); err != nil {
+		reason := strings.Join(strings.Fields(err.Error()), " ")
+		ws.Options.View.Notice("Warning: could not read the last applied commit: " + phrase.Safe(reason))
+	}
+	return snap, nil
+}
+
+// ReadState returns the configuration, and the brokers and topics of the snapshot file or the live cluster. It
+// fails if one of them cannot be read. The configuration is optional if the options name the source.
+func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	snap, err := ws.ReadState(ctx)
+	return ws.Loaded, snap, err
+}
+
+// Topics returns the report of `ballast topics`. It fails if the configuration or the cluster cannot be read,
+// or if the filter names something that does not exist.
+func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Report, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	snap, err := ws.ReadWithUsers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ws.WarnOfUnread(snap)
+	return topics.Make(ws.Loaded.Desired, snap, filter)
+}
+
+// SavedStatus returns the report of `ballast status` for the file of Options.Snapshot. It fails if that file
+// cannot be read. For a live cluster, see Cluster.StatusSource.
+func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	ws.NeedOnly()
+	snap, err := ws.ReadWithUsers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return status.OfSnapshot(snap, ws.Declarations()), nil
+}
