@@ -205,7 +205,26 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 			out.BottleneckBroker = &b.ID
 		}
 	}
+	out.CrossRackBytes = crossRackBytes(p.Brokers, sim)
+	if out.Seconds > 0 {
+		out.LimitedBy = bindingLimit(p, sim)
+	}
 	return out
+}
+
+// crossRackBytes returns the size of the copies whose sender and receiver are in different racks.
+func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
+	for _, m := range sim.moves {
+		if m.Bytes <= 0 || m.Source == schedule.None || table[m.Source].Rack == "" {
+			continue
+		}
+		for _, to := range m.To {
+			if rack := table[to].Rack; rack != "" && rack != table[m.Source].Rack {
+				bytes += m.Bytes
+			}
+		}
+	}
+	return bytes
 }
 
 // slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It
@@ -273,6 +292,9 @@ func estimateLogDirMoves(c *clusterModel, p *plans.Plan) {
 		longest = max(longest, seconds[m.Broker])
 		p.Estimate.Bytes += *m.Bytes
 		p.Estimate.WriteRate += writeRate
+	}
+	if longest > float64(p.Estimate.Seconds) {
+		p.Estimate.LimitedBy = rateLimit(p.Apply)
 	}
 	p.Estimate.Seconds += int64(math.Ceil(longest))
 }

@@ -197,7 +197,29 @@ type Estimate struct {
 	WriteRate int64 `json:"write_bytes_per_second,omitempty"`
 	// UnknownSizes counts the copied partitions whose size is unknown.
 	UnknownSizes int `json:"unknown_sizes,omitempty"`
+	// LimitedBy is what decides most of Seconds. It is "" if the plan takes no time.
+	LimitedBy Limit `json:"limited_by,omitempty"`
+	// CrossRackBytes is the part of Bytes whose sender and receiver are known to be in different racks.
+	CrossRackBytes int64 `json:"cross_rack_bytes,omitempty"`
 }
+
+// Limit is what keeps a plan from finishing sooner. If a setting of the apply block lifts it, it has that
+// setting's name.
+type Limit string
+
+const (
+	LimitThrottle        Limit = "throttle"
+	LimitElections       Limit = "elections"
+	LimitMovesPerBroker  Limit = "max_moves_per_broker"
+	LimitBatchPartitions Limit = "max_batch_partitions"
+	LimitBatchBytes      Limit = "max_batch_bytes"
+	// LimitLink is the speed of brokers without a throttle.
+	LimitLink Limit = "link"
+	// LimitExistingThrottle is a throttle on the cluster that apply does not replace.
+	LimitExistingThrottle Limit = "existing_throttle"
+	// LimitController is the time that Kafka needs for each move, even without data.
+	LimitController Limit = "controller"
+)
 
 // Assumptions is the state of the cluster that the plan relies on, but that its changes do not
 // show. Stale compares it with the live cluster.

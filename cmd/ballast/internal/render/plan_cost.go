@@ -32,7 +32,7 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 		add("Steps", stepsWords(p.Steps))
 	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
-		add("Copies", copiesWords(p))
+		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
 	}
 	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
 		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m))
@@ -44,8 +44,11 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 	if p.Balance != nil && len(p.Balance.Measures) > 0 {
 		add("Balance", balanceWords(p.Balance))
 	}
-	if e := p.Estimate; e.Bytes > 0 || e.UnknownSizes > 0 {
+	if e := p.Estimate; e.Bytes > 0 || e.UnknownSizes > 0 || e.Seconds >= longPlanSeconds {
 		add("Time", timeWords(e, p.Apply))
+	}
+	if e := p.Estimate; e.Seconds >= longPlanSeconds && e.LimitedBy != "" {
+		add("Limit", limitWords(e.LimitedBy, p.Apply))
 	}
 	if p.Takeover != nil && (movesSomething(p) || reorderings(p) > 0) {
 		if words := failoverWords(p.Takeover); words != "" {
@@ -138,6 +141,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
+	case e.Bytes == 0:
 	case a.BytesPerSecond > 0:
 		s += " at " + PerSecond(a.BytesPerSecond) + " per broker"
 	default:
@@ -153,6 +157,42 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", Seconds(e.RestoredSeconds))
 	}
 	return s
+}
+
+// longPlanSeconds is the duration from which a plan says what limits it.
+const longPlanSeconds = 60
+
+// limitWords says what keeps a plan from finishing sooner, and how to lift that limit.
+func limitWords(limit plans.Limit, a config.Apply) string {
+	var what string
+	switch limit {
+	case plans.LimitLink:
+		return "the link and the disks of the busiest broker. No setting lifts it"
+	case plans.LimitController:
+		return "the number of moves, since Kafka needs time for each. No setting lifts it"
+	case plans.LimitExistingThrottle:
+		return "a throttle that is already set on the brokers. `" + phrase.StatusCommand + "` shows it"
+	case plans.LimitThrottle:
+		what = "the busiest broker's link"
+	case plans.LimitElections:
+		what = fmt.Sprintf("the pace of elections, %d every %s", a.Elections.Count, phrase.Round(a.Elections.Every.Duration()))
+	case plans.LimitMovesPerBroker:
+		what = phrase.Count(a.MaxMovesPerBroker, "move") + " at a time per broker"
+	case plans.LimitBatchPartitions:
+		what = phrase.Count(a.MaxBatchPartitions, "move") + " at a time"
+	case plans.LimitBatchBytes:
+		what = "moves of " + phrase.Bytes(a.MaxBatchBytes) + " at a time per broker"
+	}
+	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(string(limit)))
+}
+
+// crossRackWords returns a suffix with the bytes that cross racks. Clouds bill them by the gigabyte, so it
+// returns "" for less.
+func crossRackWords(e plans.Estimate) string {
+	if e.CrossRackBytes < 1e9 {
+		return ""
+	}
+	return "; " + phrase.Bytes(e.CrossRackBytes) + " cross racks"
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it

@@ -1,0 +1,75 @@
+package planner
+
+import (
+	"cmp"
+	"math"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+)
+
+// worthLifting is the factor by which a limit on concurrent moves must prolong a plan to count as binding.
+const worthLifting = 1.5
+
+// bindingLimit returns what decides most of the time of a plan's moves. Call addTransfers first.
+func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
+	limit, seconds := slowestLink(p, sim)
+	if elections := electionSeconds(p); elections > seconds {
+		limit, seconds = plans.LimitElections, elections
+	}
+	if overhead := float64(len(sim.moves)) / movesPerSecond; overhead > max(seconds, 1) {
+		limit, seconds = plans.LimitController, overhead
+	}
+	if sim.Seconds < worthLifting*seconds {
+		return limit
+	}
+	return cmp.Or(concurrencyLimit(plans.LimitsOf(p.Apply), sim), limit)
+}
+
+// slowestLink returns the longest time that a broker needs to send or receive its copies, and what sets its rate.
+func slowestLink(p *plans.Plan, sim *simulation) (limit plans.Limit, seconds float64) {
+	limit = rateLimit(p.Apply)
+	consider := func(l plans.Limit, bytes, throttle int64) {
+		if needed := schedule.CopySeconds(bytes, throttle, 0); needed > seconds {
+			limit, seconds = l, needed
+		}
+	}
+	for i, existing := range sim.brokers {
+		b := &p.Brokers[i]
+		consider(rateLimit(p.Apply), max(b.BytesIn, b.BytesOut), p.Apply.BytesPerSecond)
+		if existing.In > 0 {
+			consider(plans.LimitExistingThrottle, b.BytesIn, existing.In)
+		}
+		if existing.Out > 0 {
+			consider(plans.LimitExistingThrottle, b.BytesOut, existing.Out)
+		}
+	}
+	return limit, seconds
+}
+
+// rateLimit returns what sets the rate of apply's copies.
+func rateLimit(a config.Apply) plans.Limit {
+	if a.BytesPerSecond > 0 {
+		return plans.LimitThrottle
+	}
+	return plans.LimitLink
+}
+
+// concurrencyLimit lifts the limits on concurrent moves one after another, and returns the one that makes the
+// simulation much shorter. It returns "" if none does.
+func concurrencyLimit(l schedule.Limits, sim *simulation) plans.Limit {
+	moves := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
+	isMuchShorter := func() bool { return worthLifting*schedule.Simulate(moves, l, sim.brokers).Seconds < sim.Seconds }
+	if l.Partitions = math.MaxInt; isMuchShorter() {
+		return plans.LimitBatchPartitions
+	}
+	if l.PerBroker *= 4; isMuchShorter() {
+		return plans.LimitMovesPerBroker
+	}
+	if l.Bytes = math.MaxInt64; isMuchShorter() {
+		return plans.LimitBatchBytes
+	}
+	return ""
+}
