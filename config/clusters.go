@@ -39,11 +39,16 @@ func (d *Desired) IsOtherCluster(name string) bool {
 func (l *loader) chooseCluster() bool {
 	blocks := l.uniqueBlocks("cluster")
 	l.clusters = lists.Map(blocks, func(b *hcl.Block) string { return b.Labels[0] })
-	name, later := l.options.Cluster, l.options.EarlierThan
-	if later != nil {
-		name = later.Cluster.Name
+	l.identities = l.readIdentities(blocks)
+	name := l.options.Cluster
+	if later := l.options.EarlierThan; later != nil {
+		earlier, exists := later.Identities.Match(later.Identity(), l.identities)
+		if !exists {
+			return false
+		}
+		name = earlier.Label
 	}
-	needsNoName := len(blocks) <= 1 && (name == "" || (later != nil && len(later.Clusters) <= 1))
+	needsNoName := len(blocks) <= 1 && name == ""
 	switch i := slices.Index(l.clusters, name); {
 	case needsNoName && len(blocks) == 0:
 		return true
@@ -55,7 +60,7 @@ func (l *loader) chooseCluster() bool {
 		return false
 	case i >= 0:
 		l.cluster = blocks[i]
-	case later != nil || l.isIncomplete:
+	case l.isIncomplete:
 		return false
 	case name == "":
 		flags := lists.Map(l.clusters, func(name string) string { return "-cluster " + phrase.ShellWord(name) })

@@ -179,7 +179,7 @@ func (p *Pattern) matchesUndeclared(topic string) bool {
 func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	matches := slices.DeleteFunc(d.patternsOf(topic), func(p *Pattern) bool { return !p.matchesUndeclared(topic) })
 	placesAll := d.Unmanaged.Replicas == UnmanagedPlace
-	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) || d.Neighbors.Topics[topic] {
+	if (len(matches) == 0 && !placesAll) || wildcard.MatchAny(d.Unmanaged.Exclude, topic) {
 		return nil, nil
 	}
 	below := Topic{Replicas: Replicas{RackSpread: SpreadKeep}}

@@ -22,10 +22,8 @@ type Desired struct {
 	Cluster Cluster
 	// Clusters has the labels of all cluster blocks, in the order of Files.
 	Clusters []string `json:"-"`
-	// ClusterIDs maps the label of each cluster to its cluster_id. It is set only if there are several
-	// clusters. An id that depends on the environment is "".
-	ClusterIDs map[string]string `json:"-"`
-	Neighbors  Neighbors         `json:"-"`
+	// Identities has their labels and ids. Without a cluster block, it has the zero Identity.
+	Identities Identities `json:"-"`
 
 	Apply   Apply
 	Journal Journal
@@ -86,10 +84,10 @@ func (d *Desired) Declares(name string) bool {
 	return d.Topic(name) != nil || slices.Contains(d.Broken, name) || isJournal || isAbsent
 }
 
-// Expects reports whether a live topic needs no declaration. That is true for Kafka's own topics, for those
-// that Neighbors declare, and for those that match unmanaged.expected.
+// Expects reports whether a live topic needs no declaration. That is true for Kafka's own topics, and for
+// those that match unmanaged.expected.
 func (d *Desired) Expects(t *state.Topic) bool {
-	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || d.Neighbors.Topics[t.Name] || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
+	return t.Internal || specialtopics.IsKafkasOwn(t.Name) || wildcard.MatchAny(d.Unmanaged.Expected, t.Name)
 }
 
 // IsFromDefaults reports whether a topic inherits an attribute, such as "config.retention.ms", from a defaults

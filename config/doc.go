@@ -10,8 +10,8 @@
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.
 //
-// clusters.go chooses one of several clusters. shared_cluster.go compares cluster blocks that name the same
-// Kafka cluster. instances.go evaluates name and for_each. team_folders.go reads the folders of teams, and
+// clusters.go chooses one of several clusters. identity.go matches the cluster blocks of two commits by
+// their ids. instances.go evaluates name and for_each. team_folders.go reads the folders of teams, and
 // defaults.go reads the defaults blocks. topic_checks.go reports settings that contradict each other. read.go
 // and convert.go have the tools with which every block is read.
 //

@@ -26,8 +26,8 @@ type Options struct {
 	Cluster string
 	// EarlierThan is set if the files are an earlier version of a configuration, and points to the
 	// later version. The field Cluster is then ignored. The files are evaluated for the same
-	// cluster as the later version, and declare nothing if they lack this cluster. If neither
-	// version has several clusters, their labels do not have to match.
+	// cluster as the later version, and declare nothing if they lack this cluster. See
+	// Identities.Match.
 	EarlierThan *Desired
 
 	// Vars has values of variables as NAME=VALUE. If a name occurs twice, the last value wins.
@@ -65,8 +65,8 @@ type Options struct {
 	// result only shows what the files state, and must not be used to make a plan.
 	IgnoreContradictions bool
 
-	// ignoresNeighbors is set when the files are loaded for one of the Neighbors. It ends the recursion.
-	ignoresNeighbors bool
+	// skipsIDs is set when the files are loaded to evaluate a cluster_id. It ends the recursion.
+	skipsIDs bool
 }
 
 // Part chooses the part of a configuration that is read. The zero value chooses everything.
@@ -176,7 +176,8 @@ type loader struct {
 	// blocks has the top-level blocks of all files, keyed by block type.
 	blocks map[string][]*hcl.Block
 	// clusters has the labels of all cluster blocks.
-	clusters []string
+	clusters   []string
+	identities Identities
 	// cluster is the chosen cluster block, or nil if there is none.
 	cluster *hcl.Block
 	locals  map[string]*local
@@ -231,12 +232,13 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 		}
 		return &Loaded{Desired: Empty().Desired, Clusters: l.clusters}
 	}
-	d.Clusters = l.clusters
+	d.Clusters, d.Identities = l.clusters, l.identities
 	teamFolders := lists.Map(l.blocks["team"], func(b *hcl.Block) string { return (&Team{Name: b.Labels[0]}).Folder() })
 	l.readVariables()
 	l.readLocals()
 	l.dropOtherClusters()
 	d.Cluster = l.readCluster()
+	l.checkIdentity(d)
 	d.Journal = l.readJournal()
 	d.Apply = l.readApply()
 	d.Brokers = l.readBrokers()
@@ -260,7 +262,6 @@ func (l *loader) load(files []*hclfile.File) *Loaded {
 	if l.isIncomplete || l.budget.Err != nil {
 		return l.result(nil)
 	}
-	l.readNeighbors(d)
 	d.Digest = digest(*d)
 	l.warnOfUnreadFiles(teamFolders)
 	return l.result(d)

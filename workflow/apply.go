@@ -35,6 +35,7 @@ type Applied struct {
 // An error means that nothing was written, such as for a plan with errors, a wrong digest, a missing right or
 // a lock that another run holds. A run that stops part way returns no error, so check Applied.Exit.
 func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error) {
+	o.Connect.Writes = true
 	r := &applyRun{ws: newWorkspace(o), request: request.withDefaults()}
 	defer r.close()
 	r.ws.repairFlags = request.repairFlags()

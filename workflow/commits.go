@@ -20,7 +20,8 @@ import (
 
 // This file chooses the two commits that a review or a merge compares: the head, which is checked out, and
 // the last applied commit. The journal records the last applied commit and the pending changes in a
-// journal.Cursor. There is one cursor for each cluster block, which is identified by its label.
+// journal.Cursor. There is one cursor for each cluster block, under its label. Its id carries
+// the cursor across a rename.
 
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
 // planner's options. The options leave out the errors that affect only one team, topic or principal, because
@@ -125,7 +126,7 @@ func (m *mergeRun) chooseCursor(ctx context.Context, cursors map[string]journal.
 	// A cursor keeps its name if the label or the directory changes later.
 	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
 	if name, c = cursorOf(cursors, label, h.Dir); name == "" {
-		name, c, err = renamedCursor(ctx, h, label, cursors)
+		name, c, err = renamedCursor(ctx, h, cursors)
 		return cmp.Or(name, newName), c, err
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
@@ -152,30 +153,15 @@ func (m *mergeRun) chooseCursor(ctx context.Context, cursors map[string]journal.
 	return "", c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 }
 
-// checkNeighbors refuses a merge if the journal shows that another cluster block of the configuration has
-// applied merges to the same Kafka cluster. The two blocks could undo each other's changes. It checks only
-// blocks without a cluster_id, because Dial checks the others.
-func (m *mergeRun) checkNeighbors(cursors map[string]journal.Cursor) error {
-	d := m.ws.Loaded.Desired
-	for _, label := range d.SeparateClusters() {
-		_, c := cursorOf(cursors, label, "")
-		hasMergedHere := c.Dir != "" && (c.Dir == m.history.Dir || c.Dir == m.cursor.Dir)
-		if hasMergedHere && d.ClusterIDs[label] == "" {
-			return sharedClusterError(d, label, m.ws.Client.ClusterID())
-		}
-	}
-	return nil
-}
-
-// renamedCursor returns the cursor of the cluster's previous label, if the cluster block was renamed within
-// its directory. The name is "" if it was not.
-func renamedCursor(ctx context.Context, h *git.History, label string, cursors map[string]journal.Cursor) (string, journal.Cursor, error) {
+// renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
+// not renamed.
+func renamedCursor(ctx context.Context, h *git.History, cursors map[string]journal.Cursor) (string, journal.Cursor, error) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		c := cursors[name]
-		if c.Dir != h.Dir || h.CheckAncestor(ctx, c.Commit) != nil {
+		if h.CheckAncestor(ctx, c.Commit) != nil {
 			continue
 		}
-		if was, err := h.EarlierLabel(ctx, c.Commit); err != nil || (was == c.Cluster && was != label) {
+		if was, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir); err != nil || (found && was == c.Cluster) {
 			return name, c, err
 		}
 	}

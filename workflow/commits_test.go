@@ -139,23 +139,6 @@ func TestAMergeNeedsAUsableCommitToCompareWith(t *testing.T) {
 	}
 }
 
-func TestALabelWithoutAnIDMustNotHaveMergedIntoTheSameCluster(t *testing.T) {
-	t.Parallel()
-	const shared = `Clusters "prod" and "dev" are one Kafka cluster`
-	r := newRepository(t)
-	for dev, refusal := range map[string]string{devBlock: shared, `cluster "dev" { cluster_id = "other" }`: ""} {
-		r.commit(configs{"kafka": prodBlock + dev})
-		m := r.merge()
-		useCluster(t, m.ws, snapshotOf())
-		must(t, m.ws.dial(t.Context()))
-		expectError(t, "without a cursor", m.checkNeighbors(nil), "")
-		m.cursor.Dir = "earlier"
-		for dir, want := range map[string]string{"kafka": refusal, "earlier": refusal, "other": ""} {
-			expectError(t, dir, m.checkNeighbors(map[string]journal.Cursor{"dev": {Cluster: "dev", Dir: dir}}), want)
-		}
-	}
-}
-
 func TestASnapshotNamesTheCommitThatAnEarlierVersionHasApplied(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)

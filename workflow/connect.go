@@ -24,21 +24,31 @@ func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 	if err != nil {
 		return nil, connectError(ctx, f, d, o.Bootstrap, err)
 	}
-	for _, label := range d.SeparateClusters() {
-		if id := d.ClusterIDs[label]; id != "" && id == client.ClusterID() {
-			client.Close()
-			return nil, sharedClusterError(d, label, id)
-		}
+	if err := checkIdentity(f, d, o.Bootstrap, client.ClusterID()); err != nil {
+		client.Close()
+		return nil, err
 	}
 	return client, nil
 }
 
-// sharedClusterError returns the error for two cluster blocks that lead to the same Kafka cluster, but do not
-// declare the same cluster_id. Most often an address is wrong.
-func sharedClusterError(d *config.Desired, label, id string) error {
-	return diag.FailAt(d.Cluster.Source, "shared_cluster", fmt.Sprintf("Clusters %q and %q are one Kafka cluster", d.Cluster.Name, label),
-		"Nothing was written. Check -cluster and the addresses, and give each cluster block its own cluster_id.\n"+
-			"If they really share one Kafka cluster, add to both blocks: cluster_id = %q", id)
+// checkIdentity keeps a wrong address from leading to another cluster of the configuration. With several
+// cluster blocks, a command writes only to the id that its block states. found is the id of the brokers.
+func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found string) error {
+	own := d.Identity()
+	if len(d.Identities) < 2 || own.ID == found {
+		return nil
+	}
+	brokers := phrase.Safe(strings.Join(bootstrap, ", "))
+	if other, exists := d.Identities.WithID(found); exists {
+		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", fmt.Sprintf("This is cluster %q, not %q", other.Label, own.Label),
+			"The brokers at %s have its id, %q. Nothing was written. Check -cluster and the addresses.", brokers, found)
+	}
+	if !f.Writes || f.Embedded {
+		return nil
+	}
+	return diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
+		"With several clusters, a wrong address could change the wrong one. Nothing was written.\n"+
+			"Check that the brokers at %s are those of %q. Then add this line to its block:\n  cluster_id = %q", brokers, own.Label, found)
 }
 
 // CodeUnreachable is the diagnostic code for a cluster that cannot be reached.

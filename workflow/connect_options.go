@@ -26,6 +26,9 @@ type ConnectFlags struct {
 	CommandConfig string
 	// Embedded is true if the cluster is a sandbox that runs in this process.
 	Embedded bool
+	// Writes is true if the command can change the cluster or its journal. With several cluster blocks, it
+	// then needs a cluster_id. Apply sets it. A caller of Open must set it before it writes.
+	Writes bool
 
 	// Dial replaces the network and the proxy in tests. Otherwise it is nil.
 	Dial connection.DialFunc

@@ -41,15 +41,11 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err != nil {
 		return nil, err
 	}
-	if neighbors := ws.Loaded.Desired.Neighbors.Labels; len(neighbors) > 0 && !o.Update && o.Topics == nil {
-		return nil, diag.Fail("This Kafka cluster is shared with "+phrase.NounAndList("cluster", "%q", neighbors),
-			"Its topics do not say which label they belong to. Select those to import with -topic GLOB.")
-	}
 	snap, err := ws.readForImport(ctx, isNew)
 	if err != nil {
 		return nil, err
 	}
-	if err := ws.checkImportedID(snap, isNew); err != nil {
+	if err := ws.checkImportedID(snap); err != nil {
 		return nil, err
 	}
 	inputs, whyHosted := ws.Options.Config, ""
@@ -283,23 +279,15 @@ func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 }
 
 // checkImportedID refuses to import one Kafka cluster under the label of another.
-func (ws *workspace) checkImportedID(snap *state.Snapshot, isNew bool) error {
+func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 	d := ws.Loaded.Desired
 	if want := d.Cluster.ClusterID; want != "" && want != snap.ClusterID {
 		return diag.Fail("This is another cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
 			"To add it to the same files, give it a name with -cluster NAME.", want, snap.ClusterID)
 	}
-	if !isNew || snap.ClusterID == "" {
-		return nil
-	}
-	o := ws.Options.Config
-	o.Offline, o.Blocks = true, []string{"cluster"}
-	for _, o.Cluster = range d.Clusters {
-		if other := config.Load(ws.Options.Dir, o).Desired; other != nil && other.Cluster.ClusterID == snap.ClusterID {
-			return diag.FailAt(other.Cluster.Source, "", "This is cluster "+strconv.Quote(o.Cluster),
-				"Both have the id %q. No file was changed. Check -bootstrap or -snapshot.\n"+
-					"If two environments share one Kafka cluster, write the second cluster block by hand.", snap.ClusterID)
-		}
+	if other, exists := config.ReadIdentities(ws.Options.Dir, nil).WithID(snap.ClusterID); exists && other.Label != d.Cluster.Name {
+		return diag.Fail("This is cluster "+strconv.Quote(other.Label),
+			"Both have the id %q. No file was changed. Check -bootstrap or -snapshot.\n%s", snap.ClusterID, config.OneBlockAdvice)
 	}
 	return nil
 }

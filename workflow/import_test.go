@@ -14,7 +14,7 @@ import (
 )
 
 func TestWhichImportsAreRefused(t *testing.T) {
-	const prod, dev = "cluster \"prod\" { cluster_id = \"id\" }\n", "cluster \"dev\" { cluster_id = \"id\" }\n"
+	const prod = "cluster \"prod\" { cluster_id = \"id\" }\n"
 	const noLabel = "does not say which cluster it is for"
 	with := func(snap *state.Snapshot, what state.Part, cause state.Cause) *state.Snapshot {
 		snap.AddUnread(state.Unread{What: what, Reason: "why", Cause: cause})
@@ -39,10 +39,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"the cluster is empty":            {snap: snapshotOf(), want: "has no topics yet"},
 		"an empty cluster gets its label": {label: "prod", snap: snapshotOf()},
 
-		"a shared cluster":       {hcl: prod + dev, label: "prod", snap: snapshotOf("a"), want: `is shared with cluster "dev"`},
-		"its topics are chosen":  {hcl: prod + dev, label: "prod", options: importer.Options{Topics: []string{"a"}}, snap: snapshotOf("a")},
-		"its blocks are updated": {hcl: prod + dev, label: "prod", options: importer.Options{Update: true}, snap: snapshotOf("a")},
-
+		"the id is of another block":   {hcl: prod + devBlock, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
 		"the id is that of the block":  {hcl: prod, snap: snapshotOf("a")},
 		"the id is another":            {hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is another cluster"},
 		"a new label has a known id":   {hcl: prod, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},

@@ -124,8 +124,7 @@ func Validate(options Options) ([]*config.Desired, error) {
 }
 
 // checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
-// labels, because cluster_id is optional and two labels can share one id. The argument what is "snapshot" or
-// "plan".
+// labels, because cluster_id is optional. The argument what is "snapshot" or "plan".
 func (ws *workspace) checkLabel(what, label string) error {
 	d := ws.Loaded.Desired
 	if !d.IsOtherCluster(label) {

@@ -140,10 +140,9 @@ func (m *mergeRun) lockCursor(ctx context.Context) error {
 	if m.name, m.cursor, err = m.chooseCursor(ctx, recorded.Cursors()); err != nil {
 		return err
 	}
-	if err := m.checkNeighbors(recorded.Cursors()); err != nil || m.cursor.FirstCommit != "" {
-		return err
+	if m.cursor.FirstCommit == "" {
+		m.cursor.FirstCommit, err = m.history.FirstCommit(ctx)
 	}
-	m.cursor.FirstCommit, err = m.history.FirstCommit(ctx)
 	return err
 }
 

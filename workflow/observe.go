@@ -241,6 +241,8 @@ func checkSnapshotAge(snap *state.Snapshot, limit time.Duration) error {
 		summary = "The snapshot is from the future"
 	}
 	return diag.FailAt(diag.Source{}, "snapshot_too_old", summary,
-		"It was taken at %s. Now it is %s, and -max-snapshot-age allows %s.\nTake a new one: ballast snapshot -out FILE",
+		"It was taken at %s. Now it is %s, and -max-snapshot-age allows %s.\n"+newSnapshotAdvice,
 		snap.TakenAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), limit)
 }
+
+const newSnapshotAdvice = "In CI, run the drift job, and then this job again.\nTo take a snapshot yourself: ballast snapshot -out FILE"

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -73,12 +74,20 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		// snapshot, so that a pull request can fix the branch.
 		r.ws.Options.MaxSnapshotAge = 0
 	}
+	if old := r.replacedClusterID(); old != "" {
+		r.warn("no_snapshot", "The new cluster_id makes this a new cluster",
+			"Merges no longer reach cluster %q. The new one has no snapshot yet, so this review checks no policies.\n"+
+				"To create everything there, run its first job with -since %.12s.", old, commit)
+		return r.planWithoutCluster(ctx)
+	}
 	if r.lacksCluster(ctx) {
+		r.warn("no_snapshot", "This cluster has no snapshot yet",
+			"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: "+phrase.PlanCommand)
 		return r.planWithoutCluster(ctx)
 	}
 	lastApplied, err := r.lastApplied(ctx)
 	if err != nil {
-		return Planned{Plan: unreadablePlan(r.options, err)}, nil
+		return r.planAfterFailedRead(ctx, err)
 	}
 	if err := r.readBase(ctx, lastApplied); err != nil {
 		return Planned{}, err
@@ -86,7 +95,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	r.options.Scope = balanceScope(r.request.Base, r.request.Head, nil)
 	seen, err := observe(ctx, r.ws, r.options, extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()})
 	if err != nil {
-		return Planned{Plan: unreadablePlan(r.options, err)}, nil
+		return r.planAfterFailedRead(ctx, err)
 	}
 	r.request.Live = seen.snapshot
 	p := r.request.Review(func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) })
@@ -118,9 +127,9 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 func (r *review) lacksCluster(ctx context.Context) bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
-	if file := r.ws.Options.Snapshot; file != "" {
-		_, err := os.Stat(file)
-		return errors.Is(err, fs.ErrNotExist) && (isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name)
+	if r.ws.Options.Snapshot != "" {
+		isNew := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
+		return isNew && r.isSnapshotMissing()
 	}
 	if isBroken || !base.IsEmpty() || r.ws.Options.Connect.SpecifiesCluster() {
 		return false
@@ -129,10 +138,49 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 	return err == nil && dir == base.Dir
 }
 
+// isSnapshotMissing reports whether -snapshot names a file that does not exist.
+func (r *review) isSnapshotMissing() bool {
+	_, err := os.Stat(r.ws.Options.Snapshot)
+	return r.ws.Options.Snapshot != "" && errors.Is(err, fs.ErrNotExist)
+}
+
+// replacedClusterID returns the id in the snapshot if the pull request gives its label to another cluster,
+// such as a rebuilt one. Otherwise it returns "".
+func (r *review) replacedClusterID() string {
+	base, snap, own := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired.Identity()
+	isReplaced := base.Desired != nil && base.IsEmpty() && slices.Contains(base.Clusters, own.Label)
+	if !isReplaced || snap == nil || snap.ClusterID == own.ID || r.ws.Loaded.Desired.IsOtherCluster(snap.ClusterName) {
+		return ""
+	}
+	return snap.ClusterID
+}
+
+// planAfterFailedRead ends a review that could not read its cluster or its snapshot. If the pull request
+// changes nothing on this cluster, the review passes. So an outage of one cluster stops no work on another.
+func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
+	code := diag.FromError(failure, "").Code
+	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == CodeUnreachable {
+		if planned, err := r.planWithoutCluster(ctx); err != nil || changesNothing(planned.Plan) {
+			return planned, err
+		}
+	}
+	if r.isSnapshotMissing() {
+		failure = diag.FailAt(diag.Source{}, "snapshot_unreadable", "This review needs a snapshot of the cluster",
+			"The file of -snapshot does not exist. It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
+	}
+	return Planned{Plan: unreadablePlan(r.options, failure)}, nil
+}
+
+// changesNothing reports whether a review is known to have no change that the cluster's state could affect.
+// The cluster block can change, so that a pull request can correct the address of an unreachable cluster.
+func changesNothing(p *plans.Plan) bool {
+	needsState := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }
+	hidesChanges := func(d diag.Diagnostic) bool { return d.Code == "base_unreadable" }
+	return len(p.Review.Keys) == 0 && !slices.ContainsFunc(p.Review.Blocks, needsState) && !slices.ContainsFunc(p.Diagnostics, hidesChanges)
+}
+
 // planWithoutCluster returns a plan that only lists the changed settings.
 func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
-	r.warn("no_snapshot", "This cluster has no snapshot yet",
-		"So this review shows no costs and no conflicts, and checks no policies. To compare with the cluster: "+phrase.PlanCommand)
 	if err := r.readBase(ctx, nil); err != nil {
 		return Planned{}, err
 	}

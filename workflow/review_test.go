@@ -39,6 +39,8 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 	}
 	fresh, old := saved("prod", "kafka", 0), saved("prod", "kafka", 2*time.Hour)
 	sound, broken, moved := configs{"kafka": withA}, configs{"kafka": "{"}, configs{"old": withA}
+	same := configs{"kafka": withA + withB}
+	otherAddress := configs{"kafka": strings.Replace(withA, "{}", `{ bootstrap = ["old:9092"] }`, 1) + withB}
 	brokenTopic := configs{"kafka": prodBlock + `topic "a" { partitions = -1 }`}
 	for name, test := range map[string]struct {
 		// The head has the topics a and b in the directory "kafka".
@@ -47,6 +49,11 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 		want          string
 	}{
 		"the base":                            {sound, sound, fresh, "topic.b"},
+		"no change needs no fresh snapshot":   {same, same, old, ""},
+		"nor any snapshot":                    {same, same, missing, ""},
+		"nor the cluster":                     {same, same, nothing, ""},
+		"nor does a new address":              {same, otherAddress, missing, ""},
+		"a changed rule needs one":            {same, configs{"kafka": withA + withB + "unmanaged {}"}, missing, "snapshot_unreadable"},
 		"a snapshot is too old":               {sound, sound, old, "snapshot_too_old"},
 		"its age does not block a fix":        {sound, broken, old, "base_replaced topic.b"},
 		"a snapshot is missing":               {sound, sound, missing, "snapshot_unreadable"},

@@ -165,28 +165,32 @@ func TestEachLabelBelongsToOneConfiguration(t *testing.T) {
 	b.merge(exitDone, "1 topic created", twoTeams+topicC)
 }
 
-func TestEachLabelOfADirectoryGetsEveryMerge(t *testing.T) {
-	b := newBranch(t, "")
+func TestTheIDCarriesTheLastAppliedCommitAcrossRenames(t *testing.T) {
+	b := newTeams(t)
 	id := b.box.Snapshot().ClusterID
-	declare := func(labels ...string) { b.declareLabels(map[string]string{labels[0]: id, labels[1]: id}, labels...) }
-	topicOfEach := func(segment string) string {
-		return topicWith("t", `name = "t.${cluster.name}"`, "partitions = 1", "replication_factor = 2", segmentOf(segment))
-	}
-	declare("lab", "test")
-	b.commit(topicOfEach("1h"))
-	b.review(exitDone, "no snapshot", "-cluster", "test")
-	b.job(exitDone, "1 topic created", "-cluster", "lab")
-	b.job(exitError, "-since COMMIT", "-cluster", "test")
-	b.job(exitDone, "1 topic created", "-cluster", "test", "-since", "HEAD~1")
+	b.declareLabels(map[string]string{"lab": id, "test": "elsewhere"}, "lab", "test")
+	b.commit(twoTeams)
+	b.job(exitDone, "", "-cluster", "lab")
 
-	b.commit(topicOfEach("2h"))
-	for _, label := range []string{"lab", "test"} {
-		b.job(exitDone, "1 config changed", "-cluster", label)
-	}
-	declare("lab", "trial")
-	b.commit(topicOfEach("2h"))
-	b.review(exitDone, `topic "t.test" is no longer declared`, "-cluster", "trial")
-	b.job(exitDone, "1 topic created", "-cluster", "trial")
+	b.setByHand("a", segment, "60000")
+	b.declareLabels(map[string]string{"lab-eu": id, "test-eu": "elsewhere"}, "lab-eu", "test-eu")
+	b.moveTo("eu")
+	b.write(folderOne, topicWith("a", segmentOf("1h")))
+	b.commit(twoTeams)
+	b.review(exitDone, `Read on topic "a" is revoked`, "-cluster", "lab-eu")
+	b.job(exitDone, "Revoked", "-cluster", "lab-eu")
+	b.checkConfig("a", segment, "60000")
+}
+
+func TestANewIDIsANewCluster(t *testing.T) {
+	b := newTeams(t)
+	b.declareLabels(map[string]string{"lab": b.box.Snapshot().ClusterID}, "lab")
+	b.merge(exitDone, "", twoTeams)
+	b.takeSnapshot()
+	b.declareLabels(map[string]string{"lab": "rebuilt"}, "lab")
+	b.commit(twoTeams)
+	b.review(exitDone, "makes this a new cluster")
+	b.job(exitError, "This is another cluster")
 }
 
 // declareLabels writes one cluster block per label. All of them point to the branch's embedded cluster. ids
@@ -203,61 +207,26 @@ func (b *branch) declareLabels(ids map[string]string, labels ...string) {
 	b.write("cluster.hcl", text)
 }
 
-func TestLabelsThatShareAKafkaClusterMustSaySo(t *testing.T) {
+func TestWithSeveralClustersEachWriteNeedsTheID(t *testing.T) {
 	b := newBranch(t, "")
 	id := b.box.Snapshot().ClusterID
-	const refusal = "are one Kafka cluster"
+	line := fmt.Sprintf("cluster_id = %q", id)
 	b.declareLabels(nil, "lab", "test")
-	b.commit("")
-	// Nothing shows yet that "test" is the same Kafka cluster.
-	b.job(exitDone, "", "-cluster", "lab")
-	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
+	b.commit(topicC)
+	b.job(exitError, line, "-cluster", "lab")
+	for _, command := range []string{"apply", "apply -resume", "cancel", "elect", "throttle clear"} {
+		b.ballast(exitError, line, strings.Fields(command+" -auto-approve -cluster lab")...)
+	}
+	b.ballast(exitDone, "", "plan", "-cluster", "lab")
 
-	b.declareLabels(map[string]string{"test": id}, "lab", "test")
-	b.commit("")
-	b.job(exitError, refusal, "-cluster", "lab")
-	b.ballast(exitError, refusal, "apply", "-auto-approve", "-cluster", "lab")
-	b.ballast(exitError, refusal, "check", "-cluster", "lab")
-	b.job(exitError, refusal, "-cluster", "test", "-since", "HEAD")
+	b.declareLabels(map[string]string{"lab": id}, "lab", "test")
+	b.commit(topicC)
+	b.ballast(exitError, `This is cluster "lab", not "test"`, "check", "-cluster", "test")
+	b.job(exitDone, "1 topic created", "-cluster", "lab")
 
 	b.declareLabels(map[string]string{"lab": id, "test": id}, "lab", "test")
 	b.commit("")
-	b.job(exitDone, "", "-cluster", "test", "-since", "HEAD")
-	b.ballast(exitError, "-topic GLOB", "import", "-cluster", "test")
-
-	// "test" now is another cluster, so its last applied commit in this journal is only a leftover.
-	b.declareLabels(map[string]string{"test": "elsewhere"}, "lab", "test")
-	b.commit("")
-	b.job(exitDone, "", "-cluster", "lab")
-}
-
-func TestLabelsThatShareAKafkaClusterDoNotUndoEachOther(t *testing.T) {
-	b := newBranch(t, "")
-	id := b.box.Snapshot().ClusterID
-	b.declareLabels(map[string]string{"lab": id, "test": id}, "lab", "test")
-	b.commit("")
-	b.job(exitDone, "", "-cluster", "test", "-since", "HEAD")
-	mergeBoth := func(code int, says, hcl string, acls int) {
-		t.Helper()
-		b.commit(hcl)
-		b.job(code, says, "-cluster", "lab")
-		b.job(code, says, "-cluster", "test")
-		b.checkText(len(b.box.Snapshot().ACLs()), fmt.Sprint(acls))
-	}
-	reader := func(clusters string) string {
-		return "principal \"User:app\" {\n reads = [\"a\"]\n clusters = " + clusters + "\n}\n"
-	}
-	mergeBoth(exitDone, "", reader("null"), 1)
-	mergeBoth(exitDone, "", reader(`["lab"]`), 1)
-	mergeBoth(exitDone, "", reader(`["test"]`), 1)
-	mergeBoth(exitDone, "", reader("null"), 1)
-	mergeBoth(exitPartWay, "Invalid name", strings.Replace(reader(`["test"]`), `"a"`, `"a", "b c"`, 1), 1)
-	mergeBoth(exitDone, "", "", 0)
-
-	mergeBoth(exitPartWay, `declare topic "a" differently`, topicWith("a", `on "test" { `+segmentOf("1h")+" }"), 0)
-	b.checkConfig("a", segment, "")
-	mergeBoth(exitDone, "", topicWith("a", segmentOf("1h")), 0)
-	b.checkConfig("a", segment, anHour)
+	b.job(exitError, "for_each", "-cluster", "lab")
 }
 
 func TestTheAdviceAfterAForcePushCanBeFollowed(t *testing.T) {

@@ -44,15 +44,19 @@ type jobOutcome struct {
 	code   int
 }
 
+const stagingID = "staging-000000000000B"
+
 // labCluster returns a replacement for the example's clusters.hcl. The addresses come from a variable that
 // only jobs with secrets have.
-func labCluster(throttle string) string {
+func (d *day) labCluster(throttle string) string {
 	return fmt.Sprintf(`cluster "staging" {
-  bootstrap = split(",", env("KAFKA_USER"))
+  cluster_id = %q
+  bootstrap  = split(",", env("KAFKA_USER"))
 }
 
 cluster "prod" {
-  bootstrap = split(",", env("KAFKA_USER"))
+  cluster_id = %q
+  bootstrap  = split(",", env("KAFKA_USER"))
 }
 
 journal {
@@ -64,7 +68,7 @@ apply {
   gate_settle = "1s"
   elections   = { count = 50, every = "1s" }
 }
-`, throttle)
+`, stagingID, d.client.ClusterID(), throttle)
 }
 
 // newDay commits the example repository and creates its topics. The throttle is so low that copies hardly
@@ -80,12 +84,13 @@ func newDay(t *testing.T, bootstrap []string, r runner) *day {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files["kafka/clusters.hcl"] = labCluster("10kB/s")
-	d := &day{forge: newForge(t, bootstrap, files), runner: r}
+	d := &day{runner: r}
 	if d.client, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: bootstrap}); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { d.client.Close() })
+	files["kafka/clusters.hcl"] = d.labCluster("10kB/s")
+	d.forge = newForge(t, bootstrap, files)
 	d.checkContains(d.must(exitError, job{name: "apply"}), "-since")
 	d.must(exitDone, job{name: "manual", targets: "team.orders, team.payments, team.search", since: "HEAD"})
 	return d
@@ -284,7 +289,7 @@ func (d *day) play(cluster controls) {
 	if !draining(d.snapshot()) {
 		d.Fatal("the drain did not go on")
 	}
-	faster := d.review(exitDone, "clusters.hcl", labCluster("200MB/s"))
+	faster := d.review(exitDone, "clusters.hcl", d.labCluster("200MB/s"))
 	d.checkContains(d.comment(faster), "### prod: change the apply block", `+  throttle = "200MB/s"`)
 	d.merge(faster)
 	// This job succeeds, because a conflict fails only the first run that meets it.
@@ -497,7 +502,7 @@ func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d, prod := startDay(t, r)
 			empty := sandbox.Empty(3, 3)
-			empty.ClusterID = "staging-000000000000B"
+			empty.ClusterID = stagingID
 			staging := startChecked(t, sandbox.Options{Snapshot: empty, Speed: 1})
 			d.staging = strings.Join(staging.Bootstrap(), ",")
 			d.must(exitDone, job{name: "manual", cluster: "staging", targets: "team.search", since: "HEAD"})

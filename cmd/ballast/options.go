@@ -58,6 +58,7 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 		ThrottleFlag:   c.String("throttle"),
 		HasFlag:        func(command, flag string) bool { return findFlag(c.App.Command(command), flag) != nil },
 	}
+	o.Connect.Writes = findFlag(c.Command, "lock-timeout") != nil // Only commands that write take the lock.
 	o.Connect.Dial, _ = c.App.Metadata[dialKey].(func(context.Context, string, string) (net.Conn, error))
 	if interval, isSet := c.App.Metadata[sampleIntervalKey].(time.Duration); isSet {
 		o.SampleInterval = interval

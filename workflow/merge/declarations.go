@@ -260,17 +260,10 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 }
 
 // leavesAlone reports whether something that base declares must stay in the cluster, although d no longer
-// declares it. That applies to the DENY rules of an absent principal. It also applies to an ACL or a plain
-// value that another cluster block for the same Kafka cluster still declares. That block has not changed, so
-// no merge would restore the removed value.
+// declares it. That applies to the DENY rules of an absent principal.
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
-	if d.value(key).isDeclared() {
-		return false
-	}
-	if acl := base.value(key).acl; acl != nil {
-		return d.Neighbors.ACLs[*acl] || (acl.Deny && d.isOfAbsentPrincipal(key))
-	}
-	return key.Field == plans.FieldValue && d.Neighbors.Values[entityOf(key)]
+	acl := base.value(key).acl
+	return !d.value(key).isDeclared() && acl != nil && acl.Deny && d.isOfAbsentPrincipal(key)
 }
 
 // sameValue reports whether two values of a key mean the same, such as "0.5" and "0.50".

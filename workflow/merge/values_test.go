@@ -125,25 +125,6 @@ func TestAValueThatThisVersionDoesNotKnowIsNotWritten(t *testing.T) {
 	expectEqual(t, "pending", Pending([]journal.PendingChange{unknown}, load(t, ""), live, time.Time{}), nil)
 }
 
-func TestWhatAnotherLabelOfTheClusterDeclaresIsNotRemoved(t *testing.T) {
-	live := clusterWithQuota(1)
-	live.Access = clusterAllowing(t, "Read").Access
-	shared := config.Neighbors{ACLs: lists.Set(live.Access.ACLs), Values: map[state.Entity]bool{appQuota: true}}
-	for _, test := range []struct {
-		head      string
-		neighbors config.Neighbors
-		want      string
-	}{
-		{"", config.Neighbors{}, "app Read a, quota.User:app value producer_byte_rate"},
-		{"", shared, ""},
-		{withQuota(2), shared, "quota.User:app value producer_byte_rate"},
-	} {
-		m := mergeOf(t, test.head, journal.Cursor{Commit: allows("Read") + withQuota(1)}, live)
-		m.Head.Desired.Neighbors = test.neighbors
-		expectEqual(t, "the keys", formatKeysShort(mustDecide(t, m, acceptAll).Plan.Scope.Keys), test.want)
-	}
-}
-
 func TestAnAbsentPrincipalWaitsOnlyForTheACLsToBeRead(t *testing.T) {
 	const waits = `Pending: principal "User:app": the ACLs cannot be read.`
 	for access, want := range map[*state.Access]string{{Authorizer: true}: "principal.User:app absent", nil: waits, {Unreadable: "denied"}: waits} {
@@ -235,9 +216,8 @@ func TestAReviewPlansADefaultRetentionThatCannotBeRead(t *testing.T) {
 	expectEqual(t, "planned", formatKeys(p.Scope.Keys), "broker_defaults value log.retention.ms")
 }
 
-func TestAReviewShowsWithdrawnConsentAlthoughAnotherLabelHasTheBlock(t *testing.T) {
+func TestAReviewShowsWithdrawnConsent(t *testing.T) {
 	pr := pullRequest(t, withDefaults("", "allow_data_loss = true"), withDefaults(""), cluster(""))
-	pr.Head.Desired.Neighbors.Values = map[state.Entity]bool{brokerDefaults: true}
 	expectEqual(t, "listed", lists.Map(pr.Review(acceptAll).Review.Keys, func(k plans.KeyChange) string { return k.Item }), []string{allowDataLoss})
 }
 

@@ -1,6 +1,7 @@
 # Each job gets these secrets from the environment that has its cluster's name.
 cluster "staging" {
-  bootstrap = ["kafka-staging-1:9093", "kafka-staging-2:9093"]
+  cluster_id = "ID-OF-STAGING" # import writes it
+  bootstrap  = ["kafka-staging-1:9093", "kafka-staging-2:9093"]
   tls {}
   sasl {
     mechanism = "SCRAM-SHA-512"
@@ -10,7 +11,8 @@ cluster "staging" {
 }
 
 cluster "prod" {
-  bootstrap = ["kafka-prod-1:9093", "kafka-prod-2:9093"]
+  cluster_id = "ID-OF-PROD" # import writes it
+  bootstrap  = ["kafka-prod-1:9093", "kafka-prod-2:9093"]
   tls {}
   sasl {
     mechanism = "SCRAM-SHA-512"
@@ -19,7 +21,7 @@ cluster "prod" {
   }
 }
 
-# Every runner sees the same lock and the same open keys.
+# Every runner sees the same lock and the same pending changes.
 journal {
   backend = "kafka"
 }

@@ -2,7 +2,6 @@ package git
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path"
 	"path/filepath"
@@ -20,9 +19,7 @@ type History struct {
 	*Checkout
 	Latest *merge.Version // Latest is the configuration at the head.
 
-	// cluster selects the cluster block, as config.Options.Cluster does.
-	cluster string
-	topics  hclfile.TopicIndex
+	topics hclfile.TopicIndex
 }
 
 // ReadHead evaluates the configuration at the head. onDisk is the directory that was passed to Open. The
@@ -38,11 +35,8 @@ func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options
 	}
 	o.Commit = files
 	latest := merge.NewVersion(c.Head, c.Dir, config.Load(onDisk, o), files.teamFolders())
-	return &History{Checkout: c, Latest: latest, cluster: o.Cluster}, c.Err()
+	return &History{Checkout: c, Latest: latest}, c.Err()
 }
-
-// label returns the label of the head's cluster block, or "" if it has none.
-func (h *History) label() string { return h.Latest.Desired.Cluster.Name }
 
 // Read implements merge.Reader. It reads neither secrets nor environment variables.
 //
@@ -69,55 +63,50 @@ func (h *History) Read(ctx context.Context, commit, dir string, only config.Part
 	if files.isEmpty() {
 		return merge.NewVersion(commit, dir, config.Empty(), nil), nil
 	}
-	o := config.Options{Cluster: h.cluster, EarlierThan: h.Latest.Desired, Commit: files, Offline: true, Only: only, TopicIndex: &h.topics}
-	v := merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
-	// The commit has no cluster block with this label. The block may have been renamed since.
-	if v.Desired != nil && v.IsEmpty() {
-		if o.Cluster, err = h.EarlierLabel(ctx, commit); err == nil && o.Cluster != h.label() {
-			o.EarlierThan = nil
-			v = merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders())
-		}
-	}
-	return v, errors.Join(err, h.Err())
+	o := config.Options{EarlierThan: h.Latest.Desired, Commit: files, Offline: true, Only: only, TopicIndex: &h.topics}
+	return merge.NewVersion(commit, dir, config.Load(dir, o), files.teamFolders()), h.Err()
 }
 
-// HasMoved reports whether a directory declared the head's cluster in a commit, and no longer declares it
-// in the head.
+// HasMoved reports whether another directory declared the head's cluster in a commit, and no longer declares
+// it in the head.
 func (h *History) HasMoved(ctx context.Context, commit, dir string) (bool, error) {
-	removed, err := h.removedClusters(ctx, commit, dir)
-	return slices.Contains(removed, h.label()), err
+	_, found, err := h.EarlierLabel(ctx, commit, dir)
+	return found && dir != h.Dir, err
 }
 
-// removedClusters returns the labels of the cluster blocks that a directory has in a commit, but not in
-// the head.
-func (h *History) removedClusters(ctx context.Context, commit, dir string) ([]string, error) {
+// EarlierLabel returns the label that the head's cluster block had in a directory of a commit, and reports
+// whether the block was there. A block of another directory counts only if it has left that directory, and has
+// kept its label or its id.
+func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label string, found bool, err error) {
+	head, own := h.Latest.Desired.Identities, h.Latest.Desired.Identity()
+	before, err := h.clusters(ctx, commit, h.Dir)
+	was, wasHere := head.Match(own, before)
+	if err != nil || dir == h.Dir {
+		return was.Label, wasHere, err
+	}
+	removed, err := h.removedClusters(ctx, commit, dir)
+	was, found = head.Match(own, removed)
+	// Two directories can manage one cluster. If one of them is deleted, it has not become the other.
+	isRenamed := own.ID != "" && was.ID == own.ID && !wasHere
+	return was.Label, found && (was.Label == own.Label || isRenamed), err
+}
+
+// removedClusters returns the cluster blocks that a directory has in a commit, but not in the head.
+func (h *History) removedClusters(ctx context.Context, commit, dir string) (config.Identities, error) {
 	before, err := h.clusters(ctx, commit, dir)
 	if err != nil || len(before) == 0 {
 		return nil, err
 	}
 	after, err := h.clusters(ctx, h.Head, dir)
-	return lists.Filter(before, func(label string) bool { return !slices.Contains(after, label) }), err
+	return lists.Filter(before, func(block config.Identity) bool {
+		_, hasID := after.WithID(block.ID)
+		return !hasID && !slices.ContainsFunc(after, func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) })
+	}), err
 }
 
-// EarlierLabel returns the label that the head's cluster had in a commit, in the same directory. Usually
-// that is the head's label. But if the commit lacks that label, and exactly one label was removed since,
-// the block counts as renamed from that one.
-func (h *History) EarlierLabel(ctx context.Context, commit string) (string, error) {
-	before, err := h.clusters(ctx, commit, h.Dir)
-	if err != nil || slices.Contains(before, h.label()) {
-		return h.label(), err
-	}
-	removed, err := h.removedClusters(ctx, commit, h.Dir)
-	if len(removed) != 1 {
-		return h.label(), err
-	}
-	return removed[0], err
-}
-
-// clusters returns the labels of the cluster blocks in a directory of a commit. For a configuration
-// without a cluster block, it returns the single label "". For a directory without a configuration, it
-// returns none.
-func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, error) {
+// clusters returns the cluster blocks in a directory of a commit. For a directory without a configuration,
+// it returns none.
+func (h *History) clusters(ctx context.Context, commit, dir string) (config.Identities, error) {
 	if !filepath.IsLocal(dir) || dir != path.Clean(dir) {
 		return nil, nil
 	}
@@ -125,11 +114,7 @@ func (h *History) clusters(ctx context.Context, commit, dir string) ([]string, e
 	if err != nil || files.isEmpty() {
 		return nil, err
 	}
-	labels := config.Load(dir, config.Options{Commit: files, Offline: true, Blocks: []string{"cluster"}}).Clusters
-	if len(labels) == 0 {
-		labels = []string{""}
-	}
-	return labels, h.Err()
+	return config.ReadIdentities(dir, files), h.Err()
 }
 
 // Find returns the directory that had the head's configuration in an ancestor commit. This differs from the
@@ -151,28 +136,14 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	if err != nil || (!files.isEmpty() && len(h.Latest.Clusters) <= 1) {
 		return h.Dir, err
 	}
-	if labels, err := h.clusters(ctx, commit, h.Dir); err != nil || slices.Contains(labels, h.label()) {
+	if _, found, err := h.EarlierLabel(ctx, commit, h.Dir); err != nil || found {
 		return h.Dir, err
 	}
-	candidates, err := h.otherChangedDirs(ctx, commit)
-	if err != nil {
-		return "", err
-	}
-	var same, others []string
-	for _, dir := range append(candidates, h.Dir) {
-		removed, err := h.removedClusters(ctx, commit, dir)
-		switch {
-		case err != nil:
-			return "", err
-		case dir == h.Dir && len(removed) <= 1: // The block is new or was renamed in place. See EarlierLabel.
-		case slices.Contains(removed, h.label()):
-			same = append(same, dir)
-		case slices.ContainsFunc(removed, func(label string) bool { return label != "" }):
-			others = append(others, dir) // The block may have been moved and renamed at once.
-		}
-	}
+	same, others, err := h.earlierDirs(ctx, commit)
 	switch {
-	case len(same) == 1 && h.label() != "":
+	case err != nil:
+		return "", err
+	case len(same) == 1 && h.Latest.Desired.Cluster.Name != "":
 		return same[0], nil
 	case len(same)+len(others) > 0:
 		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. It can be one in %q",
@@ -181,6 +152,33 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}
 	return h.Dir, nil
+}
+
+// earlierDirs returns the other directories that have lost a cluster block since a commit. In same, that
+// block matches the head's. In others, a missing id hides whether it was moved and renamed at once.
+func (h *History) earlierDirs(ctx context.Context, commit string) (same, others []string, err error) {
+	candidates, err := h.otherChangedDirs(ctx, commit)
+	couldBeOwn := func(block config.Identity) bool {
+		return block.Label != "" && block.CouldBe(h.Latest.Desired.Identity())
+	}
+	for _, dir := range candidates {
+		removed, err := h.removedClusters(ctx, commit, dir)
+		if err != nil {
+			return nil, nil, err
+		}
+		if len(removed) == 0 {
+			continue
+		}
+		switch moved, err := h.HasMoved(ctx, commit, dir); {
+		case err != nil:
+			return nil, nil, err
+		case moved:
+			same = append(same, dir)
+		case slices.ContainsFunc(removed, couldBeOwn):
+			others = append(others, dir)
+		}
+	}
+	return same, others, err
 }
 
 // otherChangedDirs returns the directories in which *.hcl files were modified or deleted since a commit.

@@ -244,7 +244,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 		"it is a copy":                     {before: files{"old/main.hcl": prod, "old/x.hcl": ""}, stays: files{"old/main.hcl": prod}, want: "kafka"},
 		"it was applied, but is gone":      {lastApplied: "kafka"},
 		"its label can have changed":       {before: files{"old/main.hcl": other}},
-		"two labels are possible":          {before: files{"kafka/main.hcl": `cluster "a" {}` + "\n" + `cluster "b" {}`}, stays: files{"kafka/other.hcl": other}},
+		"a rename is not guessed":          {before: files{"kafka/main.hcl": `cluster "a" {}` + "\n" + `cluster "b" {}`}, stays: files{"kafka/other.hcl": other}, want: "kafka"},
 		"two directories are possible":     {before: files{"a/main.hcl": prod, "b/main.hcl": prod}},
 		"a journal names another one":      {before: files{"kafka/main.hcl": prod, "old/main.hcl": other}, lastApplied: "old", want: "kafka"},
 		"or no directory at all":           {before: files{"kafka/main.hcl": prod}, lastApplied: "../x", want: "kafka"},
@@ -329,32 +329,28 @@ func TestOpenSaysWhatIsMissing(t *testing.T) {
 }
 
 func TestWhichLabelAClusterHadBefore(t *testing.T) {
-	blocks := func(labels string) (hcl string) {
-		for label := range strings.FieldsSeq(labels) {
-			hcl += fmt.Sprintf("cluster %q {}\n", label)
-		}
-		return hcl + topic("a", 1)
-	}
-	r := newRepository(t)
-	r.cluster = "prod"
-	tests := []struct{ labels, want, topics string }{
-		{"prod dev gone", "prod", "a=1"},
-		{"old dev", "old", "a=1"},
-		{"", "", "a=1"},
-		{"dev", "prod", ""},
-		{"one two", "prod", ""},
-	}
-	var commits []string
-	for _, test := range tests {
-		commits = append(commits, r.commit(files{"kafka/main.hcl": blocks(test.labels)}))
-	}
-	r.commit(files{"kafka/main.hcl": blocks("prod dev")})
-	h := r.history()
-	for i, test := range tests {
-		if got, err := h.EarlierLabel(t.Context(), commits[i]); err != nil || got != test.want {
-			t.Errorf("of %q: got %q, %v", test.labels, got, err)
-		}
-		r.expectTopics(h, commits[i], test.topics)
+	const old, prod = `cluster "old" { cluster_id = "1" }`, `cluster "prod" { cluster_id = "1" }`
+	for name, test := range map[string]struct {
+		before    files
+		dir, want string
+	}{
+		"it is renamed":                  {files{"kafka/main.hcl": old}, "kafka", "old"},
+		"it is renamed and moved":        {files{"gone/main.hcl": old}, "gone", "old"},
+		"the same without an id":         {files{"gone/main.hcl": `cluster "old" {}`}, "gone", ""},
+		"another cluster had the label":  {files{"gone/main.hcl": `cluster "prod" { cluster_id = "2" }`}, "gone", ""},
+		"a second directory stays":       {files{"stays/main.hcl": old}, "stays", ""},
+		"a second directory was deleted": {files{"gone/main.hcl": old, "kafka/main.hcl": prod}, "gone", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRepository(t)
+			commit := r.commit(test.before)
+			r.must(os.RemoveAll(r.path("gone")))
+			r.commit(files{"kafka/main.hcl": prod})
+			got, found, err := r.history().EarlierLabel(t.Context(), commit, test.dir)
+			if err != nil || found != (test.want != "") || (found && got != test.want) {
+				t.Errorf("EarlierLabel = %q, %t, %v, want %q", got, found, err, test.want)
+			}
+		})
 	}
 }
 

@@ -1,0 +1,151 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+)
+
+// One cluster block is one Kafka cluster, known by its cluster_id. This file reads the ids of all blocks, and
+// matches the blocks of two commits.
+
+// Identity says which Kafka cluster a cluster block stands for. The zero value is the identity of a
+// configuration without a cluster block.
+type Identity struct {
+	Label string
+	// ID is the cluster_id as the files alone state it, without -var and the environment. It is "" if they
+	// state none.
+	ID string
+}
+
+// CouldBe reports whether two blocks can stand for one cluster. They cannot if they state different ids.
+func (i Identity) CouldBe(other Identity) bool {
+	return i.ID == "" || other.ID == "" || i.ID == other.ID
+}
+
+// Identities are the cluster blocks of one version of a configuration, in the order of its files.
+type Identities []Identity
+
+// WithID returns the first block that states an id. No block has the id "".
+func (all Identities) WithID(id string) (Identity, bool) {
+	for _, block := range all {
+		if id != "" && block.ID == id {
+			return block, true
+		}
+	}
+	return Identity{}, false
+}
+
+// Match returns the block in another version that stands for the same cluster as own, which is one of all.
+// Blocks match by id. If either has none, they match by label, or as the only block of each version.
+func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
+	if slices.Contains(other, own) {
+		return own, true
+	}
+	if block, found := other.WithID(own.ID); found {
+		return block, true
+	}
+	areOnlyBlocks := len(all) == 1 && len(other) == 1
+	for _, block := range other {
+		_, isTaken := all.WithID(block.ID)
+		if !isTaken && own.CouldBe(block) && (block.Label == own.Label || areOnlyBlocks) {
+			return block, true
+		}
+	}
+	return Identity{}, false
+}
+
+// Identity returns the identity of the chosen cluster.
+func (d *Desired) Identity() Identity {
+	for _, block := range d.Identities {
+		if block.Label == d.Cluster.Name {
+			return block
+		}
+	}
+	return Identity{Label: d.Cluster.Name}
+}
+
+// ReadIdentities returns the cluster blocks of a configuration, and ignores its errors. The argument commit is
+// as in Options. The result is empty only if the directory has no configuration.
+func ReadIdentities(dir string, commit hclfile.Dir) Identities {
+	if l := Load(dir, Options{Commit: commit, Offline: true, Blocks: []string{"cluster"}}).loader; l != nil {
+		return l.identities
+	}
+	return nil
+}
+
+// readIdentities returns the identity of each block, or only the zero Identity if there are no blocks.
+func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
+	if len(blocks) == 0 {
+		return Identities{{}}
+	}
+	defer l.budget.SetAside()()
+	return lists.Map(blocks, func(b *hcl.Block) Identity { return Identity{Label: b.Labels[0], ID: l.statedID(b)} })
+}
+
+// statedID returns the cluster_id of a block as the files alone state it, or "". Every review and every job
+// gets the same answer, whatever its flags and its environment.
+func (l *loader) statedID(b *hcl.Block) string {
+	stated := idAttribute(b)
+	if stated == nil || l.options.skipsIDs {
+		return ""
+	}
+	evaluator := l
+	if len(stated.Expr.Variables()) > 0 {
+		// Locals can depend on cluster.name, so they are evaluated for the block's own cluster.
+		evaluator = Load(l.dir, Options{
+			Cluster: b.Labels[0], Commit: l.options.Commit, Edited: l.options.Edited,
+			Offline: true, Blocks: []string{"cluster"}, skipsIDs: true,
+		}).loader
+		if evaluator == nil || idAttribute(evaluator.cluster) == nil {
+			return ""
+		}
+		stated = idAttribute(evaluator.cluster)
+	}
+	id, _ := evaluator.plainText(stated.Expr)
+	return id
+}
+
+// idAttribute returns the cluster_id attribute of a block. It returns nil if either does not exist.
+func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
+	if b == nil {
+		return nil
+	}
+	return b.Body.(*hclsyntax.Body).Attributes["cluster_id"]
+}
+
+// checkIdentity reports an error if the cluster_id of the chosen block does not tell it from the others.
+// Commands that load only some blocks skip this check, so that they still work during an incident.
+func (l *loader) checkIdentity(d *Desired) {
+	stated := idAttribute(l.cluster)
+	if len(l.clusters) < 2 || stated == nil || l.options.Blocks != nil {
+		return
+	}
+	own := d.Identity()
+	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
+	// After another error, the id can be unknown for that reason.
+	if isOutsideOfFiles && !diag.HasErrors(l.All) {
+		l.add(diag.ErrorAt("invalid_value", "The cluster_id of cluster "+phrase.Quote(own.Label)+" is not in the files",
+			"With several clusters, it cannot come from env() or -var: a wrong value would send a job to another cluster. "+
+				"Write the id as a string.", stated.Expr.Range()))
+		return
+	}
+	same := lists.Filter(d.Identities, func(block Identity) bool { return own.ID != "" && block.ID == own.ID })
+	if len(same) > 1 {
+		second := l.blocks["cluster"][slices.IndexFunc(l.blocks["cluster"], func(b *hcl.Block) bool { return b.Labels[0] == same[1].Label })]
+		l.add(diag.ErrorAt("duplicate_cluster",
+			fmt.Sprintf("Clusters %s and %s have the same cluster_id", phrase.Quote(same[0].Label), phrase.Quote(same[1].Label)),
+			"Each block would ignore the rules of the other. "+OneBlockAdvice, idAttribute(second).Range()))
+	}
+}
+
+// OneBlockAdvice says what to write instead of two cluster blocks for one Kafka cluster.
+const OneBlockAdvice = "If environments share one Kafka cluster, keep one cluster block, " +
+	"and declare the topics with for_each over the environments."
