@@ -30,10 +30,10 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		case !slices.Contains(diag.WarningCodes(), code):
 			b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
 				"docs/monitoring.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
-		case !diag.CanIgnore(code):
+		case diag.Lookup(code).Off == diag.Never:
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
 				"ballast always shows lost records, failures, unread facts and incomplete plans. Remove the block.", syntax.LabelRanges[0])
-		case b.isSet("topics") && !diag.CanIgnoreByTopic(code):
+		case b.isSet("topics") && diag.Lookup(code).Off != diag.ByTopic:
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
 				"To turn it off everywhere, remove topics.", syntax.LabelRanges[0])
 		}

@@ -1,8 +1,6 @@
 package planner
 
 import (
-	"slices"
-
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -39,54 +37,21 @@ func changesByAddress(p *plans.Plan) map[plans.Address]*plans.Change {
 	return changes
 }
 
-// addFindings adds findings to the warnings. A finding about a topic that the plan changes also becomes a
-// risk of that change, so that policies see it.
-func (r *diagnostics) addFindings(p *plans.Plan, found []findings.Finding) {
-	changes := changesByAddress(p)
-	for _, f := range found {
-		if f.Kind != findings.Consequence {
-			r.list = append(r.list, f.Warning())
-		}
-		if change := changes[plans.TopicAddress(f.Topic())]; change != nil {
-			change.Risks = append(change.Risks, f.Risk())
-		}
-	}
+// addFindings adds findings to the warnings.
+func (r *diagnostics) addFindings(d *config.Desired, found []findings.Finding) {
+	r.list = append(r.list, findings.Warnings(found, d.IgnoredWarnings)...)
 }
 
-// ignoreWarnings hides the warnings that the configuration turns off. Their codes stay in the plan, for policies.
-func ignoreWarnings(ignored config.IgnoredWarnings, p *plans.Plan, r *diagnostics) {
-	byTopic := map[string][]string{}
-	r.list = slices.DeleteFunc(r.list, func(d diag.Diagnostic) bool {
-		isIgnored := d.Severity == diag.SeverityWarning && ignored.Has(d.Code, d.Topic)
-		if isIgnored {
-			p.IgnoredWarnings = append(p.IgnoredWarnings, d.Code)
-		}
-		if isIgnored && p.InheritedChange(d.Topic) != nil {
-			byTopic[d.Topic] = lists.SortedUnique(append(byTopic[d.Topic], d.Code))
-			p.IgnoredByTopic = byTopic
-		}
-		return isIgnored
-	})
-	p.IgnoredWarnings = lists.SortedUnique(p.IgnoredWarnings)
-	for _, change := range p.Changes {
-		for i := range change.Risks {
-			change.Risks[i].Ignored = ignored.Has(change.Risks[i].Code, change.Topic)
+// riskCodesOf returns the sorted codes of the findings about the cluster or its changes: all, and by topic.
+func riskCodesOf(found []diag.Diagnostic) (all []string, byTopic map[string][]string) {
+	byTopic = map[string][]string{}
+	for _, d := range found {
+		if d.Kind() != 0 {
+			all = append(all, d.Codes()...)
+			byTopic[d.Topic] = lists.SortedUnique(append(byTopic[d.Topic], d.Codes()...))
 		}
 	}
-}
-
-// riskCodesOf returns the codes of all warnings of a plan about the cluster or its changes, sorted.
-func riskCodesOf(p *plans.Plan, diagnostics []diag.Diagnostic) []string {
-	codes := lists.Set(p.IgnoredWarnings)
-	for i := range diagnostics {
-		codes[diagnostics[i].Code] = true
-	}
-	for i := range p.Changes {
-		for _, risk := range p.Changes[i].Risks {
-			codes[risk.Code] = true
-		}
-	}
-	return lists.Filter(diag.WarningCodes(), func(code string) bool { return codes[code] })
+	return lists.SortedUnique(all), byTopic
 }
 
 // withAccess returns a snapshot whose ACLs have the given changes applied. If the snapshot's ACLs are

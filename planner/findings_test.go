@@ -35,7 +35,7 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 		d := withAllWarnings(drawDesired(t, s))
 		p := planOf(d, s)
 		for _, f := range findings.Diagnose(d, s) {
-			if f.Kind == findings.Broken || f.Kind == findings.Ineffective {
+			if f.Kind() == diag.Broken || f.Kind() == diag.Ineffective {
 				continue
 			}
 			for _, shown := range p.Diagnostics {

@@ -21,7 +21,7 @@ func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options,
 		p.Summary = summarize(p, topics)
 		p.Assumptions = assumptionsOf(c, topics)
 		p.Scope.Unfinished = unknownFactors(c, topics)
-		r.addFindings(p, compareFindings(c, p, after))
+		r.addFindings(c.declared, compareFindings(c, p, after))
 		checkCompletePlan(c, topics, p, after, o, r)
 	}
 	addErrorsOf(r, topics)

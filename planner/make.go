@@ -45,7 +45,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	solution, balance, shortfall := place(c, topics)
 	p.Balance = balance
 	if c.config.Balance != nil {
-		r.addFindings(p, findings.DiagnoseBalance(c.config.Balance, shortfall))
+		r.addFindings(c.declared, findings.DiagnoseBalance(c.config.Balance, shortfall))
 	}
 	p.Changes = planChanges(c, topics)
 	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
@@ -70,7 +70,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = brokerTable(c.topology, s, after)
 	p.Takeover = compareFailover(d, s, after)
-	r.addFindings(p, compareFindings(c, p, after))
+	r.addFindings(c.declared, compareFindings(c, p, after))
 	sim := <-simulated
 	addTransfers(p.Brokers, sim)
 	p.Estimate = estimateDuration(p, sim)
@@ -87,7 +87,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	for i := range c.brokers {
 		checkLogDirBlocks(&c.brokers[i], r)
 	}
-	r.addFindings(p, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, p)))
+	r.addFindings(c.declared, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, p)))
 	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	return finish(p, d, o, r)
@@ -223,13 +223,10 @@ func finish(p *plans.Plan, desired *config.Desired, o Options, r *diagnostics) *
 			p.Diagnostics = append(p.Diagnostics, d)
 		}
 	}
-	if desired != nil {
-		ignoreWarnings(desired.IgnoredWarnings, p, r)
-	}
 	slices.SortStableFunc(r.list, func(a, b diag.Diagnostic) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Code, b.Code))
 	})
-	p.Diagnostics = append(p.Diagnostics, r.list...)
+	p.AddFindings(r.list, cmp.Or(desired, &config.Desired{}).IgnoredWarnings)
 	p.Errored = p.Errored || diag.HasErrors(p.Diagnostics)
 	p.Digest = plans.Digest(p)
 	return p

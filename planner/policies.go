@@ -35,5 +35,5 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}
-	return evaluatePolicies(c, topics, p, p.Diagnostics, withValues(replayed.snapshot(), p.Values))
+	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), withValues(replayed.snapshot(), p.Values))
 }

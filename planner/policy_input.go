@@ -40,14 +40,8 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 // warnings has the plan's diagnostics so far.
 func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
-	totals.Risks = riskCodesOf(p, warnings)
-	// A topic that only inherits a new default has no change that could hold its risks, so they are among the warnings.
-	warningCodes := map[string][]string{} // by topic
-	for _, d := range warnings {
-		if slices.Contains(totals.Risks, d.Code) {
-			warningCodes[d.Topic] = append(warningCodes[d.Topic], d.Code)
-		}
-	}
+	allRisks, risks := riskCodesOf(warnings)
+	totals.Risks = state.NotNil(allRisks)
 	for i := range c.config.Policies {
 		if policy := &c.config.Policies[i]; policy.OfPlan && appliesToPlan(policy, topics, p) {
 			out = append(out, policy.Evaluate(config.PolicyInput{Plan: totals})...)
@@ -68,7 +62,9 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 					change := &input.Change
 					change.Action, change.DeletesRecords = string(plans.Update), change.DeletesRecords || inherited.LosesData()
 					change.Configs = lists.SortedUnique(append(change.Configs, keys...))
-					change.Risks = lists.SortedUnique(slices.Concat(change.Risks, warningCodes[t.name], p.IgnoredByTopic[t.name]))
+				}
+				if t.change != nil || p.InheritedChange(t.name) != nil {
+					input.Change.Risks = append(input.Change.Risks, risks[t.name]...)
 				}
 			}
 			failures := policy.Evaluate(*input)
@@ -192,9 +188,6 @@ func policyChange(t *topicModel) config.PolicyChange {
 	out.DeletesRecords = t.change.Action == plans.Delete || t.change.LosesData()
 	for _, k := range t.change.Config {
 		out.Configs = append(out.Configs, k.Name)
-	}
-	for _, r := range t.change.Risks {
-		out.Risks = append(out.Risks, r.Code)
 	}
 	return out
 }

@@ -39,7 +39,7 @@ func TestChangesOfOtherToolsTopicsSayWhatBreaks(t *testing.T) {
 	for name, owner := range map[string]string{"_schemas": "Schema Registry", "prod-connect-offsets": "Connect", "app-store-changelog": "Streams"} {
 		s := cluster(1, 0, withOverrides(topic(name, on(1)), "cleanup.policy", "compact"))
 		for _, block := range []string{`topic %q {}`, `absent_topic %q { max_bytes = "1TB" }`} {
-			if risk := change(t, planOfText(t, fmt.Sprintf(block, name), s), name).Risks[0]; !strings.Contains(risk.Message, owner) {
+			if risk := change(t, planOfText(t, fmt.Sprintf(block, name), s), name).Risks; !strings.Contains(fmt.Sprint(risk), owner) {
 				t.Errorf("%s: %+v", name, risk)
 			}
 		}

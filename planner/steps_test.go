@@ -247,8 +247,5 @@ func TestACopyThatLeavesLittleSpaceOrWaitsForItIsARisk(t *testing.T) {
 		if strings.Contains(risks, "disk_headroom") != (test.want != "") || !strings.Contains(risks, test.want) {
 			t.Errorf("%s: %s", name, risks)
 		}
-		if reports(p, "disk_headroom") {
-			t.Errorf("%s: the risk is repeated as a warning", name)
-		}
 	}
 }

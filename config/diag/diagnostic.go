@@ -41,8 +41,13 @@ type Diagnostic struct {
 	Severity Severity `json:"severity"`
 	// Code is a stable name for the kind of problem, such as "partitions_lowered".
 	Code string `json:"code"`
+	// OtherCodes are the codes of further findings about the same edit, which this one includes.
+	OtherCodes []string `json:"other_codes,omitempty"`
 	// Summary says in one line what is wrong.
 	Summary string `json:"summary"`
+	// Effect is set if the diagnostic describes the change of a topic. It is the Summary without the topic's
+	// name, for views that show it below that name.
+	Effect string `json:"effect,omitempty"`
 	// Detail says why, and what to do.
 	Detail string `json:"detail"`
 	// Topic is the name in Kafka of the topic that the diagnostic is about, or "".
@@ -62,6 +67,17 @@ type Diagnostic struct {
 	// Expression is nil, or the expression that failed. Its variables are shown with their values in Ctx.
 	Expression hcl.Expression   `json:"-"`
 	Ctx        *hcl.EvalContext `json:"-"`
+}
+
+// Kind returns the kind of the diagnostic's Code, or 0 if it is not a finding about a cluster or a change.
+func (d Diagnostic) Kind() Kind { return Lookup(d.Code).Kind }
+
+// Codes returns Code, followed by OtherCodes.
+func (d Diagnostic) Codes() []string { return append([]string{d.Code}, d.OtherCodes...) }
+
+// Message returns the diagnostic as one text, for a place that already names its topic.
+func (d Diagnostic) Message() string {
+	return strings.TrimSpace(cmp.Or(d.Effect, d.Summary) + ". " + d.Detail)
 }
 
 // HasErrors reports whether any of the diagnostics is an error.

@@ -2,5 +2,6 @@
 // hold a list of them.
 //
 // Read diagnostic.go first. failure.go wraps a diagnostic as a Go error that ends a command. hcl.go converts
-// the errors of the hcl library, and warnings.go lists the codes of warnings.
+// the errors of the hcl library. codes.go has the table of all findings about a cluster or a change, and group.go
+// joins those that say the same about several topics.
 package diag

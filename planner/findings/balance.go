@@ -57,7 +57,7 @@ type Imbalance struct {
 // DiagnoseBalance returns the findings about a balance block that a plan cannot follow completely.
 func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding) {
 	add := func(code, summary, detail string) {
-		found = append(found, Finding{Code: code, Kind: Limitation, Address: plans.BalanceAddress, Source: block.Source, Summary: summary, Detail: detail})
+		found = append(found, Finding{Code: code, Address: plans.BalanceAddress, Source: block.Source, Summary: summary, Detail: detail})
 	}
 	if ids := b.UnknownCapacity; len(ids) > 0 {
 		add("balance_unknown", "The disk capacity is unknown for broker "+phrase.List("%d", ids),

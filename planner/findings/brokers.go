@@ -47,7 +47,6 @@ func brokersDown(c *cluster) (found []Finding) {
 		}
 		f := Finding{
 			Code:       BrokerDown,
-			Kind:       Broken,
 			Address:    plans.BrokerAddress(id),
 			Source:     block.Source,
 			Summary:    fmt.Sprintf("Broker %d is down", id),
@@ -75,7 +74,6 @@ func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
 		if !b.Alive && loads[b.ID].Replicas == 0 && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
 			found = append(found, Finding{
 				Code:    BrokerEmpty,
-				Kind:    Risky,
 				Address: plans.BrokerAddress(b.ID),
 				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
 				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
@@ -112,7 +110,6 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	}
 	return Finding{
 		Code:       LogDirFailed,
-		Kind:       Broken,
 		Address:    plans.BrokerAddress(id),
 		Source:     block.Source,
 		Summary:    fmt.Sprintf("Log dir %q of broker %d has failed", path, id),
@@ -147,7 +144,6 @@ func lostPartitions(c *cluster) (found []Finding) {
 		list := lost[group]
 		found = append(found, Finding{
 			Code:       "partitions_lost",
-			Kind:       Broken,
 			Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(list), "partition"), phrase.List("%s", list)),
 			Detail:     "No live broker has an in-sync replica, so the data stays unavailable unless a dead one comes back. " + advice[group],
 			Partitions: list,
@@ -212,7 +208,6 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 	}
 	return []Finding{{
 		Code:    "broker_load",
-		Kind:    Risky,
 		Summary: fmt.Sprintf("Too many partitions per broker: up to %d", most),
 		Detail: fmt.Sprintf("These brokers lead more than %d partitions or have more than %d replicas: %s. "+
 			"Elections and restarts become slow.%s", maxLeaders, maxReplicas, phrase.List("%d", overloaded), howToTurnOff("broker_load")),
@@ -245,7 +240,6 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 		if load := loads.Get(b.ID); shouldLead && load.leaders == 0 && load.replicas >= share {
 			found = append(found, Finding{
 				Code:    "leaders_away",
-				Kind:    Risky,
 				Address: plans.BrokerAddress(b.ID),
 				Summary: fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
 				Detail: "`" + phrase.ElectCommand + "` does not change that. " +

@@ -36,7 +36,7 @@ func TestTheAdviceForABrokerThatIsDown(t *testing.T) {
 
 	s := down(cluster(topic("a", "", ids{1, 2}, ids{1, 4})), 4)
 	f := only(t, findings.BrokerDown, findings.Diagnose(d, s))
-	expectLocation(t, f, findings.Broken, "broker.4", line(3))
+	expectLocation(t, f, diag.Broken, "broker.4", line(3))
 	equal(t, f.Partitions, []state.TopicPartition{{Topic: "a", Partition: 1}})
 	expect(t, f.Detail, "It has replicas of 1 partition. Start it.")
 
@@ -69,7 +69,7 @@ func TestTheAdviceForAFailedLogDir(t *testing.T) {
 			s := withFailedDisk(cluster(topicWith("", state.Partition{Replicas: ids{1, 2, 4}, ISR: ids{1}, Leader: 1, Offline: test.offline})))
 			d := declaring(config.Broker{ID: 4, Source: line(3), LogDirs: config.LogDirs{{Path: "/failed", Dead: test.dead, Source: line(4)}}})
 			f := only(t, findings.LogDirFailed, findings.Diagnose(d, s))
-			expectLocation(t, f, findings.Broken, "broker.4", line(4))
+			expectLocation(t, f, diag.Broken, "broker.4", line(4))
 			equal(t, f.Summary, `Log dir "/failed" of broker 4 has failed`)
 			equal(t, each([]findings.Finding{f}, partitions), test.affected)
 			expect(t, f.Detail, test.advice)
@@ -115,7 +115,7 @@ func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	if got := each(found, partitions); got != "[a-0 b-0]; [__consumer_offsets-0]" {
 		t.Fatal(got)
 	}
-	expectLocation(t, found[0], findings.Broken, "", diag.Source{})
+	expectLocation(t, found[0], diag.Broken, "", diag.Source{})
 	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To lose only these")
 	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To lose only these")
 }
@@ -133,7 +133,7 @@ func TestTooManyPartitionsPerBroker(t *testing.T) {
 	leaders := repeatedPartitions(2001, ids{1, 2})
 	expect(t, diagnosed(&config.Desired{IgnoredWarnings: config.IgnoredWarnings{"broker_load": nil}}, leaders, "broker_load"))
 	f := only(t, "broker_load", findings.Diagnose(d, leaders))
-	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, diag.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "up to 2001", "replicas: 1. ", `ignore_warning "broker_load" {}`)
 
 	both := cluster(atTheLimits.Topics[0], topic("b", "", ids{3, 2}))
@@ -177,7 +177,7 @@ func TestWhichBrokersShouldLead(t *testing.T) {
 		})
 	}
 	f := only(t, "leaders_away", findingsOfPlan(declaring(), following(), repeatedPartitions(4, ids{1, 3}, ids{2, 4})))
-	expectLocation(t, f, findings.Risky, "broker.3", diag.Source{})
+	expectLocation(t, f, diag.Risky, "broker.3", diag.Source{})
 }
 
 func TestWhichBrokersCanBeUnregistered(t *testing.T) {

@@ -1,10 +1,12 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
+	"ballast/config/diag"
 	"ballast/config/specialtopics"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -72,18 +74,26 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 	return slices.Concat(found, diagnoseInherited(c, p), revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
 }
 
-// describe adds a finding of the kind Consequence. The detail is a list of sentences, and empty ones are skipped.
-func (t *topicChange) describe(code, summary string, detail ...string) {
-	t.found = append(t.found, Finding{
-		Code:    code,
-		Kind:    Consequence,
-		Address: plans.TopicAddress(t.Topic),
-		Summary: summary,
-		Detail:  joinSentences(detail...),
-	})
+// describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
+// are skipped. The result is valid until the next finding is added.
+func (t *topicChange) describe(code, effect string, detail ...string) *Finding {
+	t.found = append(t.found, aboutChange(t.Change, code, effect, joinSentences(detail...)))
+	return &t.found[len(t.found)-1]
 }
 
-// warn adds a Risky finding that points to an attribute of the topic.
+// aboutChange returns a finding that states an effect of a topic's change, and points to the topic's block.
+func aboutChange(c *plans.Change, code, effect, detail string) Finding {
+	return Finding{
+		Code:    code,
+		Address: plans.TopicAddress(c.Topic),
+		Source:  *cmp.Or(c.Source, &diag.Source{}),
+		Summary: fmt.Sprintf("Topic %q: %s", c.Topic, effect),
+		Effect:  effect,
+		Detail:  detail,
+	}
+}
+
+// warn adds a finding that points to an attribute of the topic.
 func (t *topicChange) warn(code, attribute, problem string, detail ...string) {
 	t.found = append(t.found, *t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...)))
 }
@@ -253,7 +263,7 @@ func lowerRedundancy(t *topicChange) {
 	if factor := t.ReplicationFactor; factor != nil {
 		if t.Action == plans.Update && factor.After < factor.Before {
 			t.describe("redundancy_lowered", fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After),
-				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too."))
+				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too.")).edit = "replication_factor"
 		}
 		return
 	}
@@ -261,7 +271,7 @@ func lowerRedundancy(t *topicChange) {
 		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
 	}
 	if which := t.countPartitions(shrinks); which != "" {
-		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now")
+		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now").edit = "replication_factor"
 	}
 }
 

@@ -18,10 +18,10 @@ func findingsOfWholePlan(d *config.Desired, before, after *state.Snapshot, p *pl
 
 // consequences keeps the findings that a plan lists with the change of their topic.
 func consequences(found []findings.Finding) []findings.Finding {
-	return lists.Filter(found, func(f findings.Finding) bool { return f.Kind == findings.Consequence })
+	return lists.Filter(found, func(f findings.Finding) bool { return f.Effect != "" })
 }
 
-func message(f findings.Finding) string { return strings.TrimSpace(f.Summary + ". " + f.Detail) }
+func message(f findings.Finding) string { return f.Warning().Message() }
 
 // setting returns a change that gives a topic one override.
 func setting(topic, key, value string) plans.Change {

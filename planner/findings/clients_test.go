@@ -69,7 +69,7 @@ func findingsOfConfig(block config.Topic, before state.Topic, key, value string)
 	change.Config[0].SetLoss(plans.NewConfigTransition(&before, change.Config, state.NewInheritance(cluster(before))).Loss(key))
 	block.Name = "a"
 	found := findingsOfChanges(&config.Desired{Topics: []config.Topic{block}}, cluster(before), cluster(after), change)
-	return lists.Filter(found, func(f findings.Finding) bool { return diag.AffectsClients(f.Code) || f.Code == "segment_below_batch" })
+	return lists.Filter(found, func(f findings.Finding) bool { return f.Kind() == diag.Clients || f.Code == "segment_below_batch" })
 }
 
 func TestEveryTopicConfigIsJudgedForClients(t *testing.T) {
@@ -365,7 +365,7 @@ func TestALockoutPointsToTheClosestChangeOfAccess(t *testing.T) {
 			return plans.AccessChange{Grantee: g, Source: line(3), Revocations: []state.ACL{write}}
 		})}
 		f := only(t, "revoked_access_in_use", findingsOfWholePlan(d, clusterWithACLs(write), clusterWithACLs(), p))
-		expectLocation(t, f, findings.Risky, plans.AccessAddress(want), line(3))
+		expectLocation(t, f, diag.Clients, plans.AccessAddress(want), line(3))
 		equal(t, f.Topic(), "fares")
 	}
 }
@@ -401,7 +401,7 @@ func TestTheFirstACLOfAResourceIsNamed(t *testing.T) {
 func TestAnOldReaderWithoutAGroupHidesNoNewOne(t *testing.T) {
 	old, added := acl("User:a", state.OpRead, "fares"), acl("User:b", state.OpRead, "fares")
 	found := findingsOfPlan(granting(config.Desired{}, old, added), clusterWithACLs(old), clusterWithACLs(old, added))
-	expectLocation(t, only(t, "reader_without_group", found), findings.Risky, "principal.User:b", line(2))
+	expectLocation(t, only(t, "reader_without_group", found), diag.Risky, "principal.User:b", line(2))
 }
 
 func TestAReaderNeedsAGroup(t *testing.T) {
@@ -479,7 +479,7 @@ func TestAPlanRepeatsConfigsThatCannotWorkOnlyInItsScope(t *testing.T) {
 	} {
 		one, both := cluster(topicWithDefaults(configs[0])), cluster(topicWithDefaults(configs[0]+" "+configs[1]))
 		d := &config.Desired{Topics: []config.Topic{{Name: "a", Config: both.Topics[0].Overrides()}}}
-		equal(t, only(t, code, findingsOfPlan(d, one, one)).Kind, findings.Ineffective)
+		equal(t, only(t, code, findingsOfPlan(d, one, one)).Code, code)
 
 		outside := findings.Change{Live: one, Without: one, With: both, InScope: plans.Only("topic.other").Has}
 		expect(t, only(t, code, findings.Compare(d, outside)).Summary, strings.Fields(configs[1])[0])
@@ -546,7 +546,7 @@ func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
 	}
 }
 
-// A new warning needs its code in config/diag/warnings.go and in docs/monitoring.md.
+// A new warning needs its code in config/diag/codes.go and in docs/monitoring.md.
 func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
@@ -567,7 +567,7 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	for _, path := range slices.Concat(ofFindings, ofPlanner) {
 		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
 			if !strings.HasSuffix(path, "_test.go") && !slices.Contains(diag.WarningCodes(), m[1]) {
-				t.Errorf("%s: config/diag/warnings.go does not list %s", path, m[1])
+				t.Errorf("%s: config/diag/codes.go does not list %s", path, m[1])
 			}
 		}
 	}

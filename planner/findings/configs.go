@@ -70,7 +70,7 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
 					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), condition.on, c.value(t, condition.on)),
 					condition.advice+" Otherwise remove the line.")
-				f.Kind, f.subject = Ineffective, t.Name+" "+strings.Join(keys, " ")
+				f.subject = t.Name + " " + strings.Join(keys, " ")
 				found = append(found, *f)
 			}
 		}
@@ -140,7 +140,7 @@ func configsOfKafka3(c *cluster) (found []Finding) {
 			}
 			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key,
 				fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(problems[key])), detail)
-			f.Kind, f.subject = Ineffective, t.Name+" "+key
+			f.subject = t.Name + " " + key
 			found = append(found, *f)
 		}
 	}

@@ -119,7 +119,6 @@ func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding 
 	cause, bytes := mainCause(topics, first.broker)
 	f := Finding{
 		Code:    "disk_will_fill",
-		Kind:    Risky,
 		Summary: fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, sizeWords(lacking)),
 		Detail: fmt.Sprintf("Broker %d has %s, and needs %s within a year. Topic %q adds %s of that. %s "+
 			"Lower the retention, or add disk space.",
@@ -188,7 +187,6 @@ func nearlyFullLogDirs(c *cluster) []Finding {
 	}
 	return []Finding{{
 		Code:    "log_dir_nearly_full",
-		Kind:    Risky,
 		Summary: phrase.Count(len(full), "nearly full log dir"),
 		Detail: phrase.List("%s", full) + ". A full log dir goes offline. " +
 			"Free some space, or even out the disks with a balance block.",

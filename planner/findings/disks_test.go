@@ -66,11 +66,11 @@ func TestTheTopicThatFillsADisk(t *testing.T) {
 		return cluster(growingTopic("a", a, ids{2}), growingTopic("b", b, ids{2}), growingTopic("c", c, ids{2}))
 	}
 	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
-	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, diag.Risky, "", diag.Source{})
 	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
 
 	f = only(t, willFill, findingsOfPlan(d, limited(500, 100, 600), limited(500, 200, 600)))
-	expectLocation(t, f, findings.Risky, "topic.b", line(5))
+	expectLocation(t, f, diag.Risky, "topic.b", line(5))
 	expect(t, f.Detail, `Topic "b" adds 100 GB`)
 
 	for name, test := range map[string]struct {
@@ -138,7 +138,7 @@ func TestLogDirsThatWereNearlyFull(t *testing.T) {
 	s.Brokers[1].LogDirs[0].Usable = state.KnownSize(1000)
 	s.Brokers[2].LogDirs[0].Usable = state.KnownSize(0)
 	f := only(t, "log_dir_nearly_full", findings.Diagnose(&config.Desired{}, s))
-	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, diag.Risky, "", diag.Source{})
 	expect(t, f.Summary+f.Detail, "2 nearly full log dirs", `"/data" of broker 2 (1.0 kB free), "/data" of broker 3 (0 B free). `)
 	expect(t, each(withCode("log_dir_nearly_full", findingsOfPlan(&config.Desired{}, cluster(), s)), summary))
 }
@@ -239,7 +239,7 @@ func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 	}
 	d := &config.Desired{Topics: []config.Topic{{Name: "a", Lines: map[string]diag.Source{"config.retention.bytes": line(5)}}}}
 	f := only(t, willFill, findingsOfPlan(d, cluster(), created(limit, state.SourceTopic)))
-	expectLocation(t, f, findings.Risky, "topic.a", line(5))
+	expectLocation(t, f, diag.Risky, "topic.a", line(5))
 	only(t, willFill, findingsOfPlan(d, cluster(topic("a", limit)), created(limit, state.SourceTopic)))
 	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))

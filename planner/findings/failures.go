@@ -200,7 +200,6 @@ func (d *domains) finding(e effect, noun, advice string) []Finding {
 	}
 	return []Finding{{
 		Code:       noun + "_failure",
-		Kind:       Risky,
 		Summary:    fmt.Sprintf("If a %s fails, up to %s %s", noun, phrase.Count(n, "partition"), does),
 		Detail:     detailOf(d.exposed[e]),
 		Partitions: d.exposed[e],

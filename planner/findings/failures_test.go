@@ -86,7 +86,7 @@ func TestARackIsBlamedOnlyIfItDoesMoreHarmThanABroker(t *testing.T) {
 func TestAFailureNamesTheWorstBrokerAndAFewTopics(t *testing.T) {
 	s := cluster(topic("a", "", ids{2}, ids{2}), topic("b", "", ids{1}), topic("c", "", ids{3}), topic("d", "", ids{4}))
 	f := only(t, "broker_failure", findings.Diagnose(&config.Desired{}, s))
-	expectLocation(t, f, findings.Risky, "", diag.Source{})
+	expectLocation(t, f, diag.Risky, "", diag.Source{})
 	equal(t, f.Summary, "If a broker fails, up to 2 partitions go offline")
 	expect(t, f.Detail, `The worst is broker 2. Topics at risk: "a", "b", "c" and 1 more. Give them more replicas`)
 	equal(t, len(f.Partitions), 5)

@@ -51,13 +51,14 @@ func unlessHosted(rule func(*cluster) []Finding) func(*cluster) []Finding {
 type Finding struct {
 	// Code is stable, so that programs and policies can rely on it. An example is "broker_down".
 	Code string
-	Kind Kind
 	// Address is the subject of the finding, or its main cause. It is "" for the whole cluster.
 	Address plans.Address
 	// Source is the line of the configuration to change. It is zero if there is none.
 	Source diag.Source
 	// Summary is one line that states the problem and its size.
 	Summary string
+	// Effect is set if the finding describes the change of a topic. It is the Summary without the topic's name.
+	Effect string
 	// Detail says why the problem matters, and what to do.
 	Detail string
 
@@ -71,24 +72,17 @@ type Finding struct {
 	// recognize the same finding before and after a plan.
 	subject string
 	figure  figure
+	// failsNow is true if a risk has already come true. A plan then shows the finding even if it is old.
+	failsNow bool
+	// edit names the attribute that causes the finding. Warnings joins the findings with the same address and edit.
+	edit string
 	// detailOf returns a Detail that names the given partitions. If it is set, the finding is shown only
 	// if it has Partitions. A plan then shows it only for the partitions that are newly affected.
 	detailOf func([]state.TopicPartition) string
 }
 
-// Kind says how serious a finding is. The most serious is the lowest.
-type Kind int
-
-// The kinds of findings.
-const (
-	Broken      Kind = iota + 1 // A broker or a disk has failed, or data is lost.
-	Outage                      // Clients fail now.
-	Degraded                    // Partitions work, but not as they are assigned.
-	Ineffective                 // A declaration cannot work.
-	Risky                       // Everything works now, but not after a failure or in the future.
-	Limitation                  // A plan lacks a fact, or cannot achieve all that is declared.
-	Consequence                 // A change affects its own topic. Plans list this only among the risks of that change.
-)
+// Kind says how serious the finding is.
+func (f *Finding) Kind() diag.Kind { return diag.Lookup(f.Code).Kind }
 
 // figure is the size of a problem, by which Compare decides whether a plan makes it worse. A finding with the zero
 // figure cannot get worse.
@@ -114,7 +108,7 @@ func diagnose(c *cluster) (found []Finding) {
 	for _, rule := range rules {
 		found = append(found, rule(c)...)
 	}
-	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind, b.Kind) })
+	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind(), b.Kind()) })
 	return found
 }
 
@@ -152,7 +146,7 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	diagnosing.Wait()
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
-		isBroken := f.Kind == Broken || f.Kind == Ineffective
+		isBroken := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
 		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope)) {
 			shown = append(shown, f)
 		}
@@ -205,6 +199,7 @@ func (f *Finding) Warning() diag.Diagnostic {
 		Severity: diag.SeverityWarning,
 		Code:     f.Code,
 		Summary:  f.Summary,
+		Effect:   f.Effect,
 		Detail:   f.Detail,
 		Topic:    f.Topic(),
 		Address:  string(f.Address),
@@ -213,18 +208,13 @@ func (f *Finding) Warning() diag.Diagnostic {
 	}
 }
 
-// Risk returns the finding as a risk of its topic's change.
-func (f *Finding) Risk() plans.Risk {
-	return plans.Risk{Code: f.Code, Severity: diag.SeverityWarning, Message: joinSentences(f.Summary+".", f.Detail)}
-}
-
 // Diagnostics converts findings for a report on a live cluster. Those of the kinds Broken and Outage become
 // errors, and the others warnings. The result is never nil.
 func Diagnostics(found []Finding) []diag.Diagnostic {
 	out := make([]diag.Diagnostic, len(found))
 	for i := range found {
 		out[i] = found[i].Warning()
-		if found[i].Kind <= Outage {
+		if found[i].Kind() <= diag.Outage {
 			out[i].Severity = diag.SeverityError
 		}
 	}

@@ -121,9 +121,9 @@ func equal[T any](t *testing.T, got, want T) {
 }
 
 // expectLocation checks the kind, the address and the source line of a finding.
-func expectLocation(t *testing.T, f findings.Finding, kind findings.Kind, at plans.Address, source diag.Source) {
+func expectLocation(t *testing.T, f findings.Finding, kind diag.Kind, at plans.Address, source diag.Source) {
 	t.Helper()
-	equal(t, []any{f.Kind, f.Address, f.Source}, []any{kind, at, source})
+	equal(t, []any{f.Kind(), f.Address, f.Source}, []any{kind, at, source})
 }
 
 // textOfPlan returns the summary and detail of each finding of findingsOfPlan, one finding per
@@ -337,7 +337,7 @@ func TestTheMostSeriousFindingsComeFirst(t *testing.T) {
 	s.MinISRCapped = new(false)
 	s.Brokers[0].LogDirs[0].Usable = state.KnownSize(0)
 	found := besidesWeakTopics(findings.Diagnose(&config.Desired{}, s))
-	equal(t, each(found, code), "broker_down; under_min_isr; under_replicated; rf_below_min_isr; log_dir_nearly_full; broker_failure")
+	equal(t, each(found, code), "broker_down; under_min_isr; under_replicated; log_dir_nearly_full; broker_failure; rf_below_min_isr")
 	equal(t, each(findingsOfPlan(&config.Desired{}, s, s), code), "broker_down; rf_below_min_isr")
 
 	var severities []diag.Severity
@@ -349,8 +349,8 @@ func TestTheMostSeriousFindingsComeFirst(t *testing.T) {
 }
 
 func TestAWarningHasAllOfItsFinding(t *testing.T) {
-	f := findings.Finding{Code: "code", Kind: findings.Broken, Address: "topic.a", Source: line(7), Summary: "summary", Detail: "detail"}
-	want := diag.Diagnostic{Severity: diag.SeverityWarning, Code: "code", Summary: "summary", Detail: "detail", Address: "topic.a", Topic: "a", File: "main.hcl", Line: 7}
+	f := findings.Finding{Code: "broker_down", Address: "topic.a", Source: line(7), Summary: "summary", Detail: "detail"}
+	want := diag.Diagnostic{Severity: diag.SeverityWarning, Code: "broker_down", Summary: "summary", Detail: "detail", Address: "topic.a", Topic: "a", File: "main.hcl", Line: 7}
 	equal(t, f.Warning(), want)
 	f.Address, want.Address, want.Topic = "broker.1", "broker.1", ""
 	equal(t, f.Warning(), want)
@@ -407,7 +407,7 @@ func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
 
 func TestARiskIsAWarningWithTheSummaryAndTheDetail(t *testing.T) {
 	f := findings.Finding{Code: "topic_deleted", Summary: "Deletes all records", Detail: "No way back."}
-	equal(t, f.Risk(), plans.Risk{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records. No way back."})
+	equal(t, f.Warning().Message(), "Deletes all records. No way back.")
 }
 
 // findingsOutsideThePlan returns the findings of a plan whose only target is another topic.

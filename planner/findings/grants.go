@@ -29,7 +29,7 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 		add := func(code, subject string, g config.Grantee, topic, summary, detail string) {
 			if key := [2]string{code, subject}; !seen[key] {
 				seen[key] = true
-				found = append(found, Finding{Code: code, Kind: Ineffective, Address: plans.AccessAddress(g), Source: block.Source,
+				found = append(found, Finding{Code: code, Address: plans.AccessAddress(g), Source: block.Source,
 					Summary: summary, Detail: detail, subject: subject, topic: topic})
 			}
 		}
@@ -83,7 +83,6 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 		delete(reads, block.Name) // A principal with several blocks gets only one finding.
 		found = append(found, Finding{
 			Code:    "reader_without_group",
-			Kind:    Risky,
 			Address: plans.AccessAddress(c.config.GranteeOf(read)),
 			Source:  block.Source,
 			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
@@ -179,7 +178,6 @@ func removedDenials(c *cluster) (found []Finding) {
 		if _, stays := slices.BinarySearchFunc(c.snapshot.ACLs(), acl, state.ACL.Compare); !stays {
 			found = append(found, Finding{
 				Code:    "deny_removed",
-				Kind:    Risky,
 				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
 				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
 				Detail:  "Grants that this rule overrides take effect. To keep it, declare it in the principal's block.",

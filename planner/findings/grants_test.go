@@ -74,7 +74,7 @@ func TestAMissingTopicIsNamedOncePerPrincipal(t *testing.T) {
 	if got := each(found, address); got != "team.t.principal.User:a; principal.User:a; principal.User:b" {
 		t.Fatal(got)
 	}
-	expectLocation(t, found[1], findings.Ineffective, "principal.User:a", line(3))
+	expectLocation(t, found[1], diag.Ineffective, "principal.User:a", line(3))
 	expect(t, found[0].Summary, `"fares", which will be deleted`)
 	expect(t, found[1].Summary, `"later", which does not exist`)
 	equal(t, found[1].Topic(), "later")
@@ -148,5 +148,5 @@ func TestMisspeltPrincipals(t *testing.T) {
 func TestOnlyADenialThatGoesWidensAccess(t *testing.T) {
 	grant, stays, goes := acl("User:a", state.OpRead, "fares"), deny(acl("User:b", state.OpRead, "fares")), deny(acl("User:c", state.OpRead, "fares"))
 	f := only(t, "deny_removed", findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays)))
-	expectLocation(t, f, findings.Risky, "principal.User:c", diag.Source{})
+	expectLocation(t, f, diag.Risky, "principal.User:c", diag.Source{})
 }

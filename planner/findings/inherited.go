@@ -1,8 +1,6 @@
 package findings
 
 import (
-	"fmt"
-
 	"ballast/config"
 	"ballast/config/topicconfig"
 	"ballast/planner/plans"
@@ -57,10 +55,6 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 			rule(&t)
 		}
 		for _, f := range t.found {
-			// A Consequence is shown with the change of its topic, and the plan has no such change here.
-			if f.Kind == Consequence {
-				f.Kind, f.Summary = Risky, fmt.Sprintf("Topic %q: %s", t.Topic, f.Summary)
-			}
 			f.Source, f.Detail = defaults.Source, joinSentences("It inherits this from "+defaults.Block+".",
 				sentenceIf(before.Internal, "Kafka keeps the state of groups or transactions in it."), f.Detail)
 			found = append(found, f)

@@ -26,31 +26,30 @@ const (
 // partitions". The argument minISR is the topic's min.insync.replicas, or 0 if it is unknown.
 var healthRules = []struct {
 	code      string
-	kind      Kind
 	one, many string
 	advice    string
 	holds     func(s *state.Snapshot, p *state.Partition, minISR int) bool
 }{
 	{
-		code: Offline, kind: Outage, one: "has no leader", many: "have no leader",
+		code: Offline, one: "has no leader", many: "have no leader",
 		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.Leader == state.NoLeader },
 	}, {
-		code: UnderMinISR, kind: Outage, one: "is below min.insync.replicas", many: "are below min.insync.replicas",
+		code: UnderMinISR, one: "is below min.insync.replicas", many: "are below min.insync.replicas",
 		advice: ". Producers with acks=all fail.",
 		holds:  func(s *state.Snapshot, p *state.Partition, n int) bool { return n > 0 && !s.Writable(p, n) },
 	}, {
-		code: AtMinISR, kind: Degraded, one: "is at min.insync.replicas", many: "are at min.insync.replicas",
+		code: AtMinISR, one: "is at min.insync.replicas", many: "are at min.insync.replicas",
 		advice: ". One more failure stops acks=all writes.",
 		holds: func(_ *state.Snapshot, p *state.Partition, n int) bool {
 			return n > 0 && len(p.ISR) == n && len(p.Replicas)-len(p.Adding) > n
 		},
 	}, {
-		code: UnderReplicated, kind: Degraded, one: "is under-replicated", many: "are under-replicated",
+		code: UnderReplicated, one: "is under-replicated", many: "are under-replicated",
 		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool {
 			return len(p.ISR) < len(p.Replicas) && len(p.OutOfSync()) > 0
 		},
 	}, {
-		code: NotPreferred, kind: Degraded, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
+		code: NotPreferred, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
 		advice: ". To elect those that are in sync, run `" + phrase.ElectCommand + "`.",
 		holds:  func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
 	},
@@ -74,7 +73,6 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		if n := len(lists[r]); n > 0 && (rule.code != NotPreferred || !c.config.Cluster.Hosted) {
 			found = append(found, Finding{
 				Code:       rule.code,
-				Kind:       rule.kind,
 				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
 				Detail:     phrase.List("%s", lists[r]) + rule.advice,
 				Partitions: lists[r],

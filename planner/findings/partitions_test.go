@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/planner/findings"
 	"ballast/state"
 )
@@ -34,15 +35,15 @@ func TestTheHealthOfAPartition(t *testing.T) {
 			s.Topics[0].TemporaryMinISR = test.held
 			var health []findings.Finding
 			for _, f := range findings.Diagnose(&config.Desired{}, s) {
-				if f.Kind == findings.Risky {
+				if f.Kind() == diag.Risky {
 					continue
 				}
 				health = append(health, f)
-				want := findings.Degraded
+				want := diag.Degraded
 				if f.Code == findings.Offline || f.Code == findings.UnderMinISR {
-					want = findings.Outage
+					want = diag.Outage
 				}
-				equal(t, f.Kind, want)
+				equal(t, f.Kind(), want)
 			}
 			equal(t, each(health, code), test.want)
 		})

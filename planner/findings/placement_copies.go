@@ -73,7 +73,7 @@ func existingThrottles(p *placedPlan) []Finding {
 			"`"+phrase.ClearThrottlesCommand+"` removes what is left over.")}
 }
 
-// lowDiskSpace returns a Consequence for each topic that copies to a broker with little space left at its peak.
+// lowDiskSpace returns a finding for each topic that copies to a broker with little space left at its peak.
 func lowDiskSpace(p *placedPlan) (found []Finding) {
 	summaries := map[state.BrokerID]string{}
 	for i, row := range p.plan.Brokers {
@@ -88,7 +88,7 @@ func lowDiskSpace(p *placedPlan) (found []Finding) {
 	for _, change := range p.plan.Changes {
 		for _, id := range receivers(change.Assignments) {
 			if summary, isLow := summaries[id]; isLow {
-				found = append(found, Finding{Code: "disk_headroom", Kind: Consequence, Address: plans.TopicAddress(change.Topic), Summary: summary})
+				found = append(found, aboutChange(&change, "disk_headroom", summary, ""))
 			}
 		}
 	}

@@ -27,7 +27,7 @@ func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
 	}
 	expect(t, found[0].Detail, "Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
 	expect(t, found[1].Detail, "Broker 3 remains 40 % above", `rack "a": 2, rack "b": 1`)
-	expectLocation(t, found[0], findings.Limitation, plans.BalanceAddress, line(7))
+	expectLocation(t, found[0], diag.Limitation, plans.BalanceAddress, line(7))
 }
 
 func TestCopiesThatNeedSeparateFileSystemsAreNamed(t *testing.T) {
@@ -119,7 +119,7 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 			test.remaining.All = a
 			p.Brokers[1].Remaining, p.plan.Scope.ByKeys = test.remaining, test.byKeys
 			f := only(t, "drain_incomplete", p.diagnose())
-			expectLocation(t, f, findings.Limitation, "broker.2", line(2))
+			expectLocation(t, f, diag.Limitation, "broker.2", line(2))
 			equal(t, f.Detail, `This plan does not move these topics away from it: "a". `+test.advice)
 		})
 	}
@@ -167,7 +167,7 @@ func TestALackOfSpacePointsToItsBroker(t *testing.T) {
 	p := newPlaced()
 	p.Brokers[2].LacksSpaceFor = []string{"a", "b"}
 	f := only(t, "no_room", p.diagnose())
-	expectLocation(t, f, findings.Limitation, "", line(3))
+	expectLocation(t, f, diag.Limitation, "", line(3))
 	expect(t, message(f), "Broker 3 has too little disk space for its share of 2 topics", `"a", "b"`)
 }
 
@@ -205,7 +205,7 @@ func TestMisplacedLeadersPointToTheirPreference(t *testing.T) {
 		p := newPlaced()
 		rules := &config.Topic{Leaders: leaders, Lines: lines}
 		p.Topics = []findings.PlacedTopic{{Name: "a", Rules: rules, WithoutLeaderPlace: []state.TopicPartition{{Topic: "a"}}}}
-		expectLocation(t, only(t, "leaders_no_replica", p.diagnose()), findings.Limitation, "topic.a", line(at))
+		expectLocation(t, only(t, "leaders_no_replica", p.diagnose()), diag.Limitation, "topic.a", line(at))
 	}
 }
 
@@ -262,9 +262,9 @@ func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {
 		want       string
 	}{
 		"the reserve stays free":    {free: 400 * gb, gets: 300 * gb},
-		"it uses the reserve":       {free: 400 * gb, gets: 301 * gb, want: "Low disk space: broker 2 has 400 GB free and gets up to 301 GB more"},
-		"it waits for space":        {free: 400 * gb, gets: gb, waits: true, want: "Low disk space: broker 2 has 400 GB free and gets up to 1.0 GB more"},
-		"it is full":                {gets: gb, want: "Low disk space: broker 2 has 0 B free and gets up to 1.0 GB more"},
+		"it uses the reserve":       {free: 400 * gb, gets: 301 * gb, want: `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 301 GB more`},
+		"it waits for space":        {free: 400 * gb, gets: gb, waits: true, want: `Topic "a": Low disk space: broker 2 has 400 GB free and gets up to 1.0 GB more`},
+		"it is full":                {gets: gb, want: `Topic "a": Low disk space: broker 2 has 0 B free and gets up to 1.0 GB more`},
 		"full, but gets no bytes":   {},
 		"unknown":                   {free: -1, gets: gb, want: "Unknown free disk space on broker 2"},
 		"unknown, but gets nothing": {free: -1},
@@ -326,5 +326,5 @@ func TestLowDiskSpaceIsAConsequenceOfTheTopicsThatAreCopiedThere(t *testing.T) {
 	}
 	p.plan.Brokers[1].BytesIn, p.plan.Brokers[1].Peak.Bytes = 400*gb, 400*gb
 	p.plan.Brokers[2].BytesIn, p.plan.Brokers[2].Peak.Bytes = gb, gb
-	expectLocation(t, only(t, "disk_headroom", p.diagnose()), findings.Consequence, "topic.a", diag.Source{})
+	expectLocation(t, only(t, "disk_headroom", p.diagnose()), diag.Risky, "topic.a", diag.Source{})
 }

@@ -55,7 +55,6 @@ func waitingPartitions(p *placedPlan) (found []Finding) {
 func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.TopicPartition, detail string) Finding {
 	f := Finding{
 		Code:       code,
-		Kind:       Limitation,
 		Address:    plans.TopicAddress(t.Name),
 		Summary:    fmt.Sprintf("Topic %q: "+problem, t.Name, phrase.Count(len(partitions), "partition")),
 		Detail:     detail,

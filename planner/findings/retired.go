@@ -21,7 +21,7 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 	for _, absent := range c.config.AbsentPrincipals {
 		left := lists.Filter(c.snapshot.ACLs(), func(acl state.ACL) bool { return acl.Principal == absent.Name })
 		allowed, denied := plans.SplitDenials(left)
-		f := Finding{Kind: Ineffective, Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
+		f := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
 		if unknown := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) }); len(unknown) > 0 {
 			f.Code, f.Summary = "principal_keeps_access", fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", unknown))
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
@@ -80,7 +80,7 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		if len(kept[g.Principal]) == 0 {
 			continue
 		}
-		f := Finding{Code: "principal_keeps_access", Kind: Ineffective, Address: plans.AccessAddress(g), subject: g.Address()}
+		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}
 		f.Summary = fmt.Sprintf("Principal %q keeps %s", g.Principal, phrase.List("%s", kept[g.Principal]))
 		f.Detail = fmt.Sprintf("This plan revokes its access only to some resources. To retire it, add to the top folder: absent_principal %q {}", g.Principal)
 		isBlock := func(p config.Principal) bool { return p.Name == g.Principal && p.Folder == g.Team }

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"ballast/config"
-	"ballast/planner/findings"
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -43,7 +43,7 @@ func TestWhatAnAbsentPrincipalKeeps(t *testing.T) {
 			equal(t, each(found, code), test.code)
 			expectPart(t, textOfPlan(d, test.before, test.after), test.detail)
 			for _, f := range found {
-				expectLocation(t, f, findings.Ineffective, "principal.User:a", line(5))
+				expectLocation(t, f, diag.Ineffective, "principal.User:a", line(5))
 			}
 		})
 	}
@@ -79,7 +79,7 @@ func TestLeavingOneTeamDoesNotRetireAPrincipal(t *testing.T) {
 				return
 			}
 			f := only(t, "principal_keeps_access", found)
-			expectLocation(t, f, findings.Ineffective, "team.shop.principal.User:a", line(3))
+			expectLocation(t, f, diag.Ineffective, "team.shop.principal.User:a", line(3))
 			equal(t, f.Summary, `Principal "User:a" keeps Write on topic "fares"`)
 			expect(t, f.Detail, `absent_principal "User:a" {}`)
 		})

@@ -33,7 +33,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		}
 		topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 		add := func(principal, problem string, detail ...string) {
-			f := Finding{Code: "revoked_access_in_use", Kind: Risky, Summary: fmt.Sprintf("Principal %q %s", principal, problem), topic: t.Name,
+			f := Finding{Code: "revoked_access_in_use", Summary: fmt.Sprintf("Principal %q %s", principal, problem), topic: t.Name,
 				Detail: joinSentences(append(detail, "That they use this principal is a guess from the ACLs. Stop or move them first.")...)}
 			if change := causeOf(c, changes, principal, topic); change != nil {
 				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
@@ -142,7 +142,6 @@ func firstACLs(c *cluster, changes []plans.AccessChange) []Finding {
 	}
 	return []Finding{{
 		Code:    "first_acl",
-		Kind:    Risky,
 		Summary: "This plan adds the first ACL to " + phrase.List("%s", lists.SortedUnique(names)),
 		Detail: "If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, " +
 			"also ballast. Declare every principal that needs access.",
@@ -166,7 +165,6 @@ func remainingAccess(c *cluster, changes []plans.AccessChange) (found []Finding)
 			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
 				found = append(found, Finding{
 					Code:    "access_remains",
-					Kind:    Risky,
 					Address: plans.AccessAddress(change.Grantee),
 					Source:  change.Source,
 					Summary: fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, revoked),

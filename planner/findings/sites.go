@@ -36,7 +36,6 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 	for _, rack := range slices.Sorted(maps.Keys(byRack)) {
 		f := Finding{
 			Code:    "rack_without_site",
-			Kind:    Ineffective,
 			Source:  sites[0].Source,
 			Summary: fmt.Sprintf("Rack %q is in no site", rack),
 			Detail: fmt.Sprintf("It has %s. ballast places no replicas until it knows the site of every rack. "+
@@ -67,7 +66,6 @@ func emptySites(c *cluster) (found []Finding) {
 		if !hasBrokers[site.Name] {
 			found = append(found, Finding{
 				Code:    "site_without_brokers",
-				Kind:    Ineffective,
 				Source:  site.Source,
 				Summary: fmt.Sprintf("Site %q has no brokers", site.Name),
 				Detail: fmt.Sprintf("No broker is in %s. Once one joins, plans copy a share of the replicas there. "+

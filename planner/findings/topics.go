@@ -35,11 +35,10 @@ func weakTopics(c *cluster) (found []Finding) {
 	return found
 }
 
-// aboutTopic returns a Risky finding that points to an attribute of a topic.
+// aboutTopic returns a finding that points to an attribute of a topic.
 func (c *cluster) aboutTopic(code, topic, attribute, problem, detail string) *Finding {
 	return &Finding{
 		Code:    code,
-		Kind:    Risky,
 		Address: plans.TopicAddress(topic),
 		Source:  c.source(topic, attribute),
 		Summary: fmt.Sprintf("Topic %q %s", topic, problem),
@@ -61,6 +60,7 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	}
 	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect+howToTurnOff("few_replicas"))
 	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
+	f.edit = "replication_factor"
 	return f
 }
 
@@ -87,7 +87,7 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 		f.Detail = ifOneIsDown
 	default:
 		f.Detail = "Producers with acks=all fail."
-		f.Kind = Ineffective
+		f.failsNow = true
 	}
 	f.Detail += " Add replicas, or lower min_insync_replicas."
 	return f

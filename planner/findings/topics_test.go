@@ -2,6 +2,7 @@ package findings_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"ballast/config"
@@ -47,7 +48,7 @@ func TestAWeaknessPointsToItsAttributeAndItsSwitch(t *testing.T) {
 	d := &config.Desired{Topics: []config.Topic{{Name: "a", Source: line(1), Lines: lines}}}
 	for code, at := range map[string]int{"few_replicas": 2, "min_isr_equals_rf": 3, "unclean_leader_election": 4} {
 		f := only(t, code, weaknesses(d, s))
-		expectLocation(t, f, findings.Risky, "topic.a", line(at))
+		expectLocation(t, f, diag.Risky, "topic.a", line(at))
 		expect(t, f.Detail, "\nTo turn off this warning: ignore_warning \""+code+"\" {}")
 	}
 }
@@ -78,18 +79,18 @@ func TestUnknownReplicasAreNotTooFew(t *testing.T) {
 
 func TestFewerReplicasThanTheMinISRStopWritesOnlyOnOldKafka(t *testing.T) {
 	for _, test := range []struct {
-		capped *bool
-		kind   findings.Kind
-		detail string
+		capped      *bool
+		inEveryPlan bool
+		detail      string
 	}{
-		{nil, findings.Risky, "Before Kafka 3.7"},
-		{new(true), findings.Risky, "If one broker is down, producers with acks=all fail. Add replicas"},
-		{new(false), findings.Ineffective, "Producers with acks=all fail. Add replicas"},
+		{nil, false, "Before Kafka 3.7"},
+		{new(true), false, "If one broker is down, producers with acks=all fail. Add replicas"},
+		{new(false), true, "Producers with acks=all fail. Add replicas"},
 	} {
 		s := cluster(topic("a", "min.insync.replicas 3", ids{1, 2}))
 		s.MinISRCapped = test.capped
 		f := only(t, "rf_below_min_isr", weaknesses(&config.Desired{}, s))
-		equal(t, f.Kind, test.kind)
+		equal(t, strings.Contains(each(findingsOfPlan(&config.Desired{}, s, s), code), f.Code), test.inEveryPlan)
 		expect(t, f.Summary+f.Detail, "has 2 replicas, but min.insync.replicas is 3", test.detail)
 	}
 }

@@ -65,7 +65,7 @@ func unreadParts(list []state.Unread) []Finding {
 		return group{cause: u.Cause, what: u.What, reason: u.Reason}
 	})
 	return lists.Map(groups, func(same []state.Unread) Finding {
-		return Finding{Code: plans.Unread, Kind: Limitation, Summary: phrase.Safe("Cannot read " + partWords(same)), Detail: WhyUnread(same...)}
+		return Finding{Code: plans.Unread, Summary: phrase.Safe("Cannot read " + partWords(same)), Detail: WhyUnread(same...)}
 	})
 }
 

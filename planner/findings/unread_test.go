@@ -78,7 +78,7 @@ func TestOnlyDeniedMovesSuggestAHostedCluster(t *testing.T) {
 	} {
 		f := only(t, plans.Unread, findings.UnreadForPlan(&config.Desired{}, &state.Snapshot{Unread: []state.Unread{unread}}, &plans.Plan{}))
 		equal(t, strings.Contains(f.Detail, plans.HostedAdvice), want)
-		equal(t, f.Kind, findings.Limitation)
+		equal(t, f.Kind(), diag.Unknown)
 	}
 }
 

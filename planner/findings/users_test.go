@@ -95,7 +95,7 @@ func TestEachSignOfUseIsEnoughToWarnOfADeletion(t *testing.T) {
 	} {
 		d := granting(config.Desired{Absent: []config.AbsentTopic{{Name: "a", Source: line(7)}, {Name: "b", Source: line(8)}}}, test.acls...)
 		f := only(t, "deleted_topic_in_use", findingsOfChanges(d, cluster(topicWith("", test.p)), cluster(), deletion))
-		expectLocation(t, f, findings.Risky, "topic.a", line(7))
+		expectLocation(t, f, diag.Clients, "topic.a", line(7))
 		equal(t, f.Detail, test.want+" Stop or move these clients first.")
 	}
 }
@@ -106,6 +106,6 @@ func TestOnlyATopicInUseThatGrowsIsNamed(t *testing.T) {
 	after := cluster(before.Topics[0], topic("b", "", list, list), topic("c", "", list, list))
 	d := &config.Desired{Topics: []config.Topic{{Name: "c", Lines: map[string]diag.Source{"partitions": line(2)}}}}
 	f := only(t, "grown_topic_in_use", findingsOfChanges(d, before, after, growth("b", 1, 2), growth("c", 1, 2)))
-	expectLocation(t, f, findings.Risky, "topic.c", line(2))
+	expectLocation(t, f, diag.Risky, "topic.c", line(2))
 	equal(t, f.Detail, "Producers write 7 B/s.")
 }

@@ -97,7 +97,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 
 // ineffectiveValue returns an Ineffective finding that points to a key of a quota or of the broker defaults.
 func (c *cluster) ineffectiveValue(code string, e state.Entity, key, summary, detail string) Finding {
-	f := Finding{Code: code, Kind: Ineffective, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
+	f := Finding{Code: code, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
 	if b := c.config.ValueBlock(e); b != nil {
 		f.Source = b.At(key)
 	}

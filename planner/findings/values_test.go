@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/findings"
 	"ballast/state"
@@ -50,8 +51,8 @@ func TestAHiddenQuotaPointsToABlockThatCanBeChanged(t *testing.T) {
 	diagnose := func(blocks ...config.ValueBlock) []findings.Finding {
 		return findings.Diagnose(&config.Desired{Values: blocks}, s)
 	}
-	expectLocation(t, only(t, "quota_hidden", diagnose(hider, hidden)), findings.Ineffective, "quota.client_id:a", line(2))
-	expectLocation(t, only(t, "quota_hidden", diagnose(hider)), findings.Ineffective, "quota.User:*", line(1))
+	expectLocation(t, only(t, "quota_hidden", diagnose(hider, hidden)), diag.Ineffective, "quota.client_id:a", line(2))
+	expectLocation(t, only(t, "quota_hidden", diagnose(hider)), diag.Ineffective, "quota.User:*", line(1))
 	equal(t, only(t, "quota_hidden", diagnose(quota("User:b", rate, 3))).Address, "quota.client_id:a")
 
 	// An empty block removes its quota, and without any quota block, quotas are not ballast's concern.

@@ -38,8 +38,9 @@ type Change struct {
 	// HeldBytes is set for a deletion. It is the size of the topic when the plan was made.
 	HeldBytes int64 `json:"held_bytes,omitempty"`
 	// AllowRemote allows a deletion even if part of the topic is in tiered storage.
-	AllowRemote bool   `json:"allow_remote,omitempty"`
-	Risks       []Risk `json:"risks,omitempty"`
+	AllowRemote bool `json:"allow_remote,omitempty"`
+	// Risks repeats the plan's findings about the topic, for readers of the JSON. AddFindings derives it.
+	Risks []Risk `json:"risks,omitempty"`
 	// Hosted is true if the cluster places the replicas itself (place_replicas = false). The change
 	// then has the numbers of partitions and replicas, but no Assignments.
 	Hosted bool `json:"hosted,omitempty"`
@@ -131,16 +132,6 @@ type Assignment struct {
 	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
-}
-
-// Risk is something that a reviewer should know about a change.
-type Risk struct {
-	Code     string        `json:"code"`
-	Severity diag.Severity `json:"severity"`
-	Message  string        `json:"message"`
-	// Ignored is true if an ignore_warning block turns the risk off. Views then hide it, but policies
-	// still see it.
-	Ignored bool `json:"ignored,omitempty"`
 }
 
 // Changed returns the change of a config key, or nil if the key does not change.

@@ -62,11 +62,12 @@ type Plan struct {
 	LeftOut []Address `json:"left_out,omitempty"`
 	Outside Outside   `json:"outside_scope,omitzero"`
 	// Review is nil unless the plan was made with -base.
-	Review      *Review           `json:"review,omitempty"`
-	Steps       []Step            `json:"steps"`
-	Estimate    Estimate          `json:"estimate"`
-	Apply       config.Apply      `json:"apply"`
-	Journal     config.Journal    `json:"journal"`
+	Review   *Review        `json:"review,omitempty"`
+	Steps    []Step         `json:"steps"`
+	Estimate Estimate       `json:"estimate"`
+	Apply    config.Apply   `json:"apply"`
+	Journal  config.Journal `json:"journal"`
+	// Diagnostics has all errors and warnings of the plan, also those about a single change.
 	Diagnostics []diag.Diagnostic `json:"diagnostics"`
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.

@@ -92,7 +92,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 // not answer.
 func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagnostic) {
 	for _, f := range findings.Diagnose(d, s) {
-		if f.Code != findings.BrokerDown && f.Kind != findings.Outage && f.Kind != findings.Degraded {
+		if f.Code != findings.BrokerDown && f.Kind() != diag.Outage && f.Kind() != diag.Degraded {
 			warnings = append(warnings, f.Warning())
 		}
 	}

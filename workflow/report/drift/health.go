@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
@@ -52,7 +53,7 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	r.Transient = append(r.Transient, items...)
 
 	for _, f := range found {
-		isItem := f.Kind == findings.Outage || f.Kind == findings.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		isItem := f.Kind() == diag.Outage || f.Kind() == diag.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 		if !isItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())
 		}

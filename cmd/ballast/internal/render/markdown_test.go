@@ -73,7 +73,8 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	p := planAddingPartitions(3000)
 	for i := range 3000 {
-		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete, Risks: []plans.Risk{{Code: "topic_deleted", Severity: diag.SeverityWarning, Message: "Deletes all records (0 B)."}}})
+		p.Changes = append(p.Changes, plans.Change{Topic: fmt.Sprintf("%0249d", i), Action: plans.Delete})
+		p.Diagnostics = append(p.Diagnostics, effect(fmt.Sprintf("%0249d", i), "topic_deleted", "Deletes all records (0 B)", ""))
 		p.Config.Files = append(p.Config.Files, strings.Repeat("f", 249))
 	}
 	for i := range 40 {
@@ -85,7 +86,8 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 		p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityWarning, Code: fmt.Sprint("code-", i), Summary: fmt.Sprint(i, long), Detail: long})
 	}
 	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Code: "bad", Summary: "This is wrong"})
-	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update, Risks: []plans.Risk{{Code: "unclean_leader_election", Severity: diag.SeverityWarning, Message: "Records can be lost."}}})
+	p.Changes = append(p.Changes, plans.Change{Topic: "zebra", Action: plans.Update})
+	p.Diagnostics = append(p.Diagnostics, effect("zebra", "unclean_leader_election", "Records can be lost", ""))
 	got := comment(t, p)
 	if len(got) > layout.MarkdownLimit {
 		t.Errorf("%d characters", len(got))

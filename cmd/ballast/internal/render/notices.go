@@ -3,78 +3,43 @@ package render
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/planner/findings"
 	"ballast/planner/plans"
 )
 
 // This file orders, merges and writes notices. A notice is an error, a warning, or the announcement that a
 // change deletes data.
 
-// allNotices returns the diagnostics of a plan and the risks of its changes, the most severe first. The order
-// is: errors, losses of data, effects on clients, risks of single topics, and other warnings.
+// allNotices returns the diagnostics of a plan, the most severe first.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
-	var out []diag.Diagnostic
-	// The same problem can be both a diagnostic and a risk of the topic's change. It is shown only once.
-	diagnosed := map[[2]string]bool{}
-	for _, d := range p.Diagnostics {
-		diagnosed[[2]string{d.Topic, d.Code}] = true
+	return slices.SortedStableFunc(slices.Values(p.Diagnostics), func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
+}
+
+// noticesByTopic returns the diagnostics of a plan for each topic.
+func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
+	byTopic := map[string][]diag.Diagnostic{}
+	for _, d := range allNotices(p) {
+		byTopic[d.Topic] = append(byTopic[d.Topic], d)
 	}
-	// If a topic has a warning about lowered redundancy, the warning about few replicas is dropped.
-	lowered := map[string]bool{}
-	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
-		for _, r := range c.Risks {
-			if r.Ignored {
-				continue
-			}
-			if r.Code == "redundancy_lowered" {
-				lowered[c.Topic] = true
-			}
-			if !diagnosed[[2]string{c.Topic, r.Code}] {
-				out = append(out, riskNotice(c, r))
-			}
-		}
-	}
-	out = append(out, p.Diagnostics...)
-	out = slices.DeleteFunc(out, func(d diag.Diagnostic) bool { return d.Code == "few_replicas" && lowered[d.Topic] })
-	slices.SortStableFunc(out, func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
-	return out
+	return byTopic
 }
 
 // notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-// riskNotice converts a risk of a change into a notice. The first sentence of its message becomes the summary.
-func riskNotice(c plans.Change, r plans.Risk) diag.Diagnostic {
-	first, rest, _ := strings.Cut(r.Message, ". ")
-	d := diag.Diagnostic{
-		Severity: r.Severity,
-		Code:     r.Code,
-		Topic:    c.Topic,
-		Summary:  "Topic " + strconv.Quote(c.Topic) + ": " + strings.TrimSuffix(first, "."),
-		Detail:   rest,
-	}
-	if c.Source != nil {
-		d.File = c.Source.File
-		d.Line = c.Source.Line
-	}
-	return d
-}
-
-// noticeRank returns the position of a notice in the sort order. Warnings about remapped record keys come
-// last, since there can be thousands of them.
+// noticeRank returns the position of a notice in the sort order. Among notices with the same label, those that
+// describe a change come first.
 func noticeRank(d diag.Diagnostic) int {
-	if d.Code == "keys_remapped" {
-		return len(noticeWords)
+	rank := 2 * slices.Index(noticeWords, noticeWord(d))
+	if d.Effect == "" {
+		rank++
 	}
-	return slices.Index(noticeWords, noticeWord(d))
+	return rank
 }
 
 // severityClass returns "error", "loss" or "warning" for a notice. The HTML page uses the result as a CSS
@@ -83,7 +48,7 @@ func severityClass(d diag.Diagnostic) string {
 	switch {
 	case d.Severity == diag.SeverityError:
 		return "error"
-	case diag.IsLoss(d.Code):
+	case d.Kind() == diag.Loss:
 		return "loss"
 	}
 	return "warning"
@@ -93,76 +58,30 @@ func severityClass(d diag.Diagnostic) string {
 var noticeWords = []string{"Error", "Deletes data", "Affects clients", "Warning"}
 
 func noticeWord(d diag.Diagnostic) string {
-	if severityClass(d) == "warning" && diag.AffectsClients(d.Code) {
+	if severityClass(d) == "warning" && d.Kind() == diag.Clients {
 		return "Affects clients"
 	}
 	return map[string]string{"error": "Error", "loss": "Deletes data", "warning": "Warning"}[severityClass(d)]
 }
 
-// minTopicsToMerge is the smallest number of topics whose equal notices are shown as one.
-const minTopicsToMerge = 3
-
-var digits = regexp.MustCompile(`[0-9]+`)
-
-// MergeSimilar merges diagnostics that say the same about several topics. It keeps the diagnostic of the first
-// topic, and adds the names of the other topics to its detail.
-func MergeSimilar(all []diag.Diagnostic) (out []diag.Diagnostic) {
-	for _, same := range lists.GroupBy(all, mergeKey) {
-		if isOneLiner(same[0]) && len(same) > 1 {
-			same[0].Summary += fmt.Sprintf("; %d more like it", len(same)-1)
-			out = append(out, same[0])
-			continue
-		}
-		first := same[0].Topic
-		var others []string
-		for _, d := range same {
-			if d.Topic != first {
-				others = append(others, d.Topic)
-			}
-		}
-		slices.Sort(others)
-		// One topic can have several diagnostics in the same group.
-		others = slices.Compact(others)
-		if 1+len(others) < minTopicsToMerge {
-			out = append(out, same...)
-			continue
-		}
-		for _, d := range same {
-			if d.Topic == first {
-				also := "The same applies to " + More(len(others), "topic") + ": " + otherTopicNames(d, others)
-				d.Detail = strings.TrimSpace(d.Detail + "\n" + also)
-				out = append(out, d)
-			}
-		}
-	}
-	return out
+// MergeSimilar returns one diagnostic for each group of similar ones. Its detail names the other topics.
+func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
+	return lists.Map(diag.Group(all), func(g diag.Similar) diag.Diagnostic {
+		g.Detail = strings.TrimSpace(g.Detail + "\n" + othersSentence(g))
+		return g.Diagnostic
+	})
 }
 
-// isOneLiner reports whether a warning is about an existing grant that matches no topic. These warnings recur
-// in every plan, so they share one line.
-func isOneLiner(d diag.Diagnostic) bool {
-	return d.Code == findings.GrantWithoutTopic && d.Detail == ""
-}
-
-// mergeKey returns the same text for diagnostics that differ only in their topic and in numbers. Notices
-// about lost data or affected clients are merged only if their numbers and details are equal too, because
-// those say what is at stake.
-func mergeKey(d diag.Diagnostic) string {
-	if isOneLiner(d) {
-		return d.Code
+// othersSentence names the other topics of a group, and says what is true for them. It is "" if there are none.
+func othersSentence(g diag.Similar) string {
+	count, names := More(len(g.Others), "topic"), otherTopicNames(g.Diagnostic, g.Others)
+	switch {
+	case len(g.Others) == 0:
+		return ""
+	case g.Plural == "":
+		return "The same applies to " + count + ": " + names
 	}
-	if d.Topic == "" {
-		return d.Summary + d.Detail
-	}
-	if diag.IsLoss(d.Code) || diag.AffectsClients(d.Code) {
-		return d.Code + strings.Replace(d.Summary, strconv.Quote(d.Topic), "", 1) + d.Detail
-	}
-	message := d.Summary
-	if d.Severity == diag.SeverityError {
-		// The detail of an error says what to do, so errors with different details stay apart.
-		message += d.Detail
-	}
-	return string(d.Severity) + d.Code + digits.ReplaceAllString(strings.ReplaceAll(message, d.Topic, ""), "")
+	return count + " " + g.Plural + ": " + names
 }
 
 // otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose
@@ -201,10 +120,10 @@ func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 		}
 		return
 	}
-	for _, same := range lists.GroupBy(list, mergeKey) {
-		line := same[0].Summary + sourceSuffix(same[0].File, same[0].Line)
-		if len(same) > 1 {
-			line += fmt.Sprintf("; %d more like it", len(same)-1)
+	for _, g := range diag.Group(list) {
+		line := g.Summary + sourceSuffix(g.File, g.Line)
+		if len(g.Others) > 0 {
+			line += fmt.Sprintf("; %d more like it", len(g.Others))
 		}
 		t.Painted(layout.Plain, t.Paint(layout.Yellow, "Warning: "), "  ", line)
 	}

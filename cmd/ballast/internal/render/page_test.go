@@ -15,6 +15,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -94,10 +95,11 @@ func TestAPageSaysHowMuchIsCopiedEvenIfTheSizeIsUnknown(t *testing.T) {
 }
 
 func TestAPageShowsTheRisksOfATopicWithItsChange(t *testing.T) {
-	p := &plans.Plan{Changes: []plans.Change{{Topic: "old", Action: plans.Delete, Risks: []plans.Risk{
-		{Code: "topic_deleted", Message: "a loss"}, {Code: "few_replicas", Message: "ignored", Ignored: true}, {Code: "no_leader", Message: "a risk"},
-	}}}}
-	if got := planData(p).Topics[0].Notices; !slices.Equal(got, []topicNotice{{Loss: true, Text: "a loss"}, {Text: "a risk"}}) {
+	p := &plans.Plan{Changes: []plans.Change{{Topic: "old", Action: plans.Delete}}}
+	p.AddFindings([]diag.Diagnostic{
+		effect("old", "topic_deleted", "a loss", ""), effect("old", "few_replicas", "ignored", ""), effect("old", "no_leader", "a risk", ""),
+	}, config.IgnoredWarnings{"few_replicas": nil})
+	if got := planData(p).Topics[0].Notices; !slices.Equal(got, []topicNotice{{Loss: true, Text: "a loss."}, {Text: "a risk."}}) {
 		t.Errorf("the notices are %+v", got)
 	}
 }

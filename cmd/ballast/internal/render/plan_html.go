@@ -70,12 +70,11 @@ func planData(p *plans.Plan) *pageData {
 		}
 	}
 	d := newPageData("before", "after", list)
+	byTopic := noticesByTopic(p)
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
 		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: changedSettings(c)}
-		for _, r := range c.Risks {
-			if !r.Ignored {
-				t.Notices = append(t.Notices, topicNotice{Loss: diag.IsLoss(r.Code), Text: r.Message})
-			}
+		for _, n := range byTopic[c.Topic] {
+			t.Notices = append(t.Notices, topicNotice{Loss: n.Kind() == diag.Loss, Text: n.Message()})
 		}
 		if c.Action != plans.Delete {
 			for _, a := range c.Assignments {

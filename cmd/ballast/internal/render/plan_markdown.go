@@ -48,8 +48,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	revocations, grants := accessLists(p)
 	grants = b.withoutShownGrants(grants)
 	b.access("Revokes from", revocations)
-	list := notices(p)
-	b.notices(list)
+	b.notices(diag.Group(allNotices(p)))
 	b.access("Grants to", grants)
 	b.values(p)
 	b.overview(groupChanges(sortedChanges(withoutReorderings(p.Changes))))
@@ -101,14 +100,18 @@ func (b *markdown) review(p *plans.Plan) {
 	b.reviewedKeys(p)
 }
 
-func (b *markdown) notices(list []diag.Diagnostic) {
+func (b *markdown) notices(list []diag.Similar) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
 			b.line("- **%s**", More(len(list)-i, "warning")+" in the details")
 			b.folded = true
 			break
 		}
-		b.line("- **%s:** %s", noticeWord(d), truncateMessage(d.Summary+sourceSuffix(d.File, d.Line)+". "+d.Detail))
+		text := truncateMessage(d.Summary + sourceSuffix(d.File, d.Line) + ". " + d.Detail)
+		if len(d.Others) > 0 {
+			text += ". " + truncateMessage(othersSentence(d))
+		}
+		b.line("- **%s:** %s", noticeWord(d.Diagnostic), text)
 	}
 	if len(list) > 0 {
 		b.line("")

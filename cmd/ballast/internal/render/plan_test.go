@@ -11,8 +11,6 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/internal/lists"
-	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow/report/status"
@@ -42,11 +40,16 @@ func checkShown(t *testing.T, output string, isShown bool, texts ...string) {
 	}
 }
 
+// effect returns a finding about the change of a topic.
+func effect(topic, code, effect, detail string) diag.Diagnostic {
+	summary := fmt.Sprintf("Topic %q: %s", topic, effect)
+	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Effect: effect, Detail: detail}
+}
+
 // sample returns a plan that creates, changes and deletes topics, with moves, data loss and warnings.
 func sample() *plans.Plan {
-	warning := func(code, message string) []plans.Risk {
-		return []plans.Risk{{Code: code, Severity: diag.SeverityWarning, Message: message}}
-	}
+	weak := effect("orders", "min_isr_equals_rf", "One broker down stops producers", "Lower min.insync.replicas.")
+	weak.File, weak.Line = "topics.hcl", 3
 	return &plans.Plan{
 		Cluster:    plans.Cluster{ID: "abc", Name: "prod", TakenAt: "2026-01-01T00:00:00Z"},
 		Summary:    plans.Summary{TopicsCreate: 1, TopicsUpdate: 2, TopicsDelete: 1, ReplicasAdded: 1, ReplicasRemoved: 1, LeadersMoved: 1, ConfigsChanged: 2, BytesToCopy: 1_200_000_000},
@@ -67,13 +70,11 @@ func sample() *plans.Plan {
 					{Partition: 9, Before: []state.BrokerID{1, 2}, After: []state.BrokerID{1, 2, 5}, LeaderBefore: 1, LeaderAfter: 1, Bytes: ptr(int64(1_200_000_000)), Reasons: []plans.Reason{plans.ReasonReplicationFactor}},
 					{Partition: 10, Before: []state.BrokerID{1, 2, 3}, After: []state.BrokerID{2, 1}, LeaderBefore: 1, LeaderAfter: 2, Reasons: []plans.Reason{plans.ReasonDrain, plans.ReasonLeader}},
 				},
-				Risks: warning("min_isr_equals_rf", "One broker down stops producers. Lower min.insync.replicas."),
 			},
-			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}, Risks: warning("topic_deleted", "Deletes all records (5 GB).")},
+			{Topic: "old", Action: plans.Delete, Partitions: &plans.BeforeAfter{Before: 4}},
 			{
 				Topic: "users", Action: plans.Update,
 				Config: []plans.ConfigChange{{Name: "cleanup.policy", Before: ptr("compact"), BeforeSource: state.SourceTopic, After: ptr("delete"), AfterSource: state.SourceDefault, Loss: plans.RecordLoss{{Rule: plans.LossByAge, To: 604800000}}, DataLoss: "records older than 7 days"}},
-				Risks:  warning("cleanup_policy_delete", "Deletes records older than 7 days."),
 			},
 		},
 		Brokers: []plans.Broker{
@@ -92,6 +93,9 @@ func sample() *plans.Plan {
 		Apply:    config.Apply{Throttle: config.Throttle{BytesPerSecond: 50e6}},
 		Diagnostics: []diag.Diagnostic{
 			{Severity: diag.SeverityWarning, Code: "x", Summary: "Broker 4 is dead", Detail: "Its replicas stay where they are.", File: "cluster.hcl", Line: 7},
+			weak,
+			effect("old", "topic_deleted", "Deletes all records (5 GB)", ""),
+			effect("users", "cleanup_policy_delete", "Deletes records older than 7 days", ""),
 		},
 	}
 }
@@ -182,12 +186,12 @@ func hostilePlan() *plans.Plan {
 		for j := range c.Assignments {
 			c.Assignments[j].Reasons = []plans.Reason{hostile}
 		}
-		for j := range c.Risks {
-			c.Risks[j].Message = hostile
-		}
 	}
 	for i := range p.Brokers {
 		p.Brokers[i].Rack = hostile
+	}
+	for i, d := range p.Diagnostics {
+		p.Diagnostics[i] = effect(hostile, d.Code, hostile, hostile)
 	}
 	p.Diagnostics[0] = diag.Diagnostic{Severity: diag.SeverityWarning, Code: hostile, Summary: hostile, Detail: hostile, Topic: hostile, File: hostile}
 	return p
@@ -209,8 +213,8 @@ func TestNothingInAPlanCommandsTheTerminal(t *testing.T) {
 func planAddingPartitions(n int) *plans.Plan {
 	p := &plans.Plan{}
 	for i := range n {
-		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12},
-			Risks: []plans.Risk{{Code: "keys_remapped", Severity: diag.SeverityWarning, Message: fmt.Sprintf("Keys of topic-%04d move.", i)}}}
+		c := plans.Change{Topic: fmt.Sprintf("topic-%04d", i), Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 8, After: 12}}
+		p.Diagnostics = append(p.Diagnostics, effect(c.Topic, "keys_remapped", "Keys move", ""))
 		for id := range int32(40) {
 			c.Assignments = append(c.Assignments, plans.Assignment{Partition: 8 + id, After: []state.BrokerID{1, 2, 3}})
 		}
@@ -221,8 +225,9 @@ func planAddingPartitions(n int) *plans.Plan {
 
 func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	p := planAddingPartitions(1500)
-	p.Changes[700].Risks[0].Severity = diag.SeverityError
+	p.Diagnostics[700].Severity = diag.SeverityError
 	p.Changes[900] = plans.Change{Topic: "topic-0900", Action: plans.Delete}
+	p.Diagnostics = slices.Delete(p.Diagnostics, 900, 901)
 	got := strings.Join(strings.Fields(draw(t, p, layout.Options{})), " ")
 	for _, want := range []string{
 		`topic "topic-0900" will be deleted`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
@@ -233,7 +238,7 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 			t.Errorf("%q is missing:\n%s", want, got)
 		}
 	}
-	if full := draw(t, p, layout.Options{Full: true}); strings.Count(full, "new [1 2 3]") != 1499*40 || strings.Count(full, "Keys of") != 1499 {
+	if full := draw(t, p, layout.Options{Full: true}); strings.Count(full, "new [1 2 3]") != 1499*40 || strings.Count(full, "Keys move") != 1499 {
 		t.Error("-full leaves something out")
 	}
 }
@@ -255,7 +260,7 @@ func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 	var all []diag.Diagnostic
 	for i := range 14 {
 		name := fmt.Sprintf("t%02d", i)
-		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: name, Summary: name + " needs 3 racks", Detail: "Add racks."})
+		all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: name, Summary: fmt.Sprintf("%q needs 3 racks", name), Detail: "Add racks."})
 	}
 	all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
 	got := MergeSimilar(all)
@@ -377,16 +382,6 @@ func TestErrorsAreLeftOutOnlyIfTheCallerPrintsThem(t *testing.T) {
 	}
 }
 
-func TestNoFormatShowsAnIgnoredRisk(t *testing.T) {
-	for _, isIgnored := range []bool{true, false} {
-		p := sample()
-		p.Changes[1].Risks[0].Ignored = isIgnored
-		for _, output := range []string{draw(t, p, layout.Options{}), comment(t, p), pageOf(t, p)} {
-			checkShown(t, output, !isIgnored, "One broker down stops producers")
-		}
-	}
-}
-
 func TestNoticesAreLabelledAndOrderedBySeverity(t *testing.T) {
 	p := &plans.Plan{Diagnostics: []diag.Diagnostic{
 		{Severity: diag.SeverityWarning, Summary: "four"},
@@ -395,22 +390,6 @@ func TestNoticesAreLabelledAndOrderedBySeverity(t *testing.T) {
 		{Severity: diag.SeverityError, Code: "writes_refused", Summary: "one"},
 	}}
 	inOrder(t, comment(t, p), "**Error:** one", "**Deletes data:** two", "**Affects clients:** three", "**Warning:** four")
-}
-
-func TestOldGrantsWithoutATopicShareOneLine(t *testing.T) {
-	grant := func(summary, detail string) diag.Diagnostic {
-		return diag.Diagnostic{Code: findings.GrantWithoutTopic, Summary: summary, Detail: detail}
-	}
-	for want, list := range map[string][]diag.Diagnostic{
-		"a":                 {grant("a", "")},
-		"a; 1 more like it": {grant("a", ""), grant("b", "")},
-		"a|b":               {grant("a", "It is new."), grant("b", "It is new.")},
-		"c|d":               {{Code: "other", Summary: "c"}, {Code: "other", Summary: "d"}},
-	} {
-		if got := lists.Map(MergeSimilar(list), func(d diag.Diagnostic) string { return d.Summary }); strings.Join(got, "|") != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
 }
 
 func TestBrokersHaveAColumnForTheirSite(t *testing.T) {

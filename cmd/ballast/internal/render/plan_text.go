@@ -44,8 +44,9 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			t.Line("%s", t.Paint(layout.BoldRed, "This plan deletes data:"))
 			t.Blank()
 		}
+		byTopic := noticesByTopic(p)
 		for _, c := range list[:destructive] {
-			writeChange(t, c, false)
+			writeChange(t, c, lists.Filter(byTopic[c.Topic], isLossOfChange), false)
 		}
 		writeValues(t, p, true)
 		writePlanNotices(t, p)
@@ -69,6 +70,9 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 	})
 }
 
+// isLossOfChange reports whether a notice says which records the change of a topic deletes.
+func isLossOfChange(d diag.Diagnostic) bool { return severityClass(d) == "loss" && d.Effect != "" }
+
 // writePlanNotices writes the errors and warnings. A loss of data is shown with its change instead.
 func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	list := allNotices(p)
@@ -77,7 +81,7 @@ func writePlanNotices(t *layout.Writer, p *plans.Plan) {
 	}
 	for _, d := range list {
 		printedByCaller := t.ErrorsElsewhere && d.Severity == diag.SeverityError
-		if !diag.IsLoss(d.Code) && !printedByCaller {
+		if !isLossOfChange(d) && !printedByCaller {
 			writeNotice(t, d)
 		}
 	}
@@ -97,7 +101,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 		isLargest := shown < largestTopics && copiedBytes(c.Assignments) > 0
 		if t.Full || (c.Action == plans.Update && (!folds || isExample || isLargest)) {
 			shown++
-			writeChange(t, c, folds)
+			writeChange(t, c, nil, folds)
 		} else {
 			rest = append(rest, c)
 		}
@@ -130,17 +134,14 @@ func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 
 // writeChange writes the change of one topic in detail. In a large plan, it adds the total size of the topic's
 // copies.
-func writeChange(t *layout.Writer, c plans.Change, isLargePlan bool) {
+func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isLargePlan bool) {
 	place := ""
 	if c.Source != nil {
 		place = sourceSuffix(c.Source.File, c.Source.Line)
 	}
 	writeHeading(t, place, c)
-	for _, r := range c.Risks {
-		if diag.IsLoss(r.Code) {
-			first, rest, _ := strings.Cut(r.Message, ". ")
-			t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(strings.TrimSuffix(first, ".")+". No way back. "+rest))
-		}
+	for _, d := range losses {
+		t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(d.Effect+". No way back. "+d.Detail))
 	}
 	if c.Action == plans.Delete {
 		t.Wrapped("      ", changeWords(c))

@@ -1,0 +1,198 @@
+package diag
+
+import (
+	"maps"
+	"slices"
+)
+
+// Code describes one kind of finding about a cluster or a change.
+type Code struct {
+	// Name is stable, so that programs and policies can rely on it.
+	Name string
+	Kind Kind
+	Off  Switch
+	// Needs are the facts without which the finding is missed, or says less.
+	Needs Facts
+	// Plural allows Group to join the findings of several topics although their figures differ. It continues
+	// "3 more topics", and must be true for each of them. It is "" if the figures say how bad the problem is.
+	Plural string
+}
+
+// Kind says how serious a finding is. The most serious is the lowest.
+type Kind int
+
+// The kinds of findings.
+const (
+	Broken      Kind = iota + 1 // A broker or a disk has failed, or data is lost.
+	Outage                      // Clients fail now.
+	Degraded                    // Partitions work, but not as they are assigned.
+	Loss                        // A change deletes records.
+	Clients                     // Clients would stop working, or miss records, because of a change.
+	Ineffective                 // A declaration cannot work.
+	Risky                       // Everything works now, but perhaps not after a failure or in the future.
+	Unknown                     // A fact could not be read.
+	Limitation                  // A plan cannot achieve all that is declared.
+)
+
+// Switch says how an ignore_warning block can turn a finding off.
+type Switch int
+
+// The ways to turn a finding off.
+const (
+	Never      Switch = iota // It is always shown.
+	Everywhere               // It is not about one topic, so it can only be turned off as a whole.
+	ByTopic                  // It can be turned off for all topics, or for some.
+)
+
+// Facts is a set of the parts of a cluster that are costly to read, so that commands read them only on demand.
+type Facts uint
+
+// The facts that findings can need.
+const (
+	Groups  Facts = 1 << iota // The groups that read a topic, and their offsets.
+	Traffic                   // The rates of partitions.
+	ACLs                      // The live ACLs.
+)
+
+// codes has every finding about a cluster or a change. docs/monitoring.md explains each.
+var codes = []Code{
+	{Name: "broker_down", Kind: Broken},
+	{Name: "log_dir_failed", Kind: Broken},
+	{Name: "partitions_lost", Kind: Broken},
+
+	{Name: "offline", Kind: Outage},
+	{Name: "under_min_isr", Kind: Outage},
+
+	{Name: "at_min_isr", Kind: Degraded},
+	{Name: "under_replicated", Kind: Degraded},
+	{Name: "leader_not_preferred", Kind: Degraded},
+
+	{Name: "cleanup_policy_compact", Kind: Loss},
+	{Name: "cleanup_policy_delete", Kind: Loss},
+	{Name: "retention_lowered", Kind: Loss},
+	{Name: "tiered_storage_deleted", Kind: Loss},
+	{Name: "topic_deleted", Kind: Loss},
+	{Name: "unclean_election_of_offline", Kind: Loss},
+
+	{Name: "unread_records_deleted", Kind: Clients, Needs: Groups | Traffic},
+	{Name: "special_topic", Kind: Clients, Off: ByTopic},
+	{Name: "streams_input_grows", Kind: Clients, Off: ByTopic, Needs: Groups | ACLs},
+	{Name: "deleted_topic_in_use", Kind: Clients, Off: ByTopic, Needs: Groups | Traffic | ACLs},
+	{Name: "revoked_access_in_use", Kind: Clients, Off: ByTopic, Needs: Groups | Traffic | ACLs},
+	{Name: "writes_refused", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
+	{Name: "keyless_records_refused", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
+	{Name: "max_message_bytes_lowered", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
+	{Name: "batches_uncompressed", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
+	{Name: "timestamps_refused", Kind: Clients, Off: ByTopic, Needs: Traffic | ACLs},
+	{Name: "timestamps_change", Kind: Clients, Off: ByTopic, Needs: Groups | Traffic | ACLs},
+
+	{Name: "rack_without_site", Kind: Ineffective},
+	{Name: "config_without_effect", Kind: Ineffective, Off: ByTopic},
+	{Name: "config_blocks_upgrade", Kind: Ineffective, Off: ByTopic},
+	{Name: "config_key_unknown", Kind: Ineffective, Off: ByTopic},
+	{Name: "grant_without_topic", Kind: Ineffective, Off: ByTopic, Plural: "are named by ACLs, but will not exist"},
+	{Name: "grant_denied", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
+	{Name: "principal_misspelt", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
+	{Name: "principal_keeps_access", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
+	{Name: "password_stays", Kind: Ineffective, Off: Everywhere, Needs: ACLs},
+	{Name: "quota_hidden", Kind: Ineffective, Off: Everywhere},
+	{Name: "quota_without_user", Kind: Ineffective, Off: Everywhere},
+	{Name: "default_hidden", Kind: Ineffective, Off: Everywhere},
+	{Name: "broker_not_registered", Kind: Ineffective, Off: Everywhere},
+	{Name: "rack_differs", Kind: Ineffective, Off: Everywhere},
+	{Name: "rack_down", Kind: Ineffective, Off: ByTopic},
+	{Name: "rack_without_brokers", Kind: Ineffective, Off: ByTopic},
+	{Name: "site_without_brokers", Kind: Ineffective, Off: Everywhere},
+	{Name: "log_dir_not_found", Kind: Ineffective, Off: Everywhere},
+	{Name: "policy_unused", Kind: Ineffective, Off: Everywhere},
+	{Name: "consent_unused", Kind: Ineffective, Off: ByTopic},
+
+	{Name: "redundancy_lowered", Kind: Risky, Off: ByTopic},
+	{Name: "rack_diversity_lowered", Kind: Risky, Off: ByTopic, Plural: "will span fewer racks"},
+	{Name: "min_isr_lowered", Kind: Risky, Off: ByTopic},
+	{Name: "min_isr_held", Kind: Risky, Off: ByTopic},
+	{Name: "growth_factor", Kind: Risky, Off: ByTopic},
+	{Name: "few_replicas", Kind: Risky, Off: ByTopic},
+	{Name: "min_isr_equals_rf", Kind: Risky, Off: ByTopic},
+	{Name: "rf_below_min_isr", Kind: Risky, Off: ByTopic},
+	{Name: "unclean_leader_election", Kind: Risky, Off: ByTopic},
+	{Name: "segment_below_batch", Kind: Risky, Off: ByTopic},
+	{Name: "single_partition", Kind: Risky, Off: ByTopic},
+	{Name: "mirror_changed", Kind: Risky, Off: ByTopic},
+	{Name: "keys_remapped", Kind: Risky, Off: ByTopic, Plural: "get partitions, which moves their keys"},
+	{Name: "new_partitions", Kind: Risky, Off: ByTopic, Plural: "get partitions"},
+	{Name: "grown_topic_in_use", Kind: Risky, Off: ByTopic, Needs: Groups | Traffic | ACLs, Plural: "get partitions while they are in use"},
+	{Name: "may_not_complete", Kind: Risky, Off: ByTopic, Plural: "have moves that may not finish"},
+	{Name: "no_leader", Kind: Risky, Off: ByTopic, Plural: "have partitions without a live leader"},
+	{Name: "disk_headroom", Kind: Risky, Off: ByTopic},
+	{Name: "disk_will_fill", Kind: Risky, Off: Everywhere, Needs: Traffic},
+	{Name: "log_dir_nearly_full", Kind: Risky, Off: Everywhere},
+	{Name: "broker_failure", Kind: Risky, Off: Everywhere},
+	{Name: "rack_failure", Kind: Risky, Off: Everywhere},
+	{Name: "site_failure", Kind: Risky, Off: Everywhere},
+	{Name: "broker_load", Kind: Risky, Off: Everywhere},
+	{Name: "broker_empty", Kind: Risky, Off: Everywhere},
+	{Name: "leaders_away", Kind: Risky, Off: Everywhere},
+	{Name: "deny_removed", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "first_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "access_remains", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "reader_without_group", Kind: Risky, Off: Everywhere, Needs: ACLs},
+
+	{Name: "unread", Kind: Unknown},
+	{Name: "journal_unreadable", Kind: Unknown},
+	{Name: "acls_unknown", Kind: Unknown},
+	{Name: "balance_unknown", Kind: Unknown},
+	{Name: "config_unreadable", Kind: Unknown, Plural: "have configs that could not be read"},
+	{Name: "cordon_unknown", Kind: Unknown},
+	{Name: "disk_unchecked", Kind: Unknown},
+	{Name: "moves_unknown", Kind: Unknown},
+	{Name: "rack_unknown", Kind: Unknown, Plural: "wait for a broker whose rack is unknown"},
+	{Name: "sizes_unknown", Kind: Unknown},
+	{Name: "values_unknown", Kind: Unknown},
+
+	{Name: "awaits_sync", Kind: Limitation, Plural: "wait for replicas that are out of sync"},
+	{Name: "drain_incomplete", Kind: Limitation},
+	{Name: "partial_plan", Kind: Limitation},
+	{Name: "what_if", Kind: Limitation},
+	{Name: "copy_too_slow", Kind: Limitation, Off: ByTopic, Needs: Traffic, Plural: "have copies that are too slow"},
+	{Name: "leader_lags", Kind: Limitation, Off: ByTopic, Plural: "have declared leaders that are out of sync"},
+	{Name: "leaders_no_replica", Kind: Limitation, Off: ByTopic, Plural: "lack replicas in the place for their leaders"},
+	{Name: "balance_limited", Kind: Limitation, Off: Everywhere},
+	{Name: "balance_out_of_reach", Kind: Limitation, Off: Everywhere},
+	{Name: "balance_paused", Kind: Limitation, Off: Everywhere},
+	{Name: "broker_cordoned", Kind: Limitation, Off: Everywhere},
+	{Name: "broker_unregistered", Kind: Limitation, Off: Everywhere},
+	{Name: "bytes_uneven", Kind: Limitation, Off: Everywhere},
+	{Name: "leaders_stay", Kind: Limitation, Off: Everywhere},
+	{Name: "log_dirs_fixed", Kind: Limitation, Off: Everywhere},
+	{Name: "log_dirs_may_share", Kind: Limitation, Off: Everywhere},
+	{Name: "log_dirs_uneven", Kind: Limitation, Off: Everywhere},
+	{Name: "no_room", Kind: Limitation, Off: Everywhere},
+	{Name: "pin_outside_scope", Kind: Limitation, Off: Everywhere},
+	{Name: "small_rack", Kind: Limitation, Off: Everywhere},
+	{Name: "small_site", Kind: Limitation, Off: Everywhere},
+	{Name: "throttles_present", Kind: Limitation, Off: Everywhere},
+}
+
+var codesByName = func() map[string]Code {
+	byName := make(map[string]Code, len(codes))
+	for _, code := range codes {
+		byName[code.Name] = code
+	}
+	return byName
+}()
+
+// Lookup returns the code with a name. It returns the zero Code for any other diagnostic, such as a mistake in a
+// file.
+func Lookup(name string) Code { return codesByName[name] }
+
+// WarningCodes returns the names of all codes, sorted.
+func WarningCodes() []string { return slices.Sorted(maps.Keys(codesByName)) }
+
+// Needs returns the facts that any of the named findings needs.
+func Needs(names ...string) (facts Facts) {
+	for _, name := range names {
+		facts |= Lookup(name).Needs
+	}
+	return facts
+}

@@ -1,0 +1,72 @@
+package plans
+
+import (
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+)
+
+// Risk is a finding about a changed topic, as the plan document repeats it with that change.
+type Risk struct {
+	Code     string        `json:"code"`
+	Severity diag.Severity `json:"severity"`
+	Message  string        `json:"message"`
+	// Ignored is true if an ignore_warning block turns the finding off.
+	Ignored bool `json:"ignored,omitempty"`
+}
+
+// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. Of a warning that is
+// turned off, the plan keeps the code, since policies still see it. AddFindings also derives the Risks of changes.
+func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnings) {
+	changes := make(map[string]*Change, len(p.Changes))
+	for i := range p.Changes {
+		changes[p.Changes[i].Topic] = &p.Changes[i]
+	}
+	for _, d := range found {
+		isFinding := d.Severity == diag.SeverityWarning && d.Kind() != 0
+		isIgnored := isFinding && ignored.Has(d.Code, d.Topic)
+		if isIgnored {
+			p.recordIgnored(d)
+		} else {
+			p.Diagnostics = append(p.Diagnostics, d)
+		}
+		if change := changes[d.Topic]; change != nil && isFinding {
+			for _, code := range d.Codes() {
+				change.Risks = append(change.Risks, Risk{Code: code, Severity: d.Severity, Message: d.Message(), Ignored: isIgnored})
+			}
+		}
+	}
+}
+
+func (p *Plan) recordIgnored(d diag.Diagnostic) {
+	p.IgnoredWarnings = lists.SortedUnique(append(p.IgnoredWarnings, d.Code))
+	if p.InheritedChange(d.Topic) == nil {
+		return
+	}
+	if p.IgnoredByTopic == nil {
+		p.IgnoredByTopic = map[string][]string{}
+	}
+	p.IgnoredByTopic[d.Topic] = lists.SortedUnique(append(p.IgnoredByTopic[d.Topic], d.Code))
+}
+
+// FindingsForPolicies returns the findings of a plan together with those that are turned off. Of these, only the
+// code and the topic are known. A finding can appear more than once.
+func (p *Plan) FindingsForPolicies() []diag.Diagnostic {
+	all := slices.Clone(p.Diagnostics)
+	for _, code := range p.IgnoredWarnings {
+		all = append(all, diag.Diagnostic{Code: code})
+	}
+	for topic, codes := range p.IgnoredByTopic {
+		for _, code := range codes {
+			all = append(all, diag.Diagnostic{Code: code, Topic: topic})
+		}
+	}
+	for _, change := range p.Changes {
+		for _, risk := range change.Risks {
+			all = append(all, diag.Diagnostic{Code: risk.Code, Topic: change.Topic})
+		}
+	}
+	return all
+}
