@@ -3,6 +3,7 @@ package workflow
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"ballast/config"
@@ -11,6 +12,7 @@ import (
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/workflow/merge"
 )
 
 // This file keeps the errors of one team from stopping the others, by leaving that team out of the plan. For
@@ -113,7 +115,7 @@ func (s *teamFilter) isIncluded(team string) bool {
 
 // workByTeam returns one list of addresses for each team that is still in the plan. The list has the addresses
 // that the plan changes, and the team's principals that are in scope.
-func (s *teamFilter) workByTeam(p *plans.Plan) (work [][]plans.Address) {
+func (s *teamFilter) workByTeam(p *plans.Plan) map[string][]plans.Address {
 	var all []plans.Address
 	for address := range p.Work() {
 		all = append(all, address)
@@ -123,32 +125,31 @@ func (s *teamFilter) workByTeam(p *plans.Plan) (work [][]plans.Address) {
 	}
 	byTeam := map[string][]plans.Address{}
 	for _, address := range lists.Filter(all, p.Scope.Has) {
-		team := address.Team(s.desired)
-		byTeam[team] = append(byTeam[team], address)
-	}
-	for _, team := range s.desired.Teams {
-		if s.isIncluded(team.Name) && len(byTeam[team.Name]) > 0 {
-			work = append(work, byTeam[team.Name])
+		if team := address.Team(s.desired); s.isIncluded(team) {
+			byTeam[team] = append(byTeam[team], address)
 		}
 	}
-	return work
+	return byTeam
 }
 
-// errorsAlone uses bisection to find the teams whose changes fail even if they are planned alone, and returns
-// their errors. Examples are a full disk or a policy about the whole plan. If changes fail only in combination
-// with those of other teams or with a drain, no team is responsible.
-func (s *teamFilter) errorsAlone(ctx context.Context, work [][]plans.Address) []diag.Diagnostic {
-	errs := s.objections(s.planOnly(ctx, slices.Concat(work...)))
-	switch half := len(work) / 2; {
-	case len(errs) == 0, len(work) == 0:
-		return nil
-	case half > 0:
-		return slices.Concat(s.errorsAlone(ctx, work[:half]), s.errorsAlone(ctx, work[half:]))
+// errorsAlone returns the errors of the teams whose changes fail even if they are planned alone. If changes
+// fail only in combination with those of other teams or with a drain, no team is responsible.
+func (s *teamFilter) errorsAlone(ctx context.Context, work map[string][]plans.Address) (all []diag.Diagnostic) {
+	try := func(teams []string) ([]diag.Diagnostic, bool) {
+		var addresses []plans.Address
+		for _, team := range teams {
+			addresses = append(addresses, work[team]...)
+		}
+		errs := s.objections(s.planOnly(ctx, addresses))
+		return errs, len(errs) > 0
 	}
-	for i := range errs {
-		errs[i].Address = string(plans.TeamAddress(work[0][0].Team(s.desired)))
+	for team, errs := range merge.TeamsAtFault(slices.Sorted(maps.Keys(work)), try) {
+		for _, d := range errs {
+			d.Address = string(plans.TeamAddress(team))
+			all = append(all, d)
+		}
 	}
-	return errs
+	return all
 }
 
 func (s *teamFilter) planOnly(ctx context.Context, addresses []plans.Address) *plans.Plan {

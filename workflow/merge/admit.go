@@ -193,15 +193,33 @@ func (a *admission) admit(candidates []*unit) {
 	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isOutOfTries); len(candidates) == 0 {
 		return
 	}
+	if errs, failed := a.admitTogether(candidates); failed {
+		a.split(candidates, errs)
+	}
+}
+
+// admitTogether adds all candidates to the plan. If that gives errors, it adds none.
+func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]string, failed bool) {
 	p := a.makePlan(a.desired, scopeOf(slices.Concat(a.admitted, candidates)))
 	if errs := a.errorsOf(p); len(errs) > 0 {
-		a.split(candidates, errs)
-		return
+		return errs, true
 	}
 	a.plan = p
 	a.admitted = append(a.admitted, candidates...)
 	for _, u := range candidates {
 		u.reason = ""
+	}
+	return nil, false
+}
+
+// admitByTeam admits the candidates of the teams that are not at fault, and splits those of each other team.
+func (a *admission) admitByTeam(candidates []*unit) {
+	of := func(teams ...string) []*unit {
+		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
+	}
+	try := func(teams []string) (map[plans.Address]string, bool) { return a.admitTogether(of(teams...)) }
+	for team, errs := range TeamsAtFault(teamsOf(candidates), try) {
+		a.split(of(team), errs)
 	}
 }
 
@@ -237,11 +255,9 @@ func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
 	switch {
 	case len(candidates) == 1, len(first) == len(candidates):
 		a.refuse(candidates, errs)
-	// The error names no candidate, as with a policy about the whole plan. Bisect the teams.
+	// The error names no candidate, as with a policy about the whole plan.
 	case len(failing) == 0:
-		for half := range slices.Chunk(teams, (len(teams)+1)/2) {
-			a.admit(lists.Filter(candidates, func(u *unit) bool { return slices.Contains(half, u.team) }))
-		}
+		a.admitByTeam(candidates)
 	case len(first) == 0:
 		a.admit(unaffected[:len(unaffected)/2])
 		a.admit(unaffected[len(unaffected)/2:])

@@ -1,0 +1,34 @@
+package merge
+
+import (
+	"iter"
+	"slices"
+)
+
+// TeamsAtFault finds the teams that cause an error which names no address, such as a full disk or a policy
+// about the whole plan. The joint plan of all teams has failed. It yields each team at fault with its errors.
+//
+// The function try plans the changes of some teams, and reports whether that has failed. The search halves each
+// group that fails, so it needs few plans even for many teams. If a group fails but neither half does, no team
+// is at fault.
+func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, failed bool)) iter.Seq2[string, E] {
+	return func(yield func(string, E) bool) {
+		groups := halves(teams)
+		for len(groups) > 0 {
+			group := groups[0]
+			groups = groups[1:]
+			switch errs, failed := try(group); {
+			case !failed:
+			case len(group) > 1:
+				groups = append(halves(group), groups...)
+			case !yield(group[0], errs):
+				return
+			}
+		}
+	}
+}
+
+// halves splits a list in the middle. It returns no empty half.
+func halves(teams []string) [][]string {
+	return slices.Collect(slices.Chunk(teams, max(1, (len(teams)+1)/2)))
+}
