@@ -38,7 +38,7 @@ func TestANewDefaultIsJudgedForEachTopicThatInheritsIt(t *testing.T) {
 			found := findingsOfWholePlan(&config.Desired{}, with(test.before), with(test.after), p)
 			equal(t, each(found, code), test.code)
 			for _, f := range found {
-				equal(t, []any{f.Address, f.Source}, []any{"topic.a", line(4)})
+				equal(t, []any{string(f.Address), f.Source}, []any{"topic.a", line(4)})
 				equal(t, f.Summary[:len(test.summary)], test.summary)
 				expect(t, f.Detail, "It inherits this from broker_defaults.")
 			}
