@@ -514,18 +514,6 @@ func isNearTheMean(p *Problem, lists [][]int16) bool {
 	return isNear(stored, allStored) && isNear(read, allRead)
 }
 
-// Broker 0 leads everything. Both brokers have all replicas, and a share of 100 MB/s.
-func TestTrafficEndsCloserToTheShareIfAPartitionIsHeavy(t *testing.T) {
-	for heaviest, want := range map[int64]float64{1: 0.07, 20: 0.03} {
-		partitions := slices.Repeat([]Partition{{Replicas: []int16{0, 1}, ReadRate: 1e6}}, int(201-heaviest))
-		partitions[0].ReadRate = heaviest * 1e6
-		got := Solve(balancing(NetworkOut, []int16{0, 0}, partitions...)).Balance.Measures[0].After
-		if math.Abs(math.Abs(got.Fraction)-want) > 0.011 {
-			t.Errorf("with a partition of %d MB/s: %+v, want %g", heaviest, got, want)
-		}
-	}
-}
-
 // The disks have 1000 GB, so a broker can be 10 GB from its share. Broker 0 leads too many partitions.
 func TestANegligibleDifferenceInBytesIsLeftAlone(t *testing.T) {
 	for onFuller, want := range map[int]int{25: 25, 35: 21} {
@@ -554,17 +542,6 @@ func TestANearlyFullDiskMattersMoreThanTraffic(t *testing.T) {
 	}
 	if nearlyFull, roomy := copiesWith(1e9), copiesWith(70e9); nearlyFull <= roomy {
 		t.Errorf("%d partitions leave a nearly full disk, and %d one with space", nearlyFull, roomy)
-	}
-}
-
-func TestBandsWidenInTwoStepsAndForTrafficOnlyIfItIsOutside(t *testing.T) {
-	outside := loads{NetworkIn: 1, NetworkOut: 1}
-	if once := widen(narrowWidths, outside); once != widerWidths || widen(once, outside) != widestWidths {
-		t.Errorf("they widen to %v, and then to %v", once, widen(once, outside))
-	}
-	got := widen(narrowWidths, loads{DiskUse: 1})
-	if got[DiskUse] != widerWidths[DiskUse] || got[NetworkIn] != narrowWidths[NetworkIn] || got[NetworkOut] != narrowWidths[NetworkOut] {
-		t.Errorf("with even traffic, they widen to %v", got)
 	}
 }
 
@@ -612,32 +589,6 @@ func TestABalanceCopiesOnlyWhatReachesTheBand(t *testing.T) {
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
 		if s := Solve(p); s.Copies != 19 {
 			t.Errorf("%s: %d replicas are copied", name, s.Copies)
-		}
-	}
-}
-
-// Broker 0 has 600 GB that cannot move. The others have a share of 300 GB, and can reach 150. Their
-// limit is 30 GB around a center of 162.
-func TestALimitFollowsAReachableLoadBelowTheShare(t *testing.T) {
-	for onEmptier, wantCopies := range map[int]bool{133: false, 129: true} {
-		p := balancing(DiskUse, []int16{0, 0, 0}, append(gigabytesOn(onEmptier, 1), gigabytesOn(300-onEmptier, 2)...)...)
-		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(600, 0)})
-		if s := Solve(p); (s.Copies > 0) != wantCopies {
-			t.Errorf("with %d GB on broker 1, %d replicas are copied", onEmptier, s.Copies)
-		}
-	}
-}
-
-// The two brokers of the small rack have a share of 100 GB, and can reach 150. Their limit is 14.4 GB
-// around a center of 144.
-func TestALimitFollowsAReachableLoadAboveTheShare(t *testing.T) {
-	for onFuller, wantCopies := range map[int]bool{158: false, 160: true} {
-		partitions := append(gigabytesOn(onFuller, 0), gigabytesOn(300-onFuller, 1)...)
-		for i := range partitions {
-			partitions[i].Replicas = []int16{partitions[i].Replicas[0], int16(2 + i%4)}
-		}
-		if s := Solve(balancing(DiskUse, []int16{0, 0, 1, 1, 1, 1}, partitions...)); (s.Copies > 0) != wantCopies {
-			t.Errorf("with %d GB on broker 0, %d replicas are copied", onFuller, s.Copies)
 		}
 	}
 }

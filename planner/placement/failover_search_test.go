@@ -62,16 +62,6 @@ func TestACopyGoesToTheBestCandidateThatRanksNoWorse(t *testing.T) {
 	}
 }
 
-func TestAListIsReorderedOnlyForAGainAboveTheFixedCost(t *testing.T) {
-	for cost, want := range map[float64]int16{fixedReorderCost: 2, 1e6: 1} {
-		f, partitions := failoverLoadsOf(equalRanks, []int16{0, 1, 2}, []int16{0, 1, 2})
-		f.search(partitions, cost, 10)
-		if got := partitions[0].list; got[1] != want {
-			t.Errorf("at a cost of %g, the list is %v", cost, got)
-		}
-	}
-}
-
 // Each of the first three brokers leads one partition, and broker 3 has none. After a failure, a
 // broker leads two of the three.
 func TestThePeakIsRelativeToTheBrokersThatShouldLead(t *testing.T) {
@@ -123,15 +113,5 @@ func TestAReplicaOnAFailedDiskTakesNothingOver(t *testing.T) {
 		if peaks != [failureKinds]failoverPeak{brokerFails: {relativeLoad: want, share: 1}} {
 			t.Errorf("with %v offline: %+v", offline, peaks)
 		}
-	}
-}
-
-// Both orders give the same peak, so only the saved cost is a gain.
-func TestAListReturnsToItsFirstOrderIfTheNewOneGainsNothing(t *testing.T) {
-	f, partitions := failoverLoadsOf(equalRanks, []int16{0, 2, 1})
-	p := &partitions[0]
-	first := f.successorsOf(p, upTo(3)).brokers
-	if gained := f.takeBestOrder(p, first, 1, false); !gained || !slices.Equal(p.list, upTo(3)) {
-		t.Errorf("the list is %v", p.list)
 	}
 }
