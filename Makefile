@@ -1,7 +1,7 @@
 # make check    build, lint and quick tests: run it while you work
-# make test     all tests but the long ones, with real Kafka if Java 17 and Maven are installed
+# make test     the quick tests, and the main job on real Kafka if Java 17 and Maven are installed
 # make race     the tests of make check with the race detector, which needs a C compiler
-# make test-stories   make test, the long stories on real Kafka, the other systems' builds and the workflows
+# make test-long      all other tests at full size, the other systems' builds and the workflows
 # make test-oldest    the tests of single requests, and an import, on the oldest version of Kafka that is supported
 # make test-versions  these and the most important stories on each older version
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
@@ -30,17 +30,19 @@ ACTIONLINT  := github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 # The timeout includes the wait for other packages: one cluster runs at a time.
 RUNTESTS    := $(GO) run ./test/runtests -vet=off -timeout 55m
 
-# Slow tests that make check leaves out: sweeps try a fault at every point or draw random runs, and
-# the others exhaust the limits of one goroutine. make test runs them all.
+# Slow tests that only make test-long runs: sweeps try a fault at every point or draw random runs, and
+# the others exhaust the limits of one goroutine.
 SWEEPS      := ^Test(Soak$$|Random(Plans|Histories)|KilledAnywhere|AnswersTo|ARunEndsIfAWriteNever|NoVerdictWithout|ThreeClustersImport|ClustersJoinFiles)
 EXHAUSTING  := ^Test(ShortFilesCannot|FilesThatCouldExhaust)
+QUICK       := -vet=off -short -skip '$(SWEEPS)|$(EXHAUSTING)'
+MAIN_JOB    := ^TestWholeStoryOnRealKafka$$
 
 PREFIX      ?= /usr/local
 TIME        := 1m
 HISTORIES   := 2000
 SEED        := $(shell date +%s)000
 
-.PHONY: build install release demo check lint test test-stories test-oldest test-versions race soak histories fuzz vulncheck bench bench-kafka bench-year clean
+.PHONY: build install release demo check lint test test-long test-oldest test-versions race soak histories fuzz vulncheck bench bench-kafka bench-year clean
 
 build:
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
@@ -61,18 +63,19 @@ demo: build
 
 # Many tests wait, so more packages run at once than there are processors.
 check: build lint
-	$(GO) test -vet=off -short -p 4 -skip '$(SWEEPS)|$(EXHAUSTING)' ./...
+	$(GO) test $(QUICK) -p 4 ./...
 
 lint:
 	$(GO) run $(GOLANGCI) run --allow-serial-runners
 
-test: build lint
-	$(RUNTESTS) ./...
+test: build
+	$(GO) test $(QUICK) -p 4 ./...
+	$(RUNTESTS) -run '$(MAIN_JOB)' ./cmd/ballast
 
-test-stories:
+test-long:
 	for os in darwin windows; do GOOS=$$os $(GO) build -o /dev/null ./cmd/ballast || exit 1; done
 	$(GO) run $(ACTIONLINT) -ignore 'label "kafka" is unknown' examples/repository/.github/workflows/*.yml .github/workflows/*.yml
-	BALLAST_TEST_STORIES=all $(MAKE) test
+	BALLAST_TEST_STORIES=all $(RUNTESTS) -skip '$(MAIN_JOB)' ./...
 
 # The other targets use the newest version.
 test-oldest: export BALLAST_TEST_STORIES := all
@@ -91,7 +94,7 @@ test-versions:
 	BALLAST_TEST_STORIES=all BALLAST_TEST_KAFKA=3.9.1 $(RUNTESTS) -run ProducersKeepWriting ./apply
 
 race:
-	$(GO) test -vet=off -race -short -skip '$(SWEEPS)|$(EXHAUSTING)' -timeout 30m ./...
+	$(GO) test $(QUICK) -race -timeout 30m ./...
 
 soak:
 	cd apply && $(GO) test -timeout 0 -run '^TestSoak$$' -soak.time $(TIME) -soak.seed $(SEED)

@@ -37,8 +37,8 @@ type realLab struct {
 	stop chan struct{}
 }
 
-// defaultKafkaTests lists the tests on real Kafka that `make test` runs. With
-// BALLAST_TEST_STORIES=all (`make test-stories`) all of them run, which takes ten minutes.
+// defaultKafkaTests lists the tests on real Kafka that a plain `go test` runs. With
+// BALLAST_TEST_STORIES=all (`make test-long`) all of them run, which takes ten minutes.
 var defaultKafkaTests = []string{"TestKafkaCopiesThenPartitions", "TestKafkaMinISRTogetherWithCopies", "TestKafkaKilledAndRunAgain", "TestKafkaTheControllerRestarts"}
 
 func newRealLab(t *testing.T) *realLab {

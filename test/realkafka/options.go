@@ -69,7 +69,7 @@ func (o Options) rack(id state.BrokerID) string {
 	return fmt.Sprintf("r%d", 1+(int(id)-1)/perRack)
 }
 
-// RequireAll is like Require, for slow tests that `make test` leaves out. It also skips the test
+// RequireAll is like Require, for slow tests that a plain `go test` leaves out. It also skips the test
 // unless BALLAST_TEST_STORIES is "all".
 func RequireAll(t testing.TB) {
 	t.Helper()
