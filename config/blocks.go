@@ -164,7 +164,8 @@ func asThrottle(v cty.Value) (Throttle, error) {
 	return ParseThrottle(s)
 }
 
-// ParseThrottle reads a throttle: a rate per broker, or "none".
+// ParseThrottle reads a throttle: a rate per broker, or "none". It fails if the text is neither, or if the
+// rate is below 1kB/s.
 func ParseThrottle(s string) (Throttle, error) {
 	if s == "none" {
 		return Throttle{}, nil

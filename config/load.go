@@ -308,7 +308,7 @@ func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files
 func (l *Loaded) AddFilesOf(other *Loaded) { maps.Copy(l.files, other.files) }
 
 // Print writes diagnostics, each with its source line unless the line could
-// hold a secret. They can be the configuration's own or a plan's.
+// hold a secret. They can be the configuration's own or a plan's. It fails only if the writer does.
 func (l *Loaded) Print(w io.Writer, diags []diag.Diagnostic, o hclfile.PrintOptions) error {
 	return hclfile.Print(w, diags, l.files, o)
 }

@@ -28,7 +28,8 @@ const (
 )
 
 // Encode normalizes a snapshot and writes it as a JSON document. The same snapshot always gives the
-// same bytes, and each broker and partition is on a line of its own.
+// same bytes, and each broker and partition is on a line of its own. Normalize refuses the snapshot, or if w
+// fails.
 func Encode(w io.Writer, s *Snapshot) error {
 	if err := s.Normalize(); err != nil {
 		return fmt.Errorf("cannot write the snapshot: %w", err)
@@ -72,12 +73,13 @@ func writeLines(w io.Writer, text []byte) error {
 }
 
 // WriteFile writes a snapshot document to a file. It replaces the file only
-// when the whole document is on disk.
+// when the whole document is on disk. Encode does, or if the file cannot be written.
 func WriteFile(path string, s *Snapshot) error {
 	return ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) })
 }
 
-// ReadFile reads a snapshot document from a file; see Decode.
+// ReadFile reads a snapshot document from a file; see Decode. It fails if the file cannot be read, or is not
+// a valid snapshot.
 func ReadFile(path string) (*Snapshot, []string, error) {
 	f, err := os.Open(path)
 	if err != nil {

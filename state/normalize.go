@@ -21,7 +21,8 @@ const (
 // Normalize sorts a snapshot and checks that a cluster could look like this.
 // Brokers and partitions are sorted by id, topics and log dirs by name; replicas
 // keep their order. Empty sets of brokers become nil. Normalize does not write
-// to a snapshot that is already normalized, so several goroutines can share it.
+// to a snapshot that is already normalized, so several goroutines can share it. It fails if the snapshot
+// contradicts itself, such as with a broker that is listed twice.
 func (s *Snapshot) Normalize() error {
 	for i := range s.Brokers {
 		if err := s.Brokers[i].normalize(); err != nil {

@@ -54,7 +54,8 @@ func (c *Cluster) StatusSource() status.Source {
 }
 
 // DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns
-// them. No later merge starts them again. The caller must hold the journal's lock.
+// them. No later merge starts them again. The caller must hold the journal's lock. It fails if the journal
+// cannot be read or written.
 func (c *Cluster) DropCancelledChanges(ctx context.Context) (dropped []plans.Key, err error) {
 	recorded, err := c.Journal.Read(ctx)
 	cursors := recorded.Cursors()

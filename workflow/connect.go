@@ -14,7 +14,8 @@ import (
 	"ballast/state/kafka"
 )
 
-// Dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap.
+// Dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap. It
+// fails if no broker can be reached, if the login is refused, or if the cluster is not the declared one.
 func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client, error) {
 	o, err := connectionOptions(f, d.Cluster)
 	if err != nil {

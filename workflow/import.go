@@ -31,7 +31,8 @@ type Imported struct {
 }
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
-// cluster has none yet. It passes the path of each file that it writes to the callback written.
+// cluster has none yet. It passes the path of each file that it writes to the callback written. It fails if
+// the files have errors, or if the cluster cannot be read completely enough.
 func Import(ctx context.Context, from Options, o importer.Options, written func(path string)) (*Imported, error) {
 	ws := newWorkspace(from)
 	defer ws.Close()

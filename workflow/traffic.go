@@ -162,7 +162,7 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 	return snap, nil
 }
 
-// ReadWithOffsets reads a cluster with its offsets.
+// ReadWithOffsets reads a cluster with its offsets. It fails if the metadata cannot be read, or if ctx ends.
 func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	snap, err := client.Snapshot(ctx)
 	if err != nil {

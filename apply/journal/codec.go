@@ -51,7 +51,8 @@ func header(body []byte) []byte {
 	return fmt.Appendf(nil, `%s%08x",`, headerStart, crc32.ChecksumIEEE(body))
 }
 
-// Encode returns a record as one line with its checksum, without a line break.
+// Encode returns a record as one line with its checksum, without a line break. It fails only for a value that
+// JSON cannot hold.
 func Encode(r Record) ([]byte, error) {
 	body, err := marshal(r)
 	if err != nil {
@@ -118,7 +119,7 @@ func (r *Record) splitBegin() error {
 	return unmarshal(text, &r.Checkpoint)
 }
 
-// EncodePlan encodes a plan for the field Begin.Plan.
+// EncodePlan encodes a plan for the field Begin.Plan. It fails only for a value that JSON cannot hold.
 func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	var out bytes.Buffer
 	if err := plans.Encode(&out, p); err != nil {

@@ -154,7 +154,8 @@ func deepCopy[T any](v T) (copied T) {
 }
 
 // SaveCursor stores c under a name. It records only how c differs from the stored cursor, and writes
-// nothing if they are equal. The caller must hold the lock.
+// nothing if they are equal. The caller must hold the lock. It fails if the lock is lost, if the journal
+// cannot be written, or if a pending change is of an unknown kind.
 func (j *Journal) SaveCursor(ctx context.Context, name string, c Cursor, now time.Time) error {
 	if i := slices.IndexFunc(c.Pending, func(k PendingChange) bool { return !k.IsKnown() }); i >= 0 {
 		return fmt.Errorf("%s is not a kind of change that can be pending", c.Pending[i].Words())

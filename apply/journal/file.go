@@ -26,7 +26,8 @@ const LocalDir = ".ballast"
 var safeID = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$`)
 
 // OpenFile returns the Log of a cluster in the directory LocalDir below dir. Its lock keeps out only the
-// runs on this machine. No file is created until Lock is called.
+// runs on this machine. No file is created until Lock is called. It fails if the cluster id cannot be a file
+// name, or if the journal's paths are not safe to use.
 func OpenFile(dir, clusterID string) (Log, error) {
 	if !safeID.MatchString(clusterID) {
 		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -",

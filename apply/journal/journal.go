@@ -116,7 +116,7 @@ func holderOf(text []byte) (h Holder) {
 // cluster.
 func (j *Journal) Held(ctx context.Context) error { return j.log.Held(ctx) }
 
-// HeldBy returns the holder of the lock, or nil.
+// HeldBy returns the holder of the lock, or nil. It fails if the lock cannot be read.
 func (j *Journal) HeldBy(ctx context.Context) (*Holder, error) {
 	who, held, err := j.log.Holder(ctx)
 	if err != nil || !held {
@@ -287,7 +287,7 @@ func (j *Journal) checkpoint(ctx context.Context, force bool) error {
 	return nil
 }
 
-// Close releases the lock.
+// Close releases the lock. It returns the error of closing the log.
 func (j *Journal) Close() error {
 	j.locked = false
 	return j.log.Close()

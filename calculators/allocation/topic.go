@@ -13,7 +13,7 @@ import (
 // or else the defaults for its name. If name is "", it makes up an unused name.
 //
 // The replication factor is the first of these that is not 0: the argument factor, the declared
-// one, the live one, and 3.
+// one, the live one, and 3. It fails if the topic's name is invalid.
 func Topic(d *config.Desired, snap *state.Snapshot, name string, factor int) (config.Topic, error) {
 	if name == "" {
 		name = "new-topic"

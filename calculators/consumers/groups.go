@@ -26,7 +26,8 @@ type Cluster interface {
 // Without globs, it keeps all groups if there is no plan. With a plan, it keeps those that the plan can
 // affect, and those with partitions that no member reads yet.
 //
-// The result missed is true if a group that was asked for by its exact name could not be read.
+// The result missed is true if a group that was asked for by its exact name could not be read. It fails if
+// the groups cannot be listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
 	resized := Resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)

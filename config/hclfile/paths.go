@@ -46,7 +46,7 @@ type Disk string
 
 func (d Disk) path(name string) string { return filepath.Join(string(d), name) }
 
-// List implements Dir.
+// List implements Dir. It returns the errors of package os.
 func (d Disk) List(folder string) (entries []Entry, err error) {
 	found, err := os.ReadDir(d.path(folder))
 	for _, e := range found {
@@ -55,7 +55,7 @@ func (d Disk) List(folder string) (entries []Entry, err error) {
 	return entries, err
 }
 
-// Stat implements Dir.
+// Stat implements Dir. It returns the errors of package os.
 func (d Disk) Stat(name string) (Entry, error) {
 	info, err := os.Lstat(d.path(name))
 	if err != nil {
@@ -64,10 +64,10 @@ func (d Disk) Stat(name string) (Entry, error) {
 	return Entry{Name: info.Name(), Type: info.Mode().Type(), Size: info.Size()}, nil
 }
 
-// ReadFile implements Dir.
+// ReadFile implements Dir. It returns the errors of package os.
 func (d Disk) ReadFile(name string) ([]byte, error) { return os.ReadFile(d.path(name)) }
 
-// ReadLink implements Dir.
+// ReadLink implements Dir. It returns the errors of package os.
 func (d Disk) ReadLink(name string) (string, error) { return os.Readlink(d.path(name)) }
 
 // ReadWithin reads a file that must be within a folder of the configuration. The folder is
@@ -83,7 +83,7 @@ func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 }
 
 // ReadConfiguration reads an *.hcl file with ReadWithin. A team's file must not link to a file outside of the
-// team's folder.
+// team's folder. ReadWithin does.
 func ReadConfiguration(dir Dir, name string) ([]byte, error) {
 	return ReadWithin(dir, teamFolderOf(name), name)
 }
@@ -200,7 +200,7 @@ func readText(name string, size int64, read func() ([]byte, error)) ([]byte, err
 }
 
 // List returns the names of the *.hcl files in the top folder of a configuration, sorted. It leaves out hidden
-// files, which editors often create.
+// files, which editors often create. It fails if the directory cannot be listed.
 func List(dir Dir) ([]string, error) {
 	entries, err := dir.List(".")
 	if cause, ok := errors.AsType[*fs.PathError](err); ok {

@@ -22,7 +22,7 @@ type PrintOptions struct {
 }
 
 // Print writes diagnostics with the source lines that they point at. The map of files is keyed by
-// Diagnostic.File.
+// Diagnostic.File. It fails only if the writer does.
 func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o PrintOptions) error {
 	out := bufio.NewWriter(w)
 	parsed := maps.Clone(files)
@@ -35,7 +35,7 @@ func Print(w io.Writer, diags []diag.Diagnostic, files map[string]*File, o Print
 	return out.Flush()
 }
 
-// PrintDiagnostics writes the diagnostics that Format returned for a text.
+// PrintDiagnostics writes the diagnostics that Format returned for a text. It fails only if the writer does.
 func PrintDiagnostics(w io.Writer, diags []diag.Diagnostic, name string, src []byte, o PrintOptions) error {
 	return Print(w, diags, map[string]*File{name: Parse(name, src)}, o)
 }

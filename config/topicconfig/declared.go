@@ -112,7 +112,8 @@ func SuggestKey(key string) string {
 var quantityPattern = regexp.MustCompile(`^[0-9].*[A-Za-z]$`)
 
 // InKafkaUnits converts a size or a duration, such as "7d", to the number that Kafka expects. It does so only
-// for configs that count bytes or milliseconds, and returns other values unchanged.
+// for configs that count bytes or milliseconds, and returns other values unchanged. It fails if such a value
+// has an invalid number or unit.
 func InKafkaUnits(key, value string) (string, error) {
 	t := kafkaKeys[key].Type
 	isWholeNumber := t == state.TypeInt || t == state.TypeLong

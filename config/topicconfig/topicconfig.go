@@ -102,7 +102,7 @@ func CheckValue(key, value string) error {
 }
 
 // Canonical parses a value as Kafka's ConfigDef.parseType does, and returns it in a normal form. Values that
-// mean the same to Kafka have the same normal form.
+// mean the same to Kafka have the same normal form. It fails if the value does not have the config's type.
 func Canonical(t state.ConfigType, value string) (string, error) {
 	text := javaTrim(value)
 	switch t {

@@ -17,7 +17,7 @@ import (
 var sizePattern = regexp.MustCompile(`^[0-9]{1,20}(\.[0-9]{1,200})? ?([kKMGTP]i?B|B)?\s*$`)
 
 // ParseBytes reads a size, and returns it in bytes. "500GB" is decimal, "500GiB" is binary, and a number
-// without a unit counts bytes.
+// without a unit counts bytes. It fails if the text is not a size, or does not fit into 64 bits.
 func ParseBytes(s string) (int64, error) {
 	if sizePattern.MatchString(s) {
 		// humanize.ParseBytes would round through a float64.
@@ -28,7 +28,8 @@ func ParseBytes(s string) (int64, error) {
 	return 0, fmt.Errorf(`invalid size %s; use one such as "500GB" or "64MiB"`, phrase.Quote(s))
 }
 
-// ParseRate reads a rate in bytes per second: a size followed by "/s".
+// ParseRate reads a rate in bytes per second: a size followed by "/s". For any other text, it returns an
+// error with an example.
 func ParseRate(s string) (int64, error) {
 	size, ok := strings.CutSuffix(strings.TrimSpace(s), "/s")
 	n, err := ParseBytes(size)
@@ -40,7 +41,8 @@ func ParseRate(s string) (int64, error) {
 
 var daysPattern = regexp.MustCompile(`^([0-9]{1,5})d(.*)$`)
 
-// ParseDuration reads a duration such as "30m", "1h30m" or "2d".
+// ParseDuration reads a duration such as "30m", "1h30m" or "2d". For any other text, it returns an error with
+// an example.
 func ParseDuration(s string) (time.Duration, error) {
 	rest := s
 	days := time.Duration(0)

@@ -25,7 +25,8 @@ import (
 const MaxDocument = 4 << 30
 
 // Encode writes the plan as one line of JSON that ends with a checksum of everything before it. The
-// same plan always gives the same bytes.
+// same plan always gives the same bytes. It fails if w fails, or if the plan has a number that JSON cannot
+// hold.
 func Encode(w io.Writer, p *Plan) error {
 	checksum, err := writeUpToChecksum(w, p)
 	if err != nil {

@@ -70,7 +70,7 @@ func (d ReassignmentFile) ChoosesLogDirs() bool {
 	})
 }
 
-// Encode writes the file as indented JSON.
+// Encode writes the file as indented JSON. It fails only if the writer does.
 func (d ReassignmentFile) Encode(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetEscapeHTML(false)
@@ -154,7 +154,7 @@ const topicHeader = `topic %q {
 `
 
 // WritePins writes the file as HCL topic blocks that pin each partition to its replicas. The caller
-// must validate the topic names, because they are not escaped for HCL.
+// must validate the topic names, because they are not escaped for HCL. It fails only if the writer does.
 func (d ReassignmentFile) WritePins(w io.Writer) error {
 	rows := slices.SortedFunc(slices.Values(d.Partitions), func(a, b ReassignedPartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))

@@ -48,7 +48,8 @@ func (c *Client) AddAccess(ctx context.Context, s *state.Snapshot) error {
 	return ctx.Err()
 }
 
-// ACLsFrom reads the ACLs that one broker enforces, sorted.
+// ACLsFrom reads the ACLs that one broker enforces, sorted. It fails if the request is refused or not
+// answered.
 func (c *Client) ACLsFrom(ctx context.Context, broker state.BrokerID) ([]state.ACL, error) {
 	return describeACLs(ctx, c.readFrom(broker))
 }
@@ -136,7 +137,8 @@ func describeACLsOf(ctx context.Context, from requester, principal *string) ([]s
 	return state.SortedACLs(acls), kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// CreateACLs adds ACLs. It succeeds for one that already exists.
+// CreateACLs adds ACLs. It succeeds for one that already exists. It returns one error per item, and an error
+// of its own if the whole request has failed.
 func (c *Client) CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
 	writer := batchWriter[state.ACL, state.ACL]{name: "CreateAcls", key: identity[state.ACL], check: checkACL, send: sendCreateACLs}
 	return writer.write(ctx, c, anyBroker, acls)
@@ -159,7 +161,8 @@ func sendCreateACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 	return errs, nil
 }
 
-// DeleteACLs removes exactly these ACLs. It succeeds for one that does not exist.
+// DeleteACLs removes exactly these ACLs. It succeeds for one that does not exist. It returns one error per
+// item, and an error of its own if the whole request has failed.
 func (c *Client) DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
 	writer := batchWriter[state.ACL, state.ACL]{name: "DeleteAcls", key: identity[state.ACL], check: checkACL, send: sendDeleteACLs}
 	return writer.write(ctx, c, anyBroker, acls)

@@ -113,7 +113,7 @@ func (e *LogHeldError) Error() string {
 func (e *LogHeldError) HeldBy() []byte { return e.Holder }
 
 // OpenLog returns the Log for a topic. It sends no request. Lock creates the topic if it is
-// missing.
+// missing. It fails if the options name no topic.
 func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	if o.Topic == "" {
 		return nil, errors.New("a journal in the cluster needs the name of a topic")
@@ -194,7 +194,7 @@ func (l *Log) Held(ctx context.Context) error {
 	return l.lock.knownLoss()
 }
 
-// Close releases the lock.
+// Close releases the lock. The error is always nil.
 func (l *Log) Close() error {
 	if l.lock != nil {
 		l.lock.release()

@@ -16,7 +16,7 @@ import (
 // all by a checkpoint. The comment on Log explains epochs and checkpoints.
 
 // Records returns the last checkpoint and the records after it, or none if the topic does not
-// exist. It fetches only the messages that it has not read before.
+// exist. It fetches only the messages that it has not read before. It fails if the topic cannot be read.
 func (l *Log) Records(ctx context.Context) ([][]byte, error) {
 	l.last = recordID{}
 	s, err := l.client.topicsFrom(ctx, anyBroker, []string{l.opts.Topic})
@@ -49,7 +49,8 @@ func (l *Log) Append(ctx context.Context, record []byte) error {
 	return l.writeRecord(ctx, l.last, record)
 }
 
-// Checkpoint atomically replaces all records with one.
+// Checkpoint atomically replaces all records with one. It fails if the lock is lost, or if the write is not
+// acknowledged.
 func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	// A checkpoint is record 1 of its epoch, so it needs a new epoch.
 	l.epochIsOpen = false

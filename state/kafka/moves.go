@@ -13,7 +13,7 @@ import (
 )
 
 // Reassignments lists the moves in flight, sorted by topic and partition (KIP-455). It needs
-// Describe on the cluster.
+// Describe on the cluster. It fails if the request is refused or not answered.
 func (c *Client) Reassignments(ctx context.Context) ([]state.OngoingReassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.Topics = nil // Nil asks for all topics. An empty list would ask for none.
@@ -100,7 +100,8 @@ func dropNonReplicas(p *state.Partition) bool {
 	return len(p.ISR) < inSync
 }
 
-// Reassign submits reassignments (KIP-455), and cancels those with nil Replicas.
+// Reassign submits reassignments (KIP-455), and cancels those with nil Replicas. It returns one error per
+// item, and an error of its own if the whole request has failed.
 func (c *Client) Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error) {
 	writer := batchWriter[state.Reassignment, state.TopicPartition]{
 		name: state.AlterReassignmentsAPI.Name,

@@ -167,7 +167,7 @@ func (c *Client) LogEnds(ctx context.Context, leader state.BrokerID, partitions 
 }
 
 // HighWatermarks is like [Client.LogEnds], but counts only the records that all in-sync replicas
-// have.
+// have. It fails if the leader does not answer.
 func (c *Client) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
 	return c.listOffsets(ctx, queriesOf(leader, partitions), consumerReplica, latestOffset)
 }

@@ -182,7 +182,8 @@ func hiddenTopic(name string) state.Unread {
 }
 
 // CheckTopics asks by name for the given topics if they are missing from a snapshot. If the client
-// has no right to describe one of them, CheckTopics lists it as unread, because it may exist.
+// has no right to describe one of them, CheckTopics lists it as unread, because it may exist. It fails if the
+// metadata cannot be read.
 func (c *Client) CheckTopics(ctx context.Context, s *state.Snapshot, names []string) error {
 	var missing []string
 	for _, name := range names {

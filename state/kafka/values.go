@@ -59,7 +59,8 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 }
 
 // ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. It leaves out
-// the keys that the kind does not have, and entities without values.
+// the keys that the kind does not have, and entities without values. It fails if the request is refused or
+// not answered.
 func (c *Client) ValuesFrom(ctx context.Context, broker state.BrokerID, kind *state.ValueKind) (map[string]map[string]string, error) {
 	entities, err := valueRequests[kind].read(ctx, c.readFrom(broker))
 	if err != nil {
@@ -74,7 +75,8 @@ func (c *Client) ValuesFrom(ctx context.Context, broker state.BrokerID, kind *st
 	return entities, nil
 }
 
-// AlterValues sets and deletes plain values. It changes no other keys of their entities.
+// AlterValues sets and deletes plain values. It changes no other keys of their entities. It returns one error
+// per item, and an error of its own if the whole request has failed.
 func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error) {
 	return c.alterValues(ctx, alters, execute)
 }

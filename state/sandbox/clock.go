@@ -83,7 +83,7 @@ func (c *Manual) Sleeping() int {
 	return len(c.waiting)
 }
 
-// Sleep waits until the clock has been advanced by d.
+// Sleep waits until the clock has been advanced by d. It fails only if ctx ends.
 func (c *Manual) Sleep(ctx context.Context, d time.Duration) error {
 	if d <= 0 {
 		return ctx.Err()
@@ -112,7 +112,7 @@ func NewVirtual(start time.Time) *Virtual {
 	return &Virtual{Manual{now: start, waiting: map[chan struct{}]time.Time{}}}
 }
 
-// Sleep advances the clock by d, and returns at once.
+// Sleep advances the clock by d, and returns at once. It fails only if ctx ends.
 func (c *Virtual) Sleep(ctx context.Context, d time.Duration) error {
 	if err := ctx.Err(); err != nil {
 		return err

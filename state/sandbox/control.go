@@ -15,7 +15,7 @@ import (
 // make changes as another tool would.
 
 // KillBroker kills a broker's process, like SIGKILL. Its connections are cut at once, but the
-// cluster lists it as alive until its session expires.
+// cluster lists it as alive until its session expires. It fails if the broker is unknown or not running.
 func (s *Sandbox) KillBroker(id state.BrokerID) error {
 	return s.endProcess(id, func(c *cluster, b *broker) {
 		if !b.fenced {
@@ -25,7 +25,8 @@ func (s *Sandbox) KillBroker(id state.BrokerID) error {
 }
 
 // StopBroker shuts a broker down cleanly (SIGTERM): its leaders move and its
-// replicas leave the ISR before it ends, so the cluster knows at once.
+// replicas leave the ISR before it ends, so the cluster knows at once. It fails if the broker is unknown or
+// not running.
 func (s *Sandbox) StopBroker(id state.BrokerID) error { return s.endProcess(id, (*cluster).fence) }
 
 func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, *broker)) error {
@@ -47,7 +48,8 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 }
 
 // RestartBroker starts a dead broker again, on its old port. Its replicas keep their data, and copy
-// what they have missed. The broker appears in the metadata 100 ms later.
+// what they have missed. The broker appears in the metadata 100 ms later. It fails if the broker is not dead,
+// or cannot listen.
 func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -76,7 +78,7 @@ func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 }
 
 // Fill adds bytes to a partition and its in-sync replicas. Consumers cannot read
-// them, but each 1,000 bytes count as one offset.
+// them, but each 1,000 bytes count as one offset. It fails if the partition does not exist.
 func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -91,7 +93,8 @@ func (s *Sandbox) Fill(topic string, partition int32, bytes int64) error {
 }
 
 // Traffic sets the rate at which producers make a partition grow. 0 stops them. If the snapshot
-// gave the partition a write rate, that traffic continues in addition; see ScaleTraffic.
+// gave the partition a write rate, that traffic continues in addition; see ScaleTraffic. It fails if the
+// partition does not exist.
 func (s *Sandbox) Traffic(topic string, id int32, bytesPerSecond int64) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -126,7 +129,8 @@ func (s *Sandbox) ScaleTraffic(factor float64) {
 // The functions below change the cluster as another tool would. They ignore faults, and do not
 // appear in the log of requests.
 
-// ForeignReassignment submits a reassignment. Without replicas, it cancels one.
+// ForeignReassignment submits a reassignment. Without replicas, it cancels one. It returns the error that
+// Kafka would answer with.
 func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ...state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -141,7 +145,7 @@ func (s *Sandbox) ForeignReassignment(topic string, partition int32, replicas ..
 	return c.reassign(p, state.Int32s(replicas))
 }
 
-// ForeignDelete deletes a topic.
+// ForeignDelete deletes a topic. It returns the error that Kafka would answer with.
 func (s *Sandbox) ForeignDelete(topic string) error {
 	c, unlock := s.lock()
 	defer unlock()
@@ -154,7 +158,8 @@ func (s *Sandbox) ForeignDelete(topic string) error {
 	return nil
 }
 
-// ForeignPartitions adds partitions to a topic until it has the given number.
+// ForeignPartitions adds partitions to a topic until it has the given number. It returns the error that Kafka
+// would answer with.
 func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
 	c, unlock := s.lock()
 	defer unlock()

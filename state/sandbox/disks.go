@@ -207,11 +207,12 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 	}
 }
 
-// SetDisk is like SetLogDir, for a broker's first log directory.
+// SetDisk is like SetLogDir, for a broker's first log directory. It fails if the broker or the log directory
+// does not exist.
 func (s *Sandbox) SetDisk(id state.BrokerID, usable int64) error { return s.SetLogDir(id, "", usable) }
 
 // SetLogDir sets the usable bytes of a log directory, as if other data had taken or freed
-// space. An empty path means the broker's first.
+// space. An empty path means the broker's first. It fails if the broker or the log directory does not exist.
 func (s *Sandbox) SetLogDir(id state.BrokerID, path string, usable int64) error {
 	return s.onLogDir(id, path, func(c *cluster, d *logDir) {
 		d.usable = usable

@@ -45,7 +45,8 @@ func (n *Network) outage(address string) Outage {
 // port. An outage of the second address does not affect connections to the first.
 func (n *Network) Forward(address, to string) { n.forwards.Store(address, to) }
 
-// Dial connects to a broker, like net.Dialer's DialContext.
+// Dial connects to a broker, like net.Dialer's DialContext. It fails if no broker listens at the address, or
+// if a fault blocks it.
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
 	failure := func(err error) error { return &net.OpError{Op: "dial", Net: network, Err: err} }
 	refused := failure(syscall.ECONNREFUSED)

@@ -100,7 +100,8 @@ type Sandbox struct {
 	lastProducerID int64
 }
 
-// Start starts the live brokers of a snapshot. The caller must Close the sandbox.
+// Start starts the live brokers of a snapshot. The caller must Close the sandbox. It fails if the snapshot is
+// invalid or has no broker, if a behavior is unknown, or if a port cannot be opened.
 func Start(o Options) (*Sandbox, error) {
 	if o.Snapshot == nil || len(o.Snapshot.Brokers) == 0 {
 		return nil, errors.New("a sandbox needs a snapshot with at least one broker")
@@ -180,7 +181,7 @@ func (s *Sandbox) Bootstrap() []string {
 // ClusterID returns the cluster's id.
 func (s *Sandbox) ClusterID() string { return s.cluster.id }
 
-// Close stops all brokers, and returns when no goroutine of theirs is left.
+// Close stops all brokers, and returns when no goroutine of theirs is left. The error is always nil.
 func (s *Sandbox) Close() error {
 	s.stop()
 	s.serving.Wait()

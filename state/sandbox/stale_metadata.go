@@ -46,7 +46,8 @@ func (old *outdatedMetadata) answerTo(all bool, resp *kmsg.MetadataResponse) {
 }
 
 // CutOff freezes the metadata that a broker returns, as if it had lost its connection to the
-// controller. This lasts for the broker's next n answers, or until Reconnect if n is 0.
+// controller. This lasts for the broker's next n answers, or until Reconnect if n is 0. It fails if the
+// broker is unknown.
 func (s *Sandbox) CutOff(id state.BrokerID, n int) error {
 	c, unlock := s.lock()
 	defer unlock()

@@ -13,7 +13,7 @@ import (
 	"ballast/state"
 )
 
-// ReadPlan reads a saved plan.
+// ReadPlan reads a saved plan. It fails if the file cannot be read, is damaged or is not a plan.
 func ReadPlan(file string) (*plans.Plan, error) {
 	f, err := Open(file, "a plan", "ballast plan -out PLAN_FILE")
 	if err != nil {
@@ -27,7 +27,8 @@ func ReadPlan(file string) (*plans.Plan, error) {
 	return p, nil
 }
 
-// ReadSnapshot reads a saved snapshot. It also returns warnings about fields that are missing or unknown.
+// ReadSnapshot reads a saved snapshot. It also returns warnings about fields that are missing or unknown. It
+// fails if the file cannot be read, or is not a valid snapshot.
 func ReadSnapshot(file string) (*state.Snapshot, []diag.Diagnostic, error) {
 	f, err := Open(file, "a snapshot", "ballast snapshot -out "+phrase.ShellWord(file))
 	if err != nil {

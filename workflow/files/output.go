@@ -93,7 +93,7 @@ func (o Output) Check(file string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// MatchesFile reports whether a file has a document of this kind.
+// MatchesFile reports whether a file has a document of this kind. It fails if the file cannot be opened.
 func (o Output) MatchesFile(file string) (bool, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -104,7 +104,7 @@ func (o Output) MatchesFile(file string) (bool, error) {
 }
 
 // Write writes the document that the function encode produces. It does nothing if the name is
-// empty.
+// empty. If Check, encode or the write fails, the old file stays.
 func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) error) error {
 	if file == StandardOutput {
 		return encode(stdout)
@@ -145,7 +145,7 @@ func replaceFile(file string, mode os.FileMode, encode func(io.Writer) error) er
 	return state.ReplaceFile(file, mode, encode)
 }
 
-// Rewrite replaces the text of a file, and keeps its permissions.
+// Rewrite replaces the text of a file, and keeps its permissions. If it fails, the old text stays.
 func Rewrite(file string, text []byte) error {
 	info, err := os.Stat(file)
 	if err == nil {
@@ -160,7 +160,8 @@ func Rewrite(file string, text []byte) error {
 	return nil
 }
 
-// Create creates a file and its directory. It never changes an existing file.
+// Create creates a file and its directory. It never changes an existing file. It fails if the file exists, or
+// cannot be written.
 func Create(file string, text []byte) error {
 	if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 		return diag.Fail("Cannot write the configuration", "%v", err)

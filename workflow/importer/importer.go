@@ -77,7 +77,8 @@ const maxChanges = 30
 //
 // With one cluster, it either adds files or, with Options.Update, edits existing blocks. With several,
 // the existing blocks can describe another cluster, so it always does both. It never changes what
-// the files declare for the other clusters.
+// the files declare for the other clusters. It fails for invalid options, such as an unknown team. Errors of
+// the configuration are in the result.
 func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Result, error) {
 	im := &importer{draft: newDraft(dir, inputs), snapshot: s, options: o}
 	if o.NewCluster != nil {

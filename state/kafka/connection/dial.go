@@ -31,7 +31,8 @@ type Dialer struct {
 	Proxy DialFunc
 }
 
-// Check reports what is wrong with the credentials, without connecting.
+// Check reports what is wrong with the credentials, without connecting. It fails if the SASL settings are
+// invalid.
 func (d *Dialer) Check() error {
 	_, err := d.SASL.mechanism()
 	return err

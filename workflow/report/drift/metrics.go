@@ -21,7 +21,8 @@ import (
 const lastSuccess = "ballast_last_success_timestamp_seconds"
 
 // WriteMetrics writes the report in Prometheus' text format, for the node exporter. The argument success is
-// the time of the last complete report, or the zero time. Unknown values have no sample.
+// the time of the last complete report, or the zero time. Unknown values have no sample. It fails if a label
+// is invalid, or if w fails.
 func (r *Report) WriteMetrics(w io.Writer, success time.Time) error {
 	m := metrics{registry: prometheus.NewRegistry(), cluster: sanitizeLabel(cmp.Or(r.Cluster.Name, r.Cluster.ID))}
 	if !success.IsZero() {
