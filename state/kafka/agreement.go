@@ -153,6 +153,9 @@ func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, 
 // named topics, for ten seconds at most. Brokers learn of a change one after another. With
 // ZooKeeper, that can take seconds.
 func (c *Client) AwaitAgreement(ctx context.Context, topics []string) {
+	if len(topics) == 0 {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, agreementTimeout)
 	defer cancel()
 	for !c.partitionsAgree(ctx, topics) {

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 	"ballast/state/kafka/connection"
 )
@@ -100,9 +102,22 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// probe starts a check of every broker's connection. Callers use it when a request is slow, so that
-// the waits for several silent brokers overlap.
-func (d *directory) probe() {
+// checkOutage finds out whether a broker that hangs is the only one, by probing one other. Only if that
+// hangs too, it probes all brokers, so that the waits for the silent ones overlap.
+func (d *directory) checkOutage(slow *connection.Broker) {
+	if !slow.Hangs() {
+		return
+	}
+	if other := d.find(func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Answering }); other != nil {
+		other.Probe()
+	}
+	time.AfterFunc(time.Second, d.probeIfSeveralHang)
+}
+
+func (d *directory) probeIfSeveralHang() {
+	if len(lists.Filter(d.alive(), (*connection.Broker).Hangs)) < 2 {
+		return
+	}
 	for _, b := range d.ranked() {
 		b.Probe()
 	}

@@ -157,6 +157,9 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 			l.contents = logContents{}
 		}
 		l.topicID = t.ID
+		if leader := t.Partitions[0].Leader; leader != state.NoLeader {
+			l.knownLeader = &leader
+		}
 	}
 	return l.catchUp(ctx)
 }

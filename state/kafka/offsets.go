@@ -285,85 +285,22 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 
 // updateSizes reads the sizes of the partitions again, from the leaders that reported them before.
 func (c *Client) updateSizes(ctx context.Context, s *state.Snapshot) {
+	led := map[state.BrokerID][]state.TopicPartition{}
+	for _, q := range s.OffsetQueries() {
+		led[q.Leader] = append(led[q.Leader], q.TopicPartition)
+	}
 	inParallel(len(s.Brokers), func(i int) {
-		if s.Brokers[i].LogDirs == nil {
+		id := s.Brokers[i].ID
+		if s.Brokers[i].LogDirs == nil || len(led[id]) == 0 {
 			return
 		}
-		dirs, _ := c.logDirsOf(ctx, s.Brokers[i].ID) // After an error, the older sizes stay.
+		dirs, _ := c.logDirsOf(ctx, id, led[id]...) // After an error, the older sizes stay.
 		for _, r := range dirs.Replicas {
 			if p := s.Partition(r.TopicPartition); p != nil && p.Leader == r.Broker && !r.Future {
 				p.Size = sizeOf(r.Bytes)
 			}
 		}
 	})
-}
-
-// committedOffsets reads the offsets of all consumer groups, by partition and group. If any group
-// cannot be read, it returns no offsets and only the reason, because that group could be reading
-// any partition.
-func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, []state.Unread) {
-	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
-	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
-	if len(missing) > 0 {
-		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
-	}
-	if err != nil {
-		return nil, []state.Unread{state.NewUnread(state.PartGroups, "", err)}
-	}
-	groups, unread, _ := c.ListGroups(ctx) // The caller checks ctx.
-	if len(unread) > 0 {
-		return nil, unread
-	}
-	groups = slices.DeleteFunc(groups, func(g state.GroupListing) bool { return g.Type == state.ShareGroup })
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
-	committed := map[state.TopicPartition]map[string]int64{}
-	var mu sync.Mutex
-	inParallel(len(groups), func(i int) {
-		name := groups[i].Name
-		offsets, err := c.groupOffsets(ctx, name)
-		mu.Lock()
-		defer mu.Unlock()
-		if err != nil && unread == nil {
-			unread = []state.Unread{state.NewUnread(state.PartGroupOffsets, name, err)}
-			stop()
-		}
-		for tp, offset := range offsets {
-			if committed[tp] == nil {
-				committed[tp] = map[string]int64{}
-			}
-			committed[tp][name] = offset
-		}
-	})
-	if len(unread) > 0 {
-		return nil, unread
-	}
-	return committed, nil
-}
-
-// groupOffsets reads the committed offsets of one group. A group that was just deleted has none.
-func (c *Client) groupOffsets(ctx context.Context, group string) (map[state.TopicPartition]int64, error) {
-	req := kmsg.NewPtrOffsetFetchRequest()
-	req.Group = group
-	var resp *kmsg.OffsetFetchResponse
-	err := c.readFromCoordinator(ctx, group, func(from requester) (err error) {
-		if resp, err = req.RequestWith(ctx, from); err != nil || resp.ErrorCode == kerr.GroupIDNotFound.Code {
-			return err
-		}
-		return kafkaError(resp.ErrorCode, nil)
-	})
-	if err != nil {
-		return nil, err
-	}
-	offsets := map[state.TopicPartition]int64{}
-	for _, t := range resp.Topics {
-		for _, p := range t.Partitions {
-			if p.ErrorCode == 0 && p.Offset >= 0 {
-				offsets[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
-			}
-		}
-	}
-	return offsets, nil
 }
 
 // Offsets reads the earliest and latest offset of every partition of a topic. Unlike

@@ -77,8 +77,8 @@ func TestTheSizeOfALogIsNotThatOfItsCopyToAnotherDisk(t *testing.T) {
 
 func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
 	committed := rewrite(func(r *kmsg.OffsetFetchResponse) {
-		r.ErrorCode = 0
-		r.Topics = []kmsg.OffsetFetchResponseTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Offset: 1}}}}
+		r.Groups[0].ErrorCode = 0
+		r.Groups[0].Topics = []kmsg.OffsetFetchResponseGroupTopic{{Topic: "a", Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{Offset: 1}}}}
 	})
 	for name, c := range map[string]struct {
 		fault sandbox.Fault
@@ -133,7 +133,7 @@ func TestTheGroupThatFailsIsNamedAndNotThoseThatAreGivenUp(t *testing.T) {
 	})
 	slow := hang(kmsg.OffsetFetch)
 	slow.Only = func(r kmsg.Request) bool { return r.(*kmsg.OffsetFetchRequest).Group == "slow" }
-	withFaults(t, faults{two, slow, refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed)}, func(t *testing.T, n networked, c *kafka.Client) {
+	withFaults(t, faults{limitVersion(kmsg.OffsetFetch, 7), two, slow, refuse(kmsg.OffsetFetch, kerr.GroupAuthorizationFailed)}, func(t *testing.T, n networked, c *kafka.Client) {
 		snap := n.Snapshot()
 		must(t, c.AddOffsets(t.Context(), snap))
 		if len(snap.Unread) != 1 || snap.Unread[0].Name != "hidden" || snap.Unread[0].Cause != state.CauseUnauthorized {

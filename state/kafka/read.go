@@ -47,9 +47,7 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		if b == nil {
 			return nil, notAlive(id)
 		}
-		probe := time.AfterFunc(hedgeAfter, c.brokers.probe)
-		resp, err := b.Read(ctx, req, c.readTimeout())
-		probe.Stop()
+		resp, err := c.read(ctx, b, req)
 		// directory.update closes and replaces a broker whose address has changed.
 		if errors.Is(err, connection.ErrClientClosed) && c.brokers.withID(id) != b {
 			return c.readFrom(id)(ctx, req)
@@ -61,6 +59,12 @@ func (c *Client) readFrom(id state.BrokerID) requester {
 		}
 		return resp, err
 	}
+}
+
+// read sends a request to a broker. If the answer is late, it checks whether more brokers are affected.
+func (c *Client) read(ctx context.Context, b *connection.Broker, req kmsg.Request) (kmsg.Response, error) {
+	defer time.AfterFunc(hedgeAfter, func() { c.brokers.checkOutage(b) }).Stop()
+	return b.Read(ctx, req, c.readTimeout())
 }
 
 // hedgeAfter is how long readFromAny waits for the first broker before it also asks a second one.
@@ -89,7 +93,7 @@ func (c *Client) readFromAny() requester {
 				unasked = unasked[1:]
 				pending++
 				reading.Go(func() {
-					resp, err := b.Read(ctx, req, c.readTimeout())
+					resp, err := c.read(ctx, b, req)
 					results <- result{resp, err}
 				})
 			}
@@ -100,7 +104,6 @@ func (c *Client) readFromAny() requester {
 		for slow := time.After(wait); pending > 0; {
 			select {
 			case <-slow:
-				c.brokers.probe()
 				askNext()
 				wait *= 4
 				slow = time.After(wait)

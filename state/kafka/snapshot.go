@@ -19,14 +19,25 @@ import (
 // cannot be read stay unknown, and are listed in Unread. If the advertised addresses do not work
 // from this machine, the error is an *AddressError.
 func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
+	return c.SnapshotOf(ctx, func(*state.Topic) bool { return true })
+}
+
+// SnapshotOf is like Snapshot, but has only the wanted topics, and reads no configs or sizes of the others.
+// The function sees a topic's name and replicas. Do not plan from the result: the other topics seem absent.
+func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) bool) (*state.Snapshot, error) {
 	s, _, err := c.withMoves(ctx, c.agreedTopics)
 	if err != nil {
 		return nil, err
 	}
+	all := len(s.Topics)
+	s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return !isWanted(&t) })
+	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
+		return c.addLogDirs(ctx, s, len(s.Topics) < all)
+	}
 	// The readers run in parallel. Each fills in different fields, and returns what it could not
 	// read.
 	readers := []func(context.Context, *state.Snapshot) []state.Unread{
-		c.addTopicConfigs, c.addBrokerConfigs, c.addLogDirs, c.addELR,
+		c.addTopicConfigs, c.addBrokerConfigs, addLogDirs, c.addELR,
 	}
 	unread := make([][]state.Unread, len(readers))
 	inParallel(len(readers), func(i int) { unread[i] = readers[i](ctx, s) })
@@ -110,13 +121,17 @@ func brokerResources(brokers []state.Broker) []state.ConfigResource {
 }
 
 // addLogDirs reads the brokers' log dirs. The size of a partition is that of its leader's
-// replica.
-func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unread {
+// replica. If isPartial is set, it asks only about the snapshot's topics.
+func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot, isPartial bool) []state.Unread {
+	var only []state.TopicPartition
+	if isPartial {
+		only = partitionsOf(s)
+	}
 	answers := make([]state.BrokerLogDirs, len(s.Brokers))
 	errs := make([]error, len(s.Brokers))
 	inParallel(len(s.Brokers), func(i int) {
 		b := &s.Brokers[i]
-		dirs, err := c.logDirsOf(ctx, b.ID)
+		dirs, err := c.logDirsOf(ctx, b.ID, only...)
 		b.LogDirs = dirs.Dirs
 		b.Cordoned = state.AllCordoned(dirs.Dirs)
 		answers[i] = dirs
@@ -141,10 +156,19 @@ func (c *Client) addLogDirs(ctx context.Context, s *state.Snapshot) []state.Unre
 		}
 	}
 	unread := unreadable(state.PartLogDirs, brokerResources(s.Brokers), errs)
-	if !slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil }) {
+	if len(only) > 0 || !slices.ContainsFunc(answers, func(a state.BrokerLogDirs) bool { return a.Dirs != nil }) {
 		return append(unread, c.unreadTopicList(ctx)...)
 	}
 	return append(unread, c.hiddenTopics(ctx, s, onlyOnDisk)...)
+}
+
+func partitionsOf(s *state.Snapshot) (list []state.TopicPartition) {
+	for i := range s.Topics {
+		for id := range int32(len(s.Topics[i].Partitions)) {
+			list = append(list, state.TopicPartition{Topic: s.Topics[i].Name, Partition: id})
+		}
+	}
+	return list
 }
 
 // partitionsPerPage is how many partitions one DescribeTopicPartitions returns at most;

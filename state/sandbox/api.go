@@ -52,7 +52,7 @@ func init() {
 		{key: kmsg.ListOffsets, min: 1, max: 6, handle: on(listOffsets)},
 		{key: kmsg.Metadata, min: 0, max: 13, handle: on(metadata)},
 		{key: kmsg.OffsetCommit, min: 2, max: 9, handle: on(commitOffsets), writes: true},
-		{key: kmsg.OffsetFetch, min: 1, max: 7, handle: on(fetchOffsets)},
+		{key: kmsg.OffsetFetch, min: 1, max: 8, handle: on(fetchOffsets)},
 		{key: kmsg.FindCoordinator, min: 0, max: 6, handle: on(findCoordinator)},
 		{key: kmsg.JoinGroup, min: 1, max: 9, handle: on(joinGroup), waits: true},
 		{key: kmsg.Heartbeat, min: 0, max: 4, handle: on(heartbeat)},

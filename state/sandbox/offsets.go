@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -81,34 +82,54 @@ func (c *call) committer(req *kmsg.OffsetCommitRequest) (*group, int16) {
 	return g, code
 }
 
+// fetchOffsets answers for one group, and from version 8 on for several (KIP-709).
 func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchResponse) {
-	g, code := c.coordinatedGroup(req.Group)
-	resp.ErrorCode = code
+	if req.Version < 8 {
+		resp.Topics, resp.ErrorCode = c.offsetsOfGroup(req.Group, req.Topics)
+	}
+	for i, group := range req.Groups {
+		var asked []kmsg.OffsetFetchRequestTopic
+		for _, t := range group.Topics {
+			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: t.Topic, Partitions: t.Partitions})
+		}
+		topics, code := c.offsetsOfGroup(group.Group, asked)
+		resp.Groups[i] = kmsg.OffsetFetchResponseGroup{Group: group.Group, ErrorCode: code}
+		for _, t := range topics {
+			topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+			for _, p := range t.Partitions {
+				topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+			}
+			resp.Groups[i].Topics = append(resp.Groups[i].Topics, topic)
+		}
+	}
+}
+
+// offsetsOfGroup returns a group's offsets in the given topics, or all of its offsets for nil.
+func (c *call) offsetsOfGroup(name string, asked []kmsg.OffsetFetchRequestTopic) (topics []kmsg.OffsetFetchResponseTopic, code int16) {
+	g, code := c.coordinatedGroup(name)
 	if code != 0 {
-		return
+		return nil, code
 	}
 	if g.keepsUp {
 		c.catchUp(g)
 	}
-	if req.Topics == nil { // Nil asks for all offsets of the group.
-		for _, at := range slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare) {
-			resp.Topics = append(resp.Topics, kmsg.OffsetFetchResponseTopic{
-				Topic:      at.Topic,
-				Partitions: []kmsg.OffsetFetchResponseTopicPartition{{Partition: at.Partition}},
-			})
+	if asked == nil {
+		all := slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare)
+		for _, ofTopic := range lists.GroupBy(all, func(tp state.TopicPartition) string { return tp.Topic }) {
+			ids := lists.Map(ofTopic, func(tp state.TopicPartition) int32 { return tp.Partition })
+			asked = append(asked, kmsg.OffsetFetchRequestTopic{Topic: ofTopic[0].Topic, Partitions: ids})
 		}
 	}
-	for i := range resp.Topics {
-		for j := range resp.Topics[i].Partitions {
-			item := &resp.Topics[i].Partitions[j]
-			item.Offset = -1
-			item.LeaderEpoch = -1
-			item.Metadata = new("")
-			if o, ok := g.offsets[state.TopicPartition{Topic: resp.Topics[i].Topic, Partition: item.Partition}]; ok {
-				item.Offset = o.offset
-				item.LeaderEpoch = o.epoch
-				item.Metadata = o.metadata
+	for _, t := range asked {
+		topic := kmsg.OffsetFetchResponseTopic{Topic: t.Topic}
+		for _, id := range t.Partitions {
+			item := kmsg.OffsetFetchResponseTopicPartition{Partition: id, Offset: -1, LeaderEpoch: -1, Metadata: new("")}
+			if o, ok := g.offsets[state.TopicPartition{Topic: t.Topic, Partition: id}]; ok {
+				item.Offset, item.LeaderEpoch, item.Metadata = o.offset, o.epoch, o.metadata
 			}
+			topic.Partitions = append(topic.Partitions, item)
 		}
+		topics = append(topics, topic)
 	}
+	return topics, 0
 }

@@ -261,6 +261,14 @@ func (b *Broker) probeIfQuiet(c *conn, sent time.Time) error {
 	return nil
 }
 
+// Hangs reports whether the broker has been quiet for seconds, and has not yet answered a new connection
+// either. A broker that is already known to be silent does not count.
+func (b *Broker) Hangs() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.connecting && !b.silent && time.Since(b.lastAnswerAt) >= probeAfter
+}
+
 // Probe opens a connection in the background, unless the broker has just answered. If several
 // brokers are probed at once, the waits for the silent ones overlap.
 func (b *Broker) Probe() {

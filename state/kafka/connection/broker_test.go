@@ -537,7 +537,7 @@ func TestRequestsToTheNewestBrokersStillNameTheirTopicOrGroup(t *testing.T) {
 	const name = "payments"
 	for _, req := range []kmsg.Request{
 		&kmsg.FetchRequest{Topics: []kmsg.FetchRequestTopic{{Topic: name}}},
-		&kmsg.OffsetFetchRequest{Group: name},
+		&kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: name}}}}},
 		&kmsg.DeleteTopicsRequest{TopicNames: []string{name}},
 	} {
 		sent, err := Versions{req.Key(): {MaxVersion: req.MaxVersion()}}.negotiate(req)

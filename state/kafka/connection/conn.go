@@ -64,11 +64,11 @@ type conn struct {
 type Versions map[int16]kmsg.ApiVersionsResponseApiKey
 
 // ourVersions are the newest versions that ballast sends. Three requests stay at older versions,
-// because their later versions identify groups and topics by other fields.
+// because their later versions identify topics or members by their ids.
 var ourVersions = func() *kversion.Versions {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 12)
-	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 7)
+	versions.SetMaxKeyVersion(kmsg.OffsetFetch.Int16(), 8)
 	versions.SetMaxKeyVersion(kmsg.DeleteTopics.Int16(), 5)
 	return versions
 }()

@@ -1,0 +1,166 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// committedOffsets reads the offsets of all consumer groups, by partition and group. If any group
+// cannot be read, it returns no offsets and only the reason, because that group could be reading
+// any partition.
+func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, []state.Unread) {
+	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
+	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
+	if len(missing) > 0 {
+		err = kafkaError(kerr.ClusterAuthorizationFailed.Code, nil)
+	}
+	if err != nil {
+		return nil, []state.Unread{state.NewUnread(state.PartGroups, "", err)}
+	}
+	groups, unread, _ := c.ListGroups(ctx) // The caller checks ctx.
+	if len(unread) > 0 {
+		return nil, unread
+	}
+	groups = slices.DeleteFunc(groups, func(g state.GroupListing) bool { return g.Type == state.ShareGroup })
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	committed := map[state.TopicPartition]map[string]int64{}
+	var mu sync.Mutex
+	add := func(group string, offsets groupOffsets) {
+		mu.Lock()
+		defer mu.Unlock()
+		if offsets.err != nil && unread == nil {
+			unread = []state.Unread{state.NewUnread(state.PartGroupOffsets, group, offsets.err)}
+			stop()
+		}
+		for tp, offset := range offsets.committed {
+			if committed[tp] == nil {
+				committed[tp] = map[string]int64{}
+			}
+			committed[tp][group] = offset
+		}
+	}
+	batches := c.groupBatches(lists.Map(groups, func(g state.GroupListing) string { return g.Name }))
+	inParallel(len(batches), func(i int) { c.readGroupBatch(ctx, batches[i], add) })
+	if len(unread) > 0 {
+		return nil, unread
+	}
+	return committed, nil
+}
+
+const (
+	// batchedOffsetFetch is the first version of OffsetFetch that takes several groups (KIP-709, Kafka 3.0).
+	batchedOffsetFetch = 8
+	// groupsPerRequest keeps an answer to a few megabytes, even if each group reads a thousand partitions.
+	groupsPerRequest = 200
+)
+
+// groupBatches splits listed groups into requests. The groups of a request have the same coordinator.
+func (c *Client) groupBatches(groups []string) (batches [][]string) {
+	if c.versions[kmsg.OffsetFetch.Int16()].MaxVersion < batchedOffsetFetch {
+		return slices.Collect(slices.Chunk(groups, 1))
+	}
+	coordinator := func(group string) any {
+		id, _ := c.coordinators.Load(group)
+		return id
+	}
+	for _, ofBroker := range lists.GroupBy(groups, coordinator) {
+		batches = slices.AppendSeq(batches, slices.Chunk(ofBroker, groupsPerRequest))
+	}
+	return batches
+}
+
+// groupOffsets has the committed offsets of one group, or why they cannot be read.
+type groupOffsets struct {
+	committed map[state.TopicPartition]int64
+	err       error
+}
+
+// readGroupBatch asks the coordinator of the first group for the offsets of all groups, and calls add with
+// each result. It asks again for those that this broker does not serve, or is too old to return at once.
+func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(group string, offsets groupOffsets)) {
+	for len(groups) > 0 {
+		first := groups[0]
+		var answers map[string]groupOffsets
+		err := c.readFromCoordinator(ctx, first, func(from requester) (err error) {
+			answers, err = fetchGroupOffsets(ctx, from, groups)
+			if _, isMentioned := answers[first]; !isMentioned {
+				return cmp.Or(err, errGroupNotMentioned)
+			}
+			return answers[first].err
+		})
+		if err != nil {
+			add(first, groupOffsets{err: err})
+			return
+		}
+		var unanswered []string
+		for _, group := range groups {
+			if answer, isMentioned := answers[group]; isMentioned && !isAny(answer.err, coordinatorChanges) {
+				add(group, answer)
+			} else {
+				unanswered = append(unanswered, group)
+			}
+		}
+		groups = unanswered
+	}
+}
+
+// fetchGroupOffsets sends one OffsetFetch request. Brokers before Kafka 3.0 answer only for the first group.
+func fetchGroupOffsets(ctx context.Context, from requester, groups []string) (map[string]groupOffsets, error) {
+	req := kmsg.NewPtrOffsetFetchRequest()
+	req.Group = groups[0]
+	for _, name := range groups {
+		group := kmsg.NewOffsetFetchRequestGroup()
+		group.Group = name
+		req.Groups = append(req.Groups, group)
+	}
+	resp, err := req.RequestWith(ctx, from)
+	if err != nil {
+		return nil, err
+	}
+	if resp.Version < batchedOffsetFetch {
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{onlyGroup(req.Group, resp)}
+	}
+	answers := make(map[string]groupOffsets, len(resp.Groups))
+	for i := range resp.Groups {
+		answers[resp.Groups[i].Group] = decodeGroupOffsets(&resp.Groups[i])
+	}
+	return answers, nil
+}
+
+// onlyGroup converts the answer of an old broker to the form of newer ones.
+func onlyGroup(name string, resp *kmsg.OffsetFetchResponse) kmsg.OffsetFetchResponseGroup {
+	group := kmsg.OffsetFetchResponseGroup{Group: name, ErrorCode: resp.ErrorCode}
+	for _, t := range resp.Topics {
+		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
+		for _, p := range t.Partitions {
+			topic.Partitions = append(topic.Partitions, kmsg.OffsetFetchResponseGroupTopicPartition(p))
+		}
+		group.Topics = append(group.Topics, topic)
+	}
+	return group
+}
+
+// decodeGroupOffsets converts the answer for one group. A group that was just deleted has no offsets.
+func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
+	if g.ErrorCode == kerr.GroupIDNotFound.Code {
+		return groupOffsets{}
+	}
+	out := groupOffsets{committed: map[state.TopicPartition]int64{}, err: kafkaError(g.ErrorCode, nil)}
+	for _, t := range g.Topics {
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 && p.Offset >= 0 {
+				out.committed[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.Offset
+			}
+		}
+	}
+	return out
+}
