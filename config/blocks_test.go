@@ -89,7 +89,7 @@ func TestCredentialsAreComplete(t *testing.T) {
 		`mechanism = "PLAIN"` + "\n" + user + "\npassword = \"\"":          "invalid_value",
 		`mechanism = "PLAIN"` + "\n" + user + "\npassword = null":          "missing_attribute",
 		`mechanism = "SCRAM-SHA-256"` + "\n" + user + "\n" + pass:          "",
-		`mechanism = "GSSAPI"` + "\n" + user + "\n" + pass:                 "invalid_value",
+		`mechanism = "DIGEST"` + "\n" + user + "\n" + pass:                 "invalid_value",
 		`mechanism = "OAUTHBEARER"`:                                        "missing_attribute",
 		`mechanism = "OAUTHBEARER"` + "\ntoken = \"sesame1\"":              "",
 		`mechanism = "OAUTHBEARER"` + "\ntoken_file = \"t\"":               "",

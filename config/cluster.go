@@ -45,11 +45,7 @@ func (l *loader) readCluster() Cluster {
 	b.scope = private
 	sasl := b.innerBlock("sasl")
 	c.SASL = l.readSASL(sasl)
-	if e := sasl.expression("username"); e != nil {
-		if name, isPublic := l.plainText(e); isPublic {
-			l.ownPrincipal = "User:" + name
-		}
-	}
+	l.ownPrincipal = l.principalOf(sasl)
 	c.TLS = l.readTLS(b.innerBlock("tls"))
 	read(b, "properties_file", &c.PropertiesFile, l.asPath)
 	b.scope = shown
@@ -67,6 +63,25 @@ func (l *loader) readCluster() Cluster {
 	// There are more blocks than labels if two cluster blocks have the same label.
 	c.Broken = *b.failed || len(l.blocks["cluster"]) > len(l.clusters)
 	return c
+}
+
+// principalOf returns the principal that a sasl block logs in as, or "" if that is not known without secrets.
+func (l *loader) principalOf(sasl *block) string {
+	for _, attribute := range []string{"username", "principal"} {
+		e := sasl.expression(attribute)
+		if e == nil {
+			continue
+		}
+		name, isPublic := l.plainText(e)
+		// By default, Kafka keeps only the first part of a Kerberos principal.
+		if end := strings.IndexAny(name, "/@"); end >= 0 && attribute == "principal" {
+			name = name[:end]
+		}
+		if isPublic {
+			return "User:" + name
+		}
+	}
+	return ""
 }
 
 func (l *loader) readTLS(b *block) *TLS {
@@ -108,23 +123,29 @@ func asCertificates(v cty.Value) (string, error) {
 	return text, err
 }
 
-// saslAttributes lists the attributes that each SASL mechanism uses. All except region are required.
+// saslAttributes lists the attributes that each SASL mechanism uses. Those of GSSAPI and AWS_MSK_IAM are
+// optional.
 var saslAttributes = map[string][]string{
 	SASLPlain:       {"username", "password"},
 	SASLScram256:    {"username", "password"},
 	SASLScram512:    {"username", "password"},
 	SASLOAuthBearer: {"token"},
+	SASLKerberos:    {"principal", "keytab_file", "ticket_cache_file", "service_name"},
 	SASLMSKIAM:      {"region"},
 }
 
 func (l *loader) readSASL(b *block) *SASL {
 	b.useOwnLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
-	read(b, "mechanism", &s.Mechanism, asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLMSKIAM))
+	read(b, "mechanism", &s.Mechanism, asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLKerberos, SASLMSKIAM))
 	read(b, "username", &s.Username, asNonEmptyText)
 	readSecret(b, "password", &s.Password)
 	readSecret(b, "token", &s.Token)
 	read(b, "token_file", &s.TokenFile, l.asPath)
+	read(b, "principal", &s.Principal, asNonEmptyText)
+	read(b, "keytab_file", &s.KeytabFile, l.asPath)
+	read(b, "ticket_cache_file", &s.TicketCacheFile, l.asPath)
+	read(b, "service_name", &s.ServiceName, asNonEmptyText)
 	read(b, "region", &s.Region, asNonEmptyText)
 	if !b.exists() {
 		return nil
@@ -142,9 +163,10 @@ func checkSASLAttributes(b *block, mechanism string) {
 	if b.isSet("token_file") && mechanism == SASLOAuthBearer {
 		uses = []string{"token_file"}
 	}
-	for _, name := range []string{"username", "password", "token", "token_file", "region"} {
+	areOptional := mechanism == SASLKerberos || mechanism == SASLMSKIAM
+	for _, name := range append([]string{"username", "password", "token", "token_file", "region"}, saslAttributes[SASLKerberos]...) {
 		switch needed := slices.Contains(uses, name); {
-		case needed && !b.isSet(name) && name != "region":
+		case needed && !b.isSet(name) && !areOptional:
 			b.fail("missing_attribute", "Missing attribute "+name,
 				fmt.Sprintf("SASL mechanism %s needs %s.", mechanism, english.WordSeries(uses, "and")), b.at)
 		case !needed && b.isSet(name):

@@ -151,6 +151,7 @@ const (
 	SASLScram256    = "SCRAM-SHA-256"
 	SASLScram512    = "SCRAM-SHA-512"
 	SASLOAuthBearer = "OAUTHBEARER"
+	SASLKerberos    = "GSSAPI"
 	SASLMSKIAM      = "AWS_MSK_IAM"
 )
 
@@ -163,6 +164,11 @@ type SASL struct {
 	// Either Token or TokenFile is set for OAUTHBEARER.
 	Token     Secret
 	TokenFile string
+	// These are for GSSAPI, and each can be "". Without a KeytabFile, ballast uses a ticket cache.
+	Principal       string `json:",omitempty"`
+	KeytabFile      string `json:",omitempty"`
+	TicketCacheFile string `json:",omitempty"`
+	ServiceName     string `json:",omitempty"`
 	// Region is used by AWS_MSK_IAM. If it is "", the region comes from the addresses or the environment.
 	Region string
 	Source diag.Source `json:"-"`

@@ -36,8 +36,8 @@ const (
 	allSecrets
 )
 
-// credentialText matches files with credentials: keys, and Kafka's client properties.
-var credentialText = regexp.MustCompile(`PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
+// credentialText matches files with credentials: keys, keytabs, ticket caches, and Kafka's client properties.
+var credentialText = regexp.MustCompile(`^\x05[\x01-\x04]|PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
 
 // credentialName matches the usual names of variables with credentials.
 var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCESS_KEY|API_KEY|PRIVATE_KEY)$`)

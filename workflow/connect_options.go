@@ -127,7 +127,13 @@ func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err
 		at = block.Source
 		o, err = credentials.ReadProperties("properties_file", block.PropertiesFile)
 	default:
-		o.SASL = saslOf(block.SASL)
+		o.SASL, err = saslOf(block.SASL)
+		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
+			at = block.SASL.At(invalid.Setting)
+		}
+		if err != nil {
+			break
+		}
 		o.TLS, err = tlsOf(block.TLS)
 		if invalid, ok := errors.AsType[*credentials.SettingError](err); ok {
 			at = block.TLS.At(invalid.Setting)
@@ -158,9 +164,18 @@ func tlsOf(t *config.TLS) (*tls.Config, error) {
 	}.Config()
 }
 
-func saslOf(s *config.SASL) *connection.SASL {
+func saslOf(s *config.SASL) (*connection.SASL, error) {
 	if s == nil {
-		return nil
+		return nil, nil
+	}
+	if s.Mechanism == config.SASLKerberos {
+		return credentials.Kerberos{
+			Principal: s.Principal,
+			Service:   s.ServiceName,
+			Keytab:    credentials.Input{Setting: "keytab_file", File: s.KeytabFile},
+			UseCache:  s.TicketCacheFile != "",
+			Cache:     credentials.Input{Setting: "ticket_cache_file", File: s.TicketCacheFile},
+		}.SASL()
 	}
 	out := &connection.SASL{Mechanism: s.Mechanism, Username: s.Username, Password: s.Password.Reveal(), Region: s.Region}
 	if s.TokenFile != "" {
@@ -168,7 +183,7 @@ func saslOf(s *config.SASL) *connection.SASL {
 	} else if s.Mechanism == config.SASLOAuthBearer {
 		out.Token = func(context.Context) (string, error) { return s.Token.Reveal(), nil }
 	}
-	return out
+	return out, nil
 }
 
 // clusterName matches the directory names that are suitable as the label of a cluster block.

@@ -61,7 +61,9 @@ var Language = withCommonAttributes(append([]BlockSchema{
 			{
 				Name:     "sasl",
 				Required: []string{"mechanism"},
-				Optional: []string{"username", "password", "token", "token_file", "region"},
+				Optional: []string{
+					"username", "password", "token", "token_file", "region", "principal", "keytab_file", "ticket_cache_file", "service_name",
+				},
 			},
 			{
 				Name:     "tls",

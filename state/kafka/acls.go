@@ -237,6 +237,10 @@ func (c *Client) Principals(ctx context.Context) []string {
 	case s != nil && s.Mechanism == connection.OAuthBearer:
 		token, _ := s.Token(ctx) // Without a token, the name stays unknown.
 		names = []string{connection.TokenSubject(token)}
+	case s != nil && s.Mechanism == connection.GSSAPI:
+		// The default of sasl.kerberos.principal.to.local.rules keeps only the first part.
+		full := s.Kerberos.Principal
+		names = []string{full[:strings.IndexAny(full, "/@")], full}
 	case s != nil:
 		names = []string{s.Username}
 	case c.opts.TLS != nil && len(c.opts.TLS.Certificates) > 0:

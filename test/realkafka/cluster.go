@@ -116,6 +116,9 @@ func (c *Cluster) prepare() error {
 		if i > 0 {
 			n.securePort = ports[brokers+i]
 		}
+		if kdc := c.Options.KDC; kdc != nil {
+			n.flags = []string{"-Djava.security.krb5.conf=" + kdc.Path("krb5.conf")}
+		}
 		n.propertiesFile = filepath.Join(n.dir, "server.properties")
 		c.nodes[id] = n
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {

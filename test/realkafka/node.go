@@ -32,6 +32,8 @@ type node struct {
 	dir            string
 	jars           string
 	propertiesFile string
+	// flags are added to jvmFlags.
+	flags []string
 
 	cmd *exec.Cmd
 	// done is closed when the process has ended.
@@ -54,7 +56,7 @@ func (n *node) start() error {
 	if err != nil {
 		return err
 	}
-	flags := append(slices.Clip(jvmFlags), "-XX:DumpLoadedClassList="+n.classList())
+	flags := append(slices.Concat(jvmFlags, n.flags), "-XX:DumpLoadedClassList="+n.classList())
 	cmd := n.namespace.java(context.Background(), n.jars, flags, n.class, n.propertiesFile)
 	cmd.Dir = n.dir
 	cmd.Stdout = log

@@ -37,6 +37,8 @@ type Options struct {
 	Links bool
 	// Secure adds a second listener to every broker, unless it is nil.
 	Secure *Secure
+	// KDC makes the second listener use Kerberos without TLS. It cannot be combined with Secure.
+	KDC *KDC
 	// Authorizer makes ACLs decide what the clients of the secure listener can do.
 	Authorizer bool
 }

@@ -59,6 +59,9 @@ func properties(n *node, o Options, controller string) map[string]string {
 		p["broker.rack"] = o.rack(n.id)
 		p["listeners"] = "PLAINTEXT://" + n.address()
 		maps.Copy(p, diskProperties(n, o))
+		if o.KDC != nil {
+			maps.Copy(p, o.KDC.properties(n))
+		}
 		if o.Secure != nil {
 			maps.Copy(p, o.Secure.properties(n))
 		}

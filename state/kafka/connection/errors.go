@@ -69,13 +69,13 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error) {
 	authFailed := errors.Is(err, kafka.SASLAuthenticationFailed)
 	var denied *DeniedError
-	var noToken *tokenError
+	var noLogin *loginError
 	s := d.SASL
 	switch {
 	case errors.As(err, &denied):
 		err = denied
-	case errors.As(err, &noToken):
-		err = noToken
+	case errors.As(err, &noLogin):
+		err = noLogin
 	case d.TLS == nil && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrNoProgress)):
 		err = errors.New("this listener probably needs TLS: add a tls block")
 	case !errors.As(err, new(kafka.Error)):
@@ -86,6 +86,8 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 		err = &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
 	case authFailed && s.Mechanism == AWSMSKIAM:
 		err = &DeniedError{"it refuses the IAM signature for region " + s.Region + " (does the policy allow kafka-cluster:Connect?)"}
+	case authFailed && s.Mechanism == GSSAPI:
+		err = &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: check the service name, and the broker's log", s.Kerberos.Principal)}
 	case authFailed:
 		err = &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)", s.Username, s.Mechanism)}
 	case errors.Is(err, kafka.UnsupportedSASLMechanism):

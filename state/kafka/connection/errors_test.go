@@ -40,7 +40,7 @@ func TestNetworkErrorsSayWhatToChange(t *testing.T) {
 		{encrypting(tls.RecordHeaderError{}), "handshake: this listener does not use TLS"},
 		{encrypting(io.EOF), "handshake: this listener does not use TLS"},
 		{encrypting(during("remote error", "no cipher")), "handshake: the TLS handshake failed: no cipher"},
-		{explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &tokenError{io.EOF}))), "handshake: getting a token: EOF"},
+		{explained(plain.explainSASL(ctx, fmt.Errorf("SASL: %w", &loginError{"a token", io.EOF}))), "handshake: getting a token: EOF"},
 
 		{first(anonymous, during("remote error", "bad certificate")), "handshake: this listener asks for a client certificate"},
 		{first(certified, during("remote error", "bad certificate")), "handshake: bad certificate"},

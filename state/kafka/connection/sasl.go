@@ -25,6 +25,7 @@ const (
 	ScramSHA256 = "SCRAM-SHA-256"
 	ScramSHA512 = "SCRAM-SHA-512"
 	OAuthBearer = "OAUTHBEARER"
+	GSSAPI      = "GSSAPI"      // Kerberos
 	AWSMSKIAM   = "AWS_MSK_IAM" // Amazon MSK's access control by IAM
 )
 
@@ -37,6 +38,8 @@ type SASL struct {
 	// Token and Extensions (KIP-342) are for OAUTHBEARER. Token is called for each connection.
 	Token      func(ctx context.Context) (string, error)
 	Extensions map[string]string
+	// Kerberos is for GSSAPI.
+	Kerberos *Kerberos
 	// Region and AWS are for AWS_MSK_IAM.
 	Region string
 	AWS    AWSIdentity
@@ -78,6 +81,10 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 		return nil, errors.New("SASL OAUTHBEARER needs a token")
 	case s.Mechanism == OAuthBearer:
 		return bearer{token: s.Token, extensions: s.Extensions}, nil
+	case s.Mechanism == GSSAPI && s.Kerberos == nil:
+		return nil, errors.New("SASL GSSAPI needs a keytab or a ticket cache")
+	case s.Mechanism == GSSAPI:
+		return s.Kerberos, nil
 	case s.Username == "":
 		return nil, fmt.Errorf("SASL %s needs a username", s.Mechanism)
 	}
@@ -89,8 +96,8 @@ func (s *SASL) mechanism() (sasl.Mechanism, error) {
 	case ScramSHA512:
 		return s.scram(scram.SHA512)
 	}
-	return nil, fmt.Errorf("unknown SASL mechanism %q: use %s, %s, %s, %s or %s",
-		s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, AWSMSKIAM)
+	return nil, fmt.Errorf("unknown SASL mechanism %q: use %s, %s, %s, %s, %s or %s",
+		s.Mechanism, Plain, ScramSHA256, ScramSHA512, OAuthBearer, GSSAPI, AWSMSKIAM)
 }
 
 func (s *SASL) scram(algorithm scram.Algorithm) (sasl.Mechanism, error) {
@@ -117,7 +124,7 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	defer cancel()
 	token, err := b.token(ctx)
 	if err != nil {
-		return nil, nil, &tokenError{err}
+		return nil, nil, &loginError{"a token", err}
 	}
 	fields := []string{"n,,", "auth=Bearer " + token}
 	for _, name := range slices.Sorted(maps.Keys(b.extensions)) {
@@ -126,11 +133,14 @@ func (b bearer) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	return bearerSession{token}, []byte(strings.Join(fields, "\x01") + "\x01\x01"), nil
 }
 
-// tokenError says that getting a token failed. It keeps that failure from being blamed on the
-// broker.
-type tokenError struct{ cause error }
+// loginError says that getting a token or a ticket failed. It keeps that failure from being blamed
+// on the broker.
+type loginError struct {
+	credential string
+	cause      error
+}
 
-func (e *tokenError) Error() string { return "getting a token: " + e.cause.Error() }
+func (e *loginError) Error() string { return "getting " + e.credential + ": " + e.cause.Error() }
 
 type bearerSession struct{ token string }
 

@@ -171,20 +171,20 @@ func TestPasswordsArriveUnchanged(t *testing.T) {
 func TestErrorsNameTheSettingAndNoSecret(t *testing.T) {
 	s := newStores(t)
 	for text, want := range map[string]string{
-		saslOnly:                               "Kerberos",
-		saslOnly + "sasl.mechanism=GSSAPI":     "sasl.mechanism is GSSAPI",
-		"security.protocol=SSL\\\nx=hunter":    "security.protocol",
-		"bootstrap.servers=me:hunter@a:1":      "bootstrap.servers",
-		"ssl.key.password=hunter\\uXYZ":        "not a valid properties file",
-		"sasl.password=hunter":                 "sasl.password",
-		"config.providers=file":                "config.providers",
-		loginHandler + "=com.example.Handler":  loginHandler,
-		ssl + "ssl.cipher.suites=A":            "ssl.cipher.suites",
-		ssl + "ssl.keystore.type=PKCS11":       "ssl.keystore.type",
-		ssl + "ssl.enabled.protocols=TLSv1":    "ssl.enabled.protocols",
-		ssl + "ssl.keystore.location=hunter":   "no such file",
-		ssl + "ssl.keystore.key=hunter":        "ssl.keystore.key",
-		ssl + "ssl.keystore.location=cert.pem": "no private key",
+		saslOnly:                                         "Kerberos",
+		saslOnly + "sasl.mechanism=GSSAPI":               jaasConfig,
+		"security.protocol=SSL\\\nx=hunter":              "security.protocol",
+		"bootstrap.servers=me:hunter@a:1":                "bootstrap.servers",
+		"ssl.key.password=hunter\\uXYZ":                  "not a valid properties file",
+		saslOnly + "sasl.password=hunter":                "sasl.password",
+		"config.providers=v\nbootstrap.servers=${v:a:b}": "config.providers",
+		saslOnly + loginHandler + "=com.example.Handler": loginHandler,
+		ssl + "ssl.cipher.suites=A":                      "ssl.cipher.suites",
+		ssl + "ssl.keystore.type=PKCS11":                 "ssl.keystore.type",
+		ssl + "ssl.enabled.protocols=TLSv1":              "ssl.enabled.protocols",
+		ssl + "ssl.keystore.location=hunter":             "no such file",
+		ssl + "ssl.keystore.key=hunter":                  "ssl.keystore.key",
+		ssl + "ssl.keystore.location=cert.pem":           "no private key",
 
 		ssl + "ssl.keystore.location=locked.pem":                                  "Set ssl.key.password",
 		ssl + "ssl.keystore.location=locked.pem\nssl.key.password=hunter":         "Check ssl.key.password",
@@ -259,5 +259,69 @@ func TestAnAWSRoleOrProfileIsRead(t *testing.T) {
 	}
 	if _, err := s.read(iam + `awsProfileName="prod" awsRoleArn="a";`); err == nil {
 		t.Error("both are accepted")
+	}
+}
+
+func TestReferencesAreReplaced(t *testing.T) {
+	s := newStores(t)
+	t.Setenv("SECRET", "hunter")
+	t.Setenv("NESTED", "${env:SECRET}")
+	s.put("secrets", "password=hünter")
+	s.put("mounted", "hunter2\n")
+	providers := "config.providers=dir,vault\nconfig.providers.dir.class=" + directoryProvider
+	for text, want := range map[string]string{
+		"${env:SECRET}":            "hunter",
+		"${env:NESTED}":            "${env:SECRET}",
+		"${file:secrets:password}": "hünter",
+		"${dir:" + filepath.ToSlash(s.dir) + ":mounted}": "hunter2",
+		"${other:a}": "${other:a}",
+	} {
+		o, err := s.read(providers, "group.id=${vault:a:b}", plain+`username=me password="`+text+`";`)
+		if err != nil {
+			t.Errorf("%s: %v", text, err)
+		} else if o.SASL.Password != want {
+			t.Errorf("%s = %q, want %q", text, o.SASL.Password, want)
+		}
+	}
+	for text, want := range map[string]string{
+		"${env:SECRET}":        "is a value, which ballast does not support",
+		"${env:NOT_SET}":       "NOT_SET",
+		"${file:secrets}":      "PATH:KEY",
+		"${file:secrets:user}": `no value for "user"`,
+		"${file:missing:user}": "no such file",
+	} {
+		if _, err := s.read("security.protocol=" + text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: error = %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestSettingsOfOtherMechanismsAreIgnored(t *testing.T) {
+	_, err := newStores(t).read(plain+"username=me password=hunter;",
+		kerberosService+"=${env:NOT_SET}", "sasl.oauthbearer.jwks.endpoint.url=x", "ssl.cipher.suites=A")
+	if err != nil {
+		t.Errorf("error = %v, want none", err)
+	}
+}
+
+func TestAnAssertionIsReadForEachToken(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token": "%s,%s,%s,%s"}`,
+			r.FormValue("grant_type"), r.FormValue("assertion"), r.FormValue("client_assertion"), r.Header.Get("Authorization"))
+	}))
+	defer server.Close()
+	s := newStores(t)
+	for retriever, format := range map[string]string{
+		"":                 "client_credentials,,%s,",
+		jwtBearerRetriever: "urn:ietf:params:oauth:grant-type:jwt-bearer,%s,,",
+	} {
+		login := must(s.read(oauthEndpoint+"="+server.URL, oauthAssertion+"=jwt", oauthRetriever+"="+retriever, oauth+";")).SASL
+		for _, assertion := range []string{"first", "second"} {
+			s.put("jwt", assertion+"\n")
+			if got, err := login.Token(t.Context()); got != fmt.Sprintf(format, assertion) {
+				t.Errorf("request = %q (%v), want %q", got, err, fmt.Sprintf(format, assertion))
+			}
+		}
 	}
 }

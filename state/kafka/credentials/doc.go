@@ -1,8 +1,9 @@
 // Package credentials turns the files that Kafka's own clients use into the options of a
-// connection: client properties, key stores and PEM.
+// connection: client properties, key stores, PEM, keytabs and ticket caches.
 //
 // Read properties.go first. tls.go makes the TLS configuration from the stores that
-// stores.go decodes. sasl.go reads sasl.jaas.config, and oauth.go gets tokens.
+// stores.go decodes. sasl.go reads sasl.jaas.config, oauth.go gets tokens, and kerberos.go
+// prepares a Kerberos login. providers.go replaces references such as ${env:NAME}.
 //
 // Errors name the setting, but never quote a path, a secret or the content of a file. For
 // that reason they do not repeat what a parser says about its input.

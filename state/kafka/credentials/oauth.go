@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -28,6 +29,10 @@ const (
 	oauthClientSecret = "sasl.oauthbearer.client.credentials.client.secret"
 	oauthScope        = "sasl.oauthbearer.scope"
 	oauthURLEncode    = "sasl.oauthbearer.header.urlencode"
+	oauthAssertion    = "sasl.oauthbearer.assertion.file"
+	oauthRetriever    = "sasl.oauthbearer.jwt.retriever.class"
+
+	jwtBearerRetriever = oauthClasses + "JwtBearerJwtRetriever"
 )
 
 // TokenSource returns the token for a new connection.
@@ -66,9 +71,15 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 			Scopes:       strings.Fields(cmp.Or(p.values[oauthScope], login.values["scope"])),
 			AuthStyle:    oauth2.AuthStyleInHeader,
 		},
-		urlEncode: strings.EqualFold(p.values[oauthURLEncode], "true"),
+		urlEncode:        p.isTrue(oauthURLEncode),
+		assertionIsGrant: strings.EqualFold(p.values[oauthRetriever], jwtBearerRetriever),
 	}
-	if c.config.ClientID == "" || c.config.ClientSecret == "" {
+	switch file := p.values[oauthAssertion]; {
+	case file != "":
+		c.assertion = TokenFile(oauthAssertion, p.path(file))
+	case c.assertionIsGrant:
+		return nil, invalid(oauthAssertion, "is not set, but JwtBearerJwtRetriever needs it. Name a file with a signed assertion")
+	case c.config.ClientID == "" || c.config.ClientSecret == "":
 		return nil, invalid(jaasConfig, `needs clientId="…" and clientSecret="…" for OAUTHBEARER`)
 	}
 	return c.tokenSource(login)
@@ -87,14 +98,19 @@ func (c *oauthClient) tokenSource(login *settings) (_ TokenSource, err error) {
 	return c.token, nil
 }
 
-// oauthClient gets tokens with client credentials, and keeps each until it expires.
+// oauthClient gets tokens with a secret or an assertion, and keeps each until it expires.
 type oauthClient struct {
 	// setting is the name of the setting that has the endpoint's URL. Errors use it.
 	setting   string
 	config    clientcredentials.Config
 	urlEncode bool
-	transport http.Transport
-	last      atomic.Pointer[oauth2.Token]
+	// assertion returns a signed JSON Web Token that replaces the secret. It can be nil.
+	assertion TokenSource
+	// assertionIsGrant sends the assertion as the grant (RFC 7523, section 2.1). Otherwise it
+	// authenticates the client (section 2.2).
+	assertionIsGrant bool
+	transport        http.Transport
+	last             atomic.Pointer[oauth2.Token]
 }
 
 func (c *oauthClient) token(ctx context.Context) (string, error) {
@@ -106,7 +122,11 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 		// Redirects are not followed, because the secret must go only to the configured URL.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-	token, err := c.config.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
+	request, err := c.request(ctx)
+	if err != nil {
+		return "", err
+	}
+	token, err := request.Token(context.WithValue(ctx, oauth2.HTTPClient, client))
 	if err != nil {
 		return "", invalid(c.setting, "%s", whyNoToken(err))
 	}
@@ -114,10 +134,33 @@ func (c *oauthClient) token(ctx context.Context) (string, error) {
 	return token.AccessToken, nil
 }
 
+// request returns the parameters of a request for a token. It reads the assertion again, since
+// assertions expire.
+func (c *oauthClient) request(ctx context.Context) (clientcredentials.Config, error) {
+	request := c.config
+	if c.assertion == nil {
+		return request, nil
+	}
+	assertion, err := c.assertion(ctx)
+	params := url.Values{}
+	maps.Copy(params, request.EndpointParams)
+	if c.assertionIsGrant {
+		params.Set("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer")
+		params.Set("assertion", assertion)
+	} else {
+		params.Set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
+		params.Set("client_assertion", assertion)
+	}
+	request.EndpointParams = params
+	request.AuthStyle = oauth2.AuthStyleInParams
+	request.ClientSecret = ""
+	return request, err
+}
+
 // RoundTrip sends the client id and secret as Kafka's Java client does. The oauth2 library always
 // URL-encodes them, but Kafka does so only if sasl.oauthbearer.header.urlencode is true.
 func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !c.urlEncode {
+	if !c.urlEncode && c.assertion == nil {
 		r = r.Clone(r.Context())
 		r.SetBasicAuth(c.config.ClientID, c.config.ClientSecret)
 	}
@@ -128,7 +171,7 @@ func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
 // because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the client id, the secret and the scope", refused.Response.StatusCode)
+		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the credentials and the scope", refused.Response.StatusCode)
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return fmt.Sprintf("is not trusted: %v. Set the option ssl.truststore.location (Strimzi: oauth.ssl.truststore.location) in %s",

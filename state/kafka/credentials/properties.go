@@ -14,32 +14,51 @@ import (
 	"github.com/magiconair/properties"
 
 	"ballast/state/kafka"
+	"ballast/state/kafka/connection"
 )
 
 // ReadProperties reads a file with the properties of Kafka's Java client, and returns its
 // addresses, TLS and SASL. The argument setting is the flag or attribute that names the file, for
 // use in errors.
 //
-// A security property that ballast does not support is an error. Other unknown properties are
-// ignored. Errors are of type *SettingError.
+// An unsupported property of the chosen protocol or mechanism is an error. Other unknown properties
+// are ignored. Errors are of type *SettingError.
 func ReadProperties(setting, path string) (kafka.Options, error) {
-	content, err := readFile(setting, path)
+	values, err := parseProperties(setting, path, properties.ISO_8859_1) // Java uses this encoding.
 	if err != nil {
 		return kafka.Options{}, err
 	}
-	// Java reads these files as ISO 8859-1. Expansion is off, since a password can contain ${…}.
-	loader := properties.Loader{Encoding: properties.ISO_8859_1, DisableExpansion: true}
+	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
+	// The protocol and the mechanism come first, since they decide which of the others are used.
+	for _, name := range append([]string{"security.protocol", "sasl.mechanism"}, slices.Sorted(maps.Keys(values))...) {
+		if p.isIgnored(name) {
+			continue
+		}
+		if err := p.expand(name); err != nil {
+			return kafka.Options{}, err
+		}
+	}
+	return p.options()
+}
+
+func parseProperties(setting, path string, encoding properties.Encoding) (map[string]string, error) {
+	content, err := readFile(setting, path)
+	if err != nil {
+		return nil, err
+	}
+	// The library's expansion is off, since a password can contain ${…}.
+	loader := properties.Loader{Encoding: encoding, DisableExpansion: true}
 	content = bytes.TrimPrefix(content, []byte("\ufeff"))
 	content = bytes.ReplaceAll(content, []byte("\r\n"), []byte("\n"))
 	parsed, err := loader.LoadBytes(append(content, '\n'))
 	if err != nil || bytes.Contains(content, []byte{0}) {
-		return kafka.Options{}, invalid(setting, `is not a valid properties file. Write lines as NAME=VALUE, and a backslash as \\`)
+		return nil, invalid(setting, `is not a valid properties file. Write lines as NAME=VALUE, and a backslash as \\`)
 	}
-	p := &settings{values: parsed.Map(), dir: filepath.Dir(path)}
-	for name, value := range p.values {
-		p.values[name] = strings.TrimSpace(value) // Kafka's class ConfigDef does the same.
+	values := parsed.Map()
+	for name, value := range values {
+		values[name] = strings.TrimSpace(value) // Kafka's class ConfigDef does the same.
 	}
-	return p.options()
+	return values, nil
 }
 
 // settings are the properties of a file, or the options of a login module.
@@ -47,13 +66,39 @@ type settings struct {
 	values map[string]string
 	// dir is the directory of the properties file.
 	dir string
+	// isExpanded has the properties whose values come from a config provider. Errors do not show them.
+	isExpanded map[string]bool
 }
 
-var (
-	aboutSecurity = regexp.MustCompile(`^(ssl\.|sasl\.|security\.|config\.providers)`)
-	// onlyTiming matches the properties that only tune the Java client's retries and timeouts.
-	onlyTiming = regexp.MustCompile(`^sasl\.login\.(refresh|retry|connect|read)\.`)
-)
+// onlyTiming matches the properties that only tune the Java client's retries, timeouts and renewals.
+var onlyTiming = regexp.MustCompile(`^sasl\.(login\.(refresh|retry|connect|read)|kerberos\.(kinit|ticket\.renew|min\.time))\.`)
+
+// isIgnored reports whether a property has no effect on ballast's connections, such as acks, or a
+// setting of a mechanism that is not used.
+func (p *settings) isIgnored(name string) bool {
+	switch {
+	case onlyTiming.MatchString(name):
+		return true
+	case strings.HasPrefix(name, "ssl."):
+		return !p.usesTLS()
+	case strings.HasPrefix(name, "sasl.kerberos."):
+		return !p.usesSASL() || p.mechanism() != connection.GSSAPI
+	case strings.HasPrefix(name, "sasl.oauthbearer."):
+		return !p.usesSASL() || p.mechanism() != connection.OAuthBearer
+	case strings.HasPrefix(name, "sasl."):
+		return !p.usesSASL()
+	}
+	return name != "bootstrap.servers" && !strings.HasPrefix(name, "security.")
+}
+
+func (p *settings) protocol() string { return strings.ToUpper(p.values["security.protocol"]) }
+func (p *settings) usesTLS() bool    { return strings.HasSuffix(p.protocol(), "SSL") }
+func (p *settings) usesSASL() bool   { return strings.HasPrefix(p.protocol(), "SASL") }
+
+// mechanism returns the SASL mechanism, or Kafka's default.
+func (p *settings) mechanism() string {
+	return cmp.Or(strings.ToUpper(p.values["sasl.mechanism"]), connection.GSSAPI)
+}
 
 // supportedTLS lists the TLS properties that ballast supports. Each maps to its supported values,
 // whose case does not matter, or to nil if any value is supported.
@@ -78,11 +123,10 @@ var supportedTLS = map[string][]string{
 }
 
 func (p *settings) options() (o kafka.Options, err error) {
-	supported := map[string][]string{"security.protocol": {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}}
+	supported := map[string][]string{"bootstrap.servers": nil, "security.protocol": {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}}
 	maps.Copy(supported, supportedTLS)
 	maps.Copy(supported, supportedSASL)
-	harmless := func(name string) bool { return !aboutSecurity.MatchString(name) || onlyTiming.MatchString(name) }
-	if err := p.check(supported, harmless); err != nil {
+	if err := p.check(supported, p.isIgnored); err != nil {
 		return o, err
 	}
 	for _, address := range p.list("bootstrap.servers") {
@@ -94,13 +138,12 @@ func (p *settings) options() (o kafka.Options, err error) {
 		}
 		o.Bootstrap = append(o.Bootstrap, address)
 	}
-	protocol := strings.ToUpper(p.values["security.protocol"])
-	if strings.HasSuffix(protocol, "SSL") {
+	if p.usesTLS() {
 		if o.TLS, err = p.tls(); err != nil {
 			return o, err
 		}
 	}
-	if strings.HasPrefix(protocol, "SASL") {
+	if p.usesSASL() {
 		o.SASL, err = p.sasl()
 	}
 	return o, err
@@ -127,7 +170,10 @@ func (p *settings) check(supported map[string][]string, exempt func(name string)
 		case !known:
 			unknown = append(unknown, name)
 		case choices != nil && !slices.ContainsFunc(choices, isValue):
-			shown := cmp.Or(plainWord.FindString(value), "a value")
+			shown := "a value"
+			if plainWord.MatchString(value) && !p.isExpanded[name] {
+				shown = value
+			}
 			return invalid(name, "is %s, which ballast does not support. It supports: %s", shown, strings.Join(choices, ", "))
 		}
 	}
@@ -142,6 +188,17 @@ func (p *settings) list(name string) []string {
 	return strings.Fields(strings.ReplaceAll(p.values[name], ",", " "))
 }
 
+func (p *settings) isTrue(name string) bool { return strings.EqualFold(p.values[name], "true") }
+
+// path finds the file that a value names. A relative path starts at the working directory, as it
+// does for Kafka's tools. If no file is there, it starts at the directory of the properties file.
+func (p *settings) path(file string) string {
+	if _, err := os.Stat(file); err != nil && file != "" && !filepath.IsAbs(file) {
+		return filepath.Join(p.dir, file)
+	}
+	return file
+}
+
 func (p *settings) password(name string) Password {
 	return Password{Setting: name, Text: p.values[name]}
 }
@@ -149,19 +206,14 @@ func (p *settings) password(name string) Password {
 func (p *settings) text(name string) Input { return Input{Setting: name, Text: p.values[name]} }
 
 // store returns the Input for "ssl.keystore" or "ssl.truststore". That is the file in the store's
-// location property, or else the PEM text in the property textName. A relative path starts at the
-// working directory, as it does for Kafka's tools. If the file is not there, the path starts at the
-// directory of the properties file.
+// location property, or else the PEM text in the property textName.
 func (p *settings) store(name, textName string) (Input, error) {
-	in := Input{Setting: name + ".location", File: p.values[name+".location"], Password: p.password(name + ".password")}
+	in := Input{Setting: name + ".location", File: p.path(p.values[name+".location"]), Password: p.password(name + ".password")}
 	if in.File == "" {
 		return p.text(textName), nil
 	}
 	if p.values[textName] != "" {
 		return in, invalid(in.Setting, "and %s cannot be used together. Remove one of them", textName)
-	}
-	if _, err := os.Stat(in.File); err != nil && !filepath.IsAbs(in.File) {
-		in.File = filepath.Join(p.dir, in.File)
 	}
 	return in, nil
 }

@@ -22,8 +22,10 @@ const (
 // supportedSASL lists the SASL properties that ballast supports, in the form of supportedTLS. If a
 // property names a Java class, it lists the classes whose behaviour ballast implements.
 var supportedSASL = map[string][]string{
-	"sasl.mechanism": {connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.AWSMSKIAM},
-	jaasConfig:       nil,
+	"sasl.mechanism": {
+		connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.GSSAPI, connection.AWSMSKIAM,
+	},
+	jaasConfig: nil,
 	loginHandler: {
 		oauthClasses + "OAuthBearerLoginCallbackHandler",
 		oauthClasses + "secured.OAuthBearerLoginCallbackHandler",
@@ -32,12 +34,15 @@ var supportedSASL = map[string][]string{
 	},
 
 	"sasl.client.callback.handler.class": {"software.amazon.msk.auth.iam.IAMClientCallbackHandler", mskOAuthHandler},
-	"sasl.oauthbearer.jwt.retriever.class": {
+	oauthRetriever: {
+		jwtBearerRetriever,
 		oauthClasses + "DefaultJwtRetriever",
 		oauthClasses + "ClientCredentialsJwtRetriever",
 		oauthClasses + "FileJwtRetriever",
 	},
 
+	kerberosService:   nil,
+	oauthAssertion:    nil,
 	oauthEndpoint:     nil,
 	oauthClientID:     nil,
 	oauthClientSecret: nil,
@@ -69,9 +74,9 @@ func awsIdentity(login *settings) (connection.AWSIdentity, error) {
 }
 
 func (p *settings) sasl() (*connection.SASL, error) {
-	s := &connection.SASL{Mechanism: strings.ToUpper(p.values["sasl.mechanism"])}
-	if s.Mechanism == "" {
-		return nil, invalid("sasl.mechanism", "is not set, which means GSSAPI. ballast does not support Kerberos. Set another mechanism")
+	s := &connection.SASL{Mechanism: p.mechanism()}
+	if p.values["sasl.mechanism"] == "" && !strings.Contains(p.values[jaasConfig], "Krb5LoginModule") {
+		return nil, invalid("sasl.mechanism", "is not set, which means Kerberos, but %s has no Krb5LoginModule. Set both", jaasConfig)
 	}
 	if s.Mechanism == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
 		s.Mechanism = connection.AWSMSKIAM
@@ -81,6 +86,8 @@ func (p *settings) sasl() (*connection.SASL, error) {
 		return nil, err
 	}
 	switch s.Mechanism {
+	case connection.GSSAPI:
+		return p.kerberos(login)
 	case connection.AWSMSKIAM:
 		s.AWS, err = awsIdentity(login)
 	case connection.OAuthBearer:
@@ -113,7 +120,7 @@ var (
 	jaasOption  = regexp.MustCompile(jaasOptionSyntax)
 	jaasModule  = regexp.MustCompile(`^([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:` + jaasOptionSyntax + `)*)\s*;$`)
 	jaasEscape  = regexp.MustCompile(`\\.`)
-	knownModule = regexp.MustCompile(`\.(Plain|Scram|OAuthBearer|IAM)LoginModule$`)
+	knownModule = regexp.MustCompile(`\.(Plain|Scram|OAuthBearer|Krb5|IAM)LoginModule$`)
 )
 
 // loginOptions returns the options in sasl.jaas.config.
@@ -143,6 +150,8 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 // supportedTLS.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
 	switch {
+	case mechanism == connection.GSSAPI:
+		return supportedKerberos
 	case mechanism == connection.AWSMSKIAM:
 		// awsStsRegion is accepted and ignored, since every region of STS gives the same credentials.
 		return map[string][]string{

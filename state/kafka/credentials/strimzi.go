@@ -30,6 +30,7 @@ func supportedStrimzi() map[string][]string {
 	for _, name := range []string{
 		"token.endpoint.uri", "client.id", "client.secret", "scope", "audience", "access.token", "access.token.location",
 		"connect.timeout.seconds", "read.timeout.seconds", "http.retries", "http.retry.pause.millis", "username.claim",
+		"client.assertion.location",
 	} {
 		supported[strimziPrefix+name] = nil
 	}
@@ -65,7 +66,9 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 		Scopes:       strings.Fields(own.values["scope"]),
 		AuthStyle:    oauth2.AuthStyleInHeader,
 	}}
-	if c.config.ClientID == "" || c.config.ClientSecret == "" {
+	if file := own.values["client.assertion.location"]; file != "" {
+		c.assertion = TokenFile("oauth.client.assertion.location", own.path(file))
+	} else if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, invalid(jaasConfig, `needs oauth.client.id="…" and oauth.client.secret="…" for Strimzi's handler`)
 	}
 	if audience := own.values["audience"]; audience != "" {

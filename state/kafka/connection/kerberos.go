@@ -1,0 +1,164 @@
+package connection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jcmturner/gokrb5/v8/client"
+	"github.com/segmentio/kafka-go/sasl"
+	franz "github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/kerberos"
+)
+
+// loginRetryDelay is the time between failed logins. Without it, an old keytab would fail once per
+// broker, and the KDC could lock the account.
+const loginRetryDelay = 5 * time.Second
+
+// Kerberos is the SASL mechanism GSSAPI (RFC 4752), which kafka-go lacks. All connections share its
+// tickets, so a run continues while the KDC is down.
+type Kerberos struct {
+	// Principal is the client's name, as NAME@REALM or NAME/HOST@REALM.
+	Principal string
+	// Service is the first part of the brokers' principals, usually "kafka".
+	Service string
+	// NewClient reads the keytab or the ticket cache. It is called again if the tickets stop
+	// working, so the files can be replaced during a run.
+	NewClient func() (*client.Client, error)
+
+	// mu also serializes the use of the client, which is not safe for concurrent use.
+	mu       sync.Mutex
+	client   *client.Client
+	loginErr error
+	retryAt  time.Time
+}
+
+// Name is Kafka's name of the mechanism.
+func (*Kerberos) Name() string { return GSSAPI }
+
+// Start gets a ticket for the broker, and returns the message that presents it.
+func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
+	// gokrb5 takes no context, and waits up to 10 seconds for each KDC.
+	session := &kerberosSession{}
+	done := make(chan error, 1)
+	go func() { done <- k.start(ctx, session) }()
+	select {
+	case <-ctx.Done():
+		return nil, nil, &loginError{"a Kerberos ticket", errors.New("the KDC did not answer in time")}
+	case err := <-done:
+		if denied, ok := errors.AsType[*DeniedError](err); ok {
+			return nil, nil, denied
+		}
+		if err != nil {
+			return nil, nil, &loginError{"a Kerberos ticket", err}
+		}
+		return session, session.firstMessage, nil
+	}
+}
+
+// start begins a session with the tickets that it has. If that fails, it logs in again.
+func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	if k.client != nil && k.requestTicket(ctx, s) == nil {
+		return nil
+	}
+	if k.loginErr == nil || time.Now().After(k.retryAt) {
+		k.loginErr = k.logIn()
+		k.retryAt = time.Now().Add(loginRetryDelay)
+	}
+	if k.loginErr != nil {
+		return k.loginErr
+	}
+	return k.requestTicket(ctx, s)
+}
+
+// logIn replaces the client with a new one that has a ticket-granting ticket.
+func (k *Kerberos) logIn() (err error) {
+	defer recoverFromLibrary(&err)
+	fresh, err := k.NewClient()
+	if err != nil {
+		return err
+	}
+	if err := fresh.Login(); err != nil {
+		return k.explain(err, "krbtgt/"+fresh.Credentials.Realm())
+	}
+	if k.client != nil {
+		k.client.Destroy()
+	}
+	k.client = fresh
+	return nil
+}
+
+func (k *Kerberos) requestTicket(ctx context.Context, s *kerberosSession) (err error) {
+	defer recoverFromLibrary(&err)
+	broker := sasl.MetadataFromContext(ctx)
+	host := strings.ToLower(strings.TrimSuffix(broker.Host, "."))
+	mechanism := kerberos.Auth{Client: k.client, Service: k.Service}.AsMechanism()
+	s.exchange, s.firstMessage, err = mechanism.Authenticate(ctx, net.JoinHostPort(host, strconv.Itoa(broker.Port)))
+	if err != nil {
+		return k.explain(err, k.Service+"/"+host)
+	}
+	return nil
+}
+
+// recoverFromLibrary turns a panic into an error. gokrb5 does not check the lengths of keys and
+// messages.
+func recoverFromLibrary(err *error) {
+	if recover() != nil {
+		*err = errors.New("a Kerberos key or message is damaged: check the keytab or the ticket cache with klist")
+	}
+}
+
+// kerberosErrorName matches the names of errors in RFC 4120, section 7.5.9.
+var kerberosErrorName = regexp.MustCompile(`\b(KDC|KRB|KRB_AP)_ERR_[A-Z_]+`)
+
+// explain returns why the KDC gave no ticket for a service, and what to do. gokrb5 reports causes
+// only as text. That text is not passed on, because it can quote keys.
+func (k *Kerberos) explain(err error, service string) error {
+	text := err.Error()
+	switch name := kerberosErrorName.FindString(text); {
+	case name == "KDC_ERR_C_PRINCIPAL_UNKNOWN":
+		return &DeniedError{fmt.Sprintf("the KDC does not know %q: check the principal and its realm", k.Principal)}
+	case name == "KDC_ERR_S_PRINCIPAL_UNKNOWN":
+		return fmt.Errorf("the KDC does not know %q: check the service name, and use the host name that is in the broker's principal", service)
+	case name == "KDC_ERR_PREAUTH_FAILED", strings.Contains(text, "Decrypting_Error"):
+		return &DeniedError{fmt.Sprintf("the KDC has another key for %q: get a new keytab or ticket", k.Principal)}
+	case name == "KRB_AP_ERR_SKEW", strings.Contains(text, "clock skew"):
+		return errors.New("the clocks of this machine and the KDC differ too much: set the time")
+	case name != "":
+		return fmt.Errorf("the KDC answers %s for %q: see the KDC's log", name, k.Principal)
+	case strings.Contains(text, "Networking_Error"):
+		return fmt.Errorf("cannot reach a KDC for %q: check the kdc lines in krb5.conf", service)
+	}
+	return fmt.Errorf("cannot log in as %q: check krb5.conf, and try the same login with kinit", k.Principal)
+}
+
+// kerberosSession adapts franz-go's exchange to kafka-go.
+type kerberosSession struct {
+	exchange     franz.Session
+	firstMessage []byte
+	isDone       bool
+}
+
+// Next answers the broker. franz-go reports the end together with its last message, which kafka-go
+// would then not send. So Next reports the end one step later.
+func (s *kerberosSession) Next(_ context.Context, challenge []byte) (done bool, answer []byte, err error) {
+	defer recoverFromLibrary(&err)
+	if s.isDone {
+		return true, nil, nil
+	}
+	if s.isDone, answer, err = s.exchange.Challenge(challenge); err != nil {
+		return false, nil, errors.New("its Kerberos answer cannot be verified: check that the broker's principal has an AES key")
+	}
+	return false, answer, nil
+}

@@ -1,0 +1,137 @@
+package credentials
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/jcmturner/gokrb5/v8/client"
+	"github.com/jcmturner/gokrb5/v8/keytab"
+
+	"ballast/state/kafka/connection"
+)
+
+// Kerberos says how to log in with the SASL mechanism GSSAPI. The realms come from the files in
+// KRB5_CONFIG, or else from /etc/krb5.conf.
+type Kerberos struct {
+	// Principal is NAME or NAME@REALM. It can be "" if the keytab has only one, or with a cache.
+	Principal string
+	// Service is the first part of the brokers' principals. "" means "kafka".
+	Service string
+	// Keytab names a file with keys, or none.
+	Keytab Input
+	// UseCache prefers a valid ticket in the cache to the keytab. Without a keytab, the cache is
+	// always used.
+	UseCache bool
+	// Cache names the ticket cache. If it is not set, the default cache of kinit applies.
+	Cache Input
+}
+
+// SASL checks the files, and returns the credentials for connections. It does not contact the KDC.
+// Its errors are of type *SettingError.
+func (k Kerberos) SASL() (*connection.SASL, error) {
+	first, err := k.newClient()
+	if err != nil {
+		return nil, err
+	}
+	// A later kinit for another principal must not change who runs this command.
+	k.Principal = first.Credentials.UserName() + "@" + first.Credentials.Realm()
+	return &connection.SASL{
+		Mechanism: connection.GSSAPI,
+		Kerberos:  &connection.Kerberos{Principal: k.Principal, Service: cmp.Or(k.Service, "kafka"), NewClient: k.newClient},
+	}, nil
+}
+
+func (k Kerberos) newClient() (*client.Client, error) {
+	conf, err := readKrb5Conf()
+	if err != nil {
+		return nil, err
+	}
+	if !k.Keytab.isSet() {
+		return k.clientFromCache(conf)
+	}
+	if k.UseCache {
+		if cached, err := k.clientFromCache(conf); err == nil {
+			return cached, nil
+		}
+	}
+	return k.clientFromKeytab(conf)
+}
+
+// matches reports whether a name and a realm fit the configured principal.
+func (k Kerberos) matches(name, realm string) bool {
+	return k.Principal == "" || k.Principal == name || k.Principal == name+"@"+realm
+}
+
+func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
+	setting := k.Keytab.Setting
+	content, err := readFile(setting, k.Keytab.File)
+	if err != nil {
+		return nil, err
+	}
+	keys := keytab.New()
+	if !decodes(keys.Unmarshal, content) || len(keys.Entries) == 0 {
+		return nil, invalid(setting, "is not a valid keytab. Check it with `klist -k`. If it is stored as base64, decode it first")
+	}
+	var name, realm string
+	var keyTypes []int32
+	for _, entry := range keys.Entries {
+		entryName := strings.Join(entry.Principal.Components, "/")
+		if !k.matches(entryName, entry.Principal.Realm) {
+			continue
+		}
+		if name != "" && (name != entryName || realm != entry.Principal.Realm) {
+			return nil, invalid(setting, "has keys of several principals. Set principal to one of them, as NAME@REALM")
+		}
+		name, realm = entryName, entry.Principal.Realm
+		keyTypes = append(keyTypes, entry.Key.KeyType)
+	}
+	// The KDC must choose a type of key that the keytab has.
+	usable := slices.DeleteFunc(slices.Clone(aesKeyTypes), func(t int32) bool { return !slices.Contains(keyTypes, t) })
+	if len(usable) == 0 {
+		return nil, invalid(setting, "has no AES key for this principal. Compare the principal with the output of `klist -ke`")
+	}
+	conf.LibDefaults.DefaultTktEnctypeIDs = usable
+	// Active Directory does not negotiate FAST (RFC 6113), and gokrb5 would then refuse its answer.
+	return client.NewWithKeytab(name, realm, keys, conf.Config, client.DisablePAFXFAST(true)), nil
+}
+
+// decodes reports whether a parser of gokrb5 accepts a file. These parsers can panic, and their
+// errors can quote keys.
+func decodes(unmarshal func([]byte) error, content []byte) (ok bool) {
+	defer func() { _ = recover() }()
+	return unmarshal(slices.Clip(content)) == nil
+}
+
+const kerberosService = "sasl.kerberos.service.name"
+
+// supportedKerberos lists the options of Java's Krb5LoginModule, in the form of supportedTLS. Those
+// in the second group only tune Java's client, and are ignored.
+var supportedKerberos = map[string][]string{
+	"useKeyTab":      {"true", "false"},
+	"useTicketCache": {"true", "false"},
+	"keyTab":         nil,
+	"ticketCache":    nil,
+	"principal":      nil,
+	"serviceName":    nil,
+
+	"storeKey": nil, "doNotPrompt": nil, "renewTGT": nil, "renewTicket": nil, "refreshKrb5Config": nil,
+	"isInitiator": nil, "client": nil, "debug": nil,
+}
+
+// kerberos reads the options of Java's Krb5LoginModule.
+func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
+	k := Kerberos{
+		Principal: login.values["principal"],
+		Service:   cmp.Or(p.values[kerberosService], login.values["serviceName"]),
+		UseCache:  login.isTrue("useTicketCache"),
+		Cache:     Input{Setting: jaasConfig + " option ticketCache", File: login.values["ticketCache"]},
+	}
+	if login.isTrue("useKeyTab") {
+		k.Keytab = Input{Setting: jaasConfig + " option keyTab", File: p.path(login.values["keyTab"])}
+	}
+	if !k.UseCache && !k.Keytab.isSet() {
+		return nil, invalid(jaasConfig, `needs useKeyTab=true with keyTab="…", or useTicketCache=true, for GSSAPI`)
+	}
+	return k.SASL()
+}

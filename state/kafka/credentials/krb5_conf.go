@@ -1,0 +1,149 @@
+package credentials
+
+import (
+	"cmp"
+	"net"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jcmturner/gokrb5/v8/config"
+	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+)
+
+// This file reads the few settings of krb5.conf that a login needs. gokrb5's own parser fails on
+// the files of common distributions: it ignores includedir, keeps only the last [realms] section,
+// and rejects values that it never uses, such as dns_canonicalize_hostname = fallback.
+
+const (
+	krb5ConfSetting = "krb5.conf (in /etc, or named by KRB5_CONFIG)"
+	maxIncludeDepth = 5
+)
+
+// aesKeyTypes are the types of keys that ballast uses, the preferred one first. RFC 8429 deprecates
+// the older ones.
+var aesKeyTypes = []int32{
+	etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96,
+	etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128,
+}
+
+// These follow MIT's manual page krb5.conf(5).
+var (
+	includeLine  = regexp.MustCompile(`^(include|includedir)\s+([^=]+)$`)
+	includedName = regexp.MustCompile(`^([\w-]+|[^.].*\.conf)$`)
+	sectionLine  = regexp.MustCompile(`^\[(.+?)\]`)
+	comment      = regexp.MustCompile(`(^|\s)[#;].*`)
+	falseValue   = regexp.MustCompile(`(?i)^(n|no|false|nil|0|off)$`)
+)
+
+// krb5Conf is the Kerberos configuration of this machine.
+type krb5Conf struct {
+	*config.Config
+	// defaults has the section [libdefaults]. The first value of a name counts.
+	defaults map[string]string
+}
+
+// readKrb5Conf reads the files in KRB5_CONFIG, or else /etc/krb5.conf. Without both, the KDC is
+// looked up in DNS.
+func readKrb5Conf() (*krb5Conf, error) {
+	c := &krb5Conf{Config: config.New(), defaults: map[string]string{}}
+	paths := filepath.SplitList(os.Getenv("KRB5_CONFIG"))
+	if _, err := os.Stat("/etc/krb5.conf"); err == nil && len(paths) == 0 {
+		paths = []string{"/etc/krb5.conf"}
+	}
+	for _, path := range paths {
+		if err := c.read(krb5ConfSetting, path, 0); err != nil {
+			return nil, err
+		}
+	}
+	c.LibDefaults.DefaultTGSEnctypeIDs = aesKeyTypes
+	c.LibDefaults.DNSLookupKDC = !falseValue.MatchString(c.defaults["dns_lookup_kdc"])
+	if limit, err := strconv.Atoi(c.defaults["udp_preference_limit"]); err == nil {
+		c.LibDefaults.UDPPreferenceLimit = limit
+	}
+	return c, nil
+}
+
+// read adds the settings of one file. depth is the number of includes that led to it.
+func (c *krb5Conf) read(setting, path string, depth int) error {
+	content, err := readFile(setting, path)
+	if err != nil {
+		return err
+	}
+	var open []string // The section, and then the names of the open braces.
+	for i, line := range strings.Split(strings.TrimPrefix(string(content), "\ufeff"), "\n") {
+		line = strings.TrimSpace(comment.ReplaceAllString(line, ""))
+		name, value, isRelation := strings.Cut(line, "=")
+		name, value = strings.TrimSpace(name), strings.TrimSpace(value)
+		switch include := includeLine.FindStringSubmatch(line); {
+		case line == "" || line == "{":
+		case include != nil:
+			if err := c.include(include[1], include[2], depth+1); err != nil {
+				return err
+			}
+		case sectionLine.MatchString(line):
+			open = sectionLine.FindStringSubmatch(line)[1:]
+		case strings.HasPrefix(line, "}") && len(open) > 1:
+			open = open[:len(open)-1]
+		case !isRelation || len(open) == 0:
+			return invalid(setting, "is invalid in line %d. Write [SECTION], or NAME = VALUE below one", i+1)
+		case value == "{" || value == "":
+			open = append(open, name)
+		default:
+			c.set(open, name, strings.Trim(value, `"*`))
+		}
+	}
+	return nil
+}
+
+// include reads the files of an include or includedir line.
+func (c *krb5Conf) include(directive, path string, depth int) error {
+	const setting = "A file that krb5.conf includes"
+	if depth > maxIncludeDepth {
+		return invalid(krb5ConfSetting, "includes itself. Remove that line")
+	}
+	if directive == "include" {
+		return c.read(setting, path, depth)
+	}
+	// A container often gets its host's krb5.conf without the folder.
+	entries, err := os.ReadDir(path)
+	if err != nil && !os.IsNotExist(err) {
+		return invalid(krb5ConfSetting, "has an includedir that cannot be read. Check its permissions")
+	}
+	for _, entry := range entries {
+		if entry.IsDir() || !includedName.MatchString(entry.Name()) {
+			continue
+		}
+		if err := c.read(setting, filepath.Join(path, entry.Name()), depth); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// set records a value if a login needs it.
+func (c *krb5Conf) set(open []string, name, value string) {
+	switch section := open[0]; {
+	case section == "libdefaults" && len(open) == 1:
+		c.defaults[name] = cmp.Or(c.defaults[name], value)
+	case section == "domain_realm":
+		domain := strings.ToLower(name)
+		c.DomainRealm[domain] = cmp.Or(c.DomainRealm[domain], value)
+	case section == "realms" && len(open) == 2 && name == "kdc":
+		c.addKDC(open[1], value)
+	}
+}
+
+func (c *krb5Conf) addKDC(realm, address string) {
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address += ":88"
+	}
+	if i := slices.IndexFunc(c.Realms, func(r config.Realm) bool { return r.Realm == realm }); i >= 0 {
+		c.Realms[i].KDC = append(c.Realms[i].KDC, address)
+	} else {
+		c.Realms = append(c.Realms, config.Realm{Realm: realm, KDC: []string{address}})
+	}
+}

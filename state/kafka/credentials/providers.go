@@ -1,0 +1,72 @@
+package credentials
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/magiconair/properties"
+)
+
+// This file replaces references such as ${env:NAME} in client properties, as Kafka's config
+// providers do (KIP-421 and KIP-887).
+
+const (
+	envProvider       = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+	fileProvider      = "org.apache.kafka.common.config.provider.FileConfigProvider"
+	directoryProvider = "org.apache.kafka.common.config.provider.DirectoryConfigProvider"
+)
+
+// reference matches ${PROVIDER:KEY} and ${PROVIDER:PATH:KEY}.
+var reference = regexp.MustCompile(`\$\{([\w.-]+):(?:([^}]*):)?([^}:]*)\}`)
+
+// builtInProviders are the providers that work without config.providers.
+var builtInProviders = map[string]string{"env": envProvider, "file": fileProvider}
+
+// expand replaces the references in a property, once. Text that names no provider stays as it is,
+// since it can be part of a password.
+func (p *settings) expand(name string) (failure error) {
+	if p.isExpanded[name] || !reference.MatchString(p.values[name]) {
+		return nil
+	}
+	p.isExpanded[name] = true
+	p.values[name] = strings.TrimSpace(reference.ReplaceAllStringFunc(p.values[name], func(text string) string {
+		parts := reference.FindStringSubmatch(text)
+		provider := parts[1]
+		if builtInProviders[provider] == "" && !slices.Contains(p.list("config.providers"), provider) {
+			return text
+		}
+		value, err := p.lookUp(name, provider, p.path(parts[2]), parts[3])
+		failure = cmp.Or(failure, err)
+		return value
+	}))
+	return failure
+}
+
+// lookUp returns the value of one reference in a property.
+func (p *settings) lookUp(property, provider, path, key string) (string, error) {
+	file := "The file that " + property + " refers to"
+	switch cmp.Or(p.values["config.providers."+provider+".class"], builtInProviders[provider]) {
+	case envProvider:
+		if value := os.Getenv(key); value != "" {
+			return value, nil
+		}
+		return "", invalid(property, "needs the environment variable %q, which is empty or not set. Set it", key)
+	case fileProvider:
+		if path == "" {
+			return "", invalid(property, "has a reference without a key. Write it as ${%s:PATH:KEY}", provider)
+		}
+		values, err := parseProperties(file, path, properties.UTF8)
+		if err == nil && values[key] == "" {
+			err = invalid(file, "has no value for %q. Add it", key)
+		}
+		return values[key], err
+	case directoryProvider:
+		content, err := readFile(file, filepath.Join(path, key))
+		return strings.TrimRight(string(content), "\r\n"), err
+	}
+	return "", invalid(property, "uses %q of config.providers, which ballast does not support. Use ${env:NAME} or ${file:PATH:KEY}", provider)
+}

@@ -1,0 +1,118 @@
+package credentials
+
+import (
+	"cmp"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jcmturner/gokrb5/v8/client"
+	krb5 "github.com/jcmturner/gokrb5/v8/credentials"
+	"github.com/jcmturner/gokrb5/v8/types"
+	"golang.org/x/crypto/cryptobyte"
+)
+
+// This file reads the Kerberos tickets that kinit has stored.
+
+// otherCacheType matches the names of ticket caches that are not one file.
+var otherCacheType = regexp.MustCompile(`^(KCM|KEYRING|DIR|API|MEMORY|MSLSA):`)
+
+// readCache returns the content of the ticket cache, and the name that errors use for it.
+func (k Kerberos) readCache(conf *krb5Conf) (content []byte, setting string, err error) {
+	setting, name := k.Cache.Setting, k.Cache.File
+	if name == "" {
+		setting = "The Kerberos ticket cache"
+		uid := strconv.Itoa(os.Getuid())
+		name = cmp.Or(os.Getenv("KRB5CCNAME"), conf.defaults["default_ccache_name"], "/tmp/krb5cc_%{uid}")
+		name = strings.NewReplacer("%{uid}", uid, "%{euid}", uid, "%{USERID}", uid, "%{TEMP}", os.TempDir()).Replace(name)
+	}
+	const advice = "Run `export KRB5CCNAME=FILE:$HOME/.krb5cc; kinit`, or use a keytab"
+	if other := otherCacheType.FindStringSubmatch(name); other != nil {
+		return nil, setting, invalid(setting, "has the type %s, but ballast reads only files. %s", other[1], advice)
+	}
+	path := strings.TrimPrefix(name, "FILE:")
+	if _, err := os.Stat(path); os.IsNotExist(err) && !k.Cache.isSet() {
+		return nil, setting, invalid(setting, "does not exist. %s", advice)
+	}
+	content, err = readFile(setting, path)
+	return content, setting, err
+}
+
+func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
+	content, setting, err := k.readCache(conf)
+	if err != nil {
+		return nil, err
+	}
+	damaged := invalid(setting, "is empty or damaged. Run kinit")
+	var cache krb5.CCache
+	if !isCompleteCache(content) || !decodes(cache.Unmarshal, content) {
+		return nil, damaged
+	}
+	realm := cache.GetClientRealm()
+	if !k.matches(cache.GetClientPrincipalName().PrincipalNameString(), realm) {
+		return nil, invalid(setting, "belongs to another principal. Check it with klist, and run kinit")
+	}
+	granting, found := cache.GetEntry(types.PrincipalName{NameString: []string{"krbtgt", realm}})
+	if !found {
+		return nil, invalid(setting, "has no ticket-granting ticket. Run kinit")
+	}
+	if granting.EndTime.Before(time.Now()) {
+		return nil, invalid(setting, "has a ticket that expired at %s. Run kinit", granting.EndTime.UTC().Format(time.RFC3339))
+	}
+	cached, err := client.NewFromCCache(&cache, conf.Config)
+	if err != nil {
+		return nil, damaged
+	}
+	return cached, nil
+}
+
+// isCompleteCache reports whether all counts and lengths in a cache fit into the file. gokrb5
+// allocates by these counts, so a damaged one could exhaust the memory. The layout is version 3 or
+// 4 of MIT's "Credential cache file format".
+func isCompleteCache(content []byte) bool {
+	r := &cacheReader{content}
+	var version uint16
+	var header cryptobyte.String
+	keyTypeBytes := 2
+	switch r.ReadUint16(&version); {
+	case version == 0x0503:
+		keyTypeBytes = 4
+	case version != 0x0504 || !r.ReadUint16LengthPrefixed(&header):
+		return false
+	}
+	const timesAndFlagsBytes = 21
+	ok := r.skipPrincipal()
+	for ok && !r.Empty() {
+		ok = r.skipPrincipal() && r.skipPrincipal() && // client and server
+			r.skipFields(1, keyTypeBytes) && r.Skip(timesAndFlagsBytes) &&
+			r.skipList() && r.skipList() && // addresses and authorization data
+			r.skipFields(2, 0) // tickets
+	}
+	return ok
+}
+
+// cacheReader skips the parts of a ticket cache. Its methods report whether the part is complete.
+type cacheReader struct{ cryptobyte.String }
+
+// skipFields skips fields that each have a type of typeBytes, a length and data.
+func (r *cacheReader) skipFields(count uint32, typeBytes int) bool {
+	for range count {
+		var length uint32
+		if !r.Skip(typeBytes) || !r.ReadUint32(&length) || !r.Skip(int(length)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *cacheReader) skipList() bool {
+	var count uint32
+	return r.ReadUint32(&count) && r.skipFields(count, 2)
+}
+
+func (r *cacheReader) skipPrincipal() bool {
+	var nameType, components uint32
+	return r.ReadUint32(&nameType) && r.ReadUint32(&components) && r.skipFields(1, 0) && r.skipFields(components, 0)
+}
