@@ -34,7 +34,7 @@ type simulation struct {
 
 // simulateMoves schedules the moves of the topics' changes as apply would.
 func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
-	sim := &simulation{moves: scheduledMoves(c.topology, topics), brokers: scheduleBrokers(c, topics)}
+	sim := &simulation{moves: scheduledMoves(c, topics), brokers: scheduleBrokers(c, topics)}
 	scheduled := make([]*schedule.Move, len(sim.moves))
 	for i, m := range sim.moves {
 		scheduled[i] = &m.Move
@@ -47,9 +47,8 @@ func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
 	return sim
 }
 
-// scheduledMoves returns the moves of a plan in the order in which they start: partitions that
-// lack replicas first, then the largest.
-func scheduledMoves(topo *topology, topics []*topicModel) []*move {
+// scheduledMoves returns the moves of a plan in the order in which they start.
+func scheduledMoves(c *clusterModel, topics []*topicModel) []*move {
 	// A large plan sorts faster if the sort keys are next to each other in memory. The position keeps equal moves
 	// in order, which is cheaper than a stable sort.
 	type key struct {
@@ -63,7 +62,7 @@ func scheduledMoves(topo *topology, topics []*topicModel) []*move {
 	}
 	keys := make([]key, 0, assignments)
 	for _, t := range topics {
-		moves := movesOf(topo, t)
+		moves := movesOf(c, t)
 		for i := range moves {
 			keys = append(keys, key{moves[i].Rank(), len(keys), &moves[i]})
 		}
@@ -73,24 +72,27 @@ func scheduledMoves(topo *topology, topics []*topicModel) []*move {
 }
 
 // movesOf returns the moves of a topic's existing partitions whose replica lists change.
-func movesOf(topo *topology, t *topicModel) []move {
+func movesOf(c *clusterModel, t *topicModel) []move {
 	out := make([]move, 0, len(t.assignments()))
+	isAwaited := t.change != nil && t.change.AwaitsMoves(c.config.Apply)
 	for i := range t.assignments() {
 		if a := &t.change.Assignments[i]; len(a.Before) > 0 && !slices.Equal(a.Before, a.After) {
-			out = append(out, newMove(topo, t, a))
+			m := newMove(c, t, a)
+			m.Awaited = isAwaited
+			out = append(out, m)
 		}
 	}
 	return out
 }
 
-func newMove(topo *topology, t *topicModel, a *plans.Assignment) move {
+func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
+	topo := c.topology
 	p := &t.live.Partitions[a.Partition]
 	m := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
 		Successor: schedule.None,
 		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
-		Live:      topo.countOnline(p, a.Before),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
 	brokers := make([]int32, 0, max(len(a.Before), len(a.After)))
@@ -104,7 +106,8 @@ func newMove(topo *topology, t *topicModel, a *plans.Assignment) move {
 		return slices.Clip(brokers[first:])
 	}
 	m.To, m.From = without(a.After, a.Before), without(a.Before, a.After)
-	m.Urgent = topo.countOnline(p, a.After) > m.Live
+	m.Live, m.LiveAfter = topo.countOnline(p, a.Before), topo.countOnline(p, a.After)
+	m.Unwritable = m.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes
@@ -185,9 +188,6 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 	overheadSeconds := len(sim.moves) / movesPerSecond
 	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
 	for _, m := range sim.moves {
-		if m.Live < len(m.assignment.Before) {
-			out.RestoredSeconds = int64(math.Ceil(sim.Restored))
-		}
 		if len(m.To) == 0 {
 			continue
 		}
@@ -196,6 +196,7 @@ func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
 			out.UnknownSizes++
 		}
 	}
+	addRepairTimes(&out, sim)
 	var mostBytes int64
 	for i := range p.Brokers {
 		b := &p.Brokers[i]
@@ -225,6 +226,23 @@ func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
 		}
 	}
 	return bytes
+}
+
+// addRepairTimes adds to an estimate when writes work again, and when all lost replicas are rebuilt.
+func addRepairTimes(e *plans.Estimate, sim *simulation) {
+	for i, m := range sim.moves {
+		ended := int64(math.Ceil(sim.Ended[i]))
+		if m.IsRepair() && m.Live < len(m.assignment.Before) {
+			e.RestoredSeconds = max(e.RestoredSeconds, ended)
+		}
+		if m.Urgency() != schedule.RefusesWrites {
+			continue
+		}
+		if minISR, _ := m.topic.live.MinISR(); m.LiveAfter >= min(minISR, len(m.assignment.After)) {
+			e.Unwritable++
+			e.WritableSeconds = max(e.WritableSeconds, ended, 1)
+		}
+	}
 }
 
 // slowStartSeconds returns the extra time that apply needs if it copies partitions that have producers. It

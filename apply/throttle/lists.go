@@ -19,6 +19,7 @@ type Copy struct {
 	Followers int              // how many other followers are alive, whether in sync or not
 	WriteRate int64            // bytes per second that producers write; 0 if unknown
 	Pending   bool             // it has not started yet
+	Lagging   bool             // an old replica is catching up
 }
 
 // Side is the throttle of one end of a copy.
@@ -29,10 +30,11 @@ type Side struct {
 }
 
 // Sides returns the throttle of the receivers. If its argument is true, it also returns the throttle of
-// the sources.
+// the sources. That one is left out while an old replica catches up. A leader throttles every follower
+// that is out of sync (ReplicaManager.shouldLeaderThrottle), and would keep that replica out of the ISR.
 func (c *Copy) Sides(both bool) []Side {
 	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
-	if both {
+	if both && !c.Lagging {
 		sides = append(sides, Side{List: temporary.TopicKey(c.Topic, state.LeaderList), Rate: state.LeaderRate, Brokers: c.Sources})
 	}
 	return sides

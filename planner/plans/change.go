@@ -132,6 +132,9 @@ type Assignment struct {
 	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
+	// DiskFullIn is set if the move starts early, to free space on a disk that would fill during the run. It
+	// is the time in seconds that this disk had left when the plan was made.
+	DiskFullIn int64 `json:"disk_full_in_seconds,omitempty"`
 }
 
 // Changed returns the change of a config key, or nil if the key does not change.

@@ -213,6 +213,7 @@ func withoutExplanations(c Change) Change {
 		a.LeaderBefore = 0
 		a.Bytes = nil
 		a.Reasons = nil
+		a.DiskFullIn = 0
 	}
 	return c
 }

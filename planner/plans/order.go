@@ -212,6 +212,12 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	}
 }
 
+// AwaitsMoves reports whether the change has new partitions or configs that wait for the topic's moves.
+func (c *Change) AwaitsMoves(settings config.Apply) bool {
+	_, late := splitConfigs(c.Config, settings.ReclaimFirst)
+	return c.Partitions != nil || len(late) > 0
+}
+
 // addReassign adds the step that moves a topic's partitions. If configID is not 0, the new step waits for the
 // step with that id. The result is the id of the new step, or 0 if nothing moves.
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {

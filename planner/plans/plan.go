@@ -190,6 +190,10 @@ type FailureImpact struct {
 type Estimate struct {
 	Bytes   int64 `json:"bytes"`
 	Seconds int64 `json:"seconds"`
+	// Unwritable counts the partitions that refuse writes with acks=all, and that the plan's copies make
+	// writable. WritableSeconds is the time until the last of these moves has ended.
+	Unwritable      int   `json:"unwritable_partitions,omitempty"`
+	WritableSeconds int64 `json:"writable_seconds,omitempty"`
 	// RestoredSeconds is the time until all replicas of dead brokers are rebuilt on other brokers.
 	RestoredSeconds  int64           `json:"restored_seconds,omitempty"`
 	BottleneckBroker *state.BrokerID `json:"bottleneck_broker,omitempty"`

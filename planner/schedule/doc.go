@@ -2,7 +2,8 @@
 // loop, and the planner simulates the same decisions to estimate how long a plan takes. The package
 // does no I/O.
 //
-//	schedule.go   the order of moves, and the limits that they must fit; read it first
+//	urgency.go    what comes first; read it first
+//	schedule.go   the limits that moves must fit
 //	handover.go   which leaders move before their partition is copied
 //	bandwidth.go  how copies share the rates of their brokers
 //	rates.go      how fast Kafka copies under a throttle

@@ -1,10 +1,10 @@
 package schedule
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -34,10 +34,7 @@ type Move struct {
 	// Successor is the planned leader if that replica is already in sync, and otherwise None. It has
 	// a meaning only if NewLeader is true and Source is not None.
 	Successor int32
-	// Urgent means that the move increases the partition's number of live replicas, as in a repair.
-	Urgent bool
-	// Live is the number of live replicas before the move.
-	Live int
+	Need
 }
 
 // size returns the bytes of each copy, or 0 if they are unknown.
@@ -48,30 +45,6 @@ func (m *Move) Space() int64 { return m.size() + m.Skipped }
 
 // remaining returns the bytes that each new replica must still copy.
 func (m *Move) remaining() int64 { return max(m.Bytes-m.Arrived, 0) }
-
-// Compare sorts moves in the order in which they start. Urgent moves come first, beginning with those
-// that have the fewest live replicas. Larger moves come before smaller ones, so that no long copy is
-// left for the end.
-func Compare(a, b *Move) int { return a.Rank().Compare(b.Rank()) }
-
-// Rank has the few values that decide a move's position in the order of [Compare].
-type Rank struct {
-	priority int
-	bytes    int64
-}
-
-// Rank returns the move's place in the order of [Compare].
-func (m *Move) Rank() Rank {
-	if m.Urgent {
-		return Rank{priority: m.Live, bytes: m.Bytes}
-	}
-	return Rank{priority: math.MaxInt, bytes: m.Bytes}
-}
-
-// Compare returns a negative number if a move of rank r starts before a move of the other rank.
-func (r Rank) Compare(other Rank) int {
-	return cmp.Or(cmp.Compare(r.priority, other.priority), cmp.Compare(other.bytes, r.bytes))
-}
 
 // Limits says how many moves can be in flight at the same time. A copy is small if it can end
 // within one round of apply, and otherwise large. PerBroker and Bytes never delay a small copy.
@@ -110,6 +83,9 @@ type Window struct {
 	// which each such broker copies, and 0 for all other brokers. The next copy can start once the
 	// broker's remaining bytes take at most one round.
 	SingleCopyRates []int64
+	// ReceiveRates and SendRates have the bytes per second that each broker was measured to reach, or 0 if
+	// that is unknown. They decide whether a copy ends before the deadline. Both can be nil.
+	ReceiveRates, SendRates []int64
 
 	// free has the free bytes on each broker's disks, or -1 if they are unknown.
 	free []int64
@@ -132,6 +108,10 @@ type transfers struct {
 	// maxWriteRate is the rate of the busiest partition.
 	writeRate    int64
 	maxWriteRate int64
+	// urgency is that of the most urgent large copy.
+	urgency Urgency
+	// reservedFor keeps large copies of a lower urgency from starting.
+	reservedFor Urgency
 }
 
 func (t *transfers) add(peer int32, m *Move, isSmall bool) {
@@ -143,21 +123,31 @@ func (t *transfers) add(peer int32, m *Move, isSmall bool) {
 		t.smallBytes += m.remaining()
 	} else {
 		t.largeCopies++
+		t.urgency = max(t.urgency, m.Urgency())
+	}
+	if m.Urgency().isEmergency() {
+		t.reserveFor(m)
 	}
 }
 
+func (t *transfers) reserveFor(m *Move) { t.reservedFor = max(t.reservedFor, m.Urgency()) }
+
+// hasExtraSlot reports whether a move is an emergency, and all large copies are less urgent.
+func (t *transfers) hasExtraSlot(m *Move) bool {
+	return m.Urgency().isEmergency() && t.urgency < m.Urgency()
+}
+
 func (t *transfers) clear() {
-	if len(t.peers) > 0 {
+	if len(t.peers) > 0 || t.reservedFor != Routine {
 		*t = transfers{peers: t.peers[:0]}
 	}
 }
 
-// wouldStarve reports whether adding the move would leave some copy slower than its producers, so
-// that it never catches up. Kafka divides a broker's throttle equally among copies, regardless of
-// how much is written to each partition.
-func (t *transfers) wouldStarve(m *Move, rate float64) bool {
-	share := (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
-	return share <= float64(max(t.maxWriteRate, m.WriteRate))
+// shareWith returns the bytes per second that each copy would get if the move were added. Kafka divides a
+// broker's throttle equally among copies, regardless of how much is written to each partition. A copy
+// whose producers write more than that never catches up.
+func (t *transfers) shareWith(m *Move, rate float64) float64 {
+	return (rate + float64(t.writeRate+m.WriteRate)) / float64(len(t.peers)+1)
 }
 
 // NewWindow returns a window with nothing in flight. The list has the free bytes on each broker's disks,
@@ -201,10 +191,48 @@ func (w *Window) Add(m *Move) {
 // Start chooses the moves that start now, counts them as in flight, and returns their indexes.
 // Pass the waiting moves in the order of [Compare].
 //
-// Start first serves the brokers that receive nothing. A broker then gets only as many large copies
+// A move that must wait for its turn keeps less urgent large copies off its brokers. Otherwise those
+// could occupy its sender and its receiver in turns, for the whole run.
+func (w *Window) Start(waiting []*Move) (chosen []int) {
+	for first := 0; first < len(waiting); {
+		alike := waiting[first:]
+		urgency := alike[0].Urgency()
+		if end := slices.IndexFunc(alike, func(m *Move) bool { return m.Urgency() != urgency }); end >= 0 {
+			alike = alike[:end]
+		}
+		started := w.startAlike(alike)
+		for _, i := range started {
+			chosen = append(chosen, first+i)
+		}
+		if first += len(alike); first < len(waiting) {
+			w.reserveBrokers(alike, started)
+		}
+	}
+	return chosen
+}
+
+// reserveBrokers reserves the brokers of the moves that have not started, unless they lack space or time.
+func (w *Window) reserveBrokers(moves []*Move, started []int) {
+	isStarted := lists.Set(started)
+	for i, m := range moves {
+		if isStarted[i] || len(m.To) == 0 || w.brokerWithoutSpace(m) != None || !w.endsInTime(m) {
+			continue
+		}
+		for _, b := range m.To {
+			w.in[b].reserveFor(m)
+		}
+		if m.Source != None {
+			w.out[m.Source].reserveFor(m)
+		}
+	}
+}
+
+// startAlike is Start for moves of the same urgency.
+//
+// It first serves the brokers that receive nothing. A broker then gets only as many large copies
 // as keep it busy. More copies would only share the same rate, and would occupy senders that other
 // brokers are waiting for.
-func (w *Window) Start(waiting []*Move) (chosen []int) {
+func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 	started := make([]bool, len(waiting))
 	// isBusy caches the brokers that are not underused. It is cleared whenever a move starts, since
 	// that changes how senders divide their rates.
@@ -215,14 +243,15 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 	}
 	for _, needsCopy := range []func(int32) bool{w.isIdle, isUnderused} {
 		for i, m := range waiting {
-			if w.partitions >= w.Partitions {
+			isFull := w.partitions >= w.Partitions
+			if isFull && !m.Urgency().isEmergency() {
 				return chosen
 			}
 			if started[i] {
 				continue
 			}
 			isUseful := len(m.To) == 0 || w.isSmall(m) || slices.ContainsFunc(m.To, needsCopy)
-			if isUseful && w.fits(m) {
+			if ((isUseful && !isFull) || w.getsExtraSlot(m)) && w.fits(m) {
 				w.Add(m)
 				clear(isBusy)
 				started[i] = true
@@ -231,6 +260,12 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 		}
 	}
 	return chosen
+}
+
+// getsExtraSlot reports whether a move can take the extra slot of all its receivers.
+func (w *Window) getsExtraSlot(m *Move) bool {
+	isTaken := func(b int32) bool { return w.in[b].reservedFor >= m.Urgency() }
+	return m.Urgency().isEmergency() && len(m.To) > 0 && !slices.ContainsFunc(m.To, isTaken)
 }
 
 // fits reports whether the limits of leader changes, disks, brokers and time allow a move now.
@@ -247,7 +282,7 @@ func (w *Window) fits(m *Move) bool {
 	if !w.isSmall(m) && !w.fitsBrokerLimits(m) {
 		return false
 	}
-	return w.Seconds <= 0 || w.estimateSeconds(m) <= w.Seconds
+	return w.endsInTime(m)
 }
 
 // isSmall reports whether the brokers of a move can finish it within one round, together with their
@@ -271,12 +306,19 @@ func (w *Window) isSmall(m *Move) bool {
 // fitsBrokerLimits reports whether the sender and all receivers can take a large move.
 func (w *Window) fitsBrokerLimits(m *Move) bool {
 	canTake := func(b int32, t *transfers, copies int) bool {
+		if m.Urgency() < t.reservedFor {
+			return false
+		}
 		if t.largeCopies == 0 {
 			// The limits do not apply to a broker's first large copy. Otherwise a move that exceeds a
 			// limit by itself would never start.
 			return true
 		}
-		if w.waitsForSingleCopy(b, t) || t.wouldStarve(m, w.rate(b)) {
+		share := t.shareWith(m, w.rate(b))
+		if t.hasExtraSlot(m) {
+			return share > float64(m.WriteRate)
+		}
+		if w.waitsForSingleCopy(b, t) || share <= float64(max(t.maxWriteRate, m.WriteRate)) {
 			return false
 		}
 		return t.largeCopies+copies <= w.PerBroker && t.bytes+int64(copies)*m.size() <= w.Bytes
@@ -307,20 +349,36 @@ func (w *Window) brokerWithoutSpace(m *Move) int32 {
 	return None
 }
 
-// estimateSeconds returns how long the brokers of a move need to finish both the move and their
-// copies in flight. Without a throttle their speed is unknown, and it returns 0.
-func (w *Window) estimateSeconds(m *Move) float64 {
-	if w.Rate <= 0 {
-		return 0
+// endsInTime reports whether the brokers of a move can finish both the move and their copies in flight
+// before the deadline. An emergency does not wait for the copies in flight, but shares the rate with them.
+func (w *Window) endsInTime(m *Move) bool {
+	if w.Seconds <= 0 {
+		return true
 	}
-	var bytes int64
-	if m.Source != None {
-		bytes = w.out[m.Source].bytes + int64(len(m.To))*m.size()
+	isLate := func(t *transfers, copies int, rate float64) bool {
+		others := t.bytes
+		if m.Urgency().isEmergency() {
+			others = min(others, int64(len(t.peers))*m.size())
+		}
+		return float64(others+int64(copies)*m.size())/rate > w.Seconds
 	}
-	for _, b := range m.To {
-		bytes = max(bytes, w.in[b].bytes+m.size())
+	if m.Source != None && isLate(&w.out[m.Source], len(m.To), w.expectedRate(w.SendRates, m.Source)) {
+		return false
 	}
-	return float64(bytes) / deliveredRate(w.Rate)
+	return !slices.ContainsFunc(m.To, func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) })
+}
+
+// expectedRate returns the lower of the throttle and a broker's measured rate, in bytes per second. It is
+// infinite if there is neither.
+func (w *Window) expectedRate(measured []int64, b int32) float64 {
+	rate := math.Inf(1)
+	if w.Rate > 0 {
+		rate = deliveredRate(w.Rate)
+	}
+	if measured != nil && measured[b] > 0 {
+		rate = min(rate, float64(measured[b]))
+	}
+	return rate
 }
 
 // isIdle reports whether a broker receives nothing.

@@ -24,8 +24,8 @@ type Broker struct {
 type Simulation struct {
 	// Seconds is the time until the last move has ended.
 	Seconds float64
-	// Restored is the time in seconds until the last urgent move has ended.
-	Restored float64
+	// Ended has the time in seconds at which each move ends. It is 0 for a blocked move.
+	Ended []float64
 	// Requests is the number of reassignment requests.
 	Requests int
 	// PeakBytes and PeakReplicas are the most that each broker holds beyond what it held at first.
@@ -127,6 +127,8 @@ type simulator struct {
 // activeMove is a move in flight. Its To has only the brokers whose copy has not ended.
 type activeMove struct {
 	Move
+	// index is the position of the move in simulator.moves.
+	index int
 	// copies has one entry per broker in To.
 	copies []activeCopy
 }
@@ -153,6 +155,7 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		addedBytes:    make([]int64, n),
 		addedReplicas: make([]int, n),
 	}
+	s.Ended = make([]float64, len(moves))
 	for b, broker := range brokers {
 		s.Free = append(s.Free, broker.Free)
 		s.in[b] = deliveredRate(lowerThrottle(l.Rate, broker.In))
@@ -202,7 +205,7 @@ func (s *simulator) startMoves() int {
 	}
 	s.Requests++
 	for _, i := range chosen {
-		s.start(s.candidates[i])
+		s.start(s.indexes[i])
 		s.started[s.indexes[i]] = true
 	}
 	s.dequeueStarted()
@@ -261,11 +264,12 @@ func (s *simulator) dequeueStarted() {
 }
 
 // start puts a move in flight. It ends at once if it has nothing to copy.
-func (s *simulator) start(m *Move) {
+func (s *simulator) start(index int) {
+	m := s.moves[index]
 	if m.NewLeader {
 		s.leaderChanges++
 	}
-	active := &activeMove{Move: *m}
+	active := &activeMove{Move: *m, index: index}
 	active.To = slices.Clone(m.To)
 	for _, b := range m.To {
 		s.addedBytes[b] += m.Space()
@@ -351,15 +355,13 @@ func (s *simulator) copyFor(m *activeMove, seconds float64) (ended bool) {
 	if len(m.copies) > 0 {
 		return false
 	}
+	s.Ended[m.index] = s.Seconds
 	s.finish(&m.Move)
 	return true
 }
 
 // finish removes the old replicas of a move whose copies have all ended.
 func (s *simulator) finish(m *Move) {
-	if m.Urgent {
-		s.Restored = s.Seconds
-	}
 	for _, b := range m.From {
 		s.addedBytes[b] -= m.Space()
 		s.addedReplicas[b]--

@@ -4,6 +4,7 @@
 //
 //	meter.go      measures how far the copies have come
 //	traffic.go    measures how fast producers write to the moving partitions
+//	speeds.go     measures how fast brokers copy, for -max-duration
 //	window.go     chooses which moves start now
 //	throttles.go  requests the throttles that package throttle computes
 //	pacer.go      adapts the throttles to the write delay

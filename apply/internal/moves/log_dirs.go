@@ -310,7 +310,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
-	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.CatchingUp[id], k.settings.Gate(throttleGate,
+	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.CatchingUp[id], k.settings.Gate(settings.ThrottleGate,
 		temporary.LogDirRateKey(id), id))
 }
 

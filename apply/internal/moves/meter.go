@@ -29,6 +29,8 @@ type meter struct {
 	brokers []state.BrokerID
 	indexOf map[state.BrokerID]int32
 
+	// minISR has the min ISR of each topic whose configs are readable.
+	minISR map[string]int
 	// sizes has the size in bytes of each partition on its leader.
 	sizes map[state.TopicPartition]int64
 	// unresponsive has the brokers that gave no answer, with the time at which to ask them again.
@@ -40,6 +42,8 @@ type meter struct {
 
 	// received and sent count the bytes of this run's copies per broker.
 	received, sent map[state.BrokerID]int64
+	// speeds is measured only if the run has a deadline.
+	speeds speeds
 }
 
 // copyProgress is the progress of one move. A move has one copy for each new replica.
@@ -133,6 +137,7 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 		disks:        d,
 		moves:        moves,
 		indexOf:      map[state.BrokerID]int32{},
+		minISR:       s.View.MinISRs(),
 		sizes:        map[state.TopicPartition]int64{},
 		unresponsive: map[state.BrokerID]time.Time{},
 		received:     map[state.BrokerID]int64{},
@@ -206,6 +211,9 @@ func (m *meter) measure(often bool) bool {
 		m.measureTraffic()
 	}
 	m.updateMoves()
+	if m.session.MaxDuration > 0 {
+		m.speeds.add(now, m.backlogs())
+	}
 	return true
 }
 
@@ -337,8 +345,10 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 			c.Successor = m.indexOf[next]
 		}
 	}
+	c.Need = mv.planned
 	c.Live = len(m.session.View.Online(p, mv.sources))
-	c.Urgent = len(m.session.View.Online(p, mv.Move.After)) > c.Live
+	c.LiveAfter = len(m.session.View.Online(p, mv.Move.After))
+	c.Unwritable = p.Leader != state.NoLeader && !m.session.View.Writable(p, m.minISR[mv.Topic])
 	previousSize := mv.whole.Bytes
 	mv.whole = c
 	c.To = m.indices(state.Without(mv.receivers, p.ISR))

@@ -20,6 +20,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/planner/schedule"
 	"ballast/state"
 )
 
@@ -71,6 +72,8 @@ type move struct {
 	receivers []state.BrokerID
 	// sources lists the brokers that had a replica before the move.
 	sources []state.BrokerID
+	// planned has the facts about the move's urgency that only the plan knows.
+	planned schedule.Need
 	// handsOver is true if the planned leader still has to be elected at the start of the move. See
 	// handover.go.
 	handsOver bool
@@ -145,7 +148,11 @@ func (k *Reassign) newMove(t *step.Task) *move {
 	if p := k.session.View.Partition(t.Partition()); p.IsMovingTo(t.Move.After) {
 		before = state.Without(p.Replicas, p.Adding)
 	}
-	return &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
+	m := &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
+	if c := k.job.Changes[t.Topic]; c != nil {
+		m.planned = schedule.Need{Awaited: c.AwaitsMoves(k.job.Limits), DiskFullIn: k.disks.Assignment(t.Partition()).DiskFullIn}
+	}
+	return m
 }
 
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
@@ -254,9 +261,11 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
 	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && k.space.gate(m) == nil })
-	// Moves that were chosen in an earlier round, and are waiting for their throttle, go first.
+	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
+	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
 	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
+	slices.SortStableFunc(candidates, func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) })
 	chosen := k.window.choose(candidates)
 
 	// The loop writes these settings at the end of the round.

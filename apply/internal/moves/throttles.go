@@ -118,6 +118,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),
 		WriteRate:      m.writeRate,
 		Pending:        m.Status == step.Pending,
+		Lagging:        len(state.Without(t.session.View.CatchingUp(p), m.receivers)) > 0,
 	}
 	if len(c.Receivers) == 0 {
 		return nil
@@ -134,7 +135,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 func (t *throttles) prepare(chosen []*move) {
 	next := lists.Set(chosen)
 	for m := range t.next {
-		if m.Blocker != nil && m.Blocker.Gate == throttleGate {
+		if m.Blocker != nil && m.Blocker.Gate == settings.ThrottleGate {
 			next[m] = true
 		}
 	}
@@ -190,12 +191,10 @@ func (t *throttles) inPlace(m *move) bool {
 	return t.listed[m] != nil
 }
 
-const throttleGate = "throttle"
-
 // gate closes if the brokers take unusually long to confirm the throttle of a move.
 func (t *throttles) gate(m *move) (blocker *event.Blocker) {
 	for key, brokers := range t.settingsOf(m) {
-		blocker = cmp.Or(blocker, t.settings.Gate(throttleGate, key, brokers...))
+		blocker = cmp.Or(blocker, t.settings.Gate(settings.ThrottleGate, key, brokers...))
 	}
 	return blocker
 }

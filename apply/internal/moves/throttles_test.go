@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/event"
 	. "ballast/apply/internal/fixture"
+	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
 	"ballast/config"
@@ -107,7 +108,7 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 		"a follower is down": {live: "1,3,4,2 isr=1", down: "2", want: "1 [1 2] [3 4] [] 0"},
 		"a receiver is down": {live: "1,3,4,2 isr=1,2", down: "4", want: "1 [1 2] [3 4] [4] 1"},
 		"no progress":        {live: "1,3,4,2 isr=1,2", gate: stallGate, want: "1 [1 2] [3 4] [3 4] 1"},
-		"at another gate":    {live: "1,2", gate: throttleGate, want: "1 [1 2] [3 4] [] 1"},
+		"at another gate":    {live: "1,2", gate: settings.ThrottleGate, want: "1 [1 2] [3 4] [] 1"},
 		"no leader":          {live: "1,3,4,2 isr=", down: "1,2", want: "-1 [1 2] [3 4] [] 0"},
 	} {
 		f := NewFixture(t, "1,2")
@@ -127,7 +128,7 @@ func TestWhatAMoveStillHasToCopy(t *testing.T) {
 }
 
 func TestAMoveWaitsUntilEachOfItsThrottlesShows(t *testing.T) {
-	for silent, want := range map[string]string{"": "open", "5": "open", "1": throttleGate, "2": throttleGate, "3": throttleGate} {
+	for silent, want := range map[string]string{"": "open", "5": "open", "1": settings.ThrottleGate, "2": settings.ThrottleGate, "3": settings.ThrottleGate} {
 		f := NewFixture(t, "1,2")
 		k := planMoves(f, "1,3")
 		m := k.moves[0]
@@ -153,7 +154,7 @@ func TestTheSideOfAThrottle(t *testing.T) {
 }
 
 func TestOnlyAMoveThatWaitsForItsThrottleKeepsItsTurn(t *testing.T) {
-	for hold, want := range map[*event.Blocker]string{nil: "restore", {Gate: "disk"}: "restore", {Gate: throttleGate}: "0:3"} {
+	for hold, want := range map[*event.Blocker]string{nil: "restore", {Gate: "disk"}: "restore", {Gate: settings.ThrottleGate}: "0:3"} {
 		f := NewFixture(t, "1,2")
 		k := planMoves(f, "1,3")
 		k.throttles.prepare(k.moves)

@@ -40,6 +40,8 @@ func (w *window) refresh() {
 	unlimited := slices.Repeat([]int64{-1}, len(w.meter.brokers)) // Disk space is left to the space guard.
 	w.schedule = schedule.NewWindow(plans.LimitsOf(w.job.Limits), unlimited)
 	w.schedule.PollSeconds = w.session.Poll.Interval.Seconds()
+	w.schedule.ReceiveRates = w.meter.speeds.receiving.rates(len(w.meter.brokers))
+	w.schedule.SendRates = w.meter.speeds.sending.rates(len(w.meter.brokers))
 	if w.rates != nil {
 		w.schedule.Rate = w.rates.Ceiling()
 		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)

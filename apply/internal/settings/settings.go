@@ -89,6 +89,8 @@ type wantedValue struct {
 	warned bool
 	// yielded is true if the run has given up on the value. Only a min ISR is given up.
 	yielded bool
+	// refusedUntil is when to try again after Kafka has refused a throttle.
+	refusedUntil time.Time
 }
 
 const (
@@ -99,9 +101,14 @@ const (
 	droppedAfter = 30 * time.Second
 	// releaseEvery is how often unused settings are restored during a run.
 	releaseEvery = time.Second
+	// refusedFor is how long a throttle that Kafka has refused is not written again.
+	refusedFor = 5 * time.Minute
 	// restoreTimeout is how long the end of a run waits for its restores.
 	restoreTimeout = 30 * time.Second
 )
+
+// ThrottleGate is the gate of a move that waits for its throttle.
+const ThrottleGate = "throttle"
 
 // ResendAfter returns how long to wait for a write to become visible before sending it again. The argument
 // is the write's error. An accepted write gets a minute, because after a large change it can take well
@@ -273,7 +280,7 @@ func (s *Settings) compare(verify bool) ([]decision, error) {
 		switch unconfirmed := state.Without(live, v.shownBy); {
 		case s.isRecreated(key):
 			v.lost = false // The topic was created again, and none of ballast's copies runs in the new one.
-		case v.yielded, len(live) == 0:
+		case v.yielded, len(live) == 0, s.session.Clock.Now().Before(v.refusedUntil):
 		case len(unconfirmed) > 0:
 			ask[key] = live
 		case verify:
@@ -350,7 +357,8 @@ func (s *Settings) set(decisions []decision) error {
 }
 
 // write writes the latest value of each record, and notes when to send it again. If Kafka rejects a
-// throttle, write returns an error. If Kafka rejects a min ISR, only the moves that need it are blocked.
+// topic's value, only the moves that need it are blocked. write returns an error if Kafka rejects a broker's
+// rate, or a throttle that running copies have lost.
 func (s *Settings) write(values []temporary.Setting) error {
 	errs, err := s.Alter(journal.OpSet, values, temporary.Setting.Latest)
 	if err != nil {
@@ -373,10 +381,16 @@ func (s *Settings) write(values []temporary.Setting) error {
 		if session.OutcomeOf(errs[i]) != session.Rejected || errors.Is(errs[i], kerr.UnknownTopicOrPartition) {
 			continue
 		}
-		if !value.IsMinISR() {
+		switch {
+		case value.IsMinISR():
+			v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
+		case value.Type == state.TopicResource && !v.lost && (v.Awaited || v.attempt.Confirmed):
+			v.refusedUntil = s.Written.Add(refusedFor)
+			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Correct what Kafka objects to, and apply again.",
+				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v", value.Of, errs[i]).LastingIf(true)
+		default:
 			return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, errs[i])
 		}
-		v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
 	}
 	return nil
 }

@@ -50,6 +50,9 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 	if e := p.Estimate; e.Seconds >= longPlanSeconds && e.LimitedBy != "" {
 		add("Limit", limitWords(e.LimitedBy, p.Apply))
 	}
+	if e := p.Estimate; e.Unwritable > 0 {
+		add("Writes", writableWords(e))
+	}
 	if p.Takeover != nil && (movesSomething(p) || reorderings(p) > 0) {
 		if words := failoverWords(p.Takeover); words != "" {
 			add("Failover", words)
@@ -193,6 +196,16 @@ func crossRackWords(e plans.Estimate) string {
 		return ""
 	}
 	return "; " + phrase.Bytes(e.CrossRackBytes) + " cross racks"
+}
+
+// writableWords says when the partitions that refuse writes accept them again.
+func writableWords(e plans.Estimate) string {
+	about := "about"
+	if e.UnknownSizes > 0 {
+		about = "at least"
+	}
+	return fmt.Sprintf("Apply first repairs %s writes with acks=all. Writes work again after %s %s",
+		english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse"), about, Seconds(e.WritableSeconds))
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it

@@ -1,0 +1,111 @@
+package moves
+
+import (
+	"slices"
+	"time"
+
+	"ballast/apply/internal/disks"
+	"ballast/apply/internal/step"
+	"ballast/planner/schedule"
+)
+
+// This file measures how fast brokers really copy. Slow links and the gate on the write delay can keep them
+// far below the throttle. With -max-duration, a copy starts only if it ends in time at the measured rate.
+
+const (
+	// speedKnownAfter is how long a broker must have copied before its rate counts. A throttle lets bytes
+	// through in bursts, and a run starts slowly.
+	speedKnownAfter = 30 * time.Second
+	// speedMemory is about how far back a broker's rate looks.
+	speedMemory = 2 * time.Minute
+)
+
+// speeds has the rates at which brokers reduce the backlog of their copies. Brokers are the indexes of
+// package schedule. The zero value has measured nothing.
+type speeds struct {
+	receiving, sending speedByBroker
+	// last is the previous reading, and at is its time.
+	last map[disks.Replica]runningCopy
+	at   time.Time
+}
+
+// runningCopy is one reading of a copy that has not caught up.
+type runningCopy struct {
+	from, to int32
+	// backlog is the number of bytes that it lacks.
+	backlog int64
+}
+
+// backlogs returns the copies that are under way in the last reading.
+func (m *meter) backlogs() map[disks.Replica]runningCopy {
+	copies := map[disks.Replica]runningCopy{}
+	for _, mv := range m.moves {
+		if mv.Status != step.Submitted || mv.stalled() || mv.remaining.Source == schedule.None {
+			continue
+		}
+		for _, to := range mv.remaining.To {
+			id := m.brokers[to]
+			if backlog := mv.remaining.Bytes - mv.onDisk[id]; backlog > 0 && m.session.View.Alive[id] && !m.isUnresponsive(id) {
+				copies[disks.ReplicaOf(mv.Partition(), id)] = runningCopy{from: mv.remaining.Source, to: to, backlog: backlog}
+			}
+		}
+	}
+	return copies
+}
+
+// add counts the progress since the previous reading. Only copies that are in both readings count, so the
+// time between two copies does not make a broker look slow.
+func (s *speeds) add(now time.Time, copies map[disks.Replica]runningCopy) {
+	received, sent := map[int32]int64{}, map[int32]int64{}
+	for replica, c := range copies {
+		if before, wasRunning := s.last[replica]; wasRunning {
+			received[c.to] += before.backlog - c.backlog
+			sent[c.from] += before.backlog - c.backlog
+		}
+	}
+	if s.last == nil {
+		s.receiving, s.sending = speedByBroker{}, speedByBroker{}
+	}
+	s.receiving.add(received, now.Sub(s.at))
+	s.sending.add(sent, now.Sub(s.at))
+	s.last, s.at = copies, now
+}
+
+// speedByBroker has the recent work of each broker in one direction.
+type speedByBroker map[int32]work
+
+type work struct {
+	bytes int64
+	took  time.Duration
+}
+
+func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
+	for b, bytes := range copied {
+		sum := s[b]
+		if sum.took > speedMemory {
+			sum = work{bytes: sum.bytes / 2, took: sum.took / 2}
+		}
+		s[b] = work{bytes: sum.bytes + bytes, took: sum.took + took}
+	}
+}
+
+// rates returns the bytes per second of each broker, or nil if none has copied. A broker without a
+// measurement is assumed to be as fast as the fastest one. All are 0 while none is known.
+func (s speedByBroker) rates(brokers int) []int64 {
+	if len(s) == 0 {
+		return nil
+	}
+	rates := make([]int64, brokers)
+	for b, sum := range s {
+		if sum.took >= speedKnownAfter && sum.bytes > 0 {
+			rates[b] = int64(float64(sum.bytes) / sum.took.Seconds())
+		}
+	}
+	fastest := slices.Max(rates)
+	for b := range rates {
+		if rates[b] == 0 {
+			rates[b] = fastest
+		}
+	}
+	return rates
+}
