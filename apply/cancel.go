@@ -40,10 +40,14 @@ type CancelResult struct {
 
 // Cancel cancels the moves that ballast has started according to the journal, and restores the throttles.
 // If the argument all is true, it also cancels the moves of other tools. An error means that nothing was
-// written. A later failure is reported in the result.
+// written. A later failure is reported in the result. If a run holds the lock, Cancel asks it to stop.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
-	s, err := lockAndObserve(ctx, e)
+	s := session.New(ctx, e)
 	defer s.End()
+	err := s.Preempt()
+	if err == nil {
+		err = s.Observe(moves.CancelTimeout)
+	}
 	if err == nil {
 		// Read the metadata a second time, in case the first answer lacked a topic.
 		err = moves.ObserveMoves(s)

@@ -27,5 +27,5 @@
 //	result.go     the end of a run, and its result
 //	report.go     the events about tasks; drained.go has those about drained brokers
 //
-// cancel.go, elect.go and clear.go implement the commands cancel, elect and throttle clear.
+// pause.go, cancel.go, elect.go and clear.go implement the commands pause, cancel, elect and throttle clear.
 package apply

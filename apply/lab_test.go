@@ -206,6 +206,11 @@ func (l *lab) tryPlan(d *config.Desired) *plans.Plan {
 		l.client.AddFixedOverrides(l.Context(), snap)
 		l.must(l.client.AddOffsets(l.Context(), snap))
 	}
+	return l.planOf(d, snap)
+}
+
+// planOf plans d against a snapshot of the lab's cluster.
+func (l *lab) planOf(d *config.Desired, snap *state.Snapshot) *plans.Plan {
 	// The initial rates stand in for the ones that -traffic would measure.
 	for tp, p := range snap.Partitions {
 		if initial := l.initial.Partition(tp); initial != nil {
@@ -237,7 +242,14 @@ func (l *lab) journalIn(log journal.Log, do func(*journal.Journal)) {
 }
 
 // memoryLog is a journal.Log that keeps its records in memory. Its lock is always free.
-type memoryLog struct{ records [][]byte }
+type memoryLog struct {
+	records [][]byte
+	// askToStop passes a request to stop to the last run that has taken the lock.
+	askToStop func(requester []byte)
+}
+
+func (m *memoryLog) Preempt(context.Context, []byte) error          { return nil }
+func (m *memoryLog) OnPreempt(_ context.Context, stop func([]byte)) { m.askToStop = stop }
 
 func (m *memoryLog) Name() string                                 { return "memory" }
 func (m *memoryLog) Topic() string                                { return "" }

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/internal/health"
+	"ballast/apply/internal/moves"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
@@ -184,7 +186,7 @@ func (l *loop) updateStatus(t *step.Task, seen step.Observation) {
 		t.SetStatus(step.Submitted)
 		t.Accepted = true
 		t.MismatchSince = time.Time{}
-		t.WaitFor(seen.Blocker, now)
+		t.WaitFor(cmp.Or(moves.SlowedByPause(l.session, l.job, t), seen.Blocker), now)
 	case step.StageUnknown:
 		t.WaitFor(event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "%s", seen.Why), now)
 	case step.StageAltered, step.StageConflict:
@@ -296,7 +298,7 @@ func (l *loop) ready(q *queue) (ready []*step.Task) {
 			t.WaitFor(nil, now)
 			continue
 		}
-		blocker := q.kind.Gate(t)
+		blocker := moves.GateWithPause(l.session, l.job, t, q.kind.Gate)
 		logGate(t, blocker)
 		t.WaitFor(blocker, now)
 		if blocker == nil {

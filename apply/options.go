@@ -7,6 +7,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
+	"ballast/apply/journal"
 	"ballast/apply/throttle"
 	"ballast/config"
 	"ballast/planner/plans"
@@ -23,6 +24,8 @@ type Options struct {
 	LeftOut []plans.Address
 	// Resume continues the unfinished plan in the journal.
 	Resume bool
+	// IgnorePause lets this run copy and balance during a pause. The pause stays in effect for other runs.
+	IgnorePause bool
 	// Settings replaces the limits of a resumed plan. If it is nil, the plan keeps its own limits.
 	Settings *config.Apply
 	// Principal is ballast's own principal, as "User:NAME" and quoted for a shell. It appears in the
@@ -88,6 +91,10 @@ type Result struct {
 
 	// Reason says why the run stopped before the plan was done.
 	Reason string `json:"reason,omitempty"`
+	// Pause is the pause that has held back a part of the plan, or nil.
+	Pause *journal.Pause `json:"pause,omitempty"`
+	// StoppedBy is the command that has asked the run to stop, "pause" or "cancel", or "".
+	StoppedBy string `json:"stopped_by,omitempty"`
 	// Blockers lists what the run was still waiting for when it gave up.
 	Blockers []event.Blocker `json:"holds,omitempty"`
 	// Left lists the parts of the plan that did not start.

@@ -40,6 +40,7 @@ func finishRun(l *loop, stop error) Result {
 	res := Result{Plan: l.job.Plan, Wrote: l.session.Wrote, Moves: countMoves(l.tasks), WriteDelay: writeDelayOf(l.queues)}
 	res.count(l.session.View, l.tasks)
 	res.listUnfinished(l, stop != nil)
+	res.notePause(l.session)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
 		l.session.Warn("%s of an earlier run still in progress, with temporary settings. See `"+phrase.StatusCommand+"`",
@@ -149,6 +150,8 @@ func (res *Result) reason(stop error) string {
 	switch {
 	case stop != nil:
 		return stop.Error()
+	case res.Pause != nil && len(res.Failed) == 0:
+		return "a pause holds back the rest of the plan"
 	case parts > 0:
 		return english.Plural(parts, "part of the plan was not applied", "parts of the plan were not applied")
 	case res.movesInProgress() > 0:

@@ -52,6 +52,7 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 		return nil, cmp.Or(s.StopReason(), err)
 	}
 	s.View = session.NewView(snap, s.Clock.Now())
+	obeyPause(s, o.IgnorePause)
 	r := newParts(s, o)
 	kinds := newKinds(r, o.Rate)
 	checks := preflight{session: s, job: r.job, options: o, kinds: kinds}

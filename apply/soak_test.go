@@ -66,6 +66,8 @@ type soak struct {
 	redeclare func()
 	// lasting holds the functions that heal the faults which do not end by themselves.
 	lasting []func()
+	// pauses draws the choices about a pause. It is nil in a scenario without one.
+	pauses *rand.Rand
 }
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
@@ -74,6 +76,9 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 	r := rand.New(rand.NewPCG(seed, 2))
 	s := &soak{random: r, topics: randomTopics(r)}
+	if seed%3 == 1 {
+		s.pauses = rand.New(rand.NewPCG(seed, 3))
+	}
 	s.lab = newLabWith(t, func(o *sandbox.Options) {
 		simulated(o)
 		o.Behaviors = behaviors
@@ -132,7 +137,9 @@ func (s *soak) play(faults []fault) {
 	for range 1 + s.random.IntN(5) {
 		s.schedule(pick(s.random, faults...))
 	}
+	s.schedulePause()
 	pick(s.random, s.attempt, s.attempt, s.attemptKilled, s.attemptInterrupted, s.attemptOvertaken)(plan)
+	s.duringPause()
 	switch s.random.IntN(4) {
 	case 0:
 		s.attempt(nil)
@@ -146,6 +153,7 @@ func (s *soak) play(faults []fault) {
 	for _, heal := range s.lasting {
 		heal()
 	}
+	s.unpause()
 	s.clock.Advance(pick(s.random, 15*time.Second, time.Hour/4))
 	s.converge()
 }

@@ -92,7 +92,7 @@ func TestASecondRunIsRefusedAndToldWhoIsAtWork(t *testing.T) {
 	p := l.plan(desiredState(0, pinnedTopic("orders", list(2))))
 	l.configureRun = func(o *apply.Options) { o.Journal = l.sharedJournal() }
 	text := l.expectRefused(p, "locked")
-	for _, want := range []string{"apply by ann on runner-1 (process 42)", `the topic "runs"`, "expires within 6s", "-lock-timeout", "-resume"} {
+	for _, want := range []string{"apply by ann on runner-1 (process 42)", `the topic "runs"`, "expires within 6s", "-lock-timeout", "ballast pause"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("it does not say %q:\n%s", want, text)
 		}

@@ -173,6 +173,7 @@ func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, erro
 	o.Approve = r.approve
 	o.Principal = r.ws.principal(ctx)
 	o.MaxDuration = r.request.MaxDuration
+	o.IgnorePause = r.request.IgnorePause
 	o.Resume = r.request.Resume
 	if o.Resume && len(r.ws.Loaded.Desired.Files) > 0 {
 		o.Settings = &r.ws.Loaded.Desired.Apply

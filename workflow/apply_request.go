@@ -37,6 +37,8 @@ type ApplyRequest struct {
 	LockTimeout time.Duration
 	// MaxDuration is the time after which the run stops, including the wait for the lock. 0 means no limit.
 	MaxDuration time.Duration
+	// IgnorePause lets the run copy and balance although `ballast pause` is in effect.
+	IgnorePause bool
 
 	// Speed is how many times faster than real time a rehearsal (Options.Sandbox) runs. 0 means as fast as
 	// possible.

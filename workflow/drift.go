@@ -34,6 +34,9 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	if seen.snapshot == nil {
 		return r, false
 	}
+	if ws.Journal != nil {
+		r.Pause = ws.Journal.PauseAt(time.Now())
+	}
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
 	if runs {
 		r.MarkInProgress(unfinished)

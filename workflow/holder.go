@@ -24,7 +24,17 @@ func Holder(command string) journal.Holder {
 	if host, err := os.Hostname(); err == nil {
 		h.Host = host
 	}
+	h.URL = jobURL()
 	return h
+}
+
+// jobURL returns the page of this job of GitHub Actions, GitLab CI or Jenkins, or "".
+func jobURL() string {
+	server, repository, run := os.Getenv("GITHUB_SERVER_URL"), os.Getenv("GITHUB_REPOSITORY"), os.Getenv("GITHUB_RUN_ID")
+	if server != "" && repository != "" && run != "" {
+		return server + "/" + repository + "/actions/runs/" + run
+	}
+	return cmp.Or(os.Getenv("CI_JOB_URL"), os.Getenv("BUILD_URL"))
 }
 
 // Commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's

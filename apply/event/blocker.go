@@ -27,6 +27,8 @@ type Blocker struct {
 
 	// Lasting is true if waiting will not help. The blocked tasks are then postponed at once.
 	Lasting bool `json:"-"`
+	// AwaitsMove is true if the gate stays closed until the move of the named partition has ended.
+	AwaitsMove bool `json:"-"`
 	// More lists further reasons why the same gate is closed.
 	More []*Blocker `json:"-"`
 	// Until is the time up to which a health problem keeps blocking moves, even if it has ended.
@@ -35,6 +37,9 @@ type Blocker struct {
 
 // NoBroker marks a blocker that concerns no particular broker.
 const NoBroker state.BrokerID = -1
+
+// PauseGate is the gate of the tasks that `ballast pause` holds back.
+const PauseGate = "pause"
 
 // Several gates give this advice.
 const (
@@ -56,6 +61,12 @@ func ClusterBlocker(gate string, broker state.BrokerID, advice, why string, args
 // LastingIf sets Lasting, and returns b.
 func (b *Blocker) LastingIf(lasting bool) *Blocker {
 	b.Lasting = lasting
+	return b
+}
+
+// UntilMoved sets AwaitsMove, and returns b.
+func (b *Blocker) UntilMoved() *Blocker {
+	b.AwaitsMove = true
 	return b
 }
 

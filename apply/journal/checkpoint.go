@@ -56,7 +56,7 @@ type requestOutcome struct {
 // checkpoint returns a record that can replace all records so far. Do not use it between a write record
 // and its answer, because an answer refers to the record before it.
 func (s *State) checkpoint(cluster string) Record {
-	return Record{Seq: 1, At: s.Last.At, Kind: KindCheckpoint, Unknown: s.unknownInRecords, Checkpoint: &Checkpoint{
+	return Record{Seq: 1, At: s.Last.At, Kind: KindCheckpoint, Pause: s.pause, Unknown: s.unknownInRecords, Checkpoint: &Checkpoint{
 		Version:     Version,
 		Cluster:     cluster,
 		Moves:       s.SortedMoves(),

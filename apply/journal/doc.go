@@ -8,6 +8,7 @@
 //	record.go      the kinds of records; item.go has the names of tasks in them
 //	state.go       the State that the records add up to
 //	cursor.go      the last applied commit and the pending changes
+//	pause.go       the pause, which holds back the copies of all runs
 //	journal.go     reading and writing a Log; file.go is the Log in a local file
 //	checkpoint.go  replacing all records with one, which keeps the journal small
 //	codec.go       the format, and the rules that let other versions of ballast read it

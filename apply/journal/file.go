@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
-	"syscall"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -34,7 +33,11 @@ func OpenFile(dir, clusterID string) (Log, error) {
 			clusterID)
 	}
 	base := filepath.Join(dir, LocalDir, clusterID)
-	f := &file{path: base + ".journal", holderPath: base + ".holder", lock: flock.New(base + ".lock")}
+	f := &file{
+		path:    base + ".journal",
+		lock:    namedLock{Flock: flock.New(base + ".lock"), holderPath: base + ".holder"},
+		request: namedLock{Flock: flock.New(base + ".request"), holderPath: base + ".requester"},
+	}
 	if err := f.checkPaths(); err != nil {
 		return nil, err
 	}
@@ -44,10 +47,9 @@ func OpenFile(dir, clusterID string) (Log, error) {
 // file is a Log in a local file, with one line per record.
 type file struct {
 	path string
-	// holderPath is a file that names the last holder of the lock. It is separate from the lock file,
-	// because other processes cannot read a locked file on Windows.
-	holderPath string
-	lock       *flock.Flock
+	lock namedLock
+	// request is held by a command that asks the holder of lock to stop. So a request ends with its process.
+	request namedLock
 	// held identifies the lock file that was locked, so that Held notices if it is replaced.
 	held fs.FileInfo
 	// out is the journal file once it is open for appending, and nil before.
@@ -72,7 +74,9 @@ func (f *file) checkPaths() error {
 		{filepath.Dir(f.path), fs.ModeDir, "directory"},
 		{f.path, 0, "regular file"},
 		{f.lock.Path(), 0, "regular file"},
-		{f.holderPath, 0, "regular file"},
+		{f.lock.holderPath, 0, "regular file"},
+		{f.request.Path(), 0, "regular file"},
+		{f.request.holderPath, 0, "regular file"},
 	} {
 		if info, err := os.Lstat(expected.path); err == nil && info.Mode().Type() != expected.mode {
 			return fmt.Errorf("%s is not a %s, and the journal follows no links. "+
@@ -80,74 +84,6 @@ func (f *file) checkPaths() error {
 		}
 	}
 	return nil
-}
-
-// heldBy is the error that Lock returns if another process holds the lock. Its bytes describe that
-// process.
-type heldBy []byte
-
-func (h heldBy) Error() string  { return "another run holds the lock" }
-func (h heldBy) HeldBy() []byte { return h }
-
-func (f *file) Lock(_ context.Context, holder []byte) error {
-	// Check the paths again, because a run can wait for the lock for hours.
-	if err := f.checkPaths(); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
-		return fmt.Errorf("cannot create the journal's directory: %w\n"+
-			"Remove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
-	}
-	ignoreInGit(filepath.Dir(f.path))
-	ok, err := f.lock.TryLock()
-	if err != nil {
-		return fmt.Errorf("cannot lock the journal: %w", err)
-	}
-	if !ok {
-		other, _ := os.ReadFile(f.holderPath) // If the file is unreadable, the holder stays unknown.
-		return heldBy(other)
-	}
-	if err := os.WriteFile(f.holderPath, append(holder, '\n'), 0o644); err != nil {
-		return errors.Join(fmt.Errorf("cannot write the journal's lock: %w", err), f.lock.Unlock())
-	}
-	f.held, err = os.Stat(f.lock.Path())
-	return err
-}
-
-// Held returns an error if the lock is lost. A lock file that was deleted or replaced counts as lost,
-// because a second run could lock the new file.
-func (f *file) Held(context.Context) error {
-	if !f.lock.Locked() {
-		return fmt.Errorf("the lock %s is not held", f.lock.Path())
-	}
-	if now, err := os.Stat(f.lock.Path()); err != nil || !os.SameFile(f.held, now) {
-		return fmt.Errorf("the lock file %s was deleted or replaced", f.lock.Path())
-	}
-	return nil
-}
-
-// Holder returns who holds the lock. It tests the lock only if the last holder may still be running. The
-// test takes a shared lock for an instant, and a run that starts at that moment would be refused.
-func (f *file) Holder(context.Context) (holder []byte, held bool, err error) {
-	holder, _ = os.ReadFile(f.holderPath)
-	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
-		return nil, false, nil
-	}
-	probe := flock.New(f.lock.Path(), flock.SetFlag(os.O_RDONLY))
-	free, err := probe.TryRLock()
-	if free {
-		err = probe.Unlock()
-	}
-	return holder, !free && err == nil, err
-}
-
-// exitedLocally reports whether a holder ran on this machine and has ended.
-func exitedLocally(h Holder) bool {
-	if host, err := os.Hostname(); err != nil || h.Host != host {
-		return false
-	}
-	p, err := os.FindProcess(h.PID) // On Windows, this fails if the process has ended.
-	return err != nil || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
 
 // completeLength returns the length of a text up to the end of its last complete line. A line that a crash
@@ -235,7 +171,7 @@ func (f *file) closeFile() error {
 }
 
 func (f *file) Close() error {
-	err := f.closeFile()
+	err := errors.Join(f.closeFile(), f.withdrawRequest())
 	if f.lock.Locked() {
 		err = errors.Join(err, f.lock.Unlock())
 	}

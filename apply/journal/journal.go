@@ -27,6 +27,12 @@ type Log interface {
 	// Lock takes the lock without waiting. If another run holds it, the error has a method HeldBy()
 	// []byte, which returns the holder that the other run passed to Lock.
 	Lock(ctx context.Context, holder []byte) error
+	// Preempt is like Lock, but also asks the holder to stop. The request stands until a later call gets
+	// the lock, or until Close. Meanwhile, Lock fails for everybody else.
+	Preempt(ctx context.Context, holder []byte) error
+	// OnPreempt calls stop once, from any goroutine, if such a request stands before ctx ends. It passes
+	// the holder that was given to Preempt. The caller must hold the lock.
+	OnPreempt(ctx context.Context, stop func(requester []byte))
 	// Held returns an error if the lock is lost.
 	Held(ctx context.Context) error
 	// Holder returns the holder that was passed to Lock, and whether the lock is held at all. It does not
@@ -87,7 +93,19 @@ func (j *Journal) Name() string { return j.log.Name() }
 
 // Lock takes the lock without waiting. It returns a *LockedError if another run holds it. If j is already
 // locked, Lock only checks that the lock was not lost.
-func (j *Journal) Lock(ctx context.Context, h Holder) error {
+func (j *Journal) Lock(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Lock) }
+
+// Preempt is like Lock, but also asks the run that holds the lock to stop. Call it again until it succeeds.
+// The request stands until then or until Close, and no run that waits in Lock gets the lock first.
+func (j *Journal) Preempt(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Preempt) }
+
+// OnPreempt calls stop once, from any goroutine, if somebody waits in Preempt before ctx ends. The caller
+// must hold the lock.
+func (j *Journal) OnPreempt(ctx context.Context, stop func(requester Holder)) {
+	j.log.OnPreempt(ctx, func(requester []byte) { stop(holderOf(requester)) })
+}
+
+func (j *Journal) lock(ctx context.Context, h Holder, take func(context.Context, []byte) error) error {
 	if j.locked {
 		return j.Held(ctx)
 	}
@@ -96,7 +114,7 @@ func (j *Journal) Lock(ctx context.Context, h Holder) error {
 		return err
 	}
 	j.current = false
-	err = j.log.Lock(ctx, who)
+	err = take(ctx, who)
 	j.locked = err == nil
 	var held interface{ HeldBy() []byte }
 	if errors.As(err, &held) {

@@ -27,6 +27,7 @@ const (
 	KindCordons    Kind = "cordons"    // A drain is about to extend somebody else's cordons.
 	KindCursor     Kind = "cursor"     // The last applied commit or the pending changes have changed.
 	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
+	KindPause      Kind = "pause"      // A pause begins, or is lifted.
 	KindStop       Kind = "stop"       // A run has stopped before the plan was done.
 	KindEnd        Kind = "end"        // The plan is done, or was cancelled.
 )
@@ -50,6 +51,8 @@ type Record struct {
 	Cursor     *cursorChange             `json:"cursor,omitempty"`
 	Pace       *throttle.Pace            `json:"pace,omitempty"`
 
+	// Pause is set in pause records, and in the checkpoints after one.
+	Pause *Pause `json:"pause,omitempty"`
 	// Moves and LogDirMoves are set in records of the kinds ended and lost.
 	Moves       []plans.Move       `json:"moves,omitempty"`
 	LogDirMoves []plans.LogDirMove `json:"log_dir_moves,omitempty"`
@@ -140,6 +143,8 @@ type Holder struct {
 	// Commit is the commit of the configuration. It ends in "-dirty" if the files have uncommitted
 	// changes.
 	Commit string `json:"commit,omitempty"`
+	// URL is the page of the CI job, or "" outside of CI.
+	URL string `json:"url,omitempty"`
 }
 
 func (h Holder) String() string {
@@ -158,6 +163,9 @@ func (h Holder) String() string {
 	}
 	if !h.Since.IsZero() {
 		s += " since " + h.Since.UTC().Format(time.RFC3339)
+	}
+	if h.URL != "" {
+		s += " (" + h.URL + ")"
 	}
 	return s
 }

@@ -1,12 +1,14 @@
 package journal
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
 
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -24,6 +26,8 @@ type State struct {
 	Cordons map[state.BrokerID]string
 	cursors map[string]Cursor
 	history history
+	// pause is the latest pause, which may have ended.
+	pause *Pause
 
 	unknownInRecords, unknownInCheckpoint UnknownFields
 
@@ -113,6 +117,17 @@ func (s *State) Unfinished() bool {
 	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
 }
 
+// NextCommand returns the command that continues the unfinished apply, or "" if there is none.
+func (s *State) NextCommand() string {
+	if !s.Unfinished() {
+		return ""
+	}
+	if p, err := s.Begin.DecodePlan(""); err == nil && p.Scope.ByKeys {
+		return phrase.ApplyChangedCommand
+	}
+	return phrase.ResumeCommand
+}
+
 // Complete reports whether the latest plan has ended, because it is done or was cancelled.
 func (s *State) Complete() bool { return s.ended }
 
@@ -159,12 +174,15 @@ func (s *State) add(r Record) {
 		}
 	case KindPace:
 		s.Pace = r.Pace
+	case KindPause:
+		s.since = s.since.Add(r.At.Sub(s.Last.At)) // No run was active since the last record.
 	case KindStop:
 		s.Note = r.Note
 	case KindEnd:
 		s.ended = true
 	case KindCheckpoint, KindCordons, KindCursor: // restore, addLogDirs and addCursors handle these.
 	}
+	s.pause = cmp.Or(r.Pause, s.pause)
 	maps.Copy(s.unknownInRecords, r.Unknown)
 	s.history.add(r)
 	s.addLogDirs(r)

@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/workflow"
@@ -19,7 +20,8 @@ func cancelCommand() *cli.Command {
 		Usage: "cancel moves in progress",
 		Description: "Cancels the moves that ballast started and restores the throttles. The journal in DIR lists\n" +
 			"the moves. Incomplete copies are deleted. Finished moves are not undone. If it stops the copies\n" +
-			"of a merged change, that change shows as drift, and `apply -changed` does not start it again.\n\n" +
+			"of a merged change, that change shows as drift, and `apply -changed` does not start it again.\n" +
+			"If a run holds the lock, cancel asks it to stop, and waits up to 2 minutes for that.\n\n" +
 			"Examples:\n" +
 			"  ballast cancel prod\tcancel the moves of ballast\n" +
 			"  ballast cancel -all prod\tcancel moves of other tools, too",
@@ -39,11 +41,8 @@ func runCancel(c *cli.Context) error {
 	if err := confirmCancel(c, cluster); err != nil {
 		return err
 	}
-	o := eventOptions(c)
-	// In a text log, the events would only repeat the result.
-	o.Quiet = o.Quiet || !o.JSON
-	result, err := runOn(c, cluster, o, func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
-		return apply.Cancel(ctx, env, c.Bool("all"))
+	result, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
+		return apply.Cancel(ctx, withStopTimeout(env), c.Bool("all"))
 	})
 	if err != nil {
 		return err
@@ -68,10 +67,14 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	if err != nil {
 		return workflow.ReadError(c.Context, err)
 	}
+	holder, holderErr := cluster.Journal.HeldBy(c.Context)
+	if holder != nil {
+		fmt.Fprintf(c.App.ErrWriter, "This run will be stopped: %s\n", phrase.Safe(holder.String()))
+	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
-		if c.Duration("lock-timeout") > 0 {
-			return confirm(c, "No move is in progress. Cancel those that start while this command waits for the lock?")
+		if holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0 {
+			return confirm(c, "No move is in progress. Stop the run that holds the lock, and cancel the moves that it starts until then?")
 		}
 		return nil
 	}

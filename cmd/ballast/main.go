@@ -43,7 +43,7 @@ func commands() []*cli.Command {
 		category("Configure", initCommand(), importCommand(), fmtCommand(), validateCommand()),
 		category("Plan and apply", planCommand(), showCommand(), applyCommand()),
 		category("Inspect", statusCommand(), topicsCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()),
-		category("Recover", cancelCommand(), electCommand(), throttleCommand()),
+		category("Recover", pauseCommand(), unpauseCommand(), cancelCommand(), electCommand(), throttleCommand()),
 		category("Tools", snapshotCommand(), sandboxCommand(), sizeCommand(), allocateCommand(), reassignmentCommand(),
 			completionCommand(), versionCommand(), helpCommand()),
 	)

@@ -20,6 +20,8 @@ const (
 	ClearThrottlesCommand = "ballast throttle clear"
 	DriftCommand          = "ballast drift"
 	ElectCommand          = "ballast elect"
+	PauseCommand          = "ballast pause"
+	UnpauseCommand        = "ballast unpause"
 	PlanCommand           = "ballast plan"
 	StatusCommand         = "ballast status"
 	FullStatusCommand     = "ballast status -full"
@@ -27,7 +29,7 @@ const (
 
 var adviceCommands = []string{
 	ApplyCommand, ApplyChangedCommand, BalanceCommand, ResumeCommand, CancelCommand, CancelAllCommand,
-	ClearThrottlesCommand, DriftCommand, ElectCommand, PlanCommand, StatusCommand, FullStatusCommand,
+	ClearThrottlesCommand, DriftCommand, ElectCommand, PauseCommand, UnpauseCommand, PlanCommand, StatusCommand, FullStatusCommand,
 }
 
 // CompleteCommands finds the commands above in a text of advice, and replaces each with what the

@@ -71,7 +71,35 @@ func logs(t *testing.T, bootstrap []string) {
 		t.Fatal(err)
 	}
 	pausedHolder(t, c, bootstrap)
+	preempt(t, c)
 	smallMessages(t, c)
+}
+
+// preempt checks that a holder learns of a request to stop, and can still write. The requester gets the lock
+// next, although another run asks first.
+func preempt(t *testing.T, c *kafka.Client) {
+	holder := openLog(t, c)
+	lock(t, holder, "apply")
+	begin(t, holder, "begin")
+	asked := make(chan string, 1)
+	holder.OnPreempt(t.Context(), func(requester []byte) { asked <- string(requester) })
+	pause := openLog(t, c)
+	defer pause.Close()
+	if err := pause.Preempt(t.Context(), []byte("pause")); !errors.As(err, new(*kafka.LogHeldError)) {
+		t.Fatalf("Preempt of a held lock = %v, want a LogHeldError", err)
+	}
+	wait.Until(t, "the holder is asked to stop", func() bool { return len(asked) > 0 })
+	if by := <-asked; by != "pause" {
+		t.Errorf("asked to stop by %q, want by pause", by)
+	}
+	appendTo(t, holder, "stop")
+	holder.Close()
+	if err := openLog(t, c).Lock(t.Context(), nil); !errors.As(err, new(*kafka.LogHeldError)) {
+		t.Fatalf("Lock while a request stands = %v, want a LogHeldError", err)
+	}
+	wait.Until(t, "the requester has the lock", func() bool { return pause.Preempt(t.Context(), []byte("pause")) == nil })
+	wantRecords(t, pause, "begin", "stop")
+	appendTo(t, pause, "paused")
 }
 
 // smallMessages checks that a record is cut into messages that the topic accepts.

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,6 +49,8 @@ type Log struct {
 
 	// lock is nil while this Log does not hold the lock.
 	lock *groupLock
+	// queued is the member with which Preempt waits for the lock, or nil.
+	queued *groupLock
 	// The next two fields are this Log's member id and the group's generation at the time when the
 	// lock was last confirmed.
 	member     string
@@ -148,10 +151,14 @@ func (l *Log) Session() time.Duration { return l.opts.Session }
 // Lock creates the topic if it is missing, and takes the lock without waiting. If another run holds
 // the lock, the error is a *LogHeldError. The argument holder describes this run to other runs.
 func (l *Log) Lock(ctx context.Context, holder []byte) error {
+	return l.lockWith(ctx, claim{Holder: holder})
+}
+
+func (l *Log) lockWith(ctx context.Context, c claim) error {
 	if err := l.prepareTopic(ctx); err != nil {
 		return err
 	}
-	lock, member, err := l.takeLock(ctx, holder)
+	lock, member, err := l.takeLock(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -194,11 +201,11 @@ func (l *Log) Held(ctx context.Context) error {
 	return l.lock.knownLoss()
 }
 
-// Close releases the lock. The error is always nil.
+// Close releases the lock, or withdraws the request of Preempt. The error is always nil.
 func (l *Log) Close() error {
-	if l.lock != nil {
-		l.lock.release()
-		l.lock = nil
+	if member := cmp.Or(l.lock, l.queued); member != nil {
+		member.release()
+		l.lock, l.queued = nil, nil
 	}
 	l.topicClient.Transport.(*kafka.Transport).CloseIdleConnections()
 	return nil

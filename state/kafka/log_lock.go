@@ -23,14 +23,20 @@ import (
 type groupLock struct {
 	topic  string
 	holder []byte
-	group  *kafka.ConsumerGroup
+	// preempts is true for a member that stays in the group until it gets the lock. See Log.Preempt.
+	preempts bool
+	group    *kafka.ConsumerGroup
 
 	mu sync.Mutex
 	// generation is the generation of the group in which this member has the partition, or nil.
 	generation *kafka.Generation
 	// lost is the reason why the lock was lost, or nil.
 	lost error
-	// changed is closed and replaced whenever one of the two fields above changes.
+	// queued is true while a member that preempts waits for another member to leave.
+	queued bool
+	// assignments counts the generations in which this member has had the partition.
+	assignments int
+	// changed is closed and replaced whenever one of the fields above changes.
 	changed chan struct{}
 	// done is closed once this member has left the group.
 	done chan struct{}
@@ -41,11 +47,30 @@ type groupLock struct {
 type claim struct {
 	Holds  bool   `json:"holds"`
 	Holder []byte `json:"holder"`
+	// Preempts asks the member that holds the lock to stop.
+	Preempts bool `json:"preempts,omitempty"`
 }
 
 func readClaim(userData []byte) (c claim) {
 	_ = json.Unmarshal(userData, &c) // A member that is not ballast claims nothing.
 	return c
+}
+
+// claimOf returns the claim of a member, and whether it is assigned the partition. Kafka shows
+// neither while the group rebalances.
+func claimOf(m kmsg.DescribeGroupsResponseGroupMember) (c claim, isAssigned bool) {
+	var assignment kmsg.ConsumerMemberAssignment
+	var subscription kmsg.ConsumerMemberMetadata
+	_ = subscription.ReadFrom(m.ProtocolMetadata) // A member that is not ballast claims nothing.
+	return readClaim(subscription.UserData), assignment.ReadFrom(m.MemberAssignment) == nil && len(assignment.Topics) > 0
+}
+
+func (l *Log) readLockGroup(ctx context.Context) (group *kmsg.DescribeGroupsResponseGroup, err error) {
+	err = l.client.readFromCoordinator(ctx, l.opts.Topic, func(from requester) (err error) {
+		group, err = readClassicGroup(ctx, from, l.opts.Topic)
+		return err
+	})
+	return group, err
 }
 
 // errHolderUnknown says that the group's coordinator answers, but cannot name the holder now.
@@ -57,11 +82,7 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	if !l.client.mayHaveGroups(ctx) {
 		return nil, false, nil
 	}
-	var group *kmsg.DescribeGroupsResponseGroup
-	err = l.client.readFromCoordinator(ctx, l.opts.Topic, func(from requester) (err error) {
-		group, err = readClassicGroup(ctx, from, l.opts.Topic)
-		return err
-	})
+	group, err := l.readLockGroup(ctx)
 	switch {
 	case errors.Is(err, kerr.GroupIDNotFound):
 		return nil, false, nil
@@ -73,11 +94,8 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 		return nil, false, l.unavailable(fmt.Errorf("reading its lock: %w", err))
 	}
 	for _, m := range group.Members {
-		var assignment kmsg.ConsumerMemberAssignment
-		var subscription kmsg.ConsumerMemberMetadata
-		if assignment.ReadFrom(m.MemberAssignment) == nil && len(assignment.Topics) > 0 {
-			_ = subscription.ReadFrom(m.ProtocolMetadata) // A member that is not ballast claims nothing.
-			return readClaim(subscription.UserData).Holder, true, nil
+		if c, isAssigned := claimOf(m); isAssigned {
+			return c.Holder, true, nil
 		}
 	}
 	if len(group.Members) > 0 {
@@ -88,17 +106,39 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 
 // takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if
 // another member has the partition. It checks for a holder before it joins, because joining causes
-// a rebalance that would disturb the holder.
-func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, error) {
+// a rebalance that would disturb the holder. A member that preempts joins anyway, and stays in
+// l.queued.
+func (l *Log) takeLock(ctx context.Context, c claim) (*groupLock, string, error) {
+	if lock := l.queued; lock != nil {
+		l.queued = nil
+		return l.awaitAssignment(ctx, lock)
+	}
 	who, held, err := l.Holder(ctx)
 	// If the holder is unknown, joining the group shows whether there is one.
 	if err != nil && !errors.Is(err, errHolderUnknown) {
 		return nil, "", err
 	}
-	if held {
+	if held && !c.Preempts {
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
 	}
-	lock := &groupLock{topic: l.opts.Topic, holder: holder, changed: make(chan struct{}), done: make(chan struct{})}
+	lock, err := l.joinLockGroup(c)
+	if err != nil {
+		return nil, "", err
+	}
+	if held {
+		l.queued = lock
+		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
+	}
+	return l.awaitAssignment(ctx, lock)
+}
+
+// joinLockGroup starts to join the group, and returns at once.
+func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
+	heartbeat := l.opts.Session / 5
+	if c.Preempts {
+		heartbeat = l.opts.Session / 30 // Only a heartbeat shows that the holder has left.
+	}
+	lock = &groupLock{topic: l.opts.Topic, holder: c.Holder, preempts: c.Preempts, changed: make(chan struct{}), done: make(chan struct{})}
 	lock.group, err = kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
 		ID:                l.opts.Topic,
 		Topics:            []string{l.opts.Topic},
@@ -107,20 +147,29 @@ func (l *Log) takeLock(ctx context.Context, holder []byte) (*groupLock, string, 
 		GroupBalancers:    []kafka.GroupBalancer{lock},
 		SessionTimeout:    l.opts.Session,
 		RebalanceTimeout:  l.opts.Session,
-		HeartbeatInterval: l.opts.Session / 5,
+		HeartbeatInterval: heartbeat,
 		JoinGroupBackoff:  200 * time.Millisecond,
 	})
 	if err != nil {
-		return nil, "", err
+		return nil, err
 	}
 	go lock.watchGenerations()
+	return lock, nil
+}
+
+// awaitAssignment waits until the group has assigned the partition. Its results are those of takeLock.
+func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
 	generation, err := lock.confirm(ctx)
 	if err == nil {
 		return lock, generation.MemberID, nil
 	}
-	lock.release()
+	if errors.Is(err, errHeldByAnother) && lock.knownLoss() == nil {
+		l.queued = lock
+	} else {
+		lock.release()
+	}
 	if errors.Is(err, errHeldByAnother) {
 		who, _, _ := l.Holder(ctx)
 		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
@@ -158,10 +207,11 @@ func (g *groupLock) watchGenerations() {
 			g.markLost(errExpired)
 		case lacksRight(err):
 			g.markLost(err)
+		case errors.Is(err, kerr.RebalanceInProgress): // The member stays in the group, and keeps its claim.
 		case err != nil: // kafka-go has left the group, and will join it again.
 			g.setGeneration(nil)
 		case len(gen.Assignments[g.topic]) == 0:
-			g.markLost(errHeldByAnother)
+			g.noteUnassigned()
 		default:
 			g.setGeneration(gen)
 		}
@@ -172,6 +222,27 @@ func (g *groupLock) setGeneration(gen *kafka.Generation) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.generation = gen
+	g.queued = false
+	if gen != nil {
+		g.assignments++
+	}
+	g.announce()
+}
+
+// noteUnassigned records that another member has the partition.
+func (g *groupLock) noteUnassigned() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.generation = nil
+	g.queued = g.preempts && g.assignments == 0
+	if !g.queued {
+		g.lost = cmp.Or(g.lost, errHeldByAnother)
+	}
+	g.announce()
+}
+
+// announce wakes those who wait for a change. The caller must hold g.mu.
+func (g *groupLock) announce() {
 	close(g.changed)
 	g.changed = make(chan struct{})
 }
@@ -203,10 +274,14 @@ func (g *groupLock) confirm(ctx context.Context) (*kafka.Generation, error) {
 	for {
 		g.mu.Lock()
 		gen := g.generation
+		queued := g.queued
 		changed := g.changed
 		g.mu.Unlock()
 		if err := g.knownLoss(); err != nil {
 			return nil, err
+		}
+		if queued {
+			return nil, errHeldByAnother
 		}
 		if gen != nil {
 			lastErr = fromKafkaGo(gen.CommitOffsets(map[string]map[int]int64{g.topic: {0: 0}}))
@@ -243,20 +318,23 @@ func (g *groupLock) ProtocolName() string { return "ballast-lock" }
 func (g *groupLock) UserData() ([]byte, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return json.Marshal(claim{Holds: g.generation != nil && g.lost == nil, Holder: g.holder})
+	return json.Marshal(claim{Holds: g.generation != nil && g.lost == nil, Holder: g.holder, Preempts: g.preempts})
 }
 
-// AssignGroups gives the partition to the member that already holds the lock, or else to the first
-// member.
+// AssignGroups gives the partition to the member that already holds the lock, or else to a member
+// that preempts, or else to the first member.
 func (g *groupLock) AssignGroups(members []kafka.GroupMember, _ []kafka.Partition) kafka.GroupMemberAssignments {
 	out := kafka.GroupMemberAssignments{}
-	winner := members[0].ID
+	var holder, preemptor string
 	for _, m := range members {
 		out[m.ID] = map[string][]int{}
-		if readClaim(m.UserData).Holds {
-			winner = m.ID
+		switch c := readClaim(m.UserData); {
+		case c.Holds:
+			holder = m.ID
+		case c.Preempts:
+			preemptor = m.ID
 		}
 	}
-	out[winner][g.topic] = []int{0}
+	out[cmp.Or(holder, preemptor, members[0].ID)][g.topic] = []int{0}
 	return out
 }

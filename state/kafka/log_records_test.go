@@ -219,7 +219,7 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 		second.Close()
 		var err error
 		// After an outage, kafka-go joins the group again by itself in the same way.
-		first.lock, _, err = first.takeLock(ctx, nil)
+		first.lock, _, err = first.takeLock(ctx, claim{})
 		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
 		lab.deliver(late)
 		lab.want(lab.open(), "[a b]")

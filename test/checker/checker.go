@@ -67,6 +67,8 @@ type Checker struct {
 	livenessChanged time.Time
 	// runStopped is the last time that a run stopped with its plan partially applied.
 	runStopped time.Time
+	// pausedUntil is when the last pause ends.
+	pausedUntil time.Time
 }
 
 // inTransit is the longest delay between an event, such as a request or a broker's stop, and its

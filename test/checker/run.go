@@ -20,7 +20,9 @@ type RunOptions struct {
 	Throttle *int64
 	// OwnPace means that signals or other settings can make the run slower than its plan estimates.
 	OwnPace bool
-	// Recovery means that the command is `ballast cancel`, which has no plan.
+	// IgnorePause is true if the run has -ignore-pause.
+	IgnorePause bool
+	// Recovery means that the command is `ballast cancel` or `ballast pause`, which have no plan.
 	Recovery bool
 
 	// Abort is called if the run outlasts its timeouts. Leave it nil if the run does not use the cluster's

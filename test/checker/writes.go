@@ -24,6 +24,9 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	if r.approved.IsZero() {
 		return fmt.Errorf("%s came before the approval", w)
 	}
+	if err := r.checkPause(v, w); err != nil {
+		return err
+	}
 	if now, _ := v.Replication(w.TopicPartition); w.kind == reassign && now.InFlight {
 		return fmt.Errorf("%s was submitted over a move in flight", w)
 	}

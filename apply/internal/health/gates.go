@@ -75,5 +75,5 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 // ForeignMove returns the blocker for a partition that another tool is moving.
 func ForeignMove(tp state.TopicPartition, p *state.Partition) *event.Blocker {
 	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelAllCommand,
-		"another tool is moving it to %v", p.Target())
+		"another tool is moving it to %v", p.Target()).UntilMoved()
 }

@@ -80,7 +80,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 			return health.ForeignMove(tp, p)
 		}
 		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: "+phrase.CancelCommand,
-			"it is moving to %v, and new partitions have to wait for that", p.Target())
+			"it is moving to %v, and new partitions have to wait for that", p.Target()).UntilMoved()
 	}
 	has := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); has != planned {

@@ -438,10 +438,12 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		inFlight := m.Status == step.Submitted && k.startedByUs(m)
 		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
 		switch {
+		case inFlight && k.session.Pause != nil:
+			k.reassign.throttles.slower.lower(wanted, temporary.LogDirRateKey(id))
 		case k.limit() > 0 && (inFlight || next):
 			writeRates[id] += m.writeRate
 			awaited[id] = awaited[id] || next
-		case inFlight && !k.job.ThrottleGiven:
+		case inFlight && !k.job.ThrottleGiven && !isLeftByPause(k.session, k.job, temporary.LogDirRateKey(id)):
 			wanted.Keep(temporary.LogDirRateKey(id)) // Keep the rate of the earlier run that started the move.
 		}
 	}

@@ -71,7 +71,10 @@ func (p *pacer) measure() {
 }
 
 func (p *pacer) measureBaseline(rates *throttle.Rates) {
-	isPlanned := func(t *step.Task) bool { return t.Step != nil && !t.Finished() }
+	isPlanned := func(t *step.Task) bool {
+		canCopy := p.session.Pause == nil || (t.Move != nil && restoresWrites(p.session, p.job, *t.Move))
+		return t.Step != nil && !t.Finished() && canCopy
+	}
 	planned := p.brokersOf(
 		lists.Filter(p.moves, func(m *move) bool { return isPlanned(m.Task) && len(m.receivers) > 0 }),
 		lists.Filter(p.dirMoves, func(m *dirMove) bool { return isPlanned(m.Task) }))

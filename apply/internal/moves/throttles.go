@@ -27,6 +27,7 @@ type throttles struct {
 	job         *step.Job
 	settings    *settings.Settings
 	rateFactors <-chan float64
+	slower      *slower
 
 	moves []*move
 	rates *throttle.Rates // It is nil if the run has no throttle.
@@ -43,6 +44,7 @@ type throttles struct {
 // run's rates at first, unless -throttle is given.
 func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, moves []*move) *throttles {
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, moves: moves}
+	t.slower = &slower{session: s, job: job, settings: temp}
 	if job.Limits.BytesPerSecond == 0 {
 		return t
 	}
@@ -53,7 +55,7 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 		if b := job.Initial.Broker(id); isRate && b != nil && record.IsOurs(key.OwnValue(b.Config)) {
 			value = key.OwnValue(b.Config) // The journal lacks later adjustments of the rate.
 		}
-		if isRate && value != nil && !job.ThrottleGiven {
+		if isRate && value != nil && !job.ThrottleGiven && !isLeftByPause(s, job, key) {
 			earlier[key] = int64(topicconfig.IntValue(*value))
 		}
 	}
@@ -93,6 +95,8 @@ func (t *throttles) applies(m *move) bool {
 	switch p := t.session.View.Partition(m.Partition()); {
 	case t.rates == nil, len(m.receivers) == 0, p == nil:
 		return false
+	case t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move):
+		return false // slowForPause throttles it.
 	case t.session.View.MovesUnknown && startedByBallast(t.session, m.Task):
 		return true
 	case p.IsMovingTo(m.Move.After):
@@ -205,7 +209,8 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	for _, m := range t.moves {
 		brokers := slices.Concat(m.sources, m.receivers)
-		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven
+		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven &&
+			t.session.Pause == nil && !t.wasSlowed(m)
 		switch applies := t.applies(m); {
 		case isInherited, applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
 			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // Keep the throttles that the earlier run has set.
@@ -228,6 +233,9 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		wanted[key] = w
 	}
 	t.asked = values
+	if t.session.Pause != nil {
+		t.slowForPause(wanted)
+	}
 }
 
 // isUnconfirmed reports whether a rate was requested, but the brokers have not confirmed it yet. Callers

@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
 	"ballast/apply/journal"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -38,6 +38,11 @@ type Session struct {
 	Wrote bool
 	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
 	configReads uint64
+
+	// Pause is the pause that this command obeys, or nil. It holds until the command ends, also if it expires.
+	Pause *journal.Pause
+	// preemptedBy is the command that has asked this one to stop, or nil.
+	preemptedBy atomic.Pointer[journal.Holder]
 
 	// Poll decides how often to read the cluster. It is nil until a run begins.
 	Poll *Poller
@@ -88,55 +93,6 @@ func New(ctx context.Context, e Env) *Session {
 	}
 }
 
-// lockPoll is the time between two tries to take a lock that another run holds.
-const lockPoll = time.Second
-
-// Lock takes the journal's lock, and reads what earlier runs have left.
-func (s *Session) Lock() error {
-	if err := s.waitForLock(); err != nil {
-		return err
-	}
-	var err error
-	s.Recorded, err = s.Journal.Read(s.ReadCtx)
-	return err
-}
-
-// waitForLock tries to take the lock until LockTimeout has passed. It warns once about each holder that it
-// waits for.
-func (s *Session) waitForLock() error {
-	var reported journal.Holder
-	for {
-		err := s.Journal.Lock(s.ReadCtx, s.Holder)
-		held, isHeld := errors.AsType[*journal.LockedError](err)
-		if !isHeld {
-			return err
-		}
-		if s.Elapsed()+lockPoll > s.LockTimeout || s.ReadCtx.Err() != nil {
-			return s.lockRefusal(held)
-		}
-		if held.Holder != reported {
-			reported = held.Holder
-			s.Warn("Waiting for the lock of %s, held by %s", s.Journal.Name(), held.Holder)
-		}
-		_ = s.Sleep(lockPoll) // The next iteration notices if the run must stop.
-	}
-}
-
-// lockRefusal returns a refusal that says who holds the lock, and what the user can do.
-func (s *Session) lockRefusal(held *journal.LockedError) error {
-	wait := "Wait for it with -lock-timeout 10m"
-	if held.Expires > 0 {
-		wait += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
-	}
-	return &Refusal{
-		Code:    "locked",
-		Summary: "Another run holds the lock of this cluster's journal",
-		Items:   []string{held.Holder.String(), "journal: " + s.Journal.Name()},
-		Next: wait + ", or interrupt that run and continue with `" + phrase.ResumeCommand + "`. " +
-			"`" + phrase.StatusCommand + "` shows its moves.",
-	}
-}
-
 // Emit sends an event to Env.Events, with the current time.
 func (s *Session) Emit(e event.Event) {
 	e.At = s.Clock.Now()
@@ -153,7 +109,7 @@ func (s *Session) Elapsed() time.Duration { return s.Clock.Now().Sub(s.Began) }
 
 var errInterrupted = errors.New("interrupted")
 
-// StopReason returns an error once a signal or -max-duration asks the run to stop.
+// StopReason returns an error once a signal, another command or -max-duration asks the run to stop.
 func (s *Session) StopReason() error {
 	if s.MaxDuration > 0 && s.Elapsed() >= s.MaxDuration {
 		return fmt.Errorf("-max-duration %s is over", s.MaxDuration)
@@ -163,10 +119,13 @@ func (s *Session) StopReason() error {
 		s.interrupt()
 	default:
 	}
-	if s.ReadCtx.Err() != nil {
-		return errInterrupted
+	if s.ReadCtx.Err() == nil {
+		return nil
 	}
-	return nil
+	if by := s.PreemptedBy(); by != nil {
+		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, by)
+	}
+	return errInterrupted
 }
 
 // TimeLeft returns how much of -max-duration is left, or 0 if there is no limit.

@@ -226,6 +226,31 @@ func (s *Settings) PrepareToStop(wanted temporary.Wanted) error {
 	return nil
 }
 
+// Establish writes the wanted values, and waits until the live brokers show them. It restores nothing. It
+// returns an error if a value is not in place after restoreTimeout.
+func (s *Settings) Establish(wanted temporary.Wanted) error {
+	s.track(wanted)
+	began := s.session.Clock.Now()
+	for wait := session.ShortestWait; ; wait = min(2*wait, session.LongestWait) {
+		decisions, err := s.compare(false)
+		if err != nil {
+			return err
+		}
+		missing := lists.Filter(slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare), func(key temporary.Key) bool {
+			return !s.InPlace(key, s.inUse[key].Value, s.inUse[key].Brokers...)
+		})
+		if len(missing) == 0 {
+			return nil
+		}
+		if s.session.Clock.Now().Sub(began) >= restoreTimeout {
+			return fmt.Errorf("the brokers do not show %s", phrase.List("%s", missing))
+		}
+		if err := cmp.Or(s.set(decisions), s.session.Sleep(wait)); err != nil {
+			return err
+		}
+	}
+}
+
 // LostThrottles returns the throttles in use that somebody has changed or removed.
 func (s *Settings) LostThrottles() []temporary.Key {
 	keys := slices.SortedFunc(maps.Keys(s.inUse), temporary.Key.Compare)

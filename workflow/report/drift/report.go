@@ -1,6 +1,7 @@
 package drift
 
 import (
+	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner/findings"
@@ -37,6 +38,8 @@ type Report struct {
 	Undeclared []UndeclaredTopic `json:"undeclared,omitempty"`
 	// Principals lists the undeclared principals. It is nil if the ACLs are unknown.
 	Principals []UndeclaredPrincipal `json:"undeclared_principals,omitzero"`
+	// Pause is the pause that is in effect, or nil.
+	Pause *journal.Pause `json:"pause,omitempty"`
 	// Pending has the merged changes that are not applied yet.
 	Pending []Pending `json:"pending,omitempty"`
 	Brokers []Broker  `json:"brokers"`

@@ -32,6 +32,10 @@ type Report struct {
 	JournalError string `json:"journal_error,omitempty"`
 	// Holder is the run that holds the journal's lock. It is set only while an apply is unfinished.
 	Holder *Holder `json:"holder,omitempty"`
+	// Pause is the pause that is in effect, or nil.
+	Pause *journal.Pause `json:"pause,omitempty"`
+	// Next is the command that continues an apply that has stopped.
+	Next string `json:"-"`
 
 	Moves     []Move               `json:"moves"`
 	Throttles []temporary.Throttle `json:"throttles"`
@@ -81,6 +85,7 @@ type Holder struct {
 	Command string    `json:"verb,omitempty"`
 	Since   time.Time `json:"since,omitzero"`
 	Commit  string    `json:"commit,omitempty"`
+	URL     string    `json:"url,omitempty"`
 }
 
 func (h Holder) String() string { return journal.Holder(h).String() }
@@ -254,6 +259,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 	}
 	rep.Unfinished = recorded.Unfinished()
 	rep.Note = recorded.Note
+	rep.Pause = recorded.PauseAt(rep.TakenAt)
 	if rep.Unfinished {
 		holder, err := j.HeldBy(ctx)
 		if err != nil {
@@ -262,6 +268,7 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		rep.Holder = (*Holder)(holder)
 	}
 	if rep.Holder == nil {
+		rep.Next = recorded.NextCommand()
 		return recorded
 	}
 	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished

@@ -20,6 +20,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
 		t.Blank()
+		writePause(t, r.Pause)
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}

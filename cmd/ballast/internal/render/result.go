@@ -116,6 +116,9 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 
 // writeNextCommands writes the commands to run after a run has stopped.
 func writeNextCommands(t *layout.Writer, r apply.Result) {
+	if r.StoppedBy == "cancel" {
+		return // That command is about to end the plan and its moves.
+	}
 	if r.CanResume || r.CanCancel {
 		t.Blank()
 	}
@@ -124,6 +127,8 @@ func writeNextCommands(t *layout.Writer, r apply.Result) {
 	case r.JournalLost:
 		t.Command("To check the lock:   ", phrase.StatusCommand)
 		t.Command("If nobody has it:    ", phrase.ResumeCommand)
+	case r.StoppedBy == "pause", r.Pause != nil && !r.Outdated:
+		t.Command("After the pause:     ", phrase.ResumeCommand)
 	case r.Outdated:
 		t.Command("To plan again:       ", phrase.PlanCommand)
 	default:

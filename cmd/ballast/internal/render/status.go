@@ -1,6 +1,7 @@
 package render
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -55,6 +56,7 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 }
 
 func writeProgress(t *layout.Writer, d *status.Report) {
+	writePause(t, d.Pause)
 	if words := applyWords(d); words != "" {
 		t.Wrapped("", words)
 		t.Blank()
@@ -121,9 +123,9 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	}
 	if d.IsUnread(state.PartLock) {
 		warn("An apply has not finished, and may still be running")
-	} else if d.Unfinished && d.Holder == nil {
+	} else if d.Unfinished && d.Holder == nil && d.Pause == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
-		warn(summary, "To continue: "+phrase.ResumeCommand, "To cancel its moves: "+phrase.CancelCommand)
+		warn(summary, "To continue: "+cmp.Or(d.Next, phrase.ResumeCommand), "To cancel its moves: "+phrase.CancelCommand)
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",

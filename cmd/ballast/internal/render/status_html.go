@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -29,6 +30,9 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Brokers:  statusBrokerTable(d.Brokers),
 		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), statusSiteTable(d), failoverTable(d.Failover), heavyPartitions(d)),
 		Footer:   tool + ", cluster " + QuoteIfNeeded(d.ClusterID),
+	}
+	if d.Pause != nil {
+		v.Summary = strings.TrimSpace(pauseWords(d.Pause) + "\n" + v.Summary)
 	}
 	v.BrokersNote = usageNote(statusUsages(d.Brokers))
 	if len(d.Moves) > 0 {

@@ -1,0 +1,101 @@
+package moves
+
+import (
+	"slices"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file decides which tasks a pause holds back: copies and balancing. The repair of a partition that
+// refuses writes is exempt. A run does not wait for such tasks, so it soon releases the lock.
+
+func pauseBlocker(s *session.Session) *event.Blocker {
+	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "To end the pause: "+phrase.UnpauseCommand,
+		"copies and balancing are %s", s.Pause).LastingIf(true)
+}
+
+// GateWithPause returns what a pending task must wait for, or nil. The argument gate is that of its kind.
+func GateWithPause(s *session.Session, job *step.Job, t *step.Task, gate func(*step.Task) *event.Blocker) *event.Blocker {
+	if s.Pause == nil {
+		return gate(t)
+	}
+	if isHeldBack(s, job, t) {
+		return pauseBlocker(s)
+	}
+	blocker := gate(t)
+	if blocker != nil && blocker.AwaitsMove && isSlowed(s, job, state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}) {
+		return pauseBlocker(s)
+	}
+	return blocker
+}
+
+// SlowedByPause returns a blocker for a task in progress that the pause slows, and otherwise nil.
+func SlowedByPause(s *session.Session, job *step.Job, t *step.Task) *event.Blocker {
+	_, copies := t.Kind.(step.Copier)
+	if s.Pause != nil && copies && (t.DirMove != nil || isSlowed(s, job, t.Partition())) {
+		return pauseBlocker(s)
+	}
+	return nil
+}
+
+func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
+	if t.Move == nil {
+		return t.DirMove != nil
+	}
+	p := s.View.Partition(t.Partition())
+	if state.CountWithout(t.Move.After, p.Replicas) > 0 {
+		return !restoresWrites(s, job, *t.Move)
+	}
+	return balancesLeader(job, t.Partition())
+}
+
+// restoresWrites reports whether a partition refuses writes with acks=all, and its move gives it more
+// working replicas.
+func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
+	p, topic := s.View.Partition(m.Key()), job.Initial.Topic(m.Topic)
+	if p == nil || topic == nil {
+		return false
+	}
+	minISR, known := topic.MinISR()
+	if topic.TemporaryMinISR > 0 {
+		minISR = topic.TemporaryMinISR
+	}
+	old := state.Without(p.Replicas, p.Adding)
+	return known && !s.View.Writable(p, minISR) && len(s.View.Online(p, m.After)) > len(s.View.Online(p, old))
+}
+
+// balancesLeader reports whether the plan changes only the order or the leader of a partition, and neither a
+// broker block, a pin nor a merged change of its topic asks for that. Such a change could hand leaders back
+// to a broker that was demoted from another checkout.
+func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
+	var a *plans.Assignment
+	if c := job.Changes[tp.Topic]; c != nil {
+		a = c.Assignment(tp.Partition)
+	}
+	switch {
+	case a == nil, !state.SameSet(a.Before, a.After), slices.ContainsFunc(a.Causes, plans.Address.IsBroker):
+		return false
+	case slices.Contains(a.Causes, plans.BalanceAddress):
+		return true
+	}
+	return !job.Plan.Scope.ByKeys && !slices.Contains(a.Reasons, plans.ReasonPin)
+}
+
+// isSlowed reports whether ballast is copying a partition, and the pause applies to that copy.
+func isSlowed(s *session.Session, job *step.Job, tp state.TopicPartition) bool {
+	return s.Pause != nil && len(ownReceivers(s, tp)) > 0 && !restoresWrites(s, job, s.Recorded.Moves[tp])
+}
+
+// ownReceivers returns the new replicas of ballast's move of a partition that are not in sync yet.
+func ownReceivers(s *session.Session, tp state.TopicPartition) []state.BrokerID {
+	p := s.View.Partition(tp)
+	if p == nil || !p.InFlight() || !s.Recorded.OwnsMove(tp, p.Target()) {
+		return nil
+	}
+	return state.Without(p.Adding, p.ISR)
+}

@@ -1,0 +1,232 @@
+package moves
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/settings"
+	"ballast/apply/internal/step"
+	"ballast/apply/temporary"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file slows the copies in progress during a pause. No safe throttle stops a copy: a low rate on the
+// leader's side also keeps restarted followers out of the ISR. So only the new replicas are listed, on the
+// follower's side.
+
+// slowedRate is the throttle during a pause, in bytes per second per broker. A lower one gains nothing,
+// because Kafka lets one fetch pass in each quota window.
+const slowedRate = 100_000
+
+// Slowdown lists the copies that are in progress during a pause.
+type Slowdown struct {
+	// Slowed has ballast's moves that run at the lowest rate, also those between log dirs.
+	Slowed []state.TopicPartition `json:"slowed,omitempty"`
+	// Repairs keep their rate, because their partitions refuse writes.
+	Repairs []state.TopicPartition `json:"repairs,omitempty"`
+	// Shared keep their rate, because it also limits a repair, or replicas that somebody else has throttled.
+	Shared []state.TopicPartition `json:"shared,omitempty"`
+	// Others are not in the journal, and are left alone.
+	Others []state.TopicPartition `json:"others,omitempty"`
+}
+
+// Slow slows ballast's copies for the session's pause, and waits until the brokers show that. It also
+// removes the throttles of moves that have ended. The session's view must be that of job.Initial.
+func Slow(s *session.Session, job *step.Job, temp *settings.Settings) (Slowdown, error) {
+	if s.View.MovesUnknown && len(s.Recorded.Moves) > 0 {
+		return Slowdown{}, errors.New("the controller does not list the moves in progress")
+	}
+	wanted := temporary.Wanted{}
+	for key := range s.Recorded.Settings {
+		if key.IsMinISR() || key.Name == state.LogDirRate {
+			wanted.Keep(key)
+		}
+	}
+	slower := &slower{session: s, job: job, settings: temp}
+	slowdown := slower.slowCopies(wanted, nil)
+	for tp, p := range s.View.Partitions {
+		if p.InFlight() && !s.Recorded.OwnsMove(tp, p.Target()) {
+			slowdown.Others = append(slowdown.Others, tp)
+		}
+	}
+	for _, m := range plans.LogDirMovesInFlight(s.View.Snapshot) {
+		if s.Recorded.HasLogDirMove(m.Request()) {
+			slower.lower(wanted, temporary.LogDirRateKey(m.Broker))
+			slowdown.Slowed = append(slowdown.Slowed, m.TopicPartition)
+		} else {
+			slowdown.Others = append(slowdown.Others, m.TopicPartition)
+		}
+	}
+	if err := temp.Establish(wanted); err != nil {
+		return Slowdown{}, err
+	}
+	return slowdown, temp.ReleaseAll(wanted)
+}
+
+// slower computes the throttles of a pause.
+type slower struct {
+	session  *session.Session
+	job      *step.Job
+	settings *settings.Settings
+	// foreign caches the result of foreignFollowers.
+	foreign map[state.BrokerID]bool
+}
+
+// slowCopies adds the throttles of ballast's copies between brokers to wanted. It skips the partitions in
+// steered, whose throttles the run has already put there. A copy that cannot be slowed keeps the throttles
+// that it had at the start of the command.
+func (w *slower) slowCopies(wanted temporary.Wanted, steered map[state.TopicPartition]bool) (result Slowdown) {
+	var slowed []state.TopicPartition
+	var repairing []state.BrokerID
+	for _, m := range w.session.Recorded.SortedMoves() {
+		switch tp := m.Key(); {
+		case steered[tp]:
+		case mayStart(w.session.View.Partition(tp), m):
+			w.keep(wanted, tp)
+		case len(ownReceivers(w.session, tp)) == 0:
+		case isSlowed(w.session, w.job, tp):
+			slowed = append(slowed, tp)
+		default:
+			w.keep(wanted, tp)
+			repairing = state.Union(repairing, ownReceivers(w.session, tp)...)
+			result.Repairs = append(result.Repairs, tp)
+		}
+	}
+	isShared := func(id state.BrokerID) bool { return slices.Contains(repairing, id) || w.foreignFollowers()[id] }
+	for _, tp := range slowed {
+		receivers := ownReceivers(w.session, tp)
+		if slices.ContainsFunc(receivers, isShared) {
+			w.keep(wanted, tp)
+			result.Shared = append(result.Shared, tp)
+			continue
+		}
+		for _, id := range receivers {
+			addEntry(wanted, state.FollowerList, tp, id)
+			w.lower(wanted, temporary.BrokerKey(id, state.FollowerRate))
+		}
+		result.Slowed = append(result.Slowed, tp)
+	}
+	return result
+}
+
+// mayStart reports whether a move of the journal is neither in progress nor done. Its request can still be
+// on its way, or the metadata can be old. p can be nil.
+func mayStart(p *state.Partition, m plans.Move) bool {
+	return p == nil || (!p.InFlight() && !state.SameSet(p.Replicas, m.After))
+}
+
+// lower asks for slowedRate on a broker, unless a repair needs another rate there. It never raises a rate.
+func (w *slower) lower(wanted temporary.Wanted, key temporary.Key) {
+	if wanted[key].Value != "" {
+		return
+	}
+	rate := int64(slowedRate)
+	if inEffect, known := initialRate(w.job, key); known {
+		rate = min(rate, inEffect)
+	}
+	wanted[key] = temporary.Want{Value: strconv.FormatInt(rate, 10)}
+}
+
+// initialRate returns a broker's throttle at the start of the command, in bytes per second.
+func initialRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
+	id, _ := key.Broker()
+	b := job.Initial.Broker(id)
+	if b == nil {
+		return 0, false
+	}
+	rate, err := strconv.ParseInt(b.Config[key.Name].Value, 10, 64)
+	return rate, err == nil
+}
+
+// isLeftByPause reports whether a broker's throttle was the one of a pause at the start of the run. The run
+// must not take it for the rate that an earlier run has chosen.
+func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
+	rate, _ := initialRate(job, key)
+	return s.Recorded.WasPaused() && rate == slowedRate
+}
+
+// keep asks for the throttles that ballast had set for a partition at the start of the command.
+func (w *slower) keep(wanted temporary.Wanted, tp state.TopicPartition) {
+	m := w.session.Recorded.Moves[tp]
+	replicas := state.Union(slices.Clone(m.Before), m.After...)
+	wanted.Keep(ThrottleKeys(tp.Topic, replicas)...)
+	topic := w.job.Initial.Topic(tp.Topic)
+	for _, list := range []string{state.FollowerList, state.LeaderList} {
+		if topic == nil || w.session.Recorded.Setting(temporary.TopicKey(tp.Topic, list)) == nil {
+			continue
+		}
+		entries := listEntries(topic.Config[list].Value)
+		for _, id := range replicas {
+			if slices.Contains(entries, listEntry(tp.Partition, id)) {
+				addEntry(wanted, list, tp, id)
+			}
+		}
+	}
+}
+
+// foreignFollowers returns the brokers with a replica that somebody else has listed as a throttled follower.
+// A broker has one rate for all lists, so slowedRate would keep such a replica from catching up.
+func (w *slower) foreignFollowers() map[state.BrokerID]bool {
+	if w.foreign != nil {
+		return w.foreign
+	}
+	w.foreign = map[state.BrokerID]bool{}
+	for _, t := range w.job.Initial.Topics {
+		key := temporary.TopicKey(t.Name, state.FollowerList)
+		prior := w.settings.Prior(key, key.OwnValue(t.Config))
+		if prior == nil {
+			continue
+		}
+		isListed := lists.Set(listEntries(*prior))
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				w.foreign[id] = w.foreign[id] || isListed["*"] || isListed[listEntry(p.ID, id)]
+			}
+		}
+	}
+	return w.foreign
+}
+
+// addEntry adds a replica to the wanted value of one of its topic's lists of throttled replicas.
+func addEntry(wanted temporary.Wanted, list string, tp state.TopicPartition, id state.BrokerID) {
+	key := temporary.TopicKey(tp.Topic, list)
+	w := wanted[key]
+	w.Value = strings.TrimPrefix(w.Value+","+listEntry(tp.Partition, id), ",")
+	w.Brokers = state.Union(w.Brokers, id)
+	wanted[key] = w
+}
+
+func listEntry(partition int32, id state.BrokerID) string { return fmt.Sprintf("%d:%d", partition, id) }
+
+func listEntries(list string) []string { return lists.Map(strings.Split(list, ","), strings.TrimSpace) }
+
+// slowForPause adds the throttles of a pause to those that the run wants for its repairs.
+func (t *throttles) slowForPause(wanted temporary.Wanted) {
+	if t.session.View.MovesUnknown {
+		for key := range t.session.Recorded.Settings {
+			wanted[key] = temporary.Want{} // Nothing changes until it is known which copies are running.
+		}
+		return
+	}
+	steered := map[state.TopicPartition]bool{}
+	for m := range t.listed {
+		steered[m.Partition()] = true
+	}
+	t.slower.slowCopies(wanted, steered)
+	for key := range t.asked {
+		t.asked[key] = wanted[key].Value
+	}
+}
+
+// wasSlowed reports whether a pause had slowed a move before this run began.
+func (t *throttles) wasSlowed(m *move) bool {
+	return slices.ContainsFunc(m.receivers, func(id state.BrokerID) bool {
+		return isLeftByPause(t.session, t.job, temporary.BrokerKey(id, state.FollowerRate))
+	})
+}

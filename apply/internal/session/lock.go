@@ -1,0 +1,78 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"ballast/apply/journal"
+	"ballast/internal/phrase"
+)
+
+// lockPoll is the time between two tries to take a lock that another run holds.
+const lockPoll = time.Second
+
+// Lock takes the journal's lock, and reads what earlier runs have left. From then on, another command's
+// Preempt acts like the first signal. The error is a *Refusal if the lock stays held for LockTimeout.
+func (s *Session) Lock() error {
+	err := s.waitForLock(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
+	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
+		return s.lockRefusal(held, "Another run holds the lock of this cluster's journal",
+			"To stop that run and slow its copies: "+phrase.PauseCommand+"\nTo see its moves: "+phrase.StatusCommand+
+				"\nTo wait for it, add -lock-timeout 10m")
+	}
+	if err != nil {
+		return err
+	}
+	s.Journal.OnPreempt(s.ReadCtx, func(requester journal.Holder) {
+		s.preemptedBy.Store(&requester)
+		s.interrupt()
+	})
+	return nil
+}
+
+// Preempt is like Lock, but asks the run that holds the lock to stop. It is for short commands, which
+// nobody can stop in the same way.
+func (s *Session) Preempt() error {
+	err := s.waitForLock(s.Journal.Preempt, "Asking the run that holds the lock of %s to stop: %s")
+	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
+		return s.lockRefusal(held, "The run that holds the lock has not stopped yet",
+			"Nothing was written. Repeat this command. If that fails, first end that job or process")
+	}
+	return err
+}
+
+// PreemptedBy returns the command that has asked this one to stop, or nil.
+func (s *Session) PreemptedBy() *journal.Holder { return s.preemptedBy.Load() }
+
+// waitForLock calls take until it succeeds or LockTimeout has passed, and then reads the journal. It warns
+// once about each holder that it waits for. The warning is a format for the journal's name and the holder.
+func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, warning string) error {
+	var reported journal.Holder
+	for {
+		err := take(s.ReadCtx, s.Holder)
+		if err == nil {
+			s.Recorded, err = s.Journal.Read(s.ReadCtx)
+			return err
+		}
+		held, isHeld := errors.AsType[*journal.LockedError](err)
+		if !isHeld || s.Elapsed()+lockPoll > s.LockTimeout || s.ReadCtx.Err() != nil {
+			return err
+		}
+		// The holder is unknown for a moment while the lock changes hands.
+		if held.Holder != reported && held.Holder != (journal.Holder{}) {
+			reported = held.Holder
+			s.Warn(warning, s.Journal.Name(), held.Holder)
+		}
+		_ = s.Sleep(lockPoll) // The next iteration notices if the run must stop.
+	}
+}
+
+// lockRefusal returns a refusal that says who holds the lock. The advice in next has no final full stop.
+func (s *Session) lockRefusal(held *journal.LockedError, summary, next string) error {
+	if held.Expires > 0 {
+		next += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
+	}
+	return &Refusal{Code: "locked", Summary: summary, Items: []string{held.Holder.String(), "journal: " + s.Journal.Name()}, Next: next + "."}
+}

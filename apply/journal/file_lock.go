@@ -1,0 +1,141 @@
+package journal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/gofrs/flock"
+)
+
+// This file has the lock of a journal in a local file.
+
+// namedLock is a file lock that shows who holds it.
+type namedLock struct {
+	*flock.Flock
+	// holderPath is a file that names the last holder. It is separate from the lock file, because other
+	// processes cannot read a locked file on Windows.
+	holderPath string
+}
+
+// heldBy is the error that Lock returns if another process holds the lock. Its bytes describe that
+// process.
+type heldBy []byte
+
+func (h heldBy) Error() string  { return "another run holds the lock" }
+func (h heldBy) HeldBy() []byte { return h }
+
+// take takes the lock without waiting. The error is a heldBy if another process holds it.
+func (l namedLock) take(holder []byte) error {
+	ok, err := l.TryLock()
+	if err != nil {
+		return fmt.Errorf("cannot lock the journal: %w", err)
+	}
+	if !ok {
+		other, _ := os.ReadFile(l.holderPath) // If the file is unreadable, the holder stays unknown.
+		return heldBy(other)
+	}
+	if err := os.WriteFile(l.holderPath, append(holder, '\n'), 0o644); err != nil {
+		return errors.Join(fmt.Errorf("cannot write the journal's lock: %w", err), l.Unlock())
+	}
+	return nil
+}
+
+// holder returns who holds the lock. It tests the lock only if the last holder may still be running. The
+// test takes a shared lock for an instant, and a run that starts at that moment would be refused.
+func (l namedLock) holder() (holder []byte, held bool, err error) {
+	holder, _ = os.ReadFile(l.holderPath)
+	if h := holderOf(holder); h.PID == 0 || exitedLocally(h) {
+		return nil, false, nil
+	}
+	probe := flock.New(l.Path(), flock.SetFlag(os.O_RDONLY))
+	free, err := probe.TryRLock()
+	if free {
+		err = probe.Unlock()
+	}
+	return holder, !free && err == nil, err
+}
+
+// exitedLocally reports whether a holder ran on this machine and has ended.
+func exitedLocally(h Holder) bool {
+	if host, err := os.Hostname(); err != nil || h.Host != host {
+		return false
+	}
+	p, err := os.FindProcess(h.PID) // On Windows, this fails if the process has ended.
+	return err != nil || errors.Is(p.Signal(syscall.Signal(0)), os.ErrProcessDone)
+}
+
+func (f *file) Lock(_ context.Context, holder []byte) (err error) {
+	// Check the paths again, because a run can wait for the lock for hours.
+	if err := f.checkPaths(); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
+		return fmt.Errorf("cannot create the journal's directory: %w\n"+
+			"Remove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
+	}
+	ignoreInGit(filepath.Dir(f.path))
+	if requester, stands, _ := f.request.holder(); stands && !f.request.Locked() {
+		return heldBy(requester)
+	}
+	if err := f.lock.take(holder); err != nil {
+		return err
+	}
+	f.held, err = os.Stat(f.lock.Path())
+	return err
+}
+
+func (f *file) Preempt(ctx context.Context, holder []byte) error {
+	err := f.Lock(ctx, holder)
+	if !errors.As(err, new(heldBy)) {
+		return errors.Join(err, f.withdrawRequest())
+	}
+	if f.request.Locked() {
+		return err
+	}
+	return cmp.Or(f.request.take(holder), err)
+}
+
+func (f *file) withdrawRequest() error {
+	if !f.request.Locked() {
+		return nil
+	}
+	return f.request.Unlock()
+}
+
+// requestPoll is how often the holder of a local lock looks for a request to stop.
+const requestPoll = 250 * time.Millisecond
+
+func (f *file) OnPreempt(ctx context.Context, stop func(requester []byte)) {
+	go func() {
+		for ctx.Err() == nil {
+			if requester, stands, _ := f.request.holder(); stands {
+				stop(requester)
+				return
+			}
+			select {
+			case <-ctx.Done():
+			case <-time.After(requestPoll):
+			}
+		}
+	}()
+}
+
+// Held returns an error if the lock is lost. A lock file that was deleted or replaced counts as lost,
+// because a second run could lock the new file.
+func (f *file) Held(context.Context) error {
+	if !f.lock.Locked() {
+		return fmt.Errorf("the lock %s is not held", f.lock.Path())
+	}
+	if now, err := os.Stat(f.lock.Path()); err != nil || !os.SameFile(f.held, now) {
+		return fmt.Errorf("the lock file %s was deleted or replaced", f.lock.Path())
+	}
+	return nil
+}
+
+func (f *file) Holder(context.Context) (holder []byte, held bool, err error) { return f.lock.holder() }

@@ -1,0 +1,108 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/moves"
+	"ballast/apply/internal/session"
+	"ballast/apply/journal"
+	"ballast/planner/plans"
+)
+
+// This file implements the commands pause and unpause. What a pause holds back, and how it slows copies, is
+// in pause.go and slow.go of package moves.
+
+// PauseResult describes what Pause did.
+type PauseResult struct {
+	// Exit is ExitStopped if the pause is recorded, but copies could not be slowed. Reason then says why.
+	Exit   Exit           `json:"exit"`
+	Reason string         `json:"reason,omitempty"`
+	Pause  *journal.Pause `json:"pause"`
+	moves.Slowdown
+}
+
+// Pause asks the run that holds the lock to stop, records a pause of the given length, and slows ballast's
+// copies in progress. It replaces an earlier pause. An error means that no pause is known to be recorded.
+//
+// The record comes first. So if Pause is killed, the next Pause or Run slows the copies.
+func Pause(ctx context.Context, e Env, length time.Duration, reason string) (PauseResult, error) {
+	s := session.New(ctx, e)
+	defer s.End()
+	if err := s.Preempt(); err != nil {
+		return PauseResult{}, err
+	}
+	now := s.Clock.Now().UTC()
+	if earlier := s.Recorded.PauseAt(now); earlier != nil {
+		s.Warn("This pause replaces another. Copies were %s", earlier)
+	}
+	s.Pause = &journal.Pause{User: s.Holder.User, Host: s.Holder.Host, Since: now, Until: now.Add(length), Reason: reason}
+	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: s.Pause}); err != nil {
+		return PauseResult{}, err
+	}
+	slowdown, err := slowCopies(s)
+	if err != nil {
+		return PauseResult{Exit: ExitStopped, Pause: s.Pause, Reason: fmt.Sprintf("copies in progress may not be slowed: %v", err)}, nil
+	}
+	return PauseResult{Pause: s.Pause, Slowdown: slowdown}, nil
+}
+
+func slowCopies(s *session.Session) (moves.Slowdown, error) {
+	snap, err := s.Cluster.Snapshot(s.ReadCtx)
+	if err != nil {
+		return moves.Slowdown{}, err
+	}
+	s.View = session.NewView(snap, s.Clock.Now())
+	r := newParts(s, Options{Plan: &plans.Plan{}})
+	return moves.Slow(s, r.job, r.settings)
+}
+
+// UnpauseResult describes what Unpause did, and what waits for the next run.
+type UnpauseResult struct {
+	// Lifted is the pause that has ended, or nil if none was in effect.
+	Lifted *journal.Pause `json:"lifted,omitempty"`
+	// Next is the command that continues the unfinished work, or "" if there is none.
+	Next string `json:"next,omitempty"`
+}
+
+// Unpause ends the pause. It writes nothing to the cluster, so slowed copies stay slow until the next run
+// watches them. It does not ask a run to stop, because a run during a pause can be an urgent repair. An
+// error means that the pause may still be in effect.
+func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
+	s := session.New(ctx, e)
+	defer s.End()
+	recorded, err := s.Journal.Read(s.ReadCtx)
+	if err != nil || recorded.PauseAt(s.Clock.Now()) == nil {
+		return UnpauseResult{}, err
+	}
+	if err := s.Lock(); err != nil {
+		return UnpauseResult{}, err
+	}
+	pause := s.Recorded.PauseAt(s.Clock.Now())
+	if pause == nil {
+		return UnpauseResult{}, nil
+	}
+	return UnpauseResult{Lifted: pause, Next: s.Recorded.NextCommand()}, s.Record(journal.Record{Kind: journal.KindPause, Pause: &journal.Pause{}})
+}
+
+// obeyPause makes a run obey the pause that is in effect at its start.
+func obeyPause(s *session.Session, ignore bool) {
+	s.Pause = s.Recorded.PauseAt(s.Clock.Now())
+	if s.Pause != nil && ignore {
+		s.Warn("Because of -ignore-pause, this run ignores that copies are %s", s.Pause)
+		s.Pause = nil
+	}
+}
+
+// notePause sets Pause and StoppedBy. It needs Blockers.
+func (res *Result) notePause(s *session.Session) {
+	if slices.ContainsFunc(res.Blockers, func(b event.Blocker) bool { return b.Gate == event.PauseGate }) {
+		res.Pause = s.Pause
+	}
+	if by := s.PreemptedBy(); by != nil {
+		res.StoppedBy = by.Command
+	}
+}

@@ -1,0 +1,66 @@
+package render
+
+import (
+	"io"
+
+	"ballast/apply"
+	"ballast/apply/journal"
+	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// PauseResult writes until when a pause lasts, and what has become of the moves in progress. localJournal is the
+// path of the journal, or "" if it is in the cluster.
+func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Line("%s", t.Paint(layout.Bold, pauseWords(r.Pause)))
+		if localJournal != "" {
+			t.Wrapped("  ", "This holds only for runs that use the journal "+localJournal+".")
+		}
+		writeMoves := func(what string, moves []state.TopicPartition) {
+			if len(moves) > 0 {
+				t.Wrapped("  ", phrase.Count(len(moves), "move")+" "+what+": "+t.List(PartitionNames(moves)))
+			}
+		}
+		writeMoves("slowed, but not stopped", r.Slowed)
+		writeMoves("not slowed, because writes fail until the copy ends", r.Repairs)
+		writeMoves("not slowed, because a repair or another tool uses the same throttle", r.Shared)
+		writeMoves("not in the journal, and left alone", r.Others)
+		writeReason(t, r.Reason)
+		t.Blank()
+		if r.Exit != apply.ExitDone {
+			t.Command("To try again:        ", phrase.PauseCommand)
+		}
+		if r.Exit != apply.ExitDone || len(r.Slowed)+len(r.Shared) > 0 {
+			t.Command("To cancel the moves: ", phrase.CancelCommand)
+		}
+		t.Command("To end the pause:    ", phrase.UnpauseCommand)
+	})
+}
+
+// UnpauseResult writes which pause has ended, and how to continue.
+func UnpauseResult(w io.Writer, r apply.UnpauseResult, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		if r.Lifted == nil {
+			t.Line("No pause is in effect.")
+			return
+		}
+		t.Line("The pause has ended. Copies were %s.", r.Lifted.String())
+		if r.Next != "" {
+			t.Line("Nothing starts or speeds up until the next run.")
+			t.Command("To continue: ", r.Next)
+		}
+	})
+}
+
+func pauseWords(p *journal.Pause) string { return "Copies and balancing are " + p.String() + "." }
+
+// writePause writes who has paused, why and until when. It writes nothing if p is nil.
+func writePause(t *layout.Writer, p *journal.Pause) {
+	if p != nil {
+		t.Line("%s", t.Paint(layout.Yellow, pauseWords(p)))
+		t.Command("  To end the pause: ", phrase.UnpauseCommand)
+		t.Blank()
+	}
+}

@@ -1,0 +1,56 @@
+package main
+
+import (
+	"os"
+	"testing"
+)
+
+// startJob starts a slow apply as a job of GitHub Actions, and waits for its moves. The returned function waits
+// until the job has stopped part way, and returns its output.
+func (s *machine) startJob() (stopped func() string) {
+	s.Helper()
+	job, out := s.command("apply", "-auto-approve", "-throttle", slowThrottle)
+	job.Env = append(os.Environ(), "GITHUB_SERVER_URL=https://git.example.com", "GITHUB_REPOSITORY=ops/kafka", "GITHUB_RUN_ID=42")
+	if err := job.Start(); err != nil {
+		s.Fatal(err)
+	}
+	s.Cleanup(func() { job.Process.Kill() })
+	s.awaitMoves()
+	return func() string {
+		job.Wait()
+		if code := job.ProcessState.ExitCode(); code != exitPartWay {
+			s.Errorf("the job exits with %d, want %d:\n%s", code, exitPartWay, out)
+		}
+		return out.String()
+	}
+}
+
+func TestAnotherMachinePausesAJob(t *testing.T) {
+	ci := newQuickstart(t)
+	ci.declare("journal.hcl", kafkaJournalBlock)
+	stopped := ci.startJob()
+	laptop := ci.another()
+	laptop.checkContains(laptop.ballast(exitError, "apply", "-auto-approve"), "https://git.example.com/ops/kafka/actions/runs/42", "ballast pause")
+	laptop.checkContains(laptop.ballast(exitDone, "pause", "-reason", "backlog"), "slowed, but not stopped", "ballast cancel", "ballast unpause")
+	ci.checkContains(stopped(), "interrupted: pause by ")
+
+	ci.checkContains(ci.ballast(exitDone, "status"), "paused by ", `"backlog"`)
+	ci.checkContains(ci.ballast(exitChanges, "drift"), "paused by ", `"backlog"`)
+	ci.checkContains(ci.ballast(exitPartWay, "apply", "-auto-approve", "-throttle", fastThrottle), "paused by ", `"backlog"`)
+
+	laptop.checkContains(laptop.ballast(exitDone, "unpause"), "ballast apply -resume")
+	ci.ballast(exitDone, "apply", "-resume", "-throttle", fastThrottle)
+	ci.checkNothingLeft()
+	ci.checkSubmittedOnce()
+}
+
+func TestASecondTerminalCancelsARunningApply(t *testing.T) {
+	s := newQuickstart(t)
+	stopped := s.startJob()
+	s.checkContains(s.ballast(exitError, "cancel"), "This run will be stopped: apply by ", "-auto-approve")
+	s.ballast(exitDone, "cancel", "-auto-approve")
+	s.checkContains(stopped(), "interrupted: cancel by ")
+	if s.moving() > 0 || s.throttles() > 0 {
+		t.Errorf("%d moves and %d throttles are left, want none", s.moving(), s.throttles())
+	}
+}
