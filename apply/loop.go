@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"ballast/apply/event"
+	"ballast/apply/internal/disks"
 	"ballast/apply/internal/health"
 	"ballast/apply/internal/moves"
 	"ballast/apply/internal/session"
@@ -31,6 +32,7 @@ type loop struct {
 	job      *step.Job
 	health   *health.Health
 	settings *settings.Settings
+	disks    *disks.Disks
 
 	queues []*queue
 	// tasks has the tasks of all queues, including the finished ones.
@@ -59,6 +61,7 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 		job:            r.job,
 		health:         r.health,
 		settings:       r.settings,
+		disks:          r.disks,
 		lastChange:     r.session.View.At,
 		lastInProgress: r.session.View.At,
 	}

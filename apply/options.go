@@ -83,6 +83,8 @@ type Result struct {
 
 	// WriteDelay describes how the copies affected producers. It is nil if nothing was measured.
 	WriteDelay *throttle.Report `json:"write_delay,omitempty"`
+	// FullDisks has a warning for each log dir that got copies, and is now nearly full or fills within an hour.
+	FullDisks []string `json:"full_disks,omitempty"`
 
 	// Applied counts the tasks that were carried out, by their kind of step.
 	Applied map[plans.Kind]int `json:"applied,omitempty"`

@@ -52,6 +52,7 @@ func finishRun(l *loop, stop error) Result {
 	}
 	if res.reason(stop) == "" {
 		stop = endPlan(l)
+		res.FullDisks = fullDisks(l)
 	}
 	res.Elapsed = (l.session.Elapsed() + l.session.Recorded.Spent).Seconds()
 	res.Earlier = l.session.Recorded.Spent.Seconds()

@@ -221,6 +221,9 @@ type Broker struct {
 	Source  diag.Source `json:"-"`
 }
 
+// DiskOf returns the declared size of a broker's disks in bytes, or 0 if none is declared.
+func (d *Desired) DiskOf(id state.BrokerID) int64 { return d.DeclaredBroker(id).Disk }
+
 // DeclaredBroker returns the block of a broker, or the defaults if it has none.
 func (d *Desired) DeclaredBroker(id state.BrokerID) Broker {
 	for _, b := range d.Brokers {

@@ -1,66 +1,62 @@
 package planner
 
 import (
-	"ballast/config"
+	"slices"
+
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// addUsage adds disk use and traffic to the broker table, which must already have its bytes before, at the peak
-// and after. New partitions add nothing, since they have no records and no clients yet.
-func addUsage(d *config.Desired, topo *topology, before, after *state.Snapshot, table []plans.Broker) {
-	loadsBefore := before.Loads()
-	networkBefore := before.NetworkUsage(before)
-	networkAfter := before.NetworkUsage(after)
-	unpredictable := movesUnknownSizes(before, after)
-	lostBefore := onFailedDisks(topo, before)
-	lostAfter := onFailedDisks(topo, after)
-	for i := range table {
-		row := &table[i]
-		now := loadsBefore[row.ID]
-		percentAt := func(bytes int64) *float64 {
-			return topo.brokers[i].DiskPercent(now, bytes-now.Bytes, d.DeclaredBroker(row.ID).Disk)
-		}
+// addUsage adds disk use and traffic to the broker table, and returns the forecast of the disks with the plan. The
+// plan must already have its estimate, and the table its bytes. For a broker that gets copies, the disk use
+// includes what producers write while the plan is applied.
+func addUsage(c *clusterModel, after *state.Snapshot, p *plans.Plan) *state.DiskForecast {
+	live := c.snapshot
+	networkBefore, networkAfter := live.NetworkUsage(live), live.NetworkUsage(after)
+	without := state.NewDiskForecast(live, newReplay(live, c.topology).snapshot(), c.declared.DiskOf)
+	with := state.NewDiskForecast(live, after, c.declared.DiskOf)
+	for i := range p.Brokers {
+		row := &p.Brokers[i]
 		row.Before.Usage = networkBefore[row.ID]
 		row.After.Usage = networkAfter[row.ID]
-		row.Before.DiskPercent = percentAt(row.Before.Bytes)
-		if !unpredictable[row.ID] {
-			row.Peak.DiskPercent = percentAt(row.Peak.Bytes)
-			row.After.DiskPercent = percentAt(row.After.Bytes + lostBefore[row.ID] - lostAfter[row.ID])
+		disk := with.Broker(row.ID)
+		if disk == nil {
+			continue
+		}
+		before := without.Broker(row.ID).Planned
+		row.Before.DiskPercent = disk.Percent(before)
+		if !disk.MovesUnknownSizes {
+			var written int64
+			if row.BytesIn > 0 {
+				written = disk.WrittenIn(p.Estimate.Duration())
+			}
+			row.Peak.DiskPercent = disk.Percent(max(before+row.Peak.Bytes-row.Before.Bytes, disk.Planned) + written)
+			row.After.DiskPercent = disk.Percent(disk.Planned + written)
 		}
 	}
+	return with
 }
 
-// movesUnknownSizes returns the brokers that get or lose a replica of unknown size.
-func movesUnknownSizes(before, after *state.Snapshot) map[state.BrokerID]bool {
-	brokers := map[state.BrokerID]bool{}
-	for _, t := range before.Topics {
-		remaining := after.Topic(t.Name)
-		for i := range t.Partitions {
-			p := &t.Partitions[i]
-			if p.Size.Known {
-				continue
-			}
-			var target []state.BrokerID
-			if remaining != nil {
-				target = remaining.Partitions[i].Target()
-			}
-			for _, id := range append(state.Without(target, p.Replicas), state.Without(p.Replicas, target)...) {
-				brokers[id] = true
+// withLogDirs returns the cluster after a plan with each replica in the log dir that the plan chooses for it.
+func withLogDirs(after *state.Snapshot, topo *topology, p *plans.Plan) *state.Snapshot {
+	r := newReplay(after, topo)
+	place := func(tp state.TopicPartition, dir state.ReplicaDir) {
+		if after.Partition(tp) == nil {
+			return
+		}
+		dirs := &r.mutableTopic(tp.Topic).Partitions[tp.Partition].LogDirs
+		*dirs = append(slices.DeleteFunc(slices.Clone(*dirs), func(d state.ReplicaDir) bool { return d.Broker == dir.Broker }), dir)
+		dirs.Sort()
+	}
+	for _, change := range p.Changes {
+		for _, a := range change.Assignments {
+			for _, dir := range a.LogDirs {
+				place(state.TopicPartition{Topic: change.Topic, Partition: a.Partition}, dir)
 			}
 		}
 	}
-	return brokers
-}
-
-// onFailedDisks returns the bytes of each live broker's offline replicas. Removing these replicas frees no space
-// on the disks that still work.
-func onFailedDisks(topo *topology, s *state.Snapshot) map[state.BrokerID]int64 {
-	bytes := map[state.BrokerID]int64{}
-	for _, p := range s.Partitions {
-		for _, id := range topo.alive(p.Offline) {
-			bytes[id] += p.Size.Bytes
-		}
+	for _, m := range p.LogDirMoves {
+		place(m.TopicPartition, state.ReplicaDir{Broker: m.Broker, Path: m.To})
 	}
-	return bytes
+	return r.snapshot()
 }

@@ -64,7 +64,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	go func() { simulated <- simulateMoves(c, topics) }()
 	p.InFlight = movesInFlight(c, topics, o.Ours)
 	p.Steps = plans.Order(p)
-	after := withValues(verify(c, topics, p.Steps, r), p.Values)
+	after := withLogDirs(withValues(verify(c, topics, p.Steps, r), p.Values), c.topology, p)
 
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
@@ -74,8 +74,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	sim := <-simulated
 	addTransfers(p.Brokers, sim)
 	p.Estimate = estimateDuration(p, sim)
-	addUsage(d, c.topology, s, after, p.Brokers)
 	estimateLogDirMoves(c, p)
+	disks := addUsage(c, after, p)
 	summarizeLogDirs(c, layouts, p)
 	p.Assumptions = assumptionsOf(c, topics)
 	p.Scope.Unfinished = unfinishedKeys(c, topics, p)
@@ -87,7 +87,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	for i := range c.brokers {
 		checkLogDirBlocks(&c.brokers[i], r)
 	}
-	r.addFindings(c.declared, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, p)))
+	r.addFindings(c.declared, findings.DiagnosePlacement(d, s, p, placementFacts(c, topics, layouts, sim, disks, p)))
 	checkCompletePlan(c, topics, p, after, o, r)
 	addErrorsOf(r, topics)
 	return finish(p, d, o, r)

@@ -14,11 +14,12 @@ import (
 // This file collects what placement could not achieve. Package findings decides what to say about it.
 
 // placementFacts returns what package findings needs to know beyond the plan document.
-func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, sim *simulation, p *plans.Plan) findings.Placement {
+func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, sim *simulation, disks *state.DiskForecast, p *plans.Plan) findings.Placement {
 	eligible := c.eligible(nil)
 	facts := findings.Placement{
 		Brokers:       make([]findings.PlacedBroker, len(c.brokers)),
 		BrokersByRack: c.byRack(eligible),
+		Disks:         *disks,
 		SlowCopies:    sim.slowCopies(c.config.Apply.BytesPerSecond),
 	}
 	for i := range c.brokers {

@@ -2,6 +2,7 @@ package planner_test
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 
@@ -247,5 +248,20 @@ func TestACopyThatLeavesLittleSpaceOrWaitsForItIsARisk(t *testing.T) {
 		if strings.Contains(risks, "disk_headroom") != (test.want != "") || !strings.Contains(risks, test.want) {
 			t.Errorf("%s: %s", name, risks)
 		}
+	}
+}
+
+func TestWritesDuringACopyCountAsUsedSpace(t *testing.T) {
+	w := declaredTopic("t", 1, 1)
+	w.Replicas.Brokers = on(2)
+	s := withFreeSpace(cluster(2, 0, storedOn("t", 1, 300)), 700, 410)
+	s.Topics[0].Partitions[0].WriteRate = state.KnownRate(gigabyte / 100)
+	p := planOf(desired(w), s)
+	want := 89 + float64(p.Estimate.Seconds)/1000
+	if got := *p.Brokers[1].After.DiskPercent; math.Abs(got-want) > 0.1 || got < 90 {
+		t.Errorf("disk use after %d s = %g %%, want %g", p.Estimate.Seconds, got, want)
+	}
+	if risks := fmt.Sprint(change(t, p, "t").Risks); !strings.Contains(risks, "of which producers write") {
+		t.Errorf("risks = %s, want low disk space because of the writes", risks)
 	}
 }

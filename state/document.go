@@ -73,6 +73,7 @@ type partitionDocument struct {
 	Skipped  int64      `json:"skipped_bytes,omitempty"`
 
 	WriteRate   *int64     `json:"write_bytes_per_second,omitempty"`
+	CurrentRate *int64     `json:"current_write_bytes_per_second,omitempty"`
 	ReadRate    *int64     `json:"read_bytes_per_second,omitempty"`
 	Approximate bool       `json:"traffic_approximate,omitempty"`
 	Seconds     uint32     `json:"traffic_seconds,omitempty"`
@@ -144,6 +145,7 @@ func (p *Partition) document() partitionDocument {
 		Bytes:       encodeSize(p.Size),
 		Skipped:     p.Skipped,
 		WriteRate:   encodeRate(p.WriteRate),
+		CurrentRate: encodeRate(p.CurrentWriteRate),
 		ReadRate:    encodeRate(p.ReadRate),
 		Offsets:     p.Offsets,
 		Approximate: p.WriteRate.Approximate || p.ReadRate.Approximate,
@@ -238,6 +240,7 @@ func (p *partitionDocument) partition() Partition {
 		Future:    p.Future,
 	}
 	out.TrafficPeriod = time.Duration(p.Seconds) * time.Second
+	out.CurrentWriteRate = decodeRate(p.CurrentRate)
 	out.markApproximate(p.Approximate)
 	return out
 }

@@ -51,6 +51,20 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 	return v.Value, true
 }
 
+// Assumed returns the effective value of a topic's config, or "" if its configs are unreadable. For
+// a key that the snapshot does not show, it assumes Kafka's default. That suits a forecast or a
+// warning, but no decision about records.
+func (in *Inheritance) Assumed(t *Topic, key string) string {
+	if v, shown := t.Config[key]; shown || t.Config == nil {
+		return v.Value
+	}
+	if v, known := in.Inherited(key); known {
+		return v.Value
+	}
+	info, _ := TopicConfigNamed(key)
+	return info.Default
+}
+
 // cached returns the cached value of a key. It computes and stores the value if it is missing.
 func cached[T any](cache *sync.Map, key string, compute func(key string) T) T {
 	value, found := cache.Load(key)

@@ -2,9 +2,6 @@ package state
 
 import (
 	"cmp"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 )
 
@@ -61,9 +58,12 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 }
 
 // DaySampleQueries returns the queries for the partitions whose rates need a sample, because the
-// timestamps and sizes of their logs are not enough.
+// timestamps and sizes of their logs are not enough, or because their disk has little space left.
 func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
-	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool { return s.dayLog(t, p, day).needsSample() })
+	tight := s.BrokersLowOnSpace()
+	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool {
+		return p.isOnAny(tight) || s.dayLog(t, p, day).needsSample()
+	})
 }
 
 // MeasureLastDay sets the rates of all partitions to their mean over the last day. The first two
@@ -73,6 +73,7 @@ func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 // written.
 func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 	s.TrafficPeriod = Day
+	tight := s.BrokersLowOnSpace()
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for j := range t.Partitions {
@@ -87,6 +88,9 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 				w = log.writes()
 			}
 			p.setRates(w)
+			if current := log.sampledWrites(); p.isOnAny(tight) {
+				p.CurrentWriteRate = rateOf(current.records, current.recordSize, current.period)
+			}
 		}
 	}
 }
@@ -162,30 +166,12 @@ func (l dayLog) needsSample() bool {
 // removes offsets, but keeps their bytes until the whole segment can be deleted. A log counts as
 // purged if it starts later than its retention explains.
 func (l dayLog) hasRemovedRecords() bool {
-	isPurged := l.Earliest > 0 && l.age.Seconds() < l.topic.retentionSeconds()/2 && !l.isAtByteLimit()
+	isPurged := l.Earliest > 0 && l.age.Seconds() < l.topic.shownRetention().Local.Seconds/2 && !l.isAtByteLimit()
 	return l.topic.Compacted() || isPurged
 }
 
 // isAtByteLimit reports whether the log is so large that retention by size may have shortened it.
-func (l dayLog) isAtByteLimit() bool {
-	return float64(l.Size.Bytes) >= 0.9*l.topic.localLimit(RetentionBytes, LocalRetentionBytes)
-}
-
-// retentionSeconds returns how long records stay on the brokers' disks, which can be infinite.
-func (t *Topic) retentionSeconds() float64 { return t.localLimit(RetentionMs, LocalRetentionMs) / 1000 }
-
-// localLimit returns a limit on the log on a broker's disk. It reads the second of the two configs
-// if the topic is tiered and sets a local limit (KIP-405), and otherwise the first. A missing or
-// unknown limit is infinite.
-func (t *Topic) localLimit(key, localKey string) float64 {
-	if local := t.Config[localKey].Value; t.Tiered() && local != strconv.Itoa(sameAsTotal) {
-		key = localKey
-	}
-	if n, err := strconv.ParseInt(strings.TrimSpace(t.Config[key].Value), 10, 64); err == nil && n >= 0 {
-		return float64(n)
-	}
-	return math.Inf(1)
-}
+func (l dayLog) isAtByteLimit() bool { return l.topic.shownRetention().Local.IsReachedBy(l.Size) }
 
 // writes is what producers wrote to a partition in a period. The zero value is unknown.
 type writes struct {
@@ -247,7 +233,7 @@ func (l dayLog) partialWrites() writes {
 // idleWrites returns the writes of a log that has no record of the last day. The result is usually
 // zero records, with the period for which the log is known to have been idle.
 func (l dayLog) idleWrites() writes {
-	switch retention := l.topic.retentionSeconds(); {
+	switch retention := l.topic.shownRetention().Local.Seconds; {
 	case l.Earliest < l.Latest:
 		return writes{period: Day}
 	case l.Size.Bytes > 0: // Its last records were just purged, so it may not be idle.
@@ -263,8 +249,8 @@ func (l dayLog) idleWrites() writes {
 // segments. Retention deletes whole segments, so with ten of them the error is at most a tenth.
 func (l dayLog) localWrites() (writes, bool) {
 	const minSegments = 10
-	retention := l.topic.retentionSeconds()
-	segment := l.topic.localLimit("segment.bytes", "segment.bytes")
+	retention := l.topic.shownRetention().Local.Seconds
+	segment := l.topic.shownRetention().Segment.Bytes
 	isAtLimit := l.topic.Tiered() && l.Earliest > 0 && retention >= 1 && retention <= maxTrafficPeriod.Seconds() && !l.isAtByteLimit()
 	if !isAtLimit || float64(l.Size.Bytes) < minSegments*segment {
 		return writes{}, false

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"math"
 	"slices"
 )
 
@@ -58,51 +57,6 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	default:
 		l.UnknownSizes++
 	}
-}
-
-// DiskPercent returns how full the broker's working disks are together once the given number of
-// bytes is added to them, to a tenth of a percent. Before Kafka 3.3, brokers do not report their
-// disks. The load is then compared with the declared capacity, which is in bytes and comes from the
-// configuration. The result is nil if the capacity is unknown.
-func (b *Broker) DiskPercent(load Load, added, declared int64) *float64 {
-	used, capacity := b.DiskUse(load, declared)
-	return PercentOf(used+added, capacity)
-}
-
-// DiskUse returns the used bytes and the capacity from which DiskPercent is computed. The capacity
-// is 0 if it is unknown.
-func (b *Broker) DiskUse(load Load, declared int64) (used, capacity int64) {
-	used, capacity = b.reportedDiskUse()
-	if capacity == 0 && load.UnknownSizes == 0 {
-		return load.Bytes, declared
-	}
-	return used, capacity
-}
-
-// PercentOf returns the used bytes as a percentage of the capacity, rounded to a tenth. It returns
-// nil if the capacity is 0.
-func PercentOf(used, capacity int64) *float64 {
-	if capacity <= 0 {
-		return nil
-	}
-	share := float64(max(0, used)) / float64(capacity)
-	return new(math.Round(share*1000) / 10)
-}
-
-// reportedDiskUse sums the used bytes and the capacity of the broker's working log dirs. It returns
-// zeros if the size of one of them is unknown.
-func (b *Broker) reportedDiskUse() (used, capacity int64) {
-	for _, dir := range b.LogDirs {
-		if dir.Offline {
-			continue
-		}
-		if !dir.Total.Known || !dir.Usable.Known {
-			return 0, 0
-		}
-		used += dir.Total.Bytes - dir.Usable.Bytes
-		capacity += dir.Total.Bytes
-	}
-	return used, capacity
 }
 
 // NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in the

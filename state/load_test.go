@@ -24,21 +24,6 @@ func TestTheLeaderSendsReadsAndOneCopyPerFollower(t *testing.T) {
 	}
 }
 
-func TestDiskPercent(t *testing.T) {
-	reports := state.Broker{LogDirs: []state.LogDir{{Total: state.KnownSize(1000), Usable: state.KnownSize(600)}, {Offline: true}}}
-	old := state.Broker{LogDirs: []state.LogDir{{}}}
-	got := []*float64{
-		// The reported use includes other files, and the declared capacity is ignored.
-		reports.DiskPercent(state.Load{Bytes: 300}, 100, 5000),
-		old.DiskPercent(state.Load{Bytes: 300}, 100, 5000),
-		old.DiskPercent(state.Load{Bytes: 300}, 100, 0),
-		old.DiskPercent(state.Load{UnknownSizes: 1}, 0, 5000),
-	}
-	if diff := cmp.Diff([]*float64{new(50.0), new(8.0), nil, nil}, got); diff != "" {
-		t.Error(diff)
-	}
-}
-
 func TestNetworkUsageSaysHowLongItWasMeasured(t *testing.T) {
 	s := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}, TrafficPeriod: time.Minute}
 	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{1}, Leader: 1, WriteRate: state.KnownRate(10)}}}}

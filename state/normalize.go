@@ -143,7 +143,7 @@ func (p *Partition) normalize() error {
 
 // checkFigures rejects rates, offsets and sizes of copies that no partition can have.
 func (p *Partition) checkFigures() error {
-	for _, rate := range []Rate{p.WriteRate, p.ReadRate} {
+	for _, rate := range []Rate{p.WriteRate, p.ReadRate, p.CurrentWriteRate} {
 		if rate.BytesPerSecond < 0 || rate.BytesPerSecond > maxRate {
 			return fmt.Errorf("%d bytes per second is not a possible rate", rate.BytesPerSecond)
 		}

@@ -194,6 +194,9 @@ type Partition struct {
 
 	// TrafficPeriod is the time that the two rates cover, or 0 if that is unknown.
 	TrafficPeriod time.Duration
+	// CurrentWriteRate is what producers wrote in the last seconds. It is measured only for the
+	// partitions of Snapshot.BrokersLowOnSpace.
+	CurrentWriteRate Rate
 }
 
 // Size is a number of bytes that may be unknown. The zero value is unknown.

@@ -3,6 +3,7 @@ package state
 import (
 	"cmp"
 	"math"
+	"slices"
 	"strings"
 	"time"
 )
@@ -167,6 +168,7 @@ func recordSize(before, after LogReading) float64 {
 func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	period := s.TakenAt.Sub(earlier.TakenAt)
 	s.TrafficPeriod = wholeSeconds(period)
+	tight := s.BrokersLowOnSpace()
 	for tp, p := range s.Partitions {
 		p.WriteRate, p.ReadRate, p.TrafficPeriod = Rate{}, Rate{}, 0
 		topic, was := s.Topic(tp.Topic), earlier.Partition(tp)
@@ -189,6 +191,9 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 			size = growth.recordSize(after)
 		}
 		p.WriteRate = rateOf(after.Latest-before.Latest, size, period)
+		if p.isOnAny(tight) {
+			p.CurrentWriteRate = p.WriteRate
+		}
 		if was.Offsets.Committed != nil && p.Offsets.Committed != nil {
 			p.ReadRate = rateOf(recordsRead(was.Offsets, p.Offsets, period), size, period)
 		}
@@ -197,12 +202,42 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	}
 }
 
+// MeasureGrowth sets approximate write rates from how much the partitions have grown since an earlier snapshot,
+// which was read the given time before. It needs no offsets, but misses the writes that retention has made up for.
+func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
+	for tp, p := range s.Partitions {
+		if was := earlier.Partition(tp); was != nil && was.Size.Known && p.Size.Known {
+			p.WriteRate, p.TrafficPeriod = rateOf(p.Size.Bytes-was.Size.Bytes, 1, period), wholeSeconds(period)
+			p.markApproximate(true)
+		}
+	}
+}
+
+// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its DiskReserve free. A surge can
+// fill such a disk before the mean of a day shows it, so their partitions get a CurrentWriteRate.
+func (s *Snapshot) BrokersLowOnSpace() (ids []BrokerID) {
+	isLow := func(d LogDir) bool {
+		return !d.Offline && d.Usable.Known && d.Usable.Bytes < 2*DiskReserve(d.Total.Bytes)
+	}
+	for i := range s.Brokers {
+		if slices.ContainsFunc(s.Brokers[i].LogDirs, isLow) {
+			ids = append(ids, s.Brokers[i].ID)
+		}
+	}
+	return ids
+}
+
+func (p *Partition) isOnAny(brokers []BrokerID) bool {
+	return CountWithout(p.Replicas, brokers) < len(p.Replicas)
+}
+
 // CopyTraffic copies the offsets and the rates from another snapshot of the same cluster.
 func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	s.TrafficPeriod = from.TrafficPeriod
 	for tp, p := range s.Partitions {
 		if was := from.Partition(tp); was != nil {
 			p.Offsets, p.WriteRate, p.ReadRate, p.TrafficPeriod = was.Offsets, was.WriteRate, was.ReadRate, was.TrafficPeriod
+			p.CurrentWriteRate = was.CurrentWriteRate
 		}
 	}
 }

@@ -33,6 +33,8 @@ const (
 	// dayRatesLifetime is how long the mean rates of the last day are cached, for commands that read a
 	// cluster repeatedly.
 	dayRatesLifetime = 5 * time.Minute
+	// currentRatesLifetime replaces dayRatesLifetime while a disk is low on space.
+	currentRatesLifetime = 30 * time.Second
 )
 
 // trafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
@@ -88,7 +90,11 @@ func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 // addLastDay adds the offsets and the mean rates of the last day to a snapshot. It returns an error only if
 // ctx ends.
 func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot) error {
-	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < dayRatesLifetime {
+	lifetime := dayRatesLifetime
+	if len(snap.BrokersLowOnSpace()) > 0 {
+		lifetime = currentRatesLifetime
+	}
+	if t.earlier != nil && snap.TakenAt.Sub(t.earlier.TakenAt) < lifetime {
 		snap.CopyTraffic(t.earlier)
 		return nil
 	}

@@ -11,3 +11,17 @@ func Round(d time.Duration) time.Duration {
 	}
 	return d.Round(time.Second)
 }
+
+// Roughly rounds a duration to its largest unit, such as "13 minutes" or "5 days".
+func Roughly(d time.Duration) string {
+	const day = 24 * time.Hour
+	switch {
+	case d >= 2*day:
+		return Count(int(d.Round(day)/day), "day")
+	case d >= 2*time.Hour:
+		return Count(int(d.Round(time.Hour).Hours()), "hour")
+	case d >= 2*time.Minute:
+		return Count(int(d.Round(time.Minute).Minutes()), "minute")
+	}
+	return Count(int(d.Seconds()), "second")
+}

@@ -38,18 +38,8 @@ func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
 	return c
 }
 
-// value returns the effective value of a topic's config, or "" if its configs are unreadable.
-// For a key that no topic shows, it assumes Kafka's default.
-func (c *cluster) value(t *state.Topic, key string) string {
-	if v, shown := t.Config[key]; shown || t.Config == nil {
-		return v.Value
-	}
-	if v, known := c.inheritance.Inherited(key); known {
-		return v.Value
-	}
-	info, _ := state.TopicConfigNamed(key)
-	return info.Default
-}
+// value returns the effective value of a topic's config; see state.Inheritance.Assumed.
+func (c *cluster) value(t *state.Topic, key string) string { return c.inheritance.Assumed(t, key) }
 
 // minISR returns min.insync.replicas, or 0 if the topic's configs are unreadable.
 func (c *cluster) minISR(t *state.Topic) int {

@@ -2,174 +2,154 @@ package findings
 
 import (
 	"fmt"
-	"math"
 	"slices"
-	"sort"
+	"time"
 
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
-// This file names the disks that are nearly full, or that will fill up. growth.go forecasts the partitions on
-// them.
+// This file names the disks that are nearly full, or that will fill up by state.DiskForecast.
 
-// disk stands for all working log dirs of a broker together. Sizes are in bytes.
-type disk struct {
-	broker         state.BrokerID
-	capacity, free float64
-	replicas       []growth
-	// growth is how much all replicas together grow within forecastSeconds.
-	growth float64
-}
-
-// missingBytes returns how much more space the forecast needs than is free. It is negative if there is space to
-// spare.
-func (d *disk) missingBytes() float64 { return d.growth - max(0, d.free) }
-
-// secondsLeft returns the time until the disk is full, to the minute. Call it only if missingBytes is
-// positive.
-func (d *disk) secondsLeft() int {
-	const step = 60
-	return step * sort.Search(forecastSeconds/step, func(i int) bool {
-		grown := 0.0
-		for _, g := range d.replicas {
-			grown += g.after(float64(i * step))
-		}
-		return grown >= d.free
-	})
-}
-
-// disks returns the disks of known size, with the space that is free in the diagnosed state.
-func (c *cluster) disks() map[state.BrokerID]*disk {
-	all := map[state.BrokerID]*disk{}
-	measured := c.live.Loads()
-	now := c.snapshot.Loads()
-	for i := range c.live.Brokers {
-		b := &c.live.Brokers[i]
-		used, capacity := b.DiskUse(measured[b.ID], c.config.DeclaredBroker(b.ID).Disk)
-		if b.Alive && capacity > 0 {
-			used += now[b.ID].Bytes - measured[b.ID].Bytes
-			all[b.ID] = &disk{broker: b.ID, capacity: float64(capacity), free: float64(capacity - used)}
-		}
-	}
-	return all
-}
-
-// fillingDisks names the brokers whose disks fill up before their topics reach their limits.
+// fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
+// for all of them, whose detail is about the disk that is full first.
 func fillingDisks(c *cluster) []Finding {
-	topics := forecast(c)
-	if len(topics) == 0 {
-		return nil
-	}
-	disks := c.disks()
-	for _, t := range topics {
-		for i, g := range t.partitions {
-			for _, id := range t.topic.Partitions[i].Target() {
-				if d := disks[id]; d != nil && g.bytes != 0 {
-					d.replicas = append(d.replicas, g)
-					d.growth += g.bytes
-				}
-			}
+	forecast := state.NewDiskForecast(c.live, c.snapshot, c.config.DiskOf)
+	var filling []*state.Disk
+	brokers, lacking := 0, 0.0
+	for _, id := range c.live.LiveBrokers() {
+		if disks, bytes := lackingSpace(forecast.Broker(id)); bytes > 0 {
+			filling = append(filling, disks...)
+			brokers++
+			lacking += bytes
 		}
 	}
-	var filling []*disk
-	for _, b := range c.snapshot.Brokers {
-		if d := disks[b.ID]; d != nil && d.missingBytes() > 0 {
-			filling = append(filling, d)
-		}
-	}
-	if len(filling) == 0 {
+	if brokers == 0 {
 		return nil
 	}
-	return []Finding{describeFilling(c, filling, topics)}
+	first, left := firstFull(filling)
+	f := describeFilling(c, first, left)
+	who := fmt.Sprintf("broker %d", first.Broker)
+	if brokers > 1 {
+		who = phrase.Count(brokers, "broker")
+	}
+	bytes := int64(min(lacking, 1<<62))
+	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing"}
+	when := ""
+	if left > 0 && !slices.ContainsFunc(first.Growing(left), func(t state.TopicGrowth) bool { return t.SpeedUnknown }) {
+		when = " in " + phrase.Roughly(left)
+	}
+	f.figure.timeLeft = left
+	f.Summary = fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, f.figure.words)
+	return []Finding{f}
 }
 
-// describeFilling returns one finding for all disks that fill up. Its detail is about the disk that is full first.
-func describeFilling(c *cluster, filling []*disk, topics []topicGrowth) Finding {
-	var first *disk
-	var lacking float64
-	soonest := math.MaxInt
+// lackingSpace returns the disks of a broker that fill up, and the bytes that they lack. One log dir can fill while
+// the others have space. The broker's disk can be nil.
+func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
+	if broker == nil {
+		return nil, 0
+	}
+	for _, dir := range broker.LogDirs {
+		if lacking := dir.Lacking(); lacking > 0 {
+			filling = append(filling, dir)
+			bytes += float64(lacking)
+		}
+	}
+	// The sum also has the replicas whose log dir Kafka will choose.
+	if lacking := broker.Lacking(); lacking > 0 {
+		return append(filling, broker), max(bytes, float64(lacking))
+	}
+	return filling, bytes
+}
+
+// firstFull returns the disk that is full first, and the time until then.
+func firstFull(filling []*state.Disk) (first *state.Disk, left time.Duration) {
 	for _, d := range filling {
-		lacking += d.missingBytes()
-		if seconds := d.secondsLeft(); seconds < soonest {
-			first, soonest = d, seconds
+		if first == nil || (left > 0 && d.UsedAt(left-time.Second) >= d.Capacity) {
+			first = d
+			left, _ = d.FullIn()
 		}
 	}
-	when := " in " + timeWords(soonest)
-	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.bytes > 0 && g.rate == 0 }) {
-		when = ""
+	return first, left
+}
+
+// describeFilling returns a finding without a summary, which says why a disk fills up in the time that is left.
+func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
+	name := fmt.Sprintf("Broker %d", d.Broker)
+	if d.Path != "" {
+		name = fmt.Sprintf("Log dir %q of broker %d", d.Path, d.Broker)
 	}
-	who := fmt.Sprintf("broker %d", first.broker)
-	if len(filling) > 1 {
-		who = phrase.Count(len(filling), "broker")
+	// The cause is the topic that grows most. A topic that the plan changes comes before all others.
+	topics := d.Growing(state.ForecastPeriod)
+	cause := topics[max(0, slices.IndexFunc(topics, func(t state.TopicGrowth) bool { return t.Changed }))]
+	why := fmt.Sprintf("%s has %s, and needs %s within a year. Topic %q adds %s of that.",
+		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
+	untilFull := d.Growing(max(left, time.Second))
+	if left < state.Day && !cause.Changed && len(untilFull) > 0 {
+		cause = untilFull[0]
+		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
+			sentenceIf(d.Planned != d.Used, " after its moves"), FastestGrowing(d, left))
 	}
-	basis := "This assumes the measured rates."
-	if period := c.live.TrafficPeriod; period >= state.Day {
-		basis = "This assumes the mean rates of the last day, as far as the logs show it."
-	} else if period > 0 {
-		basis = fmt.Sprintf("This assumes the rates of only %s.", period)
+	isNew := c.live.Topic(cause.Topic) == nil
+	f := Finding{Code: "disk_will_fill"}
+	f.Detail = joinSentences(why, basisOf(untilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
+		sentenceIf(isNew, "retention.bytes limits each partition, not the topic."))
+	if cause.Changed {
+		f.Address = plans.TopicAddress(cause.Topic)
+		f.Source = c.source(cause.Topic, "config."+state.RetentionMs)
 	}
-	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.isGuess }) {
-		basis = "This is a guess from sizes and their limits, without rates."
-	}
-	if slices.ContainsFunc(first.replicas, func(g growth) bool { return g.isUncertain }) {
-		basis = "This is uncertain: the measured rate can be a burst, or an application can purge the log."
-	}
-	cause, bytes := mainCause(topics, first.broker)
-	f := Finding{
-		Code:    "disk_will_fill",
-		Summary: fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, sizeWords(lacking)),
-		Detail: fmt.Sprintf("Broker %d has %s, and needs %s within a year. Topic %q adds %s of that. %s "+
-			"Lower the retention, or add disk space.",
-			first.broker, sizeWords(first.capacity), sizeWords(first.capacity+first.missingBytes()), cause.topic.Name, sizeWords(bytes), basis),
-		figure: figure{value: wholeBytes(lacking), words: sizeWords(lacking), none: "nothing"},
-	}
-	if cause.isChanged {
-		f.Address = plans.TopicAddress(cause.topic.Name)
-		f.Source = c.source(cause.topic.Name, "config."+state.RetentionMs)
-		if c.live.Topic(cause.topic.Name) == nil {
-			f.Source = c.source(cause.topic.Name, "config."+state.RetentionBytes)
-			f.Detail += " retention.bytes limits each partition, not the topic."
-		}
+	if isNew {
+		f.Source = c.source(cause.Topic, "config."+state.RetentionBytes)
 	}
 	return f
 }
 
-// mainCause returns the topic that grows most on a broker, and by how many bytes. If some growing topics are
-// changed by the plan, it chooses among those.
-func mainCause(topics []topicGrowth, broker state.BrokerID) (cause topicGrowth, most float64) {
-	cause.topic = topics[0].topic
-	for _, t := range topics {
-		bytes := 0.0
-		for i, g := range t.partitions {
-			if slices.Contains(t.topic.Partitions[i].Target(), broker) {
-				bytes += g.bytes
-			}
-		}
-		outranks := t.isChanged && !cause.isChanged
-		if bytes > 0 && (outranks || (t.isChanged == cause.isChanged && bytes > most)) {
-			cause, most = t, bytes
-		}
-	}
-	return cause, most
+// FastestGrowing returns a sentence that names the topics that add most to a disk in the given time.
+func FastestGrowing(d *state.Disk, period time.Duration) string {
+	return "Growing topics: " + phrase.Fold(d.Growing(max(period, time.Second)), 3, func(t state.TopicGrowth) string {
+		return fmt.Sprintf("%q (%s/s)", t.Topic, phrase.Bytes(t.BytesPerSecond))
+	}) + "."
 }
 
-// wholeBytes converts a forecast to an integer. It caps the value, since a forecast can be too large for an int64.
-func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
-
-func sizeWords(bytes float64) string { return phrase.Bytes(wholeBytes(bytes)) }
-
-// timeWords rounds a duration to its largest unit.
-func timeWords(seconds int) string {
-	const minute, hour, day = 60, 60 * 60, 24 * 60 * 60
-	switch {
-	case seconds >= 2*day:
-		return phrase.Count((seconds+day/2)/day, "day")
-	case seconds >= 2*hour:
-		return phrase.Count((seconds+hour/2)/hour, "hour")
+// basisOf says how far a forecast can be trusted. The topics are sorted by their growth, and those that add little
+// do not count. The period is that of the snapshot's rates.
+func basisOf(topics []state.TopicGrowth, period time.Duration) string {
+	basis := state.SteadyRates
+	for _, t := range topics {
+		if t.Bytes >= topics[0].Bytes/100 {
+			basis = max(basis, t.Basis)
+		}
 	}
-	return phrase.Count(seconds/minute, "minute")
+	switch {
+	case basis == state.CurrentRates:
+		return "This assumes that the rates of the last seconds continue."
+	case basis == state.UnsteadyRates:
+		return "This is uncertain: the measured rate can be a burst, or an application can purge the log."
+	case basis == state.SizesOnly:
+		return "This is a guess from sizes and their limits, without rates."
+	case period >= state.Day:
+		return "This assumes the mean rates of the last day, as far as the logs show it."
+	case period > 0:
+		return fmt.Sprintf("This assumes the rates of only %s.", period)
+	}
+	return "This assumes the measured rates."
+}
+
+// spaceAdvice says how a topic can need less space on the brokers.
+func spaceAdvice(c *cluster, topic string) string {
+	t := c.snapshot.Topic(topic)
+	switch r := c.inheritance.RetentionOf(t); {
+	case t.Compacted():
+		return "Slow down its producers, or add disk space."
+	case r.Segment.Bytes > r.Local.Bytes:
+		return fmt.Sprintf("Kafka deletes only whole segments, so each replica of %q can exceed its limit of %s by %s. "+
+			"Lower its segment.bytes, or add disk space.", topic, phrase.Bytes(int64(r.Local.Bytes)), phrase.Bytes(int64(r.Segment.Bytes)))
+	case t.Tiered():
+		return "Lower the local retention, which deletes no records, or add disk space."
+	}
+	return "Lower the retention, or add disk space."
 }
 
 // nearlyFullLogDirs names the log dirs that were nearly full when they were measured.

@@ -14,9 +14,9 @@ import (
 const willFill = "disk_will_fill"
 
 // growingTopic returns a topic whose partitions start at 100 GB and grow by 1 MB/s, up to a
-// retention.bytes of limit GB.
+// retention.bytes of limit GB. Its segments add nothing.
 func growingTopic(name string, limit int, lists ...ids) state.Topic {
-	return withWriteRate(topic(name, fmt.Sprint("retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
+	return withWriteRate(topic(name, fmt.Sprint("segment.ms 0 retention.ms -1 retention.bytes ", limit*gb), lists...), 1_000_000)
 }
 
 func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
@@ -47,7 +47,7 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 		"unknown retention":  {s: cluster(unreadable)},
 		"unknown disk":       {s: unreported(cluster(growingTopic("a", 600, ids{1})))},
 		"declared disk":      {unreported(cluster(growingTopic("a", 600, ids{1}))), 136 * gb, "broker 1 fill up in 10 hours, and lack 464 GB"},
-		"already too full":   {unreported(cluster(growingTopic("a", 600, ids{1}))), 50 * gb, "broker 1 fill up in 0 minutes, and lack 500 GB"},
+		"already too full":   {unreported(cluster(growingTopic("a", 600, ids{1}))), 50 * gb, "broker 1 fill up, and lack 500 GB"},
 		"after other topics": {s: cluster(topic("a", ""), topic("b", "", ids{1}), withWriteRate(topic("c", "cleanup.policy compact", ids{1}), gb), growingTopic("d", 600, ids{1})), want: "broker 1 fill up in 5 days, and lack 100 GB"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,7 +98,7 @@ func TestEachPartitionGrowsAtItsOwnRate(t *testing.T) {
 
 func TestATopicThatShrinksMakesRoomAtOnce(t *testing.T) {
 	before, after := cluster(growingTopic("a", 100, ids{1}), growingTopic("b", 100, ids{1})), cluster(growingTopic("a", 10, ids{1}), growingTopic("b", 700, ids{1}))
-	expect(t, textOfPlan(&config.Desired{}, before, after), "fill up in 6 days, and lack 110 GB")
+	expect(t, textOfPlan(&config.Desired{}, before, after), "fill up in 6 days, and lack 111 GB")
 }
 
 func TestAnIdleTopicDoesNotMakeAForecastAGuess(t *testing.T) {
@@ -115,7 +115,7 @@ func TestARiseThatDoesNotShowIsNotWorse(t *testing.T) {
 }
 
 func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
-	const tiered = "remote.storage.enable true retention.ms -1 retention.bytes 700000000000 "
+	const tiered = "segment.ms 0 remote.storage.enable true retention.ms -1 retention.bytes 700000000000 "
 	for configs, want := range map[string]string{
 		tiered: "lack 200 GB",
 		tiered + "local.retention.bytes 600000000000": "lack 100 GB",
@@ -126,7 +126,7 @@ func TestTieredTopicsKeepTheirLocalRetentionOnDisk(t *testing.T) {
 }
 
 func TestWithoutAShownRetentionATopicKeepsAWeek(t *testing.T) {
-	expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 105 GB")
+	expect(t, diagnosed(&config.Desired{}, cluster(withWriteRate(topic("a", "", ids{1}), 1_000_000)), willFill), "lack 106 GB")
 }
 
 func TestLogDirsThatWereNearlyFull(t *testing.T) {
@@ -148,13 +148,13 @@ func TestMorePartitionsOfAFullTopicCanFillADisk(t *testing.T) {
 	after := cluster(topic("a", full, ids{1}, ids{2}, ids{2}, ids{2}))
 	f := only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(topic("a", full, ids{1})), after))
 	equal(t, f.Address, "topic.a")
-	expect(t, f.Summary, "broker 2 fill up, and lack 200 GB")
+	expect(t, f.Summary, "broker 2 fill up, and lack 203 GB")
 }
 
 func TestGrowthAtAnUnknownSpeedCountsAtOnce(t *testing.T) {
 	before := cluster(growingTopic("a", 100, ids{1}), topic("b", "retention.bytes 100000000000", ids{2}))
 	after := cluster(growingTopic("a", 600, ids{1}), topic("b", "retention.bytes 600000000000", ids{2}))
-	expect(t, textOfPlan(&config.Desired{}, before, after), "2 brokers fill up, and lack 200 GB", "Broker 2 has")
+	expect(t, textOfPlan(&config.Desired{}, before, after), "2 brokers fill up, and lack 201 GB", "Broker 2 has")
 }
 
 func TestNoLimitIsNotAVeryHighLimit(t *testing.T) {
@@ -241,15 +241,26 @@ func TestANewTopicFillsItsLimitOfBytes(t *testing.T) {
 	f := only(t, willFill, findingsOfPlan(d, cluster(), created(limit, state.SourceTopic)))
 	expectLocation(t, f, diag.Risky, "topic.a", line(5))
 	only(t, willFill, findingsOfPlan(d, cluster(topic("a", limit)), created(limit, state.SourceTopic)))
-	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 200 GB", "limits each partition")
+	expect(t, f.Summary+f.Detail, "broker 1 fill up, and lack 202 GB", "limits each partition")
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created(limit+"retention.ms -1", state.SourceCluster)))
 	only(t, willFill, findingsOfPlan(&config.Desired{}, cluster(), created("remote.storage.enable true local."+limit, state.SourceCluster)))
 	for _, s := range []*state.Snapshot{
 		created(limit, state.SourceCluster),
-		created("retention.bytes 200000000000", state.SourceTopic),
+		created("retention.bytes 198000000000", state.SourceTopic),
 		created("retention.bytes -1 retention.ms -1", state.SourceTopic),
 		created(limit+"cleanup.policy compact", state.SourceTopic),
 	} {
 		equal(t, len(withCode(willFill, findingsOfPlan(&config.Desired{}, cluster(), s))), 0)
 	}
+}
+
+func TestAPlanThatFillsADiskSoonerIsWorse(t *testing.T) {
+	on := func(broker state.BrokerID) *state.Snapshot {
+		s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{broker}), 1000*1_000_000))
+		s.Brokers[1].LogDirs[0].Usable = state.KnownSize(140 * gb)
+		return s
+	}
+	f := only(t, willFill, findingsOfPlan(&config.Desired{}, on(1), on(2)))
+	expect(t, f.Summary+f.Detail, "broker 2 fill up in 40 seconds", "(in 7 minutes without this plan)", `"a" (1.0 GB/s)`)
+	expect(t, textOfPlan(&config.Desired{}, on(2), on(1)))
 }

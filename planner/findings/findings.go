@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"slices"
 	"sync"
+	"time"
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -94,6 +96,8 @@ type figure struct {
 	// none is the text for the size in a cluster without the problem, such as "0". If it is "", the
 	// summary shows no old value.
 	none string
+	// timeLeft is the time until a future problem begins. The problem is also worse if that time is halved.
+	timeLeft time.Duration
 }
 
 // Diagnose returns the findings of a normalized snapshot, the most serious first. It leaves out those
@@ -160,7 +164,9 @@ func (f *Finding) markIfWorse(old *Finding) bool {
 	if old == nil {
 		old = &Finding{figure: figure{words: f.figure.none}}
 	} else if f.figure.value <= old.figure.value || f.figure.words == old.figure.words {
-		return false
+		isSooner := f.figure.timeLeft < old.figure.timeLeft/2
+		f.Summary += sentenceIf(isSooner, " (in %s without this plan)", phrase.Roughly(old.figure.timeLeft))
+		return isSooner
 	}
 	if f.detailOf != nil {
 		listed := map[state.TopicPartition]bool{}

@@ -203,7 +203,7 @@ func TestDisksThatWillFill(t *testing.T) {
 func TestAMovedReplicaTakesSpaceOnItsNewBroker(t *testing.T) {
 	before := cluster(withWriteRate(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 3}), gb))
 	after := cluster(withWriteRate(topic("a", "retention.ms -1 retention.bytes 450000000000", ids{1, 2, 4}), gb))
-	expect(t, textOfPlan(&config.Desired{}, before, after), "The disks of broker 4 fill up", "lack 50")
+	expect(t, textOfPlan(&config.Desired{}, before, after), "The disks of broker 4 fill up", "lack 51")
 }
 
 func TestAFailureThatGetsWorseHasBothFigures(t *testing.T) {

@@ -43,6 +43,8 @@ type Placement struct {
 	BrokersByRack string
 	// EvensReplicaCounts is set if a topic has balance = "topic", and every topic can use every eligible broker.
 	EvensReplicaCounts bool
+	// Disks is the forecast of the disks with the plan.
+	Disks state.DiskForecast
 	// SlowCopies are the partitions whose producers write too fast for the throttle of their copies.
 	SlowCopies []state.TopicPartition
 }

@@ -77,9 +77,11 @@ func existingThrottles(p *placedPlan) []Finding {
 func lowDiskSpace(p *placedPlan) (found []Finding) {
 	summaries := map[state.BrokerID]string{}
 	for i, row := range p.plan.Brokers {
-		b, growth := &p.Brokers[i], row.Peak.Bytes-row.Before.Bytes
+		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
+		b, growth := &p.Brokers[i], row.Peak.Bytes-row.Before.Bytes+written
 		if row.BytesIn > 0 && b.Free >= 0 && (b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)) {
-			summaries[row.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more", row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth))
+			summaries[row.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more", row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth)) +
+				sentenceIf(written > 0, ", of which producers write %s during the run", phrase.Bytes(written))
 		}
 	}
 	if len(summaries) == 0 {
@@ -158,7 +160,8 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 func filledLogDirs(p *placedPlan) (found []Finding) {
 	for _, row := range p.plan.Brokers {
 		for _, d := range row.LogDirs {
-			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(d.TotalBytes - d.UsedAfter)}
+			written := p.Disks.LogDir(row.ID, d.Path).WrittenIn(p.plan.Estimate.Duration())
+			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(d.TotalBytes - d.UsedAfter - written)}
 			if d.UsedAfter > d.UsedBefore && after.NearlyFull() {
 				found = append(found, aboutPlan("log_dir_nearly_full", fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, row.ID),
 					fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",

@@ -1,6 +1,8 @@
 package plans
 
 import (
+	"time"
+
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/state"
@@ -225,6 +227,11 @@ const (
 	// LimitController is the time that Kafka needs for each move, even without data.
 	LimitController Limit = "controller"
 )
+
+// Duration returns Seconds as a duration, of at most state.ForecastPeriod.
+func (e Estimate) Duration() time.Duration {
+	return time.Duration(min(e.Seconds, int64(state.ForecastPeriod.Seconds()))) * time.Second
+}
 
 // Assumptions is the state of the cluster that the plan relies on, but that its changes do not
 // show. Stale compares it with the live cluster.

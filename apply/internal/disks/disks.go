@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,6 +43,8 @@ type LogDir struct {
 	Claims []*Claim
 	// refill is how many bytes its out-of-sync replicas must still fetch.
 	refill int64
+	// hasReceived is true if a copy has gone into the log dir during the run.
+	hasReceived bool
 }
 
 // ReplicaLog is what a broker has reported about one of its replicas. Dir is nil if the broker has not
@@ -178,6 +181,7 @@ func (d *Disks) Claim(r Replica, dir *LogDir, size int64) {
 	}
 	d.Claims[r] = c
 	dir.Claims = append(dir.Claims, c)
+	dir.hasReceived = true
 }
 
 // Release ends the claim of a copy, if it has one.
@@ -195,6 +199,19 @@ func (d *Disks) Complete(r Replica) {
 		c.Dir.Usable.Bytes = max(0, c.Dir.Usable.Bytes-c.Left)
 		d.Release(r)
 	}
+}
+
+// Filling returns the log dirs that got copies, and would be nearly full with the given number of bytes more, by
+// their last reading. They are sorted by broker.
+func (d *Disks) Filling(more int64) (dirs []*LogDir) {
+	for _, id := range slices.Sorted(maps.Keys(d.Dirs)) {
+		dirs = append(dirs, lists.Filter(d.Dirs[id], func(dir *LogDir) bool {
+			later := dir.LogDir
+			later.Usable.Bytes -= more
+			return dir.hasReceived && !dir.Offline && later.NearlyFull()
+		})...)
+	}
+	return dirs
 }
 
 // minFreeBytes returns how much free space a copy in progress needs to continue. That is what it has left

@@ -204,11 +204,12 @@ func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 func brokerLoads(s *state.Snapshot, d *config.Desired) []Broker {
 	all := s.Loads()
 	network := s.NetworkUsage(s)
+	disks := state.NewDiskForecast(s, s, d.DiskOf)
 	brokers := []Broker{}
 	for _, b := range s.Brokers {
 		load := all[b.ID]
 		usage := network[b.ID]
-		usage.DiskPercent = b.DiskPercent(load, 0, d.DeclaredBroker(b.ID).Disk)
+		usage.DiskPercent = disks.Broker(b.ID).UsedPercent()
 		brokers = append(brokers, Broker{
 			ID:       b.ID,
 			Rack:     b.Rack,

@@ -33,25 +33,17 @@ const topPartitions = 5
 // partitions.
 func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 	network := snap.NetworkUsage(snap)
+	disks := state.NewDiskForecast(snap, snap, d.DiskOf)
 	for i := range rep.Brokers {
 		b := &rep.Brokers[i]
 		b.Usage = network[b.ID]
-		b.DiskPercent = snap.Broker(b.ID).DiskPercent(state.Load{}, 0, 0)
+		if b.Alive {
+			b.DiskPercent = disks.Broker(b.ID).UsedPercent()
+		}
 	}
 	rep.Failover = snap.Failover(snap, d.Sites.Of)
 	rep.Largest = heaviest(snap, func(p *state.Partition) int64 { return p.Size.Bytes })
 	rep.Busiest = heaviest(snap, func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond })
-}
-
-// useDeclaredDisks fills in the disk use of brokers that do not report their capacity, from
-// the disk attribute of their blocks.
-func (rep *Report) useDeclaredDisks(d *config.Desired) {
-	for i := range rep.Brokers {
-		b := &rep.Brokers[i]
-		if b.DiskPercent == nil && b.Bytes != nil {
-			b.DiskPercent = state.PercentOf(*b.Bytes, d.DeclaredBroker(b.ID).Disk)
-		}
-	}
 }
 
 // addSites adds the site of each broker, and what the loss of each site would do.

@@ -245,7 +245,6 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	rep.HeldMinISR = topicsWithLoweredMinISR(recorded)
 	rep.addLogDirs(snap, recorded)
 	rep.addUsage(snap, d)
-	rep.useDeclaredDisks(d)
 	rep.addSites(snap, d)
 }
 

@@ -40,6 +40,9 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 		if already := countWords(r.Already); already != "" {
 			t.Wrapped("", "Already as planned: "+already+".")
 		}
+		for _, warning := range r.FullDisks {
+			t.Paragraph(layout.Yellow, "Warning: "+warning)
+		}
 	})
 }
 

@@ -1,0 +1,284 @@
+package state
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+	"time"
+)
+
+// DiskForecast answers how full each disk is, now and later. Plans, status, drift and the result of a run all ask
+// it. It counts copies, write rates, local retention and whole segments. Data in tiered storage needs no space.
+type DiskForecast struct {
+	brokers ByBroker[*Disk]
+}
+
+// Disk is the space of a log dir over time, or of all working log dirs of a broker together. Sizes are in bytes.
+type Disk struct {
+	Broker BrokerID
+	// Path is "" for the sum of a broker's log dirs.
+	Path     string
+	Capacity int64
+	// Used is the space that was in use when the cluster was read.
+	Used int64
+	// Planned is the space in use once all planned replicas are complete, if producers wrote nothing.
+	Planned int64
+	// MovesUnknownSizes means that a replica of unknown size arrives or leaves. Planned does not count it.
+	MovesUnknownSizes bool
+	// LogDirs has the working log dirs of a broker that reports several.
+	LogDirs []*Disk
+
+	broker *Broker
+	// isDeclared means that the broker does not report its disks, as before Kafka 3.3. Used is then the sum of
+	// its replicas.
+	isDeclared bool
+	topics     []topicOnDisk
+}
+
+// topicOnDisk has the replicas of a topic on one disk that change in size.
+type topicOnDisk struct {
+	name      string
+	isChanged bool
+	replicas  []*growth
+}
+
+// TopicGrowth is how much a topic grows on a disk in some time.
+type TopicGrowth struct {
+	Topic string
+	Bytes int64
+	// BytesPerSecond is the speed at which the growth begins.
+	BytesPerSecond int64
+	// SpeedUnknown means that a part of Bytes has no rate. That part counts at once.
+	SpeedUnknown bool
+	Basis        Basis
+	// Changed means that the topic is new, or gets another retention or more partitions.
+	Changed bool
+}
+
+// NewDiskForecast forecasts the disks of a cluster. Sizes, rates and free space come from the snapshot live.
+// Replicas and configs come from the snapshot planned, which can be the same one. The function declared returns the
+// capacity in bytes of a broker that reports none, or 0. It can be nil.
+func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *DiskForecast {
+	f := &DiskForecast{}
+	for i := range live.Brokers {
+		b := &live.Brokers[i]
+		d := reportedDisk(b)
+		if d == nil && declared != nil && declared(b.ID) > 0 {
+			d = &Disk{Broker: b.ID, Capacity: declared(b.ID), broker: b, isDeclared: true}
+		}
+		f.brokers.Set(b.ID, d)
+	}
+	for tp, p := range live.Partitions {
+		f.subtractLive(p)
+		if !p.Size.Known {
+			f.markUnknownSize(p, cmp.Or(planned.Partition(tp), &Partition{}))
+		}
+	}
+	in := NewInheritance(live)
+	for i := range planned.Topics {
+		f.addPlanned(in, live.Topic(planned.Topics[i].Name), &planned.Topics[i])
+	}
+	return f
+}
+
+// reportedDisk returns the sum of a broker's working log dirs, or nil if the size of one is unknown.
+func reportedDisk(b *Broker) *Disk {
+	sum := &Disk{Broker: b.ID, broker: b}
+	for _, dir := range b.LogDirs {
+		if dir.Offline {
+			continue
+		}
+		if !dir.Total.Known || !dir.Usable.Known {
+			return nil
+		}
+		used := dir.Total.Bytes - dir.Usable.Bytes
+		sum.Capacity += dir.Total.Bytes
+		sum.Used += used
+		if len(b.LogDirs) > 1 && dir.Total.Bytes > 0 {
+			sum.LogDirs = append(sum.LogDirs, &Disk{Broker: b.ID, Path: dir.Path, Capacity: dir.Total.Bytes, Used: used, Planned: used})
+		}
+	}
+	if sum.Capacity <= 0 {
+		return nil
+	}
+	sum.Planned = sum.Used
+	return sum
+}
+
+// Broker returns the sum of a broker's working log dirs, or nil if their size or use is unknown.
+func (f *DiskForecast) Broker(id BrokerID) *Disk { return f.brokers.Get(id) }
+
+// LogDir returns one working log dir, or nil if it is unknown. If the broker has no other, the result is that of
+// Broker, whatever the path.
+func (f *DiskForecast) LogDir(id BrokerID, path string) *Disk {
+	d := f.Broker(id)
+	if d == nil || len(d.LogDirs) == 0 {
+		return d
+	}
+	if i := slices.IndexFunc(d.LogDirs, func(dir *Disk) bool { return dir.Path == path }); i >= 0 {
+		return d.LogDirs[i]
+	}
+	return nil
+}
+
+// eachDisk calls a function with the disks that a replica counts for: its broker's, and its log dir if that is
+// known. A replica in a failed log dir counts for none.
+func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit func(*Disk)) {
+	d := f.Broker(id)
+	if d == nil || (d.broker.Alive && slices.Contains(p.Offline, id)) {
+		return
+	}
+	visit(d)
+	if dir := f.LogDir(id, path); dir != nil && dir != d {
+		visit(dir)
+	}
+}
+
+// subtractLive takes the bytes that a partition's replicas hold now out of Disk.Planned. Only other files then
+// remain in it.
+func (f *DiskForecast) subtractLive(p *Partition) {
+	subtract := func(id BrokerID, path string, bytes int64) {
+		f.eachDisk(p, id, path, func(d *Disk) {
+			if d.isDeclared {
+				d.Used += bytes
+			} else {
+				d.Planned -= bytes
+			}
+		})
+	}
+	for _, id := range p.Replicas {
+		subtract(id, p.LogDirs.On(id), p.Size.Bytes-p.LeftToCopy(id))
+	}
+	for id, future := range p.Future {
+		subtract(id, future.Path, future.Bytes)
+	}
+}
+
+// markUnknownSize records what is unknown because the size of a partition is.
+func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
+	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
+		switch d, has := f.Broker(id), slices.Contains(live.Replicas, id); {
+		case d == nil:
+		case d.isDeclared && has:
+			f.brokers.Set(id, nil)
+		case has != slices.Contains(planned.Replicas, id):
+			d.MovesUnknownSizes = true
+		}
+	}
+}
+
+// addPlanned adds the replicas of a planned topic, and their growth. The live topic can be nil.
+func (f *DiskForecast) addPlanned(in *Inheritance, live, planned *Topic) {
+	partitions, isChanged := growthOfTopic(in, live, planned)
+	for i := range planned.Partitions {
+		p := &planned.Partitions[i]
+		for _, id := range p.Replicas {
+			f.eachDisk(p, id, cmp.Or(p.Future[id].Path, p.LogDirs.On(id)), func(d *Disk) {
+				d.Planned += p.Size.Bytes
+				if partitions != nil && partitions[i] != (growth{}) {
+					d.addGrowth(topicOnDisk{name: planned.Name, isChanged: isChanged}, &partitions[i], slices.Contains(p.Removing, id))
+				}
+			})
+		}
+	}
+}
+
+// addGrowth adds a replica of a topic. A replica that is leaving grows until its move ends, which is assumed to
+// take at most a day.
+func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
+	if isLeaving {
+		g = new(*g)
+		g.trend.bytes = g.trend.after(Day)
+	}
+	if len(d.topics) == 0 || d.topics[len(d.topics)-1].name != topic.name {
+		d.topics = append(d.topics, topic)
+	}
+	last := &d.topics[len(d.topics)-1]
+	last.replicas = append(last.replicas, g)
+}
+
+// growthAfter returns the change in bytes after some time, of the replicas whose ramp passes a test.
+//
+// Of the logs that are at their limit, only one topic counts. The partitions of a topic fill their segments at
+// about the same time, but different topics do not.
+func (d *Disk) growthAfter(after time.Duration, counts func(ramp) bool) int64 {
+	var lasting, largestCycle float64
+	for i := range d.topics {
+		cycle := 0.0
+		for _, g := range d.topics[i].replicas {
+			switch r, _ := g.at(after); {
+			case !counts(r):
+			case g.isCyclic:
+				cycle += r.after(after)
+			default:
+				lasting += r.after(after)
+			}
+		}
+		largestCycle = max(largestCycle, cycle)
+	}
+	return wholeBytes(lasting + largestCycle)
+}
+
+// wholeBytes converts a forecast to an integer. It caps the value, since a forecast can be too large for an int64.
+func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
+
+// UsedAt returns the bytes in use after some time. They can exceed the capacity. Copies, and changes of unknown
+// speed, count at once.
+func (d *Disk) UsedAt(after time.Duration) int64 {
+	return d.Planned + d.growthAfter(after, func(ramp) bool { return true })
+}
+
+// WrittenIn returns the bytes that producers add to the disk in some time, beyond those that retention deletes.
+// It is 0 for a nil Disk.
+func (d *Disk) WrittenIn(period time.Duration) int64 {
+	if d == nil {
+		return 0
+	}
+	return d.growthAfter(period, func(r ramp) bool { return r.rate > 0 })
+}
+
+// Lacking returns the bytes of growth within ForecastPeriod for which the disk has no space, or 0.
+func (d *Disk) Lacking() int64 { return max(0, d.UsedAt(ForecastPeriod)-max(d.Capacity, d.Planned)) }
+
+// FullIn returns the time until growth fills the disk, to the second. It returns false if that does not happen
+// within ForecastPeriod, or if the Disk is nil. Partitions without a rate are not expected to grow.
+func (d *Disk) FullIn() (time.Duration, bool) {
+	if d == nil || d.Lacking() == 0 {
+		return 0, false
+	}
+	isFull := func(seconds int) bool { return d.UsedAt(time.Duration(seconds)*time.Second) >= d.Capacity }
+	return time.Duration(sort.Search(int(ForecastPeriod.Seconds()), isFull)) * time.Second, true
+}
+
+// Growing returns the topics that grow on the disk in some time, those that grow most first.
+func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
+	for _, t := range d.topics {
+		sum, bytes := TopicGrowth{Topic: t.name, Changed: t.isChanged}, 0.0
+		for _, g := range t.replicas {
+			r, basis := g.at(period)
+			bytes += r.after(period)
+			sum.BytesPerSecond += int64(r.rate)
+			sum.SpeedUnknown = sum.SpeedUnknown || (r.bytes > 0 && r.rate == 0)
+			sum.Basis = max(sum.Basis, basis)
+		}
+		if sum.Bytes = wholeBytes(math.Ceil(bytes)); bytes > 0 {
+			topics = append(topics, sum)
+		}
+	}
+	slices.SortStableFunc(topics, func(a, b TopicGrowth) int { return cmp.Compare(b.Bytes, a.Bytes) })
+	return topics
+}
+
+// Percent returns a number of bytes as a percentage of the capacity, rounded to a tenth.
+func (d *Disk) Percent(bytes int64) *float64 {
+	return new(math.Round(float64(max(0, bytes))/float64(d.Capacity)*1000) / 10)
+}
+
+// UsedPercent returns how full the disk was when the cluster was read. It is nil for a nil Disk.
+func (d *Disk) UsedPercent() *float64 {
+	if d == nil {
+		return nil
+	}
+	return d.Percent(d.Used)
+}

@@ -1,0 +1,210 @@
+package state
+
+import (
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file forecasts the size of partitions from their write rates and their retention. disk_forecast.go adds
+// them up by disk.
+
+const (
+	// ForecastPeriod is how far a forecast looks ahead.
+	ForecastPeriod = 365 * Day
+	// surgePeriod is how long a forecast assumes that a sudden rise of the write rate lasts.
+	surgePeriod = 6 * time.Hour
+)
+
+// Basis is the evidence for a forecast. A higher value is less certain.
+type Basis int
+
+// The bases of a forecast.
+const (
+	SteadyRates   Basis = iota // The rates were measured, and are expected to last.
+	SizesOnly                  // No usable rate was measured.
+	UnsteadyRates              // The rates can be a burst, or an application can purge the log.
+	CurrentRates               // The rates of the last seconds are far above their mean.
+)
+
+// ramp is a change in size at a constant speed.
+type ramp struct {
+	// bytes is the whole change. It is negative if the replica shrinks.
+	bytes float64
+	// rate is in bytes per second. It is 0 if the replica shrinks, or if the speed is unknown.
+	rate float64
+}
+
+// after returns the change in bytes after some time. Without a rate, the whole change happens at once.
+func (r ramp) after(d time.Duration) float64 {
+	if r.rate == 0 {
+		return r.bytes
+	}
+	return min(r.bytes, r.rate*d.Seconds())
+}
+
+// growth is how each replica of a partition changes in size.
+type growth struct {
+	trend ramp
+	basis Basis
+	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is ordinary.
+	surge ramp
+	// isCyclic means that the log is at its limit. It grows only until Kafka deletes its oldest segment.
+	isCyclic bool
+}
+
+// at returns the ramp that decides the size after some time, and its basis.
+func (g *growth) at(d time.Duration) (ramp, Basis) {
+	if g.surge.bytes > 0 && g.surge.after(d) >= g.trend.after(d) {
+		return g.surge, CurrentRates
+	}
+	return g.trend, g.basis
+}
+
+// growthOfTopic forecasts each partition of a planned topic, or returns nil if none is expected to change. The
+// live topic is nil if it does not exist yet. isChanged reports whether the two differ in their retention or in
+// their number of partitions.
+func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, isChanged bool) {
+	if planned.Config == nil {
+		return nil, false
+	}
+	now := in.RetentionOf(planned)
+	followsRetention := !Compacts(in.Assumed(planned, CleanupPolicy)) && !planned.isPurgedByOwner()
+	if live == nil || len(live.Partitions) == 0 {
+		if !followsRetention {
+			return nil, true
+		}
+		return slices.Repeat([]growth{growthOfNewTopic(planned, now)}, len(planned.Partitions)), true
+	}
+	was := in.RetentionOf(live)
+	isChanged = was != now || len(planned.Partitions) != len(live.Partitions)
+	if !isChanged && !live.HasRates() {
+		return nil, false
+	}
+	partitions = make([]growth, len(planned.Partitions))
+	for i := range partitions {
+		switch exists := i < len(live.Partitions); {
+		case exists && followsRetention:
+			partitions[i] = growthOf(&live.Partitions[i], was, now)
+			partitions[i].addSurge(&live.Partitions[i], now)
+		case exists && live.Partitions[i].hasMeanRate():
+			partitions[i].addSurge(&live.Partitions[i], now)
+		case followsRetention:
+			partitions[i] = growthOfNew(&live.Partitions[0], was, now)
+		}
+	}
+	return partitions, isChanged
+}
+
+// isPurgedByOwner reports whether a topic's owner deletes its records long before their retention ends. Kafka
+// does so with the state of share groups, as seen on Kafka 4.4. Kafka Streams does so with repartition topics
+// (KIP-204, not tested). The name is used because a young topic's offsets do not show such deletions yet.
+func (t *Topic) isPurgedByOwner() bool {
+	return t.Name == "__share_group_state" || strings.HasSuffix(t.Name, "-repartition")
+}
+
+// growthOf forecasts an existing partition. Its last two arguments are the retention under which the
+// partition was measured, and the retention that it will have.
+func growthOf(p *Partition, was, now Retention) growth {
+	if !p.Size.Known {
+		return growth{}
+	}
+	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
+	g := growth{trend: ramp{bytes: now.peakAt(rate) - size, rate: rate}}
+	if p.hasSteadyRate(was) {
+		isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < now.Segment.Bytes
+		g.isCyclic = was.Segment == now.Segment && !isFirstSegment && size >= 0.9*now.Local.BytesAt(rate)
+	} else {
+		g = guessedGrowth(p, was.Local, now)
+	}
+	if g.trend.bytes > 0 {
+		g.trend.bytes = g.trend.after(ForecastPeriod)
+		return g
+	}
+	// A low rate can come from a quiet hour. So a partition is expected to shrink only as far as a lower limit
+	// forces it.
+	kept := min(size, now.peak())
+	if now.Local.Seconds < was.Local.Seconds && !math.IsInf(was.Local.Seconds, 1) {
+		kept = min(kept, size*now.Local.Seconds/was.Local.Seconds)
+	}
+	return growth{trend: ramp{bytes: max(g.trend.bytes, kept-size)}}
+}
+
+// guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the
+// size that the old limit allows. If the retention is raised, a rate that implies more than that size is used
+// anyway: a short log does not prove that an application purges it.
+func guessedGrowth(p *Partition, was Limit, now Retention) growth {
+	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
+	room := now.peak() - size
+	switch {
+	case was == now.Local || size == 0:
+		return growth{}
+	case was.IsReachedBy(p.Size) && now.Local.Bytes > was.Bytes && !math.IsInf(room, 1):
+		return growth{trend: ramp{bytes: room}, basis: SizesOnly}
+	case now.Local.Seconds > was.Seconds && rate*was.Seconds > size:
+		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: UnsteadyRates}
+	case was.Seconds > 0 && !math.IsInf(was.Seconds, 1):
+		rate = size / was.Seconds
+		return growth{trend: ramp{bytes: min(rate*(now.Local.Seconds-was.Seconds), room), rate: rate}, basis: SizesOnly}
+	}
+	return growth{trend: ramp{bytes: min(0, room)}}
+}
+
+// addSurge adds the growth at the partition's current write rate, unless that rate is near its mean.
+func (g *growth) addSurge(p *Partition, r Retention) {
+	rate := float64(p.CurrentWriteRate.BytesPerSecond)
+	isOrdinary := p.hasMeanRate() && rate <= 2*float64(p.WriteRate.BytesPerSecond)
+	if size := float64(p.Size.Bytes); p.Size.Known && !isOrdinary && r.peakAt(rate) > size {
+		g.surge = ramp{bytes: min(r.peakAt(rate)-size, rate*surgePeriod.Seconds()), rate: rate}
+		g.isCyclic = size >= 0.9*r.Local.BytesAt(rate)
+	}
+}
+
+// hasMeanRate reports whether the write rate covers enough time to compare the current rate with it.
+func (p *Partition) hasMeanRate() bool { return p.WriteRate.Known && p.TrafficPeriod > time.Hour }
+
+// hasSteadyRate reports whether a partition's write rate predicts its future size better than its present size
+// does. The mean rate of a whole day always does. A rate from a short period is not trusted if Kafka already
+// deletes old records of the partition. The rate can then be a burst, or the application purges the log long
+// before its retention ends.
+func (p *Partition) hasSteadyRate(r Retention) bool {
+	coversDay := p.TrafficPeriod >= Day && !p.WriteRate.Approximate
+	startMoves := p.Offsets != nil && p.Offsets.Earliest > 0
+	if !p.WriteRate.Known || coversDay || !startMoves || r.Local.IsReachedBy(p.Size) {
+		return p.WriteRate.Known
+	}
+	// covered is how many seconds of writes the log holds at this rate.
+	covered := float64(p.Size.Bytes) / float64(max(1, p.WriteRate.BytesPerSecond))
+	if p.TrafficPeriod > 0 {
+		covered = min(covered, p.TrafficPeriod.Seconds())
+	}
+	return covered > min(r.Local.Seconds/2, Day.Seconds())
+}
+
+// growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from
+// the existing ones. So the topic as a whole grows only if the existing partitions are at their limit of
+// bytes. The argument sibling is one of them.
+func growthOfNew(sibling *Partition, was, now Retention) growth {
+	rate := float64(sibling.WriteRate.BytesPerSecond)
+	switch {
+	case !was.Local.IsReachedBy(sibling.Size) || math.IsInf(now.peak(), 1):
+		return growth{}
+	case !sibling.WriteRate.Known:
+		return growth{trend: ramp{bytes: now.peak()}, basis: SizesOnly}
+	case rate == 0:
+		return growth{}
+	}
+	return growth{trend: ramp{bytes: now.Local.Bytes + now.Segment.BytesAt(rate), rate: rate}}
+}
+
+// growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to
+// reach its limit of bytes. But no growth is forecast if that limit is only the cluster's default, and
+// records also expire by age.
+func growthOfNewTopic(t *Topic, r Retention) growth {
+	isOwnLimit := t.Config[RetentionBytes].Source == SourceTopic || t.Config[LocalRetentionBytes].Source == SourceTopic
+	if math.IsInf(r.peak(), 1) || (!isOwnLimit && !math.IsInf(r.Local.Seconds, 1)) {
+		return growth{}
+	}
+	return growth{trend: ramp{bytes: r.peak()}, basis: SizesOnly}
+}

@@ -1,0 +1,118 @@
+package state
+
+import (
+	"math"
+	"testing"
+	"time"
+)
+
+var (
+	noLimit    = math.Inf(1)
+	unmeasured = Rate{}
+)
+
+// keeping returns a retention with segments of no size.
+func keeping(seconds, bytes float64) Retention {
+	return Retention{Local: Limit{Seconds: seconds, Bytes: bytes}}
+}
+
+func TestTheGrowthOfAPartitionOf900Bytes(t *testing.T) {
+	seconds := func(n float64) Retention { return keeping(n, noLimit) }
+	bytes := func(n float64) Retention { return keeping(noLimit, n) }
+	forever := seconds(noLimit)
+	for name, test := range map[string]struct {
+		rate     Rate
+		was, now Retention
+		want     growth
+	}{
+		"measured, up to its age":      {KnownRate(10), seconds(100), seconds(100), growth{trend: ramp{bytes: 100, rate: 10}, isCyclic: true}},
+		"measured, up to its size":     {KnownRate(10), forever, bytes(2000), growth{trend: ramp{bytes: 1100, rate: 10}}},
+		"measured, for a year":         {KnownRate(2), forever, forever, growth{trend: ramp{bytes: 2 * 365 * 86400, rate: 2}}},
+		"measured, at its limit":       {KnownRate(9), seconds(100), seconds(100), growth{}},
+		"measured, one byte more":      {KnownRate(9), forever, bytes(901), growth{trend: ramp{bytes: 1, rate: 9}, isCyclic: true}},
+		"idle":                         {KnownRate(0), forever, forever, growth{}},
+		"a quiet hour frees nothing":   {KnownRate(1), seconds(100), seconds(200), growth{}},
+		"quiet, and half the age":      {KnownRate(1), seconds(100), seconds(50), growth{trend: ramp{bytes: -450}}},
+		"busy, and half the age":       {KnownRate(16), seconds(100), seconds(50), growth{trend: ramp{bytes: -100}}},
+		"quiet, and a first age":       {KnownRate(1), forever, seconds(50), growth{}},
+		"quiet, and a lower size":      {KnownRate(1), seconds(100), keeping(100, 300), growth{trend: ramp{bytes: -600}}},
+		"quiet, and both are lower":    {KnownRate(1), seconds(100), keeping(50, 300), growth{trend: ramp{bytes: -600}}},
+		"quiet, and keeping nothing":   {KnownRate(1), seconds(0), seconds(0), growth{}},
+		"unchanged":                    {unmeasured, bytes(500), bytes(500), growth{}},
+		"twice the age":                {unmeasured, seconds(100), seconds(200), growth{trend: ramp{bytes: 900, rate: 9}, basis: SizesOnly}},
+		"twice the age of one second":  {unmeasured, seconds(1), seconds(2), growth{trend: ramp{bytes: 900, rate: 900}, basis: SizesOnly}},
+		"twice the age, up to a size":  {unmeasured, seconds(100), keeping(200, 1000), growth{trend: ramp{bytes: 100, rate: 9}, basis: SizesOnly}},
+		"twice the age, the same size": {unmeasured, keeping(100, 1000), keeping(200, 1000), growth{trend: ramp{bytes: 100, rate: 9}, basis: SizesOnly}},
+		"no age any more":              {unmeasured, seconds(100), forever, growth{trend: ramp{bytes: 9 * 365 * 86400, rate: 9}, basis: SizesOnly}},
+		"half the age":                 {unmeasured, seconds(100), seconds(50), growth{trend: ramp{bytes: -450}}},
+		"an age after none at all":     {unmeasured, seconds(0), seconds(50), growth{}},
+		"a size that it had reached":   {unmeasured, bytes(1000), bytes(5000), growth{trend: ramp{bytes: 4100}, basis: SizesOnly}},
+		"a size that it had not":       {unmeasured, bytes(1001), bytes(5000), growth{}},
+		"no size any more":             {unmeasured, bytes(1000), forever, growth{}},
+		"a lower size":                 {unmeasured, bytes(1000), bytes(300), growth{trend: ramp{bytes: -600}}},
+	} {
+		p := &Partition{Size: KnownSize(900), WriteRate: test.rate}
+		if got := growthOf(p, test.was, test.now); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}
+
+func TestABurstCountsOnlyIfItImpliesMoreThanTheLogHolds(t *testing.T) {
+	fromSize := growth{trend: ramp{bytes: 900, rate: 9}, basis: SizesOnly}
+	for rate, want := range map[int64]growth{1: fromSize, 9: fromSize, 10: {trend: ramp{bytes: 1000, rate: 10}, basis: UnsteadyRates}} {
+		p := &Partition{Size: KnownSize(900), WriteRate: KnownRate(rate), TrafficPeriod: time.Second}
+		p.Offsets = &Positions{Offsets: Offsets{Earliest: 5, Latest: 9}}
+		if got := growthOf(p, keeping(100, noLimit), keeping(200, noLimit)); got != want {
+			t.Errorf("%d B/s: got %+v, want %+v", rate, got, want)
+		}
+	}
+}
+
+func TestNothingIsForecastWithoutASize(t *testing.T) {
+	for _, p := range []Partition{{WriteRate: KnownRate(10)}, {Size: KnownSize(0)}} {
+		if got := growthOf(&p, keeping(100, 0), keeping(200, 1000)); got != (growth{}) {
+			t.Errorf("%+v: got %+v", p, got)
+		}
+	}
+}
+
+func TestANewPartitionAddsBytesOnlyBesideFullOnes(t *testing.T) {
+	for name, test := range map[string]struct {
+		rate Rate
+		// was and now are the values of retention.bytes before and after the plan.
+		was, now float64
+		want     growth
+	}{
+		"measured":  {KnownRate(1), 1000, 2000, growth{trend: ramp{bytes: 2000, rate: 1}}},
+		"guessed":   {unmeasured, 1000, 2000, growth{trend: ramp{bytes: 2000}, basis: SizesOnly}},
+		"idle":      {KnownRate(0), 1000, 2000, growth{}},
+		"not full":  {unmeasured, 1001, 1000, growth{}},
+		"unlimited": {unmeasured, 1000, noLimit, growth{}},
+	} {
+		sibling := &Partition{Size: KnownSize(900), WriteRate: test.rate}
+		if got := growthOfNew(sibling, keeping(100, test.was), keeping(100, test.now)); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}
+
+func TestANewTopicIsGuessedToReachOnlyASizeThatIsMeantForIt(t *testing.T) {
+	full := growth{trend: ramp{bytes: 1000}, basis: SizesOnly}
+	for name, test := range map[string]struct {
+		own    string
+		limits Retention
+		want   growth
+	}{
+		"its own size":              {RetentionBytes, keeping(100, 1000), full},
+		"its own local size":        {LocalRetentionBytes, keeping(100, 1000), full},
+		"only a default size":       {CleanupPolicy, keeping(noLimit, 1000), full},
+		"a default size and an age": {RetentionMs, keeping(100, 1000), growth{}},
+		"no size":                   {RetentionBytes, keeping(100, noLimit), growth{}},
+	} {
+		topic := &Topic{Config: map[string]ConfigValue{test.own: {Source: SourceTopic}}}
+		if got := growthOfNewTopic(topic, test.limits); got != test.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, test.want)
+		}
+	}
+}

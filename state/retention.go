@@ -1,0 +1,71 @@
+package state
+
+import (
+	"math"
+	"strconv"
+	"strings"
+)
+
+// The topic configs that decide when a log starts a new segment.
+const (
+	SegmentBytes = "segment.bytes"
+	SegmentMs    = "segment.ms"
+)
+
+// Limit is the age and the size at which something ends, whichever comes first. A part that is not set is +Inf.
+type Limit struct{ Seconds, Bytes float64 }
+
+// BytesAt returns how many bytes fit within the limit at a write rate, which is in bytes per second.
+func (l Limit) BytesAt(rate float64) float64 { return min(rate*min(l.Seconds, math.MaxInt64), l.Bytes) }
+
+// IsReachedBy reports whether a log has grown to about the limit of bytes.
+func (l Limit) IsReachedBy(size Size) bool { return float64(size.Bytes) >= 0.9*l.Bytes }
+
+// Retention is how much of each partition a topic keeps.
+type Retention struct {
+	// Total limits the whole log, and Local the part on the brokers' disks. They differ only with tiered
+	// storage (KIP-405).
+	Total, Local Limit
+	// Segment limits each segment. Kafka deletes only whole segments, so a log can exceed its limits by one.
+	Segment Limit
+}
+
+// RetentionOf returns the retention of a topic. It assumes values as Assumed does. A topic with unknown configs
+// has no limits.
+func (in *Inheritance) RetentionOf(t *Topic) Retention {
+	return newRetention(t, func(key string) string { return in.Assumed(t, key) })
+}
+
+// shownRetention is like Inheritance.RetentionOf, but a config that the topic does not show is no limit.
+func (t *Topic) shownRetention() Retention {
+	return newRetention(t, func(key string) string { return t.Config[key].Value })
+}
+
+func newRetention(t *Topic, value func(key string) string) Retention {
+	limit := func(key string) float64 {
+		if n, err := strconv.ParseInt(strings.TrimSpace(value(key)), 10, 64); err == nil && n >= 0 && n < math.MaxInt64 {
+			return float64(n)
+		}
+		return math.Inf(1)
+	}
+	r := Retention{
+		Total:   Limit{Seconds: limit(RetentionMs) / 1000, Bytes: limit(RetentionBytes)},
+		Segment: Limit{Seconds: limit(SegmentMs) / 1000, Bytes: limit(SegmentBytes)},
+	}
+	r.Local = r.Total
+	if t.Tiered() && value(LocalRetentionMs) != strconv.Itoa(sameAsTotal) {
+		r.Local.Seconds = limit(LocalRetentionMs) / 1000
+	}
+	if t.Tiered() && value(LocalRetentionBytes) != strconv.Itoa(sameAsTotal) {
+		r.Local.Bytes = limit(LocalRetentionBytes)
+	}
+	return r
+}
+
+// peakAt returns the largest size of a replica at a write rate, which is in bytes per second.
+func (r Retention) peakAt(rate float64) float64 {
+	return r.Local.BytesAt(rate) + r.Segment.BytesAt(rate)
+}
+
+// peak returns the largest size of a replica at any write rate.
+func (r Retention) peak() float64 { return r.Local.Bytes + r.Segment.Bytes }
