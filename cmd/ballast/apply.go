@@ -48,8 +48,8 @@ func applyCommand() *cli.Command {
 				return err
 			}),
 			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`"),
-			floatFlag("speed", "run -sandbox at `X` times real speed (default: as fast as possible)", 0),
-			linkFlag(),
+			hidden(floatFlag("speed", "run -sandbox at `X` times real speed (default: as fast as possible)", 0)),
+			hidden(linkFlag()),
 			boolFlag("resume", "continue the run that stopped"),
 			boolFlag("ignore-pause", "copy and balance in this run, although the cluster is paused"),
 			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)"),

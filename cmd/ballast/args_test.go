@@ -45,7 +45,7 @@ func TestTyposGetSuggestions(t *testing.T) {
 		"apply -auto-aprov": "Did you mean -auto-approve?",
 		"plan -out":         "needs a value",
 		"-json plan":        "before the command",
-		"help applly":       "Did you mean `ballast apply`?",
+		"help applly":       `Did you mean "apply"?`,
 		"zzzzzzzzz":         "`ballast help` lists the commands",
 	} {
 		if code, _, errOut := ballast(strings.Fields(line)...); code != exitError || !strings.Contains(errOut, want) {

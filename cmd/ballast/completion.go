@@ -136,7 +136,8 @@ func candidates(app *cli.App, current string, before []string) []candidate {
 	case hasArgument:
 		return nil
 	case command.Name == "help":
-		return commands
+		blocks := lists.Filter(sectionNames(), func(name string) bool { return app.Command(name) == nil })
+		return append(commands, withoutHelp("", blocks)...)
 	case command.Name == "completion":
 		return withoutHelp("", slices.Sorted(maps.Keys(completionScripts)))
 	case command.Name == "throttle":

@@ -44,6 +44,6 @@ func printError(app *cli.App, err error) int {
 	d.Summary = phrase.CompleteCommands(d.Summary, commandCompleter(app))
 	d.Detail = phrase.CompleteCommands(d.Detail, commandCompleter(app))
 	// Lines are not wrapped, because they can contain commands to copy.
-	invocationOf(app).Loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app.ErrWriter)})
+	invocationOf(app).Loaded.Print(app.ErrWriter, []diag.Diagnostic{d}, hclfile.PrintOptions{Color: usesColor(app, app.ErrWriter)})
 	return exitError
 }

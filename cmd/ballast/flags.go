@@ -1,6 +1,7 @@
 package main
 
 import (
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -50,6 +51,13 @@ func floatFlag(name, usage string, value float64) *cli.Float64Flag {
 
 func durationFlag(name, usage string) *cli.GenericFlag {
 	return &cli.GenericFlag{Name: name, Usage: usage, Value: new(duration), EnvVars: envVarsOf(name)}
+}
+
+// hidden leaves a flag out of the short help and of completions. `ballast help -full COMMAND` shows it.
+func hidden(flag cli.Flag) cli.Flag {
+	// Each type of flag has this field, but the library has no method that sets it.
+	reflect.ValueOf(flag).Elem().FieldByName("Hidden").SetBool(true)
+	return flag
 }
 
 // timeLimitFlag returns a duration flag that refuses 0, because 0 would turn the limit off.

@@ -5,6 +5,9 @@ import (
 	"strings"
 
 	"github.com/urfave/cli/v2"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
 )
 
 // appHelp is the template of `ballast help`.
@@ -32,24 +35,50 @@ Flags:
 
 func helpCommand() *cli.Command {
 	return &cli.Command{
-		Name:        "help",
-		Usage:       "show examples and flags of a command",
-		UsageText:   "ballast help [COMMAND]",
-		Description: "Examples:\n  ballast help plan",
-		Action:      runHelp,
+		Name:      "help",
+		Usage:     "explain a command, or a block of the language",
+		UsageText: "ballast help [flags] [COMMAND|BLOCK]",
+		Description: "Examples:\n" +
+			"  ballast help plan\tthe flags of a command\n" +
+			"  ballast help topic\tthe attributes of a block\n" +
+			"  ballast help language\tthe list of blocks",
+		Flags:  []cli.Flag{boolFlag("full", "show all flags, including those for tests")},
+		Action: runHelp,
 	}
 }
 
-// runHelp shows the help of the command in the first argument, or of all commands.
+// runWithoutCommand runs if the command is missing or unknown.
+func runWithoutCommand(c *cli.Context) error {
+	if c.Args().First() == "" {
+		return cli.ShowAppHelp(c)
+	}
+	return unknownCommand(c)
+}
+
+// runHelp explains the command or the block in the first argument, or lists all commands. For a name such as
+// "apply", it explains both.
 func runHelp(c *cli.Context) error {
 	name := c.Args().First()
+	command := c.App.Command(name)
+	section, isBlock := findSection(name)
 	switch {
 	case name == "":
 		return cli.ShowAppHelp(c)
-	case c.App.Command(name) == nil:
-		return unknownCommand(c)
+	case command == nil && isBlock:
+		return showSection(c, section)
+	case command == nil:
+		names := append(sectionNames(), lists.Map(c.App.Commands, func(c *cli.Command) string { return c.Name })...)
+		return fail("Unknown command or block "+phrase.Quote(name),
+			"%s`ballast help` lists the commands, and `ballast help language` the blocks.", phrase.DidYouMeanAs("%q", name, names))
 	}
-	return cli.ShowCommandHelp(c, name)
+	if c.Bool("full") {
+		command.CustomHelpTemplate = strings.Replace(commandHelp, ".VisibleFlags", ".Flags", 1)
+	}
+	if err := cli.ShowCommandHelp(c, name); err != nil || !isBlock {
+		return err
+	}
+	fmt.Fprintln(c.App.Writer)
+	return showSection(c, section)
 }
 
 func init() {

@@ -1,8 +1,12 @@
 package main
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"ballast/config/schema"
 )
 
 func TestHelpHasExamplesThatWork(t *testing.T) {
@@ -39,6 +43,36 @@ func TestHelpNamesDefaultsOnce(t *testing.T) {
 		}
 		if out == "" {
 			t.Errorf("%s has no help", command.Name)
+		}
+	}
+}
+
+func TestHelpExplainsEveryBlock(t *testing.T) {
+	for path, body := range schema.ByPath {
+		code, out, problem := ballast("help", path)
+		name := path[strings.LastIndex(path, ".")+1:]
+		example := regexp.MustCompile(`(?m)^ {4,}` + name + ` ("[^"]*" )?\{`)
+		if code != exitDone || !example.MatchString(out) || strings.Contains(out, "](") || strings.Contains(out, "|--") {
+			t.Errorf("help %s exits with %d, want plain text with an example:\n%s%s", path, code, out, problem)
+		}
+		if name == "on" || name == "defaults" {
+			continue // These refer to the attributes of topic.
+		}
+		for _, a := range body.Attributes {
+			isCommon := slices.Contains([]string{"name", "for_each", "clusters"}, a.Name)
+			if !isCommon && !strings.Contains(out, "\n  "+a.Name) {
+				t.Errorf("help %s lacks the attribute %s:\n%s", path, a.Name, out)
+			}
+		}
+	}
+}
+
+func TestOnlyTheFullHelpHasFlagsForTests(t *testing.T) {
+	for command, flag := range map[string]string{"apply": "-speed", "sandbox": "-behave"} {
+		_, short, _ := ballast("help", command)
+		_, full, _ := ballast("help", "-full", command)
+		if strings.Contains(short, flag) || !strings.Contains(full, flag) {
+			t.Errorf("want %s only in the second of:\n%s\n%s", flag, short, full)
 		}
 	}
 }

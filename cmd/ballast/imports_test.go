@@ -12,7 +12,7 @@ import (
 
 // layers lists the top folders. Outside of tests, a package imports only from its own folder and from later
 // ones. docs/architecture.md has a diagram.
-var layers = []string{"test", "cmd", "workflow", "calculators", "apply", "planner", "config", "state", "internal"}
+var layers = []string{"test", "cmd", "docs", "workflow", "calculators", "apply", "planner", "config", "state", "internal"}
 
 // onlyImports restricts the packages that must know less than their layer allows. The checker must not share
 // the product's rules, and the solvers must not depend on the language or on the plan document.

@@ -61,22 +61,24 @@ func newApp() *cli.App {
 		Name:      "ballast",
 		Usage:     "plan and apply changes to Kafka topics, ACLs and brokers",
 		UsageText: "ballast COMMAND [flags] [DIR]\n\nDIR has the configuration in *.hcl files. It defaults to the current directory.",
-		Description: "`ballast help COMMAND` has examples and flags. Every flag can also be set by an environment\n" +
-			"variable: -lock-timeout by BALLAST_LOCK_TIMEOUT. BALLAST_LOG=debug logs requests and gates.\n\n" +
+		Description: "`ballast help COMMAND` has examples and flags; -full adds the flags for tests.\n" +
+			"`ballast help topic` explains a block, and `ballast help language` lists all blocks.\n\n" +
+			"Every flag can also be set by an environment variable: -lock-timeout by BALLAST_LOCK_TIMEOUT.\n" +
+			"Every command takes -no-color. BALLAST_LOG=debug logs requests and gates.\n\n" +
 			"Exit codes: 0 done or nothing to do; 1 failed, refused or declined, nothing partially applied;\n" +
 			"2 changes or problems found (check, drift, plan -detailed-exitcode);\n" +
 			"3 stopped partway, to be resumed.",
-		Commands: commands(),
-		Version:  version,
-		Flags:    []cli.Flag{cli.HelpFlag},
-		// This action runs if the command is missing or unknown.
-		Action:                    runHelp,
+		Commands:                  commands(),
+		Version:                   version,
+		Flags:                     []cli.Flag{cli.HelpFlag},
+		Action:                    runWithoutCommand,
 		DisableSliceFlagSeparator: true,
 		CustomAppHelpTemplate:     appHelp,
 		OnUsageError:              explainFlagError,
 	}
 	for _, c := range app.Commands {
 		c.Action = refuseEmptyFlags(c.Action)
+		c.Flags = append(c.Flags, hidden(boolFlag("no-color", "print no colours")))
 		c.HideHelpCommand = true
 		c.CustomHelpTemplate = commandHelp
 		c.OnUsageError = explainFlagError
@@ -98,6 +100,7 @@ func run(args []string, in io.Reader, out, errOut io.Writer) int {
 	app.Reader = in
 	app.Writer = out
 	app.ErrWriter = errOut
+	args = readNoColor(app, args)
 	app.Before = requireCommandFirst(args)
 	if len(args) > 2 && args[1] == completeRequest {
 		printCompletions(app, args[2], args[3:])

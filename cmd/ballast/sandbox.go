@@ -27,7 +27,7 @@ func sandboxCommand() *cli.Command {
 		Usage:     "run an embedded Kafka cluster for tests and rehearsals",
 		UsageText: "ballast sandbox [flags]",
 		Description: "Listens on loopback until Ctrl-C and prints its bootstrap addresses when it is ready. Kafka's own\n" +
-			"tools can connect to it. -behave takes these names:\n" + behaviorNames() + "\n" +
+			"tools can connect to it.\n\n" +
 			"Examples:\n" +
 			"  ballast sandbox\t6 empty brokers in 3 racks\n" +
 			"  ballast sandbox -snapshot prod.json -speed 100\ta copy of a cluster, 100 times as fast",
@@ -37,8 +37,8 @@ func sandboxCommand() *cli.Command {
 			intFlag("brokers", "start `N` brokers without topics", 6),
 			intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 3),
 			floatFlag("speed", "run the cluster at `X` times real speed", 1),
-			linkFlag(),
-			listFlag("behave", "imitate a hosted cluster in the way called `NAME` (repeatable)"),
+			hidden(linkFlag()),
+			hidden(listFlag("behave", "imitate a hosted cluster in the way called `NAME` (repeatable):"+behaviorNames())),
 		},
 		Before: requireArgs(0, 0),
 		Action: runSandbox,
@@ -48,7 +48,7 @@ func sandboxCommand() *cli.Command {
 // behaviorNames returns the values of -behave for the help text, four per line.
 func behaviorNames() (text string) {
 	for row := range slices.Chunk(sandbox.Behaviors, 4) {
-		text += "  " + strings.Trim(fmt.Sprint(row), "[]") + "\n"
+		text += "\n\t  " + strings.Trim(fmt.Sprint(row), "[]")
 	}
 	return text
 }

@@ -1,8 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/urfave/cli/v2"
 	"golang.org/x/term"
 
 	"ballast/cmd/ballast/internal/render/layout"
@@ -37,8 +42,31 @@ func terminalWidth(stream any) int {
 	return width
 }
 
+// noColorKey is the key under which cli.App.Metadata has the value of -no-color.
+const noColorKey = "no color"
+
+// readNoColor records -no-color, and removes it if it precedes the command. As in Terraform, the flag is read
+// before all others, so it can come anywhere, and also applies to errors about the command line.
+func readNoColor(app *cli.App, args []string) (rest []string) {
+	isOn, _ := strconv.ParseBool(os.Getenv(envVarsOf("no-color")[0])) // The cli library reports invalid values.
+	for i, arg := range args {
+		name, text, _ := strings.Cut(arg, "=")
+		value, err := strconv.ParseBool(cmp.Or(text, "true"))
+		isFlag := (name == "-no-color" || name == "--no-color") && err == nil && !slices.Contains(args[:i], "--")
+		if isFlag {
+			isOn = value
+		}
+		if followsCommand := len(rest) > 1; !isFlag || followsCommand {
+			rest = append(rest, arg)
+		}
+	}
+	app.Metadata = map[string]any{noColorKey: isOn}
+	return rest
+}
+
 // usesColor reports whether to use colours on a stream. It must be a terminal, TERM must not be "dumb", and
-// NO_COLOR must not be set (see no-color.org).
-func usesColor(stream any) bool {
-	return isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+// neither -no-color nor NO_COLOR must be set (see no-color.org).
+func usesColor(app *cli.App, stream any) bool {
+	noColor, _ := app.Metadata[noColorKey].(bool)
+	return !noColor && isTerminal(stream) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 }

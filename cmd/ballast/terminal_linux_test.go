@@ -78,6 +78,11 @@ func TestTerminalsShowColoursAndABar(t *testing.T) {
 	if !strings.Contains(plan, "\x1b[32m+6\x1b[0m") {
 		t.Errorf("a replica that is added is not green:\n%s", plan)
 	}
+	for _, line := range [][]string{{"plan", "-bootstrap", bootstrap, s.dir, "-no-color"}, {"-no-color", "help", "topic"}} {
+		if got := onTerminal(t, []string{"NO_COLOR="}, line...); strings.Contains(got, "\x1b") {
+			t.Errorf("%v prints %q, want no colours", line, got)
+		}
+	}
 	colourless := onTerminal(t, []string{"NO_COLOR=1"}, "plan", "-bootstrap", bootstrap, s.dir)
 	if strings.Contains(colourless, "\x1b") {
 		t.Errorf("NO_COLOR is not honoured:\n%q", colourless)
@@ -135,7 +140,7 @@ func TestADumbTerminalGetsNoColours(t *testing.T) {
 	defer theirs.Close()
 	t.Setenv("NO_COLOR", "")
 	for name, want := range map[string]bool{"xterm": true, "dumb": false} {
-		if t.Setenv("TERM", name); usesColor(theirs) != want {
+		if t.Setenv("TERM", name); usesColor(newApp(), theirs) != want {
 			t.Errorf("with TERM=%s, the use of colours is not %t", name, want)
 		}
 	}

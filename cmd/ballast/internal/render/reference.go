@@ -1,0 +1,78 @@
+package render
+
+import (
+	"io"
+	"regexp"
+	"strings"
+
+	"ballast/cmd/ballast/internal/render/layout"
+)
+
+// This file shows a part of the language's reference on a terminal. It knows only the Markdown that the
+// reference uses: paragraphs, lists, tables and fenced examples.
+
+var (
+	linkWithinPage = regexp.MustCompile(`\[([^\]]+)\]\(#[^)]*\)`)
+	linkToPage     = regexp.MustCompile(`\[([^\]]+)\]\(([\w/-]+\.md)[^)]*\)`)
+	linkToSite     = regexp.MustCompile(`\[([^\]]+)\]\((https:[^)]*)\)`)
+)
+
+// Reference writes a section of the reference as plain text. Examples are not wrapped, so they can be copied.
+func Reference(w io.Writer, title, markdown string, o layout.Options) error {
+	return layout.Write(w, o, func(t *layout.Writer) {
+		t.Paragraph(layout.Bold, title)
+		t.Blank()
+		var inExample bool
+		var header []string
+		for line := range strings.SplitSeq(markdown, "\n") {
+			switch {
+			case strings.HasPrefix(line, "```"):
+				inExample = !inExample
+			case line == "":
+				header = nil
+				t.Blank()
+			case inExample:
+				t.Verbatim("    %s", line)
+			case strings.HasPrefix(line, "|-"):
+			case strings.HasPrefix(line, "|") && header == nil:
+				header = cellsOf(line)
+			case strings.HasPrefix(line, "|"):
+				writeReferenceRow(t, header, cellsOf(line))
+			case strings.HasPrefix(line, "- "):
+				t.Wrapped("- ", withoutMarkup(line[2:]))
+			default:
+				t.Wrapped("", withoutMarkup(line))
+			}
+		}
+	})
+}
+
+// writeReferenceRow writes the first cells of a row as a term, and the last one as its definition.
+func writeReferenceRow(t *layout.Writer, header, cells []string) {
+	last := min(len(header), len(cells)) - 1
+	term := cells[0]
+	for i := 1; i < last; i++ {
+		if cells[i] == "required" {
+			term += " (required)"
+		} else if cells[i] != "" {
+			term += " (" + header[i] + ": " + cells[i] + ")"
+		}
+	}
+	t.Painted(layout.Bold, "  ", "  ", term)
+	t.Wrapped("      ", cells[last])
+}
+
+func cellsOf(row string) []string {
+	cells := strings.Split(strings.Trim(row, "|"), "|")
+	for i, cell := range cells {
+		cells[i] = withoutMarkup(strings.TrimSpace(cell))
+	}
+	return cells
+}
+
+func withoutMarkup(text string) string {
+	text = linkWithinPage.ReplaceAllString(text, "$1")
+	text = linkToPage.ReplaceAllString(text, "$1 (docs/$2)")
+	text = linkToSite.ReplaceAllString(text, "$1 ($2)")
+	return strings.NewReplacer("**", "", "`", "").Replace(text)
+}

@@ -1,0 +1,32 @@
+// Package docs gives the program the reference of its language, so that `ballast help topic` and
+// language.md cannot differ.
+package docs
+
+import (
+	_ "embed" // For go:embed.
+	"regexp"
+	"strings"
+)
+
+//go:embed language.md
+var language string
+
+// Section is the text below one heading of the reference.
+type Section struct {
+	// Name is the heading in lower case, with dashes for spaces: "topic.replicas" or "several-clusters". The
+	// introduction is called "language".
+	Name string
+	// Markdown is the text up to the next heading of any level.
+	Markdown string
+}
+
+// Language returns the sections of the reference, in order.
+func Language() (sections []Section) {
+	text := strings.ReplaceAll(language, "\r\n", "\n")
+	for _, part := range regexp.MustCompile(`(?m)^##+ `).Split(text, -1) {
+		heading, body, _ := strings.Cut(part, "\n")
+		sections = append(sections, Section{Name: strings.ToLower(strings.ReplaceAll(heading, " ", "-")), Markdown: strings.TrimSpace(body)})
+	}
+	sections[0].Name = "language"
+	return sections
+}
