@@ -202,9 +202,18 @@ func TestDigestFollowsDeclarationsOnly(t *testing.T) {
 	}
 }
 
+func TestStarterFitsTheNumberOfBrokers(t *testing.T) {
+	for brokers, want := range map[int]string{1: "1 map[]", 2: "2 map[]", 6: "3 map[min.insync.replicas:2]"} {
+		d := loadValid(t, string(Starter(Cluster{}, brokers))).Defaults
+		if got := fmt.Sprint(d.ReplicationFactor, d.Config); got != want {
+			t.Errorf("defaults for %d brokers = %s, want %s", brokers, got, want)
+		}
+	}
+}
+
 func TestStarterDeclaresNoTopics(t *testing.T) {
-	for _, o := range []Cluster{{}, {Name: "prod", Bootstrap: []string{"a:9092", "b:9092"}, ClusterID: "4L6g3nShT-eMCtK--X86sw"}} {
-		text := Starter(o)
+	for _, o := range []Cluster{{}, {Hosted: true}, {Name: "prod", Bootstrap: []string{"a:9092", "b:9092"}, ClusterID: "4L6g3nShT-eMCtK--X86sw"}} {
+		text := Starter(o, 0)
 		d := loadValid(t, string(text))
 		if len(d.Topics) != 0 || len(d.Absent) != 0 {
 			t.Errorf("it declares topics: %v %v", d.Topics, d.Absent)

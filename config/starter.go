@@ -2,6 +2,7 @@ package config
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/zclconf/go-cty/cty"
@@ -11,8 +12,8 @@ import (
 
 // Starter returns the text of the first configuration, which `ballast init` writes. The configuration is valid
 // and declares no topic, so its plan changes nothing. It uses the name, addresses, id and properties file of
-// c, and has examples in place of those that are empty.
-func Starter(c Cluster) []byte {
+// c, and has examples in place of those that are empty. The number of brokers is 0 if it is unknown.
+func Starter(c Cluster, brokers int) []byte {
 	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 	var addresses []string
 	for _, address := range c.Bootstrap {
@@ -25,6 +26,9 @@ func Starter(c Cluster) []byte {
 	if c.PropertiesFile != "" {
 		connection = append(connection, "properties_file = "+text(c.PropertiesFile))
 	}
+	if c.Hosted {
+		connection = append(connection, "place_replicas = false")
+	}
 	id := "# cluster_id = \"…\" # refuse any other cluster"
 	if c.ClusterID != "" {
 		id = "cluster_id = " + text(c.ClusterID) + " # refuse any other cluster"
@@ -33,15 +37,30 @@ func Starter(c Cluster) []byte {
 		"NAME", text(cmp.Or(c.Name, "main")),
 		"CONNECTION", strings.Join(connection, "\n"),
 		"CLUSTER_ID", id,
+		"DEFAULTS", starterDefaults(c, brokers),
 	).Replace(starter)))
 	return out
 }
 
+// starterDefaults returns a defaults block with which a cluster accepts new topics and writes to them.
+func starterDefaults(c Cluster, brokers int) string {
+	const usual = 3
+	switch {
+	case c.Hosted: // Some services list one broker in place of many, and refuse a min ISR.
+		return "# Settings for all topics.\ndefaults {\nreplication_factor = 3\n}"
+	case brokers == 0 || brokers >= usual:
+		return "# Settings for all topics.\ndefaults {\nreplication_factor = 3\nmin_insync_replicas = 2\n}"
+	}
+	return fmt.Sprintf("# Settings for all topics. With three brokers, use 3 replicas and min_insync_replicas = 2.\n"+
+		"defaults {\nreplication_factor = %d\n}", brokers)
+}
+
 const starter = `# ballast reads all *.hcl files in this directory as one configuration.
 #
-#   ballast validate   check them without a cluster
-#   ballast plan       show what would change
-#   ballast apply      make the changes
+#   ballast help topic  explain a block
+#   ballast validate    check the files without a cluster
+#   ballast plan        show what would change
+#   ballast apply       make the changes
 #
 # Topics that are not declared stay as they are.
 
@@ -55,11 +74,7 @@ journal {
   backend = "kafka"
 }
 
-# Settings for all topics.
-defaults {
-  replication_factor  = 3
-  min_insync_replicas = 2
-}
+DEFAULTS
 
 # To declare a topic, uncomment this block.
 #

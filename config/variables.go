@@ -159,8 +159,9 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 	if v.input != nil {
 		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
 	}
-	return diag.ErrorAt("variable_not_in_repository", "The value of variable "+phrase.Quote(v.name)+" is not in the commit",
-		origin+" In a review and a merge, such values reach only the cluster block, since no diff shows them. "+fix, at)
+	return diag.ErrorAt("variable_not_in_repository", "Variable "+phrase.Quote(v.name)+" must get its value from its default",
+		origin+" In a review and a merge, flags and the environment reach only the cluster block, "+
+			"so that a commit means the same in every job. "+fix, at)
 }
 
 // checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the

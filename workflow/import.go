@@ -28,6 +28,8 @@ type Imported struct {
 	// AddedCluster is the label of a cluster that was added to files which already describe other clusters.
 	// Otherwise it is "".
 	AddedCluster string
+	// SavedConnection reports whether a new cluster block has the connection flags, so later commands need none.
+	SavedConnection bool
 }
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
@@ -71,12 +73,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	if err := writeFiles(ws.Options.Dir, r.Files, written); err != nil {
 		return nil, err
 	}
-	if whyHosted != "" {
-		ws.Options.View.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
-			"%s\nWith that line, ballast plans no moves, drains or elections. "+
-				"If you run the brokers yourself and only a right is missing, remove it.", whyHosted)})
-	}
-	result := &Imported{Result: r}
+	ws.warnOfHosted(whyHosted)
+	result := &Imported{Result: r, SavedConnection: isNew && ws.Client != nil}
 	if isNew && len(r.Loaded.Clusters) > 1 {
 		result.AddedCluster = inputs.Cluster
 	}
@@ -241,6 +239,15 @@ func (ws *workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (strin
 		return "The cluster denies reassignments: " + phrase.Safe(denial.Error()), nil
 	}
 	return "", nil
+}
+
+// warnOfHosted explains a new place_replicas = false, given the result of whyHosted.
+func (ws *workspace) warnOfHosted(why string) {
+	if why != "" {
+		ws.Options.View.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
+			"%s\nWith that line, ballast plans no moves, drains or elections. "+
+				"If you run the brokers yourself and only a right is missing, remove it.", why)})
+	}
 }
 
 // importedParts are the parts of a cluster that must be read for a complete import.

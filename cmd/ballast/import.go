@@ -81,7 +81,11 @@ func runImport(c *cli.Context) error {
 	if r.Matches {
 		next = "has no changes"
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%s Next: `%s`, which %s.\n", done, invocationOf(c.App).Suggest("plan"), next)
+	in := invocationOf(c.App)
+	if r.SavedConnection {
+		in.Options.Connect = workflow.ConnectFlags{}
+	}
+	fmt.Fprintf(c.App.ErrWriter, "%s Next: `%s`, which %s.\n", done, in.Suggest("plan"), next)
 	return nil
 }
 

@@ -2,21 +2,19 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 
 	"github.com/urfave/cli/v2"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/workflow"
-	"ballast/workflow/files"
 )
 
 func initCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "create a starter configuration",
-		Description: "Writes cluster.hcl with comments. An existing file is not changed.\n\n" +
+		Description: "Writes cluster.hcl with comments. With -bootstrap, its defaults fit the number of brokers.\n" +
+			"An existing file is not changed.\n\n" +
 			"Examples:\n" +
 			"  ballast init -bootstrap kafka-1:9092 prod\tcreate prod/cluster.hcl for this cluster",
 		Flags:  []cli.Flag{stringFlag("bootstrap", "fill in the cluster at `HOST:PORT,…`"), commandConfigFlag()},
@@ -25,21 +23,16 @@ func initCommand() *cli.Command {
 }
 
 func runInit(c *cli.Context) error {
-	in := workflow.Invocation{Options: optionsOf(c, pathArgument(c)), Loaded: config.Empty()}
-	var block config.Cluster
-	if flags := in.Options.Connect; flags.SpecifiesCluster() {
-		client, err := workflow.Dial(c.Context, flags, &config.Desired{})
-		if err != nil {
-			return err
-		}
-		defer client.Close()
-		block = flags.Block(pathArgument(c), client.ClusterID())
-	}
-	file := filepath.Join(pathArgument(c), "cluster.hcl")
-	if err := files.Create(file, config.Starter(block)); err != nil {
+	result, err := workflow.Init(c.Context, optionsOf(c, pathArgument(c)))
+	if err != nil {
 		return err
 	}
-	fmt.Fprintln(c.App.Writer, phrase.Safe(file))
+	fmt.Fprintln(c.App.Writer, phrase.Safe(result.File))
+	in := invocationOf(c.App)
+	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings.
 	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", in.Suggest("plan"))
+	if result.Topics > 0 {
+		fmt.Fprintf(c.App.ErrWriter, "To declare the cluster's %s, run `%s`.\n", phrase.Count(result.Topics, "existing topic"), in.Suggest("import"))
+	}
 	return nil
 }

@@ -31,7 +31,7 @@ func TestKerberosOnRealKafka(t *testing.T) {
 	s.put("client.properties", "security.protocol=SASL_PLAINTEXT\nsasl.jaas.config="+
 		`com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true keyTab="${env:KEYTAB}";`)
 	s.ballast(exitDone, "init", "-bootstrap", address, "-command-config", s.dir+"/client.properties")
-	s.put("topics.hcl", "topic \"orders\" {\n partitions = 2\n replication_factor = 1\n min_insync_replicas = 1\n}")
+	s.put("topics.hcl", `topic "orders" { partitions = 2 }`)
 	s.ballast(exitDone, "apply", "-auto-approve")
 
 	logIn := func(attribute string, exit int, want string) {

@@ -54,7 +54,8 @@ func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic
 	})
 }
 
-// reasonOf formats an error as the Reason of a Note.
+// reasonOf formats an error as the Reason of a Note, which is one line.
 func reasonOf(d diag.Diagnostic) string {
-	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
+	lines := lists.Map(strings.Split(d.Detail, "\n"), strings.TrimSpace)
+	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+strings.Join(lines, " "), ". ")
 }

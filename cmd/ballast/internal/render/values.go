@@ -20,7 +20,7 @@ const longValue = 60
 // configWords returns "OLD -> NEW" for a config, or only the new value if there is no old one.
 func configWords(k plans.ConfigChange) string {
 	after := valueWithSource(k.Name, k.After, k.AfterSource)
-	if k.Pins {
+	if k.Pins && k.Before != nil {
 		after += " (now set on the topic)"
 	}
 	switch {

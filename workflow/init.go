@@ -1,0 +1,70 @@
+package workflow
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+	"ballast/workflow/files"
+)
+
+// Initialized is the result of Init.
+type Initialized struct {
+	// File is the path of the new file.
+	File string
+	// Topics counts the cluster's topics, without internal ones. It is 0 if no cluster was given.
+	Topics int
+}
+
+// Init writes the first file of a configuration. If the options name a cluster, the file fits that cluster.
+// It changes no existing file, and nothing in the cluster.
+func Init(ctx context.Context, o Options) (Initialized, error) {
+	ws := newWorkspace(o)
+	defer ws.Close()
+	ws.setLoaded(config.Empty())
+	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
+	block, live := &config.Cluster{}, &state.Snapshot{}
+	if o.Connect.SpecifiesCluster() {
+		var err error
+		if block, live, err = ws.readForInit(ctx); err != nil {
+			return result, err
+		}
+	}
+	result.Topics = len(lists.Filter(live.Topics, func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }))
+	text := config.Starter(*block, len(live.Brokers))
+	if err := checkStarterFits(o.Dir, text); err != nil {
+		return result, err
+	}
+	return result, files.Create(result.File, text)
+}
+
+// readForInit returns the cluster's block and its state.
+func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.Snapshot, error) {
+	if err := ws.dial(ctx); err != nil {
+		return nil, nil, err
+	}
+	live, err := ws.Client.Snapshot(ctx)
+	if err != nil {
+		return nil, nil, ReadError(ctx, err)
+	}
+	whyHosted, err := ws.whyHosted(ctx, live)
+	ws.warnOfHosted(whyHosted)
+	return ws.newClusterBlock(live.ClusterID, whyHosted != ""), live, err
+}
+
+// checkStarterFits refuses a first file that would repeat the blocks of other files in the directory.
+func checkStarterFits(dir string, text []byte) error {
+	with := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
+	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" || d.Code == "duplicate_cluster" }
+	if len(with.Clusters) > 1 || slices.ContainsFunc(with.Diagnostics, isRepeated) {
+		return diag.Fail("Directory "+strconv.Quote(dir)+" already has a configuration",
+			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s", phrase.ShellWord(dir))
+	}
+	return nil
+}
