@@ -52,6 +52,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
 	r.plan.Diagnostics = slices.Concat(
 		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
+	r.plan.Diagnostics = append(r.plan.Diagnostics, config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded)...)
 	r.listKeys(changes)
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)

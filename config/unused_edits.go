@@ -1,0 +1,91 @@
+package config
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+
+	"ballast/config/diag"
+	"ballast/config/hclfile"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+)
+
+// UnusedEdits warns of the values that a pull request writes into an existing block, although each cluster
+// of that block overrides them. Without the warning, all reviews would say only that nothing changes.
+// head.Desired must not be nil.
+func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
+	for _, file := range head.Desired.Files {
+		before, after := base.Text(file), head.Text(file)
+		if before == nil || bytes.Equal(before, after) || !onBlockStart.Match(after) {
+			continue
+		}
+		earlier := statedTexts(file, before)
+		for _, b := range blocksOf(file, after) {
+			values := overriddenEverywhere(b, head.Desired)
+			for _, path := range slices.Sorted(maps.Keys(values)) {
+				at := values[path].Range()
+				if old := earlier[headerOf(b)]; old == nil || old[[2]string{path, string(at.SliceBytes(after))}] {
+					continue
+				}
+				warnings = append(warnings, diag.WarningAt("unused_attribute",
+					fmt.Sprintf("No cluster uses the new %s of %s", phrase.OneLine(strings.TrimPrefix(path, "config.")), headerOf(b)),
+					fmt.Sprintf("Each cluster overrides it. To change it here, edit or remove the value in the block on %q.", head.Desired.Cluster.Name), at))
+			}
+		}
+	}
+	return warnings
+}
+
+// onBlockStart saves parsing the files that have no on block.
+var onBlockStart = regexp.MustCompile(`\bon\b`)
+
+// overriddenEverywhere returns the values of a block that none of its clusters uses, by path. It returns none
+// if the block does not exist in the chosen cluster.
+func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.Expression {
+	values, overrides := hclfile.StatedValues(b), hclfile.Overrides(b)
+	clusters := d.Clusters
+	if list, isList := values["clusters"].(*hclsyntax.TupleConsExpr); isList {
+		clusters = lists.SortedUnique(lists.Map(list.Exprs, hclfile.LiteralText))
+	}
+	if !slices.Contains(clusters, d.Cluster.Name) {
+		return nil
+	}
+	delete(values, "config") // Its keys are unknown.
+	maps.DeleteFunc(values, func(path string, _ hclsyntax.Expression) bool {
+		return slices.ContainsFunc(clusters, func(name string) bool { return overrides[name][path] == nil })
+	})
+	return values
+}
+
+// statedTexts returns the pairs of path and source text that a file's blocks state, by header.
+func statedTexts(file string, src []byte) map[string]map[[2]string]bool {
+	texts := map[string]map[[2]string]bool{}
+	for _, b := range blocksOf(file, src) {
+		header := headerOf(b)
+		if texts[header] == nil {
+			texts[header] = map[[2]string]bool{}
+		}
+		for path, e := range hclfile.StatedValues(b) {
+			texts[header][[2]string{path, string(e.Range().SliceBytes(src))}] = true
+		}
+	}
+	return texts
+}
+
+func blocksOf(file string, src []byte) hclsyntax.Blocks {
+	if body := hclfile.Parse(file, src).Body; body != nil {
+		return body.Blocks
+	}
+	return nil
+}
+
+// headerOf returns the type and the labels of a block, such as `topic "orders"`.
+func headerOf(b *hclsyntax.Block) string {
+	return strings.Join(append([]string{b.Type}, lists.Map(b.Labels, phrase.Quote)...), " ")
+}
