@@ -11,6 +11,7 @@ import (
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/specialtopics"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
@@ -67,6 +68,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		return nil, err
 	}
 	ws.Options.View.GroupedDiagnostics(r.Loaded, r.Diagnostics)
+	ws.reportSkipped(r.Skipped)
 	if err := ws.checkImportResult(r, snap, o); err != nil {
 		return nil, err
 	}
@@ -79,6 +81,17 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		result.AddedCluster = inputs.Cluster
 	}
 	return result, nil
+}
+
+// reportSkipped says which topics an import leaves undeclared, and why.
+func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
+	for _, group := range lists.GroupBy(skipped, func(s importer.Skipped) string { return s.Reason }) {
+		names := lists.Map(group, func(s importer.Skipped) string { return s.Topic })
+		ws.Options.View.Notice(fmt.Sprintf("Skipped %s, %s: %s.", phrase.Count(len(names), "topic"), group[0].Reason, phrase.List("%q", names)))
+	}
+	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return !specialtopics.IsKafkasOwn(s.Topic) }) {
+		ws.Options.View.Notice("If one of them is yours, import it with -topic NAME.")
+	}
 }
 
 // writeFiles writes the files of an import in order. No file is ever written partially.

@@ -83,16 +83,24 @@ func (u *Usage) Of(t *state.Topic) Users {
 
 // ManagerOf returns the application that manages a topic, or the zero Manager.
 func (u *Usage) ManagerOf(topic string) Manager {
-	if alias := u.mirrorSource(topic); alias != "" {
-		return Manager{Name: "MirrorMaker", Glob: alias + ".*"}
-	}
-	if kind, glob := specialtopics.Of(topic); kind != nil {
-		return Manager{Name: kind.Owner, Glob: glob}
+	if manager := u.ManagerByName(topic); manager.Name != "" {
+		return manager
 	}
 	for _, acl := range u.ownerACLs {
 		if strings.HasPrefix(topic, acl.Name) {
 			return Manager{Name: fmt.Sprintf("principal %q", acl.Principal), Glob: acl.Glob()}
 		}
+	}
+	return Manager{}
+}
+
+// ManagerByName is like ManagerOf, but goes only by the names of topics, and ignores ACLs.
+func (u *Usage) ManagerByName(topic string) Manager {
+	if alias := u.mirrorSource(topic); alias != "" {
+		return Manager{Name: "MirrorMaker", Glob: alias + ".*"}
+	}
+	if kind, glob := specialtopics.Of(topic); kind != nil {
+		return Manager{Name: kind.Owner, Glob: glob}
 	}
 	return Manager{}
 }

@@ -101,10 +101,8 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 			break
 		}
 		start, end := inner.Range().Start.Byte, inner.Range().End.Byte
-		tokens, _ := hclsyntax.LexConfig([]byte(text[start:end]), "", inner.Range().Start) // The text has already been parsed without errors.
-		hasComment := slices.ContainsFunc(tokens, func(t hclsyntax.Token) bool { return t.Type == hclsyntax.TokenComment })
 		for _, a := range inner.Body.Attributes {
-			if hasComment || !isConstant(a.Expr) {
+			if commentsIn(text[start:end]) != "" || !isLiteral(a.Expr, text) {
 				return "", inner.Body.Attributes["resources"]
 			}
 		}
@@ -114,10 +112,4 @@ func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, ob
 		return text, nil
 	}
 	return insert(text, bracesOf(parseBlock(text)), e.rulesText()), nil
-}
-
-// isConstant reports whether an expression uses no variable and no function.
-func isConstant(e hclsyntax.Expression) bool {
-	_, diags := e.Value(nil)
-	return !diags.HasErrors()
 }

@@ -12,6 +12,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/config/specialtopics"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
@@ -48,25 +49,12 @@ func (im *importer) sharedFile() string {
 	return "topics.hcl"
 }
 
-// addDefaults adds a defaults block with the replication factor that most topics have, unless that could
-// change a topic of any cluster. Configs never become defaults, because every future topic would inherit them.
-func (im *importer) addDefaults(others []*config.Desired) (added bool) {
-	topics, _ := im.undeclaredTopics()
-	factor := majorityFactor(topics)
-	if im.team != nil || factor == 0 || slices.ContainsFunc(append(others, im.desired()), hasTopicsOrDefaults) {
-		return false
-	}
-	im.change(nil, []newBlock{makeBlock(im.sharedFile(), "defaults", "", []string{"Most topics have this setting."}, func(body *hclwrite.Body) {
-		body.SetAttributeValue("replication_factor", number(factor))
-	})})
-	return true
-}
-
 // topicBlocks returns new blocks for the undeclared topics. If applications manage some topics, it also
 // returns an unmanaged block that lists these as expected.
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
-	topics, expected := im.undeclaredTopics()
+	topics, skipped := im.undeclaredTopics()
+	expected := without(lists.SortedUnique(lists.Map(skipped, func(s Skipped) string { return s.glob })), "")
 	switch {
 	case len(expected) == 0:
 	case d.Unmanaged.Source.File == "":
@@ -114,52 +102,35 @@ func (im *importer) warnOfLateTeams() {
 			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
 }
 
-// undeclaredTopics returns the topics to import, sorted by name. It skips the topics that
-// applications manage, and returns globs for them. Such a topic is imported anyway if
-// Options.Topics has its exact name.
-func (im *importer) undeclaredTopics() (topics []*importedTopic, expected []string) {
+// undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. Only its name
+// can exclude a topic: ACLs do not show who creates it. A topic is imported anyway if Options.Topics has its
+// exact name.
+func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipped) {
 	d, s, o := im.desired(), im.snapshot, im.options
 	describe := im.topicDescriber()
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		glob := usage.ManagerOf(t.Name).Glob
+		manager := usage.ManagerByName(t.Name)
 		if t.Name == config.DefaultJournalTopic {
-			glob = t.Name
+			manager = findings.Manager{Name: "ballast", Glob: t.Name}
 		}
 		switch {
 		case d.Mentions(t.Name) || !im.selects(t.Name):
 		case o.Internal || slices.Contains(o.Topics, t.Name):
 			topics = append(topics, describe(t))
+		case t.Internal || specialtopics.IsKafkasOwn(t.Name):
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "internal to Kafka"})
 		case d.Expects(t):
-		case glob != "":
-			expected = append(expected, glob)
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "expected by the unmanaged block"})
+		case manager.Glob != "":
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "named like those of " + manager.Name, glob: manager.Glob})
 		default:
 			topics = append(topics, describe(t))
 		}
 	}
 	slices.SortFunc(topics, func(a, b *importedTopic) int { return cmp.Compare(a.name, b.name) })
-	return topics, lists.SortedUnique(expected)
-}
-
-// hasTopicsOrDefaults reports whether a configuration already has a defaults block, or has topics that a new
-// defaults block could change.
-func hasTopicsOrDefaults(d *config.Desired) bool {
-	hasRules := len(d.Topics)+len(d.Broken)+len(d.Patterns) > 0 || d.Unmanaged.Replicas == config.UnmanagedPlace
-	return hasRules || d.Defaults.Source.File != ""
-}
-
-// majorityFactor returns the replication factor that more than half of the topics share. It returns
-// 0 if there is none, or if there is only one topic.
-func majorityFactor(topics []*importedTopic) int {
-	counts := map[int]int{}
-	for _, t := range topics {
-		counts[t.replicationFactor]++
-		if counts[t.replicationFactor] > max(1, len(topics)/2) {
-			return t.replicationFactor
-		}
-	}
-	return 0
+	return topics, skipped
 }
 
 // folderOf returns the folder of a team, or "" for none.

@@ -144,7 +144,7 @@ func (d *draft) blocksIn(file string) []*block {
 	return d.parsed[file]
 }
 
-var trailingComment = regexp.MustCompile(`^[ \t]*(#|//).*`)
+var trailingComment = regexp.MustCompile(`^([ \t]*/\*(?s:.*?)\*/)*([ \t]*(#|//).*)?`)
 
 // blocks returns the top-level blocks of all files that the imported cluster reads.
 func (d *draft) blocks() (all []*block) {

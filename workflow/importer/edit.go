@@ -105,6 +105,9 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 		if diags.HasErrors() || (isKey && !isLiteral(item.ValueExpr, text)) {
 			return "", configs
 		}
+		if isKey && e.removes() && len(object.Items) == 1 {
+			return e.replace(text, configs.NameRange, object.Range()), nil
+		}
 		if isKey {
 			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr.Range()), nil
 		}
@@ -113,6 +116,12 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 		return e.setAttribute(text, block, "min_insync_replicas")
 	}
 	return insert(text, object.Range(), entry), nil
+}
+
+// isPossibleIn reports whether nothing in the text of a block prevents the edit.
+func (e edit) isPossibleIn(text string) bool {
+	_, obstacle := e.applyTo(text)
+	return obstacle == nil
 }
 
 // applyToOverride carries out an edit of an on block for applyTo. It removes the override if the new value is
@@ -132,7 +141,7 @@ func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited strin
 }
 
 // applyWithin applies the edit to an inner block, such as replicas. It adds that block if it is missing, and
-// removes it if the edit leaves it empty.
+// removes it if the edit leaves it without values and comments.
 func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labels ...string) (edited string, obstacle *hclsyntax.Attribute) {
 	existing := innerBlock(outer, kind, labels...)
 	if existing == nil {
@@ -154,13 +163,13 @@ func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labe
 	if edited, obstacle = e.applyTo(text[start:end]); obstacle != nil {
 		return "", obstacle
 	}
-	if emptyBlock.MatchString(edited) {
+	if emptyBlock.MatchString(edited) && commentsIn(edited+trailingComment.FindString(text[end:])) == "" {
 		return strings.TrimRight(text[:start], " \t\r\n") + text[end:], nil
 	}
 	return text[:start] + edited + text[end:], nil
 }
 
-// emptyBlock matches a block that states nothing and has no comments.
+// emptyBlock matches a block that states nothing.
 var emptyBlock = regexp.MustCompile(`^[^{]*\{\s*(config\s*=\s*\{\s*\}\s*)?\}$`)
 
 // innerBlock returns the inner block with the given type and labels, or nil.
@@ -200,29 +209,49 @@ func isLiteral(e hclsyntax.Expression, text string) bool {
 	case *hclsyntax.TemplateExpr:
 		return e.IsStringLiteral()
 	case *hclsyntax.UnaryOpExpr:
-		return isLiteral(e.Val, text)
+		return isLiteral(e.Val, text) && commentsIn(text[e.SrcRange.Start.Byte:e.SrcRange.End.Byte]) == ""
 	case *hclsyntax.TupleConsExpr:
 		for _, element := range e.Exprs {
 			if !isLiteral(element, text) {
 				return false
 			}
 		}
-		return !strings.ContainsAny(text[e.SrcRange.Start.Byte:e.SrcRange.End.Byte], "#/")
+		return commentsIn(text[e.SrcRange.Start.Byte:e.SrcRange.End.Byte]) == ""
 	}
 	return false
 }
 
-// replace rewrites the assignment NAME = VALUE, given the ranges of its two parts. If the new value
-// is null and no default needs to be undone, it removes the assignment instead, and the line if
-// nothing else is on it.
+// commentsIn returns the comments of a text, each followed by a space.
+func commentsIn(text string) (comments string) {
+	tokens, _ := hclsyntax.LexConfig([]byte(text), "", hcl.InitialPos) // The text is part of a valid file.
+	for _, token := range tokens {
+		if token.Type == hclsyntax.TokenComment {
+			comments += string(token.Bytes) + " "
+		}
+	}
+	return comments
+}
+
+// removes reports whether the edit removes its assignment: the new value is null, and no default must be undone.
+func (e edit) removes() bool { return e.value.IsNull() && !e.inherited }
+
+// replace rewrites or removes the assignment NAME = VALUE, given the ranges of its two parts. Comments inside
+// it stay. The line is removed if nothing is left on it.
 func (e edit) replace(text string, name, value hcl.Range) string {
-	if !e.value.IsNull() || e.inherited {
+	if !e.removes() {
 		return text[:value.Start.Byte] + hclfile.ValueText(e.value) + text[value.End.Byte:]
 	}
-	before := strings.TrimRight(text[:name.Start.Byte], " \t")
-	after := strings.TrimLeft(text[value.End.Byte:], " \t\r,")
+	end := value.End.Byte
+	if next := end + len(trailingComment.FindString(text[end:])); strings.HasPrefix(strings.TrimLeft(text[next:], " \t"), ",") {
+		end = next + strings.Index(text[next:], ",") + 1
+	}
+	before := strings.TrimRight(text[:name.Start.Byte], " \t") + commentsIn(text[name.Start.Byte:end])
+	after := strings.TrimLeft(text[end:], " \t\r")
 	if strings.HasSuffix(before, "\n") {
 		after = strings.TrimPrefix(after, "\n")
+	}
+	if strings.HasSuffix(before, "{\n") {
+		after = strings.TrimLeft(after, "\r\n")
 	}
 	return before + after
 }

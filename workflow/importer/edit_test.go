@@ -1,6 +1,8 @@
 package importer
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"ballast/config/hclfile"
@@ -70,6 +72,32 @@ func TestPlainValuesAreWrittenAsAPersonWould(t *testing.T) {
 	} {
 		if got := hclfile.ValueText(valueLiteral(state.BrokerDefaults.Key(c.key), c.value)); got != c.want {
 			t.Errorf("%s = %s is written as %s, want %s", c.key, c.value, got, c.want)
+		}
+	}
+}
+
+// A comment is tried before each token of a block, with each edit.
+func TestNoEditLosesAComment(t *testing.T) {
+	words := strings.Split(`{ ; partitions = 2 ; config = { "a" = - 1 , "b" = [ "x" , "y" ] } ; `+
+		`on "dev" { config = { "a" = 2 } } ; leaders { racks = [ "r1" ] } ; }`, " ")
+	var edits []edit
+	for _, path := range []string{"partitions", "keyed", "config.a", "config.b", "config.c", "leaders.racks"} {
+		for _, on := range []string{"", "dev", "prod"} {
+			edits = append(edits, edit{on: on, path: path, value: null}, edit{on: on, path: path, value: number(7)})
+		}
+	}
+	isValid := func(text string) bool { return hclfile.Parse("main.hcl", []byte(text)).Body != nil }
+	for _, comment := range []string{"/* note */", "# note\n", "/* note\n*/"} {
+		for i := range words {
+			text := "topic " + strings.ReplaceAll(strings.Join(slices.Insert(slices.Clone(words), i, comment), " "), ";", "\n")
+			if !isValid(text) {
+				continue
+			}
+			for _, e := range edits {
+				if got, obstacle := e.applyTo(text); obstacle == nil && (!isValid(got) || !strings.Contains(got, strings.TrimSpace(comment))) {
+					t.Fatalf("%s on %q turns\n%s\ninto\n%s\nwant a valid block with the comment", e.path, e.on, text, got)
+				}
+			}
 		}
 	}
 }

@@ -179,7 +179,7 @@ func TestWhichClustersShareABlock(t *testing.T) {
 		{name: "a new cluster does not widen a balance", clusters: onlyProd + `cluster "test" {}`, main: `balance { clusters = ["test"] }`},
 		{
 			name: "the first cluster keeps the balance and the journal", main: "balance {}\njournal { backend = \"kafka\" }",
-			want: `cluster.hcl: cluster "dev" { }`,
+			want: `cluster.hcl: cluster "dev" {}`,
 		},
 		{
 			name: "a comment stays beside the opening brace", clusters: devAndProd, main: "topic \"a\" { # why\n}",
@@ -381,6 +381,7 @@ topic "c" {} topic "d" {}`,
 func TestWhereNewTopicsGo(t *testing.T) {
 	const (
 		settings = ` { partitions = 1 replication_factor = 1 } `
+		comment  = "# The usual settings. An edit here changes every topic that does not state its own."
 		late     = shopTeam + `topic "shop.a" {}`
 	)
 	checkImports(t, []importCase{
@@ -398,7 +399,7 @@ func TestWhereNewTopicsGo(t *testing.T) {
 		},
 		{
 			name: "new defaults are for all clusters", clusters: devAndProd, topics: smallTopics("a", "b"),
-			want: `topics.hcl: # Most topics have this setting. defaults { replication_factor = 1 }
+			want: `topics.hcl: ` + comment + ` defaults { replication_factor = 1 }
 				topic "a" { clusters = ["dev"] partitions = 1 } topic "b" { clusters = ["dev"] partitions = 1 }`,
 		},
 		{
@@ -427,8 +428,9 @@ func TestWhereNewTopicsGo(t *testing.T) {
 		{
 			name: "half of the topics make no default", clusters: onlyDev,
 			topics: append(smallTopics("a", "b"), topicsOn([]state.BrokerID{1, 3}, "c", "d")...),
-			want: `topics.hcl: topic "a"` + settings + `topic "b"` + settings +
-				`topic "c" { partitions = 1 replication_factor = 2 } topic "d" { partitions = 1 replication_factor = 2 }`,
+			want: `topics.hcl: ` + comment + ` defaults { partitions = 1 }
+				topic "a" { replication_factor = 1 } topic "b" { replication_factor = 1 }
+				topic "c" { replication_factor = 2 } topic "d" { replication_factor = 2 }`,
 		},
 		{
 			name: "with one cluster, a block with the same label attracts no topic", clusters: onlyDev, main: `topic "a" { name = "b" }`,
@@ -584,7 +586,7 @@ func TestWhichPlainValuesAreImported(t *testing.T) {
 		},
 		{
 			name: "broker defaults without values get a block", clusters: onlyDev, values: map[string]*state.ValueSet{"broker_defaults": {}},
-			want: "broker-defaults.hcl: broker_defaults { }",
+			want: "broker-defaults.hcl: broker_defaults {}",
 		},
 		{name: "the broker defaults of a hosted cluster belong to the service", clusters: hostedDev, values: minISR},
 		{
@@ -856,5 +858,37 @@ func TestWhichFilesAreWrittenInWhichOrder(t *testing.T) {
 		if got := lists.Map(r.Files, func(f File) string { return fmt.Sprint(f.Name, " ", f.IsNew) }); !slices.Equal(got, want) {
 			t.Errorf("it writes %q, want %q", got, want)
 		}
+	}
+}
+
+func TestAnUpdateEditsTheLineThatGivesTheValue(t *testing.T) {
+	topic := func(lines ...string) string { return "topic \"a\" {\n" + strings.Join(lines, "\n") + "\n}" }
+	const onProd, onDev, keyed = `on "prod" { partitions = 9 }`, `on "dev" { partitions = 1 }`, `on "dev" { keyed = true }`
+	var cases []importCase
+	for name, c := range map[string]struct{ clusters, before, want string }{
+		"no other cluster uses it": {devAndProd, topic("partitions = 2", onProd), topic("partitions = 1", onProd)},
+		"another cluster uses it":  {devAndProd, topic("partitions = 2"), topic("partitions = 2", onDev)},
+		"an on block lacks it":     {onlyDev, topic("partitions = 2", keyed), topic("partitions = 1", keyed)},
+		"it is an expression":      {devAndProd, topic("partitions = 1 + 1", onProd), topic("partitions = 1 + 1", onProd, onDev)},
+	} {
+		cases = append(cases, importCase{
+			name: name, clusters: c.clusters, main: c.before, want: "main.hcl: " + c.want, topics: smallTopics("a"), options: update,
+		})
+	}
+	checkImports(t, cases)
+}
+
+func TestOnlyItsNameMakesAnImportSkipATopic(t *testing.T) {
+	s := cluster(smallTopics("__consumer_offsets", "shop.orders", "shop.store-changelog")...)
+	owner := state.ACL{
+		Principal: "User:shop", Operation: state.OpAll, Host: state.Wildcard,
+		Resource: state.Resource{Kind: state.OnTopic, Name: "shop.", Prefixed: true},
+	}
+	s.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{owner}}
+	r := directory{t: t, path: t.TempDir()}.importAs("dev", s, Options{})
+	got := lists.Map(r.Skipped, func(s Skipped) string { return s.Topic + ": " + s.Reason })
+	want := []string{"__consumer_offsets: internal to Kafka", "shop.store-changelog: named like those of Kafka Streams"}
+	if r.Topics != 1 || !slices.Equal(got, want) {
+		t.Errorf("imported %d topics and skipped %q, want 1 and %q", r.Topics, got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +20,9 @@ import (
 
 // This file writes new blocks and values as HCL.
 
+// singleConfig matches a map of configs with one entry, which fits on one line.
+var singleConfig = regexp.MustCompile(`config *= *\{\n *(.*)\n *\}`)
+
 // makeBlock returns a block with comments above it. The label is "" for a kind that has none.
 func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.Body)) newBlock {
 	var labels []string
@@ -31,7 +35,9 @@ func makeBlock(file, kind, label string, comments []string, fill func(*hclwrite.
 	for _, comment := range comments {
 		text.WriteString("# " + comment + "\n")
 	}
-	text.Write(bytes.TrimSpace(syntax.BuildTokens(nil).Bytes()))
+	source := bytes.TrimSpace(syntax.BuildTokens(nil).Bytes())
+	source = singleConfig.ReplaceAll(source, []byte("config = { $1 }"))
+	text.Write(bytes.Replace(source, []byte("{\n}"), []byte("{}"), 1))
 	return newBlock{file: file, kind: kind, label: label, text: text.String()}
 }
 

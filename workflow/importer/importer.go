@@ -4,6 +4,7 @@
 // Read Import, in importer.go, first. It changes a draft (draft.go) until nothing is left to do:
 //
 //	add_blocks.go      adds blocks for what is not declared, with topics.go, principals.go and values.go
+//	defaults.go        states the usual values of each cluster once
 //	update.go          gives existing blocks the live values; edit.go changes their text
 //	clusters.go        decides which blocks the imported cluster shares with other clusters
 //	turn_off_rules.go  turns off the placement rules and policies that the cluster does not follow
@@ -50,6 +51,8 @@ type Result struct {
 	// Values counts the blocks of key-value settings, such as quotas, that were added or changed,
 	// keyed by block type.
 	Values map[string]int
+	// Skipped lists the selected topics that got no block.
+	Skipped []Skipped
 	// Matches reports whether the next plan has neither changes nor errors.
 	Matches bool
 
@@ -57,6 +60,15 @@ type Result struct {
 	Diagnostics []diag.Diagnostic
 	// Loaded can print the Diagnostics with their lines from the new texts.
 	Loaded *config.Loaded
+}
+
+// Skipped is a topic that an import leaves undeclared.
+type Skipped struct {
+	Topic string
+	// Reason continues "3 topics, ", as in "internal to Kafka".
+	Reason string
+	// glob is what unmanaged.expected needs for the topic, or "".
+	glob string
 }
 
 // File is a file of a configuration, formatted.
@@ -97,13 +109,14 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	im.managedBefore = managedGrantees(im.desired(), s)
 	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, func(b config.ValueBlock) state.Entity { return b.Entity }))
 	if !o.Update {
+		_, im.skipped = im.undeclaredTopics()
 		if im.addDefaults(others) {
 			others, _ = im.otherClusters()
 		}
 		im.shareBlocksOf(others)
 	}
 	for range maxChanges {
-		if !im.runSteps() {
+		if !im.runSteps(others) {
 			break
 		}
 	}
@@ -123,6 +136,7 @@ type importer struct {
 	managedBefore map[config.Grantee]bool
 	// declaredBefore has the entities that had a block of plain values before the import.
 	declaredBefore map[state.Entity]bool
+	skipped        []Skipped
 	// withoutRules has the topics whose placement rules the import has turned off.
 	withoutRules []string
 	// notices report edits that were made. Unlike warnings, they are kept from one round to the next.
@@ -132,13 +146,14 @@ type importer struct {
 // runSteps is one round of the import. It runs the steps in order until one changes the draft, and reports
 // whether one did. A step therefore runs only if the steps before it have nothing left to do. Warnings are
 // collected anew in each round, so the final ones have the line numbers of the final texts.
-func (im *importer) runSteps() (changed bool) {
+func (im *importer) runSteps(others []*config.Desired) (changed bool) {
 	steps := []func(){im.addBlocks}
 	switch several := im.hasOtherClusters(); {
 	case several && im.options.Update:
 		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
 	case several:
 		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks, im.turnOffPlacement, im.turnOffPolicies}
+		steps = append(steps, func() { im.shortenOverrides(others) })
 	case im.options.Update:
 		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
 	}
@@ -192,6 +207,7 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 		Principals:  len(im.changed["principal"]),
 		Diagnostics: slices.Concat(im.notices, im.warnings.All),
 		Loaded:      loaded,
+		Skipped:     im.skipped,
 	}
 	r.Values = map[string]int{}
 	for _, kind := range state.ValueKinds {

@@ -59,7 +59,7 @@ func liveTopic(name string, config map[string]string, partitions ...[]state.Brok
 	return t
 }
 
-func TestOnlyTheReplicationFactorBecomesADefault(t *testing.T) {
+func TestOfTheConfigsOnlyTheMinISRBecomesADefault(t *testing.T) {
 	even, uneven := []state.BrokerID{1, 3, 5}, []state.BrokerID{1, 2, 3}
 	zstd := func(more ...string) map[string]string {
 		m := map[string]string{"compression.type": "zstd", "min.insync.replicas": "2"}
@@ -95,14 +95,15 @@ journal {
   backend = "kafka"
 }
 -- topics.hcl --
-# Most topics have this setting.
+# The usual settings. An edit here changes every topic that does not state its own.
+# With min_insync_replicas = null, a topic follows the brokers' setting.
 defaults {
-  replication_factor = 3
+  partitions          = 2
+  replication_factor  = 3
+  min_insync_replicas = 2
 }
 
 topic "a" {
-  partitions          = 2
-  min_insync_replicas = 2
   config = {
     "compression.type" = "zstd"
     "retention.ms"     = "7d"
@@ -111,8 +112,6 @@ topic "a" {
 
 # These partitions are not even over the racks: 1. Remove rack_spread to move them.
 topic "b" {
-  partitions          = 2
-  min_insync_replicas = 2
   config = {
     "cleanup.policy"   = "compact,delete"
     "compression.type" = "zstd"
@@ -127,19 +126,17 @@ topic "b" {
 # ballast does not manage min.insync.replicas: it is 5, above the replication factor.
 # ballast does not manage segment.bytes: Kafka 4.4.0 does not have it, or not with this value.
 topic "c" {
-  partitions = 1
-  config = {
-    "compression.type" = "zstd"
-  }
+  partitions    = 1
+  config        = { "compression.type" = "zstd" }
   ignore_config = ["min.insync.replicas", "segment.bytes"]
 }
 
 # Its partitions have 2 to 3 replicas. Set replication_factor to change that.
 # ballast does not manage vendor.note: Kafka 4.4.0 does not have it, or not with this value.
 topic "d" {
-  partitions         = 2
-  replication_factor = null
-  ignore_config      = ["vendor.note"]
+  replication_factor  = null
+  min_insync_replicas = null
+  ignore_config       = ["vendor.note"]
 }
 
 # Its configs could not be read.

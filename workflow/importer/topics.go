@@ -195,7 +195,7 @@ func (t *importedTopic) attributes(d *config.Desired) map[string]cty.Value {
 			delete(values, path)
 		}
 	}
-	values["partitions"] = number(t.partitions)
+	setUnlessDefault("partitions", number(t.partitions), t.partitions == defaults.Partitions)
 	setUnlessDefault("replication_factor", number(t.replicationFactor), t.replicationFactor == defaults.ReplicationFactor)
 	// The cluster does not show whether a topic is keyed. Inheriting the default is harmless, since it moves
 	// no data.
@@ -227,7 +227,7 @@ var attributeOrder = []string{"partitions", "replication_factor", "min_insync_re
 // attributeRank returns the place in attributeOrder of a path as in config.Topic.Lines.
 func attributeRank(path string) int {
 	name, _, _ := strings.Cut(path, ".")
-	if path == "config."+state.MinISRConfig {
+	if path == minISRPath {
 		name = "min_insync_replicas"
 	}
 	return slices.Index(attributeOrder, name)
@@ -238,7 +238,7 @@ func writeAttributes(body *hclwrite.Body, values map[string]cty.Value) {
 	groups := map[string]map[string]cty.Value{"config": {}, "replicas": {}, "leaders": {}}
 	own := map[string]cty.Value{}
 	for path, value := range values {
-		if path == "config."+state.MinISRConfig {
+		if path == minISRPath {
 			own["min_insync_replicas"] = value
 		} else if group, name, nested := strings.Cut(path, "."); nested {
 			groups[group][name] = value

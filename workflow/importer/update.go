@@ -64,57 +64,30 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	im.edit(edits)
 }
 
-// forCluster redirects edits to the block's on block for the imported cluster. It does so if other clusters
-// share the block, or if that on block already exists.
+// forCluster sends each edit to the line that gives the imported cluster its value. If other clusters use
+// that line too, the edit goes into the cluster's on block.
 func (im *importer) forCluster(b *block, edits []edit) []edit {
-	if len(edits) == 0 || (!im.isShared(b) && innerBlock(b.Block, "on", im.desired().Cluster.Name) == nil) {
+	if len(edits) == 0 {
+		return nil
+	}
+	own := im.desired().Cluster.Name
+	stated, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
+	if !im.isShared(b) && overrides[own] == nil {
 		return edits
 	}
+	clusters, _ := im.clustersOf(b)
+	// These two can hide the configs of the outer block without naming them.
+	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
-	for i := range edits {
-		edits[i].on = im.desired().Cluster.Name
+	for i, e := range edits {
+		users := lists.Filter(clusters, func(name string) bool { return overrides[name][e.path] == nil })
+		isOwnLine := stated[e.path] != nil && slices.Equal(users, []string{own}) && !hidesConfigs
+		if !isOwnLine || !e.isPossibleIn(b.text) {
+			edits[i].on = own
+		}
 	}
 	slices.SortStableFunc(edits, func(a, b edit) int { return attributeRank(a.path) - attributeRank(b.path) })
 	return edits
-}
-
-// editDefaults overrides a value of the unnamed defaults block for this cluster, if most of the topics that
-// inherit the value need the same edit. A cluster with fewer brokers then needs one line for its replication
-// factor, instead of one per topic.
-func (im *importer) editDefaults(byTopic map[string][]edit) {
-	d := im.desired()
-	isPartial := im.options.Update || (!im.isAddingCluster() && (im.options.Topics != nil || im.team != nil))
-	if d.Defaults.Source.File == "" || !im.hasOtherClusters() || isPartial {
-		return
-	}
-	b := im.blockAt(d.Defaults.Source)
-	// The placement rules of the defaults can be invalid for this cluster even if no topic inherits them, for
-	// instance if they name another cluster's site. Only in that case are they turned off here.
-	edits := placementEdits(&d.Defaults, config.SpreadDefault, otherReplicas)
-	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
-		edits = nil
-	}
-	for _, path := range slices.Sorted(maps.Keys(d.Defaults.Lines)) {
-		inheriting := lists.Filter(d.Topics, func(t config.Topic) bool { return t.Lines[path] == d.Defaults.Lines[path] })
-		// A single topic can be an exception, so at least two must need the edit. One is enough if
-		// the default replication factor is higher than the cluster's number of brokers.
-		needed := len(inheriting)/2 + 1
-		if path != "replication_factor" || d.Defaults.ReplicationFactor <= len(im.snapshot.Brokers) {
-			needed = max(2, needed)
-		}
-		votes := map[string]int{}
-		for _, t := range inheriting {
-			for _, e := range lists.Filter(byTopic[t.Name], func(e edit) bool { return e.path == path }) {
-				if votes[hclfile.ValueText(e.value)]++; votes[hclfile.ValueText(e.value)] == needed {
-					e.subject, e.inherited = "the defaults", false
-					edits = append(edits, e)
-				}
-			}
-		}
-	}
-	if len(edits) > 0 {
-		im.editIfValid(map[*block][]edit{b: im.forCluster(b, edits)})
-	}
 }
 
 // topicEdits returns the edits that give a declared topic its live values. If a live value cannot be declared,

@@ -1,0 +1,249 @@
+package importer
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config"
+	"ballast/config/hclfile"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/wildcard"
+	"ballast/state"
+)
+
+// This file writes the usual values of each cluster into the defaults block, so that topic blocks state only
+// their exceptions.
+
+const minISRPath = "config." + state.MinISRConfig
+
+// usualPaths are the values that can become defaults. Other configs cannot: a retention that every future
+// topic inherits could delete records that nobody meant to lose.
+var usualPaths = []string{"partitions", "replication_factor", minISRPath}
+
+const (
+	// minPlurality is how many topics make the most common value usual, although it has no majority.
+	minPlurality = 5
+	// minForPartitions is how many topics make a first default for partitions. Two can agree by chance.
+	minForPartitions = 3
+)
+
+// tally counts which value of one default the topics need.
+type tally struct {
+	// current is the value of the default, or null.
+	current cty.Value
+	// votes has a value for each topic. A topic that needs no new line counts for current.
+	votes []cty.Value
+}
+
+// mostCommon returns the value with the most votes, and their number. In a tie, the current value stays.
+func (t tally) mostCommon() (value cty.Value, count int) {
+	byText := lists.GroupBy(t.votes, hclfile.ValueText)
+	value = t.current
+	for _, same := range byText {
+		if len(same) > count || (len(same) == count && same[0].RawEquals(t.current)) {
+			value, count = same[0], len(same)
+		}
+	}
+	return value, count
+}
+
+// usual returns the value that the default should have.
+func (t tally) usual(path string) cty.Value {
+	value, count := t.mostCommon()
+	needed := max(2, len(t.votes)/2+1)
+	if slices.Contains(usualPaths, path) {
+		needed = min(needed, minPlurality)
+	}
+	if path == "partitions" && t.current.IsNull() {
+		needed = max(needed, minForPartitions)
+	}
+	if count < needed {
+		return t.current
+	}
+	return value
+}
+
+// declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
+// any other path it returns a text that no edit writes.
+func declaredValue(t *config.Topic, path string) cty.Value {
+	switch key, isConfig := strings.CutPrefix(path, "config."); {
+	case path == "partitions":
+		return number(t.Partitions)
+	case path == "replication_factor":
+		return number(t.ReplicationFactor)
+	case !isConfig:
+		return cty.StringVal(path)
+	case t.Config[key] == "":
+		return null
+	default:
+		return configLiteral(key, t.Config[key])
+	}
+}
+
+// tallyOf counts the votes on a default. Declared topics vote with their edits, and new ones with their live
+// values. A topic for which a named defaults block decides has no vote.
+func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
+	d := im.desired()
+	t := tally{current: declaredValue(&d.Defaults, path)}
+	canInherit := func(topic string) bool {
+		defaults, _ := d.DefaultsOf(topic)
+		return slices.Contains(usualPaths, path) && defaults.Lines[path] == d.Defaults.Lines[path]
+	}
+	for _, topic := range d.Topics {
+		if topic.Lines[path] != d.Defaults.Lines[path] && !canInherit(topic.Name) {
+			continue
+		}
+		vote := t.current
+		if i := slices.IndexFunc(edits[topic.Name], func(e edit) bool { return e.path == path }); i >= 0 {
+			vote = edits[topic.Name][i].value
+		}
+		t.votes = append(t.votes, vote)
+	}
+	for _, topic := range added {
+		isUnknown := path == minISRPath && wildcard.MatchAny(topic.ignored, state.MinISRConfig)
+		if canInherit(topic.name) && !isUnknown {
+			live := config.Topic{Partitions: topic.partitions, ReplicationFactor: topic.replicationFactor, Config: topic.config}
+			t.votes = append(t.votes, declaredValue(&live, path))
+		}
+	}
+	return t
+}
+
+// usualValues returns the defaults that should change for the imported cluster, by path. The argument has the
+// edits that each declared topic would otherwise need.
+func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
+	d := im.desired()
+	added, _ := im.undeclaredTopics()
+	values := map[string]cty.Value{}
+	for _, path := range lists.SortedUnique(slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))) {
+		values[path] = im.tallyOf(path, edits, added).usual(path)
+	}
+	// New topics must fit into the cluster, even if it has too few topics for a vote.
+	intOf := func(path string) int { return topicconfig.IntValue(hclfile.ValueText(values[path])) }
+	brokers := len(im.snapshot.Brokers)
+	isTooHigh := brokers > 0 && d.Defaults.ReplicationFactor > brokers && !d.Cluster.Hosted
+	if isTooHigh && intOf("replication_factor") > brokers {
+		values["replication_factor"], _ = im.tallyOf("replication_factor", edits, added).mostCommon()
+		values["replication_factor"] = number(min(brokers, intOf("replication_factor")))
+	}
+	isFirst := d.Defaults.Source.File == "" || im.isAddingCluster()
+	if factor := intOf("replication_factor"); (isFirst || isTooHigh) && factor > 0 && intOf(minISRPath) > factor {
+		values[minISRPath] = null
+	}
+	maps.DeleteFunc(values, func(path string, v cty.Value) bool { return v.RawEquals(declaredValue(&d.Defaults, path)) })
+	return values
+}
+
+// addDefaults adds a defaults block with the usual values, unless that could change a topic of any cluster.
+func (im *importer) addDefaults(others []*config.Desired) (added bool) {
+	if im.team != nil || slices.ContainsFunc(append(others, im.desired()), hasTopicsOrDefaults) {
+		return false
+	}
+	values := im.usualValues(nil)
+	if len(values) == 0 {
+		return false
+	}
+	comments := []string{"The usual settings. An edit here changes every topic that does not state its own."}
+	if _, has := values[minISRPath]; has {
+		comments = append(comments, "With min_insync_replicas = null, a topic follows the brokers' setting.")
+	}
+	im.change(nil, []newBlock{makeBlock(im.sharedFile(), "defaults", "", comments, func(body *hclwrite.Body) { writeAttributes(body, values) })})
+	return true
+}
+
+// hasTopicsOrDefaults reports whether a configuration already has a defaults block, or has topics that a new
+// defaults block could change.
+func hasTopicsOrDefaults(d *config.Desired) bool {
+	return len(d.Topics)+len(d.Broken) > 0 || d.Defaults.Source.File != ""
+}
+
+// editDefaults overrides the unnamed defaults block with the usual values of this cluster. A cluster with
+// fewer brokers then needs one line for its replication factor, instead of one per topic.
+func (im *importer) editDefaults(byTopic map[string][]edit) {
+	d := im.desired()
+	isPartial := im.options.Update || (!im.isAddingCluster() && (im.options.Topics != nil || im.team != nil))
+	if d.Defaults.Source.File == "" || !im.hasOtherClusters() || isPartial {
+		return
+	}
+	b := im.blockAt(d.Defaults.Source)
+	// The placement rules of the defaults can be invalid for this cluster even if no topic inherits them, for
+	// instance if they name another cluster's site. Only in that case are they turned off here.
+	edits := placementEdits(&d.Defaults, config.SpreadDefault, otherReplicas)
+	if len(edits) > 0 && !im.hasGeneralErrorIn(b) {
+		edits = nil
+	}
+	values := im.usualValues(byTopic)
+	for _, path := range slices.Sorted(maps.Keys(values)) {
+		edits = append(edits, edit{subject: "the defaults", path: path, value: values[path], at: d.Defaults.At(path)})
+	}
+	if len(edits) > 0 {
+		im.editIfValid(map[*block][]edit{b: im.forCluster(b, edits)})
+	}
+}
+
+// shortenOverrides rewrites the edited topic blocks in which several on blocks only restore their clusters'
+// defaults. It changes no declared value.
+func (im *importer) shortenOverrides(others []*config.Desired) {
+	clusters := append(slices.Clone(others), im.desired())
+	edits := map[*block][]edit{}
+	for _, b := range im.blocks() {
+		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) {
+			continue
+		}
+		names, _ := im.clustersOf(b)
+		own := lists.Filter(clusters, func(d *config.Desired) bool { return slices.Contains(names, d.Cluster.Name) })
+		paths := slices.Sorted(maps.Keys(hclfile.StatedValues(b.Block)))
+		slices.SortStableFunc(paths, func(a, b string) int { return attributeRank(a) - attributeRank(b) })
+		for _, path := range paths {
+			if slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.") {
+				edits[b] = append(edits[b], exceptionEdits(b, path, own)...)
+			}
+		}
+	}
+	im.edit(edits)
+}
+
+// isPlainTopic reports whether the lines of a topic block can move. It must have only literal values, no
+// comments, and no attribute that changes the meaning of others.
+func isPlainTopic(text string) bool {
+	b := parseBlock(text)
+	for _, values := range append(slices.Collect(maps.Values(hclfile.Overrides(b))), hclfile.StatedValues(b)) {
+		for path, e := range values {
+			if !isLiteral(e, text) || slices.Contains([]string{"name", "for_each", "config", "ignore_config"}, path) {
+				return false
+			}
+		}
+	}
+	return commentsIn(text) == ""
+}
+
+// exceptionEdits moves a value of a topic into the on blocks of the clusters that use it, so that the others
+// can inherit their defaults. It returns no edits unless that saves overrides.
+func exceptionEdits(b *block, path string, clusters []*config.Desired) []edit {
+	value, _ := hclfile.StatedValues(b.Block)[path].Value(nil) // It is a literal.
+	overrides := hclfile.Overrides(b.Block)
+	var added, removed []edit
+	for _, d := range clusters {
+		topic := d.Topic(b.label())
+		defaults, ambiguous := d.DefaultsOf(b.label())
+		if topic == nil || slices.Contains(ambiguous, path) {
+			return nil
+		}
+		isDefault := declaredValue(topic, path).RawEquals(declaredValue(&defaults, path))
+		switch isOverridden := overrides[d.Cluster.Name][path] != nil; {
+		case isOverridden && isDefault:
+			removed = append(removed, edit{on: d.Cluster.Name, path: path, value: null})
+		case !isOverridden && !isDefault:
+			added = append(added, edit{on: d.Cluster.Name, path: path, value: value})
+		}
+	}
+	if len(removed) <= len(added) {
+		return nil
+	}
+	return slices.Concat([]edit{{path: path, value: null}}, removed, added)
+}

@@ -1,0 +1,51 @@
+package importer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"ballast/state"
+)
+
+func TestTheUsualValuesOfEachClusterAreSaidOnce(t *testing.T) {
+	clusterOf := func(partitions int, replicas []state.BrokerID, configs map[string]string) *state.Snapshot {
+		s := cluster()
+		for i := range 8 {
+			s.Topics = append(s.Topics, liveTopic(fmt.Sprint("t", i), configs, slices.Repeat([][]state.BrokerID{replicas}, partitions)...))
+		}
+		return s
+	}
+	live := map[string]*state.Snapshot{
+		"prod":    clusterOf(12, []state.BrokerID{1, 3, 5}, map[string]string{state.MinISRConfig: "2"}),
+		"staging": clusterOf(3, []state.BrokerID{1, 3}, nil),
+		"dev":     clusterOf(1, []state.BrokerID{1}, nil),
+	}
+	live["prod"].Topics[0] = clusterOf(48, []state.BrokerID{1, 3, 5}, map[string]string{state.MinISRConfig: "2", "retention.ms": "-1"}).Topics[0]
+	for _, order := range [][]string{{"prod", "staging", "dev"}, {"dev", "prod", "staging"}} {
+		dir := directory{t: t, path: t.TempDir()}
+		for _, label := range order {
+			dir.importAs(label, live[label], Options{})
+		}
+		for label, want := range map[string]string{"prod": "12 3 map[min.insync.replicas:2]", "staging": "3 2 map[]", "dev": "1 1 map[]"} {
+			d := dir.checkPlanIsEmpty(label, live[label]).Defaults
+			if got := fmt.Sprint(d.Partitions, d.ReplicationFactor, d.Config); got != want {
+				t.Errorf("%v: defaults of %s = %s, want %s", order, label, got, want)
+			}
+		}
+		if got := strings.Count(dir.text(), ` on "`); got != 3 {
+			t.Errorf("%v: %d on blocks, want two in the defaults and one in t0:\n%s", order, got, dir.text())
+		}
+	}
+}
+
+func TestDefaultsFitAnEmptyClusterOfOneBroker(t *testing.T) {
+	dir := directory{t: t, path: t.TempDir()}
+	dir.write("main.hcl", onlyProd+"defaults {\n replication_factor = 3\n min_insync_replicas = 2\n}\n")
+	dev := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}}
+	dir.importAs("dev", dev, Options{})
+	if d := dir.checkPlanIsEmpty("dev", dev).Defaults; d.ReplicationFactor != 1 || len(d.Config) > 0 {
+		t.Errorf("got\n%s\nwant one replica and no min ISR in dev", dir.text())
+	}
+}
