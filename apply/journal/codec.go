@@ -2,6 +2,7 @@ package journal
 
 import (
 	"bytes"
+	"compress/gzip"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -23,7 +24,7 @@ import (
 //     and keep the fields and the changes in their checkpoints. See UnknownFields and State.Cursors.
 //   - Raise Version if an older ballast must not continue or clean up a run of the new one.
 //   - Before a new version is released, add its journals to cmd/ballast/testdata/journals.
-const Version = 4
+const Version = 5
 
 // UnknownFields holds the members of a JSON object that this version has no field for. They are written
 // back unchanged, so that an older ballast does not drop the data of a newer one.
@@ -119,17 +120,33 @@ func (r *Record) splitBegin() error {
 	return unmarshal(text, &r.Checkpoint)
 }
 
-// EncodePlan encodes a plan for the field Begin.Plan. It fails only for a value that JSON cannot hold.
+// compressedPlan is the form of Begin.Plan since version 5. Older journals have the plan document itself.
+type compressedPlan struct {
+	Gzip []byte `json:"gzip"`
+}
+
+// EncodePlan encodes a plan for the field Begin.Plan. It compresses the plan, since every command that reads
+// the journal must fetch it.
 func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	var out bytes.Buffer
-	if err := plans.Encode(&out, p); err != nil {
+	w := gzip.NewWriter(&out)
+	if err := errors.Join(plans.Encode(w, p), w.Close()); err != nil {
 		return nil, err
 	}
-	return bytes.TrimSpace(out.Bytes()), nil
+	return json.Marshal(compressedPlan{Gzip: out.Bytes()})
 }
 
 // DecodePlan decodes b.Plan with the same checks as a plan file, so a plan that was edited is refused.
 // Pass the journal's name for error messages.
 func (b *Begin) DecodePlan(name string) (*plans.Plan, error) {
-	return plans.Decode(bytes.NewReader(b.Plan), "the plan in "+name)
+	name = "the plan in " + name
+	var stored compressedPlan
+	if json.Unmarshal(b.Plan, &stored) != nil || stored.Gzip == nil {
+		return plans.Decode(bytes.NewReader(b.Plan), name)
+	}
+	r, err := gzip.NewReader(bytes.NewReader(stored.Gzip))
+	if err != nil {
+		return nil, fmt.Errorf("%s is damaged: %w", name, err)
+	}
+	return plans.Decode(r, name)
 }

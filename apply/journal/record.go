@@ -69,7 +69,7 @@ type Record struct {
 
 // Begin is the content of a begin record. It has all that another run needs to continue the plan.
 type Begin struct {
-	// Plan is the plan document. It is empty for commands without a plan, such as cancel and elect.
+	// Plan is the result of EncodePlan. It is empty for commands without a plan, such as cancel and elect.
 	Plan json.RawMessage `json:"plan,omitempty"`
 	// Outline describes Plan for the history.
 	Outline *Outline `json:"outline,omitempty"`
