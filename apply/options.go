@@ -19,6 +19,9 @@ type Options struct {
 	Env
 	// Plan is the plan to apply. It is nil with Resume, which takes the plan from the journal.
 	Plan *plans.Plan
+	// Live is the cluster as the caller has read it while it held the lock, or nil. Run does not read the
+	// cluster again for its preflight if Live is only seconds old.
+	Live *state.Snapshot
 	// LeftOut lists the addresses whose merged changes conflict or stay pending. Only the journal's
 	// history uses it.
 	LeftOut []plans.Address

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -15,6 +16,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // Run carries out a plan. An error means that nothing was written. If the run leaves something undone, the
@@ -33,6 +35,9 @@ func Run(ctx context.Context, o Options) (Result, error) {
 	if o.Resume || !l.job.Plan.Empty() || s.Recorded.Outstanding() {
 		s.Emit(event.Event{Kind: event.Started, Steps: len(l.job.Plan.Steps), Message: startMessage(l.job.Plan, l.health)})
 	}
+	if len(l.tasks) == 0 && !s.Recorded.Outstanding() {
+		return finishRun(l, nil), nil
+	}
 	return finishRun(l, s.LimitTo(o.MaxDuration, l.runRounds)), nil
 }
 
@@ -47,7 +52,7 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 			return nil, err
 		}
 	}
-	snap, err := s.Cluster.Snapshot(s.ReadCtx)
+	snap, err := initialSnapshot(s, o)
 	if err != nil {
 		return nil, cmp.Or(s.StopReason(), err)
 	}
@@ -63,6 +68,17 @@ func prepare(s *session.Session, o Options) (*loop, error) {
 		return nil, err
 	}
 	return newLoop(r, kinds, s.Recorded.Outcomes), nil
+}
+
+// maxLiveAge is the age up to which Options.Live is used. Reading a large cluster takes about as long.
+const maxLiveAge = 10 * time.Second
+
+// initialSnapshot returns the cluster that the preflight checks.
+func initialSnapshot(s *session.Session, o Options) (*state.Snapshot, error) {
+	if o.Live != nil && time.Since(o.Live.TakenAt) < maxLiveAge {
+		return o.Live, nil
+	}
+	return s.Cluster.Snapshot(s.ReadCtx)
 }
 
 // resume sets o.Plan to the unfinished plan in the journal. If this run has no -throttle, it reuses that

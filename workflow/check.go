@@ -7,6 +7,7 @@ import (
 	"ballast/apply"
 	"ballast/config/diag"
 	"ballast/internal/phrase"
+	"ballast/state"
 	"ballast/workflow/report/check"
 )
 
@@ -46,16 +47,17 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 	if err != nil {
 		return nil, err
 	}
+	c := &liveCheck{ws: ws, traffic: traffic, options: o}
 	deadline := time.Now().Add(wait)
 	passedBefore := false
 	announced := ""
 	for {
 		began := time.Now()
-		r, err := ws.checkOnce(ctx, traffic, o)
+		r, err := c.next(ctx, !began.Before(deadline))
 		passed := err == nil && r.OK
 		obstacle, isTemporary := checkObstacle(r, err)
 		passedTwice := passed && passedBefore
-		canWait := isTemporary && time.Now().Before(deadline)
+		canWait := isTemporary && (c.wasQuick || time.Now().Before(deadline))
 		if passedTwice || !canWait {
 			return r, err
 		}
@@ -65,8 +67,8 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		}
 		passedBefore = passed
 
-		// A cluster that takes long to read gets longer pauses.
-		pause := max(time.Second, time.Since(began))
+		// A cluster gets longer pauses if it takes long to read, or if only full checks show its problem.
+		pause := max(time.Second<<min(c.fullFailures/2, 3), time.Since(began))
 		if (apply.WallClock{}).Sleep(ctx, min(pause, time.Until(deadline))) != nil {
 			return nil, diag.Interrupted()
 		}
@@ -86,25 +88,88 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 	return r.Reasons[0].Summary, !r.FailsPermanently()
 }
 
-// checkOnce connects to the cluster, reads it and checks it.
-func (ws *workspace) checkOnce(ctx context.Context, traffic *trafficMeter, o check.Options) (*check.Report, error) {
-	client, err := Dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
+// fullCheckEvery is the longest time for which a check that waits relies on the configs that it has read.
+const fullCheckEvery = 30 * time.Second
+
+// liveCheck checks a cluster repeatedly, with little load on it. A full check reads everything. A quick check
+// reads only the metadata and the quorum, and can only be a reason to keep waiting.
+type liveCheck struct {
+	ws      *workspace
+	traffic *trafficMeter
+	options check.Options
+
+	// failed is the snapshot of the last full check if that has failed, and otherwise nil.
+	failed *state.Snapshot
+	// fullFailures counts the full checks that have failed in a row, without a quick one failing in between.
+	fullFailures int
+	// wasQuick means that the last report is from a quick check.
+	wasQuick bool
+}
+
+// next returns the next report. A report that passes, or that is the last one, is always from a full check.
+func (c *liveCheck) next(ctx context.Context, isLast bool) (*check.Report, error) {
+	if c.failed != nil && !isLast && time.Since(c.failed.TakenAt) < fullCheckEvery {
+		if r := c.quickFailure(ctx); r != nil {
+			c.wasQuick, c.fullFailures = true, 0
+			return r, nil
+		}
+	}
+	c.wasQuick = false
+	c.fullFailures++
+	r, err := c.full(ctx)
+	if err == nil && r.OK {
+		c.failed, c.fullFailures = nil, 0
+	}
+	return r, err
+}
+
+// quickFailure returns a failed report if a quick check finds a reason to keep waiting, and otherwise nil.
+func (c *liveCheck) quickFailure(ctx context.Context) *check.Report {
+	snap, err := c.ws.Client.Metadata(ctx, nil)
 	if err != nil {
-		return nil, err
+		return nil
 	}
-	defer client.Close()
-	var seen check.Observation
-	seen.Snapshot, err = traffic.read(ctx, client)
-	if err == nil {
-		seen.Voters, seen.VotersErr = client.Voters(ctx)
+	snap.NotOffered.Configs = c.failed.NotOffered.Configs
+	for i := range snap.Topics {
+		earlier := c.failed.Topic(snap.Topics[i].Name)
+		if earlier == nil || earlier.Config == nil {
+			return nil
+		}
+		snap.Topics[i].Config = earlier.Config
 	}
-	switch {
-	case ctx.Err() != nil:
-		return nil, diag.Interrupted()
-	case isConnectionFailure(err):
+	r, err := c.judge(ctx, snap)
+	if err != nil || r.OK || r.FailsPermanently() {
+		return nil
+	}
+	return r
+}
+
+// full reads the whole cluster and checks it. It keeps the connections, unless the cluster cannot be read.
+// Another bootstrap address may work then.
+func (c *liveCheck) full(ctx context.Context) (r *check.Report, err error) {
+	if c.ws.Client == nil {
+		if err := c.ws.dial(ctx); err != nil {
+			return nil, err
+		}
+	}
+	client := c.ws.Client
+	if c.failed, err = c.traffic.read(ctx, client); err == nil {
+		return c.judge(ctx, c.failed)
+	}
+	client.Close()
+	c.ws.Client, c.failed = nil, nil
+	if ctx.Err() != nil || isConnectionFailure(err) {
 		return nil, ReadError(ctx, err)
-	case err != nil:
-		return check.Unreadable(client.ClusterID(), time.Now().UTC(), o, err), nil
 	}
-	return check.Make(seen, o)
+	return check.Unreadable(client.ClusterID(), time.Now().UTC(), c.options, err), nil
+}
+
+// judge reads the quorum, and checks it together with a snapshot.
+func (c *liveCheck) judge(ctx context.Context, snap *state.Snapshot) (*check.Report, error) {
+	seen := check.Observation{Snapshot: snap}
+	seen.Voters, seen.VotersErr = c.ws.Client.Voters(ctx)
+	if ctx.Err() != nil {
+		return nil, diag.Interrupted()
+	}
+	return check.Make(seen, c.options)
 }

@@ -38,7 +38,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if err := m.SaveCursor(ctx); err != nil {
 		return Applied{}, err
 	}
-	result, refused := r.run(ctx, apply.Options{Env: r.env(m.history.Head), Began: began, LeftOut: notes.Addresses(), Throttle: m.decision.Throttle})
+	result, refused := r.run(ctx, apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, LeftOut: notes.Addresses(), Throttle: m.decision.Throttle})
 	unrecorded := m.RecordResult(context.WithoutCancel(ctx), result, refused)
 	if refused != nil {
 		// The cluster is unchanged, but the journal now has pending changes.
@@ -82,6 +82,10 @@ type mergeRun struct {
 	name     string
 	cursor   journal.Cursor
 	decision *merge.Decision
+	// live is the cluster as it was read under the lock.
+	live *state.Snapshot
+	// isIdle means that the run has nothing to do. It then reads only the metadata.
+	isIdle bool
 }
 
 // planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
@@ -102,6 +106,7 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 	if err != nil {
 		return Planned{Plan: unreadablePlan(options, err)}, nil
 	}
+	m.live = seen.live
 	p, err := m.decide(ctx, base, seen)
 	if err = errors.Join(err, h.Err()); err != nil {
 		return failedPlan(ctx, ws, err), nil
@@ -121,12 +126,34 @@ func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base m
 		return nil, seen, err
 	}
 	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Pending)
+	if meta := m.metadataIfIdle(ctx, base); meta != nil {
+		m.isIdle = true
+		return base, observation{snapshot: meta, live: meta, options: options, client: m.ws.Client}, nil
+	}
 	extra := extraReads{acls: base.HasPrincipals() || len(m.cursor.Pending) > 0, values: base.ValueKinds()}
 	if len(m.cursor.Pending) > 0 {
 		extra.values = state.ValueKinds
 	}
 	seen, err = observe(ctx, m.ws, options, extra)
 	return base, seen, err
+}
+
+// metadataIfIdle returns the cluster's metadata if no declaration has changed, and earlier runs have left
+// nothing to do. In any other case, and in doubt, it returns nil.
+func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *state.Snapshot {
+	recorded, err := m.ws.Journal.Latest(ctx)
+	if err != nil || recorded.Unfinished() || recorded.Outstanding() || len(m.cursor.Pending) > 0 {
+		return nil
+	}
+	// A run with -since lists all drift.
+	if m.options.Since != "" || merge.HasChanges(base, m.history.Latest, &state.Snapshot{}) {
+		return nil
+	}
+	meta, err := m.ws.Client.Metadata(ctx, nil)
+	if err != nil || len(meta.Unread) > 0 || merge.HasChanges(base, m.history.Latest, meta) {
+		return nil
+	}
+	return meta
 }
 
 // lockCursor takes the journal's lock, and sets m.cursor and m.name.
@@ -163,6 +190,9 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	}
 	m.decision, err = run.Decide(func(declared *config.Desired, scope plans.Scope) *plans.Plan {
 		d := *declared
+		if m.isIdle { // The metadata is not enough to judge any other block.
+			d = config.Desired{Cluster: d.Cluster, Apply: d.Apply, Journal: d.Journal, Files: d.Files, Brokers: d.Brokers, IgnoredWarnings: d.IgnoredWarnings}
+		}
 		if m.ws.Options.Throttle != nil {
 			d.Apply.Throttle = *m.ws.Options.Throttle
 		}
@@ -175,6 +205,9 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 		return p, nil
 	}
 	m.Notes = m.decision.Notes
+	if m.isIdle {
+		return p, nil
+	}
 	drift := driftPlan(m.ws.Loaded, seen.snapshot)
 	p.Outside = merge.Outside(p, drift)
 	m.Notes.AddDrift(p, drift, m.options.Since != "")
@@ -222,7 +255,7 @@ func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refuse
 		// This run can no longer write to the journal. The next run checks the pending changes again.
 		return nil
 	}
-	recorded, err := m.ws.Journal.Read(ctx)
+	recorded, err := m.ws.Journal.Latest(ctx)
 	if err != nil {
 		return diag.Fail("Cannot read the journal", "%v", err)
 	}

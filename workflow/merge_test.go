@@ -79,11 +79,13 @@ func TestOnlyAChangeOfTheBalanceMakesAMergeOrItsReviewMeasureTraffic(t *testing.
 func TestAMergeAndItsReviewCountWhatTheyLeaveAlone(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)
-	head := r.commit(configs{"kafka": prodBlock + "topic \"a\" { partitions = 2 }\ntopic \"b\" { partitions = -1 }"})
+	const old = prodBlock + "topic \"a\" { partitions = 2 }\ntopic \"b\" { partitions = -1 }\n"
+	base := r.commit(configs{"kafka": old})
+	r.commit(configs{"kafka": old + newTopic})
 	ws := r.workspace()
 	useSnapshot(t, ws, snapshotOf("a"))
-	merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: head})
-	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws.Options, head).Plan} {
+	merged, _ := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: base})
+	for name, p := range map[string]*plans.Plan{"merge": merged.Plan, "review": Review(t.Context(), ws.Options, base).Plan} {
 		if p.Errored || p.Outside != (plans.Outside{Drifted: 1, Errors: 1}) {
 			t.Errorf("the %s: got %+v, %+v", name, p.Outside, p.Diagnostics)
 		}

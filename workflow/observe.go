@@ -27,6 +27,8 @@ type observation struct {
 	snapshot *state.Snapshot
 	desired  *config.Desired
 	options  planner.Options
+	// live is the snapshot as the cluster returned it, or nil if it comes from a file.
+	live *state.Snapshot
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
 }
@@ -131,7 +133,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err != nil {
 		return ReadError(ctx, err)
 	}
-	recorded, err := ws.Journal.Read(ctx)
+	recorded, err := ws.Journal.Latest(ctx)
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
@@ -144,7 +146,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),
 		})
 	}
-	seen.client = ws.Client
+	seen.client, seen.live = ws.Client, snap
 	seen.options.Ours = recorded.HasMove
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())

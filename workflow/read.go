@@ -46,6 +46,7 @@ func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot,
 func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Report, error) {
 	ws := newWorkspace(o)
 	defer ws.Close()
+	ws.wantsTopic = func(t *state.Topic) bool { return filter.Needs(ws.Loaded.Desired, t) }
 	snap, err := ws.ReadWithUsers(ctx)
 	if err != nil {
 		return nil, err

@@ -44,6 +44,8 @@ type trafficMeter struct {
 	// window is the time between the two readings that are compared. 0 means the mean of the last day.
 	window         time.Duration
 	sampleInterval time.Duration
+	// isWanted selects the topics to read. If it is nil, all are read.
+	isWanted func(*state.Topic) bool
 
 	// earlier is the reading at the start of the window. If window is 0, it caches the mean rates of the last
 	// day instead.
@@ -80,7 +82,7 @@ func (t *trafficMeter) read(ctx context.Context, client *kafka.Client) (*state.S
 	if t.isOn && t.window > 0 {
 		return t.readWindow(ctx, client)
 	}
-	snap, err := client.Snapshot(ctx)
+	snap, err := client.SnapshotOf(ctx, t.isWanted)
 	if err != nil || !t.isOn {
 		return snap, err
 	}
@@ -140,7 +142,7 @@ func (t *trafficMeter) sample(ctx context.Context, client *kafka.Client, snap *s
 // old.
 func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
 	if t.earlier == nil {
-		first, err := ReadWithOffsets(ctx, client)
+		first, err := t.readWithOffsets(ctx, client)
 		if err != nil {
 			return nil, err
 		}
@@ -153,7 +155,7 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 		}
 		t.earlier = first
 	}
-	snap, err := ReadWithOffsets(ctx, client)
+	snap, err := t.readWithOffsets(ctx, client)
 	if err != nil {
 		return nil, err
 	}
@@ -168,9 +170,9 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 	return snap, nil
 }
 
-// ReadWithOffsets reads a cluster with its offsets. It fails if the metadata cannot be read, or if ctx ends.
-func ReadWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
-	snap, err := client.Snapshot(ctx)
+// readWithOffsets reads a cluster with its offsets. It fails if the metadata cannot be read, or if ctx ends.
+func (t *trafficMeter) readWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+	snap, err := client.SnapshotOf(ctx, t.isWanted)
 	if err != nil {
 		return nil, err
 	}

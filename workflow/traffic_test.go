@@ -106,7 +106,7 @@ func TestHowOftenALogIsSampled(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster, box := meterOf(t, DayTraffic, test.interval)
-			snap, err := ReadWithOffsets(t.Context(), cluster.Client)
+			snap, err := new(trafficMeter).readWithOffsets(t.Context(), cluster.Client)
 			must(t, err)
 			time.Sleep(test.age)
 			box.ForgetRequests()

@@ -28,6 +28,8 @@ type workspace struct {
 	// scope decides which errors in the configuration stop LoadValid. Errors at addresses outside of it are
 	// ignored.
 	scope plans.Scope
+	// wantsTopic selects the topics that TakeSnapshot reads. If it is nil, all are read.
+	wantsTopic func(*state.Topic) bool
 	// saved is the snapshot file as loadForPlan has read it.
 	saved savedSnapshot
 	// rehearsedCluster is the cluster label in the snapshot of Options.Sandbox.
@@ -144,6 +146,7 @@ func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	if err := ws.Connect(ctx); err != nil {
 		return nil, err
 	}
+	traffic.isWanted = ws.wantsTopic
 	snap, err := traffic.read(ctx, ws.Client)
 	if err == nil && !traffic.isOn {
 		err = ws.Client.AddOffsets(ctx, snap)

@@ -173,6 +173,15 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 	return j.state, nil
 }
 
+// Latest is like Read, but sends no request if j holds the lock and has read the log since. Only the holder
+// writes, and each of its writes finds out whether the lock was lost.
+func (j *Journal) Latest(ctx context.Context) (*State, error) {
+	if j.locked && j.current {
+		return j.state, nil
+	}
+	return j.Read(ctx)
+}
+
 // replay builds the state from the text of all records. It also returns their format version.
 func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	s = Empty()

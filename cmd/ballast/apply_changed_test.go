@@ -339,7 +339,7 @@ func TestAConflictIsReportedOnceAndLeftAsDrift(t *testing.T) {
 	b.checkConfig("a", segment, "60000")
 	b.checkConfig("b", segment, anHour)
 	b.ballast(exitDone, "incomplete", "history")
-	b.job(exitDone, "left alone: 1 difference")
+	b.job(exitDone, "Nothing to do")
 	b.ballast(exitChanges, "segment.ms is 60000", "drift")
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"ballast/state"
 	"ballast/test/wait"
-	"ballast/workflow"
 )
 
 // datedRecordBytes is the size of a record's value. A batch adds less than 4 % to it.
@@ -101,7 +100,7 @@ func (s *story) readsTheLastDay() {
 		producer.Produce(s.Context(), logs[2].record("", time.Hour-time.Duration(i)*time.Second), nil)
 	}
 	wait.Until(s, "retention and compaction have run", func() bool {
-		now, err := workflow.ReadWithOffsets(s.Context(), s.client)
+		now, err := readWithOffsets(s.Context(), s.client)
 		return err == nil && len(now.Unread) == 0 && now.Topic("compacted").Size().Bytes < 3e6 &&
 			now.Topic("short").Partitions[0].Offsets.Earliest > 300 && producer.BufferedProduceRecords() == 0
 	})

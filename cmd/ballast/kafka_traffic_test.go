@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/state"
+	"ballast/state/kafka"
 	"ballast/test/wait"
-	"ballast/workflow"
 )
 
 // workload is a topic with a producer and consumer groups.
@@ -144,7 +144,7 @@ func (s *story) measures(workloads []*workload) (file string, snap *state.Snapsh
 func (s *story) isSteady(workloads []*workload) bool {
 	// mostLag is the number of records that a group can be behind.
 	const mostLag = 30
-	snap, err := workflow.ReadWithOffsets(s.Context(), s.client)
+	snap, err := readWithOffsets(s.Context(), s.client)
 	if err != nil || len(snap.Unread) > 0 {
 		return false
 	}
@@ -198,4 +198,12 @@ balance { by = ["network"] }`)
 		}
 	}
 	s.readsTheLastDay()
+}
+
+func readWithOffsets(ctx context.Context, client *kafka.Client) (*state.Snapshot, error) {
+	snap, err := client.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return snap, client.AddOffsets(ctx, snap)
 }

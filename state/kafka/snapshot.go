@@ -19,18 +19,19 @@ import (
 // cannot be read stay unknown, and are listed in Unread. If the advertised addresses do not work
 // from this machine, the error is an *AddressError.
 func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
-	return c.SnapshotOf(ctx, func(*state.Topic) bool { return true })
+	return c.SnapshotOf(ctx, nil)
 }
 
 // SnapshotOf is like Snapshot, but has only the wanted topics, and reads no configs or sizes of the others.
-// The function sees a topic's name and replicas. Do not plan from the result: the other topics seem absent.
+// The function sees a topic's name and replicas, and nil wants all. Do not plan from the result: the
+// other topics seem absent.
 func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) bool) (*state.Snapshot, error) {
 	s, _, err := c.withMoves(ctx, c.agreedTopics)
 	if err != nil {
 		return nil, err
 	}
 	all := len(s.Topics)
-	s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return !isWanted(&t) })
+	s.Topics = slices.DeleteFunc(s.Topics, func(t state.Topic) bool { return isWanted != nil && !isWanted(&t) })
 	addLogDirs := func(ctx context.Context, s *state.Snapshot) []state.Unread {
 		return c.addLogDirs(ctx, s, len(s.Topics) < all)
 	}

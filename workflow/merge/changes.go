@@ -128,6 +128,13 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 	})
 }
 
+// HasChanges reports whether the head declares anything differently than the base. It uses only the names of
+// the live topics, which rules for undeclared topics can match.
+func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
+	before, after := (&Merge{Base: base, Head: head}).declarations()
+	return len(diff(before, after, live)) > 0
+}
+
 // continueFrom merges an earlier pending change of the same key into c. The earlier change was not
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.PendingChange) {

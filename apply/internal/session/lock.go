@@ -53,7 +53,7 @@ func (s *Session) waitForLock(take func(context.Context, journal.Holder) error, 
 	for {
 		err := take(s.ReadCtx, s.Holder)
 		if err == nil {
-			s.Recorded, err = s.Journal.Read(s.ReadCtx)
+			s.Recorded, err = s.Journal.Latest(s.ReadCtx)
 			return err
 		}
 		held, isHeld := errors.AsType[*journal.LockedError](err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ballast/config"
+	"ballast/config/specialtopics"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
 	"ballast/planner/findings"
@@ -134,6 +135,12 @@ func (o Options) check(d *config.Desired, s *state.Snapshot) error {
 		}
 	}
 	return nil
+}
+
+// Needs reports whether Make needs a topic in its snapshot. It looks only at the topic's name and replicas.
+// MirrorMaker's own topics are always needed, since they show which topics it manages.
+func (o Options) Needs(d *config.Desired, t *state.Topic) bool {
+	return o.selects(d, t) || specialtopics.MirrorAlias(t.Name) != ""
 }
 
 func (o Options) selects(d *config.Desired, t *state.Topic) bool {
