@@ -47,6 +47,9 @@ type constraint struct {
 	reachable float64
 	// immovable is the part of the broker's load that the search cannot move.
 	immovable float64
+	// slackAbove and slackBelow widen the band and the limit, in the unit of the measure. They are 0 unless
+	// the cluster has a hot partition: see tolerateHotPartitions.
+	slackAbove, slackBelow float64
 }
 
 // constraints has a broker's constraint for each Measure.
@@ -128,7 +131,7 @@ func (b *balancer) bandAround(c *constraint, m Measure, part, minWidth float64) 
 	if m.isCount() {
 		return band{low: math.Ceil(center - width), high: math.Floor(center + width)}
 	}
-	return band{low: center - width, high: center + width}
+	return band{low: center - width - c.slackBelow, high: center + width + c.slackAbove}
 }
 
 // setLimits sets the limit of each constraint. It marks a measure as triggered if any broker is

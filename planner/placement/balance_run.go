@@ -167,8 +167,7 @@ func (b *balancer) run(budget int64) (overBudget bool) {
 	if !triggered {
 		return false
 	}
-	start := b.save()
-	b.search(start)
+	start := b.searchAroundHotPartitions()
 	if !b.isWorthwhile(start) {
 		b.restore(start)
 		return false

@@ -737,3 +737,38 @@ func TestABalanceThatStaysUnevenNeedsALargeGainOnOneBroker(t *testing.T) {
 		}
 	}
 }
+
+// Each of six brokers takes 10 MB/s in ten partitions. Broker 0 also has the hot partitions.
+func TestAHotPartitionCausesOnlyCopiesThatRelieveItsBroker(t *testing.T) {
+	for name, test := range map[string]struct {
+		hotMB []int64
+		// least and most limit the MB/s of the busiest broker after the plan.
+		least, most int64
+	}{
+		"few copies gain a third":     {[]int64{20}, 20, 21},
+		"it dwarfs the other traffic": {[]int64{400}, 410, 410},
+		"two are on one broker":       {[]int64{400, 400}, 400, 413},
+		"one dwarfs the other":        {[]int64{4000, 20}, 4030, 4030},
+	} {
+		t.Run(name, func(t *testing.T) {
+			var partitions []Partition
+			for i := range int16(60) {
+				partitions = append(partitions, Partition{Replicas: []int16{i % 6}, Size: 1e9, WriteRate: 1e6})
+			}
+			for _, rate := range test.hotMB {
+				partitions = append(partitions, Partition{Replicas: []int16{0}, Size: 1e9, WriteRate: rate * 1e6})
+			}
+			s := Solve(balancing(NetworkIn, make([]int16, 6), partitions...))
+			rates := make([]int64, 6)
+			for i, replicas := range s.Topics[0].Replicas {
+				rates[replicas[0]] += partitions[i].WriteRate / 1e6
+			}
+			if got := slices.Max(rates); got < test.least || got > test.most {
+				t.Errorf("the brokers take %v MB/s, want %d to %d on the busiest", rates, test.least, test.most)
+			}
+			if got := s.Balance.Measures[0]; got.Obstacle != HeavyPartition || got.Partition != 60 {
+				t.Errorf("report = %+v, want partition 60 as the obstacle", got)
+			}
+		})
+	}
+}

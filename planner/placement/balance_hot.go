@@ -1,0 +1,107 @@
+package placement
+
+import (
+	"math"
+	"slices"
+)
+
+// The search tries to give a hot partition brokers of its own (see capHeavyPartitions). But if the partition
+// has 50 times a broker's share of traffic, that copies whole disks to relieve them of 2 %. This file checks
+// what the search has gained, and otherwise lets those brokers keep their other traffic.
+
+// searchAroundHotPartitions searches from the present placement, and returns that placement. If the brokers of
+// hot partitions gain too little, it widens their bands and searches again.
+func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
+	start = b.save()
+	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
+	b.search(start)
+
+	// Elections relieve a broker of outgoing traffic. Incoming traffic needs copies, so its gain must also
+	// match the part of the cluster that is copied.
+	minGain := b.Balance.Tolerance / 2
+	copied := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
+	var useless []Measure
+	if inBefore > 0 && b.hotPeak(NetworkIn) > inBefore*(1-max(minGain, copied)) {
+		useless = append(useless, NetworkIn)
+	}
+	if outBefore > 0 && b.hotPeak(NetworkOut) > outBefore*(1-minGain) {
+		useless = append(useless, NetworkOut)
+	}
+	if len(useless) == 0 {
+		return start
+	}
+	b.restore(start)
+	for _, m := range useless {
+		b.tolerateHotPartitions(m)
+		b.triggered[m] = false
+	}
+	b.setLimits()
+	b.setBands(narrowWidths)
+	start = b.save()
+	if slices.Contains(b.triggered[:], true) {
+		b.search(start)
+	}
+	return start
+}
+
+// hotPeak returns the real load of the busiest broker that has a hot partition, or 0 if there is none.
+func (b *balancer) hotPeak(m Measure) (peak float64) {
+	if math.IsInf(b.loadCap[m], 1) {
+		return 0
+	}
+	for broker, hot := range b.hotLoads(m) {
+		if hot.count > 0 {
+			peak = max(peak, b.constraints[broker][m].load+hot.sum-float64(hot.count)*b.loadCap[m])
+		}
+	}
+	return peak
+}
+
+// tolerateHotPartitions lets each broker with a hot partition keep the traffic that it has, up to its share on
+// top of that partition. The remaining brokers can stay below their shares by the same total. No broker gets
+// room for more traffic, so a plan never undoes the relief that an earlier one has brought.
+//
+// The exception is a broker to which a second hot partition adds more than the tolerance. Separating the two
+// gains much.
+func (b *balancer) tolerateHotPartitions(m Measure) {
+	hotOn := b.hotLoads(m)
+	var slack, otherShares float64
+	for _, broker := range b.usable {
+		c, hot := &b.constraints[broker][m], hotOn[broker]
+		if hot.count == 0 {
+			otherShares += c.share
+		} else if hot.sum <= hot.highest*(1+b.Balance.Tolerance) {
+			c.slackAbove = min(max(0, c.load-c.band.high), float64(hot.count)*c.share)
+			slack += min(max(0, c.load-c.share), float64(hot.count)*c.share)
+		}
+	}
+	for _, broker := range b.usable {
+		if c := &b.constraints[broker][m]; hotOn[broker].count == 0 {
+			c.slackBelow = slack * c.share / max(1, otherShares)
+		}
+	}
+}
+
+// hotLoad describes the partitions of one broker that exceed loadCap, with their real loads.
+type hotLoad struct {
+	count        int
+	sum, highest float64
+}
+
+// hotLoads returns the hotLoad of each broker.
+func (b *balancer) hotLoads(m Measure) []hotLoad {
+	hotOn := make([]hotLoad, len(b.Brokers))
+	for i := range b.partitions {
+		p := &b.partitions[i]
+		load := p.loadWith(len(p.brokers))[m]
+		if load <= b.loadCap[m] {
+			continue
+		}
+		for _, broker := range p.brokers {
+			if hot := &hotOn[broker]; broker == p.leader || !m.isOfLeader() {
+				*hot = hotLoad{count: hot.count + 1, sum: hot.sum + load, highest: max(hot.highest, load)}
+			}
+		}
+	}
+	return hotOn
+}
