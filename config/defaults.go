@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -193,6 +194,9 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	t.Replicas.Pin = nil
 	t.IgnoreConfig = []string{"*"}
 	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
+	if topic == d.Journal.Topic && !keepJournalSafe(&t) {
+		return nil, nil
+	}
 	if len(matches) == 0 {
 		return &t, nil
 	}
@@ -210,4 +214,16 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 		errs = append(errs, problem.About(topic))
 	}
 	return &t, errs
+}
+
+// keepJournalSafe keeps rules for undeclared topics from weakening the journal. Every repair needs the journal,
+// so it must keep its records and stay writable while a broker is down. The function drops a min ISR that
+// would prevent that. It returns false if the rules ask for too few replicas to be used at all.
+func keepJournalSafe(rules *Topic) bool {
+	const safeMinISR = 2
+	minISR, _ := strconv.Atoi(rules.Config[state.MinISRConfig]) // It is 0 if the rules have none.
+	if minISR < safeMinISR || minISR >= rules.ReplicationFactor {
+		delete(rules.Config, state.MinISRConfig)
+	}
+	return rules.ReplicationFactor == 0 || rules.ReplicationFactor > safeMinISR
 }

@@ -37,7 +37,7 @@ func shownMeasure(m placement.Measure) plans.Measure {
 
 // balanceCanMove reports whether the balance block can move a topic.
 func balanceCanMove(c *clusterModel, t *topicModel) bool {
-	if c.config.Balance == nil || !t.planned() || t.want == nil {
+	if c.config.Balance == nil || !t.planned() || t.want == nil || t.isJournal {
 		return false
 	}
 	// A topic outside of the scope does not have roleDeclared, but its block still lets the balance move

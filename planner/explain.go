@@ -98,8 +98,8 @@ func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, parti
 		return nil, fmt.Errorf("topic %q cannot be planned: %s", name, t.errors[0].Summary)
 	case t.isDeleted() && t.live != nil:
 		return nil, fmt.Errorf("the plan deletes topic %q, so it has no placement", name)
-	case t.role == roleJournal:
-		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only if one of its brokers drains", name)
+	case t.isJournal && !t.outOfScope:
+		return nil, fmt.Errorf("topic %q is ballast's journal, which moves only for a drain, or by rules for undeclared topics", name)
 	case t.role == roleBroken:
 		return nil, fmt.Errorf("topic %q has errors: run ballast plan to see them", name)
 	case t.outOfScope:

@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"slices"
 	"testing"
 
 	"ballast/config"
@@ -41,11 +42,14 @@ func TestTheJournalsTopicDoesNotCountAsLoad(t *testing.T) {
 	alpha := declaredTopic("alpha", 3, 1)
 	beta := declaredTopic("beta", 3, 1)
 	topics := []state.Topic{topic("alpha", on(1), on(2), on(3)), topic("beta", on(1), on(2), on(1)), topic(journalTopic, on(1)), topic("theirs", on(3))}
-	before := planOf(journaled(balanced(desired(alpha, beta))), cluster(3, 0, topics[0], topics[1], topics[3]))
-	after := planOf(journaled(balanced(desired(alpha, beta))), cluster(3, 0, topics...))
-	noErrors(t, after)
-	if before.Digest != after.Digest {
-		t.Errorf("before: %+v\nafter: %+v", before.Changes, after.Changes)
+	for _, how := range []config.UnmanagedReplicas{config.UnmanagedKeep, config.UnmanagedDrain, config.UnmanagedPlace} {
+		d := journaled(balanced(desired(alpha, beta)))
+		d.Unmanaged.Replicas = how
+		before, after := planOf(d, cluster(3, 0, topics[0], topics[1], topics[3])), planOf(d, cluster(3, 0, slices.Clone(topics)...))
+		noErrors(t, after)
+		if before.Digest != after.Digest {
+			t.Errorf("%s: changes = %+v, want %+v", how, after.Changes, before.Changes)
+		}
 	}
 }
 

@@ -27,11 +27,25 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 	for _, t := range topics {
 		t.after = unmovedReplicas(c.topology, t)
 	}
+	// The first apply creates the journal, and that must not upset a balanced cluster. So the journal is
+	// placed alone first, and joins the other topics only if it has to move.
+	if i := slices.IndexFunc(topics, func(t *topicModel) bool { return t.isJournal && t.planned() }); i >= 0 {
+		alone := *problem
+		alone.Balance = nil
+		solve(c, &alone, topics[i:i+1], (*topicModel).planned)
+	}
+	solution, placed := solve(c, problem, topics, countsAsLoad)
+	addObstacles(c, placed, solution.Balance, shortfall)
+	return solution, summarizeBalance(c, placed, solution.Balance), shortfall
+}
+
+// solve adds the chosen topics to the problem and places them. It returns them in the order of the solution.
+func solve(c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool) (*placement.Solution, []*topicModel) {
 	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
 	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to a
 	// topic's field leavesCordons or awaitsSync.
 	for {
-		placing := slices.DeleteFunc(slices.Clone(topics), func(t *topicModel) bool { return !countsAsLoad(t) })
+		placing := lists.Filter(topics, isChosen)
 		problem.Topics = make([]placement.Topic, len(placing))
 		lists.InParallel(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })
 		for i, t := range placing {
@@ -46,16 +60,19 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 			}
 		}
 		if accepted {
-			addObstacles(c, placing, solution.Balance, shortfall)
-			return solution, summarizeBalance(c, placing, solution.Balance), shortfall
+			return solution, placing
 		}
 	}
 }
 
 // countsAsLoad reports whether placement counts the topic's replicas.
 func countsAsLoad(t *topicModel) bool {
+	if t.isJournal {
+		stays := func(p state.Partition, after []state.BrokerID) bool { return slices.Equal(p.Target(), after) }
+		return t.planned() && !slices.EqualFunc(t.livePartitions(), t.after, stays)
+	}
 	exists := t.live != nil || t.planned()
-	return exists && !t.isDeleted() && t.role != roleJournal
+	return exists && !t.isDeleted()
 }
 
 // unmovedReplicas returns the replica list of each partition of a topic that placement does not change. These are

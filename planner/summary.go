@@ -19,7 +19,7 @@ func summarize(p *plans.Plan, topics []*topicModel) (s plans.Summary) {
 			if len(t.errors)+len(t.awaitsSync) == 0 {
 				s.TopicsUnchanged++
 			}
-		case t.role != roleAbsent && t.role != roleBroken && t.role != roleJournal:
+		case t.role != roleAbsent && t.role != roleBroken && !t.isJournal:
 			s.TopicsUnmanaged++
 		}
 	}

@@ -24,6 +24,9 @@ type topicModel struct {
 	want *config.Topic
 	// absent is nil unless the topic has an absent_topic block.
 	absent *config.AbsentTopic
+	// isJournal is set for ballast's journal. It follows the rules for undeclared topics, but also leaves
+	// draining brokers without them. The balance block neither counts it nor moves it.
+	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope.
 	outOfScope bool
 	// unmoved is set if plans.Scope.Unmoved lists the topic, so that its replicas stay where they are.
@@ -64,8 +67,6 @@ const (
 	roleBroken
 	// rolePassive is declared, but outside of the scope. Drains and the balance block move it within its rules.
 	rolePassive
-	// roleJournal is ballast's journal. It does not count as load.
-	roleJournal
 )
 
 // planned reports whether the plan places the topic's replicas.
@@ -77,7 +78,7 @@ func (t *topicModel) planned() bool {
 // changeable reports whether the plan can change the topic. That includes topics whose replicas do not move,
 // because their leaders still have to leave brokers with leaders = false.
 func (t *topicModel) changeable() bool {
-	onlyLeadersMove := t.role == roleUnmanaged || t.role == roleJournal
+	onlyLeadersMove := t.role == roleUnmanaged
 	return t.planned() || (t.live != nil && onlyLeadersMove)
 }
 
@@ -155,19 +156,18 @@ func selectTopics(d *config.Desired, s *state.Snapshot) []*topicModel {
 
 // assignRole sets the role of the journal or of an undeclared topic.
 func (t *topicModel) assignRole(d *config.Desired) {
-	isJournal := d.Journal.Topic != "" && t.name == d.Journal.Topic
+	t.isJournal = d.Journal.Topic != "" && t.name == d.Journal.Topic
 	switch {
-	case isJournal:
-		t.role = roleJournal
 	case t.role == roleUnmanaged && d.IsOfBrokenTeam(t.name):
 		t.role = roleBroken
 	case t.role == roleUnmanaged && !wildcard.MatchAny(d.Unmanaged.Exclude, t.name):
 		t.useUndeclaredRules(d)
 	}
-	if (t.role == roleUnmanaged || t.role == roleJournal) && t.onDeadBroker(d) {
+	if t.role == roleUnmanaged && t.onDeadBroker(d) {
 		t.role = roleLeavesDead
 	}
-	if isJournal && slices.ContainsFunc(d.Brokers, func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) }) {
+	drainsReplica := func(b config.Broker) bool { return b.Drain && t.live.HasReplicasOn(b.ID) }
+	if t.isJournal && t.want == nil && slices.ContainsFunc(d.Brokers, drainsReplica) {
 		t.role = roleLeavesDraining
 	}
 }

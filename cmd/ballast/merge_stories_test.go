@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -328,5 +329,24 @@ func TestABranchThatIsBehindUndoesNothing(t *testing.T) {
 	b.commit(twoTeams)
 	if out := b.ballast(exitDone, "The branch is behind", "plan", "-base", "main"); strings.Contains(out, `"c"`) {
 		t.Errorf("the review shows a later commit:\n%s", out)
+	}
+}
+
+func TestTheJournalFollowsMergedRulesThatDoNotWeakenIt(t *testing.T) {
+	t.Parallel()
+	b := startBranch(t, sandbox.Empty(5, 1))
+	b.write("cluster.hcl", fmt.Sprintf("cluster \"lab\" { bootstrap = [%q] }\njournal { backend = \"kafka\" }\n", b.box.Bootstrap()[0]))
+	b.commit("")
+	b.job(exitDone, "", "-since", "HEAD")
+	for _, step := range []struct{ rules, want string }{
+		{"replication_factor = 1\n min_insync_replicas = 1", "[1 2 3] 2"},
+		{"replication_factor = 3\n min_insync_replicas = 3\n replicas { brokers = [3, 4, 5] }", "[3 4 5] 2"},
+		{"replication_factor = 5\n min_insync_replicas = 3", "[1 2 3 4 5] 3"},
+	} {
+		b.merge(exitDone, "", "defaults \"all\" {\n topics = [\"*\"]\n undeclared = true\n "+step.rules+"\n}\n")
+		topic := b.box.Snapshot().Topic("ballast-journal")
+		replicas := slices.Sorted(slices.Values(topic.Partitions[0].Replicas))
+		b.checkText(fmt.Sprint(replicas, " ", topic.Config[state.MinISRConfig].Value), step.want)
+		b.ballast(exitDone, "", "plan", "-detailed-exitcode")
 	}
 }
