@@ -62,6 +62,8 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 	var chosen []temporary.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
+	ofRefills := temporary.RefillThrottles(snap)
+	var refilling []state.BrokerID // one entry per kept throttle
 	for _, t := range temporary.ListThrottles(snap, s.Recorded.Settings) {
 		if t.Source == state.SourceCluster {
 			// Every broker reports the cluster-wide default, but it is a single value.
@@ -69,10 +71,13 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 		}
 		seen := asked[t.Key()]
 		asked[t.Key()] = true
+		broker, limitsRefill := ofRefills[t.Key()]
 		switch {
 		case seen:
 		case t.Ours && s.Recorded.Unfinished():
 			kept++
+		case limitsRefill:
+			refilling = append(refilling, broker)
 		case t.Source == state.SourceStatic:
 			s.Warn("Kept %s, because it is in the broker's server.properties", t.Key())
 		default:
@@ -84,6 +89,11 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 				chosen = append(chosen, t)
 			}
 		}
+	}
+	if len(refilling) > 0 {
+		s.Warn("Kept %s while broker %s refills its disk, since it would otherwise fetch at full speed. "+
+			"Run this again once it is in sync. To speed it up, raise the rate with kafka-configs",
+			phrase.Count(len(refilling), "throttle"), phrase.List("%d", slices.Compact(slices.Sorted(slices.Values(refilling)))))
 	}
 	if kept > 0 {
 		s.Warn("Kept %s of an unfinished apply. To restore the values from before, run `"+phrase.ResumeCommand+"` or `"+phrase.CancelCommand+"`",

@@ -301,7 +301,11 @@ func (p preflight) warnOfFullDisks() {
 // topics. A run whose journal was lost leaves such settings behind, and no later run removes them.
 func (p preflight) warnOfLeftovers() {
 	live := p.job.Initial.Snapshot
-	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool { return p.session.Recorded.Setting(key) == nil })
+	ofRefills := temporary.RefillThrottles(live)
+	throttles := lists.Filter(temporary.Throttles(live), func(key temporary.Key) bool {
+		_, limitsRefill := ofRefills[key]
+		return !limitsRefill && p.session.Recorded.Setting(key) == nil
+	})
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.
 		return
 	}

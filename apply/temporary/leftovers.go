@@ -1,6 +1,11 @@
 package temporary
 
 import (
+	"cmp"
+	"fmt"
+	"iter"
+
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -38,4 +43,66 @@ func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 		}
 	}
 	return topics, inherited
+}
+
+// RefillThrottles returns the throttles that limit a broker which refills its disk, each with such a broker.
+// They protect clients from that traffic, so they are not leftovers. A rate and a list count only together.
+// For a cluster-wide rate, the result also has the key without a broker.
+func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
+	needed := map[Key]state.BrokerID{}
+	refills := refillingBrokers(s)
+	if len(refills) == 0 {
+		return needed
+	}
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		for list, rate := range map[string]string{state.FollowerList: state.FollowerRate, state.LeaderList: state.LeaderRate} {
+			for throttled, refilling := range listedForRefill(t, list, refills) {
+				value := cmp.Or(s.Broker(throttled), &state.Broker{}).Config[rate]
+				if value.Value == "" || value.Source == state.SourceDefault {
+					continue
+				}
+				needed[TopicKey(t.Name, list)], needed[BrokerKey(throttled, rate)] = refilling, refilling
+				if value.Source == state.SourceCluster {
+					needed[Key{Type: state.BrokerResource, Name: rate}] = refilling
+				}
+			}
+		}
+	}
+	return needed
+}
+
+// listedForRefill yields each broker that a topic's list of throttled replicas limits in a refill, and the
+// broker that refills. The followers' list limits that broker itself, and the leaders' list its sources.
+func listedForRefill(t *state.Topic, list string, refills map[state.BrokerID]bool) iter.Seq2[state.BrokerID, state.BrokerID] {
+	return func(yield func(throttled, refilling state.BrokerID) bool) {
+		entries := entriesOf(t.Config[list].Value)
+		for i := range t.Partitions {
+			p := &t.Partitions[i]
+			for _, refilling := range lists.Filter(p.Replicas, func(id state.BrokerID) bool { return refills[id] }) {
+				for _, id := range p.Replicas {
+					isOnThisSide := (id == refilling) == (list == state.FollowerList)
+					isListed := entries["*"] || entries[fmt.Sprintf("%d:%d", p.ID, id)]
+					if isOnThisSide && isListed && !yield(id, refilling) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// refillingBrokers returns the live brokers with a replica that lacks more than a tenth of its data, or an
+// unknown part. A broker that has only restarted lacks less, and a throttle just keeps it out of the ISR.
+func refillingBrokers(s *state.Snapshot) map[state.BrokerID]bool {
+	refills := map[state.BrokerID]bool{}
+	for _, p := range s.Partitions {
+		for _, id := range state.Without(p.OutOfSync(), p.Offline) {
+			lacksMuch := !p.Size.Known || p.LeftToCopy(id)*10 > p.CopySize().Bytes
+			if b := s.Broker(id); b != nil && b.Alive && lacksMuch {
+				refills[id] = true
+			}
+		}
+	}
+	return refills
 }

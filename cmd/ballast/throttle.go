@@ -19,7 +19,7 @@ func throttleCommand() *cli.Command {
 		Usage:     "remove leftover replication throttles",
 		UsageText: "ballast throttle clear [flags] [DIR]",
 		Description: "clear asks before it removes each throttle, except with -auto-approve. It keeps the throttles of an\n" +
-			"unfinished apply (resume or cancel it first), and those that a move in progress needs.\n" +
+			"unfinished apply (resume or cancel it first), and those that a move or a refilling broker needs.\n" +
 			"`ballast status -full` lists all throttles.\n\n" +
 			"Examples:\n" +
 			"  ballast throttle clear prod\tconfirm each removal",

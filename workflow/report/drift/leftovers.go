@@ -59,11 +59,11 @@ func mayBeMoving(s *state.Snapshot) bool {
 	return s.MovesUnknown()
 }
 
-// leftoverThrottles returns the throttles of single brokers and topics, unless a move could need them. Only a
-// list of throttled replicas counts as harmful: it is left from a move, and slows the recovery of those
-// replicas. A rate limits nothing without a list, and the list "*" is set on purpose.
+// leftoverThrottles returns the throttles of single brokers and topics, unless a move or a refill could need
+// them. Only a list of throttled replicas counts as harmful: it is left from a move, and slows the
+// recovery of those replicas. A rate limits nothing without a list, and the list "*" is set on purpose.
 func leftoverThrottles(s *state.Snapshot) (items []Item) {
-	if mayBeMoving(s) {
+	if mayBeMoving(s) || len(temporary.RefillThrottles(s)) > 0 {
 		return nil
 	}
 	for _, key := range temporary.Throttles(s) {
