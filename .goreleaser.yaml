@@ -28,6 +28,10 @@ archives:
       - { src: bin/THIRD_PARTY_LICENSES.txt, strip_parent: true }
       - { src: bin/completions/*, dst: completions }
 
+# Syft lists the modules in each archive, as ARCHIVE.sbom.json in the format SPDX.
+sboms:
+  - artifacts: archive
+
 checksum:
   name_template: SHA256SUMS
 

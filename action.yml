@@ -3,7 +3,7 @@ description: Reviews, applies and watches the Kafka configuration in a directory
 
 inputs:
   command:
-    description: review, apply, cancel or drift
+    description: review, apply, report, pause, unpause, cancel or drift
     required: true
   dir:
     description: The directory with the configuration.
@@ -18,17 +18,24 @@ inputs:
     description: >-
       With apply, the addresses to apply instead of the merged changes, such as "balance" or
       "topic.orders, team.payments". The same holds as for since.
+  duration:
+    description: With pause, for how long.
+    default: 4h
+  reason:
+    description: With pause, why. Status and jobs show it.
   traffic:
     description: With drift, the period of the snapshot's traffic. It is day, a time such as 60s, or none.
     default: day
-  metrics-dir:
-    description: With drift, a directory of the runner for Prometheus metrics.
+  pushgateway:
+    description: With drift, the URL of a Prometheus Pushgateway for the metrics.
+  snapshot:
+    description: With review, a snapshot file outside of the checkout, if CI cannot reach Kafka to run drift.
   drift-workflow:
     description: With review, the file of the workflow that runs drift.
     default: drift.yml
 
 # No input chooses the program: it is the release whose tag names this action. With a commit or a
-# branch instead, it is built from that, which needs Go. No step that runs it has GitHub's token.
+# branch instead, Go is set up to build that. No step that runs it has GitHub's token.
 # The files that it trusts are outside of the checkout, where a pull request cannot put them.
 runs:
   using: composite
@@ -44,24 +51,39 @@ runs:
         REF: ${{ github.action_ref }}
       run: |
         case "$COMMAND" in
-          review | apply | cancel | drift) ;;
-          *) echo "Invalid command: use review, apply, cancel or drift." >&2; exit 1 ;;
+          review | apply | report | pause | unpause | cancel | drift) ;;
+          *) echo "Invalid command: use review, apply, report, pause, unpause, cancel or drift." >&2; exit 1 ;;
         esac
         work=$(mktemp -d "$RUNNER_TEMP/ballast.XXXXXX")
         name=${DIR//[^A-Za-z0-9_]/-}
         journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name # if it is not in the cluster
         name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of snapshots, comments and metrics
         mkdir -p "$work/bin" "$journal"
-        if [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
+        if [ "$COMMAND" = report ]; then
+          echo "A report does not need the program."
+        elif [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
           "$GITHUB_ACTION_PATH/.github/download.sh" "$GITHUB_SERVER_URL/$REPOSITORY" "$REF" "$work/bin"
         else
-          go build -C "$GITHUB_ACTION_PATH" -o "$work/bin/ballast" ./cmd/ballast
+          echo "build=true" >> "$GITHUB_OUTPUT"
         fi
-        echo "$work/bin" >> "$GITHUB_PATH"
         printf 'work=%s\nname=%s\njournal=%s\n' "$work" "$name" "$journal" >> "$GITHUB_OUTPUT"
 
+    - if: steps.setup.outputs.build == 'true'
+      uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+      with:
+        go-version: "1.26"
+        check-latest: true
+        cache: false # nothing that another job has built gets Kafka's credentials
+
+    - name: Build ballast
+      if: steps.setup.outputs.build == 'true'
+      shell: bash
+      env:
+        WORK: ${{ steps.setup.outputs.work }}
+      run: CGO_ENABLED=0 go build -C "$GITHUB_ACTION_PATH" -o "$WORK/bin/ballast" ./cmd/ballast
+
     - name: Get the latest snapshot
-      if: inputs.command == 'review'
+      if: inputs.command == 'review' && inputs.snapshot == ''
       shell: bash
       env:
         GH_TOKEN: ${{ github.token }}
@@ -79,7 +101,7 @@ runs:
         for run in $runs; do
           if gh run download "$run" --name "ballast-snapshot-$NAME" --dir "$WORK"; then exit 0; fi
         done
-        echo "No snapshot was found. Unless this cluster is new, run the workflow $WORKFLOW first." >&2
+        echo "No snapshot was found. If the review needs one, run the workflow $WORKFLOW first." >&2
 
     - name: Review
       id: review
@@ -88,6 +110,7 @@ runs:
       env:
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
+        SNAPSHOT: ${{ inputs.snapshot }}
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         WORK: ${{ steps.setup.outputs.work }}
       run: |
@@ -96,10 +119,10 @@ runs:
           exit 1
         fi
         gate=0
-        ballast plan -base "${QUEUE_BASE:-HEAD^1}" -snapshot "$WORK/snapshot.json" -max-snapshot-age 24h \
+        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-HEAD^1}" -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h \
           -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
         if [ -f "$WORK/plan" ]; then
-          ballast show -format html "$WORK/plan" > "$WORK/plan.html"
+          "$WORK/bin/ballast" show -format html "$WORK/plan" > "$WORK/plan.html"
           echo "page=$WORK/plan.html" >> "$GITHUB_OUTPUT"
           echo "unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$WORK/plan")" >> "$GITHUB_OUTPUT"
         fi
@@ -107,7 +130,7 @@ runs:
 
     - id: page
       if: ${{ !cancelled() && steps.review.outputs.page != '' }}
-      uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-plan-${{ steps.setup.outputs.name }}
         path: ${{ steps.review.outputs.page }}
@@ -128,16 +151,9 @@ runs:
       run: |
         if [ ! -s "$WORK/summary.md" ]; then exit 0; fi
         export GH_HOST=${GITHUB_SERVER_URL#*://}
-        marker="<!-- ballast-plan $NAME -->" # also if the plan does not know its cluster
-        sed "1s/.*/$marker/" "$WORK/summary.md" > "$WORK/comment.md"
+        cp "$WORK/summary.md" "$WORK/comment.md"
         if [ -n "$PAGE" ]; then printf '\n[The whole plan as a web page](%s)\n' "$PAGE" >> "$WORK/comment.md"; fi
-        comment=$(gh api --paginate "repos/{owner}/{repo}/issues/$NUMBER/comments" \
-          --jq ".[] | select(.user.login == \"github-actions[bot]\" and (.body | startswith(\"$marker\"))) | .id" | tail -n 1)
-        if [ -n "$comment" ]; then
-          gh api --method PATCH "repos/{owner}/{repo}/issues/comments/$comment" --field "body=@$WORK/comment.md" --silent
-        elif [ "$UNCHANGED" != true ]; then # only for a cluster that the pull request changes
-          gh api --method POST "repos/{owner}/{repo}/issues/$NUMBER/comments" --field "body=@$WORK/comment.md" --silent
-        fi
+        "$GITHUB_ACTION_PATH/.github/comment.sh" "$NUMBER" plan "$NAME" "$WORK/comment.md" "$UNCHANGED"
 
     - name: Apply
       if: inputs.command == 'apply'
@@ -152,7 +168,62 @@ runs:
       run: |
         if [ -n "$TARGETS" ]; then set -- -auto-approve -target "$TARGETS"; else set -- -changed; fi
         # With exec, ballast gets the signal if the job is cancelled.
-        exec ballast apply "$@" ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+        exec "$WORK/bin/ballast" apply "$@" ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
+
+    - if: always() && inputs.command == 'apply' && inputs.targets == '' && github.event_name == 'push'
+      continue-on-error: true # the job's color is that of the apply
+      uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
+      with:
+        name: ballast-result-${{ steps.setup.outputs.name }}
+        path: ${{ steps.setup.outputs.work }}/summary.md
+        retention-days: 7
+        overwrite: true
+
+    - name: Comment with the result of the apply
+      if: inputs.command == 'report'
+      shell: bash
+      env:
+        GH_TOKEN: ${{ github.token }}
+        GH_ENTERPRISE_TOKEN: ${{ github.token }}
+        GH_REPO: ${{ github.repository }}
+        CLUSTER: ${{ inputs.cluster }}
+        WORK: ${{ steps.setup.outputs.work }}
+        NAME: ${{ steps.setup.outputs.name }}
+      run: |
+        export GH_HOST=${GITHUB_SERVER_URL#*://}
+        gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" ||
+          printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$WORK/summary.md"
+        awk 'NR == 2 && ENVIRON["CLUSTER"] { $1 = $1 " " ENVIRON["CLUSTER"] ":" } 1' "$WORK/summary.md" > "$WORK/comment.md"
+        printf '\n[The job](%s)\n' "$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$GITHUB_RUN_ID" >> "$WORK/comment.md"
+        unchanged=false
+        if grep -qx '### Nothing to apply' "$WORK/summary.md"; then unchanged=true; fi
+        for commit in $(jq --raw-output '.commits[].id' "$GITHUB_EVENT_PATH"); do # a merge queue pushes several at once
+          gh api "repos/{owner}/{repo}/commits/$commit/pulls" --jq ".[] | select(.merge_commit_sha == \"$commit\") | .number"
+        done | while read -r number; do
+          "$GITHUB_ACTION_PATH/.github/comment.sh" "$number" apply "$NAME" "$WORK/comment.md" "$unchanged"
+        done
+
+    - name: Pause
+      if: inputs.command == 'pause'
+      shell: bash
+      env:
+        DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
+        DURATION: ${{ inputs.duration }}
+        REASON: ${{ inputs.reason }}
+        WORK: ${{ steps.setup.outputs.work }}
+        BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
+      run: exec "$WORK/bin/ballast" pause ${DURATION:+"-for=$DURATION"} ${REASON:+"-reason=$REASON"} -lock-timeout 5m "$DIR"
+
+    - name: Unpause
+      if: inputs.command == 'unpause'
+      shell: bash
+      env:
+        DIR: ${{ inputs.dir }}
+        BALLAST_CLUSTER: ${{ inputs.cluster }}
+        WORK: ${{ steps.setup.outputs.work }}
+        BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
+      run: exec "$WORK/bin/ballast" unpause -lock-timeout 5m "$DIR"
 
     - name: Cancel the moves
       if: inputs.command == 'cancel'
@@ -160,8 +231,9 @@ runs:
       env:
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
+        WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
-      run: exec ballast cancel -auto-approve -lock-timeout 5m "$DIR"
+      run: exec "$WORK/bin/ballast" cancel -auto-approve -lock-timeout 5m "$DIR"
 
     - name: Take a snapshot
       if: inputs.command == 'drift'
@@ -172,29 +244,40 @@ runs:
         TRAFFIC: ${{ inputs.traffic }}
         WORK: ${{ steps.setup.outputs.work }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
-      run: ballast snapshot -traffic "$TRAFFIC" -out "$WORK/snapshot.json" "$DIR"
+      run: |
+        "$WORK/bin/ballast" snapshot -traffic "$TRAFFIC" -out "$WORK/snapshot.json" "$DIR"
 
     - if: inputs.command == 'drift'
-      uses: actions/upload-artifact@ea165f8d65b6e75b540449e92b4886f43607fa02 # v4.6.2
+      uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-snapshot-${{ steps.setup.outputs.name }}
         path: ${{ steps.setup.outputs.work }}/snapshot.json
         retention-days: 7
         overwrite: true
 
-    - name: Look for drift
-      if: inputs.command == 'drift'
+    - name: Look for drift # also if the snapshot or its upload has failed
+      if: ${{ !cancelled() && inputs.command == 'drift' && steps.setup.outputs.work != '' }}
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
         BALLAST_CLUSTER: ${{ inputs.cluster }}
-        METRICS: ${{ inputs.metrics-dir }}
         WORK: ${{ steps.setup.outputs.work }}
-        NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
-        ballast drift ${METRICS:+-metrics "$METRICS/ballast-$NAME.prom"} "$DIR" |
-          sed 's/^/    /' | tee "$WORK/summary.md"
+        "$WORK/bin/ballast" drift -metrics "$WORK/metrics" "$DIR" | sed 's/^/    /' | tee "$WORK/summary.md"
+
+    - name: Push the metrics
+      if: ${{ !cancelled() && inputs.command == 'drift' && inputs.pushgateway != '' }}
+      shell: bash
+      env:
+        PUSHGATEWAY: ${{ inputs.pushgateway }}
+        CLUSTER: ${{ inputs.cluster }}
+        WORK: ${{ steps.setup.outputs.work }}
+        NAME: ${{ steps.setup.outputs.name }}
+      run: |
+        # PUT replaces all metrics of the cluster. An empty POST keeps them, and makes the cluster known to the alerts.
+        if [ -f "$WORK/metrics" ]; then set -- --request PUT --data-binary "@$WORK/metrics"; else set -- --data ''; fi
+        curl --fail --silent --show-error --retry 3 --max-time 60 "$@" "${PUSHGATEWAY%/}/metrics/job/ballast/cluster/${CLUSTER:-$NAME}"
 
     - name: Write the summary
       if: always()

@@ -1,6 +1,6 @@
-# Jobs that review, apply and watch the Kafka configuration in a directory. Include this file once
-# per cluster. The review needs the variable GITLAB_TOKEN: a token with the role Reporter and the
-# scope api.
+# Jobs that review, apply and watch the Kafka configuration in a directory. The comments need the
+# variable GITLAB_TOKEN: a token with the role Reporter and the scope api. If the variable PUSHGATEWAY
+# has the URL of a Prometheus Pushgateway, the drift job sends its metrics there.
 #
 # These jobs take inputs, not variables. Allow no one to use pipeline variables: they can replace
 # any other variable, such as PATH, and so choose the program that gets Kafka's credentials.
@@ -13,13 +13,9 @@ spec:
       description: The directory with the configuration.
       default: .
       regex: ^[\w.][\w./-]*$
-    cluster:
-      description: The label of the cluster block. It also names the jobs, and the environments that have its secrets.
-      regex: ^\w[\w.-]*$
-    after:
-      description: A cluster that gets each merge first. This one then gets the same commit, unless that job fails.
-      default: ""
-      regex: ^[\w.-]*$
+    clusters:
+      description: The labels of the cluster blocks. Each also names the environments that have its secrets.
+      type: array
     runner:
       description: The tag of the runners that can reach Kafka.
       default: kafka
@@ -27,10 +23,6 @@ spec:
       description: The period of the snapshot's traffic. It is day, a time such as 60s, or none.
       default: day
       regex: ^\w+$
-    metrics-dir:
-      description: A directory of the runner for Prometheus metrics.
-      default: ""
-      regex: ^[\w./-]*$
     schedule:
       description: What a scheduled pipeline does before it looks for drift.
       default: nothing
@@ -43,36 +35,59 @@ spec:
       description: For the manual job, the addresses to apply without a review.
       default: ""
       regex: ^[\w.*:=@/, -]*$
-    cancel:
-      description: For the manual job, whether to cancel the moves in progress. Cancel a running apply job first.
-      type: boolean
-      default: false
+    duration:
+      description: For the pause job, for how long.
+      default: 4h
+      regex: ^[\w.]+$
+    reason:
+      description: For the pause job, why. It cannot have quotes.
+      default: ""
+      regex: ^[\w .,:;!?%#@/()=+-]*$
 ---
 workflow:
   auto_cancel:
     on_new_commit: interruptible # a merge interrupts the running apply, and takes over its work
 
-".ballast $[[ inputs.cluster ]]":
+.ballast:
   image: { name: "$[[ inputs.image ]]", entrypoint: [""] }
+  parallel:
+    matrix:
+      - CLUSTER: $[[ inputs.clusters ]]
   variables:
     GIT_DEPTH: 0
   before_script:
-    # ballast gets neither the token, nor flags from variables.
-    - token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
-    - dir='$[[ inputs.dir ]]' cluster='$[[ inputs.cluster ]]' after='$[[ inputs.after ]]'
-    # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
-    - work=$(mktemp -d)
+    - &functions |
+      # ballast gets neither the token, nor flags from variables.
+      token=$GITLAB_TOKEN; unset GITLAB_TOKEN "${!BALLAST_@}"
+      dir='$[[ inputs.dir ]]'
+      # The files that ballast trusts are outside of the checkout, where a merge request cannot put them.
+      work=$(mktemp -d)
+      ballast() { command ballast "$@" -cluster "$CLUSTER" "$dir"; }
+      gitlab() {
+        path=$1; shift
+        curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "$@" "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$path"
+      }
+      find_note() {
+        gitlab "$notes?sort=asc&per_page=100" |
+          jq --arg marker "<!-- ballast-$1 $CLUSTER -->" '[.[] | select(.body | startswith($marker)) | .id][0] // empty'
+      }
+      # comment NUMBER KIND UNCHANGED adds or replaces this cluster's comment. KIND is plan or apply.
+      # If UNCHANGED is true, it comments only if an earlier plan has shown changes of this cluster.
+      comment() {
+        notes=merge_requests/$1/notes
+        sed "1s/.*/<!-- ballast-$2 $CLUSTER -->/" "$work/comment.md" > "$work/marked.md"
+        note=$(find_note "$2")
+        if [ -n "$note" ]; then
+          gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/marked.md" --output /dev/null
+        elif [ "$3" != true ] || [ -n "$(find_note plan)" ]; then
+          gitlab "$notes" --data-urlencode "body@$work/marked.md" --output /dev/null
+        fi
+      }
     - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}" # if it is not in the cluster
-    - |
-      ballast() { command ballast "$@" -cluster "$cluster" "$dir"; }
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
         git fetch --quiet origin "$CI_DEFAULT_BRANCH"
-        commit=FETCH_HEAD
-        if [ -n "$after" ] && [ -f .ballast-out/commit ]; then # but none that the earlier cluster has not got
-          commit=$(git merge-base FETCH_HEAD "$(cat .ballast-out/commit)")
-        fi
-        git checkout --quiet --force --detach "$commit"
+        git checkout --quiet --force --detach FETCH_HEAD
       fi
     - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
     - mkdir -p .ballast-out "$BALLAST_JOURNAL_DIR"
@@ -81,98 +96,137 @@ workflow:
     paths: [.ballast-out]
     expire_in: 30 days
 
+.kafka:
+  extends: .ballast
+  stage: deploy
+  tags: ["$[[ inputs.runner ]]"]
+  environment: $CLUSTER
+  timeout: 3 days
+
+# These jobs have no resource group, so that they start while an apply runs.
+.by-hand:
+  extends: .kafka
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
+      when: manual
+      allow_failure: true # the pipeline does not wait for the jobs that nobody starts
+
 # Plans what a merge request changes from the latest snapshot, without access to Kafka.
-"review $[[ inputs.cluster ]]":
-  extends: ".ballast $[[ inputs.cluster ]]"
+review:
+  extends: .ballast
   stage: test
   interruptible: true
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
   script:
-    - |
-      gitlab() {
-        path=$1; shift
-        curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "$@" "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$path"
-      }
     - >-
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
-      --get --data-urlencode "job=drift $cluster" --output "$work/snapshot.json" ||
-      echo "No snapshot was found. Unless this cluster is new, run the job drift $cluster first." >&2
+      --get --data-urlencode "job=drift: [$CLUSTER]" --output "$work/snapshot.json" ||
+      echo "No snapshot was found. If the review needs one, run the drift job first." >&2
     - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
     - gate=0 unchanged=false
     - >-
       ballast plan -base "$base" -snapshot "$work/snapshot.json" -max-snapshot-age 24h
-      -out "$work/plan" -format markdown > "$work/plan.md" || gate=$?
-    - marker="<!-- ballast-plan $cluster -->" # also if the plan does not know its cluster
-    - sed "1s/.*/$marker/" "$work/plan.md" > "$work/comment.md"
+      -out "$work/plan" -format markdown > "$work/comment.md" || gate=$?
     - |
       if [ -f "$work/plan" ]; then
         unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$work/plan")
         command ballast show -format html "$work/plan" > .ballast-out/plan.html
         printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
       fi
-    - notes=merge_requests/$CI_MERGE_REQUEST_IID/notes
-    - note=$(gitlab "$notes?sort=asc&per_page=100" | jq --arg marker "$marker" '[.[] | select(.body | startswith($marker)) | .id][0] // empty')
-    - |
-      if [ -n "$note" ]; then
-        gitlab "$notes/$note" --request PUT --data-urlencode "body@$work/comment.md" --output /dev/null
-      elif [ "$unchanged" != true ]; then # only for a cluster that the request changes
-        gitlab "$notes" --data-urlencode "body@$work/comment.md" --output /dev/null
-      fi
+    - comment "$CI_MERGE_REQUEST_IID" plan "$unchanged"
     - exit "$gate"
 
 # Applies what was merged, and retries the pending changes.
-"apply $[[ inputs.cluster ]]":
-  extends: ".ballast $[[ inputs.cluster ]]"
-  stage: deploy
-  tags: ["$[[ inputs.runner ]]"]
+apply:
+  extends: .kafka
   interruptible: true
-  resource_group: ballast-$[[ inputs.cluster ]]
-  environment: $[[ inputs.cluster ]]
-  timeout: 3 days
-  needs:
-    - { job: "apply $[[ inputs.after ]]", optional: true }
+  resource_group: ballast-$CLUSTER
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && ($CI_PIPELINE_SOURCE == "push" || "$[[ inputs.schedule ]]" == "apply")
   script:
-    - ballast apply -changed -lock-timeout 5m -report .ballast-out/report.md
-    - git rev-parse HEAD > .ballast-out/commit
+    - ballast apply -changed -lock-timeout 5m -report ".ballast-out/$CLUSTER.md"
+
+# Comments on the merged request with the result. It has no environment, and so no access to Kafka.
+report:
+  extends: .ballast
+  stage: deploy
+  needs: [{ job: apply }]
+  rules:
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "push"
+      when: always
+  variables:
+    GIT_STRATEGY: empty # so that no committed file can pass for a result
+  before_script: [*functions]
+  script:
+    - result=.ballast-out/$CLUSTER.md unchanged=false
+    - |
+      if [ ! -f "$result" ]; then
+        result=$work/result.md
+        printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$result"
+      fi
+      if grep -qx '### Nothing to apply' "$result"; then unchanged=true; fi
+      sed "2s/^###/### $CLUSTER:/" "$result" > "$work/comment.md"
+      printf '\n[The job](%s)\n' "$CI_PIPELINE_URL" >> "$work/comment.md"
+    - merged=$(gitlab "repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[] | select(.state == "merged") | .iid')
+    - for number in $merged; do comment "$number" apply "$unchanged"; done
 
 # Evens out the load, up to max_copy.
-"balance $[[ inputs.cluster ]]":
-  extends: "apply $[[ inputs.cluster ]]"
+balance:
+  extends: apply
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && "$[[ inputs.schedule ]]" == "balance"
   script:
     - ballast apply -auto-approve -target balance -lock-timeout 5m -report .ballast-out/report.md
 
-# Nobody has reviewed the inputs of this job. Protect its environment, and require an approval for it.
-"manual $[[ inputs.cluster ]]":
-  extends: "apply $[[ inputs.cluster ]]"
-  environment: $[[ inputs.cluster ]]-manual
-  rules:
-    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH && $CI_PIPELINE_SOURCE == "web"
-      when: manual
+# Stops the running job, slows the moves in progress, and starts no more.
+pause:
+  extends: .by-hand
   script:
-    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]' cancel='$[[ inputs.cancel ]]'
-    - if [ "$cancel" = true ]; then ballast cancel -auto-approve -lock-timeout 5m; fi
+    - reason='$[[ inputs.reason ]]'
+    - ballast pause -for '$[[ inputs.duration ]]' ${reason:+"-reason=$reason"} -lock-timeout 5m
+
+unpause:
+  extends: .by-hand
+  script:
+    - ballast unpause -lock-timeout 5m
+
+# Nobody has reviewed what the next two jobs do. Protect their environment, and require an approval for it.
+cancel:
+  extends: .by-hand
+  environment: $CLUSTER-manual
+  script:
+    - ballast cancel -auto-approve -lock-timeout 5m
+
+manual:
+  extends: .by-hand
+  environment: $CLUSTER-manual
+  interruptible: true
+  script:
+    - targets='$[[ inputs.targets ]]' since='$[[ inputs.since ]]'
     - if [ -n "$targets" ]; then ballast apply -auto-approve -target "$targets" -lock-timeout 5m -report .ballast-out/targets.md; fi
     - ballast apply -changed ${since:+-since "$since"} -lock-timeout 5m -report .ballast-out/report.md
 
 # Takes the snapshot for reviews, and warns if the cluster differs from its configuration.
-"drift $[[ inputs.cluster ]]":
-  extends: ".ballast $[[ inputs.cluster ]]"
-  stage: deploy
-  tags: ["$[[ inputs.runner ]]"]
-  needs:
-    - { job: "apply $[[ inputs.cluster ]]", optional: true, artifacts: false }
-  environment: { name: "$[[ inputs.cluster ]]", action: verify }
+drift:
+  extends: .kafka
+  timeout: 1 hour
+  needs: [{ job: apply, optional: true, artifacts: false }]
+  environment: { name: $CLUSTER, action: verify }
   rules:
     - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
-  allow_failure: # GitLab serves the snapshot only from pipelines that succeed
+      when: always
+  # GitLab serves snapshots only from pipelines that succeed. One cluster must not stop the reviews of all.
+  allow_failure:
     exit_codes: [2]
   script:
-    - ballast snapshot -traffic '$[[ inputs.traffic ]]' -out .ballast-out/snapshot.json
-    - metrics='$[[ inputs.metrics-dir ]]'
-    # An error of one topic must not keep the snapshot from everybody's reviews.
-    - ballast drift ${metrics:+-metrics "$metrics/ballast-$cluster.prom"} || exit 2
+    - status=0
+    - ballast snapshot -traffic '$[[ inputs.traffic ]]' -out .ballast-out/snapshot.json || status=2
+    - ballast drift -metrics "$work/metrics" || status=2
+    - |
+      # PUT replaces all metrics of the cluster. An empty POST keeps them, and makes the cluster known to the alerts.
+      if [ -f "$work/metrics" ]; then set -- --request PUT --data-binary "@$work/metrics"; else set -- --data ''; fi
+      if [ -n "$PUSHGATEWAY" ]; then
+        curl --fail --silent --show-error --retry 3 --max-time 60 "$@" "${PUSHGATEWAY%/}/metrics/job/ballast/cluster/$CLUSTER" || status=2
+      fi
+    - exit "$status"

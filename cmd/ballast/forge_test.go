@@ -38,6 +38,10 @@ type forge struct {
 	runs    []*pipelineRun
 	// requests has pull request n at index n-1.
 	requests []*request
+	// metrics has what the Pushgateway holds, by cluster.
+	metrics map[string]string
+	// refusesUploads makes GitHub refuse all artifacts.
+	refusesUploads bool
 }
 
 // request is a pull request on GitHub, or a merge request on GitLab.
@@ -52,11 +56,9 @@ type request struct {
 type pipelineRun struct {
 	name, ref string
 	// event is "push" or "pull_request".
-	event string
-	ok    bool
-	// job is the name of the job that ran, and outputs has the values that it has set.
-	job       string
-	outputs   map[string]string
+	event     string
+	ok        bool
+	id        int
 	artifacts map[string]string
 }
 
@@ -69,6 +71,8 @@ func newForge(t *testing.T, kafka []string, files map[string]string) *forge {
 	f := &forge{T: t, repo: t.TempDir(), home: t.TempDir(), release: t.TempDir(), kafka: strings.Join(kafka, ",")}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /gh", f.gh)
+	f.metrics = map[string]string{}
+	mux.HandleFunc("/metrics/job/ballast/cluster/{name}", f.pushMetrics)
 	f.gitlabAPI(mux)
 	f.publishRelease(mux)
 	f.server = httptest.NewServer(mux)
@@ -221,6 +225,7 @@ func (f *forge) begin(name, ref string) *pipelineRun {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.runs = append(f.runs, run)
+	run.id = len(f.runs)
 	return run
 }
 
@@ -230,12 +235,12 @@ func (f *forge) end(run *pipelineRun, ok bool) {
 	run.ok = ok
 }
 
-// lastSuccess returns the latest run in which a job has succeeded, or an empty one.
-func (f *forge) lastSuccess(name, job string) *pipelineRun {
+// lastRun returns the latest run with a name, or an empty one.
+func (f *forge) lastRun(name string) *pipelineRun {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, run := range slices.Backward(f.runs) {
-		if run.ok && run.name == name && run.job == job {
+		if run.name == name {
 			return run
 		}
 	}
@@ -276,6 +281,10 @@ func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 	switch command := strings.Join(args[:2], " "); command {
 	case "run list":
 		f.listRuns(w, o)
+	case "workflow run":
+		if read(exampleWorkflows+args[2]) == "" {
+			http.NotFound(w, r)
+		}
 	case "run download":
 		id, _ := strconv.Atoi(args[2])
 		from, ok := f.runs[id-1].artifacts[o["name"]]
@@ -315,6 +324,8 @@ func (f *forge) ghAPI(w http.ResponseWriter, args []string, o map[string]string)
 	case issueComments.MatchString(path):
 		n, _ := strconv.Atoi(issueComments.FindStringSubmatch(path)[1])
 		f.comments(w, f.requests[n-1], o["method"] == "POST", 0, string(text))
+	case strings.HasSuffix(path, "/pulls"):
+		f.mergedBy(w, filepath.Base(filepath.Dir(path)))
 	case oneComment.MatchString(path):
 		id, _ := strconv.Atoi(oneComment.FindStringSubmatch(path)[1])
 		f.comments(w, f.requests[id/100-1], false, id, string(text))
@@ -367,6 +378,7 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 		}
 		http.NotFound(w, r)
 	})
+	handle("GET repository/commits/{id}/merge_requests", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
 	handle("GET merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) { f.comments(w, of(r), false, 0, "") })
 	handle("POST merge_requests/{number}/notes", func(w http.ResponseWriter, r *http.Request) {
 		f.comments(w, of(r), true, 0, r.FormValue("body"))
@@ -375,4 +387,33 @@ func (f *forge) gitlabAPI(mux *http.ServeMux) {
 		id, _ := strconv.Atoi(r.PathValue("id"))
 		f.comments(w, of(r), false, id, r.FormValue("body"))
 	})
+}
+
+// mergedBy responds with the pull request that a commit has merged, with the fields of GitHub and GitLab.
+func (f *forge) mergedBy(w http.ResponseWriter, commit string) {
+	list := []any{}
+	for i, r := range f.requests {
+		if r.merged == commit {
+			list = append(list, map[string]any{"number": i + 1, "iid": i + 1, "state": "merged", "merge_commit_sha": commit})
+		}
+	}
+	answer(w, list)
+}
+
+// pushMetrics serves a Pushgateway: PUT replaces the metrics of a cluster, and POST adds to them.
+func (f *forge) pushMetrics(_ http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if r.Method == http.MethodPut {
+		delete(f.metrics, r.PathValue("name"))
+	}
+	f.metrics[r.PathValue("name")] += string(body)
+}
+
+// pushedMetrics returns what the Pushgateway holds of a cluster.
+func (f *forge) pushedMetrics(cluster string) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.metrics[cluster]
 }

@@ -400,8 +400,7 @@ func (d *day) checkFinalState() {
 		}
 	}
 	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "2 lasting differences")
-	metrics, _ := filepath.Glob(filepath.Join(d.home, "ballast-*prod.prom"))
-	d.checkContains(read(strings.Join(metrics, "")), `kind="config",team="payments",topic="payments.events"} 1`)
+	d.checkContains(d.pushedMetrics("prod"), `kind="config",team="payments",topic="payments.events"} 1`)
 }
 
 func startDay(t *testing.T, r runner) (*day, *sandbox.Sandbox) {
@@ -463,9 +462,12 @@ func TestTheReviewOnGitHubIsTheGate(t *testing.T) {
 	d.checkContains(d.comment(shorter), "allow_data_loss", "(artifacts/ballast-plan-kafka.prod)")
 	d.checkContains(read(d.runs[len(d.runs)-1].artifacts["ballast-plan-kafka.prod"]+"/plan.html"), "<html", "payments.events")
 	d.checkContains(d.must(exitError, job{name: "review", request: shorter, queued: true}), "allow_data_loss")
+
+	d.refusesUploads = true
+	d.checkContains(d.must(exitError, job{name: "drift"}), "No drift")
 }
 
-func TestTheManualJobCancelsADrain(t *testing.T) {
+func TestTheManualJobsPauseAndCancelARunningDrain(t *testing.T) {
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {
 			d, box := startDay(t, r)
@@ -474,8 +476,18 @@ func TestTheManualJobCancelsADrain(t *testing.T) {
 			box.StallMove("orders.events", slow)
 			d.mergeAndApply(d.propose("Drain", map[string]string{"kafka/brokers.hcl": d.drainingBroker6()}))
 			d.await("the drain copies", func(s *state.Snapshot) bool { return s.Topic("orders.events").Partitions[slow].InFlight() })
-			d.interrupt()
-			d.checkContains(d.must(exitDone, job{name: "manual", cancel: true}), "broker 6: drain", "Nothing to do")
+			defer d.interrupt()
+			d.must(exitDone, job{name: "pause", reason: "consumers lag"})
+			if ended := <-d.outcome; ended.code != exitPartWay {
+				t.Errorf("the paused job ends with %d, want %d:\n%s", ended.code, exitPartWay, ended.output)
+			}
+			d.checkContains(d.must(exitDone, job{name: "drift"}), "consumers lag")
+			d.must(exitDone, job{name: "unpause"})
+
+			d.mergeAndApply(d.propose("Add", map[string]string{"kafka/teams/search/new.hcl": topicWith("search.new")}))
+			d.awaitTopics("search.new")
+			d.checkContains(d.must(exitDone, job{name: "cancel"}), "broker 6: drain")
+			d.checkContains(d.must(exitDone, job{name: "apply"}), "Nothing to do")
 			if p := box.Snapshot().Topic("orders.events").Partitions[slow]; p.InFlight() || !slices.Contains(p.Replicas, 6) {
 				t.Errorf("the partition is %+v", p)
 			}
@@ -491,13 +503,12 @@ func TestOnlyANewClusterIsReviewedWithoutASnapshot(t *testing.T) {
 			first := d.review(exitDone, "main.hcl", "cluster \"prod\" {}\n"+topicA)
 			d.checkContains(d.comment(first), `+ topic "a" is declared`, "no snapshot")
 			d.merge(first)
-			d.review(exitError, "more.hcl", topicB)
-			d.checkContains(d.printed, "No snapshot was found")
+			d.checkContains(d.comment(d.review(exitError, "more.hcl", topicB)), "run the drift job")
 		})
 	}
 }
 
-func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
+func TestEachClusterHasItsOwnJobsAndComments(t *testing.T) {
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {
 			d, prod := startDay(t, r)
@@ -509,9 +520,7 @@ func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
 			// Staging has drift, because only one team's topics are applied there.
 			d.must(exitChanges, job{name: "drift", cluster: "staging"})
 			d.must(exitDone, job{name: "drift"})
-			if metrics, _ := filepath.Glob(filepath.Join(d.home, "*.prom")); len(metrics) != 2 {
-				t.Errorf("the metrics are in %q", metrics)
-			}
+			d.checkContains(d.pushedMetrics("staging"), `ballast_drift{cluster="staging"} 1`)
 			titles := func(topic, text string) (request int, all string) {
 				request = d.propose("Add "+topic, map[string]string{"kafka/teams/search/" + topic + ".hcl": topicWith(topic, text)})
 				d.must(exitDone, job{name: "review", cluster: "staging", request: request})
@@ -526,17 +535,39 @@ func TestEachClusterHasItsOwnJobsAndStagingComesFirst(t *testing.T) {
 			d.comment(d.review(exitDone, "policy.hcl", "policy \"p\" {\n condition = true\n error_message = \"no\"\n}\n"))
 
 			d.merge(both)
-			d.must(exitDone, job{name: "apply", cluster: "staging"})
-			// This commit is not applied to staging, so prod must not get it yet.
+			d.checkResults(both, exitDone, "staging: Applied, prod: Applied")
 			d.merge(later)
-			d.must(exitDone, job{name: "apply"})
+			d.checkResults(later, exitDone, "prod: Applied")
+			// An outage of staging does not stop prod.
+			d.staging = "127.0.0.1:1"
+			last, _ := titles("search.last", "")
+			d.merge(last)
+			d.checkResults(last, exitError, "staging: Refused: nothing was written, prod: Applied")
 			partitions := func(box *sandbox.Sandbox, name string) int {
 				return len(cmp.Or(box.Snapshot().Topic(name), &state.Topic{}).Partitions)
 			}
-			if got := fmt.Sprint(partitions(staging, "search.both"), partitions(prod, "search.both"), partitions(prod, "search.later")); got != "1 3 0" {
+			if got := fmt.Sprint(partitions(staging, "search.both"), partitions(prod, "search.both"), partitions(prod, "search.last")); got != "1 3 3" {
 				t.Errorf("the topics have %s partitions", got)
 			}
 		})
+	}
+}
+
+// checkResults runs the jobs of a merged pull request for both clusters, and checks the titles of their comments.
+func (d *day) checkResults(request, stagingExit int, want string) {
+	d.Helper()
+	d.must(stagingExit, job{name: "apply", cluster: "staging"})
+	d.must(exitDone, job{name: "report", cluster: "staging"})
+	d.must(exitDone, job{name: "apply"})
+	d.must(exitDone, job{name: "report"})
+	var titles []string
+	for _, comment := range d.requests[request-1].comments {
+		if strings.HasPrefix(comment, "<!-- ballast-apply ") {
+			titles = append(titles, strings.TrimPrefix(strings.Split(comment, "\n")[1], "### "))
+		}
+	}
+	if got := strings.Join(titles, ", "); got != want {
+		d.Errorf("the results are %q, want %q", got, want)
 	}
 }
 

@@ -55,15 +55,22 @@ func actionPath(t *testing.T) string {
 	return path
 }
 
-// install runs the GitHub action's first step, which installs ballast. It returns the output, and the path of
+// install runs the GitHub action's steps that install ballast. It returns the output, and the path of
 // the program or "" if none was installed.
 func (f *forge) install(action, ref string) (out, program string) {
 	temp := f.TempDir()
 	out, code := f.shell(f.repo, readAction(f.T).Runs.Steps[0].Run, map[string]string{
-		"COMMAND": "drift", "REPOSITORY": "OWNER/ballast", "REF": ref, "GOCACHE": goCache(f.T),
-		"GITHUB_SERVER_URL": f.server.URL, "GITHUB_ACTION_PATH": action, "GITHUB_PATH": temp + "/path", "GITHUB_OUTPUT": temp + "/output",
+		"COMMAND": "drift", "REPOSITORY": "OWNER/ballast", "REF": ref,
+		"GITHUB_SERVER_URL": f.server.URL, "GITHUB_ACTION_PATH": action, "GITHUB_OUTPUT": temp + "/output",
 		"RUNNER_TEMP": temp, "RUNNER_TOOL_CACHE": temp,
 	})
+	if steps := readAction(f.T).Runs.Steps; strings.Contains(read(temp+"/output"), "build=true") {
+		if !strings.HasPrefix(steps[1].Uses, "actions/setup-go@") || steps[1].If != steps[2].If {
+			f.Errorf("the step before the build is %+v, want one that sets up Go", steps[1])
+		}
+		work, _ := filepath.Glob(temp + "/ballast.*")
+		out, code = f.shell(f.repo, steps[2].Run, map[string]string{"WORK": work[0], "GITHUB_ACTION_PATH": action, "GOCACHE": goCache(f.T)})
+	}
 	found, _ := filepath.Glob(temp + "/*/bin/ballast")
 	if (code == 0) != (len(found) == 1) {
 		f.Errorf("the step ends with %d, and leaves %v:\n%s", code, found, out)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -18,7 +19,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"ballast/internal/lists"
 	"ballast/workflow"
 )
 
@@ -32,7 +32,7 @@ const (
 
 // job describes a CI job to run for one cluster.
 type job struct {
-	// name is "review", "apply", "manual" or "drift".
+	// name is "review", "apply", "report", "manual", "pause", "unpause", "cancel" or "drift".
 	name    string
 	cluster string
 	// request is the number of the pull request that a review job checks.
@@ -43,9 +43,8 @@ type job struct {
 	// the nightly run.
 	schedule string
 
-	// targets, since and cancel are the inputs of a manual job.
-	targets, since string
-	cancel         bool
+	// These are the inputs of the jobs that a person starts.
+	targets, since, reason string
 }
 
 // runner runs a job until it ends or ctx cancels it. It returns the output and the exit code.
@@ -58,7 +57,7 @@ type githubWorkflow struct {
 		Concurrency struct{ Group string }
 		Environment string
 		Needs       string
-		Outputs     map[string]string
+		If          string
 		Env         map[string]string
 		Permissions map[string]string
 		Steps       []step
@@ -91,20 +90,19 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 			t.Errorf("workflow %s has the permissions %v, want none", name, w.Permissions)
 		}
 		for id, job := range w.Jobs {
-			cluster := job.Steps[len(job.Steps)-1].With["cluster"]
-			if cluster == "" || !strings.Contains(job.Concurrency.Group, cluster) {
-				t.Errorf("job %s is for cluster %q, and has the concurrency %+v", id, cluster, job.Concurrency)
+			if group := job.Concurrency.Group; group != "" && !strings.Contains(group, ".cluster") {
+				t.Errorf("job %s has the concurrency group %q, want one per cluster", id, group)
 			}
 			for what, right := range job.Permissions {
-				if right == "write" && (what != "pull-requests" || name != "review") {
-					t.Errorf("job %s can write %s", id, what)
+				if right == "write" && (job.Environment != "" || what == "contents") {
+					t.Errorf("job %s can write %s, and has the environment %q", id, what, job.Environment)
 				}
 			}
 			steps = append(steps, job.Steps...)
 		}
 	}
 	pinned := regexp.MustCompile(`^[\w./-]+@[0-9a-f]{40}$`)
-	runsBallast := regexp.MustCompile(`(?m)^\s*(exec )?ballast `)
+	runsBallast := regexp.MustCompile(`/bin/ballast" `)
 	own, _ := filepath.Glob("../../.github/workflows/*.yml")
 	for _, name := range own {
 		for _, use := range regexp.MustCompile(`uses: (\S+)`).FindAllStringSubmatch(read(name), -1) {
@@ -129,16 +127,19 @@ func TestOnlyTheManualJobTakesUnreviewedInputs(t *testing.T) {
 	for _, name := range []string{"review", "apply", "manual", "drift"} {
 		var w githubWorkflow
 		parseYAML(t, exampleWorkflows+name+".yml", &w)
-		takesInputs := strings.Contains(read(exampleWorkflows+name+".yml"), "inputs.")
 		for id, job := range w.Jobs {
-			if takesInputs != strings.HasSuffix(job.Environment, "-manual") {
-				t.Errorf("on GitHub, job %s has the environment %q", id, job.Environment)
+			takesInputs := regexp.MustCompile(`inputs\.(targets|since)`).MatchString(fmt.Sprint(job.Steps))
+			if approval := w.Jobs[job.Needs].Environment; takesInputs != strings.HasSuffix(approval, "-manual") {
+				t.Errorf("on GitHub, job %s takes inputs: %t, and follows the environment %q", id, takesInputs, approval)
+			}
+			if strings.HasSuffix(job.Environment, "-manual") && job.Concurrency.Group != "" {
+				t.Errorf("on GitHub, job %s interrupts %s before its approval", id, job.Concurrency.Group)
 			}
 		}
 	}
-	for name, j := range readPipeline(t, "prod", map[string]string{"targets": "unreviewed", "since": "unreviewed"}) {
+	for name, j := range readPipeline(t, map[string]string{"targets": "unreviewed", "since": "unreviewed"}) {
 		takesInputs := strings.Contains(strings.Join(slices.Concat(j.BeforeScript, j.Script), "\n"), "unreviewed")
-		if takesInputs != (j.Environment == "prod-manual") {
+		if (takesInputs || name == "cancel") != (j.Environment == "$CLUSTER-manual") {
 			t.Errorf("on GitLab, job %s has the environment %v", name, j.Environment)
 		}
 	}
@@ -157,38 +158,44 @@ type githubJob struct {
 // github is the runner for GitHub Actions.
 func (f *forge) github(ctx context.Context, j job) (string, int) {
 	var w githubWorkflow
-	parseYAML(f.T, exampleWorkflows+j.name+".yml", &w)
+	id := cmp.Or(map[string]string{"unpause": "pause", "cancel": "manual"}[j.name], j.name)
+	file := cmp.Or(map[string]string{"report": "apply", "pause": "manual"}[id], id) + ".yml"
+	parseYAML(f.T, exampleWorkflows+file, &w)
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
 		"matrix.cluster": j.cluster, "inputs.cluster": j.cluster,
-		"inputs.targets": j.targets, "inputs.since": j.since, "inputs.cancel": fmt.Sprint(j.cancel),
+		"inputs.targets": j.targets, "inputs.since": j.since, "inputs.reason": j.reason, "inputs.duration": "2h",
+		"inputs.command": strings.Replace(j.name, "manual", "apply", 1), "strategy.job-index": "0",
+		"github.event_name": "other", "github.run_attempt": "1", "needs.approve.outputs.attempt": "1",
 		"github.token": "token", "github.repository": "team/kafka", "github.event.repository.default_branch": "main",
 		"github.event.pull_request.number": fmt.Sprint(j.request), "github.event.pull_request.head.repo.full_name": "team/kafka",
-		"github.event.merge_group.base_sha": "", "vars.METRICS_DIR": f.home,
+		"github.event.merge_group.base_sha": "", "secrets.PUSHGATEWAY": f.server.URL,
 		"github.event.schedule": map[string]string{"apply": "47 * * * *", "balance": "30 1 * * *"}[j.schedule],
 	}
 	if j.queued {
 		values["github.event.merge_group.base_sha"] = f.git("rev-parse", "main")
 		values["github.event.pull_request.head.repo.full_name"] = ""
 	}
-	if j.name == "review" {
-		g.run = f.begin("review.yml", fmt.Sprint("request-", j.request))
-	} else {
-		g.run = f.begin(j.name+".yml", "main")
+	if file == "apply.yml" && j.schedule == "" {
+		values["github.event_name"] = "push"
+		f.put(g.temp+"/event", fmt.Sprintf(`{"commits": [{"id": %q}]}`, f.git("rev-parse", "main")))
 	}
-	id := j.name
-	if j.name == "apply" {
-		id = j.cluster
+	switch j.name {
+	case "review":
+		g.run = f.begin(file, fmt.Sprint("request-", j.request))
+	case "report":
+		g.run = f.lastRun(file)
+	default:
+		g.run = f.begin(file, "main")
 	}
 	definition := w.Jobs[id]
+	if !g.holds(definition.If, values, 0) {
+		return "The job is skipped.", -1
+	}
 	if environment := g.expand(map[string]string{"": definition.Environment}, values)[""]; environment != "" {
 		values["secrets.KAFKA_USER"], values["secrets.KAFKA_PASSWORD"] = f.secretOf(environment), "secret"
 	}
-	if needed := definition.Needs; needed != "" {
-		values["needs."+needed+".outputs.commit"] = f.lastSuccess(j.name+".yml", needed).outputs["commit"]
-	}
 	code := g.steps(definition.Steps, values, g.expand(definition.Env, values))
-	g.run.job, g.run.outputs = id, g.expand(definition.Outputs, values)
 	f.end(g.run, code == 0 && ctx.Err() == nil)
 	return g.output + read(g.temp+"/summary"), code
 }
@@ -214,14 +221,17 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 			}
 			inner["inputs.traffic"] = workflow.NoTraffic
 			code = cmp.Or(code, g.steps(a.Runs.Steps, inner, env))
+		case uses == "actions/upload-artifact" && g.refusesUploads:
+			code = cmp.Or(code, 1)
 		case uses == "actions/upload-artifact":
-			g.keep(g.run, with["name"], with["path"])
+			if read(with["path"]) != "" { // A missing file causes only a warning.
+				g.keep(g.run, with["name"], with["path"])
+			}
 			values["steps."+s.ID+".outputs.artifact-url"] = "artifacts/" + with["name"]
 		case uses == "actions/checkout":
 			if ref := with["ref"]; ref != "" {
 				g.git("-C", g.workspace, "checkout", "--quiet", ref)
 			}
-			values["steps."+s.ID+".outputs.commit"] = g.git("-C", g.workspace, "rev-parse", "HEAD")
 		default:
 			g.Errorf("the forge does not know %s", s.Uses)
 		}
@@ -232,8 +242,8 @@ func (g *githubJob) steps(steps []step, values, outerEnv map[string]string) (cod
 // script runs a step's script. If the job is cancelled, only the shell gets the signal.
 func (g *githubJob) script(s step, values, env map[string]string) int {
 	maps.Copy(env, map[string]string{
-		"RUNNER_TEMP": g.temp, "RUNNER_TOOL_CACHE": g.home, "PATH": strings.ReplaceAll(read(g.temp+"/path"), "\n", ":"),
-		"GITHUB_PATH": g.temp + "/path", "GITHUB_OUTPUT": g.temp + "/output", "GITHUB_STEP_SUMMARY": g.temp + "/summary",
+		"RUNNER_TEMP": g.temp, "RUNNER_TOOL_CACHE": g.home, "GITHUB_RUN_ID": fmt.Sprint(g.run.id),
+		"GITHUB_EVENT_PATH": g.temp + "/event", "GITHUB_OUTPUT": g.temp + "/output", "GITHUB_STEP_SUMMARY": g.temp + "/summary",
 		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": actionPath(g.T), "GITHUB_SERVER_URL": g.server.URL,
 	})
 	ctx := g.ctx
@@ -302,6 +312,7 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
+	Extends      string
 	Environment  any
 	Needs        []struct {
 		Job       string
@@ -313,16 +324,18 @@ type gitlabJob struct {
 	} `yaml:"allow_failure"`
 }
 
-// environment returns the name of the job's environment. A job without one inherits it from the job that it
-// extends.
-func (j gitlabJob) environment(extended gitlabJob) string {
+// environment returns the name of the job's environment, which it can inherit from the job that it extends.
+func (j gitlabJob) environment(jobs map[string]gitlabJob) string {
 	switch e := j.Environment.(type) {
-	case nil:
-		return extended.environment(gitlabJob{Environment: ""})
+	case string:
+		return e
 	case map[string]any:
 		return fmt.Sprint(e["name"])
 	}
-	return fmt.Sprint(j.Environment)
+	if j.Extends == "" {
+		return ""
+	}
+	return jobs[j.Extends].environment(jobs)
 }
 
 // interpolate decodes a GitLab CI file that has a spec header, after replacing each $[[ inputs.NAME ]] with
@@ -348,30 +361,36 @@ func interpolate(t *testing.T, file string, inputs map[string]string, into any) 
 	}
 }
 
-// readPipeline returns the example's jobs for one cluster, by name.
-func readPipeline(t *testing.T, cluster string, inputs map[string]string) (jobs map[string]gitlabJob) {
+// readPipeline returns the example's jobs, by name.
+func readPipeline(t *testing.T, inputs map[string]string) (jobs map[string]gitlabJob) {
 	var pipeline struct {
-		Include []struct{ Inputs map[string]string }
+		Include []struct{ Inputs map[string]any }
 	}
 	interpolate(t, exampleRepository+".gitlab-ci.yml", inputs, &pipeline)
-	for _, include := range pipeline.Include {
-		if include.Inputs["cluster"] == cluster {
-			maps.Copy(include.Inputs, map[string]string{"traffic": workflow.NoTraffic, "metrics-dir": inputs["metrics-dir"]})
-			interpolate(t, "../../.gitlab/ballast.yml", include.Inputs, &jobs)
+	passed := map[string]string{"traffic": workflow.NoTraffic}
+	for name, value := range pipeline.Include[0].Inputs {
+		if value != nil {
+			passed[name] = fmt.Sprint(value)
 		}
 	}
+	interpolate(t, "../../.gitlab/ballast.yml", passed, &jobs)
 	return jobs
 }
 
 // gitlab is the runner for GitLab CI. If a job is cancelled, its processes get the signal.
 func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
-	jobs := readPipeline(f.T, j.cluster, map[string]string{"targets": j.targets, "since": j.since, "metrics-dir": f.home, "cancel": fmt.Sprint(j.cancel)})
-	name := cmp.Or(j.schedule, j.name) + " " + j.cluster
-	common, definition := jobs[".ballast "+j.cluster], jobs[name]
+	jobs := readPipeline(f.T, map[string]string{"targets": j.targets, "since": j.since, "reason": j.reason})
+	inMatrix := func(job string) string { return job + ": [" + j.cluster + "]" }
+	name := inMatrix(cmp.Or(j.schedule, j.name))
+	common, definition := jobs[".ballast"], jobs[cmp.Or(j.schedule, j.name)]
+	if definition.BeforeScript == nil {
+		definition.BeforeScript = common.BeforeScript
+	}
 	temp := f.TempDir()
 	env := map[string]string{
 		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
 		"TMPDIR": temp, "PID_FILE": temp + "/pid", "PATH": f.home + "/image",
+		"CLUSTER": j.cluster, "PUSHGATEWAY": f.server.URL, "CI_COMMIT_SHA": f.git("rev-parse", "main"),
 		// The job must ignore these variables, because a pipeline's variables must not set flags.
 		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD",
 	}
@@ -382,19 +401,18 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = f.git("rev-parse", "main")
 	} else {
 		env["CI_COMMIT_BRANCH"] = "main"
-		env["KAFKA_USER"] = f.secretOf(definition.environment(jobs["apply "+j.cluster]))
+		env["KAFKA_USER"] = f.secretOf(strings.ReplaceAll(definition.environment(jobs), "$CLUSTER", j.cluster))
 	}
 	run := f.begin(name, ref)
-	run.job = name
 	workspace := f.workspace(j)
 	for _, needed := range definition.Needs {
-		if from := f.lastSuccess(needed.Job, needed.Job).artifacts[needed.Job]; from != "" && needed.Artifacts == nil {
+		if from := f.lastRun(inMatrix(needed.Job)).artifacts[inMatrix(needed.Job)]; from != "" && needed.Artifacts == nil {
 			if err := os.CopyFS(filepath.Join(workspace, common.Artifacts.Paths[0]), os.DirFS(from)); err != nil {
 				f.Error(err)
 			}
 		}
 	}
-	cmd := f.command(ctx, workspace, strings.Join(slices.Concat(common.BeforeScript, definition.Script), "\n"), env)
+	cmd := f.command(ctx, workspace, strings.Join(slices.Concat(definition.BeforeScript, definition.Script), "\n"), env)
 	cmd.Cancel = func() error {
 		pid, err := strconv.Atoi(read(env["PID_FILE"]))
 		if err != nil {
@@ -425,40 +443,6 @@ func parseYAML(t *testing.T, file string, into any) {
 func read(file string) string {
 	src, _ := os.ReadFile(file)
 	return strings.TrimSpace(string(src))
-}
-
-// The cron job in docs/ci.md runs on a shallow clone, and must not write to it.
-func TestTheCronJobWatches(t *testing.T) {
-	b := newBranch(t, topicA)
-	_, manifest, _ := strings.Cut(read("../../docs/ci.md"), "```yaml\n")
-	type container struct{ Command, Args []string }
-	var cron struct {
-		Spec struct {
-			JobTemplate struct {
-				Spec struct {
-					Template struct {
-						Spec struct {
-							InitContainers []container `yaml:"initContainers"`
-							Containers     []container
-						}
-					}
-				}
-			} `yaml:"jobTemplate"`
-		}
-	}
-	b.must(yaml.Unmarshal([]byte(manifest[:strings.Index(manifest, "```")]), &cron))
-	pod, volume := cron.Spec.JobTemplate.Spec.Template.Spec, t.TempDir()
-	inPod := func(args []string) []string {
-		return lists.Map(args, strings.NewReplacer("REPOSITORY_URL", "file://"+b.root, "/repo", volume).Replace)
-	}
-	b.git(inPod(pod.InitContainers[0].Command)[1:]...)
-	for _, want := range []int{exitDone, exitChanges} {
-		if code, out, errOut := ballast(inPod(pod.Containers[0].Args)...); code != want {
-			t.Fatalf("the job ends with %d, want %d:\n%s%s", code, want, out, errOut)
-		}
-		b.setByHand("a", segment, anHour)
-	}
-	b.checkText(b.git("-C", volume, "status", "--porcelain", "--ignored"), "")
 }
 
 func TestCronWatches(t *testing.T) {
@@ -492,5 +476,15 @@ func TestCronWatches(t *testing.T) {
 	run(exitDone, script)
 	if text := read(metrics); !strings.Contains(text, `ballast_drift{cluster="quickstart"} 0`) {
 		t.Errorf("the metrics are:\n%s", text)
+	}
+}
+
+func TestTheAlertsFire(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("promtool is not installed")
+	}
+	if out, err := exec.Command("promtool", "test", "rules", exampleRepository+"monitoring/alerts_test.yml").CombinedOutput(); err != nil {
+		t.Errorf("promtool: %v\n%s", err, out)
 	}
 }

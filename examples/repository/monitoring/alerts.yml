@@ -1,4 +1,6 @@
 # Prometheus rules for the metrics of the drift job. Route alerts by the label team.
+# Each cluster needs one source, such as a Pushgateway that is scraped with honor_labels: true.
+# To check them: promtool test rules alerts_test.yml
 groups:
   - name: ballast
     rules:
@@ -34,13 +36,24 @@ groups:
         annotations:
           summary: "The drift job cannot read all of {{ $labels.cluster }} ({{ $labels.cause }}). See its output."
 
-      - alert: KafkaDriftCheckIsLate
-        expr: time() - ballast_last_success_timestamp_seconds > 3 * 3600 or absent(ballast_last_success_timestamp_seconds)
+      - alert: KafkaDriftCheckIsLate # also for a week after the series of a cluster has vanished
+        expr: time() - max by (cluster) (max_over_time(ballast_last_success_timestamp_seconds[7d])) > 3 * 3600
         for: 15m
         labels:
           severity: warning
         annotations:
-          summary: "No complete drift report for 3 hours. Reviews fail once the snapshot is a day old."
+          summary: "No complete drift report of {{ $labels.cluster }} for 3 hours. Reviews fail once its snapshot is a day old."
+
+      - alert: KafkaDriftCheckHasNoSuccess
+        expr: >-
+          max by (cluster) (push_time_seconds{job="ballast"})
+          unless on (cluster) max_over_time(ballast_last_success_timestamp_seconds[7d])
+          or absent_over_time(ballast_last_success_timestamp_seconds[7d])
+        for: 3h
+        labels:
+          severity: warning
+        annotations:
+          summary: 'No complete drift report of {{ or $labels.cluster "any cluster" }} is known. See the drift job.'
 
       - alert: KafkaPartitionsCannotBeWritten
         expr: ballast_partitions_offline > 0 or ballast_partitions_under_min_isr > 0

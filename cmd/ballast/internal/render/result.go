@@ -279,6 +279,8 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, failed error, o layout.O
 		title = "Applied in part"
 	case failed != nil:
 		title = "Refused: nothing was written"
+	case p != nil && p.Empty():
+		title = "Nothing to apply" // The CI jobs look for this title.
 	}
 	var b, result bytes.Buffer
 	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)

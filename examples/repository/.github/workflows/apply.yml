@@ -1,4 +1,4 @@
-# Applies merged changes, first to staging. Every hour it retries those that are pending, and at night it balances.
+# Applies merged changes to each cluster. Every hour it retries those that are pending, and at night it balances.
 name: apply
 
 on:
@@ -11,23 +11,24 @@ on:
 permissions: {}
 
 jobs:
-  staging:
+  apply:
+    strategy: &clusters
+      fail-fast: false
+      matrix:
+        cluster: [staging, prod]
     concurrency: # a merge interrupts the running job, and takes over its work
-      group: apply-staging
+      group: apply-${{ matrix.cluster }}
       cancel-in-progress: ${{ github.event_name == 'push' }}
     runs-on: [self-hosted, kafka]
-    environment: staging
+    environment: ${{ matrix.cluster }}
     timeout-minutes: 4320 # three days, for plans that copy a lot
     permissions:
       contents: read
     env:
       KAFKA_USER: ${{ secrets.KAFKA_USER }}
       KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
-    outputs:
-      commit: ${{ steps.checkout.outputs.commit }}
     steps:
-      - id: checkout
-        uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main # with the merges since this run was started
           fetch-depth: 0
@@ -38,7 +39,7 @@ jobs:
         with:
           command: apply
           dir: kafka
-          cluster: staging
+          cluster: ${{ matrix.cluster }}
 
       - name: Balance, up to max_copy
         if: github.event.schedule == '30 1 * * *'
@@ -46,41 +47,30 @@ jobs:
         with:
           command: apply
           dir: kafka
-          cluster: staging
+          cluster: ${{ matrix.cluster }}
           targets: balance
 
-  prod:
-    needs: staging
-    concurrency:
-      group: apply-prod
-      cancel-in-progress: ${{ github.event_name == 'push' }}
-    runs-on: [self-hosted, kafka]
-    environment: prod
-    timeout-minutes: 4320
+  report: # It has no environment, and so no access to Kafka.
+    needs: apply
+    if: always() && github.event_name == 'push'
+    strategy: *clusters
+    runs-on: ubuntu-24.04
     permissions:
+      actions: write # gets the result, and starts the drift workflow
       contents: read
-    env:
-      KAFKA_USER: ${{ secrets.KAFKA_USER }}
-      KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
+      pull-requests: write
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
-        with:
-          ref: ${{ needs.staging.outputs.commit }} # no later merge, which staging has not got
-          fetch-depth: 0
-          persist-credentials: false
-
-      - name: Apply what was merged
+      - name: Comment on the merged pull request
         uses: OWNER/ballast@v0.1.0
         with:
-          command: apply
+          command: report
           dir: kafka
-          cluster: prod
+          cluster: ${{ matrix.cluster }}
 
-      - name: Balance, up to max_copy
-        if: github.event.schedule == '30 1 * * *'
-        uses: OWNER/ballast@v0.1.0
-        with:
-          command: apply
-          dir: kafka
-          cluster: prod
-          targets: balance
+      - name: Refresh the snapshots
+        if: always() && strategy.job-index == '0'
+        env:
+          GH_TOKEN: ${{ github.token }}
+          GH_ENTERPRISE_TOKEN: ${{ github.token }}
+          GH_REPO: ${{ github.repository }}
+        run: GH_HOST=${GITHUB_SERVER_URL#*://} gh workflow run drift.yml

@@ -4,10 +4,7 @@ name: drift
 on:
   schedule:
     - cron: "17 * * * *"
-  workflow_run:
-    workflows: [apply, manual]
-    types: [completed]
-  workflow_dispatch:
+  workflow_dispatch: # the apply workflow starts it after each merge
 
 permissions: {}
 
@@ -24,8 +21,9 @@ jobs:
     permissions:
       contents: read
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          fetch-depth: 0 # with the last applied commit
           persist-credentials: false
 
       - name: Look for drift
@@ -34,7 +32,7 @@ jobs:
           command: drift
           dir: kafka
           cluster: ${{ matrix.cluster }}
-          metrics-dir: ${{ vars.METRICS_DIR }}
+          pushgateway: ${{ secrets.PUSHGATEWAY }}
         env:
           KAFKA_USER: ${{ secrets.KAFKA_USER }}
           KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}

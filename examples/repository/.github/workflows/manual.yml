@@ -1,6 +1,7 @@
-# Applies what nobody has reviewed. So its environments, such as prod-manual, must require an approval.
+# Anyone on call can pause and unpause at once. The commands apply and cancel do what nobody has reviewed,
+# so environments such as prod-manual must require an approval.
 name: manual
-run-name: ${{ inputs.cluster }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}", cancel ${{ inputs.cancel }}
+run-name: ${{ inputs.command }} ${{ inputs.cluster }}, targets "${{ inputs.targets }}", since "${{ inputs.since }}"
 
 on:
   workflow_dispatch:
@@ -9,38 +10,75 @@ on:
         description: Cluster
         type: choice
         options: [staging, prod]
+      command:
+        description: pause slows the moves in progress and starts no more; cancel reverts them
+        type: choice
+        options: [pause, unpause, cancel, apply]
+      duration:
+        description: With pause, for how long
+        default: 4h
+      reason:
+        description: With pause, why
       targets:
-        description: Revert the drift of these addresses, such as topic.orders.events or team.search
+        description: With apply, revert the drift of these addresses, such as topic.orders.events or team.search
       since:
-        description: The last commit that was applied. Only for a first run, or if a job asks for it
-      cancel:
-        description: Cancel the moves in progress, such as those of a drain
-        type: boolean
+        description: With apply, the last commit that was applied. Only for a first run, or if a job asks for it
 
 permissions: {}
 
 jobs:
-  manual:
-    concurrency: # it interrupts the running apply, and takes over its work
-      group: apply-${{ inputs.cluster }}
-      cancel-in-progress: true
+  pause: # ballast itself stops the running job
+    if: inputs.command != 'apply' && inputs.command != 'cancel'
     runs-on: [self-hosted, kafka]
-    environment: ${{ inputs.cluster }}-manual
-    timeout-minutes: 4320
+    environment: ${{ inputs.cluster }}
     permissions:
       contents: read
-    env:
+    env: &secrets
       KAFKA_USER: ${{ secrets.KAFKA_USER }}
       KAFKA_PASSWORD: ${{ secrets.KAFKA_PASSWORD }}
     steps:
-      - uses: actions/checkout@11bd71901bbe5b1630ceea73d27597364c9af683 # v4.2.2
+      - &checkout
+        uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           ref: main
           fetch-depth: 0
           persist-credentials: false
 
+      - name: Pause or unpause
+        uses: OWNER/ballast@v0.1.0
+        with:
+          command: ${{ inputs.command }}
+          dir: kafka
+          cluster: ${{ inputs.cluster }}
+          duration: ${{ inputs.duration }}
+          reason: ${{ inputs.reason }}
+
+  approve: # A job with a concurrency group would interrupt the running apply before its approval.
+    if: inputs.command != 'pause' && inputs.command != 'unpause'
+    runs-on: ubuntu-24.04
+    environment: ${{ inputs.cluster }}-manual
+    outputs:
+      attempt: ${{ github.run_attempt }}
+    steps:
+      - run: echo Approved.
+
+  manual:
+    needs: approve
+    if: needs.approve.outputs.attempt == github.run_attempt # each re-run needs a new approval
+    concurrency: # it interrupts the running apply, and takes over its work
+      group: apply-${{ inputs.cluster }}
+      cancel-in-progress: true
+    runs-on: [self-hosted, kafka]
+    environment: ${{ inputs.cluster }}
+    timeout-minutes: 4320
+    permissions:
+      contents: read
+    env: *secrets
+    steps:
+      - *checkout
+
       - name: Cancel the moves
-        if: inputs.cancel
+        if: inputs.command == 'cancel'
         uses: OWNER/ballast@v0.1.0
         with:
           command: cancel
@@ -48,7 +86,7 @@ jobs:
           cluster: ${{ inputs.cluster }}
 
       - name: Revert drift
-        if: inputs.targets != ''
+        if: inputs.command == 'apply' && inputs.targets != ''
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply
@@ -57,7 +95,7 @@ jobs:
           targets: ${{ inputs.targets }}
 
       - name: Apply what was merged
-        if: ${{ !cancelled() }} # this job can have interrupted a drain
+        if: ${{ !cancelled() && inputs.command == 'apply' }} # this job can have interrupted a drain
         uses: OWNER/ballast@v0.1.0
         with:
           command: apply

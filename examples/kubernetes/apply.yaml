@@ -1,0 +1,36 @@
+# Fetches the main branch, and applies what was merged. It needs journal { backend = "kafka" }.
+apiVersion: batch/v1
+kind: CronJob
+metadata: { name: ballast-apply }
+spec:
+  schedule: "*/15 * * * *"
+  concurrencyPolicy: Replace # the next job takes over a long drain, and brings the new merges
+  jobTemplate:
+    spec:
+      backoffLimit: 0
+      template:
+        spec:
+          restartPolicy: Never
+          terminationGracePeriodSeconds: 120
+          automountServiceAccountToken: false
+          securityContext:
+            runAsNonRoot: true
+            seccompProfile: { type: RuntimeDefault }
+          volumes: [{ name: work, emptyDir: {} }]
+          initContainers:
+            - name: checkout
+              image: &image REGISTRY/ballast:v0.1.0
+              command: [git, clone, --quiet, --single-branch, --branch=main, $(REPOSITORY_URL), repo]
+              envFrom: [{ secretRef: { name: git } }]
+              volumeMounts: &work [{ name: work, mountPath: /work }]
+              securityContext: &restricted
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities: { drop: [ALL] }
+          containers:
+            - name: apply
+              image: *image
+              args: [apply, -changed, -lock-timeout, 5m, repo/kafka]
+              envFrom: [{ secretRef: { name: kafka } }]
+              volumeMounts: *work
+              securityContext: *restricted
