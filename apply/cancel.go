@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"ballast/apply/event"
 	"ballast/apply/internal/moves"
@@ -118,7 +117,7 @@ func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []pla
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
 		if !p.InFlight() {
-			if m, ok := s.Recorded.Cancels[tp]; ok && !slices.Equal(p.Replicas, m.After) {
+			if m, ok := s.Recorded.Cancels[tp]; ok && !state.SameSet(p.Replicas, m.After) {
 				// An earlier cancel was killed before it had restored the replica order.
 				moves = append(moves, m)
 			}

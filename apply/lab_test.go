@@ -41,6 +41,8 @@ type lab struct {
 	// log holds the records of the journal.
 	log    *memoryLog
 	events []event.Event
+	// targets limits the following plans, as -target does.
+	targets []string
 	// onEvent is called for each event of a run, unless it is nil.
 	onEvent func(event.Event)
 	// configureRun changes the options of each following run, unless it is nil.
@@ -218,7 +220,7 @@ func (l *lab) planOf(d *config.Desired, snap *state.Snapshot) *plans.Plan {
 			p.ReadRate = initial.ReadRate
 		}
 	}
-	return planner.Make(d, snap, planner.Options{Tool: "test", Ours: l.recorded().HasMove})
+	return planner.Make(d, snap, planner.Options{Tool: "test", Targets: l.targets, Ours: l.recorded().OwnsMove})
 }
 
 // recorded returns the state that the next run would read from the journal.

@@ -36,7 +36,6 @@ func (p preflight) check() error {
 		p.valid,
 		p.knownKinds,
 		p.approved,
-		p.noContradictingMoves,
 		p.notStale,
 		p.consented,
 		p.supported,
@@ -129,28 +128,6 @@ func (p preflight) approved() error {
 		return nil
 	}
 	return p.options.Approve(p.job.Plan, p.job.Initial.Snapshot)
-}
-
-// noContradictingMoves refuses a plan that sends a partition to other brokers than an unfinished move of
-// ballast does. If only the order of the replicas differs, the run waits for that move instead. A plan
-// with a limited scope, such as -target, is never refused here: its run also waits for the earlier move to
-// end.
-func (p preflight) noContradictingMoves() error {
-	if p.job.Plan.Scope.Limited {
-		return nil
-	}
-	var items []string
-	for _, c := range p.job.Plan.Changes {
-		for _, a := range c.Assignments {
-			tp := state.TopicPartition{Topic: c.Topic, Partition: a.Partition}
-			ours, started := p.session.Recorded.Moves[tp]
-			if started && p.session.View.Partition(tp).IsMovingTo(ours.After) && !state.SameSet(a.After, ours.After) {
-				items = append(items, fmt.Sprintf("%s is moving to %v, but the plan moves it to %v", tp, ours.After, a.After))
-			}
-		}
-	}
-	return session.RefuseIfAny(items, "moves_in_flight", "Moves of an earlier run are in progress to other brokers than in this plan",
-		"Finish them with `"+phrase.ResumeCommand+"`, or cancel them with `"+phrase.CancelCommand+"`. Then plan again.")
 }
 
 // notStale refuses a plan if the cluster has changed in a way that matters to it. If ballast has lowered a

@@ -17,14 +17,6 @@ import (
 )
 
 func TestPreflight(t *testing.T) {
-	inFlight := func(live, target string, scope plans.Scope) func(*Fixture) {
-		return func(f *Fixture) {
-			f.SetPartitions(live)
-			f.Plan.Scope = scope
-			f.Plan.Changes[0].Assignments[0].Before = ParseBrokers(target)
-			f.Recorded.Moves[Orders0] = StepTo("1", target).Moves[0]
-		}
-	}
 	needsHold := func(shown ...plans.TemporaryMinISR) func(*Fixture) {
 		return func(f *Fixture) {
 			f.MinISRHolds["orders"] = &plans.TemporaryMinISR{Topic: "orders", Value: 1, Before: 2}
@@ -44,18 +36,14 @@ func TestPreflight(t *testing.T) {
 		"no consent": {func(f *Fixture) {
 			f.Plan.Changes[0].Config = []plans.ConfigChange{{Loss: plans.RecordLoss{{Rule: plans.LossByAge}}}}
 		}, "data_loss"},
-		"moving elsewhere":      {inFlight("1,3 adding=3", "1,3", plans.Scope{}), "moves_in_flight"},
-		"moving, other order":   {inFlight("2,1 adding=2", "2,1", plans.Scope{}), ""},
-		"moving, limited scope": {inFlight("1,3 adding=3", "1,3", plans.Only()), ""},
-		"no longer moving":      {inFlight("1,3", "1,3", plans.Scope{}), ""},
-		"moved by somebody":     {func(f *Fixture) { f.SetPartitions("4") }, "stale_plan"},
-		"hold is shown":         {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 1}), ""},
-		"hold is not shown":     {needsHold(plans.TemporaryMinISR{Topic: "other", Value: 1}), "stale_plan"},
-		"hold is lower now":     {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 2}), "stale_plan"},
-		"moves are denied":      {movesUnread(state.CauseUnauthorized), "unsupported"},
-		"moves are unread":      {movesUnread(state.CauseError), ""},
-		"old brokers":           {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
-		"missing right":         {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
+		"moved by somebody": {func(f *Fixture) { f.SetPartitions("4") }, "stale_plan"},
+		"hold is shown":     {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 1}), ""},
+		"hold is not shown": {needsHold(plans.TemporaryMinISR{Topic: "other", Value: 1}), "stale_plan"},
+		"hold is lower now": {needsHold(plans.TemporaryMinISR{Topic: "orders", Value: 2}), "stale_plan"},
+		"moves are denied":  {movesUnread(state.CauseUnauthorized), "unsupported"},
+		"moves are unread":  {movesUnread(state.CauseError), ""},
+		"old brokers":       {func(f *Fixture) { f.Stub.Old = true }, "unsupported"},
+		"missing right":     {func(f *Fixture) { f.Stub.Missing = []state.Right{{Operation: state.OpAlter}} }, "missing_rights"},
 	} {
 		f := NewFixture(t, "1")
 		f.Plan.Steps = []plans.Step{{Kind: plans.Reassign, Topic: "orders"}}

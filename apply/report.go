@@ -52,8 +52,8 @@ func reportDone(s *session.Session, steps int, info step.Info, ended []*step.Tas
 		case t.Ours:
 			ours[verb] = append(ours[verb], t)
 		// A step that needs another step is often done as a side effect, such as an election after a move.
-		// That is not worth an event.
-		case len(t.Step.Needs) == 0:
+		// That is not worth an event, and neither is a move that its demotion has completed.
+		case len(t.Step.Needs) == 0 && (t.Move == nil || !t.Blocked):
 			already[verb] = append(already[verb], t)
 		}
 	}

@@ -31,6 +31,7 @@ func finishRun(l *loop, stop error) Result {
 		if stop != nil && l.session.Observe(0) == nil {
 			_ = l.finish() // The run already has a reason to stop, and reports only that one.
 		}
+		stop = l.cleanUp(stop)
 		stop = cmp.Or(stop, l.settings.PrepareToStop(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
@@ -73,6 +74,22 @@ func finishRun(l *loop, stop error) Result {
 	return res
 }
 
+// cleanUp lets the kinds undo their temporary changes. It adds their errors to the reason for stopping.
+func (l *loop) cleanUp(stop error) error {
+	for _, q := range l.queues {
+		kind, cleans := q.kind.(step.Cleaner)
+		if !cleans {
+			continue
+		}
+		if err := kind.CleanUp(); stop == nil {
+			stop = err
+		} else if err != nil {
+			stop = fmt.Errorf("%w, and %w", stop, err)
+		}
+	}
+	return stop
+}
+
 // endPlan reports drained brokers, and records that the plan is done.
 func endPlan(l *loop) error {
 	wanted := l.wantedSettings()
@@ -94,7 +111,7 @@ func endPlan(l *loop) error {
 // listUnfinished adds the moves in progress, the unfinished tasks and their blockers to the result.
 func (res *Result) listUnfinished(l *loop, stoppedEarly bool) {
 	for _, m := range l.session.Recorded.SortedMoves() {
-		if p := l.session.View.Partition(m.Key()); p.IsMovingTo(m.After) {
+		if p := l.session.View.Partition(m.Key()); l.session.OwnsMove(m.Key()) {
 			res.InFlight = append(res.InFlight, state.OngoingReassignment{
 				TopicPartition: m.Key(),
 				Replicas:       p.Replicas,
@@ -226,7 +243,7 @@ func writeDelayOf(queues []*queue) *throttle.Report {
 // countMoves counts the tasks that copy data, as the progress events do.
 func countMoves(tasks []*step.Task) (moves MoveCounts) {
 	for _, t := range tasks {
-		if _, copies := t.Kind.(step.Copier); !copies {
+		if _, copies := t.Kind.(step.Copier); !copies || t.IsAbandoned() {
 			continue
 		}
 		moves.All++
@@ -278,7 +295,8 @@ func countOutsideTopics(sum *plans.Summary, s *plans.Step) {
 func completedAssignments(v *session.View, c *plans.Change) (out []plans.Assignment) {
 	for _, a := range c.Assignments {
 		p := v.Partition(state.TopicPartition{Topic: c.Topic, Partition: a.Partition})
-		if !p.IsOn(a.After) {
+		isReordered := state.SameSet(a.Before, a.After) && p.IsMovingTo(a.After)
+		if !p.IsOn(a.After) && !isReordered {
 			continue
 		}
 		if p.Leader != a.After[0] {

@@ -2,9 +2,11 @@ package apply_test
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"ballast/apply"
+	"ballast/state"
 	"ballast/test/checker/harness"
 )
 
@@ -30,7 +32,9 @@ func (s *soak) duringPause() {
 		res, err := harness.Pause(ctx, s.checker, env, time.Hour)
 		s.note("pause, to be killed at %+v: %+v, %v", k, res, err)
 	})
-	if snap, err := s.client.Snapshot(s.Context()); err == nil {
+	// A plan that is made without any log dir warns that it checks no space. See docs/safety.md.
+	hasLogDirs := func(b state.Broker) bool { return b.LogDirs != nil }
+	if snap, err := s.client.Snapshot(s.Context()); err == nil && slices.ContainsFunc(snap.Brokers, hasLogDirs) {
 		s.attempt(s.planOf(s.desired, snap))
 	}
 }

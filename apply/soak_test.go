@@ -64,6 +64,8 @@ type soak struct {
 	desired *config.Desired
 	// redeclare changes desired before each new plan. It is nil in most scenarios.
 	redeclare func()
+	// hasSecondPlan means that another plan takes over in the middle of the first run.
+	hasSecondPlan bool
 	// lasting holds the functions that heal the faults which do not end by themselves.
 	lasting []func()
 	// pauses draws the choices about a pause. It is nil in a scenario without one.
@@ -126,6 +128,7 @@ func playSeed(t *testing.T, seed uint64) {
 		s.playWithDisks()
 	default:
 		s = newSoak(t, seed)
+		s.hasSecondPlan = seed%4 == 2
 		s.play(faults)
 	}
 }
@@ -138,7 +141,11 @@ func (s *soak) play(faults []fault) {
 		s.schedule(pick(s.random, faults...))
 	}
 	s.schedulePause()
-	pick(s.random, s.attempt, s.attempt, s.attemptKilled, s.attemptInterrupted, s.attemptOvertaken)(plan)
+	if s.hasSecondPlan {
+		s.attemptWithSecondPlan(plan)
+	} else {
+		pick(s.random, s.attempt, s.attempt, s.attemptKilled, s.attemptInterrupted, s.attemptOvertaken)(plan)
+	}
 	s.duringPause()
 	switch s.random.IntN(4) {
 	case 0:
@@ -186,10 +193,6 @@ func (s *soak) converge() {
 		s.note("plan: %s", steps)
 		if res, err := s.tryApply(plan); err != nil {
 			s.note("refused: %v", err)
-			if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "moves_in_flight" {
-				// The refusal advises a cancel, because a copy into a failed log dir never ends.
-				s.cancel(false)
-			}
 		} else if res.Exit == apply.ExitDone && plan.Empty() {
 			return
 		}

@@ -57,7 +57,12 @@ func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Add
 // causeInFlight returns the address of the declaration in scope that asks for a move in flight, or "". Apply waits
 // only for moves that have such a cause. The argument ours says whether ballast started the move.
 func causeInFlight(c *clusterModel, t *topicModel, p *state.Partition, ours bool) plans.Address {
-	if !t.planned() || !slices.Equal(p.Target(), t.after[p.ID]) {
+	if !t.planned() {
+		return ""
+	}
+	after := t.after[p.ID]
+	onlyDemotes := state.SameSet(p.Target(), after) && demotionOf(c, t, p, after) != nil
+	if !onlyDemotes && !slices.Equal(p.Target(), after) {
 		return ""
 	}
 	onlyReplaces := len(p.Adding) == len(p.Removing)
@@ -119,7 +124,6 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	if balanced.Failover && p.Leader == after[0] {
 		return []plans.Reason{plans.ReasonFailover}
 	}
-	addIf(p.InFlight(), plans.ReasonInFlight)
 	addIf(pinned, plans.ReasonPin)
 	addIf(len(before) != len(after), plans.ReasonReplicationFactor)
 	addIf(drained > 0, plans.ReasonDrain)

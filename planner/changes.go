@@ -125,17 +125,20 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 func newAssignment(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
 	before := p.Target()
 	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.firstAlive(after)}
+	a.Interim, a.Origin = demotionOf(c, t, p, after), originOf(c, t, p, after)
+	if a.Origin != nil || (p.InFlight() && a.Interim != nil && state.SameSet(before, after)) {
+		a.Reasons = []plans.Reason{plans.ReasonTakeover}
+	} else if p.InFlight() {
+		a.Reasons = []plans.Reason{plans.ReasonInFlight}
+	}
 	if slices.Equal(before, after) {
-		if p.InFlight() {
-			a.Reasons = append(a.Reasons, plans.ReasonInFlight)
-		}
 		a.Reasons = append(a.Reasons, plans.ReasonLeader)
-		return a, needsElection(c.topology, t, p)
+		return a, (p.InFlight() && a.Interim != nil) || needsElection(c.topology, t, p)
 	}
 	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {
 		a.Bytes = new(p.CopySize().Bytes * int64(added))
 	}
-	a.Reasons = reasonsFor(c, t, p, before, after)
+	a.Reasons = slices.Insert(reasonsFor(c, t, p, before, after), 0, a.Reasons...)
 	return a, true
 }
 

@@ -22,6 +22,8 @@ type clusterModel struct {
 	snapshot *state.Snapshot
 	scope    plans.Scope
 	configs  configResolver
+	// ours is Options.Ours.
+	ours func(state.TopicPartition, []state.BrokerID) bool
 	// shownKeys returns the snapshot's ShownConfigKeys, which it computes only once.
 	shownKeys func() []string
 }

@@ -43,7 +43,8 @@ func Undeclared(d *config.Desired, p *plans.Plan) string {
 			declaresDrain := block.Drain || block.Undrain
 			return block.ID == b.ID && declaresDrain && block.Drain == *b.Cordons
 		}
-		if b.Cordons != nil && !slices.ContainsFunc(d.Brokers, asksForIt) {
+		claimsDrain := (b.KeepsCordon || b.LiftsCordon) && !d.DeclaredBroker(b.ID).Drain
+		if claimsDrain || (b.Cordons != nil && !slices.ContainsFunc(d.Brokers, asksForIt)) {
 			return fmt.Sprintf("changes the cordon of broker %d", b.ID)
 		}
 	}
@@ -104,7 +105,13 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		}
 	}
 	for i := range change.Assignments {
-		if what := undeclaredMove(c, t, change.Action, &change.Assignments[i]); what != "" {
+		a := change.Assignments[i]
+		what := undeclaredMove(c, t, change.Action, &a)
+		if a.Origin != nil {
+			a.Before = a.Origin
+			what = cmp.Or(what, undeclaredMove(c, t, change.Action, &a))
+		}
+		if what != "" {
 			return what
 		}
 	}

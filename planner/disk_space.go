@@ -33,12 +33,13 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse) *placement.Disk
 // scheduleBrokers returns the disk space that the copies of a plan can count on, per broker.
 func scheduleBrokers(c *clusterModel, topics []*topicModel) []schedule.Broker {
 	out := make([]schedule.Broker, len(c.brokers))
+	cancelled := freedByCancels(c.topology, topics)
 	for i, use := range diskUses(c.topology, topics) {
 		b := &c.brokers[i]
 		out[i] = schedule.Broker{Free: -1, ReusesSpace: len(b.LogDirs) <= 1 || !c.snapshot.FixedLogDirs}
 		free, known := spaceOf(c, b).freeAfterArrivals(use)
 		if out[i].ReusesSpace {
-			free += use.leaving
+			free += use.leaving + cancelled[i]
 		}
 		if out[i].ReusesSpace && c.config.Apply.ReclaimFirst {
 			free += use.deleted
@@ -48,6 +49,28 @@ func scheduleBrokers(c *clusterModel, topics []*topicModel) []schedule.Broker {
 		}
 	}
 	return out
+}
+
+// freedByCancels returns the bytes that each broker gains, by index, because the plan cancels moves in flight.
+// They are negative for a broker that such a move would have relieved.
+func freedByCancels(topo *topology, topics []*topicModel) []int64 {
+	freed := make([]int64, len(topo.brokers))
+	for _, t := range topics {
+		for i := range t.assignments() {
+			a := &t.change.Assignments[i]
+			if a.Origin == nil {
+				continue
+			}
+			p := &t.live.Partitions[a.Partition]
+			for _, id := range p.Adding {
+				freed[topo.broker(id).index] += p.Size.Bytes
+			}
+			for _, id := range p.Removing {
+				freed[topo.broker(id).index] -= p.Size.Bytes
+			}
+		}
+	}
+	return freed
 }
 
 // brokerSpace is the size in bytes of those log dirs of a broker that accept replicas.

@@ -88,11 +88,15 @@ func movesOf(c *clusterModel, t *topicModel) []move {
 func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	topo := c.topology
 	p := &t.live.Partitions[a.Partition]
+	before, leader := a.StartsFrom(), p.Leader
+	if a.Interim != nil {
+		leader = a.Interim[0]
+	}
 	m := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
 		Successor: schedule.None,
-		NewLeader: a.LeaderBefore != state.NoLeader && !slices.Contains(a.After, a.LeaderBefore),
+		NewLeader: leader != state.NoLeader && !slices.Contains(a.After, leader),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
 	brokers := make([]int32, 0, max(len(a.Before), len(a.After)))
@@ -105,15 +109,15 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		}
 		return slices.Clip(brokers[first:])
 	}
-	m.To, m.From = without(a.After, a.Before), without(a.Before, a.After)
-	m.Live, m.LiveAfter = topo.countOnline(p, a.Before), topo.countOnline(p, a.After)
+	m.To, m.From = without(a.After, before), without(before, a.After)
+	m.Live, m.LiveAfter = topo.countOnline(p, before), topo.countOnline(p, a.After)
 	m.Unwritable = m.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes
 	}
-	if topo.broker(p.Leader).Alive {
-		m.Source = int32(topo.broker(p.Leader).index)
+	if topo.broker(leader).Alive {
+		m.Source = int32(topo.broker(leader).index)
 		if next, exists := p.Successor(a.After, func(id state.BrokerID) bool { return topo.broker(id).Alive }); exists {
 			m.Successor = int32(topo.broker(next).index)
 		}
@@ -232,7 +236,7 @@ func crossRackBytes(table []plans.Broker, sim *simulation) (bytes int64) {
 func addRepairTimes(e *plans.Estimate, sim *simulation) {
 	for i, m := range sim.moves {
 		ended := int64(math.Ceil(sim.Ended[i]))
-		if m.IsRepair() && m.Live < len(m.assignment.Before) {
+		if m.IsRepair() && m.Live < len(m.assignment.StartsFrom()) {
 			e.RestoredSeconds = max(e.RestoredSeconds, ended)
 		}
 		if m.Urgency() != schedule.RefusesWrites {
@@ -287,6 +291,9 @@ func electionSeconds(p *plans.Plan) float64 {
 	for _, change := range p.Changes {
 		for _, a := range change.Assignments {
 			if a.LeaderBefore != state.NoLeader && a.LeaderBefore != a.LeaderAfter {
+				elections++
+			}
+			if a.Interim != nil && a.Interim[0] != a.LeaderAfter {
 				elections++
 			}
 		}

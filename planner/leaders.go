@@ -34,8 +34,13 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	if i <= 0 {
 		return list
 	}
-	// Kafka fails over in the order of the list, so brokers with leaders = false go last.
-	leader := list[i : i+1]
+	return ledBy(topo, list, list[i])
+}
+
+// ledBy returns a replica list with one of its brokers first. Kafka fails over in the order of the list, so
+// brokers with leaders = false go last.
+func ledBy(topo *topology, list []state.BrokerID, first state.BrokerID) []state.BrokerID {
+	leader := []state.BrokerID{first}
 	followers := state.Without(list, leader)
 	last := slices.DeleteFunc(slices.Clone(followers), func(id state.BrokerID) bool { return topo.broker(id).acceptsLeaders() })
 	return slices.Concat(leader, state.Without(followers, last), last)

@@ -27,6 +27,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	scope, unknownTargets := ScopeOf(d, s, o)
 	p.Scope = scope
 	c, topics := newScopedModel(d, s, scope)
+	c.ours = o.Ours
 	findOverflow(c, topics)
 	if !checkCluster(c, r) || !checkSites(c, topics, r) {
 		return finish(p, d, o, r)
@@ -47,6 +48,9 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	if c.config.Balance != nil {
 		r.addFindings(c.declared, findings.DiagnoseBalance(c.config.Balance, shortfall))
 	}
+	for _, t := range topics {
+		keepInterimLeaders(c, t)
+	}
 	p.Changes = planChanges(c, topics)
 	p.TemporaryMinISRs = temporaryMinISRs(c, topics)
 	layouts := placeInLogDirs(c, topics, p, o.OursInLogDir)
@@ -62,13 +66,14 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	// them. It reads only the assignments, which no longer change.
 	simulated := make(chan *simulation, 1)
 	go func() { simulated <- simulateMoves(c, topics) }()
-	p.InFlight = movesInFlight(c, topics, o.Ours)
+	p.InFlight = movesInFlight(c, topics)
 	p.Steps = plans.Order(p)
 	after := withLogDirs(withValues(verify(c, topics, p.Steps, r), p.Values), c.topology, p)
 
 	p.Summary = summarize(p, topics)
 	p.Optimality = optimality(c, p.Changes, &p.Summary, solution)
 	p.Brokers = brokerTable(c.topology, s, after)
+	markOwnCordons(c, p)
 	p.Takeover = compareFailover(d, s, after)
 	r.addFindings(c.declared, compareFindings(c, p, after))
 	sim := <-simulated
@@ -123,8 +128,8 @@ type Options struct {
 	// ConfigDiagnostics are the errors and warnings from loading the configuration and the snapshot. They come
 	// first in the plan's diagnostics.
 	ConfigDiagnostics []diag.Diagnostic
-	// Ours reports whether ballast started a move that is in flight. If it is nil, ballast started none.
-	Ours func(topic string, partition int32) bool
+	// Ours reports whether ballast started the move of a partition to these brokers. If it is nil, ballast started none.
+	Ours func(tp state.TopicPartition, target []state.BrokerID) bool
 	// OursInLogDir is like Ours for a move between log dirs.
 	OursInLogDir func(state.AlterLogDir) bool
 	// Refused has an entry for each topic whose change the brokers refused in a trial. The text gives their reason

@@ -17,11 +17,14 @@ type replay struct {
 	configs  configResolver
 	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
 	changed map[string]*state.Topic
+	// beforeDemotion has the replicas that demoted partitions had before. Their moves can name that order.
+	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 
 // newReplay returns a replay that begins with the state after all moves in flight.
 func newReplay(s *state.Snapshot, topo *topology) *replay {
 	r := &replay{start: s, topology: topo, configs: newConfigResolver(s), changed: map[string]*state.Topic{}}
+	r.beforeDemotion = map[state.TopicPartition][]state.BrokerID{}
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for j := range t.Partitions {
@@ -78,25 +81,37 @@ func (r *replay) apply(s *plans.Step) (problem string) {
 		t.Config = r.configs.afterStep(t.Config, s.Config)
 	case plans.DeleteTopic:
 		r.changed[s.Topic] = nil
-	case plans.Reassign, plans.ElectLeaders:
+	case plans.Demote, plans.Reassign, plans.ElectLeaders:
 		for _, m := range s.Moves {
 			if int(m.Partition) >= len(t.Partitions) {
 				problem = fmt.Sprintf("partition %d does not exist", m.Partition)
 				continue
 			}
 			p := &t.Partitions[m.Partition]
-			if !slices.Equal(p.Replicas, m.Before) {
+			if !slices.Equal(p.Replicas, m.Before) && !slices.Equal(r.beforeDemotion[m.Key()], m.Before) {
 				problem = fmt.Sprintf("partition %d is on %v, not on %v", p.ID, p.Replicas, m.Before)
 			}
-			if s.Kind == plans.Reassign {
-				r.setReplicas(p, m.After)
-			} else if slices.Contains(p.ISR, p.Replicas[0]) {
-				p.Leader = p.Replicas[0]
-			}
+			r.move(s.Kind, p, m)
 		}
 	case plans.Cordon, plans.MoveLogDir, plans.Grant, plans.Revoke, plans.SetValues: // These change no topic.
 	}
 	return problem
+}
+
+// move carries out a demotion, a reassignment or an election for one partition.
+func (r *replay) move(kind plans.Kind, p *state.Partition, m plans.Move) {
+	if kind == plans.Reassign {
+		delete(r.beforeDemotion, m.Key())
+		r.setReplicas(p, m.After)
+		return
+	}
+	if kind == plans.Demote {
+		r.beforeDemotion[m.Key()] = p.Replicas
+		p.Replicas = m.After
+	}
+	if slices.Contains(p.ISR, p.Replicas[0]) {
+		p.Leader = p.Replicas[0]
+	}
 }
 
 // addPartitions adds partitions that the topic does not have yet.

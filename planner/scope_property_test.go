@@ -47,7 +47,7 @@ func checkAnyScope(t *rapid.T, d *config.Desired, s *state.Snapshot) {
 		}
 	}
 	for _, step := range p.Steps {
-		onlyMoves := slices.Contains([]plans.Kind{plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
+		onlyMoves := slices.Contains([]plans.Kind{plans.Demote, plans.Reassign, plans.ElectLeaders, plans.MoveLogDir}, step.Kind)
 		if step.Topic != "" && !in.scope.Has(plans.TopicAddress(step.Topic)) && !onlyMoves {
 			t.Fatalf("a step is outside of the scope: %+v", step)
 		}

@@ -43,7 +43,7 @@ func optimality(c *clusterModel, changes []plans.Change, s *plans.Summary, solut
 }
 
 // movesInFlight lists the reassignments that already run.
-func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string, partition int32) bool) []plans.InFlight {
+func movesInFlight(c *clusterModel, topics []*topicModel) []plans.InFlight {
 	out := []plans.InFlight{}
 	for _, t := range topics {
 		for i := range t.livePartitions() {
@@ -57,7 +57,7 @@ func movesInFlight(c *clusterModel, topics []*topicModel, ours func(topic string
 				Target:    p.Target(),
 				Adding:    append([]state.BrokerID{}, p.Adding...),
 				Removing:  p.Removing,
-				Ours:      ours != nil && ours(t.name, p.ID),
+				Ours:      c.ownsMove(t, p),
 			}
 			move.Cause = causeInFlight(c, t, p, move.Ours)
 			move.Wanted = move.Cause != ""

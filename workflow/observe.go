@@ -147,7 +147,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 		})
 	}
 	seen.client, seen.live = ws.Client, snap
-	seen.options.Ours = recorded.HasMove
+	seen.options.Ours = recorded.OwnsMove
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	return nil

@@ -27,6 +27,8 @@ const (
 	ThrottleSet      Kind = "throttle_set"      // Throttles were set, and the brokers show them.
 	ThrottleRestored Kind = "throttle_restored" // Throttles have their earlier values again.
 	ThrottleLeft     Kind = "throttle_left"     // Somebody else has changed a throttle, so ballast leaves it alone.
+	CordonLifted     Kind = "cordon_lifted"     // The cordon of a draining broker was lifted for a demotion.
+	CordonRestored   Kind = "cordon_restored"   // That cordon was set again.
 	MinISRHeld       Kind = "min_isr_held"      // A topic's min.insync.replicas was lowered for its copies.
 	MinISRRestored   Kind = "min_isr_restored"  // A topic's min.insync.replicas has its earlier value again.
 	Skipped          Kind = "skipped"           // Something was left out on purpose, such as a dead broker's throttle.

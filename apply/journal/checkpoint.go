@@ -23,6 +23,7 @@ type Checkpoint struct {
 	LogDirMoves []plans.LogDirMove        `json:"log_dir_moves,omitempty"`
 	Settings    []temporary.Setting       `json:"settings,omitempty"`
 	Cordons     map[state.BrokerID]string `json:"cordons,omitempty"`
+	Lifted      map[state.BrokerID]string `json:"lifted,omitempty"`
 	Cursors     map[string]Cursor         `json:"cursors,omitempty"`
 	History     []historyEntry            `json:"history,omitempty"` // The oldest run comes first.
 	Progress    *progress                 `json:"progress,omitempty"`
@@ -63,6 +64,7 @@ func (s *State) checkpoint(cluster string) Record {
 		LogDirMoves: s.SortedLogDirMoves(),
 		Settings:    s.SortedSettings(),
 		Cordons:     s.Cordons,
+		Lifted:      s.Lifted,
 		Cursors:     s.cursors,
 		History:     s.history.runs,
 		Progress:    s.progress(),
@@ -116,6 +118,7 @@ func (s *State) restore(c *Checkpoint) {
 		s.Settings[setting.Key] = setting
 	}
 	maps.Copy(s.Cordons, c.Cordons)
+	s.Lifted = c.Lifted
 	maps.Copy(s.cursors, c.Cursors)
 	s.history.runs = slices.Clone(c.History)
 	s.unknownInCheckpoint = c.Unknown

@@ -275,7 +275,7 @@ func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 		Record{Kind: KindReleased, At: noon.Add(2 * time.Second), Released: []temporary.Key{setting.Key}},
 	)
 	seen := s.WithFinishedSince(noon)
-	if seen.HasMove("a", 0) || !seen.HasMove("a", 1) || seen.Setting(setting.Key) == nil || s.Outstanding() {
+	if len(seen.Moves) != 1 || seen.SortedMoves()[0].Partition != 1 || seen.Setting(setting.Key) == nil || s.Outstanding() {
 		t.Errorf("%+v of %+v", seen, s)
 	}
 	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour)}); len(s.finished) != 1 {

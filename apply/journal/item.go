@@ -71,7 +71,7 @@ func (i Item) stored() storedItem {
 
 func (s storedItem) item(op Op) Item {
 	switch op {
-	case Op(plans.Reassign), Op(plans.ElectLeaders):
+	case Op(plans.Reassign), Op(plans.ElectLeaders), Op(plans.Demote):
 		return Item{Address: s.Address, Partition: s.Number}
 	case Op(plans.MoveLogDir):
 		return Item{Address: s.Address, Broker: state.BrokerID(s.Number), Replica: s.Replica}

@@ -25,6 +25,7 @@ const (
 	KindLost       Kind = "lost"       // Moves of ballast are over, but did not end as planned.
 	KindReleased   Kind = "released"   // Temporary settings were restored, or somebody else has changed them.
 	KindCordons    Kind = "cordons"    // A drain is about to extend somebody else's cordons.
+	KindLifted     Kind = "lifted"     // Cordons are about to be lifted, or were restored.
 	KindCursor     Kind = "cursor"     // The last applied commit or the pending changes have changed.
 	KindPace       Kind = "pace"       // The speed of the copies is recorded for `ballast status`.
 	KindPause      Kind = "pause"      // A pause begins, or is lifted.
@@ -48,6 +49,7 @@ type Record struct {
 	Answer     *Answer                   `json:"answer,omitempty"`
 	Released   []temporary.Key           `json:"released,omitempty"`
 	Cordons    map[state.BrokerID]string `json:"cordons,omitempty"` // See State.Cordons.
+	Lifted     map[state.BrokerID]string `json:"lifted,omitempty"`  // It replaces State.Lifted.
 	Cursor     *cursorChange             `json:"cursor,omitempty"`
 	Pace       *throttle.Pace            `json:"pace,omitempty"`
 
@@ -114,7 +116,7 @@ type Write struct {
 	Op Op `json:"op"`
 	// Items names the tasks that the request is for, if Op is a kind of step.
 	Items []Item `json:"-"` // See storedWrite.
-	// Moves is set if Op is reassign, cancel, reorder or hand_over.
+	// Moves is set if Op is reassign, demote, cancel, reorder or hand_over.
 	Moves []plans.Move `json:"moves,omitempty"`
 	// Settings is set if Op is set or restore.
 	Settings []temporary.Setting `json:"settings,omitempty"`

@@ -24,6 +24,8 @@ type State struct {
 	Settings map[temporary.Key]temporary.Setting
 	// Cordons holds each broker's value of cordoned.log.dirs from before the last drain that extended it.
 	Cordons map[state.BrokerID]string
+	// Lifted holds the value of cordoned.log.dirs of each broker whose cordon a demotion may have lifted.
+	Lifted  map[state.BrokerID]string
 	cursors map[string]Cursor
 	history history
 	// pause is the latest pause, which may have ended.
@@ -133,7 +135,7 @@ func (s *State) Complete() bool { return s.ended }
 
 // Outstanding reports whether a move or a temporary setting of ballast may be left in the cluster.
 func (s *State) Outstanding() bool {
-	return len(s.Moves) > 0 || len(s.LogDirMoves) > 0 || len(s.Settings) > 0
+	return len(s.Moves) > 0 || len(s.LogDirMoves) > 0 || len(s.Settings) > 0 || len(s.Lifted) > 0
 }
 
 // add updates the state with the next record. It ignores kinds of records that only newer versions know.
@@ -172,6 +174,8 @@ func (s *State) add(r Record) {
 		for _, key := range r.Released {
 			delete(s.Settings, key)
 		}
+	case KindLifted:
+		s.Lifted = r.Lifted
 	case KindPace:
 		s.Pace = r.Pace
 	case KindPause:
@@ -199,6 +203,9 @@ func (s *State) addWrite(w *Write) {
 		case opReassign:
 			s.Moves[move.Key()] = move
 			delete(s.Ended, move.Key())
+			delete(s.Cancels, move.Key())
+		case Op(plans.Demote):
+			s.reorderMove(move)
 		case OpCancel:
 			s.Cancels[move.Key()] = move
 		default: // The other operations neither start nor cancel a move.
@@ -211,6 +218,19 @@ func (s *State) addWrite(w *Write) {
 			s.Settings[setting.Key] = setting
 		}
 	}
+}
+
+// reorderMove gives the record of a running move the order of a demotion, so that a cancel does not put the
+// demoted broker first again. The record stays if Kafka refuses the demotion, because the move continues.
+func (s *State) reorderMove(demotion plans.Move) {
+	if !s.OwnsMove(demotion.Key(), demotion.After) {
+		return
+	}
+	m := s.Moves[demotion.Key()]
+	kept := state.Without(demotion.After, state.Without(m.After, m.Before))
+	m.Before = append(kept, state.Without(m.Before, kept)...)
+	m.After = demotion.After
+	s.Moves[m.Key()] = m
 }
 
 func (s *State) addAnswer(w *Write, a *Answer) {
@@ -262,15 +282,10 @@ func (s *State) SortedSettings() []temporary.Setting {
 	return slices.SortedFunc(maps.Values(s.Settings), func(a, b temporary.Setting) int { return a.Key.Compare(b.Key) })
 }
 
-// HasMove reports whether ballast has started a move of a partition that is not known to have ended.
-func (s *State) HasMove(topic string, partition int32) bool {
-	_, ok := s.Moves[state.TopicPartition{Topic: topic, Partition: partition}]
-	return ok
-}
-
 // OwnsMove reports whether a partition's move to the given replicas is one that ballast has started. It is
-// false if another tool has since redirected the partition to other replicas.
+// false if another tool has since redirected the partition to other replicas. Their order does not
+// matter, since a demotion changes it during the move.
 func (s *State) OwnsMove(tp state.TopicPartition, target []state.BrokerID) bool {
 	m, ok := s.Moves[tp]
-	return ok && slices.Equal(m.After, target)
+	return ok && state.SameSet(m.After, target)
 }

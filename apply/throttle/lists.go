@@ -63,9 +63,19 @@ func Lists(copies []*Copy, bothSides bool, capacity func(temporary.Key) int) (li
 	lists = map[temporary.Key]string{}
 	for key, list := range entries {
 		slices.Sort(list) // the same copies in another order need no write
-		lists[key] = strings.Join(list, ",")
+		lists[key] = withoutRepeats(strings.Join(list, ","))
 	}
 	return lists, listed
+}
+
+// withoutRepeats keeps each entry of a list once. A move and its replacement have entries in common.
+func withoutRepeats(list string) string {
+	seen := map[string]bool{}
+	return strings.Join(slices.DeleteFunc(strings.Split(list, ","), func(entry string) bool {
+		isRepeated := seen[entry]
+		seen[entry] = true
+		return isRepeated
+	}), ",")
 }
 
 func (c *Copy) entries(s Side) string {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -24,6 +25,8 @@ import (
 type kindCase struct {
 	// key is the key of one of the plan's edits.
 	key plans.Key
+	// cause is the address that asks for the edit, if that is not the key's own.
+	cause plans.Address
 	// shown is a text that the plan must contain in every output format.
 	shown string
 	// request is the Kafka request that carries out the step.
@@ -40,6 +43,10 @@ type kindCase struct {
 var kindCases = map[plans.Kind]kindCase{
 	plans.Cordon: {
 		key: plans.BrokerKey(4, plans.FieldCordon, ""), shown: "cordon", request: kmsg.IncrementalAlterConfigs,
+	},
+	plans.Demote: {
+		key: plans.TopicKey("orders", plans.FieldLeaders, "0"), shown: "moves 1 leader", request: kmsg.ElectLeaders,
+		cause: plans.BrokerAddress(1), byHand: keepOnlyTheLeader, isRule: true,
 	},
 	plans.CreateTopic: {
 		key: plans.TopicKey("audit", plans.FieldExists, ""), shown: "audit", request: kmsg.CreateTopics,
@@ -116,6 +123,7 @@ func forEachKind(t *testing.T, test func(k *kindTest)) {
 		t.Run(m[1], func(t *testing.T) {
 			t.Parallel()
 			k := &kindTest{T: t, kindCase: kindCases[plans.Kind(m[1])], kind: plans.Kind(m[1]), dir: t.TempDir()}
+			k.cause = cmp.Or(k.cause, k.key.Address)
 			k.put("main.hcl", read(kindsDir+m[1]+".hcl"))
 			k.put("apply.hcl", `apply { gate_settle = "0s" }`)
 			test(k)
@@ -198,7 +206,7 @@ func TestEveryKindOfStepReachesEveryReader(t *testing.T) {
 func (k *kindTest) checkDocument(p *plans.Plan) {
 	hasKey := func(e plans.Edit) bool { return e.Key == k.key && e.Before != e.After }
 	k.expect(slices.ContainsFunc(slices.Collect(p.Edits()), hasKey), "Edits lacks it")
-	k.expect(p.Work()[k.key.Address] != nil, "Work lacks its address")
+	k.expect(p.Work()[k.cause] != nil, "Work lacks its address")
 	counts := p.Summary
 	counts.TopicsUnchanged, counts.TopicsUnmanaged = 0, 0
 	k.expect(counts != plans.Summary{}, "the summary does not count it")
@@ -208,7 +216,7 @@ func (k *kindTest) checkDocument(p *plans.Plan) {
 	declared := config.Load(k.dir, config.Options{}).Desired
 	k.expect(planner.Undeclared(declared, p) == "", "-resume refuses it")
 	// An election needs no declaration, because any replica can lead.
-	copiesNothing := k.kind == plans.ElectLeaders
+	copiesNothing := k.kind == plans.ElectLeaders || k.kind == plans.Demote
 	k.expect(planner.Undeclared(&config.Desired{}, p) != "" || copiesNothing, "-resume accepts it without its declaration")
 }
 
@@ -242,7 +250,7 @@ func (k *kindTest) checkMerge(p *plans.Plan) {
 	b.ballast(exitDone, "", "plan", "-detailed-exitcode")
 	rest := planner.Make(config.Load(k.dir, config.Options{}).Desired, b.box.Snapshot(), planner.Options{})
 	k.expect(rest.Empty(), "Snapshot in state/sandbox does not show it")
-	closesWithThePlan := k.key.Address.IsBroker()
+	closesWithThePlan := k.cause.IsBroker()
 	k.expect(closesWithThePlan || strings.Contains(read(filepath.Join(b.dir, kindsJournal)), `"awaits":`),
 		"addStep in workflow/merge/work.go does not say which request closes its key")
 
@@ -278,14 +286,14 @@ func (k *kindTest) snapshot(name string) *state.Snapshot {
 
 // checkScope checks that a plan has the step only if its key is in the scope.
 func (k *kindTest) checkScope() {
-	k.expect(k.hasStep(k.plan("-target", string(k.key.Address))), "-target does not select it")
+	k.expect(k.hasStep(k.plan("-target", string(k.cause))), "-target does not select it")
 	base := &kindTest{T: k.T, dir: k.TempDir()}
 	base.put("main.hcl", k.base)
 	commitOver(k.T, base.dir, k.dir)
 	k.expect(k.hasStep(k.plan("-base", "HEAD~1")), "a review does not have it")
 	k.expect(k.plan("-base", "HEAD").Empty(), "a review of no change has it")
 
-	otherKey := plans.OnlyKeys([]plans.Key{{Address: k.key.Address, Field: "other"}})
+	otherKey := plans.OnlyKeys([]plans.Key{{Address: k.cause, Field: "other"}})
 	p := planner.Make(config.Load(k.dir, config.Options{}).Desired, k.snapshot("cluster.json"), planner.Options{Scope: otherKey})
 	k.expect(!k.hasStep(p) || k.key.Field == plans.FieldExists, "the merge of another key at its address has it")
 }

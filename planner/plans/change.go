@@ -109,6 +109,8 @@ const (
 	ReasonPin      Reason = "pin"
 	// ReasonInFlight means that a running reassignment of the partition must end first.
 	ReasonInFlight Reason = "in_flight"
+	// ReasonTakeover means that a running reassignment of ballast is reordered or replaced.
+	ReasonTakeover Reason = "takeover"
 )
 
 // Assignment is one partition that is new, moves or gets another leader. Before and After are
@@ -132,6 +134,12 @@ type Assignment struct {
 	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
+	// Interim is set if the leader must change at once, whatever is being copied. It is Before in another
+	// order, and begins with a replica that is in sync. A demote step submits it and elects that replica.
+	Interim []state.BrokerID `json:"interim,omitempty"`
+	// Origin is set if apply cancels its own running move to Before, instead of waiting for it. It has the
+	// replicas from before that move, from which the new move starts.
+	Origin []state.BrokerID `json:"origin,omitempty"`
 	// DiskFullIn is set if the move starts early, to free space on a disk that would fill during the run. It
 	// is the time in seconds that this disk had left when the plan was made.
 	DiskFullIn int64 `json:"disk_full_in_seconds,omitempty"`
@@ -162,6 +170,20 @@ func (a *Assignment) Copies() int {
 		return 0
 	}
 	return state.CountWithout(a.After, a.Before)
+}
+
+// StartsFrom returns the replicas that the partition has when its move starts.
+func (a *Assignment) StartsFrom() []state.BrokerID {
+	if a.Origin != nil {
+		return a.Origin
+	}
+	return a.Before
+}
+
+// IsStopover reports whether apply itself can leave the partition on these replicas, on its way from Before
+// to After: after a demotion, or after the cancel of an earlier move.
+func (a *Assignment) IsStopover(replicas []state.BrokerID) bool {
+	return len(replicas) > 0 && (slices.Equal(replicas, a.Interim) || state.SameSet(replicas, a.Origin))
 }
 
 // CopySize returns the size of one copy of the partition. The size is unknown if nothing is copied.

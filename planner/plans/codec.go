@@ -214,6 +214,9 @@ func withoutExplanations(c Change) Change {
 		a.Bytes = nil
 		a.Reasons = nil
 		a.DiskFullIn = 0
+		// These only say how apply gets to After. They depend on the live leader and on the journal.
+		a.Interim = nil
+		a.Origin = nil
 	}
 	return c
 }

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+
+	"ballast/state"
 )
 
 // checkChanges returns an error if the changes of topics contradict themselves, which means that
@@ -59,6 +62,10 @@ func (c *Change) checkAssignments() error {
 			return fmt.Errorf("partition %d is out of order", a.Partition)
 		case len(a.After) == 0:
 			return fmt.Errorf("partition %d has no replicas", a.Partition)
+		case a.Interim != nil && (isNew || !slices.Equal(slices.Sorted(slices.Values(a.Interim)), slices.Sorted(slices.Values(a.Before)))):
+			return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
+		case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
+			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
 		case isNew && int(a.Partition) == next:
 			next++
 		case isNew, c.Action != Update:

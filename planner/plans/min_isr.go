@@ -42,6 +42,9 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 			continue
 		}
 		replicas := t.Partitions[a.Partition].Target()
+		if p := &t.Partitions[a.Partition]; a.Origin != nil && !state.SameSet(replicas, a.After) {
+			replicas = state.Without(p.Replicas, p.Adding)
+		}
 		if len(replicas) < hold.Value && len(state.Without(a.After, replicas)) > 0 {
 			hold.Value = len(replicas)
 		}

@@ -2,10 +2,12 @@ package plans
 
 import (
 	"cmp"
+	"maps"
 	"math"
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/schedule"
 	"ballast/state"
 )
@@ -18,9 +20,9 @@ import (
 func Order(p *Plan) []Step {
 	changes := p.Changes
 	inFlight := p.InFlight
-	o := &stepBuilder{settings: p.Apply, steps: []Step{}, uncordons: map[state.BrokerID]int{}}
+	o := &stepBuilder{settings: p.Apply, steps: []Step{}, uncordons: map[state.BrokerID]int{}, demotions: map[string]int{}}
 	o.addGrants(p.Access)
-	o.addCordons(p.Brokers)
+	o.addCordonsAndDemotions(p.Brokers, demoteSteps(changes))
 	for i := range changes {
 		if changes[i].Action == Create {
 			o.addCreation(&changes[i])
@@ -54,6 +56,8 @@ type stepBuilder struct {
 	lastDeletion int
 	// uncordons has the step that removes each broker's cordon.
 	uncordons map[state.BrokerID]int
+	// demotions has the demote step of each topic.
+	demotions map[string]int
 	// reassigns has the reassign steps so far.
 	reassigns []int
 }
@@ -112,18 +116,52 @@ func (s *Step) need(id int) {
 	}
 }
 
-// addCordons adds the steps that set or remove cordons. They come before the steps of topics, since
-// a broker can get new replicas only once its cordon is removed. A drain does not wait for its
-// broker's cordon to be set.
-func (o *stepBuilder) addCordons(brokers []Broker) {
+// demoteSteps returns a step, still without an id, for each topic with leaders that must change at once.
+func demoteSteps(changes []Change) (steps []Step) {
+	for i := range changes {
+		s := Step{Kind: Demote, Topic: changes[i].Topic}
+		for j := range changes[i].Assignments {
+			if a := &changes[i].Assignments[j]; a.Interim != nil {
+				s.Moves = append(s.Moves, Move{Topic: s.Topic, Partition: a.Partition, Before: a.Before, After: a.Interim})
+			}
+		}
+		if len(s.Moves) > 0 {
+			steps = append(steps, s)
+		}
+	}
+	return steps
+}
+
+// Reorders reports whether the step is a demotion that submits a replica list with the broker in it.
+func (s *Step) Reorders(id state.BrokerID) bool {
+	return s.Kind == Demote && slices.ContainsFunc(s.Moves, func(m Move) bool {
+		return slices.Contains(m.After, id) && !slices.Equal(m.Before, m.After)
+	})
+}
+
+// addCordonsAndDemotions adds the demotions, and the steps that set or remove cordons. Kafka refuses every
+// replica list that names a cordoned broker. So cordons are removed first, and are set after the demotions
+// that they would block. A drain does not wait for its broker's cordon to be set.
+func (o *stepBuilder) addCordonsAndDemotions(brokers []Broker, demotions []Step) {
+	var later []Step
 	for _, b := range brokers {
-		if b.Cordons == nil {
-			continue
+		s := Step{Kind: Cordon, Address: BrokerAddress(b.ID), Broker: &b.ID, Cordon: b.Cordons}
+		switch {
+		case b.Cordons == nil:
+		case !*b.Cordons:
+			o.uncordons[b.ID] = o.add(s)
+		case len(demotions) > 0:
+			later = append(later, s)
+		default:
+			o.add(s)
 		}
-		id := o.add(Step{Kind: Cordon, Address: BrokerAddress(b.ID), Broker: &b.ID, Cordon: b.Cordons})
-		if !*b.Cordons {
-			o.uncordons[b.ID] = id
-		}
+	}
+	for _, s := range demotions {
+		o.demotions[s.Topic] = o.add(s, slices.Collect(maps.Values(o.uncordons))...)
+	}
+	for _, cordon := range later {
+		blocked := lists.Filter(demotions, func(s Step) bool { return s.Reorders(*cordon.Broker) })
+		o.add(cordon, lists.Map(blocked, func(s Step) int { return o.demotions[s.Topic] })...)
 	}
 }
 
@@ -199,7 +237,7 @@ func (o *stepBuilder) addUpdate(c *Change, moving []*InFlight) {
 	if len(elections) > 0 {
 		elect := Step{Kind: ElectLeaders, Topic: c.Topic, Moves: elections}
 		elect.need(reassignID)
-		o.add(elect)
+		o.add(elect, o.demotions[c.Topic])
 	}
 	if len(late) > 0 {
 		last := Step{Kind: SetConfig, Topic: c.Topic, Config: late}
@@ -223,16 +261,17 @@ func (c *Change) AwaitsMoves(settings config.Apply) bool {
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
 	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
 	for _, f := range moving {
-		if f.Wanted {
+		if a := c.Assignment(f.Partition); f.Wanted && (a == nil || a.Interim == nil) {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})
 		}
 	}
 	for i := range c.Assignments {
 		a := &c.Assignments[i]
-		if len(a.Before) == 0 || slices.Equal(a.Before, a.After) {
+		m, isNeeded := reassignmentOf(c.Topic, a, findInFlight(moving, a.Partition))
+		if !isNeeded {
 			continue
 		}
-		s.Moves = append(s.Moves, moveOf(c.Topic, a))
+		s.Moves = append(s.Moves, m)
 		if a.Bytes != nil {
 			s.Bytes += *a.Bytes
 		}
@@ -246,9 +285,27 @@ func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) i
 		// A move to fewer replicas would stop producers if min.insync.replicas were not lowered first.
 		s.need(configID)
 	}
-	id := o.add(s, o.lastDeletion, configID)
+	id := o.add(s, o.lastDeletion, configID, o.demotions[c.Topic])
 	o.reassigns = append(o.reassigns, id)
 	return id
+}
+
+// reassignmentOf returns the move of an assignment, and whether the reassign step needs it. The last
+// argument is the partition's running reassignment, or nil.
+func reassignmentOf(topic string, a *Assignment, running *InFlight) (m Move, isNeeded bool) {
+	m = moveOf(topic, a)
+	if a.Interim != nil && (running != nil || slices.Equal(a.Before, a.After)) {
+		m.Before = a.Interim
+	}
+	isAwaited := a.Interim != nil && running != nil && running.Wanted
+	return m, isAwaited || (len(m.Before) > 0 && !slices.Equal(m.Before, m.After))
+}
+
+func findInFlight(moving []*InFlight, partition int32) *InFlight {
+	if i := slices.IndexFunc(moving, func(f *InFlight) bool { return f.Partition == partition }); i >= 0 {
+		return moving[i]
+	}
+	return nil
 }
 
 // needsElection reports whether apply may have to elect the preferred leader of a partition. If a
@@ -259,7 +316,11 @@ func needsElection(a *Assignment, moving []*InFlight) bool {
 		// The preferred leader is down, so it cannot be elected.
 		return false
 	}
-	isMoving := slices.ContainsFunc(moving, func(f *InFlight) bool { return f.Partition == a.Partition })
+	isMoving := findInFlight(moving, a.Partition) != nil
+	if isMoving && slices.Equal(a.Interim, a.After) {
+		// The demotion elects the leader, and must not wait for the end of the copy.
+		return false
+	}
 	leaderIsLeaving := isMoving && !slices.Contains(a.Before, a.LeaderBefore)
 	return a.LeaderBefore != a.LeaderAfter || leaderIsLeaving
 }

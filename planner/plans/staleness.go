@@ -94,9 +94,12 @@ func (s *staleCheck) checkPartitions(subject string, c *Change, t *state.Topic) 
 		if int(a.Partition) < count {
 			replicas = t.Partitions[a.Partition].Target()
 		}
-		if !slices.Equal(replicas, a.After) {
+		if slices.Equal(replicas, a.After) {
+			continue
+		}
+		s.placesReplicas = true
+		if !a.IsStopover(replicas) {
 			s.compare(moveOf(c.Topic, a).Key().String(), fmt.Sprint(a.Before), fmt.Sprint(replicas))
-			s.placesReplicas = true
 		}
 	}
 }

@@ -12,6 +12,7 @@ type Kind string
 // These are the kinds of steps. Package apply has an implementation of each.
 const (
 	Cordon        Kind = "cordon"
+	Demote        Kind = "demote"
 	CreateTopic   Kind = "create_topic"
 	SetConfig     Kind = "set_config"
 	AddPartitions Kind = "add_partitions"
@@ -55,7 +56,7 @@ type Step struct {
 	// these are the new partitions, whose Before is empty. In an elect_leaders step they are the
 	// partitions whose preferred leader is elected. In a reassign step they are the partitions that
 	// move. If Before equals After there, the step only waits for a reassignment that is already
-	// running.
+	// running. In a demote step, After is Assignment.Interim.
 	Moves    []Move `json:"moves,omitempty"`
 	Throttle int64  `json:"throttle_bytes_per_second,omitempty"`
 	// Bytes is how much the step copies, without partitions of unknown size.

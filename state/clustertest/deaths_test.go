@@ -18,6 +18,7 @@ func deaths(s *suite) {
 	}
 	name := s.create(ids(6, 1), ids(1, 2), ids(1, 2))
 	s.must(s.Fill(s.ctx, name, 0, 200_000))
+	finishTakeover := s.moveToDyingBroker()
 	s.must(s.Kill(6))
 	dead := true
 	s.Cleanup(func() {
@@ -27,6 +28,7 @@ func deaths(s *suite) {
 	})
 	s.await("the broker is known to be dead", func() error { return s.checkReportedDead(name) })
 	s.readWithout(6)
+	finishTakeover()
 	// With ZooKeeper, Kafka refuses moves onto a dead broker.
 	if !s.ZooKeeper {
 		s.moveOntoDeadBroker(name)

@@ -61,6 +61,8 @@ var subjects = []struct {
 	{"a cordoned broker is shown, and refused in replica lists", cordon},
 	{"the preferred leader is elected", elections},
 	{"a leader is elected during a move", electionInFlight},
+	{"a running move is reordered, and its leader elected", reorderInFlight},
+	{"a running move is cancelled and replaced", replaceInFlight},
 	{"the voters of the metadata quorum are listed", quorum},
 	{"a broker dies and comes back", deaths},
 }

@@ -56,6 +56,8 @@ type Checker struct {
 	unwritable map[state.TopicPartition]bool
 	temporary  temporarySettings
 	copies     copyMeter
+	// lifted has the earlier value of each cordon that a run has lifted, until a run ends with exit code 0.
+	lifted map[state.BrokerID]string
 	// progress is the last time that a copy or a step made progress.
 	progress time.Time
 
@@ -84,6 +86,7 @@ func Start(o sandbox.Options, report func(Violation)) (*Checker, error) {
 		reported:   map[Promise]bool{},
 		moving:     map[state.TopicPartition]bool{},
 		unwritable: map[state.TopicPartition]bool{},
+		lifted:     map[state.BrokerID]string{},
 		temporary:  temporarySettings{},
 	}
 	o.Observer = c

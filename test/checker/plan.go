@@ -18,8 +18,10 @@ type plan struct {
 		Values        []struct{ Losses []struct{ Topics []string } }
 	}
 	Brokers []struct {
-		ID      state.BrokerID
-		Cordons *bool
+		ID          state.BrokerID
+		Cordons     *bool
+		KeepsCordon bool `json:"keeps_cordon"`
+		LiftsCordon bool `json:"lifts_cordon"`
 	}
 	LogDirMoves []struct {
 		state.TopicPartition
@@ -67,6 +69,7 @@ type change struct {
 type assignment struct {
 	Partition     int32
 	Before, After []state.BrokerID
+	Interim       []state.BrokerID
 	LeaderBefore  state.BrokerID `json:"leader_before"`
 }
 

@@ -146,6 +146,12 @@ func (r *Run) checkDone(v sandbox.View) error {
 		if value := v.Override(cordon.resource, cordon.key); b.Cordons != nil && *b.Cordons != (value == "*" || v.Broker(b.ID).Cordoned) {
 			return fmt.Errorf("broker %d has %s = %q", b.ID, cordon.key, value)
 		}
+		if earlier, wasLifted := r.checker.lifted[b.ID]; wasLifted && isReachable(v.Broker(b.ID)) {
+			delete(r.checker.lifted, b.ID)
+			if b.KeepsCordon && v.Override(cordon.resource, cordon.key) != earlier {
+				return fmt.Errorf("the cordon of broker %d is still lifted", b.ID)
+			}
+		}
 	}
 	for _, s := range r.plan.Steps {
 		for _, k := range s.Config {
@@ -206,12 +212,14 @@ func (r *Run) checkChange(c change, t *state.Topic) error {
 			return fmt.Errorf("has no partition %d", a.Partition)
 		}
 		p := t.Partitions[a.Partition]
-		if p.InFlight() || !slices.Equal(p.Replicas, a.After) {
+		// With -target, a run does not wait for an earlier move that it has only reordered.
+		isDemotion := slices.Equal(a.Interim, a.After)
+		if (p.InFlight() && (!isDemotion || len(r.plan.Targets) == 0)) || !slices.Equal(p.Target(), a.After) {
 			return fmt.Errorf("has partition %d on %v, adding %v, not on %v", p.ID, p.Replicas, p.Adding, a.After)
 		}
 		election := write{kind: electLeaders, TopicPartition: state.TopicPartition{Topic: t.Name, Partition: p.ID}}
 		canLead := slices.Contains(p.ISR, a.After[0]) && !r.livenessChanged
-		if p.Leader != a.After[0] && canLead && r.plan.hasStep(election) {
+		if p.Leader != a.After[0] && canLead && (isDemotion || r.plan.hasStep(election)) {
 			return fmt.Errorf("has partition %d led by %d, not by %d", p.ID, p.Leader, a.After[0])
 		}
 	}

@@ -27,6 +27,9 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	if err := r.checkPause(v, w); err != nil {
 		return err
 	}
+	if r.isDemotion(v, w) || r.isCordonLift(w) {
+		return nil
+	}
 	if now, _ := v.Replication(w.TopicPartition); w.kind == reassign && now.InFlight {
 		return fmt.Errorf("%s was submitted over a move in flight", w)
 	}
@@ -37,6 +40,36 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 		return fmt.Errorf("%s is not in the plan", w)
 	}
 	return nil
+}
+
+// isDemotion reports whether a write belongs to a demote step. Such a step can submit one of ballast's own
+// moves again, but must never change the brokers on which a partition ends.
+func (r *Run) isDemotion(v sandbox.View, w write) bool {
+	isShown := func(s step) bool { return s.Kind == "demote" && s.Topic == w.Topic && s.has(w) }
+	if (w.kind != reassign && w.kind != electLeaders) || !slices.ContainsFunc(r.plan.Steps, isShown) {
+		return false
+	}
+	now, exists := v.Replication(w.TopicPartition)
+	if w.kind == electLeaders || !exists {
+		return true
+	}
+	isForeign := now.InFlight && !r.checker.moving[w.TopicPartition]
+	return !isForeign && state.SameSet(w.replicas, v.Topic(w.Topic).Partitions[w.Partition].Target())
+}
+
+// isCordonLift reports whether a write lifts a cordon as the plan shows, or restores one that a run has lifted.
+func (r *Run) isCordonLift(w write) bool {
+	for _, b := range r.plan.Brokers {
+		if w.setting != cordonOf(b.ID) || !b.KeepsCordon {
+			continue
+		}
+		if b.LiftsCordon && len(w.value) < len(w.previous) {
+			r.checker.lifted[b.ID] = w.previous
+			return true
+		}
+		return w.value != "" && w.value == r.checker.lifted[b.ID]
+	}
+	return false
 }
 
 func (p *plan) hasStep(w write) bool {

@@ -76,7 +76,7 @@ func (w *work) addStep(s *plans.Step) {
 				add(plans.FieldReplicationFactor, "", request)
 			}
 		}
-	case plans.Cordon, plans.MoveLogDir:
+	case plans.Cordon, plans.Demote, plans.MoveLogDir:
 	}
 }
 

@@ -305,19 +305,9 @@ func (d *Disks) Choose(id state.BrokerID, planned string, size int64) *LogDir {
 	return slices.MaxFunc(open, d.compareUnclaimed)
 }
 
-// Assignment returns the plan's assignment for a partition, or the zero value if there is none.
-func (d *Disks) Assignment(tp state.TopicPartition) plans.Assignment {
-	if c := d.job.Changes[tp.Topic]; c != nil {
-		if a := c.Assignment(tp.Partition); a != nil {
-			return *a
-		}
-	}
-	return plans.Assignment{}
-}
-
 // PlannedDirs returns the log dirs that the plan has for the new replicas of a partition.
 func (d *Disks) PlannedDirs(tp state.TopicPartition) state.ReplicaDirs {
-	return d.Assignment(tp).LogDirs
+	return d.job.Assignment(tp).LogDirs
 }
 
 // AssignLogDirs sends the chosen log dirs of replicas to their brokers. It returns the partitions for

@@ -15,15 +15,15 @@ import (
 // the task must wait and what an operator can do.
 
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
-// from, live target brokers, and no other move of the same partition.
+// from, live target brokers, and no other tool's move of the same partition.
 //
 // A move that adds live replicas is a repair, and needs nothing else. Other moves also wait until the
 // replicas that they keep are in sync, and until the cluster is healthy.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)
-	if p.InFlight() {
-		return ForeignMove(tp, p)
+	if p.InFlight() && !h.session.OwnsMove(tp) {
+		return h.RunningMove(tp)
 	}
 	if p.Leader == state.NoLeader {
 		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from").
@@ -72,8 +72,13 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 	return h.targetsGate(slices.Concat(step.ReplicaLists(partitions)...))
 }
 
-// ForeignMove returns the blocker for a partition that another tool is moving.
-func ForeignMove(tp state.TopicPartition, p *state.Partition) *event.Blocker {
+// RunningMove returns the blocker of a task that waits until the move of its partition has ended.
+func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
+	p := h.session.View.Partition(tp)
+	if h.session.OwnsMove(tp) {
+		return event.PartitionBlocker("own_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelCommand,
+			"ballast is still moving it to %v", p.Target()).UntilMoved()
+	}
 	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelAllCommand,
 		"another tool is moving it to %v", p.Target()).UntilMoved()
 }

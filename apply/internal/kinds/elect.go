@@ -67,7 +67,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 	p := k.session.View.Partition(t.Partition())
 	preferred := t.Move.After[0]
 	if !p.IsOn(t.Move.After) {
-		return health.ForeignMove(t.Partition(), p)
+		return k.health.RunningMove(t.Partition())
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
 		return event.PartitionBlocker("in_sync", t.Partition(), preferred, event.CheckReplica,

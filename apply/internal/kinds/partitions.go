@@ -77,7 +77,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 		}
 		tp := state.TopicPartition{Topic: t.Topic, Partition: p.ID}
 		if _, ours := k.session.Recorded.Moves[tp]; !ours {
-			return health.ForeignMove(tp, p)
+			return k.health.RunningMove(tp)
 		}
 		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: "+phrase.CancelCommand,
 			"it is moving to %v, and new partitions have to wait for that", p.Target()).UntilMoved()

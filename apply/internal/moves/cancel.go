@@ -209,7 +209,7 @@ func stageOfCancel(v *session.View, m plans.Move) cancelStage {
 		return undone
 	case state.SameSet(p.Replicas, m.Before):
 		return sendReorder
-	case slices.Equal(p.Replicas, m.After):
+	case state.SameSet(p.Replicas, m.After):
 		return tooLate
 	}
 	return waitForEnd

@@ -10,6 +10,7 @@
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
 //	handover.go   elects the planned leader at the start of a copy
+//	takeover.go   replaces the moves of earlier runs
 //	writes.go     keeps the moving partitions writable
 //	space.go      keeps the copies from filling a disk
 //

@@ -304,7 +304,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case to == nil || !k.brokers[id].answered:
 		return event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its log dirs", id)
 	case p.InFlight():
-		return health.ForeignMove(t.Partition(), p)
+		return k.health.RunningMove(t.Partition())
 	case to.Cordoned:
 		return event.ClusterBlocker(disks.Gate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:

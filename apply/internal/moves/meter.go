@@ -409,7 +409,8 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	silent := lists.Filter(p.Adding, m.isUnresponsive)
 	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
 	case len(down) > 0:
-		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. Its moves then continue.", "broker %d is down, but should get replicas", down[0])
+		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. If it never comes back, declare dead = true for it.",
+			"broker %d is down, but should get replicas", down[0])
 	case p.Leader == state.NoLeader:
 		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
 	case len(silent) > 0:

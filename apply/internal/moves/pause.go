@@ -48,7 +48,11 @@ func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 		return t.DirMove != nil
 	}
 	p := s.View.Partition(t.Partition())
-	if state.CountWithout(t.Move.After, p.Replicas) > 0 {
+	present := p.Replicas
+	if t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil {
+		present = state.Without(p.Replicas, p.Adding) // The takeover would copy these again.
+	}
+	if state.CountWithout(t.Move.After, present) > 0 {
 		return !restoresWrites(s, job, *t.Move)
 	}
 	return balancesLeader(job, t.Partition())
@@ -73,12 +77,9 @@ func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 // broker block, a pin nor a merged change of its topic asks for that. Such a change could hand leaders back
 // to a broker that was demoted from another checkout.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
-	var a *plans.Assignment
-	if c := job.Changes[tp.Topic]; c != nil {
-		a = c.Assignment(tp.Partition)
-	}
+	a := job.Assignment(tp)
 	switch {
-	case a == nil, !state.SameSet(a.Before, a.After), slices.ContainsFunc(a.Causes, plans.Address.IsBroker):
+	case a.After == nil, !state.SameSet(a.Before, a.After), slices.ContainsFunc(a.Causes, plans.Address.IsBroker):
 		return false
 	case slices.Contains(a.Causes, plans.BalanceAddress):
 		return true

@@ -48,7 +48,9 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	}
 	p := event.Progress{Pace: pace}
 	for _, m := range pr.moves {
-		addProgress(&p, m.Status, m.total(), m.arrived)
+		if !m.IsAbandoned() {
+			addProgress(&p, m.Status, m.total(), m.arrived)
+		}
 	}
 	for _, m := range pr.dirMoves {
 		addProgress(&p, m.Status, m.size, m.arrived)

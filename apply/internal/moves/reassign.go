@@ -79,6 +79,14 @@ type move struct {
 	handsOver bool
 	// targetFailed is true once the run has reported that a receiver's log dir has failed.
 	targetFailed bool
+
+	// earlier and later link a planned move with another move of its partition that an earlier run has
+	// started. See takeover.go.
+	earlier, later *move
+	// One of these is true while the earlier move runs.
+	awaitsEarlier, replacesEarlier bool
+	// cancelRefused says why the last try to cancel the earlier move has failed.
+	cancelRefused *event.Blocker
 }
 
 func (*Reassign) Info() step.Info {
@@ -109,28 +117,24 @@ func (k *Reassign) Rights(s *plans.Step) []state.Right {
 // creates the parts of Reassign, because they need the moves.
 func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	tasks := step.PartitionTasks(steps)
-	planned := map[state.TopicPartition][]state.BrokerID{}
+	planned := map[state.TopicPartition]*move{}
+	k.byTask = map[*step.Task]*move{}
 	for _, t := range tasks {
-		planned[t.Partition()] = t.Move.After
+		planned[t.Partition()] = k.addMove(t)
 		if k.session.Recorded.Ended[t.Partition()] && k.session.View.Partition(t.Partition()).IsOn(t.Move.After) {
 			t.SetStatus(step.Succeeded)
 		}
 	}
-	for _, m := range k.session.Recorded.SortedMoves() {
-		if !slices.Equal(planned[m.Key()], m.After) {
-			tasks = append(tasks, &step.Task{
-				Address:  plans.TopicAddress(m.Topic),
-				Topic:    m.Topic,
-				Move:     &m,
-				Status:   step.Submitted,
-				Accepted: true,
-			})
+	for _, recorded := range k.session.Recorded.SortedMoves() {
+		later := planned[recorded.Key()]
+		if later != nil && isSameMove(later.Move, &recorded) {
+			continue
 		}
-	}
-	k.byTask = map[*step.Task]*move{}
-	for _, t := range tasks {
-		k.byTask[t] = k.newMove(t)
-		k.moves = append(k.moves, k.byTask[t])
+		t := &step.Task{Address: plans.TopicAddress(recorded.Topic), Topic: recorded.Topic, Move: &recorded, Status: step.Submitted, Accepted: true}
+		tasks = append(tasks, t)
+		if earlier := k.addMove(t); later != nil {
+			earlier.later, later.earlier = later, earlier
+		}
 	}
 	k.meter = newMeter(k.session, k.job, k.disks, k.moves)
 	k.meter.planHandovers()
@@ -143,16 +147,34 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	return tasks
 }
 
-func (k *Reassign) newMove(t *step.Task) *move {
+func (k *Reassign) addMove(t *step.Task) *move {
 	before := t.Move.Before
-	if p := k.session.View.Partition(t.Partition()); p.IsMovingTo(t.Move.After) {
+	if p := k.session.View.Partition(t.Partition()); k.isRunning(t, p) {
 		before = state.Without(p.Replicas, p.Adding)
 	}
 	m := &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
 	if c := k.job.Changes[t.Topic]; c != nil {
-		m.planned = schedule.Need{Awaited: c.AwaitsMoves(k.job.Limits), DiskFullIn: k.disks.Assignment(t.Partition()).DiskFullIn}
+		m.planned = schedule.Need{Awaited: c.AwaitsMoves(k.job.Limits), DiskFullIn: k.job.Assignment(t.Partition()).DiskFullIn}
 	}
+	k.byTask[t] = m
+	k.moves = append(k.moves, m)
 	return m
+}
+
+// isRunning reports whether the cluster is carrying out the move of a task. A demotion can have changed
+// the order of one of ballast's own moves.
+func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
+	if k.session.OwnsMove(t.Partition()) {
+		return startedByBallast(k.session, t)
+	}
+	return p.IsMovingTo(t.Move.After)
+}
+
+// hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of
+// ballast's earlier moves, their order does not matter.
+func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
+	onlyWaits := t.Step == nil || (slices.Equal(t.Move.Before, t.Move.After) && startedByBallast(k.session, t))
+	return p.IsOn(t.Move.After) || (onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After))
 }
 
 // Read measures the copies and the write delay, and rechecks the moves that the write guard has blocked.
@@ -174,12 +196,12 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.TopicMissing
 	case k.session.View.MovesUnknown:
 		return step.Unreadable("the moves in progress cannot be read")
-	case p.IsMovingTo(t.Move.After):
+	case k.isRunning(t, p):
 		if t.Status == step.Pending {
 			k.adopted = append(k.adopted, t)
 		}
 		return step.InProgress(k.meter.stall(k.byTask[t], p))
-	case p.IsOn(t.Move.After):
+	case k.hasArrived(t, p):
 		if behind := k.session.View.CatchingUp(p); len(behind) > 0 && t.Status == step.Submitted {
 			return step.InProgress(event.PartitionBlocker("in_sync", t.Partition(), behind[0], event.WaitForReplica,
 				"its replica on broker %d is not in sync yet", behind[0]))
@@ -187,7 +209,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.Completed
 	case p.InFlight() && t.Status == step.Submitted:
 		return step.Conflict("another tool is moving it to %v", p.Target())
-	case p.InFlight(), p.IsOn(t.Move.Before):
+	case p.InFlight(), p.IsOn(t.Move.Before), k.isOnItsWay(t, p):
+		k.followEarlier(k.byTask[t], p)
 		return step.NotStarted // If another move is in progress, Gate waits for it.
 	case t.Status == step.Submitted:
 		return step.Conflict("%s", k.Info().WhyReverted)
@@ -195,6 +218,13 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
 	}
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
+}
+
+// isOnItsWay reports whether a partition is as the plan has found it, or as a demotion or a takeover of the
+// plan has left it.
+func (k *Reassign) isOnItsWay(t *step.Task, p *state.Partition) bool {
+	a := k.job.Assignment(t.Partition())
+	return t.Step != nil && (slices.Equal(p.Replicas, a.Before) || a.IsStopover(p.Replicas))
 }
 
 // Ended records in the journal how ballast's moves have ended. Since the loop calls it in every round, it
@@ -236,10 +266,14 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 // Gate returns the blocker of the first gate that is closed for a move, or nil.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
-	if blocker := k.health.MoveGate(*t.Move); blocker != nil {
+	if m.awaitsEarlier {
+		// While the earlier move advances, Admit holds this one back, without starting gate_timeout.
+		return m.earlier.Blocker
+	}
+	if blocker := k.health.MoveGate(k.submitted(m)); blocker != nil {
 		return blocker
 	}
-	return cmp.Or(k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
+	return cmp.Or(k.cancelGate(m), k.writes.gate(m), k.throttles.gate(m), k.spaceGate(m))
 }
 
 // spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
@@ -260,7 +294,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	}
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
-	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && k.space.gate(m) == nil })
+	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && k.space.gate(m) == nil })
 	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
 	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
@@ -274,6 +308,10 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 
 	chosen = lists.Filter(chosen, k.throttles.inPlace)
 	chosen, err := k.writes.confirm(chosen)
+	if replacing := lists.Filter(chosen, func(m *move) bool { return m.replacesEarlier }); len(replacing) > 0 {
+		// All chosen moves start in the next round, after the gates have seen the result of the cancel.
+		return nil, k.cancelEarlier(replacing)
+	}
 	if err == nil {
 		chosen, err = k.space.reserve(chosen)
 	}
@@ -285,8 +323,18 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err
 }
 
-func (*Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
-	w.Moves = lists.Map(tasks, func(t *step.Task) plans.Move { return *t.Move })
+// submitted returns a move with the replicas that it really starts from. A cancel restores these.
+func (k *Reassign) submitted(m *move) plans.Move {
+	out := *m.Move
+	out.Before = m.sources
+	if p := k.session.View.Partition(m.Partition()); p.IsOn(k.job.Assignment(m.Partition()).Interim) {
+		out.Before = p.Replicas
+	}
+	return out
+}
+
+func (k *Reassign) Annotate(w *journal.Write, tasks []*step.Task) {
+	w.Moves = lists.Map(tasks, func(t *step.Task) plans.Move { return k.submitted(k.byTask[t]) })
 }
 
 func (k *Reassign) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
@@ -381,7 +429,7 @@ func (k *Reassign) warnNotCancelled(refused []step.Left) {
 // startedByBallast reports whether the journal has the move of a task.
 func startedByBallast(s *session.Session, t *step.Task) bool {
 	m, known := s.Recorded.Moves[t.Partition()]
-	return known && slices.Equal(m.After, t.Move.After)
+	return known && isSameMove(t.Move, &m)
 }
 
 // inFlight reports whether a move was submitted and is not known to have ended. This differs from the

@@ -128,7 +128,7 @@ func (g *spaceGuard) targets(m *move) ([]*disks.LogDir, *event.Blocker) {
 // reports its log dirs, and the plan lacks the move's size too. Such a plan has warned its reviewer that
 // space is not checked. The reviewer of any other plan expects the check.
 func (g *spaceGuard) plannedUnchecked(m *move) bool {
-	return len(g.disks.Dirs) == 0 && g.disks.Assignment(m.Partition()).Bytes == nil
+	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
 }
 
 // gate returns a blocker if a move does not fit now, and otherwise nil.

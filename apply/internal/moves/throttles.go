@@ -104,7 +104,7 @@ func (t *throttles) applies(m *move) bool {
 	case m.Status == step.Pending:
 		// If another tool is moving the partition, ballast's list would slow down the very move that this
 		// one waits for.
-		return !t.session.Stopping && !p.InFlight()
+		return !t.session.Stopping && (!p.InFlight() || m.replacesEarlier)
 	}
 	return m.inFlight(t.session.View) && startedByBallast(t.session, m.Task)
 }
@@ -114,6 +114,9 @@ func (t *throttles) applies(m *move) bool {
 func (t *throttles) copyOf(m *move) *throttle.Copy {
 	p := t.session.View.Partition(m.Partition())
 	receivers := state.Without(m.receivers, p.ISR)
+	if m.replacesEarlier && m.Status == step.Pending {
+		receivers = m.receivers // The cancel also drops the new replicas that are in sync.
+	}
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
 		Leader:         m.sender(p),

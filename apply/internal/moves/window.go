@@ -48,7 +48,7 @@ func (w *window) refresh() {
 		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
 	}
 	for _, m := range w.meter.moves {
-		if !m.inFlight(w.session.View) || m.stalled() || isSlowed(w.session, w.job, m.Partition()) {
+		if !m.inFlight(w.session.View) || m.stalled() || m.givesWay() || isSlowed(w.session, w.job, m.Partition()) {
 			continue
 		}
 		inFlight := m.remaining

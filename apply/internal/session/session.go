@@ -166,6 +166,12 @@ func (s *Session) Sleep(d time.Duration) error {
 	return s.StopReason()
 }
 
+// OwnsMove reports whether the view shows a partition as moving, and ballast has started that move.
+func (s *Session) OwnsMove(tp state.TopicPartition) bool {
+	p := s.View.Partition(tp)
+	return p != nil && p.InFlight() && s.Recorded.OwnsMove(tp, p.Target())
+}
+
 // RecordMoves writes a record of the given kind about the given moves. It writes nothing if there are
 // none.
 func (s *Session) RecordMoves(kind journal.Kind, moves []plans.Move) error {

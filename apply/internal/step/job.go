@@ -51,6 +51,16 @@ func NewJob(s *session.Session, plan *plans.Plan, throttle *int64) *Job {
 	return j
 }
 
+// Assignment returns the plan's assignment of a partition. It is empty if the plan has none.
+func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
+	if c := j.Changes[tp.Topic]; c != nil {
+		if a := c.Assignment(tp.Partition); a != nil {
+			return a
+		}
+	}
+	return &plans.Assignment{}
+}
+
 // StepsOf returns the plan's steps of a kind.
 func (j *Job) StepsOf(kind plans.Kind) (steps []*plans.Step) {
 	for i := range j.Plan.Steps {

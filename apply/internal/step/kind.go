@@ -13,7 +13,7 @@ import (
 )
 
 // Kind is one kind of step, such as the creation of a topic. The loop and the preflight use steps only
-// through this interface and its extensions Conditional, Destroyer and Copier. docs/architecture.md says
+// through this interface and its extensions below. docs/architecture.md says
 // how to add a kind.
 //
 // In each round, the loop calls Read, Check, Ended, Gate, Admit, Request and Temporary, in this order.
@@ -65,12 +65,23 @@ type Destroyer interface {
 // Copier is a kind whose tasks copy data. Such tasks take long, and can continue after the run has ended.
 type Copier interface {
 	Kind
+	Annotator
 	// CancelUnsafe cancels the copies that must not continue, and reports whether it has sent a cancel.
 	// The loop calls it before Admit. After a cancel, no task of this kind starts in the same round.
 	CancelUnsafe() (bool, error)
+}
+
+// Annotator is a kind whose requests change what the journal knows about copies.
+type Annotator interface {
 	// Annotate adds details to the journal's record of a request, so that cancel and later runs
 	// can find the copies.
 	Annotate(w *journal.Write, tasks []*Task)
+}
+
+// Cleaner is a kind that has something to undo at the end of a run, however the run ends.
+type Cleaner interface {
+	// CleanUp returns an error that names what is left.
+	CleanUp() error
 }
 
 // Admit returns the ready tasks of a kind that start now. If the kind has just cancelled a copy, no task
@@ -88,8 +99,8 @@ func Admit(kind Kind, ready []*Task) ([]*Task, error) {
 // Its results are those of session.Session.Write.
 func Send(s *session.Session, kind Kind, tasks []*Task) ([]error, error) {
 	w := journal.Write{Op: journal.Op(kind.Info().Kind), Items: lists.Map(tasks, (*Task).Item)}
-	if copier, ok := kind.(Copier); ok {
-		copier.Annotate(&w, tasks)
+	if annotator, ok := kind.(Annotator); ok {
+		annotator.Annotate(&w, tasks)
 	}
 	errs, err := s.Write(w, len(tasks), func(ctx context.Context) ([]error, error) { return kind.Request(ctx, tasks) })
 	if err != nil {

@@ -110,9 +110,14 @@ func (t *Task) Fail(why string) {
 // Finished reports whether the task has succeeded or failed.
 func (t *Task) Finished() bool { return t.Status == Succeeded || t.Status == Failed }
 
+// IsAbandoned reports whether the task is a move of an earlier run that was cancelled or replaced.
+func (t *Task) IsAbandoned() bool { return t.Step == nil && t.Status == Failed }
+
 // Active reports whether the run still waits for the task.
 func (t *Task) Active() bool {
-	return !t.Finished() && !t.Postponed && !t.Unrelated && t.UnmetNeed == nil
+	// An unrelated move that does not show may be over. The run must know, to restore its throttles.
+	isLeftRunning := t.Unrelated && t.MismatchSince.IsZero()
+	return !t.Finished() && !t.Postponed && !isLeftRunning && t.UnmetNeed == nil
 }
 
 // WillRun reports whether the task is in progress, or is expected to start in this run.

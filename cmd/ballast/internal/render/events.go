@@ -161,6 +161,7 @@ var eventColours = map[event.Kind]layout.Style{
 	event.GateWaiting:  layout.Yellow,
 	event.Deferred:     layout.Yellow,
 	event.ThrottleLeft: layout.Yellow,
+	event.CordonLifted: layout.Yellow,
 	event.MinISRHeld:   layout.Yellow,
 }
 

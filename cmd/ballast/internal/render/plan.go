@@ -227,6 +227,7 @@ func valueWords(c plans.Change) (parts []string) {
 var reasonWords = map[plans.Reason]string{
 	plans.ReasonReplicationFactor: "replication factor",
 	plans.ReasonBrokerSet:         "brokers",
+	plans.ReasonTakeover:          "takes over the move in progress",
 	plans.ReasonInFlight:          "after the move in progress",
 }
 

@@ -14,6 +14,7 @@ import (
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/planner/schedule"
+	"ballast/state"
 )
 
 // This file describes what a plan costs: its steps, the data that it copies, and the time that it takes.
@@ -29,13 +30,16 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 	add := func(label, text string) { out = append(out, layout.Fact{Label: label, Text: text}) }
 	// A single step is obvious from the change that is shown above.
 	if len(p.Steps) > 1 || movesSomething(p) || p.Empty() {
-		add("Steps", stepsWords(p.Steps))
+		add("Steps", stepsWords(withoutConfirmations(p.Steps)))
 	}
 	if p.Optimality.ReplicaCopies.Planned > 0 {
 		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
 	}
 	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
 		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m))
+	}
+	if words := takeoverWords(p); words != "" {
+		add("Takeover", words)
 	}
 	if n := reorderings(p); n > 0 {
 		add("Order", fmt.Sprintf("The followers of %s are reordered, for an even load after a failure. "+
@@ -73,6 +77,47 @@ func lowerBoundWords(a plans.BoundedCount) string {
 	return ""
 }
 
+// withoutConfirmations leaves out the moves and elections that only confirm the result of a demotion.
+func withoutConfirmations(steps []plans.Step) (out []plans.Step) {
+	demoted := map[state.TopicPartition][]state.BrokerID{}
+	for _, s := range steps {
+		if s.Kind == plans.Demote {
+			for _, m := range s.Moves {
+				demoted[m.Key()] = m.After
+			}
+		} else if len(demoted) > 0 && len(s.Moves) > 0 {
+			s.Moves = lists.Filter(s.Moves, func(m plans.Move) bool { return !slices.Equal(m.After, demoted[m.Key()]) })
+			if len(s.Moves) == 0 {
+				continue
+			}
+		}
+		out = append(out, s)
+	}
+	return out
+}
+
+// takeoverWords says which of ballast's running moves and cordons a plan takes over, or returns "".
+func takeoverWords(p *plans.Plan) string {
+	var sentences, replaced []string
+	for _, c := range p.Changes {
+		for i := range c.Assignments {
+			if a := &c.Assignments[i]; a.Origin != nil {
+				replaced = append(replaced, PartitionName(c.Topic, a.Partition))
+			}
+		}
+	}
+	if len(replaced) > 0 {
+		sentences = append(sentences, fmt.Sprintf("Apply cancels and replaces %s of an earlier run, and discards what was copied: %s",
+			phrase.Count(len(replaced), "move"), phrase.List("%s", replaced)))
+	}
+	for _, b := range p.Brokers {
+		if b.LiftsCordon {
+			sentences = append(sentences, fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID))
+		}
+	}
+	return strings.Join(sentences, ". ")
+}
+
 // stepsWords counts what the steps do, in the order in which they begin.
 func stepsWords(steps []plans.Step) string {
 	var parts []string
@@ -90,7 +135,7 @@ func stepsWords(steps []plans.Step) string {
 			names[name] = true
 		}
 		things := phrase.Count(len(names), noun)
-		if kind := list[0].Kind; kind == plans.Reassign || kind == plans.ElectLeaders {
+		if kind := list[0].Kind; kind == plans.Reassign || kind == plans.ElectLeaders || kind == plans.Demote {
 			things = phrase.Count(partitions, "partition")
 		}
 		if list[0].Kind == plans.MoveLogDir {
@@ -255,6 +300,7 @@ func StepVerb(kind plans.Kind) string { return stepVerbs[kind] }
 
 var stepVerbs = map[plans.Kind]string{
 	plans.Cordon:        "change the cordon of",
+	plans.Demote:        "move the leaders of",
 	plans.Grant:         "grant access to",
 	plans.Revoke:        "revoke access of",
 	plans.SetValues:     "change",

@@ -178,6 +178,7 @@ func writeNotStarted(t *layout.Writer, items []apply.Left) {
 // taskNouns has the noun for one unit of work of each kind of step.
 var taskNouns = map[plans.Kind]string{
 	plans.Cordon:        "cordon change",
+	plans.Demote:        "leader change",
 	plans.Grant:         "grant",
 	plans.Revoke:        "revocation",
 	plans.CreateTopic:   "new topic",

@@ -1,0 +1,163 @@
+package kinds
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/session"
+	"ballast/apply/journal"
+	"ballast/apply/temporary"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// cordonLifter lifts the cordon of a draining broker while a demotion reorders its partitions. Kafka refuses
+// every replica list that names a cordoned broker, even if that broker already has the replica.
+//
+// The journal has the cordon from before it is lifted until it is restored, so the next run restores it
+// after a crash. That needs a plan whose files declare the drain: a journal alone cannot cordon a broker.
+type cordonLifter struct {
+	session *session.Session
+	// liftable has the brokers with plans.Broker.LiftsCordon, and declared those with KeepsCordon.
+	liftable, declared []state.BrokerID
+	// liftedAt is when this run lifted each cordon.
+	liftedAt map[state.BrokerID]time.Time
+	// retryAt is when to write again after a write has failed, and failure is the error of that write.
+	retryAt time.Time
+	failure error
+}
+
+// heartbeat is the default of broker.heartbeat.interval.ms. The controller learns of a changed cordon from
+// the broker's next heartbeat.
+const heartbeat = 2 * time.Second
+
+func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
+	c := &cordonLifter{session: s, liftedAt: map[state.BrokerID]time.Time{}}
+	for _, b := range p.Brokers {
+		if b.KeepsCordon {
+			c.declared = append(c.declared, b.ID)
+		}
+		if b.KeepsCordon && b.LiftsCordon {
+			c.liftable = append(c.liftable, b.ID)
+		}
+	}
+	return c
+}
+
+// lift lifts the cordons of the given brokers, as far as the plan allows that. It returns false while the
+// controller may not know yet. If a cordon stays, Kafka's refusal of the demotion reports that.
+func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (isLifted bool, err error) {
+	isLifted = true
+	for _, id := range c.liftable {
+		if needed[id] && c.liftedAt[id].IsZero() && c.canWrite(id) {
+			if err := c.liftOne(id); err != nil {
+				return false, err
+			}
+		}
+		isLifted = isLifted && c.session.Clock.Now().Sub(c.liftedAt[id]) >= heartbeat
+	}
+	return isLifted, nil
+}
+
+func (c *cordonLifter) liftOne(id state.BrokerID) error {
+	key := temporary.BrokerKey(id, state.CordonConfig)
+	shown, err := c.session.ReadConfigs([]temporary.Key{key}, nil)
+	if err != nil || shown[key].Own == nil {
+		return err
+	}
+	if _, isRecorded := c.session.Recorded.Lifted[id]; !isRecorded {
+		if err := c.record(func(lifted map[state.BrokerID]string) { lifted[id] = *shown[key].Own }); err != nil {
+			return err
+		}
+	}
+	// The log dirs that somebody had cordoned before the drain stay cordoned.
+	var rest *string
+	if earlier := c.session.Recorded.Cordons[id]; strings.HasPrefix(c.session.Recorded.Lifted[id], earlier+",") {
+		rest = &earlier
+	}
+	accepted, err := c.write(id, rest)
+	if accepted {
+		c.liftedAt[id] = c.session.Clock.Now()
+		c.report(event.CordonLifted, id, "Lifted the cordon of broker %d while leaders move")
+	}
+	return err
+}
+
+// restore restores the lifted cordons of live brokers, except the given ones. It forgets a cordon whose drain
+// is no longer declared.
+func (c *cordonLifter) restore(needed map[state.BrokerID]bool) error {
+	for _, id := range c.lifted() {
+		if needed[id] || !c.canWrite(id) {
+			continue
+		}
+		if slices.Contains(c.declared, id) {
+			if accepted, err := c.write(id, new(c.session.Recorded.Lifted[id])); !accepted {
+				return err
+			}
+			c.report(event.CordonRestored, id, "Restored the cordon of broker %d")
+		}
+		delete(c.liftedAt, id)
+		if err := c.record(func(lifted map[state.BrokerID]string) { delete(lifted, id) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreAll restores all lifted cordons, and returns an error if a live broker is left without its cordon.
+func (c *cordonLifter) restoreAll() error {
+	const tries, pause = 3, 200 * time.Millisecond
+	for range tries {
+		c.retryAt = time.Time{}
+		if err := c.restore(nil); err != nil || len(c.session.View.Live(c.lifted())) == 0 {
+			return err
+		}
+		_ = c.session.Sleep(pause) // The run is ending anyway.
+	}
+	return fmt.Errorf("the cordon of %s stays lifted until the next apply: %w", phrase.Brokers(c.lifted()), c.failure)
+}
+
+func (c *cordonLifter) lifted() []state.BrokerID {
+	return slices.Sorted(maps.Keys(c.session.Recorded.Lifted))
+}
+
+func (c *cordonLifter) canWrite(id state.BrokerID) bool {
+	return c.session.View.Alive[id] && !c.session.Clock.Now().Before(c.retryAt)
+}
+
+// record changes the journal's list of lifted cordons.
+func (c *cordonLifter) record(change func(lifted map[state.BrokerID]string)) error {
+	lifted := map[state.BrokerID]string{}
+	maps.Copy(lifted, c.session.Recorded.Lifted)
+	change(lifted)
+	return c.session.Record(journal.Record{Kind: journal.KindLifted, Lifted: lifted})
+}
+
+// write sets cordoned.log.dirs of a broker, or deletes it if the value is nil. An error means that the run
+// must stop.
+func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, err error) {
+	alter := state.AlterConfigs{
+		Resource: temporary.BrokerKey(id, state.CordonConfig).Resource(),
+		Changes:  []state.ConfigChange{{Name: state.CordonConfig, Value: value}},
+	}
+	errs, err := c.session.WriteUnrecorded(1, func(ctx context.Context) ([]error, error) {
+		return c.session.Cluster.AlterConfigs(ctx, []state.AlterConfigs{alter})
+	})
+	if err != nil {
+		return false, err
+	}
+	if c.failure = errs[0]; c.failure != nil {
+		c.retryAt = c.session.Clock.Now().Add(heartbeat)
+	}
+	return c.failure == nil, nil
+}
+
+func (c *cordonLifter) report(kind event.Kind, id state.BrokerID, message string) {
+	c.session.Emit(event.Event{Kind: kind, Address: plans.BrokerAddress(id), Brokers: []state.BrokerID{id}, Message: fmt.Sprintf(message, id)})
+}

@@ -1,0 +1,171 @@
+package kinds
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"ballast/apply/event"
+	"ballast/apply/internal/health"
+	"ballast/apply/internal/session"
+	"ballast/apply/internal/step"
+	"ballast/apply/journal"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// Demote is the kind of step that takes leaders off a broker without waiting for any copy. It has one task
+// per partition. A task submits the partition's replicas in another order, and elects the first of them.
+//
+// That also works during one of ballast's own moves, which keeps the bytes that it has copied. The set of
+// replicas never changes, and the new leader is in sync. So a demotion starts even on an unhealthy cluster.
+type Demote struct {
+	step.Basic
+	session       *session.Session
+	job           *step.Job
+	health        *health.Health
+	leaderChanges *step.LeaderBudget
+
+	tasks   []*step.Task
+	cordons *cordonLifter
+}
+
+// NewDemote returns the kind for one run.
+func NewDemote(s *session.Session, job *step.Job, h *health.Health, leaders *step.LeaderBudget) *Demote {
+	return &Demote{session: s, job: job, health: h, leaderChanges: leaders, cordons: newCordonLifter(s, job.Plan)}
+}
+
+func (*Demote) Info() step.Info {
+	return step.Info{
+		Kind:        plans.Demote,
+		APIs:        []state.API{state.AlterReassignmentsAPI, state.ElectLeadersAPI},
+		Noun:        "leader change of",
+		Done:        "Moved the leader of",
+		DoneEvent:   event.Elected,
+		WhyReverted: "its new leader was elected, but does not lead",
+		AlreadyErr:  kerr.ElectionNotNeeded,
+		RetryErr:    kerr.PreferredLeaderNotAvailable,
+		FailsAlone:  true,
+	}
+}
+
+func (k *Demote) Tasks(steps []*plans.Step) []*step.Task {
+	k.tasks = step.PartitionTasks(steps)
+	return k.tasks
+}
+
+func (k *Demote) Rights(s *plans.Step) []state.Right {
+	if slices.ContainsFunc(k.cordons.liftable, s.Reorders) {
+		return []state.Right{{Operation: state.OpAlter}, {Operation: state.OpAlterConfigs}}
+	}
+	return []state.Right{{Operation: state.OpAlter}}
+}
+
+// Check also completes a task whose partition has gone on to its planned replicas, and has another leader.
+func (k *Demote) Check(t *step.Task) step.Observation {
+	p := k.session.View.Partition(t.Partition())
+	switch {
+	case p == nil:
+		return step.TopicMissing
+	case k.session.View.MovesUnknown:
+		return step.Unreadable("the moves in progress cannot be read")
+	}
+	a := k.job.Assignment(t.Partition())
+	hasGoneOn := p.IsOn(a.After) || (p.IsMovingTo(a.After) && !state.SameSet(a.Before, a.After))
+	hasNewLeader := p.Leader == t.Move.After[0] || (p.Leader != a.LeaderBefore && p.Leader != state.NoLeader)
+	if hasNewLeader && (hasGoneOn || a.IsStopover(p.Target())) {
+		return step.Completed
+	}
+	return step.NotStarted
+}
+
+// Gate opens if the request changes only the order of the replicas, and the new leader is in sync. The run
+// does not wait for this gate, because the partition's move waits for the demotion, and can be a repair.
+func (k *Demote) Gate(t *step.Task) *event.Blocker {
+	tp, leader := t.Partition(), t.Move.After[0]
+	p := k.session.View.Partition(tp)
+	// The metadata may not show yet that the partition's move has started.
+	_, isMoved := k.session.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, tp.Topic, tp.Partition)]
+	switch {
+	case p.InFlight() && !k.session.OwnsMove(tp):
+		return k.health.RunningMove(tp).LastingIf(true)
+	case isMoved, !state.SameSet(p.Target(), t.Move.After):
+		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.", "its replicas have changed").LastingIf(true)
+	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
+		return event.PartitionBlocker("in_sync", tp, leader, event.CheckReplica, "its new leader, broker %d, is out of sync", leader).
+			LastingIf(true)
+	}
+	return nil
+}
+
+// Admit lifts the cordons that are in the way, and restores those that no longer are. It starts as many
+// tasks as the limit on leader changes allows.
+func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
+	if err := k.cordons.restore(k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))); err != nil {
+		return nil, err
+	}
+	if isLifted, err := k.cordons.lift(k.brokersToSubmit(ready)); !isLifted || err != nil {
+		return nil, err
+	}
+	return lists.Filter(ready, func(t *step.Task) bool {
+		return t.Retries > 0 || k.leaderChanges.Allows(t.Partition(), k.session.View.At)
+	}), nil
+}
+
+// needsReorder reports whether an election alone would not complete a task.
+func (k *Demote) needsReorder(t *step.Task) bool {
+	p := k.session.View.Partition(t.Partition())
+	return p != nil && !slices.Equal(p.Target(), t.Move.After)
+}
+
+// brokersToSubmit returns the brokers in the replica lists that the tasks still have to submit.
+func (k *Demote) brokersToSubmit(tasks []*step.Task) map[state.BrokerID]bool {
+	brokers := map[state.BrokerID]bool{}
+	for _, t := range lists.Filter(tasks, k.needsReorder) {
+		for _, id := range t.Move.After {
+			brokers[id] = true
+		}
+	}
+	return brokers
+}
+
+// Annotate lets the journal follow the new order of ballast's running moves.
+func (k *Demote) Annotate(w *journal.Write, tasks []*step.Task) {
+	for _, t := range tasks {
+		if k.session.OwnsMove(t.Partition()) {
+			w.Moves = append(w.Moves, *t.Move)
+		}
+	}
+}
+
+// Request submits the new orders, and elects the leaders of the partitions for which that has succeeded. The
+// controller handles both requests, so the second need not wait until the metadata shows the first.
+func (k *Demote) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
+	errOf := map[*step.Task]error{}
+	if reordered := lists.Filter(tasks, k.needsReorder); len(reordered) > 0 {
+		errs, err := k.session.Cluster.Reassign(ctx, lists.Map(reordered, func(t *step.Task) state.Reassignment {
+			return state.Reassignment{TopicPartition: t.Partition(), Replicas: t.Move.After}
+		}))
+		if err != nil {
+			return nil, err
+		}
+		for i, t := range reordered {
+			errOf[t] = errs[i]
+		}
+	}
+	if elected := lists.Filter(tasks, func(t *step.Task) bool { return errOf[t] == nil }); len(elected) > 0 {
+		errs, err := k.session.Cluster.ElectPreferred(ctx, step.PartitionsOf(elected))
+		if err != nil {
+			return nil, err
+		}
+		for i, t := range elected {
+			errOf[t] = errs[i]
+		}
+	}
+	return lists.Map(tasks, func(t *step.Task) error { return errOf[t] }), nil
+}
+
+// CleanUp restores the cordons that this run, or an earlier one, has lifted.
+func (k *Demote) CleanUp() error { return k.cordons.restoreAll() }

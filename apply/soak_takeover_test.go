@@ -1,0 +1,57 @@
+package apply_test
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"ballast/apply"
+	"ballast/apply/event"
+	"ballast/apply/temporary"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// attemptWithSecondPlan interrupts a run during its copies, changes the declarations of brokers, and applies a
+// second plan in the middle of the first. That run can be killed or interrupted, too.
+func (s *soak) attemptWithSecondPlan(first *plans.Plan) {
+	stop := make(chan struct{})
+	s.configureRun = func(o *apply.Options) { o.Stop = stop }
+	s.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { close(stop) })
+	s.attempt(first)
+	s.configureRun, s.onEvent = nil, nil
+
+	s.desired.Brokers = s.secondBrokers(s.random)
+	s.note("a second plan has the brokers %+v", s.desired.Brokers)
+	// Faults can keep a client from reading the cluster, so the plan comes from the sandbox itself.
+	live := temporary.WithoutHolds(s.Snapshot(), s.recorded().SortedSettings())
+	if second := planner.Make(s.desired, live, planner.Options{Ours: s.recorded().OwnsMove}); !second.Errored {
+		pick(s.random, s.attempt, s.attemptKilled, s.attemptInterrupted)(second)
+	} else if i := slices.IndexFunc(second.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "internal_proof" }); i >= 0 {
+		s.Errorf("the second plan: %+v", second.Diagnostics[i])
+	}
+}
+
+// secondBrokers demotes a broker. Half of the time, it also drains the target of a running move, instead of
+// the broker that has drained so far.
+func (s *soak) secondBrokers(r *rand.Rand) []config.Broker {
+	var targets []state.BrokerID
+	for _, p := range s.Snapshot().Partitions {
+		targets = append(targets, p.Adding...)
+	}
+	blocks := make([]config.Broker, 6)
+	for i := range blocks {
+		blocks[i] = s.desired.DeclaredBroker(state.BrokerID(i + 1))
+		blocks[i].ID = state.BrokerID(i + 1)
+	}
+	if len(targets) > 0 && r.IntN(2) == 0 {
+		drained := pick(r, targets...)
+		for i := range blocks {
+			blocks[i].Drain, blocks[i].Undrain = blocks[i].ID == drained, blocks[i].ID != drained
+		}
+	}
+	blocks[r.IntN(len(blocks))].NoLeaders = true
+	return blocks
+}

@@ -1,0 +1,3 @@
+broker "1" {
+  leaders = false
+}

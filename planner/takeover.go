@@ -1,0 +1,92 @@
+package planner
+
+import (
+	"slices"
+
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file decides what does not wait for a copy. A leader leaves a broker with leaders = false at once.
+// And a plan takes over ballast's own running moves and cordons if they are in its way. The moves of other
+// tools are always left to finish.
+
+// ownsMove reports whether a partition is being reassigned, and ballast has started that.
+func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
+	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
+}
+
+// demotionOf returns the value of plans.Assignment.Interim for a partition that ends on the given replicas.
+// It is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
+func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
+	if !c.broker(p.Leader).noLeaders && !c.broker(c.firstAlive(p.Target())).noLeaders {
+		return nil
+	}
+	if c.namesUnregistered(p.Target()) || (p.InFlight() && !c.ownsMove(t, p)) {
+		return nil
+	}
+	return interimOrder(c.topology, p, after)
+}
+
+// interimOrder returns a partition's present list, led by a replica that can be elected now, or nil if it has
+// none. It prefers the planned leader and then the present one, since both save a later election.
+func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []state.BrokerID {
+	before := p.Target()
+	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
+		switch b := topo.broker(id); {
+		case !slices.Contains(before, id) || !b.acceptsLeaders() || b.ReplicaState(p) != state.InSync:
+		case id == after[0] && state.SameSet(before, after):
+			return after
+		default:
+			return ledBy(topo, before, id)
+		}
+	}
+	return nil
+}
+
+// keepInterimLeaders lets the interim leader of a moving partition stay, if the plan has no other interest in
+// that partition. The plan then ends with the demotion, instead of waiting for the copy to elect once more.
+func keepInterimLeaders(c *clusterModel, t *topicModel) {
+	if !t.changeable() || t.startsMoves() || c.config.Balance != nil || (t.want != nil && t.want.Leaders.Required) {
+		return
+	}
+	for i := range t.livePartitions() {
+		p := &t.live.Partitions[i]
+		if !p.InFlight() || !state.SameSet(p.Target(), t.after[i]) || (t.want != nil && t.want.Replicas.Pin[p.ID] != nil) {
+			continue
+		}
+		if interim := demotionOf(c, t, p, t.after[i]); interim != nil && causeInFlight(c, t, p, true) == "" {
+			t.after[i] = interim
+		}
+	}
+}
+
+// originOf returns the value of plans.Assignment.Origin for a partition that ends on the given replicas.
+//
+// A cancel discards all that a move has copied. So ballast's own move finishes first if the plan keeps its
+// whole result, unless a lost replica would then wait for its replacement.
+func originOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
+	if !c.ownsMove(t, p) || state.SameSet(p.Target(), after) {
+		return nil
+	}
+	dropsNewReplica := state.CountWithout(p.Adding, after) > 0
+	keepsOldReplica := state.CountWithout(p.Removing, after) < len(p.Removing)
+	dropped := state.Without(p.Target(), after)
+	dropsLostReplica := c.countOnline(p, dropped) < len(dropped)
+	if !dropsNewReplica && !keepsOldReplica && !dropsLostReplica {
+		return nil
+	}
+	return state.Without(p.Replicas, p.Adding)
+}
+
+// markOwnCordons says in the broker table which cordons belong to a declared drain, and which of them
+// apply must lift for its demotions.
+func markOwnCordons(c *clusterModel, p *plans.Plan) {
+	for i := range p.Brokers {
+		row, b := &p.Brokers[i], &c.brokers[i]
+		// The configs of a broker can be unknown, as while it is down.
+		_, supportsCordon := b.Config[state.CordonConfig]
+		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
+		row.LiftsCordon = row.KeepsCordon && b.Cordoned && slices.ContainsFunc(p.Steps, func(s plans.Step) bool { return s.Reorders(b.ID) })
+	}
+}
