@@ -200,7 +200,7 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 
 func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	t.Parallel()
-	l := newLabWith(t, func(o *sandbox.Options) { o.Voters = list(1, 3, 5) }, liveTopic("orders", 20*mb, list(1, 3), list(3, 2)))
+	l := newLabWith(t, func(o *sandbox.Options) { o.Snapshot.Voters = []state.Voter{{ID: 1}, {ID: 3}, {ID: 5}} }, liveTopic("orders", 20*mb, list(1, 3), list(3, 2)))
 	d := desiredState(50*mb, declaredTopic("orders", 2, 2))
 	d.Brokers = []config.Broker{{ID: 3, Drain: true}}
 	l.mustApply(d)

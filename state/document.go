@@ -18,6 +18,7 @@ type snapshotDocument[T topicDocument | span] struct {
 	ClusterName     string               `json:"cluster_name,omitempty"`
 	TakenAt         time.Time            `json:"taken_at,omitzero"`
 	TrafficSeconds  uint32               `json:"traffic_seconds,omitempty"`
+	Voters          []Voter              `json:"voters,omitempty"`
 	MinISRCapped    *bool                `json:"min_isr_capped,omitempty"`
 	TopicConfigKeys []string             `json:"topic_config_keys,omitempty"`
 	FixedLogDirs    bool                 `json:"fixed_log_dirs,omitempty"`
@@ -93,6 +94,7 @@ func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 		TakenAt:         s.TakenAt.UTC(),
 		TrafficSeconds:  uint32(s.TrafficPeriod.Seconds()),
 		MinISRCapped:    s.MinISRCapped,
+		Voters:          s.Voters,
 		TopicConfigKeys: s.TopicConfigKeys,
 		FixedLogDirs:    s.FixedLogDirs,
 		NotOffered:      s.NotOffered,
@@ -190,6 +192,7 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 		TopicConfigKeys: doc.TopicConfigKeys,
 		FixedLogDirs:    doc.FixedLogDirs,
 		MinISRCapped:    doc.MinISRCapped,
+		Voters:          doc.Voters,
 	}
 	for _, b := range doc.Brokers {
 		s.Brokers = append(s.Brokers, b.broker())

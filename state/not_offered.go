@@ -57,7 +57,7 @@ func (s *Snapshot) MarkNotOffered(api API) {
 }
 
 // Hosted returns the snapshot as it must be read for a cluster that places replicas itself. Such a
-// cluster often denies the requests for reassignments and log dirs to everybody. The result
+// cluster often denies the requests for reassignments, log dirs and the quorum to everybody. The result
 // therefore lists these denials as not offered instead of unread. All other failed reads stay
 // unread. Denied log dirs also stay unread if any broker reports its log dirs. The result shares
 // its data with s.
@@ -69,6 +69,8 @@ func (s *Snapshot) Hosted() *Snapshot {
 		switch denied := u.Cause.IsDenial(); {
 		case denied && u.What == PartReassignments:
 			out.MarkNotOffered(ListReassignmentsAPI)
+		case denied && u.What == PartQuorum:
+			out.MarkNotOffered(DescribeQuorumAPI)
 		case denied && u.What == PartLogDirs && !hasLogDirs:
 			out.MarkNotOffered(DescribeLogDirsAPI)
 		default:

@@ -1,8 +1,25 @@
 package state
 
+import "slices"
+
 // Voter is a node that votes in the KRaft metadata quorum (KIP-595).
 type Voter struct {
-	ID BrokerID
+	ID BrokerID `json:"id"`
 	// CaughtUp means that the voter has the quorum leader's metadata log, so its vote counts.
-	CaughtUp bool
+	CaughtUp bool `json:"caught_up"`
+}
+
+// IsVoter reports whether a node is known to vote in the metadata quorum.
+func (s *Snapshot) IsVoter(id BrokerID) bool {
+	return slices.ContainsFunc(s.Voters, func(v Voter) bool { return v.ID == id })
+}
+
+// MissingVoters returns the voters that are down or lag, sorted. A broker that was unregistered keeps its vote.
+func (s *Snapshot) MissingVoters() (missing []BrokerID) {
+	for _, v := range s.Voters {
+		if b := s.Broker(v.ID); !v.CaughtUp || (b != nil && !b.Alive) {
+			missing = append(missing, v.ID)
+		}
+	}
+	return missing
 }

@@ -70,6 +70,8 @@ type Snapshot struct {
 	Topics []Topic
 	// Unread lists what could not be read, and why.
 	Unread []Unread
+	// Voters are the members of the KRaft quorum, sorted by id. It is nil if they were not read, and with ZooKeeper.
+	Voters []Voter
 	// Access is nil if the ACLs were not asked for.
 	Access *Access
 

@@ -38,7 +38,7 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	o.Connect.Writes = true
 	r := &applyRun{ws: newWorkspace(o), request: request.withDefaults()}
 	defer r.close()
-	r.ws.repairFlags = request.repairFlags()
+	r.ws.repairFlags = request.repairFlags(o)
 	a, err := r.apply(ctx)
 	if err != nil {
 		a.Result.Exit = apply.ExitRefused

@@ -127,17 +127,14 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	return nil
 }
 
-// repairFlags returns the flags that the same apply needs if it is repeated with a local journal.
-func (q ApplyRequest) repairFlags() (flags []string) {
-	if q.ExpectDigest != "" {
-		flags = append(flags, "-expect-digest", q.ExpectDigest)
-	}
+// repairFlags returns the flags of this apply that also suit the repair of dead brokers.
+func (q ApplyRequest) repairFlags(o Options) (flags []string) {
 	if q.MaxDuration > 0 {
 		flags = append(flags, "-max-duration", q.MaxDuration.String())
 	}
-	// Confirmation is skipped only if the suggested command does the same as this one.
-	plansTheSame := q.PlanFile == "" && !q.Resume && !q.Changed
-	if plansTheSame && q.AutoApprove {
+	// Confirmation is skipped only if this run would have made the repair without one.
+	appliesAll := q.PlanFile == "" && q.ExpectDigest == "" && len(o.Targets) == 0 && !q.Resume && !q.Changed
+	if appliesAll && q.AutoApprove {
 		flags = append(flags, "-auto-approve")
 	}
 	return flags

@@ -166,10 +166,9 @@ func (c *liveCheck) full(ctx context.Context) (r *check.Report, err error) {
 
 // judge reads the quorum, and checks it together with a snapshot.
 func (c *liveCheck) judge(ctx context.Context, snap *state.Snapshot) (*check.Report, error) {
-	seen := check.Observation{Snapshot: snap}
-	seen.Voters, seen.VotersErr = c.ws.Client.Voters(ctx)
+	c.ws.Client.AddVoters(ctx, snap)
 	if ctx.Err() != nil {
 		return nil, diag.Interrupted()
 	}
-	return check.Make(seen, c.options)
+	return check.Make(check.Observation{Snapshot: snap}, c.options)
 }

@@ -6,11 +6,15 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
+	"ballast/internal/phrase"
+	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -32,7 +36,7 @@ func (ws *workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
 	}
 	// An open log is reused, so that the topic is not read from its start again.
 	if ws.topicLog == nil {
-		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{Topic: declared.Topic, Advice: ws.localJournalAdvice()})
+		log, err := ws.Client.OpenLog(ctx, kafka.LogOptions{Topic: declared.Topic, Advice: func() string { return ws.localJournalAdvice(ctx) }})
 		if ctx.Err() != nil {
 			return diag.Interrupted()
 		}
@@ -126,11 +130,43 @@ func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
 }
 
-// localJournalAdvice returns the advice for a journal topic whose brokers are down.
-func (ws *workspace) localJournalAdvice() string {
-	flags := slices.Concat([]string{"-local-journal", ws.Options.Dir}, targetFlags(ws.Options.Targets), ws.repairFlags)
-	return "Start its brokers, or repair the cluster with a local journal:\n  " + ws.Suggest("apply", flags...) +
-		"\nA local journal locks nobody out. First make sure that no other run is active"
+// localJournalAdvice returns the advice for a journal topic that is unavailable. It never suggests a full apply, which
+// would also reset the fixes that were made by hand during the incident.
+func (ws *workspace) localJournalAdvice(ctx context.Context) string {
+	const caution = "A local journal locks nobody out, and knows of no pause. First make sure that no other run is active."
+	down := ws.downJournalBrokers(ctx)
+	if len(down) == 0 {
+		return "Check its brokers, and those of __consumer_offsets.\nAn urgent change can use -local-journal DIR, with a -target. " + caution
+	}
+	flags := []string{"-local-journal", ws.Options.Dir}
+	var blocks []string
+	for _, id := range down {
+		flags = append(flags, "-target", string(plans.BrokerAddress(id)))
+		if !ws.Declarations().DeclaredBroker(id).Dead {
+			blocks = append(blocks, findings.ReplaceBroker(id).Declare)
+		}
+	}
+	return diag.Advise("Start "+phrase.Brokers(down)+".", diag.Remedy{
+		Purpose: "To rebuild their replicas instead",
+		Declare: strings.Join(blocks, "\n"),
+		Command: ws.Suggest("apply", append(flags, ws.repairFlags...)...),
+	}) + "\n" + caution
+}
+
+// downJournalBrokers returns the brokers that are down, and have a replica of the journal or of its lock. It returns
+// none if the cluster does not answer at once.
+func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	snap, err := ws.Client.Metadata(ctx, []string{ws.Loaded.Desired.Journal.Topic, "__consumer_offsets"})
+	if err != nil {
+		return nil
+	}
+	for _, p := range snap.Partitions {
+		down = state.Union(down, state.Without(p.Replicas, snap.LiveBrokers())...)
+	}
+	slices.Sort(down)
+	return down
 }
 
 // unfinishedPlan returns the plan of an apply that has not finished, or nil, and reports whether that apply is

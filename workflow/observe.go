@@ -133,6 +133,9 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err != nil {
 		return ReadError(ctx, err)
 	}
+	if len(leavingBrokers(d, nil)) > 0 {
+		ws.Client.AddVoters(ctx, snap)
+	}
 	recorded, err := ws.Journal.Latest(ctx)
 	if ctx.Err() != nil {
 		return diag.Interrupted()

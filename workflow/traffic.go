@@ -185,12 +185,15 @@ type measuredCluster struct {
 	Traffic *trafficMeter
 }
 
-// Snapshot reads the cluster, with its rates. If no broker answers at its advertised address, it
+// Snapshot reads the cluster, with its rates and voters. If no broker answers at its advertised address, it
 // returns what the bootstrap address shows: see state.Snapshot.NoBrokerAnswers.
 func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	snap, err := m.Traffic.read(ctx, m.Client)
 	if failure, ok := errors.AsType[*kafka.AddressError](err); ok && failure.Snapshot != nil {
 		return failure.Snapshot, nil
+	}
+	if err == nil {
+		m.AddVoters(ctx, snap)
 	}
 	return snap, err
 }

@@ -161,6 +161,7 @@ func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 		return nil, ReadError(ctx, err)
 	}
 	ws.Client.AddFixedOverrides(ctx, snap)
+	ws.Client.AddVoters(ctx, snap)
 	snap.ClusterName = ws.Loaded.Desired.Cluster.Name
 	return ws.Loaded.Desired.Cluster.View(snap), nil
 }

@@ -126,13 +126,13 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	awaitInSync(5)
 	const dead = "broker \"3\" { dead = true }\nbroker \"4\" { dead = true }\n"
 	out := applyWith(exitError, dead, "-throttle", "1MB/s", "-max-duration", "1h0m0s")
-	if !strings.Contains(out, "ballast apply -local-journal "+dir) || !strings.Contains(out, "locks nobody out") {
+	if !strings.Contains(out, "ballast apply -local-journal "+dir+" -target broker.3 -target broker.4") || !strings.Contains(out, "locks nobody out") {
 		t.Error(out)
 	}
 	if !strings.Contains(out, "-max-duration 1h0m0s -auto-approve -throttle 1MB/s") {
 		t.Error("the advice drops the limits of the run:", out)
 	}
-	applyWith(exitDone, dead, "-local-journal", dir)
+	applyWith(exitDone, dead, "-local-journal", dir, "-target", "broker.3", "-target", "broker.4")
 	awaitInSync(1, 2, 5)
 	applyWith(exitDone, dead+"topic \"after\" {\n partitions = 1\n replication_factor = 3\n}")
 }

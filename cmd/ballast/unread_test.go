@@ -223,7 +223,7 @@ var verdicts = []struct {
 	{"an import", "import", exitDone, scene{}},
 
 	{"the quorum would be lost", "check -without-broker 2 -json", exitChanges, scene{
-		before: func(o *sandbox.Options) { o.Voters = []state.BrokerID{1, 2} },
+		before: func(o *sandbox.Options) { o.Snapshot.Voters = []state.Voter{{ID: 1}, {ID: 2}} },
 	}},
 	{"writes would fail", "check -without-broker 2", exitChanges, scene{
 		after: func(r *remote) { r.setConfig(state.TopicResource, "orders", state.MinISRConfig, "3") },

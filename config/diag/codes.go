@@ -57,12 +57,15 @@ const (
 // codes has every finding about a cluster or a change. docs/monitoring.md explains each.
 var codes = []Code{
 	{Name: "broker_down", Kind: Broken},
+	{Name: "broker_not_rebuilt", Kind: Broken},
+	{Name: "voter_down", Kind: Broken},
 	{Name: "log_dir_failed", Kind: Broken},
 	{Name: "partitions_lost", Kind: Broken},
 
 	{Name: "offline", Kind: Outage},
 	{Name: "under_min_isr", Kind: Outage},
 
+	{Name: "broker_lags", Kind: Degraded},
 	{Name: "at_min_isr", Kind: Degraded},
 	{Name: "under_replicated", Kind: Degraded},
 	{Name: "leader_not_preferred", Kind: Degraded},
@@ -132,6 +135,7 @@ var codes = []Code{
 	{Name: "site_failure", Kind: Risky, Off: Everywhere},
 	{Name: "broker_load", Kind: Risky, Off: Everywhere},
 	{Name: "broker_empty", Kind: Risky, Off: Everywhere},
+	{Name: "voter_drained", Kind: Risky, Off: Everywhere},
 	{Name: "leaders_away", Kind: Risky, Off: Everywhere},
 	{Name: "deny_removed", Kind: Risky, Off: Everywhere, Needs: ACLs},
 	{Name: "first_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},

@@ -1,6 +1,8 @@
 package phrase
 
 import (
+	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -32,12 +34,24 @@ var adviceCommands = []string{
 	ClearThrottlesCommand, DriftCommand, ElectCommand, PauseCommand, UnpauseCommand, PlanCommand, StatusCommand, FullStatusCommand,
 }
 
+// ApplyBrokersCommand returns the command that applies only the blocks of the given brokers. Like the commands
+// above, it is completed before it is shown.
+func ApplyBrokersCommand[ID ~int32](ids ...ID) string {
+	command := ApplyCommand
+	for _, id := range ids {
+		command += fmt.Sprint(" -target broker.", id)
+	}
+	return command
+}
+
+var applyOfBrokers = regexp.MustCompile(`^ballast apply( -target broker\.\d+)+$`)
+
 // CompleteCommands finds the commands above in a text of advice, and replaces each with what the
 // given function returns for it. Other commands stay as they are, because they are examples or
 // already have their arguments.
 func CompleteCommands(advice string, complete func(command string) string) string {
 	return ReplaceCommands(advice, func(command string) string {
-		if slices.Contains(adviceCommands, command) {
+		if slices.Contains(adviceCommands, command) || applyOfBrokers.MatchString(command) {
 			return complete(command)
 		}
 		return command

@@ -7,7 +7,9 @@ import (
 	"strconv"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/specialtopics"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -45,25 +47,53 @@ func brokersDown(c *cluster) (found []Finding) {
 		if block.Dead || (block.Drain && len(down[id]) == 0) {
 			continue
 		}
-		f := Finding{
+		found = append(found, Finding{
 			Code:       BrokerDown,
 			Address:    plans.BrokerAddress(id),
 			Source:     block.Source,
 			Summary:    fmt.Sprintf("Broker %d is down", id),
-			Detail:     "It gets no new replicas. Start it, or declare dead = true if it never comes back.",
+			Detail:     adviceForDownBroker(c, id, down[id]),
 			Partitions: down[id],
 			subject:    fmt.Sprint(id),
-		}
-		if n := len(f.Partitions); n > 0 {
-			f.Detail = fmt.Sprintf("It has replicas of %s. Start it. If it never comes back, declare dead = true for it to rebuild them.",
-				phrase.Count(n, "partition"))
-		}
-		if c.config.Cluster.Hosted {
-			f.Detail = fmt.Sprintf("It has replicas of %s.", phrase.Count(len(f.Partitions), "partition"))
-		}
-		found = append(found, f)
+		})
 	}
 	return found
+}
+
+func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.TopicPartition) string {
+	has := fmt.Sprintf("It has replicas of %s.", phrase.Count(len(partitions), "partition"))
+	switch latest := c.withLatestRecordsOn(id, partitions); {
+	case c.config.Cluster.Hosted:
+		return has
+	case len(partitions) == 0:
+		has = "It gets no new replicas."
+	case len(latest) > 0:
+		has += fmt.Sprintf(" Start it first: no live broker has all records of %s. Only the others can be rebuilt.", phrase.List("%s", latest))
+		return diag.Advise(has, ReplaceBroker(id))
+	}
+	return diag.Advise(has+" Start it.", ReplaceBroker(id))
+}
+
+// ReplaceBroker returns the remedy that rebuilds the replicas of a broker that is down, and changes nothing else.
+func ReplaceBroker(id state.BrokerID) diag.Remedy {
+	return diag.Remedy{
+		Purpose: "If it never comes back",
+		Declare: fmt.Sprintf(`broker "%d" { dead = true }`, id),
+		Command: phrase.ApplyBrokersCommand(id),
+	}
+}
+
+// withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
+// it is back. It was last in sync, or is an eligible leader replica (KIP-966). If no such broker is known, each counts.
+func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.TopicPartition) []state.TopicPartition {
+	return lists.Filter(partitions, func(tp state.TopicPartition) bool {
+		p := c.snapshot.Partition(tp)
+		if p.Leader != state.NoLeader {
+			return false
+		}
+		eligible := slices.Concat(p.ISR, p.ELR)
+		return len(eligible) == 0 || slices.Contains(eligible, id)
+	})
 }
 
 // EmptyBrokers returns a finding for each broker that is down and has no replicas, as after a drain. It leaves
@@ -72,11 +102,15 @@ func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
 	loads := s.Loads()
 	for _, b := range s.Brokers {
 		if !b.Alive && loads[b.ID].Replicas == 0 && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
+			detail := "If it is gone for good, unregister it"
+			if s.IsVoter(b.ID) {
+				detail = "It votes in the KRaft quorum. If it is gone for good, " + replaceVote + ". Then unregister it"
+			}
 			found = append(found, Finding{
 				Code:    BrokerEmpty,
 				Address: plans.BrokerAddress(b.ID),
 				Summary: fmt.Sprintf("Broker %d is down, and has no replicas", b.ID),
-				Detail:  fmt.Sprintf("If it is gone for good, unregister it: kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
+				Detail:  detail + fmt.Sprintf(": kafka-cluster unregister --bootstrap-server HOST:PORT --id %d", b.ID),
 			})
 		}
 	}
@@ -105,8 +139,11 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	case block.Empties():
 		detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
 	default:
-		detail += fmt.Sprintf("Repair the disk and restart the broker, or rebuild them on other brokers:\n"+
-			"  broker \"%d\" {\n    log_dir %q { dead = true }\n  }", id, path)
+		detail = diag.Advise(detail+"Repair the disk, and restart the broker.", diag.Remedy{
+			Purpose: "To rebuild them on other brokers instead",
+			Declare: fmt.Sprintf("broker \"%d\" {\n  log_dir %q { dead = true }\n}", id, path),
+			Command: phrase.ApplyBrokersCommand(id),
+		})
 	}
 	return Finding{
 		Code:       LogDirFailed,

@@ -78,8 +78,8 @@ type LogOptions struct {
 	// Session is the time after which a dead holder loses the lock. If it is 0, DefaultSession
 	// applies.
 	Session time.Duration
-	// Advice is appended to the errors that say that the topic or its lock is unavailable.
-	Advice string
+	// Advice returns the end of an error that says that the topic or its lock is unavailable. It can be nil.
+	Advice func() string
 }
 
 // DefaultSession is the default of LogOptions.Session.

@@ -170,7 +170,11 @@ func (l *Log) notAJournal(why string) error {
 
 // unavailable returns the error for a journal whose brokers cannot serve it at the moment.
 func (l *Log) unavailable(why error) error {
-	return fmt.Errorf("the journal's topic %q is unavailable: %w. %s", l.opts.Topic, why, l.opts.Advice)
+	err := fmt.Errorf("the journal's topic %q is unavailable: %w", l.opts.Topic, why)
+	if l.opts.Advice == nil {
+		return err
+	}
+	return fmt.Errorf("%w. %s", err, l.opts.Advice())
 }
 
 // missingRight returns the error for a right that the journal or its lock needs, with the command that grants it.

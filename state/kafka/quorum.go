@@ -40,6 +40,14 @@ func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
 	return votersOf(log), nil
 }
 
+// AddVoters sets s.Voters, or records in s.Unread why they could not be read.
+func (c *Client) AddVoters(ctx context.Context, s *state.Snapshot) {
+	var err error
+	if s.Voters, err = c.Voters(ctx); err != nil {
+		s.AddUnread(state.NewUnread(state.PartQuorum, "", err))
+	}
+}
+
 // maxVoterLag is how long a voter can be behind the quorum's leader and still count as caught up.
 // It is the default of controller.quorum.fetch.timeout.ms.
 const maxVoterLag = 2 * time.Second

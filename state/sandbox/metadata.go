@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -191,17 +192,20 @@ func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsRespo
 	return out
 }
 
-// separateController is the node id of the controller if Options.Voters is empty.
+// separateController is the node id of the controller if the snapshot has no voters.
 const separateController = 1000
 
-// describeQuorum returns the voters of the metadata quorum: the brokers in
-// Options.Voters, or one separate controller.
+// describeQuorum returns the voters of the metadata quorum: those of the snapshot, or one
+// separate controller. A controller that lags in the snapshot never catches up.
 func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQuorumResponse) {
-	voters := state.Int32s(c.Voters)
+	voters := lists.Map(c.Snapshot.Voters, func(v state.Voter) int32 { return int32(v.ID) })
 	if len(voters) == 0 {
 		voters = []int32{separateController}
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
+		if slices.Contains(c.Snapshot.Voters, state.Voter{ID: state.BrokerID(id)}) && c.Snapshot.Broker(state.BrokerID(id)) == nil {
+			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1}
+		}
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 			ReplicaID:             id,
 			LastFetchTimestamp:    c.now.UnixMilli(),

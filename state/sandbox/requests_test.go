@@ -322,7 +322,7 @@ func TestTheQuorumIsOfTheVotersThatWereNamed(t *testing.T) {
 		return out
 	}
 	same(t, "by default", voters(), ids(1000))
-	same(t, "named", voters(func(o *sandbox.Options) { o.Voters = []state.BrokerID{2, 3} }), ids(2, 3))
+	same(t, "named", voters(func(o *sandbox.Options) { o.Snapshot.Voters = []state.Voter{{ID: 2}, {ID: 3}} }), ids(2, 3))
 }
 
 func TestARequestThatOnlyValidatesChangesNothing(t *testing.T) {

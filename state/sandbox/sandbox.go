@@ -71,9 +71,6 @@ type Options struct {
 
 	// Behaviors make the cluster differ from Apache Kafka. It also lacks what Snapshot.NotOffered lists.
 	Behaviors []Behavior
-	// Voters are the brokers that vote in the metadata quorum. If there are none, the controller is
-	// a separate node.
-	Voters []state.BrokerID
 
 	// Stalled lists partitions that start as if StallMove had been called. Their replicas that are
 	// out of sync in Snapshot stay so until ResumeMove. All other replicas catch up by themselves.

@@ -36,11 +36,7 @@ type Options struct {
 // Observation is the state of a cluster that a check is based on.
 type Observation struct {
 	Snapshot *state.Snapshot
-	// Voters are the controllers of the KRaft quorum. A cluster with ZooKeeper has none.
-	Voters []state.Voter
-	// VotersErr says why the voters could not be read.
-	VotersErr error
-	// FromFile is set if the snapshot comes from a file, which does not record the voters.
+	// FromFile is set if the snapshot comes from a file, which can lack the voters.
 	FromFile bool
 }
 
@@ -49,24 +45,15 @@ type Observation struct {
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
 	seen.Snapshot = d.Cluster.View(seen.Snapshot)
-	if d.Cluster.Hosted && state.CauseOf(seen.VotersErr).IsDenial() {
-		// Hosted clusters often hide their quorum. View has returned a copy, so the caller's snapshot does not
-		// change.
-		seen.Snapshot.MarkNotOffered(state.DescribeQuorumAPI)
-		seen.VotersErr = nil
-	}
 	unread := seen.Snapshot.UnexpectedUnread()
-	if seen.VotersErr != nil {
-		unread = append(unread, state.NewUnread(state.PartQuorum, "", seen.VotersErr))
-	}
 	all := newBrokers(seen.Snapshot, d.Brokers)
 	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)
 	if err != nil {
 		return nil, err
 	}
 	o.WithoutRacks = slices.Concat(o.WithoutRacks, ofSites)
-	knowsAllNodes := seen.VotersErr == nil && !seen.Snapshot.IsUnread(state.PartFencedBrokers)
-	stopping, err := all.nodesToStop(o, seen.Voters, knowsAllNodes)
+	knowsAllNodes := !seen.Snapshot.IsUnread(state.PartQuorum, state.PartFencedBrokers)
+	stopping, err := all.nodesToStop(o, seen.Snapshot.Voters, knowsAllNodes)
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +66,7 @@ func Make(seen Observation, o Options) (*Report, error) {
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(c.emptyBrokers(d), accepted, notNeeded, c.notOffered(), c.notChecked(o)))
+	r.Warnings = state.NotNil(slices.Concat(c.emptyBrokers(d), c.missingVoters(len(stopping) > 0), accepted, notNeeded, c.notOffered(), c.notChecked(o)))
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
 	c.addTraffic(r)
@@ -252,25 +239,36 @@ func (c checker) missingBrokers() (found []Finding) {
 // partition gets a new leader.
 func (c checker) quorumFindings() []Finding {
 	var missing []state.BrokerID
-	for _, v := range c.Voters {
+	for _, v := range c.Snapshot.Voters {
 		b, isBroker := c.brokers[v.ID]
 		isDown := isBroker && !b.alive
 		if isDown || !v.CaughtUp || c.stops(v.ID) {
 			missing = append(missing, v.ID)
 		}
 	}
-	left := len(c.Voters) - len(missing)
-	majority := len(c.Voters)/2 + 1
-	if len(c.Voters) == 0 || left >= majority {
-		return nil
+	left := len(c.Snapshot.Voters) - len(missing)
+	majority := len(c.Snapshot.Voters)/2 + 1
+	if len(c.Snapshot.Voters) == 0 || left >= majority {
+		return c.missingVoters(len(c.stopping) == 0)
 	}
 	return []Finding{{
 		Code: QuorumLost,
 		Summary: fmt.Sprintf("The KRaft quorum would lose its majority: %d of %s left, %d needed",
-			left, phrase.Count(len(c.Voters), "voter"), majority),
+			left, phrase.Count(len(c.Snapshot.Voters), "voter"), majority),
 		Detail:  "Voters that stop, are down or lag: " + phrase.List("%d", missing) + ". See: kafka-metadata-quorum describe --replication",
 		Brokers: missing,
 	}}
+}
+
+// missingVoters names the voters that are down or lag, if isShown is true. They fail a check of the present health.
+// For a stop that the quorum survives, they are a warning.
+func (c checker) missingVoters(isShown bool) []Finding {
+	if !isShown {
+		return nil
+	}
+	return lists.Map(findings.MissingVoters(c.Snapshot), func(f findings.Finding) Finding {
+		return Finding{Code: VoterDown, Summary: f.Summary, Detail: f.Detail, Brokers: c.Snapshot.MissingVoters()}
+	})
 }
 
 // unreadFindings names the parts that could not be read. Those that the verdict needs fail the check, and the
@@ -329,11 +327,11 @@ func (c checker) notOffered() []Finding {
 	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
 }
 
-// notChecked warns of the controllers that the check cannot judge. A snapshot file does not show the
-// controllers at all. If a rack stops, dedicated controllers could be in it, because Kafka does not report
+// notChecked warns of the controllers that the check cannot judge. A snapshot file can lack the
+// controllers. If a rack stops, dedicated controllers could be in it, because Kafka does not report
 // their racks.
 func (c checker) notChecked(o Options) []Finding {
-	if c.FromFile {
+	if c.FromFile && c.Snapshot.Voters == nil {
 		return []Finding{{
 			Code:    Unknown,
 			Summary: "A snapshot does not show the KRaft quorum",
@@ -341,7 +339,7 @@ func (c checker) notChecked(o Options) []Finding {
 		}}
 	}
 	var controllers []state.BrokerID
-	for _, v := range c.Voters {
+	for _, v := range c.Snapshot.Voters {
 		if _, isBroker := c.brokers[v.ID]; !isBroker && !c.stops(v.ID) {
 			controllers = append(controllers, v.ID)
 		}

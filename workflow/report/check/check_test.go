@@ -65,12 +65,14 @@ func unreadBecause(cause state.Cause, what state.Part, name string) edit {
 
 func hosted(s *scenario) { s.Config = &config.Desired{Cluster: config.Cluster{Hosted: true}} }
 
-func votersFail(err error) edit { return func(s *scenario) { s.VotersErr = err } }
+func votersFail(err error) edit {
+	return func(s *scenario) { s.Snapshot.AddUnread(state.NewUnread(state.PartQuorum, "", err)) }
+}
 
 func voters(caughtUp bool, list ...state.BrokerID) edit {
 	return func(s *scenario) {
 		for _, id := range list {
-			s.Voters = append(s.Voters, state.Voter{ID: id, CaughtUp: caughtUp})
+			s.Snapshot.Voters = append(s.Snapshot.Voters, state.Voter{ID: id, CaughtUp: caughtUp})
 		}
 	}
 }
@@ -143,6 +145,8 @@ func TestReasons(t *testing.T) {
 	claim("one of three voters stops", "", voters(true, 1, 2, 4), stop(1))
 	claim("another voter is dead", "quorum_lost", voters(true, 1, 2, 4), down(4), dead(4), stop(1))
 	claim("another controller lags", "quorum_lost", voters(true, 7, 8), voters(false, 9), stop(7))
+	claim("an unregistered broker keeps its vote", "voter_down", voters(true, 1, 2), voters(false, 9))
+	claim("the quorum survives the stop anyway", "", voters(true, 7, 8), voters(false, 9), stop(1))
 	claim("half is not a majority", "quorum_lost", voters(true, 1, 2), stop(1))
 }
 

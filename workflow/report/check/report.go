@@ -66,6 +66,7 @@ const (
 	BrokerEmpty        Code = findings.BrokerEmpty // The broker is down, but has no replicas. This is only a warning.
 	BrokerSilent       Code = "broker_silent"      // The broker is listed as alive, but does not answer.
 	QuorumLost         Code = "quorum_lost"
+	VoterDown          Code = findings.VoterDown
 	Unknown            Code = "unknown"
 	NotOffered         Code = "not_offered" // The cluster never reports some data. The check fails only if it needs that data.
 	Offline            Code = "offline"

@@ -46,6 +46,8 @@ type Report struct {
 
 	// Findings has the problems that package findings has diagnosed.
 	Findings []diag.Diagnostic `json:"findings"`
+	// Causes is how many of the first Findings are causes. See findings.Triage.
+	Causes int `json:"-"`
 
 	// Offline lists the partitions without a leader.
 	Offline     []state.TopicPartition `json:"offline"`
@@ -238,7 +240,7 @@ func newReport(snap *state.Snapshot, at time.Time) *Report {
 
 // describe fills in the parts of the report that need only one reading of the cluster.
 func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *journal.State, stored sizes) {
-	rep.addFindings(findings.Diagnose(d, snap))
+	rep.addFindings(findings.Triage(d, snap))
 	rep.addMoves(snap, recorded, stored.replicas)
 	rep.Throttles = temporary.ListThrottles(snap, recorded.Settings)
 	rep.addBrokers(snap, stored.brokers)
@@ -332,7 +334,9 @@ func savedSizes(snap *state.Snapshot) sizes {
 	return s
 }
 
-func (rep *Report) addFindings(found []findings.Finding) {
+func (rep *Report) addFindings(causes, others []findings.Finding) {
+	found := slices.Concat(causes, others)
+	rep.Causes = len(causes)
 	rep.Findings = findings.Diagnostics(found)
 	rep.Offline = findings.PartitionsOf(found, findings.Offline)
 	rep.UnderMinISR = findings.PartitionsOf(found, findings.UnderMinISR)

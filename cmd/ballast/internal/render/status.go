@@ -16,8 +16,8 @@ import (
 	"ballast/workflow/report/status"
 )
 
-// Status writes the result of `ballast status` for a terminal. The progress of an apply comes first, and
-// problems follow.
+// Status writes the result of `ballast status` for a terminal. What has failed comes first. The progress of an
+// apply and the other problems follow.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	return writeStatus(w, d, o, false)
 }
@@ -31,6 +31,9 @@ func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast b
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s at %s", QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
 		t.Blank()
+		for _, n := range d.Findings[:d.Causes] {
+			writeNotice(t, n)
+		}
 		if !progressLast {
 			writeProgress(t, d)
 		}
@@ -63,7 +66,7 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 	}
 }
 
-// statusNotices returns the errors and warnings of a status report.
+// statusNotices returns the errors and warnings of a status report, except its causes.
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	return slices.Concat(
 		findingNotices(d, o),
@@ -98,7 +101,7 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 // partitions.
 func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	if !o.Full {
-		return MergeSimilar(d.Findings)
+		return MergeSimilar(d.Findings[d.Causes:])
 	}
 	partitions := map[string][]state.TopicPartition{
 		findings.Offline:         d.Offline,
@@ -107,7 +110,7 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 		findings.UnderReplicated: d.UnderReplicated,
 		findings.NotPreferred:    d.NotPreferred,
 	}
-	out := slices.Clone(d.Findings)
+	out := slices.Clone(d.Findings[d.Causes:])
 	for i, f := range out {
 		if list := partitions[f.Code]; len(list) > 0 {
 			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.List(PartitionNames(list)), 1)

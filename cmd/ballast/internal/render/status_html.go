@@ -25,7 +25,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Summary:  applyWords(d),
 		Progress: d.Progress,
 		Tiles:    statusFacts(d),
-		Notices:  statusNotices(d, layout.Options{}),
+		Notices:  slices.Concat(d.Findings[:d.Causes], statusNotices(d, layout.Options{})),
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
 		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), statusSiteTable(d), failoverTable(d.Failover), heavyPartitions(d)),

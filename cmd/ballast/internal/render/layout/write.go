@@ -3,6 +3,7 @@ package layout
 import (
 	"bufio"
 	"io"
+	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -183,8 +184,11 @@ func (t *Writer) Folded(indent string, n int, noun string) {
 	}
 }
 
-// wrap breaks escaped text at spaces into lines of at most width columns. A suggested command
-// stays on one line, so that it can be copied.
+// declaration matches the end of a diag.Remedy with one line for a file.
+var declaration = regexp.MustCompile(`declare: .*`)
+
+// wrap breaks escaped text at spaces into lines of at most width columns. A suggested command or
+// declaration stays on one line, so that it can be copied.
 func wrap(text string, width int) []string {
 	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
 	const keptSpace = "\x00"
@@ -193,6 +197,7 @@ func wrap(text string, width int) []string {
 	})
 	// A command also stays on the same line as the word before its colon.
 	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace)
+	text = declaration.ReplaceAllStringFunc(text, func(line string) string { return strings.ReplaceAll(line, " ", keptSpace) })
 	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
 	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
 }

@@ -1,0 +1,61 @@
+package findings_test
+
+import (
+	"testing"
+	"time"
+
+	"ballast/config"
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+func TestTriageNamesTheBrokerToStartFirst(t *testing.T) {
+	s := down(cluster(topicWith("min.insync.replicas 2",
+		state.Partition{Replicas: ids{1, 2}, ELR: ids{2}, Leader: state.NoLeader},
+		state.Partition{Replicas: ids{1, 3}, ISR: ids{3}, Leader: 3},
+	)), 1, 2)
+	causes, others := findings.Triage(declaring(), s)
+	equal(t, each(causes, summary), "Broker 2 is down; Broker 1 is down")
+	expect(t, causes[0].Detail, "Clients cannot read or write a-0.", "Start it first")
+	expect(t, causes[1].Detail, "Producers with acks=all fail on a-1.", "ballast apply -target broker.1")
+	equal(t, others[0].Code, findings.Offline)
+}
+
+func TestTriageNamesEachKindOfCause(t *testing.T) {
+	behind := func(copied map[state.BrokerID]int64) state.Partition {
+		return state.Partition{Replicas: ids{1, 2}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(100 * gb), Copied: copied}
+	}
+	refilling := behind(map[state.BrokerID]int64{2: 20 * gb})
+	uncapped := cluster(topic("a", "min.insync.replicas 2", ids{1}))
+	uncapped.MinISRCapped = new(false)
+	unregistered := cluster()
+	unregistered.Voters = []state.Voter{{ID: 1, CaughtUp: true}, {ID: 2, CaughtUp: true}, {ID: 9}}
+	for name, c := range map[string]struct {
+		snapshot *state.Snapshot
+		want     string
+	}{
+		"a refill":         {cluster(topicWith("min.insync.replicas 1", refilling, refilling)), "2 partitions, and lacks 160 GB. Clients can still read and write."},
+		"unknown facts":    {cluster(topicWith("", refilling, behind(nil))), "lacks at least 80 GB. Clients can still read. Whether they can write is unknown."},
+		"a dead broker":    {down(cluster(topicWith("min.insync.replicas 2", behind(nil))), 2), "still has replicas of 1 partition. Producers with acks=all fail on a-0."},
+		"too few replicas": {uncapped, "Producers with acks=all fail on a-0."},
+		"a missing voter":  {unregistered, "only 2 of its 3 voters. After the loss of 1 more voter, no partition gets a new leader. Start node 9"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			causes, _ := findings.Triage(declaring(config.Broker{ID: 2, Dead: true}), c.snapshot)
+			if len(causes) != 1 {
+				t.Fatalf("causes = %+v, want one", causes)
+			}
+			expect(t, causes[0].Summary+". "+causes[0].Detail, c.want)
+		})
+	}
+}
+
+func TestDisksThatCouldFillDuringAPause(t *testing.T) {
+	copyTo := func(id state.BrokerID, bytes int64) state.Partition {
+		return state.Partition{Replicas: ids{1, id}, Adding: ids{id}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(bytes), Copied: map[state.BrokerID]int64{id: 0}}
+	}
+	s := cluster(topicWith("", copyTo(2, 390*gb), copyTo(3, gb), copyTo(4, gb)))
+	s.Broker(4).LogDirs = nil
+	equal(t, each(findings.UnguardedDisks(declaring(), s, time.Hour), summary),
+		"These disks could fill during the pause: broker 2 (400 GB free); Copies continue to broker 4, whose free space is unknown")
+}

@@ -1,0 +1,59 @@
+package findings
+
+import (
+	"fmt"
+	"time"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// UnguardedDisks names the disks that could fill during a pause of the given length, while no run watches them. It
+// assumes that all copies in progress end. It also names the receivers of copies whose space is unknown.
+func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) (found []Finding) {
+	forecast := state.NewDiskForecast(s, s, d.DiskOf)
+	var filling []string
+	for _, id := range s.LiveBrokers() {
+		for _, disk := range separateDisks(forecast.Broker(id)) {
+			if *disk.Percent(max(disk.Used, disk.UsedAt(length))) >= unguardedPercent {
+				filling = append(filling, fmt.Sprintf("broker %d%s (%s free)", id, sentenceIf(disk.Path != "", " %q", disk.Path), phrase.Bytes(disk.Capacity-disk.Used)))
+			}
+		}
+	}
+	if len(filling) > 0 {
+		found = append(found, Finding{
+			Code:    "disk_will_fill",
+			Summary: "These disks could fill during the pause: " + phrase.List("%s", filling),
+			Detail:  "No run guards them, and slowed moves free no space. Watch them, or cancel the copies to them.",
+		})
+	}
+	var unknown []state.BrokerID
+	for _, p := range s.Partitions {
+		unknown = state.Union(unknown, lists.Filter(p.Adding, func(id state.BrokerID) bool { return forecast.Broker(id) == nil })...)
+	}
+	if len(unknown) > 0 {
+		found = append(found, Finding{
+			Code:    "disk_unchecked",
+			Summary: "Copies continue to " + phrase.Brokers(unknown) + ", whose free space is unknown",
+			Detail:  "No run guards the disks during the pause. Watch them, or cancel the copies.",
+		})
+	}
+	return found
+}
+
+// unguardedPercent is the forecast use from which a disk counts as full. It leaves a margin, because the rates during
+// an incident can be above those of the last day.
+const unguardedPercent = 95
+
+// separateDisks returns the log dirs of a broker's disk, or that disk if it has only one. The disk can be nil.
+func separateDisks(broker *state.Disk) []*state.Disk {
+	switch {
+	case broker == nil:
+		return nil
+	case len(broker.LogDirs) > 0:
+		return broker.LogDirs
+	}
+	return []*state.Disk{broker}
+}

@@ -1,0 +1,54 @@
+package findings
+
+import (
+	"fmt"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the voters of the KRaft quorum that are missing, or that are about to be retired. Neither a drain
+// nor unregistering a broker removes its vote (KIP-853).
+
+// VoterDown is the code of the finding about voters that are down or lag.
+const VoterDown = "voter_down"
+
+// replaceVote says how to take the vote from a node that is retired.
+const replaceVote = "add another voter and remove this one, with kafka-metadata-quorum add-controller and remove-controller"
+
+// MissingVoters returns one finding if voters are down or lag, and otherwise none.
+func MissingVoters(s *state.Snapshot) []Finding {
+	missing := s.MissingVoters()
+	if len(missing) == 0 {
+		return nil
+	}
+	left := len(s.Voters) - len(missing)
+	effect := "The quorum has no majority, so no partition gets a new leader."
+	if spare := left - len(s.Voters)/2; spare > 0 {
+		effect = fmt.Sprintf("After the loss of %s, no partition gets a new leader.", phrase.Count(spare, "more voter"))
+	}
+	return []Finding{{
+		Code:    VoterDown,
+		Summary: fmt.Sprintf("The KRaft quorum has only %d of its %s", left, phrase.Count(len(s.Voters), "voter")),
+		Detail: fmt.Sprintf("%s Start %s, or check why it lags. If a node is gone for good, %s.",
+			effect, phrase.NounAndList("node", "%d", missing), replaceVote),
+	}}
+}
+
+// drainedVoters names the voters that are declared to drain, or dead, within a plan's scope.
+func drainedVoters(c *cluster, p *plans.Plan) (found []Finding) {
+	for _, v := range c.live.Voters {
+		address := plans.BrokerAddress(v.ID)
+		if block := c.config.DeclaredBroker(v.ID); block.Drain && p.Scope.Has(address) {
+			found = append(found, Finding{
+				Code:    "voter_drained",
+				Address: address,
+				Source:  block.Source,
+				Summary: fmt.Sprintf("Broker %d keeps its vote in the KRaft quorum, as 1 of %s", v.ID, phrase.Count(len(c.live.Voters), "voter")),
+				Detail:  "Before you retire it, " + replaceVote + ".",
+			})
+		}
+	}
+	return found
+}

@@ -1,0 +1,20 @@
+package workflow
+
+import (
+	"context"
+	"time"
+
+	"ballast/planner/findings"
+	"ballast/state"
+)
+
+// WarnOfUnguardedDisks reads the cluster and its traffic. It warns of the disks
+// that could fill during a pause of the given length. It also warns if that is unknown.
+func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration) {
+	snap, err := c.traffic.read(ctx, c.Client)
+	if err != nil {
+		c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Unread([]state.Unread{state.NewUnread(state.PartLogDirs, "", err)}))
+		return
+	}
+	c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.UnguardedDisks(c.ws.Declarations(), snap, length)))
+}
