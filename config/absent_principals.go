@@ -14,8 +14,10 @@ import (
 // AbsentPrincipal is an absent_principal block, which retires a principal. The principal must have no ALLOW
 // rule and no quota. Its DENY rules stay.
 type AbsentPrincipal struct {
-	Name   string
-	Source diag.Source `json:"-"`
+	Name string
+	// AllowClusterLockout allows a plan to take ClusterAction away, although the brokers may depend on it.
+	AllowClusterLockout bool        `json:",omitempty"`
+	Source              diag.Source `json:"-"`
 }
 
 // AbsentPrincipal returns the absent_principal block with the given name, or nil.
@@ -35,6 +37,8 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 	first := map[string]instance{}
 	for _, in := range l.instances("absent_principal") {
 		b := l.openInstance(in)
+		p := AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)}
+		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		switch earlier, isRepeated := first[in.name]; {
 		case in.nameUnknown:
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
@@ -48,7 +52,7 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		}
 		if !*b.failed {
 			first[in.name] = in
-			absent = append(absent, AbsentPrincipal{Name: in.name, Source: sourceOf(in.syntax.DefRange)})
+			absent = append(absent, p)
 		}
 	}
 	slices.SortFunc(absent, func(a, b AbsentPrincipal) int { return strings.Compare(a.Name, b.Name) })

@@ -25,9 +25,19 @@ type Principal struct {
 	ACLs []state.ACL
 	// InRules is how many of the ACLs come from allow and deny blocks.
 	InRules int `json:"-"`
+	// AllowClusterLockout allows a plan to take ClusterAction away, although the brokers may depend on it.
+	AllowClusterLockout bool `json:",omitempty"`
 	// Broken means that the block has errors, so its ACLs are unknown.
 	Broken bool
 	Source diag.Source `json:"-"`
+}
+
+// AllowsClusterLockout reports whether a block of a principal in the top folder has allow_cluster_lockout = true.
+func (d *Desired) AllowsClusterLockout(name string) bool {
+	if absent := d.AbsentPrincipal(name); absent != nil && absent.AllowClusterLockout {
+		return true
+	}
+	return slices.ContainsFunc(d.Principals, func(p Principal) bool { return p.Name == name && p.Folder == "" && p.AllowClusterLockout })
 }
 
 // Activity is an attribute of a principal block, such as "writes". Each name in its list grants one
@@ -113,6 +123,7 @@ func (l *loader) readPrincipals(team *Team) (principals []Principal) {
 			p.ACLs = append(p.ACLs, acls...)
 			p.InRules += len(acls)
 		}
+		read(b, "allow_cluster_lockout", &p.AllowClusterLockout, asBool)
 		checkPrincipal(b, &p, in.nameAt)
 		p.Broken = *b.failed
 		principals = append(principals, p)
@@ -129,6 +140,8 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 	case !strings.Contains(p.Name, ":") || (hasActivity && !isName(p.Name, principalName)):
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
+	case p.Folder != "" && p.AllowClusterLockout:
+		b.fail("not_allowed_in_team", "A team cannot set allow_cluster_lockout", "Remove the line. A team's blocks change no ACL of the cluster.", label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"It stands for everybody. Move the block to the top of the configuration.", label)

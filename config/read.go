@@ -235,6 +235,8 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
 	case path == "broker" && (name == "config" || name == "configs"):
 		d.Detail = "ballast does not manage the configs of single brokers. For all brokers, use a broker_defaults block. For one, use kafka-configs."
+	case path == "cluster" && (name == "config" || name == "configs"):
+		d.Detail = "The cluster block only says how to connect. Move config to a broker_defaults block for the brokers, or to a defaults block for your topics."
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
 	case strings.HasPrefix(path, "cluster."): // The message of hcl already suggests the right name, such as username for user.

@@ -42,20 +42,37 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 			r.failAbout(plans.AccessAddress(a.Grantee), "locks_out_ballast", change.Source, fmt.Sprintf("Principal %q is ballast's own", a.Principal),
 				"Give ballast other credentials first, or remove the absent_principal block.")
 		} else if len(change.Grants)+len(change.Revocations) > 0 {
+			change.AllowClusterLockout = a.Team == "" && d.AllowsClusterLockout(a.Principal)
 			p.Access = append(p.Access, change)
 		}
 	}
-	if live == nil || len(p.Access) == 0 {
+}
+
+// checkLockouts reports the rights that a plan takes from the brokers or from ballast. The plan must have all its
+// changes.
+func checkLockouts(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
+	if s.Access == nil || len(p.Access) == 0 {
 		return
 	}
-	for _, lockout := range plans.Lockouts(p, s) {
-		r.fail("locks_out_ballast", "", lockout.Change.Source, "This plan would lock ballast out", lockout.Why+". "+plans.LockoutAdvice)
+	hasBlock := map[config.Grantee]bool{}
+	for _, block := range d.Principals {
+		hasBlock[config.Grantee{Principal: block.Name, Team: block.Folder}] = true
 	}
+	// If a principal has no block at all, the team may just have removed it.
+	isByTeam := func(g config.Grantee) bool {
+		return g.Team != "" && (hasBlock[g] || !hasBlock[config.Grantee{Principal: g.Principal}])
+	}
+	r.list = append(r.list, plans.Lockouts(p, s, isByTeam)...)
 }
 
 // undeclaredAccess names the first change of ACLs that a configuration does not ask for, or
 // returns "".
 func undeclaredAccess(d *config.Desired, changes []plans.AccessChange) string {
+	for _, c := range changes {
+		if c.AllowClusterLockout && !d.AllowsClusterLockout(c.Principal) {
+			return fmt.Sprintf("has allow_cluster_lockout for %q", c.Principal)
+		}
+	}
 	grants, revocations := plans.ChangedACLs(changes)
 	var declared, revocable []state.ACL
 	for _, a := range d.Access(revocations) {

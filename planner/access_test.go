@@ -1,6 +1,7 @@
 package planner_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -87,4 +88,45 @@ func TestAMergeChangesOnlyTheACLsOfItsKeys(t *testing.T) {
 	// Without an authorizer, an absent principal has nothing to lose.
 	s.Access = &state.Access{}
 	noErrors(t, merged(d, s, plans.AbsentKey("User:gone")))
+}
+
+func TestAChangeOfAccessIsJudgedByItsEffect(t *testing.T) {
+	const newTopic = "topic \"new\" {\n partitions = 1\n replication_factor = 1\n}\nprincipal \"User:app\" { writes = [\"new\"] }"
+	fromHost := func(host string) string {
+		return fmt.Sprintf("principal \"User:app\" {\n deny {\n resources = [\"topic:t\"]\n operations = [\"Write\"]\n hosts = [%q]\n }\n}", host)
+	}
+	for name, test := range map[string]struct {
+		hcl string
+		// groups have no ACL, so the cluster seems open if there is one.
+		groups []string
+		want   string
+	}{
+		"a new topic on a closed cluster": {newTopic, nil, ""},
+		"a new topic on an open cluster":  {newTopic, []string{"web"}, "first_acl"},
+		"the last ACL of a topic":         {`principal "User:old" {}`, nil, "last_acl"},
+		"a prefix replaces the last ACL":  {`principal "User:old" { reads = ["t*"] }`, nil, ""},
+		"an empty prefix":                 {`principal "User:app" { owns = ["*"] }`, nil, "wide_access"},
+		"a grant to everybody":            {`principal "User:*" { writes = ["t"] }`, nil, "wide_access"},
+		"a host's name":                   {fromHost("localhost"), nil, "principal_misspelt"},
+		"a shortened address":             {fromHost("::1"), nil, "principal_misspelt"},
+		"an address as Java writes it":    {fromHost("2001:db8:0:0:0:0:0:1"), nil, ""},
+	} {
+		s := cluster(1, 0)
+		s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Leader: 1, Replicas: []state.BrokerID{1}, ISR: []state.BrokerID{1}}}}}
+		s.Access = &state.Access{Authorizer: true, Reader: []string{"User:ballast"}, Groups: test.groups, ACLs: []state.ACL{reads("User:old", "t")}}
+		p := planOfText(t, test.hcl, s)
+		if got := codesAmong(p, "first_acl", "last_acl", "wide_access", "principal_misspelt"); got != test.want || p.Errored {
+			t.Errorf("%s: got %v, want %q", name, codes(p), test.want)
+		}
+	}
+}
+
+func TestASavedPlanHasNoMoreConsentThanTheFiles(t *testing.T) {
+	s := cluster(1, 0)
+	s.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}}}
+	p := planOfText(t, `absent_principal "User:node" { allow_cluster_lockout = true }`, s)
+	noErrors(t, p)
+	if got := planner.Undeclared(loadHCL(t, `absent_principal "User:node" {}`), p); !strings.Contains(got, "allow_cluster_lockout") {
+		t.Errorf("the undeclared part is %q, want allow_cluster_lockout", got)
+	}
 }

@@ -15,6 +15,7 @@ import (
 func planHosted(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) {
 	p.Changes = planChanges(c, topics)
 	planValues(c.config, c.snapshot, p, o, r)
+	checkLockouts(c.declared, c.snapshot, p, r)
 	if !o.OnlyEdits {
 		p.Steps = plans.Order(p)
 		after := withValues(verify(c, topics, p.Steps, r), p.Values)

@@ -57,6 +57,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Brokers = brokerChanges(c.topology)
 	planValues(d, s, p, o, r)
 	checkOffered(c, p, r)
+	checkLockouts(d, s, p, r)
 	if o.OnlyEdits {
 		addErrorsOf(r, topics)
 		return finish(p, d, o, r)

@@ -20,13 +20,14 @@ const (
 	OpDescribeConfigs Operation = "DescribeConfigs"
 	OpRead            Operation = "Read"
 	OpWrite           Operation = "Write"
+	OpClusterAction   Operation = "ClusterAction" // Brokers need it to replicate, and to reach the controller.
 	OpAll             Operation = "All"
 )
 
 // Operations are all operations that ballast knows (Kafka's class AclOperation).
 var Operations = []Operation{
 	OpRead, OpWrite, OpCreate, OpDelete, OpAlter, OpDescribe, OpDescribeConfigs, OpAlterConfigs,
-	"ClusterAction", "IdempotentWrite", "CreateTokens", "DescribeTokens", OpAll,
+	OpClusterAction, "IdempotentWrite", "CreateTokens", "DescribeTokens", OpAll,
 }
 
 // OperationOf converts a name from Kafka's protocol, such as ALTER_CONFIGS, to an Operation.

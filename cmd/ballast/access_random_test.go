@@ -32,7 +32,8 @@ func randomACLs(r *rand.Rand, n int) []state.ACL {
 		if acl.Kind == state.OnCluster {
 			acl.Name = state.WholeCluster.Name
 		}
-		if !acl.Allows(state.OpAlter, state.WholeCluster) {
+		concernsBrokers := acl.Kind == state.OnCluster && (acl.Operation == state.OpAll || acl.Operation == state.OpClusterAction)
+		if !acl.Allows(state.OpAlter, state.WholeCluster) && !concernsBrokers {
 			acls = append(acls, acl)
 		}
 	}

@@ -77,6 +77,7 @@ var codes = []Code{
 	{Name: "topic_deleted", Kind: Loss},
 	{Name: "unclean_election_of_offline", Kind: Loss},
 
+	{Name: "cluster_lockout", Kind: Clients, Needs: ACLs},
 	{Name: "unread_records_deleted", Kind: Clients, Needs: Groups | Traffic},
 	{Name: "special_topic", Kind: Clients, Off: ByTopic},
 	{Name: "streams_input_grows", Kind: Clients, Off: ByTopic, Needs: Groups | ACLs},
@@ -139,7 +140,9 @@ var codes = []Code{
 	{Name: "leaders_away", Kind: Risky, Off: Everywhere},
 	{Name: "deny_removed", Kind: Risky, Off: Everywhere, Needs: ACLs},
 	{Name: "first_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},
-	{Name: "access_remains", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "last_acl", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "wide_access", Kind: Risky, Off: Everywhere, Needs: ACLs},
+	{Name: "limits_ballast", Kind: Risky, Off: Everywhere, Needs: ACLs},
 	{Name: "reader_without_group", Kind: Risky, Off: Everywhere, Needs: ACLs},
 
 	{Name: "unread", Kind: Unknown},

@@ -96,14 +96,14 @@ var Language = withCommonAttributes(append([]BlockSchema{
 	{
 		Name:     "principal",
 		Labels:   []string{"name"},
-		Optional: []string{"writes", "reads", "groups", "transactional_ids", "owns"},
+		Optional: []string{"writes", "reads", "groups", "transactional_ids", "owns", "allow_cluster_lockout"},
 		Named:    true,
 		Blocks: []BlockSchema{
 			{Name: "allow", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
 			{Name: "deny", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
 		},
 	},
-	{Name: "absent_principal", Labels: []string{"name"}, Named: true, Clusters: ClustersRequired},
+	{Name: "absent_principal", Labels: []string{"name"}, Optional: []string{"allow_cluster_lockout"}, Named: true, Clusters: ClustersRequired},
 	{Name: "unmanaged", Optional: []string{"replicas", "exclude", "expected"}},
 	{Name: "balance", Optional: []string{"by", "tolerance", "max_copy"}},
 	{

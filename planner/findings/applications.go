@@ -16,7 +16,7 @@ import (
 // Usage answers who uses the topics of a cluster, and which of them an application manages itself.
 // It knows Kafka Streams, Kafka Connect and MirrorMaker only by the names of their topics and groups.
 type Usage struct {
-	permissions *Permissions
+	permissions *state.Authorizer
 	// ownerACLs give a principal all rights on a prefix of topics. That principal's application manages them.
 	ownerACLs []state.ACL
 	// mirrorAliases are the names of the clusters that MirrorMaker copies from.
@@ -49,7 +49,7 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	for i := range d.Principals {
 		acls = append(acls, d.Principals[i].ACLs...)
 	}
-	u := &Usage{permissions: NewPermissions(acls), streams: sync.OnceValue(func() map[string][]string { return streamsTopics(s) })}
+	u := &Usage{permissions: state.NewAuthorizer(acls), streams: sync.OnceValue(func() map[string][]string { return streamsTopics(s) })}
 	own := s.Access.OwnPrincipals()
 	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
 		if acl.Kind != state.OnTopic || !acl.Prefixed || acl.Operation != state.OpAll || acl.Deny {
@@ -71,8 +71,8 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 func (u *Usage) Of(t *state.Topic) Users {
 	users := UsersOf(t)
 	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
-	users.Writers = u.permissions.namedPrincipals(state.OpWrite, topic)
-	users.Readers = u.permissions.namedPrincipals(state.OpRead, topic)
+	users.Writers = u.permissions.On(topic).NamedPrincipals(state.OpWrite)
+	users.Readers = u.permissions.On(topic).NamedPrincipals(state.OpRead)
 	for _, g := range users.Groups {
 		if internal := u.streams()[g.Name]; internal != nil && !slices.Contains(internal, t.Name) {
 			users.Streams = append(users.Streams, StreamsApplication{ID: g.Name, Topics: internal})

@@ -71,7 +71,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 		found = append(found, t.found...)
 	}
-	return slices.Concat(found, diagnoseInherited(c, p), drainedVoters(c, p), revokedInUse(c, p.Access), firstACLs(c, p.Access), remainingAccess(c, p.Access))
+	return slices.Concat(found, diagnoseInherited(c, p), drainedVoters(c, p), revokedInUse(c, p.Access), diagnoseAccess(c, p))
 }
 
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones

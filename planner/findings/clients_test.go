@@ -380,7 +380,7 @@ func TestARevocationWithoutEffectIsNamed(t *testing.T) {
 	} {
 		p := &plans.Plan{Access: []plans.AccessChange{{Grantee: config.Grantee{Principal: "User:a"}, Revocations: []state.ACL{read}}}}
 		found := findingsOfWholePlan(&config.Desired{}, clusterWithACLs(read, other), clusterWithACLs(other), p)
-		found = withCode("access_remains", found)
+		found = withCode("principal_keeps_access", found)
 		expectPart(t, each(found, message), want)
 		for _, f := range found {
 			equal(t, f.Address, "principal.User:a")

@@ -1,20 +1,20 @@
 package findings
 
 import (
+	"cmp"
 	"fmt"
+	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
 
 // This file names the declared ACLs that cannot work, and the DENY rules that a plan removes.
-
-// GrantWithoutTopic is the code of the finding about an ACL on a topic that does not exist.
-const GrantWithoutTopic = "grant_without_topic"
 
 // ineffectiveGrants names the declared ACLs that cannot give a client access.
 func ineffectiveGrants(c *cluster) (found []Finding) {
@@ -40,6 +40,9 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 				add("principal_misspelt", block.Name, g, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
 					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
 			}
+			if advice := hostAdvice(acl.Host); advice != "" {
+				add("principal_misspelt", block.Name+" "+acl.Host, g, "", fmt.Sprintf("Host %q of principal %q matches no client", acl.Host, block.Name), advice)
+			}
 			if acl.Deny {
 				continue
 			}
@@ -48,10 +51,10 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 				if c.live.Topic(acl.Name) != nil {
 					why, advice = "will be deleted", "The access would apply to any later topic of that name. Remove it from the block."
 				}
-				add(GrantWithoutTopic, acl.Principal+" "+acl.Name, g, acl.Name,
+				add("grant_without_topic", acl.Principal+" "+acl.Name, g, acl.Name,
 					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
 			}
-			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return denies(deny, acl) }); j >= 0 {
+			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return deny.Covers(acl.Resource) && deny.Matches(acl.Attempt()) }); j >= 0 {
 				add("grant_denied", acl.Principal+" "+acl.String(), g, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
 					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
 			}
@@ -93,15 +96,23 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 	return found
 }
 
-// denies reports whether a rule is a DENY that cancels everything that another ACL allows. A DENY of an operation
-// does not extend to the operations that it implies. This comes from Kafka's source
-// (StandardAuthorizerData), and was not tested.
-func denies(rule, allowed state.ACL) bool {
-	return rule.Deny &&
-		(rule.Principal == allowed.Principal || rule.Principal == state.AnyUser) &&
-		(rule.Operation == allowed.Operation || rule.Operation == state.OpAll) &&
-		(rule.Host == allowed.Host || rule.Host == state.Wildcard) &&
-		rule.Covers(allowed.Resource)
+// hostAdvice says why the host of an ACL matches no client, or returns "". Kafka compares it with the text of a
+// client's IP address, as Java writes it.
+func hostAdvice(host string) string {
+	network, _ := netip.ParsePrefix(host) // Kafka 4.4 also accepts a range.
+	address, err := netip.ParseAddr(host)
+	switch {
+	case host == state.Wildcard, network.IsValid(), err == nil && (address.Is4() || address.Zone() != ""):
+		return ""
+	case err != nil:
+		return "Kafka compares it with the IP address of a client, and knows no names or patterns. List the addresses instead."
+	}
+	spelling := address.Unmap().String()
+	if !address.Is4In6() {
+		groups := strings.Split(address.StringExpanded(), ":")
+		spelling = strings.Join(lists.Map(groups, func(group string) string { return cmp.Or(strings.TrimLeft(group, "0"), "0") }), ":")
+	}
+	return sentenceIf(spelling != host, "Kafka compares addresses as text. Write it as %q.", spelling)
 }
 
 // lacksTopicOf reports whether an ACL names a single topic that does not exist, and that neither ballast nor an

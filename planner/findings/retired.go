@@ -77,7 +77,7 @@ func accessElsewhere(c *cluster) (found []Finding) {
 		}
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(lost), config.Grantee.Compare) {
-		if len(kept[g.Principal]) == 0 {
+		if len(kept[g.Principal]) == 0 || slices.Contains(c.snapshot.Access.VitalPrincipals(), g.Principal) {
 			continue
 		}
 		f := Finding{Code: "principal_keeps_access", Address: plans.AccessAddress(g), subject: g.Address()}

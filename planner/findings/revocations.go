@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -21,7 +20,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 	if !takesAccess(grants, revocations) {
 		return nil
 	}
-	before, after := NewPermissions(c.live.ACLs()), NewPermissions(c.snapshot.ACLs())
+	before, after := state.NewAuthorizer(c.live.ACLs()), state.NewAuthorizer(c.snapshot.ACLs())
 	keepsTransactions := lists.Set(transactionalPrincipals(c.snapshot.ACLs()))
 	lostTransactions := lists.Filter(transactionalPrincipals(revocations), func(principal string) bool {
 		return !keepsTransactions[principal] && !keepsTransactions[state.AnyUser]
@@ -53,12 +52,12 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		if principal := lockedOutPrincipal(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
 			if u.Writes.BytesPerSecond > 0 {
 				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
-			} else if before.allowedPrincipals(state.OpWrite, topic)[principal] {
+			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), principal) {
 				add(principal, fmt.Sprintf("is the last that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
 			}
 		}
 		for _, principal := range lostTransactions {
-			if u.mayBeWritten(t) && after.allowedPrincipals(state.OpWrite, topic)[principal] {
+			if u.mayBeWritten(t) && slices.Contains(after.On(topic).NamedPrincipals(state.OpWrite), principal) {
 				add(principal, fmt.Sprintf("can no longer write topic %q in transactions", t.Name),
 					"It loses its last transactional id, which transactional producers need.", u.describeProducers())
 			}
@@ -86,19 +85,20 @@ func transactionalPrincipals(acls []state.ACL) []string {
 // A principal fits the client better if its ACLs name a resource than if they use the wildcard. Later resources
 // weigh more than earlier ones. If an equally good candidate keeps the right, the client may use that one, and the
 // result is "".
-func lockedOutPrincipal(before, after *Permissions, op state.Operation, resources ...state.Resource) string {
+func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, resources ...state.Resource) string {
 	fit := map[string]int{}
 	for i, r := range resources {
-		for principal, isNamed := range before.allowedPrincipals(op, r) {
+		named := before.On(r).NamedPrincipals(op)
+		for _, principal := range before.On(r).Principals(op) {
 			points := 0
-			if isNamed {
+			if slices.Contains(named, principal) {
 				points = 1 << i
 			}
 			fit[principal] += points
 		}
 	}
-	hasAll := func(p *Permissions, principal string) bool {
-		return !slices.ContainsFunc(resources, func(r state.Resource) bool { return !p.allows(principal, op, r) })
+	hasAll := func(p *state.Authorizer, principal string) bool {
+		return !slices.ContainsFunc(resources, func(r state.Resource) bool { return !p.On(r).Allow(principal, op) })
 	}
 	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), func(principal string) bool { return hasAll(before, principal) })
 	if len(candidates) == 0 {
@@ -123,55 +123,4 @@ func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic s
 		}
 	}
 	return cause
-}
-
-// firstACLs names the existing resources that get their first ACL. With allow.everyone.if.no.acl.found=true, that
-// locks out all other clients. This comes from Kafka's documentation, and was not tested.
-func firstACLs(c *cluster, changes []plans.AccessChange) []Finding {
-	if c.live.Access == nil || len(changes) == 0 {
-		return nil
-	}
-	unprotected := plans.FindUnprotected(c.live)
-	grants, _ := plans.ChangedACLs(changes)
-	var names []string
-	for _, acl := range grants {
-		names = append(names, lists.Map(unprotected.Within(acl.Resource), state.Resource.Words)...)
-	}
-	if len(names) == 0 {
-		return nil
-	}
-	return []Finding{{
-		Code:    "first_acl",
-		Summary: "This plan adds the first ACL to " + phrase.List("%s", lists.SortedUnique(names)),
-		Detail: "If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients except super users, " +
-			"also ballast. Declare every principal that needs access.",
-	}}
-}
-
-// remainingAccess names the revocations without effect, because another ACL allows the same.
-func remainingAccess(c *cluster, changes []plans.AccessChange) (found []Finding) {
-	_, revocations := plans.ChangedACLs(changes)
-	if len(revocations) == 0 {
-		return nil
-	}
-	staying := map[string][]state.ACL{}
-	for _, acl := range state.ACLsWithout(c.live.ACLs(), revocations) {
-		staying[acl.Principal] = append(staying[acl.Principal], acl)
-	}
-	for _, change := range changes {
-		others := slices.Concat(staying[change.Principal], staying[state.AnyUser])
-		for _, revoked := range change.Revocations {
-			allowsSame := func(a state.ACL) bool { return a.Allows(revoked.Operation, revoked.Resource) }
-			if i := slices.IndexFunc(others, allowsSame); i >= 0 && !revoked.Deny {
-				found = append(found, Finding{
-					Code:    "access_remains",
-					Address: plans.AccessAddress(change.Grantee),
-					Source:  change.Source,
-					Summary: fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, revoked),
-					Detail:  fmt.Sprintf("%q has %s. To end the access, remove that ACL, too.", others[i].Principal, others[i]),
-				})
-			}
-		}
-	}
-	return found
 }

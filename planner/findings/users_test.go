@@ -72,7 +72,7 @@ func TestWhoIsAllowedToReadATopic(t *testing.T) {
 		"denied from its host": {[]state.ACL{from("10.0.0.1", read), deny(from("10.0.0.1", read))}, nobody},
 	} {
 		t.Run(name, func(t *testing.T) {
-			equal(t, findings.NewPermissions(test.acls).Allowed(state.OpRead, "fares"), test.want)
+			equal(t, state.NewAuthorizer(test.acls).On(state.Resource{Kind: state.OnTopic, Name: "fares"}).Principals(state.OpRead), test.want)
 		})
 	}
 }

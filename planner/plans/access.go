@@ -17,6 +17,8 @@ type AccessChange struct {
 	Source      diag.Source `json:"source"`
 	Grants      []state.ACL `json:"grants,omitempty"`
 	Revocations []state.ACL `json:"revocations,omitempty"`
+	// AllowClusterLockout is true if the principal's block allows the change to take ClusterAction away.
+	AllowClusterLockout bool `json:"allow_cluster_lockout,omitempty"`
 }
 
 // AccessAddress returns "principal.User:app", or "team.payments.principal.User:app".

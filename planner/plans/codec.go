@@ -185,6 +185,9 @@ func Digest(p *Plan) string {
 	}
 	for _, c := range p.Access {
 		_ = enc.Encode([]any{c.Grantee, c.Grants, c.Revocations})
+		if c.AllowClusterLockout {
+			_ = enc.Encode("allow_cluster_lockout")
+		}
 	}
 	for _, c := range p.Values {
 		_ = enc.Encode(c.withoutExplanations())

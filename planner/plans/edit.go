@@ -126,7 +126,7 @@ func (k Key) IsKnown() bool {
 	case FieldLeaders:
 		return isTopic || k.Address.IsBroker()
 	case FieldConsent:
-		return isTopic || isEntity
+		return isTopic || isEntity || isPrincipal
 	case FieldValue:
 		return isEntity && entity.Kind().Key(k.Item) != nil
 	case FieldCordon, FieldLogDir, FieldDrain, FieldDead:

@@ -5,198 +5,186 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
-// This file finds out whether a change of ACLs locks somebody out, above all ballast itself.
-// Brokers do not show super.users and allow.everyone.if.no.acl.found, so the checks rely on the
-// ACLs alone.
+// This file finds out whether a change of ACLs takes a right from the brokers, or from ballast itself.
 
-// WhyACLsCannotChange returns the code, the summary and the advice of an error if ballast cannot
-// change the cluster's ACLs. All three are "" if it can.
-func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
-	switch {
-	case !live.Authorizer:
-		return "no_authorizer", "The cluster has no authorizer, so it cannot have ACLs",
-			"Set authorizer.class.name on all brokers and controllers, or remove the principal blocks."
-	case live.Unreadable != "":
-		return "acls_unreadable", "The ACLs could not be read: " + live.Unreadable,
-			"Check the rights of ballast's principal, or remove the principal blocks."
-	}
-	return "", "", ""
-}
-
-// Unprotected has the sorted names of the existing topics and groups that no ACL covers. The cluster resource
-// can be among them too. With allow.everyone.if.no.acl.found, everybody can use such a resource. Its first
-// ACL then locks out all other principals.
-type Unprotected map[state.ResourceKind][]string
-
-// FindUnprotected returns the resources that no ACL covers. The snapshot's ACLs must be known.
-func FindUnprotected(s *state.Snapshot) Unprotected {
-	hasACL := map[state.Resource]bool{}
-	for _, acl := range s.ACLs() {
-		name, isPrefix := acl.Prefix()
-		hasACL[state.Resource{Kind: acl.Kind, Name: name, Prefixed: isPrefix}] = true
-	}
-	found := Unprotected{}
-	check := func(kind state.ResourceKind, name string) {
-		protected := hasACL[state.Resource{Kind: kind, Name: name}]
-		for end := 0; end <= len(name) && !protected; end++ {
-			protected = hasACL[state.Resource{Kind: kind, Name: name[:end], Prefixed: true}]
+// Lockouts returns a diagnostic for each change of a plan that takes a right from the brokers or from ballast.
+// live.Access must not be nil.
+//
+// The loss of ClusterAction is an error, unless the change has AllowClusterLockout. So is the loss of a right that
+// ballast needs to plan, to use its journal, or to apply and undo this plan. The loss of any other right of ballast
+// is a warning, unless isByTeam reports that a team's files cause it.
+func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
+	t := NewAccessTransition(p, live)
+	all := slices.Concat(t.ofBallast(isByTeam), t.ofBrokers(), t.ofFirstClusterACL())
+	for _, same := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
+		if diag.HasErrors(same) {
+			same = lists.Filter(same, func(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError })
 		}
-		if !protected {
-			found[kind] = append(found[kind], name)
-		}
+		found = append(found, slices.CompactFunc(same, func(a, b diag.Diagnostic) bool { return a.Code == b.Code })...)
 	}
-	for i := range s.Topics {
-		check(state.OnTopic, s.Topics[i].Name)
-	}
-	for _, group := range s.Access.Groups {
-		check(state.OnGroup, group)
-	}
-	check(state.OnCluster, state.WholeCluster.Name)
 	return found
 }
 
-// Within returns the unprotected resources that r covers. r can be a name, a prefix or a wildcard.
-func (u Unprotected) Within(r state.Resource) []state.Resource {
-	prefix, _ := r.Prefix()
-	start, _ := slices.BinarySearch(u[r.Kind], prefix)
-	var covered []state.Resource
-	for _, name := range u[r.Kind][start:] {
-		one := state.Resource{Kind: r.Kind, Name: name}
-		if !r.Covers(one) {
-			break
-		}
-		covered = append(covered, one)
-	}
-	return covered
-}
-
-// Lockout is a change after which ballast lacks a right that it uses.
-type Lockout struct {
-	Change *AccessChange
-	// Why names the lost right. It is a sentence without the final full stop.
-	Why string
-}
-
-// LockoutAdvice says what to do about a Lockout.
-const LockoutAdvice = "Remove that change, or first grant ballast's principal the right with kafka-acls."
-
-// Lockouts returns the changes of a plan that take a right from ballast itself. The ACLs of
-// the snapshot must be known.
-func Lockouts(p *Plan, s *state.Snapshot) []Lockout {
-	grants, revocations := ChangedACLs(p.Access)
-	after := append(state.ACLsWithout(s.ACLs(), revocations), grants...)
-	admins := s.Access.Admins()
-	unprotected := FindUnprotected(s)
-	var found []Lockout
-	for _, principal := range s.Access.OwnPrincipals() {
-		isAdmin := slices.Contains(admins, principal) || slices.Contains(admins, state.AnyUser)
-		isForOthers := func(a state.ACL) bool { return a.Principal != principal && a.Principal != state.AnyUser }
-		own := ownRights{
-			principal:   principal,
-			isAdmin:     isAdmin,
-			needsACLs:   isAdmin && slices.Contains(s.Access.Reader, principal),
-			journal:     p.Journal,
-			unprotected: unprotected,
-			after:       slices.DeleteFunc(slices.Clone(after), isForOthers),
-		}
-		for i := range p.Access {
-			if why := own.describeLostRight(&p.Access[i]); why != "" {
-				found = append(found, Lockout{Change: &p.Access[i], Why: why})
-			}
+// ofBrokers protects every principal that has ClusterAction, because Kafka does not say which one the brokers use.
+func (t *AccessTransition) ofBrokers() (found []diag.Diagnostic) {
+	acls := slices.Concat(t.Before.On(state.WholeCluster), t.After.On(state.WholeCluster))
+	for _, principal := range lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal })) {
+		for _, lost := range t.lostRights(principal, state.WholeCluster, false, state.OpClusterAction) {
+			why := lost.sentence(fmt.Sprintf("%q", principal)) + ". Brokers that log in as it need this right, unless they are super users."
+			found = append(found, clusterLockout(t.changeOf[lost.cause], why))
 		}
 	}
 	return found
 }
 
-// ownRights describes the rights of one principal that is known or suspected to be ballast's own.
-type ownRights struct {
-	principal string
-	// isAdmin is true if an ACL lets the principal change ACLs.
-	isAdmin bool
-	// needsACLs is true if ballast logs in as the principal, and isAdmin is true. A super user would
-	// not need that ACL, so the principal's rights probably depend on ACLs.
-	needsACLs   bool
-	journal     config.Journal
-	unprotected Unprotected
-	// after lists the ACLs that apply to the principal once the plan is applied.
-	after []state.ACL
+// ofFirstClusterACL protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
+// them and ballast their rights at once. A DENY rule prevents that, because apply creates it before the grants.
+func (t *AccessTransition) ofFirstClusterACL() (found []diag.Diagnostic) {
+	if !t.SeemsOpen || len(t.Before.On(state.WholeCluster)) > 0 {
+		return nil
+	}
+	after, own := t.After.On(state.WholeCluster), t.live.Access.Reader
+	servesBrokers := slices.ContainsFunc(after, func(acl state.ACL) bool { return acl.Operation == state.OpClusterAction })
+	servesBallast := slices.ContainsFunc(own, func(principal string) bool { return after.Allow(principal, state.OpAlter) })
+	grants, _ := ChangedACLs(t.plan.Access)
+	if _, denials := SplitDenials(grants); servesBrokers && servesBallast && len(denials) == 0 {
+		return nil
+	}
+	for _, acl := range after {
+		found = append(found, clusterLockout(t.changeOf[acl], "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. "+
+			"Unless they are super users, this plan must also grant ClusterAction to the brokers and Alter to ballast, and add no DENY."))
+	}
+	return found
 }
 
-// describeLostRight returns a sentence about the first right that a change takes from the
-// principal, or "" if it takes none. A change can do so by revoking an ALLOW rule, by adding a DENY
-// rule, or by giving an unprotected resource its first ACL.
-func (o *ownRights) describeLostRight(c *AccessChange) string {
-	if c.Principal == o.principal || (c.Principal == state.AnyUser && o.needsACLs) {
-		for _, revoked := range c.Revocations {
-			for _, right := range o.missingRights(revoked) {
-				if revoked.Allows(right.Operation, right.Resource) {
-					return fmt.Sprintf("Without %s for %q, ballast as %q loses %s", revoked, c.Principal, o.principal, right)
-				}
-			}
-		}
+// clusterLockout returns the diagnostic for a change that can take the brokers' ClusterAction. The effect was seen on
+// Kafka 4.4.
+func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
+	const code, summary = "cluster_lockout", "This plan can lock the brokers out"
+	why += " Without ClusterAction, all partitions go offline, and no broker can restore the grant."
+	if c.AllowClusterLockout {
+		return c.diagnostic(diag.SeverityWarning, code, summary, why+" allow_cluster_lockout permits this.")
 	}
-	for _, granted := range c.Grants {
-		if right, denied := o.deniedBy(granted); denied {
-			return fmt.Sprintf("With %s for %q, ballast as %q loses %s", granted, c.Principal, o.principal, right)
-		}
-	}
-	if !o.needsACLs {
-		return ""
-	}
-	for _, granted := range c.Grants {
-		for _, r := range o.unprotected.Within(granted.Resource) {
-			if lacking := o.missingRights(state.ACL{Resource: r, Host: state.Wildcard}); len(lacking) > 0 {
-				return fmt.Sprintf("Once %s has its first ACL, ballast as %q loses %s", r.Words(), o.principal, lacking[0])
-			}
-		}
-	}
-	return ""
+	return c.diagnostic(diag.SeverityError, code, summary,
+		fmt.Sprintf("%s\nRemove that change. If no broker depends on it, add allow_cluster_lockout = true to a block of %q in the top folder.", why, c.Principal))
 }
 
-// deniedBy returns a right that ballast uses and that a new rule denies. The host that ballast connects from
-// is unknown, so a rule for ballast's principal counts regardless of its host.
-func (o *ownRights) deniedBy(rule state.ACL) (right state.ACL, denied bool) {
-	isForEverybody := rule.Principal == state.AnyUser && rule.Host == state.Wildcard && o.isAdmin
-	if rule.Deny && (rule.Principal == o.principal || isForEverybody) {
-		for _, right := range o.usedRights(rule.Resource) {
-			if rule.Operation == state.OpAll || rule.Operation == right.Operation {
-				return right, true
-			}
+func (t *AccessTransition) ofBallast(isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
+	const advice = " Remove that change, or first grant ballast's principal the right."
+	needed := t.neededRights()
+	for _, lost := range t.lostByBallast() {
+		c, why := t.changeOf[lost.cause], lost.sentence(fmt.Sprintf("ballast as %q", lost.Principal))+"."
+		switch isNeeded := slices.Contains(needed[lost.resource], lost.Operation); {
+		case t.bansUnknownHost(lost):
+			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
+				why+" Check that ballast never runs on that host."))
+		case isNeeded || isByTeam(c.Grantee):
+			found = append(found, c.diagnostic(diag.SeverityError, "locks_out_ballast", "This plan would lock ballast out", why+advice))
+		default:
+			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
+				why+" Later plans that need this right will fail, unless ballast is a super user."))
 		}
 	}
-	return state.ACL{}, false
+	return found
 }
 
-// missingRights returns the rights that ballast uses on the rule's resource, but will not have
-// after the plan. Only ACLs for all hosts, or for the rule's host, count as giving a right.
-func (o *ownRights) missingRights(rule state.ACL) []state.ACL {
-	return slices.DeleteFunc(o.usedRights(rule.Resource), func(right state.ACL) bool {
-		return slices.ContainsFunc(o.after, func(a state.ACL) bool {
-			return a.Allows(right.Operation, right.Resource) && (a.Host == state.Wildcard || a.Host == rule.Host)
-		})
-	})
+// bansUnknownHost reports whether a right is lost to a DENY rule for everybody on one host, and no ACL suggests that
+// ballast runs there.
+func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
+	isFromThere := func(acl state.ACL) bool { return acl.Host != state.Wildcard && acl.Matches(lost.Attempt) }
+	return lost.cause.Deny && lost.cause.Principal == state.AnyUser && lost.cause.Host != state.Wildcard &&
+		!slices.ContainsFunc(t.Before.On(lost.resource), isFromThere)
 }
 
-// usedRights returns the rights that ballast uses on the resources that the given name, prefix or wildcard
-// covers. docs/operations.md lists them for users.
-func (o *ownRights) usedRights(within state.Resource) (rights []state.ACL) {
-	need := func(r state.Resource, operations ...state.Operation) {
-		for _, op := range operations {
-			if within.Covers(r) {
-				rights = append(rights, state.ACL{Resource: r, Operation: op, Host: state.Wildcard})
-			}
+// usedOperations are the operations that ballast uses outside of its journal. docs/operations.md lists them.
+var usedOperations = map[state.ResourceKind][]state.Operation{
+	state.OnCluster: {state.OpAlter, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs},
+	state.OnTopic:   {state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete},
+	state.OnGroup:   {state.OpDescribe},
+}
+
+// lostByBallast returns the rights that ballast uses and loses, also on topics and groups that do not exist yet.
+func (t *AccessTransition) lostByBallast() (lost []lostRight) {
+	resources := slices.Clone(t.Resources)
+	for _, acl := range slices.Concat(ChangedACLs(t.plan.Access)) {
+		if acl.Kind != state.OnCluster {
+			resources = append(resources, acl.Resource)
 		}
 	}
-	need(state.WholeCluster, state.OpAlter, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs)
-	if within.Kind == state.OnTopic {
-		need(within, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete)
+	for _, principal := range t.live.Access.OwnPrincipals() {
+		// A super user needs no ACL to change ACLs. If a principal that has one sees a topic without ACLs, then
+		// everybody can.
+		isAdmin := t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
+		isOpen := isAdmin && t.showsUnprotected && slices.Contains(t.live.Access.Reader, principal)
+		var own []lostRight
+		for _, r := range resources {
+			own = append(own, t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)...)
+		}
+		for _, right := range journalRights(t.plan.Journal) {
+			own = append(own, t.lostRights(principal, right.Resource, isOpen, right.Operation)...)
+		}
+		lost = append(lost, lists.Filter(own, func(l lostRight) bool { return isAdmin || l.cause.Principal == principal })...)
 	}
-	if o.journal.Backend == config.KafkaJournal {
-		need(state.Resource{Kind: state.OnTopic, Name: o.journal.Topic}, state.OpRead, state.OpWrite)
-		need(state.Resource{Kind: state.OnGroup, Name: o.journal.Topic}, state.OpRead)
+	return lost
+}
+
+// journalRights returns the resources and operations that a journal uses.
+func journalRights(j config.Journal) (rights []state.ACL) {
+	if j.Backend != config.KafkaJournal {
+		return nil
+	}
+	for _, op := range []state.Operation{state.OpRead, state.OpWrite, state.OpDescribe} {
+		rights = append(rights, state.ACL{Resource: state.Resource{Kind: state.OnTopic, Name: j.Topic}, Operation: op})
+	}
+	for _, op := range []state.Operation{state.OpRead, state.OpDescribe} {
+		rights = append(rights, state.ACL{Resource: state.Resource{Kind: state.OnGroup, Name: j.Topic}, Operation: op})
 	}
 	return rights
+}
+
+// neededRights returns the operations that ballast needs to plan, to use its journal, to change ACLs back, and to
+// apply the rest of the plan.
+func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
+	needed := map[state.Resource][]state.Operation{state.WholeCluster: {state.OpAlter}}
+	needIf := func(holds bool, r state.Resource, operations ...state.Operation) {
+		if holds {
+			needed[r] = append(needed[r], operations...)
+		}
+	}
+	for _, r := range slices.Concat(t.Resources, []state.Resource{{Kind: state.OnTopic, Name: state.Wildcard}}) {
+		needIf(r.Kind != state.OnGroup, r, state.OpDescribe, state.OpDescribeConfigs)
+	}
+	for _, right := range journalRights(t.plan.Journal) {
+		needIf(true, right.Resource, right.Operation)
+	}
+	configuresBrokers := len(t.plan.Values)+len(t.plan.LogDirMoves) > 0 ||
+		slices.ContainsFunc(t.plan.Brokers, func(b Broker) bool { return b.Cordons != nil })
+	for _, c := range t.plan.Changes {
+		topic := state.Resource{Kind: state.OnTopic, Name: c.Topic}
+		throttles := slices.ContainsFunc(c.Assignments, func(a Assignment) bool { return a.Copies() > 0 })
+		configuresBrokers = configuresBrokers || throttles
+		needIf(c.Action == Create, topic, state.OpCreate)
+		needIf(c.Action == Delete, topic, state.OpDelete)
+		needIf(c.Action == Update && c.Partitions != nil, topic, state.OpAlter)
+		needIf(c.Action == Update && (throttles || len(c.Config) > 0), topic, state.OpAlterConfigs)
+	}
+	needIf(configuresBrokers, state.WholeCluster, state.OpAlterConfigs)
+	return needed
+}
+
+func (c *AccessChange) diagnostic(severity diag.Severity, code, summary, detail string) diag.Diagnostic {
+	return diag.Diagnostic{
+		Severity: severity,
+		Code:     code,
+		Summary:  summary,
+		Detail:   detail,
+		Address:  string(AccessAddress(c.Grantee)),
+		File:     c.Source.File,
+		Line:     c.Source.Line,
+	}
 }

@@ -1,60 +1,96 @@
 package plans
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 
 	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
-// parseACLs parses a comma-separated list of ACLs, each written as "USER OPERATION KIND NAME
+// parseACLs parses a comma-separated list of ACLs, each written as "USER[@HOST] OPERATION KIND NAME
 // [deny]".
 func parseACLs(text string) []state.ACL {
 	var acls []state.ACL
 	for rule := range strings.SplitSeq(text, ",") {
 		if f := strings.Fields(rule); len(f) > 0 {
+			user, host, _ := strings.Cut(f[0], "@")
 			resource := state.Resource{Kind: state.ResourceKind(f[2]), Name: f[3]}
-			acls = append(acls, state.ACL{Principal: "User:" + f[0], Operation: state.Operation(f[1]), Resource: resource, Host: "*", Deny: len(f) > 4})
+			acls = append(acls, state.ACL{Principal: "User:" + user, Operation: state.Operation(f[1]), Resource: resource, Host: cmp.Or(host, "*"), Deny: len(f) > 4})
 		}
 	}
 	return state.SortedACLs(acls)
 }
 
 func TestLockouts(t *testing.T) {
-	const admin = "me Alter cluster kafka-cluster,"
+	const (
+		cluster                  = " cluster kafka-cluster"
+		admin                    = "me Alter" + cluster + ","
+		full                     = admin + "me All topic *,"
+		node                     = "node ClusterAction" + cluster
+		refused, limited, fenced = "error locks_out_ballast", "warning limits_ballast", "error cluster_lockout"
+	)
 	for _, c := range []struct {
 		name, stays, revoke, grant string
-		locksOut                   bool
+		want                       string
 	}{
-		{"its rights on topics", admin, "me All topic *", "", true},
-		{"narrower rights", admin, "me All topic *", "me All topic orders", true},
-		{"wider rights", admin, "me All topic orders", "me All topic *", false},
-		{"a right that it does not use", admin + "me Describe topic *", "me Read topic orders", "", false},
-		{"its journal", admin + "me Describe topic *", "me Write topic *", "", true},
-		{"its lock", admin, "me Read group journal", "", true},
-		{"everybody's rights", admin, "* All topic *", "", true},
-		{"everybody's rights, as a super user", "", "* All topic *", "", false},
-		{"under a mapped name", "mapped All cluster kafka-cluster", "mapped All topic *", "", true},
-		{"its right to change ACLs", "", admin, "", true},
-		{"a right on the cluster that it does not use", admin, "me IdempotentWrite cluster kafka-cluster", "", false},
-		{"a DENY for itself", admin, "", "me AlterConfigs topic other deny", true},
-		{"a DENY for everybody", admin, "", "* All cluster kafka-cluster deny", true},
-		{"a DENY of what it does not do", admin, "", "* Write topic other deny", false},
-		{"another admin", admin + "other All cluster kafka-cluster", "other All topic *", "", false},
-		{"the first ACL of an open topic", admin, "", "app Read topic orders", true},
-		{"the first ACL, as a super user", "", "", "app Read topic orders", false},
+		{"its rights on topics", admin, "me All topic *", "", refused},
+		{"narrower rights", admin, "me All topic *", "me All topic orders", refused},
+		{"wider rights", admin, "me All topic orders", "me All topic *", ""},
+		{"a right that it does not use", admin + "me Describe topic *", "me Read topic orders", "", ""},
+		{"its journal", admin + "me Describe topic *", "me Write topic *", "", refused},
+		{"its lock", admin, "me Read group journal", "", refused},
+		{"everybody's rights", admin, "* All topic *", "", refused},
+		{"everybody's rights, as a super user", "", "* All topic *", "", ""},
+		{"under a mapped name", "mapped All cluster kafka-cluster", "mapped All topic *", "", refused},
+		{"its right to change ACLs", "", admin, "", refused},
+		{"a right on the cluster that it does not use", admin, "me IdempotentWrite cluster kafka-cluster", "", ""},
+		{"a DENY for itself", full, "", "me Describe topic orders deny", refused},
+		{"a DENY for everybody", admin, "", "* All cluster kafka-cluster deny", refused},
+		{"a DENY of what it does not do", full, "", "* Write topic other deny", ""},
+		{"another admin", admin + "other All cluster kafka-cluster", "other All topic *", "", ""},
+		{"the first ACL of an open topic", admin, "", "app Read topic orders", refused},
+		{"the first ACL, as a super user", "", "", "app Read topic orders", ""},
+		{"the first ACL of a new topic", admin, "", "app Read topic new", refused},
+		{"the first ACL of a later topic", admin, "", "app Read topic later", limited},
+		{"the same by a team", admin, "", "team Read topic later", refused},
+		{"a safeguard against deletions", full, "", "me Delete topic * deny", limited},
+		{"a right that this plan needs", full, "", "me Create topic * deny", refused},
+		{"a banned host", full, "", "*@192.0.2.1 All topic * deny", limited},
+		{"a ban of its own host", admin + "me@192.0.2.1 All topic *", "", "*@192.0.2.1 All topic * deny", refused},
+		{"the brokers' right", full, node, "", fenced},
+		{"the brokers' right as the last ACL", "", node, "", fenced},
+		{"the brokers' right within All", full, "node All" + cluster, "", fenced},
+		{"All is narrowed to it", full, "node All" + cluster, node, ""},
+		{"it is narrowed to one host", full, node, "node@192.0.2.1 ClusterAction" + cluster, fenced},
+		{"a range replaces its host", full, "node@192.0.2.1 All" + cluster, "node@192.0.2.0/24 All" + cluster, fenced},
+		{"its range is banned", "node@192.0.2.1 ClusterAction" + cluster, "", "*@192.0.2.0/24 All" + cluster + " deny", fenced},
+		{"everybody keeps it", full + "* ClusterAction" + cluster, node, "", ""},
+		{"everybody loses it", full, "* ClusterAction" + cluster, "", fenced},
+		{"it is denied to everybody", full + node, "", "* ClusterAction" + cluster + " deny", fenced},
+		{"it is denied to one who lacks it", full + node, "", "app All" + cluster + " deny", ""},
+		{"with consent", full, "consenting All" + cluster, "", "warning cluster_lockout"},
+		{"the first ACL of an open cluster", "", "", "app IdempotentWrite" + cluster, fenced},
+		{"the first ACLs serve all", "", "", admin + node, ""},
+		{"the first ACL of a closed cluster", "app Read group web", "", "app IdempotentWrite" + cluster, ""},
 	} {
 		live := &state.Snapshot{
 			Topics: []state.Topic{{Name: "orders"}},
-			Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, ACLs: parseACLs(c.stays + "," + c.revoke)},
+			Access: &state.Access{Authorizer: true, Reader: []string{"User:me"}, Groups: []string{"web"}, ACLs: parseACLs(c.stays + "," + c.revoke)},
 		}
 		change := AccessChange{Grants: parseACLs(c.grant), Revocations: parseACLs(c.revoke)}
 		change.Principal = parseACLs(c.grant + "," + c.revoke)[0].Principal
 		p := &Plan{Access: []AccessChange{change}, Journal: config.Journal{Backend: config.KafkaJournal, Topic: "journal"}}
-		if found := Lockouts(p, live); (len(found) > 0) != c.locksOut {
-			t.Errorf("%s: %v", c.name, found)
+		p.Changes = []Change{{Topic: "new", Action: Create}}
+		p.Access[0].AllowClusterLockout = change.Principal == "User:consenting"
+		found := Lockouts(p, live, func(g config.Grantee) bool { return g.Principal == "User:team" })
+		got := strings.Join(lists.Map(found, func(d diag.Diagnostic) string { return string(d.Severity) + " " + d.Code }), "; ")
+		if got != c.want {
+			t.Errorf("%s: got %q, want %q: %v", c.name, got, c.want, lists.Map(found, diag.Diagnostic.Message))
 		}
 	}
 }

@@ -112,3 +112,12 @@ func TestTheReplicasOfABrokerWithAHiddenTopicAreUnread(t *testing.T) {
 		}
 	})
 }
+
+func TestWithoutDescribeOnTheClusterNoHiddenRightIsDemanded(t *testing.T) {
+	withFaults(t, faults{allowOnCluster()}, func(t *testing.T, _ networked, c *kafka.Client) {
+		missing, err := c.MissingRights(t.Context(), []state.Right{{Operation: state.OpAlterConfigs}, {Operation: state.OpDescribeConfigs}})
+		if want := []state.Right{{Operation: state.OpDescribe}}; err != nil || !slices.Equal(missing, want) {
+			t.Errorf("missing rights = %v, %v; want %v", missing, err, want)
+		}
+	})
+}

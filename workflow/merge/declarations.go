@@ -61,6 +61,7 @@ func declare(versions Versions) *declarations {
 		}
 	}
 	d.addBalance()
+	d.addLockoutConsent()
 	d.addValues()
 	d.values[plans.ThrottleKey] = value{text: asJSON(d.Apply.Throttle)}
 	return d
@@ -174,6 +175,21 @@ func (d *declarations) addBroker(b config.Broker) {
 	for _, dir := range b.LogDirs {
 		setIf(dir.Drain, plans.FieldDrain, dir.Path, drains)
 		setIf(dir.Dead, plans.FieldDead, dir.Path, value{text: on})
+	}
+}
+
+// addLockoutConsent adds a key for each allow_cluster_lockout, since a pending revocation can be waiting for it.
+func (d *declarations) addLockoutConsent() {
+	addIf := func(allows bool, principal string) {
+		if allows {
+			d.values[plans.Key{Address: plans.AbsentKey(principal).Address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}] = value{text: on}
+		}
+	}
+	for _, p := range d.Principals {
+		addIf(p.AllowClusterLockout, p.Name)
+	}
+	for _, p := range d.AbsentPrincipals {
+		addIf(p.AllowClusterLockout, p.Name)
 	}
 }
 

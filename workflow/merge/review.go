@@ -162,7 +162,7 @@ func (r *reviewer) lossOf(c *change) string {
 	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.before.isDeclared() || !r.isNew(c)) {
 		return "all of its records"
 	}
-	if c.Field == plans.FieldConsent {
+	if c.Field == plans.FieldConsent && name != "" {
 		return r.allowedLoss(c)
 	}
 	if c.Field != plans.FieldConfig || !plans.CanDeleteRecords(c.Item) {

@@ -9,6 +9,8 @@ import (
 
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
+	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -62,7 +64,7 @@ func (*ChangeACLs) Rights(*plans.Step) []state.Right {
 }
 
 // Precondition refuses the plan if the cluster's ACLs cannot be managed, for example without an
-// authorizer. It also refuses a plan that would lock ballast itself out.
+// authorizer. It also refuses a plan that would lock the brokers or ballast itself out.
 func (k *ChangeACLs) Precondition() (err error) {
 	live := *k.job.Initial.Snapshot
 	if live.Access, err = k.session.Cluster.Access(k.session.ReadCtx); err != nil {
@@ -71,8 +73,13 @@ func (k *ChangeACLs) Precondition() (err error) {
 	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
 		return &session.Refusal{Code: code, Summary: summary, Next: "Nothing was written. " + advice}
 	}
-	reasons := lists.Map(plans.Lockouts(k.job.Plan, &live), func(l plans.Lockout) string { return l.Why })
-	return session.RefuseIfAny(reasons, "locks_out_ballast", "This plan would lock ballast out", "Nothing was written. "+plans.LockoutAdvice)
+	// A plan does not say which folder asks for a change, so only the planner holds teams to their stricter rule.
+	for _, d := range plans.Lockouts(k.job.Plan, &live, func(config.Grantee) bool { return false }) {
+		if d.Severity == diag.SeverityError {
+			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: "Nothing was written. " + d.Detail}
+		}
+	}
+	return nil
 }
 
 // Read asks every live broker for its ACLs, unless all tasks are still waiting for other tasks.

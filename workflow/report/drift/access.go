@@ -36,6 +36,8 @@ func aclDifference(e *plans.Edit) Item {
 type UndeclaredPrincipal struct {
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
+	// Vital is true if the brokers or ballast may depend on the principal, so that it must not be retired.
+	Vital bool `json:"-"`
 }
 
 // undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages, as far as
@@ -56,9 +58,10 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func
 			acls[g] = append(acls[g], acl)
 		}
 	}
+	vital := append(live.VitalPrincipals(), state.AnyUser)
 	list := []UndeclaredPrincipal{}
 	for _, g := range slices.SortedFunc(maps.Keys(acls), config.Grantee.Compare) {
-		list = append(list, UndeclaredPrincipal{Grantee: g, ACLs: acls[g]})
+		list = append(list, UndeclaredPrincipal{Grantee: g, ACLs: acls[g], Vital: slices.Contains(vital, g.Principal)})
 	}
 	return list
 }

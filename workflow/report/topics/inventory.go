@@ -93,9 +93,9 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	}
 	r := &Report{Format: "ballast-topics", Version: 1, Tool: o.Tool, ClusterID: s.ClusterID, TakenAt: s.TakenAt.UTC(), Topics: []Topic{}}
 	r.TrafficSeconds = int64(s.TrafficPeriod.Seconds())
-	var permissions *findings.Permissions
+	var permissions *state.Authorizer
 	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
-		permissions = findings.NewPermissions(a.ACLs)
+		permissions = state.NewAuthorizer(a.ACLs)
 	}
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
@@ -160,7 +160,7 @@ func hasRates(s *state.Snapshot) bool {
 
 // describe returns the report's entry for a topic. The argument permissions is nil if the ACLs are unknown,
 // or if the cluster has no authorizer.
-func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissions) Topic {
+func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) Topic {
 	users := findings.UsersOf(t)
 	size := t.Size()
 	var stored int64
@@ -187,8 +187,8 @@ func describe(d *config.Desired, t *state.Topic, permissions *findings.Permissio
 		row.TrafficSeconds = int64(period.Seconds())
 	}
 	if permissions != nil {
-		row.Writers = permissions.Allowed(state.OpWrite, t.Name)
-		row.Readers = permissions.Allowed(state.OpRead, t.Name)
+		row.Writers = permissions.On(state.Resource{Kind: state.OnTopic, Name: t.Name}).Principals(state.OpWrite)
+		row.Readers = permissions.On(state.Resource{Kind: state.OnTopic, Name: t.Name}).Principals(state.OpRead)
 	}
 	return row
 }

@@ -32,7 +32,9 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		}
 		writeDifferences(t, "Temporary differences", drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems)), layout.Dim)
 		writeUndeclared(t, r.Undeclared)
-		writeUndeclaredPrincipals(t, r.Principals)
+		for _, alike := range lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) bool { return p.Vital }) {
+			writeUndeclaredPrincipals(t, alike)
+		}
 		t.Paragraph(layout.Bold, driftSummary(r))
 	})
 }
@@ -83,12 +85,13 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 }
 
 // writeUndeclaredPrincipals writes the principals whose ACLs no block manages. Those with the widest access
-// come first.
+// come first. The list must not be empty, and either all or none of them must be vital.
 func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
-	if len(list) == 0 {
-		return
+	if list[0].Vital {
+		t.Line("Undeclared principals that the brokers, ballast or all clients may depend on (do not retire them):")
+	} else {
+		t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	}
-	t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	list = slices.Clone(list)
 	for i := range list {
 		list[i].ACLs = slices.SortedStableFunc(slices.Values(list[i].ACLs), widestFirst)

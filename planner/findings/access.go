@@ -1,0 +1,124 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the changes of ACLs that do more or less than they seem to. plans.Lockouts asks the same for the
+// brokers and for ballast.
+
+// diagnoseAccess compares who can do what before and after a plan. c is the cluster after it.
+func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
+	if c.live.Access == nil || len(p.Access) == 0 {
+		return nil
+	}
+	t := plans.NewAccessTransition(p, c.live)
+	found := slices.Concat(firstACLs(c, t), lastACLs(c, t))
+	own := c.live.Access.OwnPrincipals()
+	for i := range p.Access {
+		found = append(found, remainingAccess(t, &p.Access[i])...)
+		if !slices.Contains(own, p.Access[i].Principal) {
+			found = append(found, wideGrants(t, &p.Access[i])...)
+		}
+	}
+	return found
+}
+
+// firstACLs names the resources that strangers can no longer use, if the cluster is open by default. Every new topic
+// gets a first ACL at some time, so it is named only if there is a sign of that default.
+func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
+	mayBeOpen := t.SeemsOpen || len(c.live.ACLs()) == 0
+	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
+		return len(t.Before.On(r)) == 0 && exists(c.snapshot, r) && (mayBeOpen || exists(c.live, r))
+	})
+	if len(closed) == 0 {
+		return nil
+	}
+	return aboutAccess("first_acl", t.Cause(closed[0]), "This plan adds the first ACL to "+resourceList(closed),
+		"If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients, also ballast, unless they are super users.",
+		sentenceIf(closed[0] == state.WholeCluster, "Brokers that are left without ClusterAction take all partitions offline."),
+		"Declare every principal that needs access.")
+}
+
+// lastACLs names the resources that strangers can use afterwards, if the cluster is open by default.
+func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
+	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
+		return len(t.After.On(r)) == 0 && exists(c.snapshot, r) && (r.Kind != state.OnGroup || t.SeemsOpen)
+	})
+	if len(opened) == 0 {
+		return nil
+	}
+	return aboutAccess("last_acl", t.Cause(opened[0]), "This plan removes the last ACL of "+resourceList(opened),
+		"Everybody then has full access, unless the brokers have allow.everyone.if.no.acl.found=false.",
+		sentenceIf(t.SeemsOpen, "It seems to be true, since clients use resources without ACLs."),
+		"To prevent that, keep one ACL, such as a grant to ballast's principal.")
+}
+
+// wideGrants names new access for everybody, or to every topic. An empty variable before a * is enough for that.
+func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
+	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
+	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
+		onlyDescribes := acl.Operation == state.OpDescribe || acl.Operation == state.OpDescribeConfigs
+		return (acl.Principal == state.AnyUser || acl.Resource == allTopics) && !onlyDescribes &&
+			!isAllowed(t.Before, acl) && isAllowed(t.After, acl)
+	})
+	if len(wide) == 0 {
+		return nil
+	}
+	if change.Principal == state.AnyUser {
+		return aboutAccess("wide_access", change, "Everybody who can connect gets "+phrase.List("%s", wide),
+			`"User:*" also matches clients that do not log in. If you can, name the principals instead.`)
+	}
+	operations := lists.SortedUnique(lists.Map(wide, func(acl state.ACL) string { return string(acl.Operation) }))
+	return aboutAccess("wide_access", change, fmt.Sprintf("Principal %q gets %s on every topic", change.Principal, phrase.List("%s", operations)),
+		"That includes the topics of Kafka and ballast. If you meant a prefix, check that it is not empty.")
+}
+
+// remainingAccess names the revocations without effect, because an older ACL allows the same.
+func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
+	var kept []state.ACL
+	var reasons []string
+	for _, revoked := range change.Revocations {
+		before, after := t.Before.On(revoked.Resource), t.After.On(revoked.Resource)
+		i := slices.IndexFunc(after, func(other state.ACL) bool {
+			use := revoked
+			use.Host = other.Host
+			return other.Matches(use.Attempt()) && isAllowed(t.After, use) && slices.Contains(before, other) &&
+				(other.Host == state.Wildcard || revoked.Matches(use.Attempt()))
+		})
+		if i >= 0 && !revoked.Deny {
+			kept = append(kept, revoked)
+			reasons = append(reasons, fmt.Sprintf("%q has %s", after[i].Principal, after[i]))
+		}
+	}
+	if len(kept) == 0 {
+		return nil
+	}
+	return aboutAccess("principal_keeps_access", change, fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, phrase.List("%s", kept)),
+		phrase.List("%s", lists.SortedUnique(reasons))+". To end the access, remove that, too.")
+}
+
+// isAllowed reports whether an authorizer allows what a rule names.
+func isAllowed(a *state.Authorizer, rule state.ACL) bool {
+	return a.On(rule.Resource).Decide(rule.Attempt()) == state.Allowed
+}
+
+// exists reports whether a snapshot has a resource. Plans create and delete only topics.
+func exists(s *state.Snapshot, r state.Resource) bool {
+	return r.Kind != state.OnTopic || s.Topic(r.Name) != nil
+}
+
+func resourceList(resources []state.Resource) string {
+	return phrase.List("%s", lists.Map(resources, state.Resource.Words))
+}
+
+// aboutAccess returns one finding that points to the block of a change.
+func aboutAccess(code string, change *plans.AccessChange, summary string, detail ...string) []Finding {
+	return []Finding{{Code: code, Address: plans.AccessAddress(change.Grantee), Source: change.Source, Summary: summary, Detail: joinSentences(detail...)}}
+}

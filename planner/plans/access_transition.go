@@ -1,0 +1,146 @@
+package plans
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// WhyACLsCannotChange returns the code, the summary and the advice of an error if ballast cannot
+// change the cluster's ACLs. All three are "" if it can.
+func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
+	switch {
+	case !live.Authorizer:
+		return "no_authorizer", "The cluster has no authorizer, so it cannot have ACLs",
+			"Set authorizer.class.name on all brokers and controllers, or remove the principal blocks."
+	case live.Unreadable != "":
+		return "acls_unreadable", "The ACLs could not be read: " + live.Unreadable,
+			"Check the rights of ballast's principal, or remove the principal blocks."
+	}
+	return "", "", ""
+}
+
+// AccessTransition compares who can do what before and after a plan.
+type AccessTransition struct {
+	Before, After *state.Authorizer
+	// Resources are those that a changed ACL applies to, among the cluster, its groups, and its old and new topics.
+	Resources []state.Resource
+	// SeemsOpen is true if clients use a resource that has no ACL. So the brokers have
+	// allow.everyone.if.no.acl.found=true, unless these clients are super users. Brokers show neither setting.
+	SeemsOpen bool
+
+	plan *Plan
+	live *state.Snapshot
+	// changed has the ACLs that the plan grants or revokes, and changeOf has the change of each.
+	changed  *state.Authorizer
+	changeOf map[state.ACL]*AccessChange
+	// showsUnprotected is true if ballast can see a topic that has no ACL.
+	showsUnprotected bool
+}
+
+// NewAccessTransition returns the transition of a plan. live.Access must not be nil.
+func NewAccessTransition(p *Plan, live *state.Snapshot) *AccessTransition {
+	grants, revocations := ChangedACLs(p.Access)
+	t := &AccessTransition{
+		Before:   state.NewAuthorizer(live.ACLs()),
+		After:    state.NewAuthorizer(append(state.ACLsWithout(live.ACLs(), revocations), grants...)),
+		plan:     p,
+		live:     live,
+		changed:  state.NewAuthorizer(slices.Concat(grants, revocations)),
+		changeOf: map[state.ACL]*AccessChange{},
+	}
+	for i, c := range p.Access {
+		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
+			t.changeOf[acl] = &p.Access[i]
+		}
+	}
+	all := resourcesOf(p, live)
+	t.Resources = lists.Filter(all, func(r state.Resource) bool { return len(t.changed.On(r)) > 0 })
+	for _, r := range all {
+		if len(t.Before.On(r)) == 0 {
+			t.showsUnprotected = t.showsUnprotected || (r.Kind == state.OnTopic && live.Topic(r.Name) != nil)
+			t.SeemsOpen = t.SeemsOpen || (r.Name != p.Journal.Topic && hasClients(live, r))
+		}
+	}
+	return t
+}
+
+func resourcesOf(p *Plan, live *state.Snapshot) []state.Resource {
+	all := []state.Resource{state.WholeCluster}
+	for i := range live.Topics {
+		all = append(all, state.Resource{Kind: state.OnTopic, Name: live.Topics[i].Name})
+	}
+	for _, c := range p.Changes {
+		if c.Action == Create {
+			all = append(all, state.Resource{Kind: state.OnTopic, Name: c.Topic})
+		}
+	}
+	for _, group := range live.Access.Groups {
+		all = append(all, state.Resource{Kind: state.OnGroup, Name: group})
+	}
+	return all
+}
+
+// hasClients reports whether an existing resource is a group, or a topic to which clients have written.
+func hasClients(live *state.Snapshot, r state.Resource) bool {
+	if r.Kind != state.OnTopic {
+		return r.Kind == state.OnGroup
+	}
+	t := live.Topic(r.Name)
+	return t != nil && !t.Internal && t.Size().Bytes > 0
+}
+
+// Cause returns the first change that affects one of the Resources.
+func (t *AccessTransition) Cause(r state.Resource) *AccessChange {
+	return t.changeOf[t.changed.On(r)[0]]
+}
+
+// lostRight is an attempt that works before a plan, and fails after it.
+type lostRight struct {
+	state.Attempt
+	resource state.Resource
+	// cause is the ACL whose grant or revocation takes the right.
+	cause state.ACL
+}
+
+// lostRights returns the given operations that a principal loses on a resource, once for each host and cause.
+// The first ACL of a resource takes a right only if isOpen is true, or if it denies that right. The loss of the last
+// ACL always counts, because it is never certain that the cluster is open by default.
+func (t *AccessTransition) lostRights(principal string, r state.Resource, isOpen bool, operations ...state.Operation) (lost []lostRight) {
+	before, after, changed := t.Before.On(r), t.After.On(r), t.changed.On(r)
+	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
+	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
+		// Older brokers know no ranges of addresses, so a grant for a range never replaces another.
+		certain := state.ResourceACLs(lists.Filter(after, func(acl state.ACL) bool { return acl.Deny || acl.Host == host || acl.Host == state.Wildcard }))
+		for _, op := range operations {
+			try := state.Attempt{Principal: principal, Host: host, Operation: op}
+			was, will := before.Decide(try), certain.Decide(try)
+			if was == state.Denied || will == state.Allowed {
+				continue
+			}
+			for _, acl := range changed {
+				isNew := slices.Contains(after, acl)
+				if (acl.Matches(try) && acl.Deny == isNew) || (was == state.Unprotected && isOpen) {
+					lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
+				}
+			}
+		}
+	}
+	return lost
+}
+
+// sentence describes the loss for somebody, such as "ballast". It has no final full stop.
+func (l lostRight) sentence(who string) string {
+	right := state.ACL{Resource: l.resource, Operation: l.Operation, Host: l.Host}
+	switch {
+	case !l.cause.Matches(l.Attempt):
+		return fmt.Sprintf("Once %s has its first ACL, %s loses %s", l.resource.Words(), who, right)
+	case l.cause.Deny:
+		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
+	case l.cause.String() == right.String():
+		return fmt.Sprintf("This plan takes %s from %s", right, who)
+	}
+	return fmt.Sprintf("Without %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
+}

@@ -1,0 +1,136 @@
+package state
+
+import (
+	"net/netip"
+	"slices"
+
+	"ballast/internal/lists"
+)
+
+// Authorizer decides requests as Kafka's class StandardAuthorizerData does. TestAuthorizerOnRealKafka compares the
+// two. It knows no super users, because brokers do not show them.
+type Authorizer struct {
+	byResource map[Resource][]ACL
+}
+
+// NewAuthorizer indexes ACLs in any order.
+func NewAuthorizer(acls []ACL) *Authorizer {
+	a := &Authorizer{byResource: map[Resource][]ACL{}}
+	for _, acl := range acls {
+		a.byResource[acl.Resource] = append(a.byResource[acl.Resource], acl)
+	}
+	return a
+}
+
+// ResourceACLs are all ACLs that apply to one resource.
+type ResourceACLs []ACL
+
+// On returns the ACLs of a resource. For a prefix or the wildcard, it returns those that apply to all its names.
+func (a *Authorizer) On(r Resource) ResourceACLs {
+	acls := slices.Clone(a.byResource[Resource{Kind: r.Kind, Name: Wildcard}])
+	name, isPrefix := r.Prefix()
+	if !isPrefix {
+		acls = append(acls, a.byResource[r]...)
+	}
+	for end := range len(name) {
+		acls = append(acls, a.byResource[Resource{Kind: r.Kind, Name: name[:end+1], Prefixed: true}]...)
+	}
+	return acls
+}
+
+// Attempt is an operation that a client asks for.
+type Attempt struct {
+	// Principal is AnyUser for a stranger, whom no ACL names.
+	Principal string
+	// Host is an address or a range. It is Wildcard for an address that no ACL names.
+	Host      string
+	Operation Operation
+}
+
+// Attempt returns the attempt that the rule names.
+func (a ACL) Attempt() Attempt {
+	return Attempt{Principal: a.Principal, Host: a.Host, Operation: a.Operation}
+}
+
+// Matches reports whether the rule allows or denies an attempt on its own resource. An ALLOW rule extends to the
+// operations that its own implies, but a DENY rule does not.
+func (a ACL) Matches(try Attempt) bool {
+	return (a.Principal == try.Principal || a.Principal == AnyUser) &&
+		(a.Host == try.Host || a.Host == Wildcard || isInRange(try.Host, a.Host)) &&
+		(a.Operation == try.Operation || a.Operation == OpAll || a.Allows(try.Operation, a.Resource))
+}
+
+// isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts
+// such a range as the host of an ACL. In releases that compare only text, it matches nobody.
+func isInRange(host, network string) bool {
+	outer, err := netip.ParsePrefix(network)
+	if err != nil {
+		return false
+	}
+	if inner, err := netip.ParsePrefix(host); err == nil {
+		return inner.Bits() >= outer.Bits() && outer.Contains(inner.Addr())
+	}
+	address, err := netip.ParseAddr(host)
+	return err == nil && outer.Contains(address)
+}
+
+// Verdict is the authorizer's answer to an attempt.
+type Verdict string
+
+// The verdicts.
+const (
+	Allowed Verdict = "allowed"
+	Denied  Verdict = "denied"
+	// Unprotected means that the resource has no ACL, so allow.everyone.if.no.acl.found decides.
+	Unprotected Verdict = "unprotected"
+)
+
+// Decide returns the verdict on an attempt. A DENY rule wins over every ALLOW rule.
+func (acls ResourceACLs) Decide(try Attempt) Verdict {
+	if len(acls) == 0 {
+		return Unprotected
+	}
+	verdict := Denied
+	for _, acl := range acls {
+		if !acl.Matches(try) {
+			continue
+		}
+		if acl.Deny {
+			return Denied
+		}
+		verdict = Allowed
+	}
+	return verdict
+}
+
+// Allow reports whether the ACLs allow a principal an operation from at least one host.
+func (acls ResourceACLs) Allow(principal string, op Operation) bool {
+	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
+}
+
+// Principals returns the principals that an ACL of their own allows an operation, sorted. It is never nil.
+func (acls ResourceACLs) Principals(op Operation) []string {
+	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
+	return NotNil(lists.SortedUnique(lists.Map(effective, func(acl ACL) string { return acl.Principal })))
+}
+
+// NamedPrincipals is like Principals, but ignores grants on the wildcard. Such a grant is no sign that the
+// principal uses this resource.
+func (acls ResourceACLs) NamedPrincipals(op Operation) []string {
+	return ResourceACLs(lists.Filter(acls, func(acl ACL) bool { return acl.Deny || acl.Name != Wildcard })).Principals(op)
+}
+
+// takesEffect reports whether one of the ACLs allows a principal an operation, and no other denies it.
+func (acls ResourceACLs) takesEffect(rule ACL, principal string, op Operation) bool {
+	try := Attempt{Principal: principal, Host: rule.Host, Operation: op}
+	return rule.Matches(try) && acls.Decide(try) == Allowed
+}
+
+// VitalPrincipals returns the principals that the brokers or ballast may be running as, sorted. No advice may
+// suggest that they be retired.
+func (a *Access) VitalPrincipals() []string {
+	if a == nil {
+		return nil
+	}
+	return lists.SortedUnique(append(NewAuthorizer(a.ACLs).On(WholeCluster).Principals(OpClusterAction), a.OwnPrincipals()...))
+}
