@@ -87,7 +87,7 @@ func suggestTarget(d *config.Desired, declared []plans.Address, target string) s
 		known = append(known, string(address))
 	}
 	known = lists.SortedUnique(known)
-	for _, kind := range []string{"topic.", "team.", "principal.", "broker.", "quota."} {
+	for _, kind := range slices.Backward(plans.TargetPrefixes()) { // Topics come first.
 		if globs, err := d.ExpandTargets([]string{kind + target}); err == nil && len(addressesMatching(declared, globs)) > 0 {
 			return "Did you mean " + phrase.ShellWord(kind+target) + "? "
 		}

@@ -13,7 +13,9 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/config/units"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 )
 
 // This file has the constructors of flags, and the flags that several commands share. Every flag can also be
@@ -217,7 +219,15 @@ func splitList(list string) []string {
 // nextTarget matches commas or spaces that are followed by the start of an address, such as "topic.", or by
 // the end of the text. A comma or a space alone does not end a target, because it can be part of a principal,
 // as in User:CN=app,OU=eu.
-var nextTarget = regexp.MustCompile(`[,\s]+(topic\.|broker\.|team\.|principal\.|balance\b|$)`)
+var nextTarget = regexp.MustCompile(`[,\s]+(` + strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern), "|") + `|$)`)
+
+// prefixPattern returns the regular expression for one of plans.TargetPrefixes.
+func prefixPattern(prefix string) string {
+	if strings.HasSuffix(prefix, ".") {
+		return regexp.QuoteMeta(prefix)
+	}
+	return prefix + `\b`
+}
 
 // targets returns the addresses of -target. A single value, such as that of BALLAST_TARGET, can hold several
 // of them.

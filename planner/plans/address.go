@@ -20,6 +20,12 @@ func TopicAddress(name string) Address { return Address("topic." + name) }
 // BrokerAddress returns the address of a broker.
 func BrokerAddress(id state.BrokerID) Address { return Address("broker." + strconv.Itoa(int(id))) }
 
+// Block returns the first word of the address, which is the type of a block, such as "topic" or "balance".
+func (a Address) Block() string {
+	block, _, _ := strings.Cut(string(a), ".")
+	return block
+}
+
 // Topic returns the name in a topic's address. It returns false for other addresses.
 func (a Address) Topic() (string, bool) { return strings.CutPrefix(string(a), "topic.") }
 

@@ -23,52 +23,6 @@ type Key struct {
 	Item string `json:"item,omitempty"`
 }
 
-// Field is a kind of value at an address.
-type Field string
-
-// These are the fields that edits change.
-const (
-	// FieldExists says whether a topic is Absent or Present.
-	FieldExists Field = "exists"
-	// FieldPartitions is a topic's number of partitions.
-	FieldPartitions Field = "partitions"
-	// FieldReplicationFactor is a topic's number of replicas per partition.
-	FieldReplicationFactor Field = "replication_factor"
-	// FieldConfig is the effective value of a topic's config. The item is the name of the config.
-	FieldConfig Field = "config"
-	// FieldReplicas is a replica list such as "1,2,3". The item is the number of the partition.
-	FieldReplicas Field = "replicas"
-	// FieldLeaders is the id of a partition's leader. The item is the number of the partition.
-	FieldLeaders Field = "leaders"
-	// FieldCordon says whether a broker's cordon is Absent or Present.
-	FieldCordon Field = "cordon"
-	// FieldLogDir is the path of the log dir in which a broker keeps a replica. The item is the
-	// partition, such as "orders-0".
-	FieldLogDir Field = "log_dir"
-	// FieldACL says whether an ACL of a principal is Absent or Present. The item is the ACL as text.
-	FieldACL Field = "acl"
-	// FieldValue is a plain value, such as a quota, or Absent if it is not set. The item is the name
-	// of the value.
-	FieldValue Field = "value"
-)
-
-// These fields name declarations, and appear in no edit. A plan carries out such a declaration with edits of
-// the fields above. For example, a drain results in edits of FieldReplicas.
-const (
-	// FieldDrain and FieldDead declare a broker as draining or as dead. The item is the path of a log
-	// dir, or "" for the whole broker.
-	FieldDrain Field = "drain"
-	FieldDead  Field = "dead"
-	// FieldBalance and FieldThrottle are the fields of BalanceKey and ThrottleKey.
-	FieldBalance  Field = "balance"
-	FieldThrottle Field = "throttle"
-	// FieldConsent is an attribute that allows a destructive change of a topic or an entity. The item
-	// is its name, such as "max_bytes".
-	FieldConsent Field = "consent"
-	// FieldAbsent is an absent_principal block. AbsentKey returns its key.
-	FieldAbsent Field = "absent"
-)
-
 // BalanceKey names the balance block, and ThrottleKey names the throttle in the apply block.
 var (
 	BalanceKey  = Key{Address: BalanceAddress, Field: FieldBalance}
@@ -100,7 +54,7 @@ func (k Key) Words() string {
 		return string(k.Field)
 	case k.Field == FieldExists, k.Field == FieldAbsent, k.Field == "":
 		return k.Address.Words()
-	case k.Field == FieldConfig, k.Field == FieldACL, k.Field == FieldConsent, k.Field == FieldValue:
+	case Fields[k.Field].isNamedByItem:
 		return k.Address.Words() + ": " + k.Item
 	case k.Item != "":
 		return k.Address.Words() + ": " + string(k.Field) + " of " + strconv.Quote(k.Item)
@@ -112,31 +66,6 @@ func (k Key) Words() string {
 // declaration moves to another folder.
 func ACLKey(acl state.ACL) Key {
 	return Key{Address: AccessAddress(config.Grantee{Principal: acl.Principal}), Field: FieldACL, Item: acl.String()}
-}
-
-// IsKnown reports whether this version of ballast understands the key. A journal that a newer
-// version wrote can have keys that it does not understand.
-func (k Key) IsKnown() bool {
-	_, isTopic := k.Address.Topic()
-	_, isPrincipal := k.Address.Grantee()
-	entity, isEntity := k.Address.Entity()
-	switch k.Field {
-	case FieldExists, FieldPartitions, FieldReplicationFactor, FieldConfig, FieldReplicas:
-		return isTopic
-	case FieldLeaders:
-		return isTopic || k.Address.IsBroker()
-	case FieldConsent:
-		return isTopic || isEntity || isPrincipal
-	case FieldValue:
-		return isEntity && entity.Kind().Key(k.Item) != nil
-	case FieldCordon, FieldLogDir, FieldDrain, FieldDead:
-		return k.Address.IsBroker()
-	case FieldACL, FieldAbsent:
-		return isPrincipal
-	case FieldBalance, FieldThrottle:
-		return k == BalanceKey || k == ThrottleKey
-	}
-	return false
 }
 
 // Compare orders keys by address, field and item.

@@ -115,7 +115,7 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 		c := newChange(journal.PendingChange{Key: key, Opened: m.Now.UTC()}, base, head)
 		c.isFromThisRun = true
 		switch {
-		case !canConflict(key):
+		case !key.CanConflict():
 		case c.before.isDeclared():
 			c.Expected = []string{c.before.text}
 		case key.Field == plans.FieldACL:
@@ -160,7 +160,7 @@ func withoutPlanState(k journal.PendingChange) journal.PendingChange {
 // isCopying reports whether an unfinished plan copies replicas for a change. Older journals, which lack
 // SinceDir, also lack the field Copying. For them, every started change that can move replicas counts.
 func isCopying(k journal.PendingChange) bool {
-	return k.Copying || (k.SinceDir == "" && k.Started && canMove(k.Key))
+	return k.Copying || (k.SinceDir == "" && k.Started && k.CanMove())
 }
 
 // repeatWithin is how long a request with an unknown outcome can be sent again, if the cluster still has the

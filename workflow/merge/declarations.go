@@ -317,18 +317,3 @@ func ownedName(key plans.Key) string {
 	}
 	return topicOf(key)
 }
-
-// canConflict reports whether a key has a value in the cluster, which somebody could change by hand.
-// Placement rules, drains, consent and the balance have none.
-func canConflict(key plans.Key) bool {
-	return slices.Contains([]plans.Field{
-		plans.FieldExists, plans.FieldPartitions, plans.FieldReplicationFactor, plans.FieldConfig, plans.FieldACL, plans.FieldValue,
-	}, key.Field)
-}
-
-// canMove reports whether a key can change the replicas of existing partitions.
-func canMove(key plans.Key) bool {
-	return slices.Contains([]plans.Field{
-		plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead, plans.FieldBalance,
-	}, key.Field)
-}

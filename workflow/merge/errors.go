@@ -13,8 +13,7 @@ import (
 // IsIsolated reports whether a diagnostic is an error that affects only one topic, one principal or one
 // team's folder. The rest of the configuration can be applied in spite of it.
 func IsIsolated(d diag.Diagnostic) bool {
-	kind, _, _ := strings.Cut(d.Address, ".")
-	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, kind)
+	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, plans.Address(d.Address).Block())
 }
 
 // SharedErrors returns the errors that make a whole configuration unusable.

@@ -86,7 +86,7 @@ func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 		c.wait("ballast has no permission to describe the topic")
 	case c.Field == plans.FieldExists:
 		c.judgeExistence(t)
-	case t == nil && canConflict(c.Key) && c.target.text != plans.Absent:
+	case t == nil && c.CanConflict() && c.target.text != plans.Absent:
 		c.conflict = "the topic does not exist"
 	case t == nil:
 	case c.Field == plans.FieldPartitions:
@@ -147,7 +147,7 @@ func (c *change) markPossiblyReverted(live string) {
 // expectIfNew makes a change expect the current live values, if it expects no value yet. That is the
 // case for a key that was not declared before.
 func (c *change) expectIfNew(live ...string) {
-	if len(c.Expected) == 0 && canConflict(c.Key) {
+	if len(c.Expected) == 0 && c.CanConflict() {
 		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
 	}
 }

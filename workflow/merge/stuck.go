@@ -38,7 +38,7 @@ func skippingStuckTopics(makePlan Planner, live *state.Snapshot) Planner {
 // caused, and adds them to the map. It skips a topic whose own changes can move replicas, since those may
 // have caused the error. addStuckTopics reports whether it has added any.
 func addStuckTopics(stuck map[string]diag.Diagnostic, p *plans.Plan, live *state.Snapshot) (added bool) {
-	movers := lists.Filter(p.Scope.Keys, func(key plans.Key) bool { return topicOf(key) == "" && canMove(key) })
+	movers := lists.Filter(p.Scope.Keys, func(key plans.Key) bool { return topicOf(key) == "" && key.CanMove() })
 	for _, d := range p.Diagnostics {
 		name, isTopic := plans.Address(d.Address).Topic()
 		t := live.Topic(name)
@@ -49,7 +49,7 @@ func addStuckTopics(stuck map[string]diag.Diagnostic, p *plans.Plan, live *state
 			id, isBroker := key.Address.Broker()
 			return !isBroker || t.HasReplicasOn(id)
 		})
-		if isAffected && !slices.ContainsFunc(p.Scope.KeysOf(plans.TopicAddress(name)), canMove) {
+		if isAffected && !slices.ContainsFunc(p.Scope.KeysOf(plans.TopicAddress(name)), plans.Key.CanMove) {
 			stuck[name], added = d, true
 		}
 	}

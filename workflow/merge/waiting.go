@@ -71,7 +71,7 @@ func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 			continue
 		}
 		c.verdict = closes
-		if canConflict(c.Key) {
+		if c.CanConflict() {
 			c.conflict = "it is not as declared, and no applied commit shows whether a merge or a person has caused that"
 		}
 	}

@@ -124,7 +124,7 @@ func (c *change) start(w *work, head *declarations) {
 	if !c.target.isDeclared() {
 		target = plans.Absent
 	}
-	if canConflict(c.Key) && !c.expects(target) {
+	if c.CanConflict() && !c.expects(target) {
 		c.Expected = append(slices.Clip(c.Expected), target)
 	}
 }
@@ -136,5 +136,5 @@ func (c *change) canCopy(head *declarations) bool {
 		t := head.Topic(topicOf(c.Key))
 		return t != nil && t.Leaders.Required
 	}
-	return canMove(c.Key)
+	return c.CanMove()
 }

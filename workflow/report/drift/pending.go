@@ -34,7 +34,9 @@ func (r *Report) MarkPending(open []journal.PendingChange, now time.Time) {
 			Reason:     cmp.Or(key.Reason, "a run has started it, and has not ended"),
 		})
 		isPending[key.Key] = true
-		isPending[causeKey(key.Address, key.Field)] = true
+		if key.CanMove() {
+			isPending[plans.Key{Address: key.Address}] = true
+		}
 	}
 	// If the creation or deletion of a topic is pending, the topic's error only explains why it is pending.
 	// Such an error hides no other difference, so it is dropped.
@@ -52,19 +54,8 @@ func (r *Report) MarkPending(open []journal.PendingChange, now time.Time) {
 	r.Drifted = r.hasDrift()
 }
 
-// causeKey returns a key that has only the address. That key means that some pending change at the address
-// moves replicas or leaders. For fields that move nothing, it returns the zero key.
-func causeKey(address plans.Address, field plans.Field) plans.Key {
-	switch field {
-	case plans.FieldReplicationFactor, plans.FieldReplicas, plans.FieldLeaders, plans.FieldDrain, plans.FieldDead:
-		return plans.Key{Address: address}
-	default:
-		return plans.Key{}
-	}
-}
-
-// isRemovedBy reports whether pending changes will fix a difference. isPending has their keys, and the causeKey
-// of each.
+// isRemovedBy reports whether pending changes will fix a difference. isPending has their keys. For a change
+// that moves replicas or leaders, it also has a key with only the address.
 func (item *Item) isRemovedBy(isPending map[plans.Key]bool) bool {
 	switch item.Kind {
 	case Missing, Present:

@@ -1,0 +1,124 @@
+package plans
+
+import (
+	"slices"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// Field is a kind of value at an address.
+type Field string
+
+// These are the fields that edits change.
+const (
+	// FieldExists says whether a topic is Absent or Present.
+	FieldExists Field = "exists"
+	// FieldPartitions is a topic's number of partitions.
+	FieldPartitions Field = "partitions"
+	// FieldReplicationFactor is a topic's number of replicas per partition.
+	FieldReplicationFactor Field = "replication_factor"
+	// FieldConfig is the effective value of a topic's config. The item is the name of the config.
+	FieldConfig Field = "config"
+	// FieldReplicas is a replica list such as "1,2,3". The item is the number of the partition.
+	FieldReplicas Field = "replicas"
+	// FieldLeaders is the id of a partition's leader. The item is the number of the partition.
+	FieldLeaders Field = "leaders"
+	// FieldCordon says whether a broker's cordon is Absent or Present.
+	FieldCordon Field = "cordon"
+	// FieldLogDir is the path of the log dir in which a broker keeps a replica. The item is the
+	// partition, such as "orders-0".
+	FieldLogDir Field = "log_dir"
+	// FieldACL says whether an ACL of a principal is Absent or Present. The item is the ACL as text.
+	FieldACL Field = "acl"
+	// FieldValue is a plain value, such as a quota, or Absent if it is not set. The item is the name
+	// of the value.
+	FieldValue Field = "value"
+)
+
+// These fields name declarations, and appear in no edit. A plan carries out such a declaration with edits of
+// the fields above. For example, a drain results in edits of FieldReplicas.
+const (
+	// FieldDrain and FieldDead declare a broker as draining or as dead. The item is the path of a log
+	// dir, or "" for the whole broker.
+	FieldDrain Field = "drain"
+	FieldDead  Field = "dead"
+	// FieldBalance and FieldThrottle are the fields of BalanceKey and ThrottleKey.
+	FieldBalance  Field = "balance"
+	FieldThrottle Field = "throttle"
+	// FieldConsent is an attribute that allows a destructive change of a topic or an entity. The item
+	// is its name, such as "max_bytes".
+	FieldConsent Field = "consent"
+	// FieldAbsent is an absent_principal block. AbsentKey returns its key.
+	FieldAbsent Field = "absent"
+)
+
+// FieldInfo says where a field occurs, and how a merge treats it.
+type FieldInfo struct {
+	// Blocks has the kinds of addresses that have the field, as Address.Block returns them.
+	Blocks []string
+	// IsDerived is true if no attribute declares the field. The planner chooses its value, so it is in no diff
+	// of two commits.
+	IsDerived bool
+
+	canConflict, canMove bool
+	// isNamedByItem is true if messages name a key by its item alone, such as "retention.ms".
+	isNamedByItem bool
+}
+
+// Fields describes every field. The journal, merges, drift and -target read this table.
+// TestEveryAttributeIsMergedAndReverted fails for a row that no merge exercises.
+var Fields = map[Field]FieldInfo{
+	FieldExists:            {Blocks: []string{"topic"}, canConflict: true},
+	FieldPartitions:        {Blocks: []string{"topic"}, canConflict: true},
+	FieldReplicationFactor: {Blocks: []string{"topic"}, canConflict: true, canMove: true},
+	FieldConfig:            {Blocks: []string{"topic"}, canConflict: true, isNamedByItem: true},
+	FieldReplicas:          {Blocks: []string{"topic"}, canMove: true},
+	FieldLeaders:           {Blocks: []string{"topic", "broker"}, canMove: true},
+	FieldConsent:           {Blocks: []string{"topic", "principal", state.BrokerDefaults.Block}, isNamedByItem: true},
+	FieldDrain:             {Blocks: []string{"broker"}, canMove: true},
+	FieldDead:              {Blocks: []string{"broker"}, canMove: true},
+	FieldCordon:            {Blocks: []string{"broker"}, IsDerived: true},
+	FieldLogDir:            {Blocks: []string{"broker"}, IsDerived: true},
+	FieldACL:               {Blocks: []string{"principal"}, canConflict: true, isNamedByItem: true},
+	FieldAbsent:            {Blocks: []string{"principal"}},
+	FieldValue:             {Blocks: valueBlocks, canConflict: true, isNamedByItem: true},
+	FieldBalance:           {Blocks: []string{"balance"}, canMove: true},
+	FieldThrottle:          {Blocks: []string{"apply"}},
+}
+
+var valueBlocks = lists.Map(state.ValueKinds, func(kind *state.ValueKind) string { return kind.Block })
+
+// TargetPrefixes returns how the addresses of -target begin, sorted. A prefix ends in a dot if a name follows,
+// as in "topic.". Otherwise it is the whole address, such as "balance".
+func TargetPrefixes() []string {
+	prefixes := []string{string(TeamAddress(""))}
+	for _, info := range Fields {
+		for _, block := range info.Blocks {
+			switch kind := state.ValueKindOf(block); {
+			case Address(block) == ThrottleKey.Address: // The apply block causes no change.
+			case Address(block) == BalanceAddress, kind != nil && kind.IsSingle:
+				prefixes = append(prefixes, block)
+			default:
+				prefixes = append(prefixes, block+".")
+			}
+		}
+	}
+	return lists.SortedUnique(prefixes)
+}
+
+// IsKnown reports whether this version of ballast understands the key. A journal that a newer
+// version wrote can have keys that it does not understand.
+func (k Key) IsKnown() bool {
+	if entity, isEntity := k.Address.Entity(); isEntity && k.Field == FieldValue {
+		return entity.Kind().Key(k.Item) != nil
+	}
+	return slices.Contains(Fields[k.Field].Blocks, k.Address.Block())
+}
+
+// CanConflict reports whether the key has a value in the cluster, which somebody could change by hand.
+// Placement rules, drains, consent and the balance have none.
+func (k Key) CanConflict() bool { return Fields[k.Field].canConflict }
+
+// CanMove reports whether the key can change the replicas or leaders of existing partitions.
+func (k Key) CanMove() bool { return Fields[k.Field].canMove }
