@@ -74,7 +74,7 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 	r := newRealLab(t)
 	r.createTopic("deep", 5*mb, list(1, 3), list(3, 5), list(5, 1))
 	d := desiredState(2*mb, declaredTopic("deep", 10, 3))
-	d.Topics[0].Config["retention.ms"], d.Topics[0].AllowDataLoss = "3600000", true
+	d.Topics[0].Config["retention.ms"], d.Topics[0].AllowDataLoss.Any = "3600000", true
 	p := r.plan(d)
 	if res := r.expectDone(p); res.Counts != p.Summary {
 		t.Errorf("counts %+v\nsummary %+v", res.Counts, p.Summary)

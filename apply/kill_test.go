@@ -113,7 +113,7 @@ func newAllStepsLab(t *testing.T) (*lab, *config.Desired) {
 	led := pinnedTopic("led", list(1, 3))
 	led.Leaders.Balance = config.BalanceTopic
 	orders := pinnedTopic("orders", list(1, 4), list(3, 2), list(5, 2))
-	orders.Config["retention.ms"], orders.Config["min.insync.replicas"], orders.AllowDataLoss = "3600000", "2", true
+	orders.Config["retention.ms"], orders.Config["min.insync.replicas"], orders.AllowDataLoss.Any = "3600000", "2", true
 	d := desiredState(5*mb, led, declaredTopic("new", 2, 1), orders, pinnedTopic("starred", list(5, 1)))
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
 	return l, d

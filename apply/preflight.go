@@ -98,7 +98,8 @@ func CheckPlan(p *plans.Plan) error {
 		}
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
-	var losses, blocks []string
+	var losses []string
+	blocks := map[string][]string{} // by the line that they need
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, k := range c.Config {
 			if k.LosesData() {
@@ -109,17 +110,21 @@ func CheckPlan(p *plans.Plan) error {
 		if c.Source != nil {
 			block += " (" + c.Source.Place() + ")"
 		}
-		blocks = append(blocks, block)
+		line := c.NeededConsent().Line()
+		blocks[line] = append(blocks[line], block)
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
 		for _, v := range lists.Filter(c.Values, func(v plans.ValueEdit) bool { return len(v.Losses) > 0 }) {
 			losses = append(losses, v.Name+" deletes "+v.LossWords())
 		}
-		blocks = append(blocks, fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
+		line := c.NeededConsent().Line()
+		blocks[line] = append(blocks[line], fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
 	}
+	advice := lists.Map(slices.Sorted(maps.Keys(blocks)), func(line string) string {
+		return "If you agree to the loss, put this line in the block of " + phrase.List("%s", blocks[line]) + " and plan again:\n  " + line
+	})
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
-		"Nothing was written. If you agree to the loss, add this line to the block of "+phrase.List("%s", blocks)+
-			" and plan again:\n  allow_data_loss = true")
+		"Nothing was written. "+phrase.Lines(advice, 10))
 }
 
 // approved runs Options.Approve, the checks that need the configuration and its policies.

@@ -113,7 +113,7 @@ func randomDesired(r *rand.Rand, topics []state.Topic) *config.Desired {
 			continue
 		}
 		w := declaredTopic(t.Name, len(t.Partitions)+r.IntN(3)+1, 1+r.IntN(4))
-		w.AllowDataLoss = true
+		w.AllowDataLoss.Any = true
 		w.Config["min.insync.replicas"] = fmt.Sprint(1 + r.IntN(w.ReplicationFactor))
 		if r.IntN(2) == 0 {
 			w.Config["retention.ms"] = fmt.Sprint(1000 * (1 + r.IntN(9)))

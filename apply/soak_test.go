@@ -99,7 +99,7 @@ func newSoak(t *testing.T, seed uint64, behaviors ...sandbox.Behavior) *soak {
 	s.desired.Topics = s.desired.Topics[r.IntN(2):] // leaves one undeclared
 	for i := range s.desired.Topics {
 		topic := &s.desired.Topics[i]
-		_, topic.AllowDataLoss = topic.Config["retention.ms"]
+		_, topic.AllowDataLoss.Any = topic.Config["retention.ms"]
 		if topic.ReplicationFactor >= 3 && r.IntN(2) == 0 {
 			delete(topic.Config, state.MinISRConfig)
 		}

@@ -26,7 +26,7 @@ func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	l := newLab(t, withOverride(liveTopic("orders", 50*mb, list(1, 3), list(3, 5), list(5, 1)), "follower.replication.throttled.replicas", "*"), liveTopic("old", 0, list(1)))
 	d := desiredState(5*mb, declaredTopic("new", 3, 2), declaredTopic("orders", 10, 3))
 	d.Topics[1].Config["retention.ms"] = "1000"
-	d.Topics[1].AllowDataLoss = true
+	d.Topics[1].AllowDataLoss.Any = true
 	d.Absent = []config.AbsentTopic{{Name: "old"}}
 	l.mustApply(d)
 	for _, r := range l.Requests(int16(kmsg.CreatePartitions)) {

@@ -253,7 +253,7 @@ type Topic struct {
 	// sends keys to different partitions.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
-	AllowDataLoss bool
+	AllowDataLoss Consent
 	// Config has the topic's config overrides in Kafka's own units. It includes min.insync.replicas.
 	Config map[string]string
 	// IgnoreConfig has globs of the config keys that other tools manage.

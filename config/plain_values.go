@@ -28,7 +28,7 @@ type ValueBlock struct {
 	state.Entity
 	// Values maps each declared key to its value in Kafka's units.
 	Values        map[string]string
-	AllowDataLoss bool
+	AllowDataLoss Consent
 	Source        diag.Source `json:"-"`
 	// Lines says where each key is declared.
 	Lines map[string]diag.Source `json:"-"`
@@ -112,7 +112,7 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 		}
 	}
 	if kind.IsInherited() {
-		read(b, "allow_data_loss", &v.AllowDataLoss, asBool)
+		read(b, "allow_data_loss", &v.AllowDataLoss, asDefaultsConsent)
 	}
 	if kind == state.Quotas && !*b.failed {
 		checkQuotaKeys(b, &v)

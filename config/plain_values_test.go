@@ -147,7 +147,7 @@ func TestOnlyOneBlockCanDeclareAQuota(t *testing.T) {
 
 func TestBrokerDefaultsAllowDataLossOnlyIfTheySaySo(t *testing.T) {
 	for text, want := range map[string]bool{"broker_defaults {}": false, "broker_defaults { allow_data_loss = true }": true} {
-		if got := loadValid(t, text).Values[0].AllowDataLoss; got != want {
+		if got := loadValid(t, text).Values[0].AllowDataLoss.Any; got != want {
 			t.Errorf("%s gives %t", text, got)
 		}
 	}

@@ -226,7 +226,7 @@ func TestConfigsAcceptUnits(t *testing.T) {
 
 func TestOnlyTheTopicItselfAllowsDataLoss(t *testing.T) {
 	d := loadValid(t, "topic \"a\" { allow_data_loss = true }\ntopic \"b\" {}\n")
-	if !d.Topics[0].AllowDataLoss || d.Topics[1].AllowDataLoss {
+	if !d.Topics[0].AllowDataLoss.Any || d.Topics[1].AllowDataLoss.Any {
 		t.Errorf("%+v", d.Topics)
 	}
 }

@@ -208,5 +208,5 @@ func markDataLoss(c *clusterModel, t *topicModel) {
 			k.Before = nil
 		}
 	}
-	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss
+	t.change.AllowDataLoss = t.change.LosesData() && t.want.AllowDataLoss.Covers(t.change.NeededConsent())
 }

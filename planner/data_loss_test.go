@@ -47,7 +47,7 @@ func TestConfigChangesThatDeleteRecordsSayWhich(t *testing.T) {
 			s := cluster(1, 0, withOverrides(topic("t", on(1)), test.before...), withDefaults(topic("other", on(1))))
 			for _, allowed := range []bool{false, true} {
 				w := declaredTopic("t", 1, 1, test.after...)
-				w.AllowDataLoss = allowed
+				w.AllowDataLoss.Any = allowed
 				p := planOf(desired(w), s)
 				noErrors(t, p)
 				var lost string
@@ -186,7 +186,7 @@ func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 		"a reset leads lower":       {reset, overrides(30, 7), overrides(30, 1), true},
 		"already reset":             {reset, overrides(30, 7), inherits(1), false},
 	} {
-		test.want.AllowDataLoss = true
+		test.want.AllowDataLoss.Any = true
 		c := change(t, planOf(desired(test.want), test.planned), "t")
 		if got := plans.UnconsentedLosses(&c, test.now); (got != nil) != test.refused {
 			t.Errorf("%s: %q", name, got)
@@ -208,7 +208,7 @@ func TestAnUncleanElectionOfAnOfflinePartitionNeedsConsent(t *testing.T) {
 
 func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
 	d := desired(declaredTopic("t", 1, 1))
-	d.Topics[0].AllowDataLoss = true
+	d.Topics[0].AllowDataLoss.Any = true
 	p := planOf(d, cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
 	if got := planner.Undeclared(d, p); got != "" {
 		t.Error(got)

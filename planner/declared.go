@@ -96,7 +96,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.want.ReplicationFactor {
 		return "changes the number of replicas of"
 	}
-	if change.AllowDataLoss && (t.want == nil || !t.want.AllowDataLoss) {
+	if change.AllowDataLoss && (t.want == nil || !t.want.AllowDataLoss.IsGiven() || !t.want.AllowDataLoss.Covers(change.NeededConsent())) {
 		return "allows data loss in"
 	}
 	for i := range change.Config {

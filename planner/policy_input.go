@@ -27,7 +27,7 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	warnUnusedPolicies(c.config, r)
 	for _, t := range topics {
 		losesData := t.change != nil && t.change.LosesData()
-		if t.role == roleDeclared && t.want.AllowDataLoss && !losesData {
+		if t.role == roleDeclared && t.want.AllowDataLoss.Any && !losesData {
 			r.warn("consent_unused", t.name, t.source("allow_data_loss"),
 				fmt.Sprintf("Topic %q has allow_data_loss = true, but nothing needs it", t.name),
 				"Remove the line. Otherwise a later change can delete records without new consent.")

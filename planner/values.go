@@ -43,7 +43,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 		c := &p.Values[i]
 		c.FindInheritingTopics(s, p.Changes)
 		if b := d.ValueBlock(c.Entity); b != nil {
-			c.AllowDataLoss = b.AllowDataLoss && c.LosesData()
+			c.AllowDataLoss = c.LosesData() && b.AllowDataLoss.Covers(c.NeededConsent())
 			checkValueRefusals(c, b, o.RefusedValues[c.Entity], r)
 			checkOverridesFirst(d, c, b, r)
 		}
@@ -241,19 +241,20 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 				return fmt.Sprintf("changes %s of %s", v.Name, c.Entity.Words())
 			}
 		}
-		if c.AllowDataLoss && !b.AllowDataLoss {
+		if c.AllowDataLoss && (!b.AllowDataLoss.IsGiven() || !b.AllowDataLoss.Covers(c.NeededConsent())) {
 			return "allows data loss in " + c.Entity.Words()
 		}
 	}
 	return ""
 }
 
-// warnUnusedConsent warns of a block whose allow_data_loss no change of the plan needs.
+// warnUnusedConsent warns of a block that allows any loss, if no change of the plan needs that. Consent that
+// names its values can stay.
 func warnUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
 	for i := range d.Values {
 		b := &d.Values[i]
 		address := plans.EntityAddress(b.Entity)
-		if c := p.ValueChangeAt(address); b.AllowDataLoss && p.Scope.Has(address) && (c == nil || !c.LosesData()) {
+		if c := p.ValueChangeAt(address); b.AllowDataLoss.Any && p.Scope.Has(address) && (c == nil || !c.LosesData()) {
 			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"), b.Words()+" has allow_data_loss = true, but nothing needs it",
 				"Remove the line. Otherwise a later change can delete records without new consent.")
 		}

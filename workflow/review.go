@@ -247,6 +247,7 @@ func (r *review) readBase(ctx context.Context, lastApplied []state.AppliedCommit
 			first = nil
 		}
 	}
-	r.request.Base, err = merge.ReadBase(first, lastApplied, readerOf(ctx, r.history))
+	r.request.LastApplied, r.request.Read = lastApplied, readerOf(ctx, r.history)
+	r.request.Base, err = merge.ReadBase(first, lastApplied, r.request.Read)
 	return err
 }

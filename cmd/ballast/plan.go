@@ -132,10 +132,8 @@ func nextAfterSaving(in workflow.Invocation, p *plans.Plan, file string) string 
 		return "It has errors and cannot be applied. To see it again: " + phrase.ShellLine("ballast", "show", file)
 	case p.Empty():
 		return "To see it again: " + phrase.ShellLine("ballast", "show", file)
-	case len(plans.ChangesWithoutConsent(p)) > 0:
-		return "It deletes records, which apply refuses until the topics set allow_data_loss = true."
-	case len(plans.ValueChangesWithoutConsent(p)) > 0:
-		return "It deletes records, which apply refuses until the block of the default sets allow_data_loss = true."
+	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
+		return "It deletes records, which apply refuses until the blocks have the allow_data_loss that the plan names."
 	}
 	return "To apply exactly this plan: " + in.SuggestApplyOf(file)
 }

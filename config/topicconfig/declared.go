@@ -130,3 +130,17 @@ func InKafkaUnits(key, value string) (string, error) {
 	}
 	return value, nil
 }
+
+// WithUnit is the reverse of InKafkaUnits. It returns a value as a person would write it, such as "7d", or
+// unchanged if no unit fits. Small numbers always get a unit, because CheckBareNumber would warn of them.
+func WithUnit(key, value string) string {
+	n, err := strconv.ParseInt(value, 10, 64)
+	switch t := kafkaKeys[key].Type; {
+	case err != nil, t != state.TypeInt && t != state.TypeLong:
+	case strings.HasSuffix(key, ".bytes"):
+		return units.FormatBytes(n, MinBareBytes)
+	case strings.HasSuffix(key, ".ms"):
+		return units.FormatMilliseconds(n, MinBareMs)
+	}
+	return value
+}

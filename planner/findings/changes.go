@@ -221,7 +221,7 @@ func dataLoss(t *topicChange) {
 		if k := &t.Config[i]; k.LosesData() {
 			effective := t.configs.Describe(k.Name)
 			t.describe(lossCode(k), fmt.Sprintf("Deletes %s: %s", k.DataLoss, effective.Words()),
-				sentenceIf(!t.AllowDataLoss, "apply refuses this until the topic's block has allow_data_loss = true."))
+				sentenceIf(!t.AllowDataLoss, "apply refuses this until the topic's block has %s.", t.NeededConsent().Line()))
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/config"
 	"ballast/config/topicconfig"
 	"ballast/state"
 )
@@ -20,6 +21,28 @@ func (c *Change) LosesData() bool {
 		}
 	}
 	return false
+}
+
+// NeededConsent returns the narrowest consent that allows the change's configs to delete records.
+func (c *Change) NeededConsent() config.Consent {
+	needed := config.Consent{Values: map[string]*string{}}
+	for i := range c.Config {
+		if k := &c.Config[i]; k.LosesData() {
+			needed.Values[k.Name] = k.Step().After
+		}
+	}
+	return needed
+}
+
+// NeededConsent returns the narrowest consent that allows the change's defaults to delete records.
+func (c *ValueChange) NeededConsent() config.Consent {
+	needed := config.Consent{Values: map[string]*string{}}
+	for _, v := range c.Values {
+		if len(v.Losses) > 0 {
+			needed.Values[v.Name] = v.After
+		}
+	}
+	return needed
 }
 
 // ChangesWithoutConsent returns the changes that delete records although the topic's block does not

@@ -2,7 +2,6 @@ package importer
 
 import (
 	"bytes"
-	"fmt"
 	"net"
 	"regexp"
 	"slices"
@@ -104,19 +103,12 @@ func journalBlock() newBlock {
 // configLiteral returns the value of a topic config as a person would write it: with a unit, or without
 // quotes, if that means the same.
 func configLiteral(key, value string) cty.Value {
-	info, _ := topicconfig.KnownKey(key)
-	n, err := strconv.ParseInt(value, 10, 64)
-	isInteger := err == nil && (info.Type == state.TypeInt || info.Type == state.TypeLong)
-	switch {
-	case isInteger && n > 0 && n <= longestDurationMs && strings.HasSuffix(key, ".ms"):
-		return withUnit(n, topicconfig.MinBareMs, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
-	case isInteger && n >= 0 && strings.HasSuffix(key, ".bytes"):
-		return withUnit(n, topicconfig.MinBareBytes, byteUnits)
+	if short := topicconfig.WithUnit(key, value); short != value {
+		return cty.StringVal(short)
 	}
+	info, _ := topicconfig.KnownKey(key)
 	return literalOfType(info.Type, value)
 }
-
-var byteUnits = []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}}
 
 // literalOfType returns a value without quotes, if that means the same.
 func literalOfType(t state.ConfigType, value string) cty.Value {
@@ -131,30 +123,6 @@ func literalOfType(t state.ConfigType, value string) cty.Value {
 		}
 	}
 	return cty.StringVal(value)
-}
-
-// longestDurationMs is 99,999 days, the most that units.ParseDuration reads.
-const longestDurationMs = 99_999 * 86_400_000
-
-type unit struct {
-	name string
-	size int64
-}
-
-// withUnit returns a number in the largest unit that divides it, such as "7d". It uses the smallest
-// unit, "ms" or "B", only below minBare, because `ballast validate` warns of such small numbers if
-// they have no unit.
-func withUnit(n, minBare int64, units []unit) cty.Value {
-	for _, u := range units {
-		fits := n >= u.size && n%u.size == 0
-		if u.size == 1 {
-			fits = n < minBare
-		}
-		if fits {
-			return cty.StringVal(fmt.Sprint(n/u.size, u.name))
-		}
-	}
-	return cty.NumberIntVal(n)
 }
 
 func stringList(list []string) cty.Value {

@@ -12,6 +12,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/config/units"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -142,7 +143,7 @@ func valueLiteral(key *state.ValueKey, value string) cty.Value {
 	case key.Topic != "":
 		return configLiteral(key.Topic, value)
 	case key.Unit == state.BytesPerSecond && notWhole == nil && n > 0 && n < math.MaxInt64:
-		return cty.StringVal(withUnit(n, math.MaxInt64, byteUnits).AsString() + "/s")
+		return cty.StringVal(units.FormatBytes(n, math.MaxInt64) + "/s")
 	case key.Unit == state.Milliseconds:
 		return configLiteral(state.RetentionMs, value)
 	case key.Unit == state.Bytes:

@@ -298,7 +298,7 @@ func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
 		}
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
-		errs[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have allow_data_loss = true"
+		errs[plans.EntityAddress(c.Entity)] = "it deletes records, and its block does not have " + c.NeededConsent().Line()
 	}
 	for _, d := range slices.Backward(p.Diagnostics) {
 		if d.Severity == diag.SeverityError {
@@ -316,7 +316,7 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 		return ""
 	}
 	if !c.AllowDataLoss {
-		return "it deletes records, and the topic's block does not have allow_data_loss = true"
+		return "it deletes records, and the topic's block does not have " + c.NeededConsent().Line()
 	}
 	want, t := a.desired.Topic(c.Topic), a.live.Topic(c.Topic)
 	overrides := t.Overrides()

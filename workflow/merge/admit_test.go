@@ -230,7 +230,7 @@ func TestALossNeedsConsentAndTheDeclaredRetention(t *testing.T) {
 		noConsent bool
 		want      string
 	}{
-		"without consent":            {noConsent: true, want: "it deletes records, and the topic's block does not have allow_data_loss = true"},
+		"without consent":            {noConsent: true, want: `it deletes records, and the topic's block does not have allow_data_loss = { "retention.ms" = null }`},
 		"with consent":               {block: `config = { "retention.ms" = 1000 }`, live: "retention.ms"},
 		"another limit is the same":  {block: `config = { "retention.bytes" = 5 }`, live: "retention.bytes"},
 		"another limit differs":      {block: `config = { "retention.bytes" = 6 }`, live: "retention.bytes", want: fmt.Sprintf(byHand, "5 B")},

@@ -35,6 +35,8 @@ type change struct {
 	// conflict says how the cluster differs from what the change expects. It is empty if there is no
 	// conflict.
 	conflict string
+	// isUnexpectedLoss is true if the conflict comes from refuseUnexpectedLosses.
+	isUnexpectedLoss bool
 	// isImplied is true for a live ACL that is no longer declared, and stays only because another declared
 	// ACL implies it.
 	isImplied bool

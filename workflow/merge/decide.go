@@ -51,7 +51,9 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	}
 	judge(changes, head, m.Live)
 	closeWithoutOldValue(changes, m.Live)
+	refuseUnexpectedLosses(changes, base, head, m.Live)
 	deferUnreadable(changes, head)
+	deferUnreadableLosses(changes, m.Head, m.Live)
 	var p *plans.Plan
 	// If the plan leaves out the change of an ACL, other changes may have to wait for it. Plan again until no
 	// more changes are deferred.

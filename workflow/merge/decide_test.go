@@ -332,7 +332,7 @@ func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
 func TestAReviewFailsForALossWithoutConsent(t *testing.T) {
 	for head, fails := range map[string]bool{"": true, `topic "a" {}`: true, `topic "a" { allow_data_loss = true }`: false} {
 		loss := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, state.RetentionMs), Loss: "old records"}
-		r := &reviewer{head: declarationsOf(t, head), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
+		r := &reviewer{base: declarationsOf(t, ""), head: declarationsOf(t, head), plan: &plans.Plan{Review: &plans.Review{Keys: []plans.KeyChange{loss}}}}
 		if r.checkConsent(); diag.HasErrors(r.plan.Diagnostics) != fails {
 			t.Errorf("with %q: %+v", head, r.plan.Diagnostics)
 		}

@@ -87,6 +87,23 @@ func (d *declarations) source(key plans.Key, other value) *Version {
 // allowDataLoss is the Item of the key for allow_data_loss, whose Field is plans.FieldConsent.
 const allowDataLoss = "allow_data_loss"
 
+// consentKey returns the key of allow_data_loss in the block at an address.
+func consentKey(address plans.Address) plans.Key {
+	return plans.Key{Address: address, Field: plans.FieldConsent, Item: allowDataLoss}
+}
+
+// consentAt returns the allow_data_loss of the block at an address.
+func (d *declarations) consentAt(address plans.Address) config.Consent {
+	key := consentKey(address)
+	if t := d.Topic(topicOf(key)); t != nil {
+		return t.AllowDataLoss
+	}
+	if b := d.ValueBlock(entityOf(key)); b != nil {
+		return b.AllowDataLoss
+	}
+	return config.Consent{}
+}
+
 // topicValues returns the keys and values of a topic. For a topic without a block, they come from the rules
 // for undeclared topics. It returns nil if the topic has errors in every version.
 //
@@ -120,7 +137,9 @@ func (d *declarations) topicValues(name string) values {
 	if t == nil {
 		return all
 	}
-	setIf(t.AllowDataLoss, plans.FieldConsent, allowDataLoss, on)
+	if t.AllowDataLoss.IsGiven() {
+		all[consentKey(plans.TopicAddress(name))] = value{text: t.AllowDataLoss.String()}
+	}
 	setIf(t.Partitions > 0, plans.FieldPartitions, "", strconv.Itoa(t.Partitions))
 	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", strconv.Itoa(t.ReplicationFactor))
 	for item, text := range t.Config {

@@ -15,6 +15,7 @@
 //	changes.go       collects the new and the pending changes, and the old values that each one can overwrite
 //	judge.go         decides whether a change is done, conflicts, waits or is written
 //	values.go        does the same for quotas and broker defaults
+//	losses.go        keeps changes from deleting records that their review could not show
 //	waiting.go       makes changes wait for other changes, or for errors to be corrected
 //	admit.go         finds the changes that together give a plan without errors
 //	stuck.go         lets a drain skip the topics that cannot move

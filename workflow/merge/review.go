@@ -3,14 +3,11 @@ package merge
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"strconv"
-	"strings"
+	"sync"
 
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -29,6 +26,9 @@ type PullRequest struct {
 	Base Versions
 	// Live is a snapshot of the cluster, or nil if there is none yet.
 	Live *state.Snapshot
+	// LastApplied has the commits that were applied when Live was taken, and Read reads them.
+	LastApplied []state.AppliedCommit
+	Read        Reader
 }
 
 // Review returns the plan that merging the pull request would apply, if the cluster is still as in the
@@ -37,10 +37,11 @@ type PullRequest struct {
 func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	live := cmp.Or(pr.Live, &state.Snapshot{})
 	m := &Merge{Head: pr.Head, Base: pr.Base, Live: live}
-	r := &reviewer{live: live, inheritance: state.NewInheritance(live)}
+	r := &reviewer{live: live, inheritance: state.NewInheritance(live), applied: sync.OnceValue(pr.appliedDeclarations)}
 	r.base, r.head = m.declarations()
 	changes := m.newChanges(r.base, r.head)
 	judge(changes, r.head, live)
+	refuseUnexpectedLosses(changes, r.base, r.head, live)
 	for _, c := range changes {
 		r.planAnyway(c)
 		if pr.Live == nil {
@@ -53,14 +54,23 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.plan.Diagnostics = slices.Concat(
 		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
 	r.plan.Diagnostics = append(r.plan.Diagnostics, config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded)...)
-	r.listKeys(changes)
+	deferUnreadableLosses(changes, pr.Head, live)
+	r.listKeys(slices.Concat(changes, r.standingConsent(pr)))
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
-	r.checkValueConsent()
 	r.checkSites()
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
+}
+
+// appliedDeclarations returns what the last applied commits declare, or nil if that is unknown.
+func (pr *PullRequest) appliedDeclarations() *declarations {
+	applied, err := ReadBase(nil, pr.LastApplied, pr.Read)
+	if err != nil || len(applied) == 0 {
+		return nil
+	}
+	return declare(applied)
 }
 
 // reviewer completes the plan of a pull request. It adds the changed keys, losses and warnings that follow
@@ -70,6 +80,8 @@ type reviewer struct {
 	live        *state.Snapshot
 	inheritance *state.Inheritance
 	plan        *plans.Plan
+	// applied is PullRequest.appliedDeclarations. Few reviews need it, so it is evaluated on demand.
+	applied func() *declarations
 	// losses lists, per address, the Key.Item of each change that deletes records. listKeys fills it.
 	losses map[plans.Address][]string
 }
@@ -81,10 +93,7 @@ type reviewer struct {
 // The exception is a conflicting config that can delete records. No merge overwrites the unexpected value,
 // so planning from it would show a loss that cannot happen. lossOf uses the value in the base instead.
 func (r *reviewer) planAnyway(c *change) {
-	if c.conflict != "" && c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item) {
-		return
-	}
-	if c.conflict != "" && c.Field == plans.FieldValue && plans.CanDeleteRecords(entityOf(c.Key).Kind().Key(c.Item).Topic) {
+	if c.conflict != "" && c.setsLimit() {
 		return
 	}
 	exists := r.live.Topic(topicOf(c.Key)) != nil || c.Field == plans.FieldValue
@@ -128,6 +137,8 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	case c.Field == plans.FieldConsent:
 		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
 		return !isImplicit || (loses && (c.oldVersion == nil || c.Item == allowDataLoss))
+	case c.isUnexpectedLoss:
+		return true
 	case c.oldVersion == nil && c.verdict == closes:
 		return false // The old value is unknown, and the snapshot needs no change.
 	case isWhole && c.Field != plans.FieldExists:
@@ -152,120 +163,6 @@ func rank(k *plans.KeyChange) int {
 	return slices.Index([]bool{k.Revokes(), k.Loss != "", k.Conflict != "", true}, true)
 }
 
-// lossOf describes the records that a change deletes, or returns "" if it deletes none. It takes the loss
-// from the plan if the plan has one. Otherwise it compares the declarations in the base and the head.
-func (r *reviewer) lossOf(c *change) string {
-	if _, isEntity := c.Address.Entity(); isEntity {
-		return r.inheritedLoss(c)
-	}
-	name := topicOf(c.Key)
-	if c.Field == plans.FieldExists && c.target.text == plans.Absent && (c.before.isDeclared() || !r.isNew(c)) {
-		return "all of its records"
-	}
-	if c.Field == plans.FieldConsent && name != "" {
-		return r.allowedLoss(c)
-	}
-	if c.Field != plans.FieldConfig || !plans.CanDeleteRecords(c.Item) {
-		return ""
-	}
-	i, planned := slices.BinarySearchFunc(r.plan.Changes, name, func(c plans.Change, name string) int { return cmp.Compare(c.Topic, name) })
-	if planned {
-		if k := r.plan.Changes[i].Changed(c.Item); k != nil && k.LosesData() {
-			return k.DataLoss
-		}
-	}
-	before, after := r.base.Topic(name), r.head.Topic(name)
-	if before == nil || after == nil || !c.before.isDeclared() || !c.target.isDeclared() {
-		return ""
-	}
-	return r.transition(before, after).Loss(c.Item).String()
-}
-
-// allowedLoss describes the records that can be deleted because a change gives more consent, such as
-// allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
-// itself, but a pending change of an earlier merge can be waiting for this consent.
-func (r *reviewer) allowedLoss(c *change) string {
-	name := topicOf(c.Key)
-	live, want := r.live.Topic(name), r.head.Topic(name)
-	before, _ := strconv.ParseInt(c.before.text, 10, 64) // Only max_bytes is a number. Other consent parses as 0.
-	after, _ := strconv.ParseInt(c.target.text, 10, 64)
-	switch {
-	case !c.target.isDeclared(), after < before:
-		return ""
-	case want == nil && live != nil && live.Size().Known:
-		return "all of its records (" + phrase.Bytes(live.Size().Bytes) + ")"
-	case want == nil:
-		return "all of its records"
-	case live == nil:
-		return ""
-	}
-	transition := r.transition(&config.Topic{Name: name, Config: live.Overrides()}, want)
-	var losses []string
-	for _, key := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(want.Config)), maps.Keys(live.Overrides()))) {
-		if loss := transition.Loss(key); len(loss) > 0 && !slices.Contains(r.losses[c.Address], key) {
-			losses = append(losses, loss.String())
-		}
-	}
-	return strings.Join(losses, ", and ")
-}
-
-// transition returns how a topic's configs change from its old declaration to its new one. Inherited values
-// and partitions come from the snapshot.
-func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
-	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
-	if live := r.live.Topic(before.Name); live != nil {
-		t.Partitions = live.Partitions
-		for name, v := range live.Config {
-			if v.Source != state.SourceTopic || topicconfig.IsForeignKey(name, before.IgnoreConfig) {
-				t.Config[name] = v
-			}
-		}
-	}
-	var changes []plans.ConfigChange
-	for name, text := range before.Config {
-		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
-		if _, stays := after.Config[name]; !stays && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
-			changes = append(changes, r.reset(name))
-		}
-	}
-	for name, text := range after.Config {
-		changes = append(changes, plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic})
-	}
-	return plans.NewConfigTransition(t, changes, r.inheritance)
-}
-
-// reset returns the change that removes a topic's own value of a config. If the base declares a broker
-// default for it, the topic gets that value, even if the snapshot is older and shows a different default.
-func (r *reviewer) reset(name string) plans.ConfigChange {
-	key, _ := topicconfig.KnownKey(name)
-	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
-		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
-			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
-		}
-	}
-	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
-}
-
-// checkConsent adds an error to the plan for each topic config that deletes records without
-// allow_data_loss.
-func (r *reviewer) checkConsent() {
-	for _, k := range r.plan.Review.Keys {
-		name := topicOf(k.Key)
-		t := r.head.Topic(name)
-		if k.Loss == "" || k.Field != plans.FieldConfig || (t != nil && t.AllowDataLoss) {
-			continue
-		}
-		d := topicWarning(name, "data_loss", fmt.Sprintf("Topic %q would lose %s", name, k.Loss),
-			fmt.Sprintf("The merge would not change %s. If you agree to the loss, add allow_data_loss = true to the topic's block.", k.Item))
-		d.Severity = diag.SeverityError
-		if t != nil {
-			at := t.At("config." + k.Item)
-			d.File, d.Line = at.File, at.Line
-		}
-		r.plan.Diagnostics = append(r.plan.Diagnostics, d)
-	}
-}
-
 // topicWarning returns a warning about a topic, or about the whole plan if topic is "".
 func topicWarning(topic, code, summary, detail string) diag.Diagnostic {
 	d := diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Topic: topic, Summary: summary, Detail: detail}
@@ -287,6 +184,9 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 		case c.Reason == hasErrors:
 			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
 				"A block or a folder that can also declare it has errors. The change is pending until a merge fixes them.")
+		case c.Reason == inheritorHasErrors:
+			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
+				"It deletes records of a topic whose block or folder has errors. The change is pending until a merge fixes them.")
 		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.isNew(c):
 			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, stays in the cluster", name),
 				"To delete it, declare it with an absent_topic block.")

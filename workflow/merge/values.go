@@ -2,13 +2,10 @@ package merge
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"ballast/config"
-	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -24,8 +21,8 @@ func (d *declarations) addValues() {
 		for name, text := range b.Values {
 			d.values[plans.ValueKey(b.Entity, name)] = value{text: strconv.Quote(text)}
 		}
-		if b.AllowDataLoss {
-			d.values[plans.Key{Address: plans.EntityAddress(b.Entity), Field: plans.FieldConsent, Item: allowDataLoss}] = value{text: on}
+		if b.AllowDataLoss.IsGiven() {
+			d.values[consentKey(plans.EntityAddress(b.Entity))] = value{text: b.AllowDataLoss.String()}
 		}
 	}
 	for _, absent := range d.AbsentPrincipals {
@@ -110,54 +107,4 @@ func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.V
 	blocks = slices.Concat(blocks, lists.Map(removed, func(c *change) config.ValueBlock { return config.ValueBlock{Entity: entityOf(c.Key)} }))
 	slices.SortStableFunc(blocks, func(a, b config.ValueBlock) int { return a.Compare(b.Entity) })
 	return slices.CompactFunc(blocks, func(a, b config.ValueBlock) bool { return a.Entity == b.Entity })
-}
-
-// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns "".
-// The change c is about either a plain value or allow_data_loss in its block.
-//
-// If c is about a value, the result is the loss from that value, with the block's other changes also applied.
-// The old value is the one in the base, because the merge expects to find it in the cluster. If the base sets
-// none, the old value is the one in the snapshot.
-//
-// If c adds allow_data_loss, the result is the loss from the values that the pull request does not edit, but
-// that the cluster does not have yet. An earlier merge may have left them pending until this consent is given.
-func (r *reviewer) inheritedLoss(c *change) string {
-	e := entityOf(c.Key)
-	b := r.head.ValueBlock(e)
-	if b == nil || !e.Kind().IsInherited() || !c.target.isDeclared() {
-		return ""
-	}
-	live, _ := r.live.ValuesOf(e)
-	merged := plans.ValueChange{Entity: e}
-	isChanged := map[string]bool{}
-	for _, k := range e.Kind().Keys {
-		key := plans.ValueKey(e, k.Name)
-		was, target := r.base.value(key), r.head.value(key)
-		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: valueOrNil(target.text)}
-		isChanged[k.Name] = (valueOrNil(was.text) != nil || v.After != nil) && differs(key, r.base, r.head)
-		if isChanged[k.Name] && valueOrNil(was.text) != nil {
-			v.Before = valueOrNil(was.text)
-		}
-		if target.isDeclared() && (isChanged[k.Name] || c.Field == plans.FieldConsent) && !config.SameValue(&k, v.Before, v.After) {
-			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
-		}
-	}
-	merged.FindInheritingTopics(r.live, r.plan.Changes)
-	counted := lists.Filter(merged.Values, func(v plans.ValueEdit) bool {
-		return len(v.Losses) > 0 && (v.Name == c.Item || (c.Field == plans.FieldConsent && !isChanged[v.Name]))
-	})
-	return strings.Join(lists.Map(counted, func(v plans.ValueEdit) string { return v.LossWords() }), ", and ")
-}
-
-// checkValueConsent adds an error to the plan for each plain value that deletes records without
-// allow_data_loss.
-func (r *reviewer) checkValueConsent() {
-	for _, k := range r.plan.Review.Keys {
-		if b := r.head.ValueBlock(entityOf(k.Key)); k.Field == plans.FieldValue && k.Loss != "" && !b.AllowDataLoss {
-			d := diag.ErrorAt("data_loss", fmt.Sprintf("%s would delete %s", k.Item, k.Loss),
-				fmt.Sprintf("The merge would not change it. If you agree to the loss, add allow_data_loss = true to %s.", b.Words()), b.At(k.Item).Range())
-			d.Address = string(k.Address)
-			r.plan.Diagnostics = append(r.plan.Diagnostics, d)
-		}
-	}
 }

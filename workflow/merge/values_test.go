@@ -109,10 +109,10 @@ func TestTheValuesOfABlockChangeTogetherOrNotAtAll(t *testing.T) {
 func TestADefaultThatDeletesRecordsWaitsForConsent(t *testing.T) {
 	for consent, want := range map[bool]string{
 		true:  "broker_defaults value log.retention.ms",
-		false: "Pending: broker_defaults: log.retention.ms: it deletes records, and its block does not have allow_data_loss = true.",
+		false: `Pending: broker_defaults: log.retention.ms: it deletes records, and its block does not have allow_data_loss = { "log.retention.ms" = null }.`,
 	} {
 		d := decide(t, "", withDefaults(`"log.retention.ms" = "1d"`), clusterWithValues(brokerDefaults, nil), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
-			change := plans.ValueChange{Entity: brokerDefaults, AllowDataLoss: consent, Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{}}}}}
+			change := plans.ValueChange{Entity: brokerDefaults, AllowDataLoss: consent, Values: []plans.ValueEdit{{StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Losses: []plans.InheritedLoss{{}}}}}
 			return &plans.Plan{Scope: scope, Values: slices.Repeat([]plans.ValueChange{change}, len(scope.Keys))}
 		})
 		expectEqual(t, "the outcome", outcome(d), want)

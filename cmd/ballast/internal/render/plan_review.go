@@ -109,6 +109,9 @@ func planTitle(p *plans.Plan) string {
 	if revokesAccess(p) || slices.ContainsFunc(keys, func(k plans.KeyChange) bool { return k.Revokes() }) {
 		parts = append(parts, "revokes access")
 	}
+	if conflicts := lists.Filter(keys, func(k plans.KeyChange) bool { return k.Conflict != "" }); len(conflicts) > 0 {
+		parts = append(parts, "has "+phrase.Count(len(conflicts), "likely conflict"))
+	}
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		parts = append(parts, blockWords(blocks))
 	}

@@ -56,7 +56,7 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 			}
 		}
 		if losing && !c.AllowDataLoss {
-			t.Painted(layout.BoldRed, "      ", "      ", "apply refuses this until the block has allow_data_loss = true.")
+			t.Painted(layout.BoldRed, "      ", "      ", "apply refuses this until the block has "+c.NeededConsent().Line()+".")
 		}
 		t.Blank()
 	}

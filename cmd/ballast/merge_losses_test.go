@@ -1,0 +1,102 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+// These tests check that a merge deletes only the records that its review has shown.
+
+func retentionOf(value string) string { return fmt.Sprintf(`config = { "retention.ms" = %q }`, value) }
+
+func consentTo(value string) string {
+	return fmt.Sprintf(`allow_data_loss = { "retention.ms" = %q }`, value)
+}
+
+func defaultRetention(value string) string {
+	return fmt.Sprintf("broker_defaults {\n config = { %[1]q = %[2]q }\n allow_data_loss = { %[1]q = %[2]q }\n}\n", "log.retention.ms", value)
+}
+
+// propose takes a snapshot, commits hcl as main.hcl, and reviews that commit.
+func (b *branch) propose(code int, says, hcl string, flags ...string) string {
+	b.Helper()
+	b.takeSnapshot()
+	b.commit(hcl)
+	return b.review(code, says, flags...)
+}
+
+func TestConsentAllowsOnlyTheValueThatItNames(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.propose(exitDone, "deletes records older than 1 hour", topicWith("a", retentionOf("60m"), consentTo("1h")))
+	b.job(exitDone, "1 config changed")
+	if out := b.ballast(exitDone, "No drift", "drift"); strings.Contains(out, "allow_data_loss") {
+		t.Errorf("drift mentions consent that can stay:\n%s", out)
+	}
+	b.propose(exitError, consentTo("1m"), topicWith("a", retentionOf("1m"), consentTo("1h")))
+	b.job(exitPartWay, consentTo("1m"))
+	b.ballast(exitError, consentTo("1m"), "apply", "-auto-approve")
+	b.checkConfig("a", "retention.ms", anHour)
+
+	b.merge(exitDone, "1 config changed", topicWith("a", retentionOf("30d"), consentTo("7d")))
+	const reset = `allow_data_loss = { "retention.ms" = null }`
+	b.propose(exitError, reset, topicWith("a", consentTo("7d")))
+	b.propose(exitDone, "lets a pending change delete", topicWith("a", reset))
+	b.job(exitDone, "1 config changed")
+}
+
+func TestAReviewNamesAnOlderConsentToAnyLoss(t *testing.T) {
+	const anyLoss = "allow_data_loss = true"
+	b := newBranch(t, topicA)
+	if out := b.propose(exitDone, "deletes", topicWith("a", retentionOf("2h"), anyLoss)); strings.Contains(out, "An older") {
+		t.Errorf("the review calls new consent old:\n%s", out)
+	}
+	b.propose(exitDone, "An older "+anyLoss, topicWith("a", retentionOf("1h"), anyLoss))
+	b.propose(exitDone, "offline at the merge", topicWith("a", `config = { "unclean.leader.election.enable" = true }`, anyLoss))
+}
+
+func TestAFixByHandComesBackWithoutConsent(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.setByHand("a", "retention.ms", anHour)
+	b.propose(exitDone, "needs no write", topicWith("a", retentionOf("1h")))
+	b.job(exitDone, "Nothing to do")
+
+	// The snapshot still shows an hour, but is older than the merge that this reverts.
+	b.takeSnapshot()
+	b.merge(exitDone, "1 config changed", topicWith("a", retentionOf("30d")))
+	b.commit(topicWith("a", retentionOf("1h")))
+	b.review(exitError, consentTo("1h"))
+}
+
+func TestANewBlockDeletesNoRecordsOfAnExistingTopic(t *testing.T) {
+	b := newBranch(t, "")
+	b.propose(exitDone, "### lab: has 1 likely conflict", topicWith("a", retentionOf("1h"), consentTo("1h")), "-format", "markdown")
+	b.job(exitPartWay, `Conflict: topic "a": retention.ms: the topic already exists`)
+	b.checkConfig("a", "retention.ms", "")
+}
+
+func TestADefaultThatWasSetByHandDeletesNoRecords(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.setValueByHand(defaultKey, thirtyDays)
+	b.merge(exitPartWay, "it is 30 days, which no commit declares", topicA+defaultRetention("1d"))
+	b.merge(exitPartWay, "its default is not as broker_defaults declares", topicWith("a", retentionOf("2d"), consentTo("2d"))+defaultRetention("1d"))
+	b.checkConfig("a", "retention.ms", "")
+}
+
+func TestADefaultWaitsForTheTopicsOfABrokenFolder(t *testing.T) {
+	b := newTeams(t)
+	b.write(folderTwo, "topic {")
+	b.merge(exitPartWay, "Pending: broker_defaults: log.retention.ms", twoTeams+defaultRetention("1h"))
+	b.checkText(liveValue(b.box.Snapshot(), defaultKey), "")
+	b.write(folderTwo, topicB)
+	b.propose(exitDone, `lets a pending change delete records older than 1 hour in topics "a", "b"`, twoTeams+defaultRetention("1h"))
+	b.job(exitDone, "1 value changed")
+}
+
+func TestAReviewShowsTheLossesOfTopicsThatItsSnapshotLacks(t *testing.T) {
+	b := newBranch(t, "")
+	b.setByHand("a", "retention.ms", anHour)
+	b.setByHand("b", "retention.ms", anHour)
+	b.propose(exitDone, "created since the snapshot", defaultRetention("1h"))
+	b.propose(exitDone, "deletes all of its records", `absent_topic "later" { max_bytes = "1GB" }`)
+}

@@ -1,0 +1,130 @@
+package config
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// Consent is the attribute allow_data_loss of a topic or of the broker defaults. It says which changes can
+// delete records. The zero value allows none.
+type Consent struct {
+	// Any is set by allow_data_loss = true, which allows every loss.
+	Any bool
+	// Values maps a config to the only value that it can change to, in Kafka's units. Nil stands for a reset.
+	Values map[string]*string
+}
+
+// IsGiven reports whether some change can delete records.
+func (c Consent) IsGiven() bool { return c.Any || len(c.Values) > 0 }
+
+// Allows reports whether a config can delete records by changing to a value, which is nil for a reset.
+func (c Consent) Allows(name string, value *string) bool {
+	allowed, isNamed := c.Values[name]
+	switch {
+	case c.Any, !isNamed:
+		return c.Any
+	case allowed == nil || value == nil:
+		return allowed == value
+	}
+	return topicconfig.SameValue(asTopicConfig(name), *allowed, *value)
+}
+
+// Covers reports whether c allows all that the other consent allows.
+func (c Consent) Covers(other Consent) bool {
+	for name, value := range other.Values {
+		if !c.Allows(name, value) {
+			return false
+		}
+	}
+	return c.Any || !other.Any
+}
+
+// String returns the consent as an HCL value: true, false, or a map such as { "retention.ms" = "3d" }.
+func (c Consent) String() string {
+	if len(c.Values) == 0 {
+		return strconv.FormatBool(c.Any)
+	}
+	var entries []string
+	for _, name := range slices.Sorted(maps.Keys(c.Values)) {
+		text := "null"
+		if value := c.Values[name]; value != nil {
+			text = strconv.Quote(topicconfig.WithUnit(asTopicConfig(name), *value))
+		}
+		entries = append(entries, strconv.Quote(name)+" = "+text)
+	}
+	return "{ " + strings.Join(entries, ", ") + " }"
+}
+
+// Line returns the line of a block that gives this consent.
+func (c Consent) Line() string { return "allow_data_loss = " + c.String() }
+
+// MarshalJSON encodes the consent for Desired.Digest as it is written: as a bool or as a map.
+func (c Consent) MarshalJSON() ([]byte, error) {
+	if len(c.Values) == 0 {
+		return json.Marshal(c.Any)
+	}
+	return json.Marshal(c.Values)
+}
+
+// asTopicConfig returns the name under which topics inherit a broker default. It returns other names unchanged.
+func asTopicConfig(name string) string {
+	if key := state.BrokerDefaults.Key(name); key != nil {
+		return key.Topic
+	}
+	return name
+}
+
+// asConsent returns a converter for allow_data_loss. The function nameOf returns the name that a topic config
+// has in the block, or "" if the block cannot set it.
+func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, error) {
+	names := lists.Filter(lists.Map(state.TopicConfigs, nameOf), func(name string) bool { return name != "" })
+	retention, _ := topicconfig.KnownKey(state.RetentionMs)
+	use := fmt.Sprintf(`a map of the new values such as { %q = "3d" }, or true`, nameOf(retention))
+	return func(v cty.Value) (c Consent, err error) {
+		if !v.Type().IsObjectType() && !v.Type().IsMapType() {
+			c.Any, err = convertValue[bool](v, cty.Bool, use)
+			return c, err
+		}
+		c.Values = map[string]*string{}
+		for it := v.ElementIterator(); it.Next(); {
+			key, given := it.Element()
+			name := key.AsString()
+			if !slices.Contains(names, name) {
+				return c, fmt.Errorf("%s is not a config of this block. Use %s", phrase.Quote(name), use)
+			}
+			if c.Values[name], err = asAllowedValue(asTopicConfig(name), given); err != nil {
+				return c, fmt.Errorf("for %q: %w", name, err)
+			}
+		}
+		return c, nil
+	}
+}
+
+var (
+	asTopicConsent    = asConsent(func(k state.TopicConfig) string { return k.Name })
+	asDefaultsConsent = asConsent(func(k state.TopicConfig) string { return k.Broker })
+)
+
+// asAllowedValue accepts a value of a topic config, and returns it in Kafka's units. For null, it returns nil.
+func asAllowedValue(key string, given cty.Value) (*string, error) {
+	if given.IsNull() {
+		return nil, nil
+	}
+	text, err := asConfigText(given)
+	if err == nil {
+		text, err = topicconfig.InKafkaUnits(key, text)
+	}
+	return &text, cmp.Or(err, topicconfig.CheckValue(key, text))
+}

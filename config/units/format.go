@@ -1,0 +1,39 @@
+package units
+
+import "strconv"
+
+// longestMilliseconds is 99,999 days, the most that ParseDuration reads.
+const longestMilliseconds = 99_999 * 86_400_000
+
+// FormatMilliseconds returns a duration in the largest unit that divides it, such as "7d". If that unit is
+// "ms", a number of at least minBare gets none. Numbers below 1, or beyond 99,999 days, get none either.
+func FormatMilliseconds(n, minBare int64) string {
+	if n <= 0 || n > longestMilliseconds {
+		return strconv.FormatInt(n, 10)
+	}
+	return format(n, minBare, []unit{{"d", 86_400_000}, {"h", 3_600_000}, {"m", 60_000}, {"s", 1000}, {"ms", 1}})
+}
+
+// FormatBytes returns a size in the largest unit that divides it, such as "5GB". If that unit is "B", a number
+// of at least minBare gets none. Negative numbers get none either.
+func FormatBytes(n, minBare int64) string {
+	return format(n, minBare, []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}})
+}
+
+type unit struct {
+	name string
+	size int64
+}
+
+func format(n, minBare int64, largestFirst []unit) string {
+	for _, u := range largestFirst {
+		fits := n >= u.size && n%u.size == 0
+		if u.size == 1 {
+			fits = n >= 0 && n < minBare
+		}
+		if fits {
+			return strconv.FormatInt(n/u.size, 10) + u.name
+		}
+	}
+	return strconv.FormatInt(n, 10)
+}

@@ -1,0 +1,130 @@
+package merge
+
+import (
+	"slices"
+	"strconv"
+
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file keeps a merge from deleting records that its review could not show. A review knows git and an older
+// snapshot. So besides consent, a loss needs a live value that git expected, and a topic that the head can read.
+
+// setsLimit reports whether the change is of a config or a default that can delete records.
+func (c *change) setsLimit() bool {
+	if isKnownValue(c.Key) {
+		return plans.CanDeleteRecords(entityOf(c.Key).Kind().Key(c.Item).Topic)
+	}
+	return c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item)
+}
+
+// writtenLimits returns the changes that are about to write such a config or default, grouped by address.
+func writtenLimits(changes []*change) [][]*change {
+	written := lists.Filter(changes, func(c *change) bool { return c.verdict == writes && c.setsLimit() })
+	return lists.GroupBy(written, func(c *change) plans.Address { return c.Address })
+}
+
+// refuseUnexpectedLosses makes a change conflict if it would delete records, and no commit declares the value
+// that keeps them now. For example, a review shows a new topic, and somebody creates it before the merge.
+func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *state.Snapshot) {
+	isNewBlock := map[plans.Address]bool{}
+	for _, c := range changes {
+		isNewBlock[c.Address] = isNewBlock[c.Address] || c.Field == plans.FieldExists
+	}
+	inheritance := state.NewInheritance(live)
+	for _, limits := range writtenLimits(changes) {
+		if limits[0].Field == plans.FieldValue {
+			refuseUnexpectedDefaults(limits, live)
+		}
+		t := live.Topic(topicOf(limits[0].Key))
+		if t == nil {
+			continue
+		}
+		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
+		for _, c := range limits {
+			loss, override := transition.Loss(c.Item).String(), liveConfig(t, c.Item)
+			inherits := override == plans.Absent || c.target.text == plans.Absent
+			switch {
+			case loss == "":
+			case !c.before.isDeclared(), isNewBlock[c.Address] && !sameValue(c.Key, override, c.before.text):
+				c.refuseLoss("the topic already exists, and the config is "+formatValue(c.Key, override), loss)
+			case inherits && isDefaultUnexpected(c.Item, base, head, live):
+				c.refuseLoss("its default is not as broker_defaults declares", loss)
+			}
+		}
+	}
+}
+
+// refuseUnexpectedDefaults is refuseUnexpectedLosses for the changes of the broker defaults. A new block expects
+// that the cluster has no default.
+func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
+	for i, edit := range inheritedEdits(limits, live) {
+		if c := limits[i]; len(edit.Losses) > 0 && !c.before.isDeclared() && edit.Before != nil {
+			c.refuseLoss("it is "+formatValue(c.Key, strconv.Quote(*edit.Before))+", which no commit declares", edit.LossWords())
+		}
+	}
+}
+
+// refuseLoss drops a change as a conflict. The argument found describes the cluster.
+func (c *change) refuseLoss(found, loss string) {
+	c.verdict, c.isUnexpectedLoss = closes, true
+	c.conflict = found + ". The new value would delete " + loss
+}
+
+// isDefaultUnexpected reports whether git declares the default of a topic config, and the cluster has another.
+func isDefaultUnexpected(name string, base, head *declarations, live *state.Snapshot) bool {
+	info, _ := topicconfig.KnownKey(name)
+	defaults := state.Entity{Block: state.BrokerDefaults.Block}
+	key := plans.ValueKey(defaults, info.Broker)
+	values, known := live.ValuesOf(defaults)
+	if !known || !base.value(key).isDeclared() {
+		return false
+	}
+	found := plans.Absent
+	if text, isSet := values[info.Broker]; isSet {
+		found = strconv.Quote(text)
+	}
+	return !sameValue(key, found, base.value(key).text) && !sameValue(key, found, head.value(key).text)
+}
+
+const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"
+
+// deferUnreadableLosses makes the broker defaults wait if they would delete records of a topic that the head
+// cannot read. The unreadable block could give the topic its own value.
+func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapshot) {
+	isUnreadable := func(lost plans.InheritedLoss) bool {
+		return slices.ContainsFunc(lost.Topics, func(name string) bool { return !head.canReadTopic(name) })
+	}
+	mustWait := func(edit plans.ValueEdit) bool { return slices.ContainsFunc(edit.Losses, isUnreadable) }
+	for _, limits := range writtenLimits(changes) {
+		if limits[0].Field != plans.FieldValue || !slices.ContainsFunc(inheritedEdits(limits, live), mustWait) {
+			continue
+		}
+		for _, c := range limits { // Retention configs can depend on each other.
+			c.wait(inheritorHasErrors)
+		}
+	}
+}
+
+// configChange returns the override that the change of a topic's config writes or removes.
+func (c *change) configChange() plans.ConfigChange {
+	if after := valueOrNil(c.target.text); after != nil {
+		return plans.ConfigChange{Name: c.Item, After: after, AfterSource: state.SourceTopic}
+	}
+	return plans.ConfigChange{Name: c.Item, AfterSource: state.SourceDefault}
+}
+
+// inheritedEdits returns an edit for each change of one block of defaults, with the records that live topics lose.
+func inheritedEdits(changes []*change, live *state.Snapshot) []plans.ValueEdit {
+	all := plans.ValueChange{Entity: entityOf(changes[0].Key)}
+	values, _ := live.ValuesOf(all.Entity)
+	for _, c := range changes {
+		step := plans.StepConfig{Name: c.Item, Before: plans.ValueIn(values, c.Item), After: valueOrNil(c.target.text)}
+		all.Values = append(all.Values, plans.ValueEdit{StepConfig: step})
+	}
+	all.FindInheritingTopics(live, nil)
+	return all.Values
+}

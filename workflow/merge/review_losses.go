@@ -1,0 +1,275 @@
+package merge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file finds the records that merging a pull request can delete, and checks the consent for them. The
+// cluster can change between the snapshot and the merge. So if a block gives consent, the review shows every
+// loss that the merge could then cause. losses.go rules out the others.
+
+// lossOf describes the records that a change deletes, or returns "" if it deletes none.
+func (r *reviewer) lossOf(c *change) string {
+	switch _, isEntity := c.Address.Entity(); {
+	case c.isUnexpectedLoss, !r.isAllowed(c) && r.recordsFixByHand(c):
+		return ""
+	case isEntity:
+		return r.inheritedLoss(c)
+	case c.Field == plans.FieldExists && c.target.text == plans.Absent && r.mayHaveRecords(c):
+		return "all of its records"
+	case c.Field == plans.FieldConsent && topicOf(c.Key) != "":
+		return r.allowedLoss(c)
+	case c.setsLimit():
+		return r.configLoss(c)
+	}
+	return ""
+}
+
+// mayHaveRecords reports whether the topic that a change deletes can have records. One that neither the base nor
+// the snapshot knows can be created until the merge, so it counts if its block has consent such as max_bytes.
+func (r *reviewer) mayHaveRecords(c *change) bool {
+	for key := range r.head.topicValues(topicOf(c.Key)) {
+		if key.Field == plans.FieldConsent {
+			return true
+		}
+	}
+	return c.before.isDeclared() || !r.isNew(c)
+}
+
+// configLoss is lossOf for a topic's config. It takes the loss from the plan if the plan has one. Otherwise it
+// compares the declarations in the base and the head.
+func (r *reviewer) configLoss(c *change) string {
+	name := topicOf(c.Key)
+	i, planned := slices.BinarySearchFunc(r.plan.Changes, name, func(c plans.Change, name string) int { return cmp.Compare(c.Topic, name) })
+	if planned {
+		if k := r.plan.Changes[i].Changed(c.Item); k != nil && k.LosesData() {
+			return k.DataLoss
+		}
+	}
+	before, after := r.base.Topic(name), r.head.Topic(name)
+	if before == nil || after == nil || !c.before.isDeclared() || !c.target.isDeclared() {
+		return ""
+	}
+	transition := r.transition(before, after)
+	loss := transition.Loss(c.Item).String()
+	if c.Item == state.UncleanElection && r.isAllowed(c) && !transition.After.Is(c.Item, false) {
+		return cmp.Or(loss, "the newest records of partitions that are offline at the merge")
+	}
+	return loss
+}
+
+// allowedLoss describes the records that can be deleted because a change gives more consent, such as
+// allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
+// itself, but a pending change of an earlier merge can be waiting for this consent.
+func (r *reviewer) allowedLoss(c *change) string {
+	name := topicOf(c.Key)
+	live, want := r.live.Topic(name), r.head.Topic(name)
+	before, _ := strconv.ParseInt(c.before.text, 10, 64) // Only max_bytes is a number. Other consent parses as 0.
+	after, _ := strconv.ParseInt(c.target.text, 10, 64)
+	switch {
+	case !c.target.isDeclared(), after < before:
+		return ""
+	case want == nil && live != nil && live.Size().Known:
+		return "all of its records (" + phrase.Bytes(live.Size().Bytes) + ")"
+	case want == nil:
+		return "all of its records"
+	case live == nil:
+		return ""
+	}
+	transition := r.transition(&config.Topic{Name: name, Config: live.Overrides()}, want)
+	var losses []string
+	for _, key := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(want.Config)), maps.Keys(live.Overrides()))) {
+		isAllowed := want.AllowDataLoss.Allows(key, plans.ValueIn(want.Config, key))
+		if loss := transition.Loss(key); len(loss) > 0 && isAllowed && !slices.Contains(r.losses[c.Address], key) {
+			losses = append(losses, loss.String())
+		}
+	}
+	return strings.Join(losses, ", and ")
+}
+
+// transition returns how a topic's configs change from its old declaration to its new one. Inherited values
+// and partitions come from the snapshot.
+func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransition {
+	t := &state.Topic{Name: before.Name, Config: map[string]state.ConfigValue{}}
+	if live := r.live.Topic(before.Name); live != nil {
+		t.Partitions = live.Partitions
+		for name, v := range live.Config {
+			if v.Source != state.SourceTopic || topicconfig.IsForeignKey(name, before.IgnoreConfig) {
+				t.Config[name] = v
+			}
+		}
+	}
+	var changes []plans.ConfigChange
+	for name, text := range before.Config {
+		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
+		if _, stays := after.Config[name]; !stays && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
+			changes = append(changes, r.reset(name))
+		}
+	}
+	for name, text := range after.Config {
+		changes = append(changes, plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic})
+	}
+	return plans.NewConfigTransition(t, changes, r.inheritance)
+}
+
+// reset returns the change that removes a topic's own value of a config. If the base declares a broker
+// default for it, the topic gets that value, even if the snapshot is older and shows a different default.
+func (r *reviewer) reset(name string) plans.ConfigChange {
+	key, _ := topicconfig.KnownKey(name)
+	if defaults := r.base.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block}); defaults != nil {
+		if text, isDeclared := defaults.Values[key.Broker]; isDeclared {
+			return plans.ConfigChange{Name: name, After: &text, AfterSource: state.SourceTopic}
+		}
+	}
+	return plans.ConfigChange{Name: name, AfterSource: state.SourceDefault}
+}
+
+// inheritedLoss describes the records that topics lose because they inherit a changed default, or returns "".
+// The change c is about either a plain value or allow_data_loss in its block.
+//
+// If c is about a value, the result is the loss from that value, with the block's other changes also applied.
+// The old value is the one in the base, because the merge expects to find it in the cluster. If the base sets
+// none, the old value is the one in the snapshot.
+//
+// If c adds allow_data_loss, the result is the loss from the values that the pull request does not edit, but
+// that the cluster does not have yet. An earlier merge may have left them pending until this consent is given.
+func (r *reviewer) inheritedLoss(c *change) string {
+	e := entityOf(c.Key)
+	b := r.head.ValueBlock(e)
+	if b == nil || !e.Kind().IsInherited() || !c.target.isDeclared() {
+		return ""
+	}
+	live, _ := r.live.ValuesOf(e)
+	merged := plans.ValueChange{Entity: e}
+	isChanged := map[string]bool{}
+	for _, k := range e.Kind().Keys {
+		key := plans.ValueKey(e, k.Name)
+		was, target := r.base.value(key), r.head.value(key)
+		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: valueOrNil(target.text)}
+		isChanged[k.Name] = (valueOrNil(was.text) != nil || v.After != nil) && differs(key, r.base, r.head)
+		if isChanged[k.Name] && valueOrNil(was.text) != nil {
+			v.Before = valueOrNil(was.text)
+		}
+		if target.isDeclared() && (isChanged[k.Name] || c.Field == plans.FieldConsent) && !config.SameValue(&k, v.Before, v.After) {
+			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
+		}
+	}
+	merged.FindInheritingTopics(r.live, r.plan.Changes)
+	if !merged.LosesData() && r.isAllowed(c) {
+		merged.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	}
+	counted := lists.Filter(merged.Values, func(v plans.ValueEdit) bool {
+		isReleased := c.Field == plans.FieldConsent && !isChanged[v.Name] && b.AllowDataLoss.Allows(v.Name, v.After)
+		return len(v.Losses) > 0 && (v.Name == c.Item || isReleased)
+	})
+	return strings.Join(lists.Map(counted, func(v plans.ValueEdit) string { return v.LossWords() }), ", and ")
+}
+
+// withLaterTopics returns the snapshot, with a placeholder for the topics that it does not have yet.
+func (r *reviewer) withLaterTopics() *state.Snapshot {
+	s := *r.live
+	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: "(topics created since the snapshot)"})
+	return &s
+}
+
+// isAllowed reports whether the head lets the change of a config or a default delete records.
+func (r *reviewer) isAllowed(c *change) bool {
+	return r.head.consentAt(c.Address).Allows(c.Item, valueOrNil(c.target.text))
+}
+
+// recordsFixByHand reports whether a change only declares a value that somebody has already set. The snapshot
+// must be newer than the old declaration. Otherwise it shows an earlier state, to which the change returns.
+func (r *reviewer) recordsFixByHand(c *change) bool {
+	if !c.setsLimit() || c.verdict != closes || c.conflict != "" {
+		return false
+	}
+	if c.Field == plans.FieldConfig && r.isNew(c) {
+		return false
+	}
+	applied := r.applied()
+	return applied != nil && !differs(c.Key, applied, r.base)
+}
+
+// standingConsent returns the unchanged consent of the broker defaults as a change, if the pull request repairs
+// a team or a topic. A default that deletes records can have waited for that repair.
+func (r *reviewer) standingConsent(pr *PullRequest) []*change {
+	key := consentKey(plans.Address(state.BrokerDefaults.Block))
+	c := &change{PendingChange: journal.PendingChange{Key: key}, target: r.head.value(key), oldVersion: pr.Target}
+	isRepaired := func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) }
+	if differs(key, r.base, r.head) || !slices.ContainsFunc(r.live.Topics, isRepaired) || r.inheritedLoss(c) == "" {
+		return nil
+	}
+	return []*change{c}
+}
+
+// checkConsent adds an error to the plan for each config or default that deletes records without consent. It
+// warns if the consent is an allow_data_loss = true that the base already had.
+func (r *reviewer) checkConsent() {
+	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
+		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
+	})
+	for _, keys := range lists.GroupBy(losing, func(k plans.KeyChange) plans.Address { return k.Address }) {
+		needed := config.Consent{Values: map[string]*string{}}
+		for _, k := range keys {
+			needed.Values[k.Item] = valueOrNil(r.head.value(k.Key).text)
+		}
+		address := keys[0].Address
+		given := r.head.consentAt(address)
+		for _, k := range keys {
+			if !given.Allows(k.Item, needed.Values[k.Item]) {
+				r.refuseLoss(k, needed)
+			}
+		}
+		if given.Any && r.base.consentAt(address).Any {
+			r.report(consentKey(address), diag.Diagnostic{
+				Severity: diag.SeverityWarning,
+				Code:     "consent_reused",
+				Summary:  "An older allow_data_loss = true lets " + address.Words() + " delete records",
+				Detail:   "This pull request does not add that line. To agree to only this change, write: " + needed.Line(),
+			})
+		}
+	}
+}
+
+// refuseLoss adds the error for a key that deletes records. needed is the consent for all such keys of its block.
+func (r *reviewer) refuseLoss(k plans.KeyChange, needed config.Consent) {
+	summary := fmt.Sprintf("%s would delete %s", k.Item, k.Loss)
+	if name := topicOf(k.Key); name != "" {
+		summary = fmt.Sprintf("Topic %q would lose %s", name, k.Loss)
+	}
+	r.report(k.Key, diag.Diagnostic{
+		Severity: diag.SeverityError,
+		Code:     "data_loss",
+		Summary:  summary,
+		Detail:   fmt.Sprintf("The merge would not change %s. If you agree to the loss, put this line in the block:\n  %s", k.Item, needed.Line()),
+	})
+}
+
+// report adds a diagnostic at the line that declares a config, a plain value or consent.
+func (r *reviewer) report(key plans.Key, d diag.Diagnostic) {
+	var at diag.Source
+	switch t, b := r.head.Topic(topicOf(key)), r.head.ValueBlock(entityOf(key)); {
+	case t != nil && key.Field == plans.FieldConfig:
+		at = t.At("config." + key.Item)
+	case t != nil:
+		at = t.At(key.Item)
+	case b != nil:
+		at = b.At(key.Item)
+	}
+	d.Address, d.Topic, d.File, d.Line = string(key.Address), topicOf(key), at.File, at.Line
+	r.plan.Diagnostics = append(r.plan.Diagnostics, d)
+}
