@@ -126,6 +126,8 @@ type Result struct {
 	Outdated bool `json:"-"`
 	// JournalLost is true if the run lost its journal or its lock. Another run may be active.
 	JournalLost bool `json:"-"`
+	// OnlyPostponed is true if the run has done and cleaned up everything except the parts in Deferred.
+	OnlyPostponed bool `json:"-"`
 }
 
 // MoveCounts counts the moves of existing partitions. They include the moves that the run has taken over

@@ -62,6 +62,7 @@ func finishRun(l *loop, stop error) Result {
 		return res
 	}
 	res.Exit = ExitStopped
+	res.OnlyPostponed = stop == nil && len(res.Failed)+len(res.Left)+res.movesInProgress()+len(res.Throttles)+len(res.HeldMinISR) == 0
 	res.CanResume = true
 	res.CanCancel = res.movesInProgress() > 0
 	if writable && !l.session.JournalLost && l.session.Recorded.Begin != nil {

@@ -30,7 +30,16 @@ type Policy struct {
 	Source    diag.Source `json:"-"`
 
 	usesEdits bool
+	reads     []policyRead
 	evaluate  func(PolicyInput) []diag.Diagnostic
+}
+
+// Policy returns the policy with the given name, or nil.
+func (d *Desired) Policy(name string) *Policy {
+	if i := slices.IndexFunc(d.Policies, func(p Policy) bool { return p.Name == name }); i >= 0 {
+		return &d.Policies[i]
+	}
+	return nil
 }
 
 // Applies reports whether the policy is about a topic.
@@ -56,6 +65,7 @@ func (l *loader) readPolicies() []Policy {
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
+		p.reads = l.readsOf(condition)
 		p.evaluate = func(in PolicyInput) []diag.Diagnostic { return l.evaluatePolicy(p, condition, message, in) }
 		out = append(out, p)
 	}

@@ -142,3 +142,30 @@ locals { unknown = contains([1], null) }
 		}
 	}
 }
+
+func TestWhichValuesAConditionReads(t *testing.T) {
+	before := PolicyInput{Change: PolicyChange{Action: "none"}}
+	after := PolicyInput{
+		Topic:  PolicyTopic{Config: map[string]string{"segment.ms": "1"}},
+		Change: PolicyChange{Action: "update", Configs: []string{"segment.ms"}},
+	}
+	for condition, want := range map[string]bool{
+		`topic.partitions > 1`:                                 true,
+		`topic.config["retention.ms"] == "1"`:                  true,
+		`topic.config[lower("RETENTION.MS")] == "1"`:           true,
+		`lookup(topic.config, "retention.ms", "") == "1"`:      true,
+		`contains(change.configs, "retention.ms")`:             true,
+		`change.action == "delete"`:                            true,
+		`topic.config["segment.ms"] == "2"`:                    false,
+		`lookup(topic.config, "segment.ms", "") == "2"`:        false,
+		`contains(change.configs, "segment.ms")`:               false,
+		`change.action == "none"`:                              false,
+		`[for k in ["a"] : lookup(topic.config, k, "")] == []`: false,
+		`length(plan.edits) == topic.partitions`:               false,
+	} {
+		p := loadValid(t, "policy \"p\" {\n error_message = \"no\"\n condition = "+condition+"\n}").Policies[0]
+		if got := p.ReadsTheSame(before, after); got != want {
+			t.Errorf("%s: ReadsTheSame = %t, want %t", condition, got, want)
+		}
+	}
+}

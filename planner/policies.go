@@ -3,6 +3,7 @@ package planner
 import (
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -11,10 +12,6 @@ import (
 // configuration. It returns their diagnostics. Make already evaluates the policies for its own plan.
 func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.Diagnostic {
 	c := newClusterModel(d, s)
-	replayed := newReplay(c.snapshot, c.topology)
-	for i := range p.Steps {
-		replayed.apply(&p.Steps[i]) // A problem only means that the step is already done.
-	}
 	// Make exempts undeclared topics from policies. A plan from another configuration gets no such exemption,
 	// because d may consist of nothing but policies.
 	isOwnPlan := p.Config.Digest == d.Digest && Undeclared(d, p) == ""
@@ -35,5 +32,38 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}
-	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), withValues(replayed.snapshot(), p.Values))
+	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), snapshotAfter(c, p))
+}
+
+// PolicyCheck names a policy and a declared topic.
+type PolicyCheck struct{ Policy, Topic string }
+
+// FailuresAsDeclared returns the diagnostics of the checks that fail once their topics are as declared, and
+// nothing changes. It skips a check if d lacks its policy, or if its topic is not declared or cannot be created.
+func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyCheck) map[PolicyCheck][]diag.Diagnostic {
+	if len(checks) == 0 {
+		return nil
+	}
+	addresses := lists.Map(checks, func(check PolicyCheck) plans.Address { return plans.TopicAddress(check.Topic) })
+	p := Make(d, s, Options{OnlyEdits: true, Scope: plans.Only(append(addresses, plans.Address(state.BrokerDefaults.Block))...)})
+	p.Steps = plans.Order(p)
+	c := newClusterModel(d, s)
+	after := snapshotAfter(c, p)
+	failures := map[PolicyCheck][]diag.Diagnostic{}
+	for _, check := range checks {
+		t := &topicModel{name: check.Topic, live: after.Topic(check.Topic), want: d.Topic(check.Topic)}
+		if policy := d.Policy(check.Policy); policy != nil && policy.Applies(t.name) && t.live != nil && t.want != nil {
+			failures[check] = policy.Evaluate(unchangedInput(c, t))
+		}
+	}
+	return failures
+}
+
+// snapshotAfter returns the cluster after the steps of a plan.
+func snapshotAfter(c *clusterModel, p *plans.Plan) *state.Snapshot {
+	replayed := newReplay(c.snapshot, c.topology)
+	for i := range p.Steps {
+		replayed.apply(&p.Steps[i]) // A problem only means that the step is already done.
+	}
+	return withValues(replayed.snapshot(), p.Values)
 }

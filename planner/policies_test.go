@@ -68,7 +68,7 @@ policy "small" {
 		}
 	}
 	got := strings.Join(said, "; ")
-	if !strings.Contains(got, "error low: low has 1") || !strings.Contains(got, "warning raised: 200 bytes, ") || len(said) != 2 || !p.Errored {
+	if !strings.Contains(got, "warning low: low has 1") || !strings.Contains(got, "warning raised: 200 bytes, ") || len(said) != 2 || p.Errored {
 		t.Errorf("%s", got)
 	}
 	if change(t, p, "raised"); p.Summary.TopicsDelete != 1 {

@@ -67,16 +67,7 @@ func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warn
 					input.Change.Risks = append(input.Change.Risks, risks[t.name]...)
 				}
 			}
-			failures := policy.Evaluate(*input)
-			if len(failures) > 0 && !p.Scope.Has(plans.TopicAddress(t.name)) && alreadyFails(c, t, policy) {
-				continue // The topic failed before and is outside of the scope, so it must not stop a drain.
-			}
-			for _, d := range failures {
-				if d.Code != "policy" && d.Topic != "" {
-					d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-				}
-				out = append(out, d)
-			}
+			out = append(out, evaluateForTopic(c, t, policy, *input, p.Scope)...)
 		}
 	}
 	return out
@@ -120,11 +111,34 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 	}
 }
 
-// alreadyFails reports whether a topic fails a policy without any change.
-func alreadyFails(c *clusterModel, t *topicModel, policy *config.Policy) bool {
+// evaluateForTopic returns the diagnostics of a policy for one topic. A failure that the topic had before is only
+// a warning, unless the plan changes a value that the condition reads.
+func evaluateForTopic(c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope) []diag.Diagnostic {
+	failures := policy.Evaluate(input)
+	if len(failures) == 0 {
+		return nil
+	}
+	unchanged := unchangedInput(c, t)
+	failedBefore := t.live != nil && len(policy.Evaluate(unchanged)) > 0
+	if failedBefore && !scope.Has(plans.TopicAddress(t.name)) {
+		return nil // A topic outside of the scope must not stop a drain.
+	}
+	for i := range failures {
+		switch d := &failures[i]; {
+		case d.Code != "policy" && d.Topic != "":
+			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
+		case d.Code == "policy" && failedBefore && input.Change.Action != string(plans.Delete) && policy.ReadsTheSame(unchanged, input):
+			d.Severity = diag.SeverityWarning
+		}
+	}
+	return failures
+}
+
+// unchangedInput returns the variables of policies for a live topic and a plan without changes.
+func unchangedInput(c *clusterModel, t *topicModel) config.PolicyInput {
 	unchanged := *t
 	unchanged.change = nil
-	return len(policy.Evaluate(config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: policyChange(&unchanged)})) > 0
+	return config.PolicyInput{Topic: policyTopic(c, t, t.live), Change: policyChange(&unchanged)}
 }
 
 // policyTopic returns the value of the variable "topic" in policies. That is the topic after the plan, or before

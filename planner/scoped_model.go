@@ -61,7 +61,9 @@ func excludeFromScope(c *clusterModel, t *topicModel) {
 		return
 	}
 	onChangedBroker := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool {
-		return c.scope.Has(plans.BrokerAddress(b.ID)) && t.live.HasReplicasOn(b.ID)
+		// A replica that is already leaving counts, so that the plan waits for its move.
+		isOnBroker := func(p state.Partition) bool { return slices.Contains(p.Replicas, b.ID) }
+		return c.scope.Has(plans.BrokerAddress(b.ID)) && slices.ContainsFunc(t.livePartitions(), isOnBroker)
 	})
 	switch {
 	case t.live == nil || (!onChangedBroker && c.config.Balance == nil):

@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -27,7 +28,7 @@ func unfinishedKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unfin
 	}
 	for _, key := range c.scope.Keys {
 		if id, isBroker := key.Address.Broker(); isBroker {
-			add(key, whyBrokerWaits(topics, c.broker(id), key))
+			add(key, cmp.Or(whyBrokerWaits(topics, c.broker(id), key), whyStillLeaving(p, c.broker(id))))
 		}
 	}
 	if c.scope.ByKeys && p.Balance != nil && len(p.Balance.PausedFor) > 0 {
@@ -90,6 +91,16 @@ func whyBrokerWaits(topics []*topicModel, b *brokerModel, key plans.Key) string 
 	}
 	if len(staying) > 0 {
 		return "it still has replicas of " + phrase.List("%q", slices.Compact(staying))
+	}
+	return ""
+}
+
+// whyStillLeaving names a move away from a draining broker that apply does not wait for, or returns "".
+func whyStillLeaving(p *plans.Plan, b *brokerModel) string {
+	for _, move := range p.InFlight {
+		if b.drains && !move.Wanted && !move.Ours && slices.Contains(move.Removing, b.ID) {
+			return "another tool still moves " + partitionName(move.Topic, move.Partition) + " away from it"
+		}
 	}
 	return ""
 }

@@ -46,6 +46,7 @@ func planValues(d *config.Desired, s *state.Snapshot, p *plans.Plan, o Options, 
 			c.AllowDataLoss = c.LosesData() && b.AllowDataLoss.Covers(c.NeededConsent())
 			checkValueRefusals(c, b, o.RefusedValues[c.Entity], r)
 			checkOverridesFirst(d, c, b, r)
+			checkJournalLimits(d.Journal, s, c, b, r)
 		}
 	}
 }
@@ -149,6 +150,28 @@ func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.Valu
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 				fmt.Sprintf("%s would delete records of %s", v.Name, phrase.NounAndList("topic", "%q", lists.SortedUnique(early))),
 				fmt.Sprintf("Their blocks declare %s, or have errors, but they still inherit it. Apply their blocks first.", key))
+		}
+	}
+}
+
+// journalLimits has the lowest values of topic configs with which the journal's topic accepts records. The journal
+// splits a record into pieces of at least 1 KiB, and stamps them with the clock of the machine that runs ballast.
+var journalLimits = map[string]int64{
+	"max.message.bytes":               4096,
+	"segment.bytes":                   4096,
+	"message.timestamp.before.max.ms": 10_000,
+	"message.timestamp.after.max.ms":  10_000,
+}
+
+// checkJournalLimits refuses a default with which the journal could not be written. No run could then undo it.
+func checkJournalLimits(j config.Journal, s *state.Snapshot, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
+	for _, v := range c.Values {
+		key := c.Kind().Key(v.Name).Topic
+		inherits := j.Backend == config.KafkaJournal && (s.Topic(j.Topic) == nil || slices.Contains(v.Topics, j.Topic))
+		if lowest := journalLimits[key]; inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
+				fmt.Sprintf("%s = %s would keep ballast from writing its journal", v.Name, *v.After),
+				fmt.Sprintf("Topic %q inherits it, so no later run could undo the change. Use at least %d, or set %s on single topics.", j.Topic, lowest, key))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
+	"ballast/state"
 	"ballast/workflow/files"
 	"ballast/workflow/merge"
 )
@@ -46,6 +47,8 @@ func Apply(ctx context.Context, o Options, request ApplyRequest) (Applied, error
 	a.Plan, a.Exit = r.Plan, a.Result.Exit
 	if a.Unapplied != nil || a.Unrecorded != nil {
 		a.Exit = apply.ExitStopped
+	} else if request.Changed && err == nil {
+		a.Exit = apply.ExitDone // Changes of earlier merges can still be pending.
 	}
 	return a, err
 }
@@ -59,6 +62,8 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
+	// checkedCommit is the last applied commit as checkCheckout has seen it.
+	checkedCommit string
 }
 
 func (r *applyRun) close() {
@@ -108,6 +113,9 @@ func (r *applyRun) choosePlan(ctx context.Context) error {
 		return r.useSavedPlan(ctx)
 	}
 	if err := r.useNewPlan(planToApply(ctx, r.ws), merge.Notes{}); err != nil {
+		return err
+	}
+	if err := r.checkCheckout(ctx, !r.request.AutoApprove); err != nil {
 		return err
 	}
 	if r.Plan.Empty() || r.rehearsal != nil || r.request.AutoApprove {
@@ -170,7 +178,7 @@ func (r *applyRun) env(commit string) apply.Env {
 // error means that nothing was written.
 func (r *applyRun) run(ctx context.Context, o apply.Options) (apply.Result, error) {
 	o.Plan = r.Plan
-	o.Approve = r.approve
+	o.Approve = func(p *plans.Plan, live *state.Snapshot) error { return r.approve(ctx, p, live) }
 	o.Principal = r.ws.principal(ctx)
 	o.MaxDuration = r.request.MaxDuration
 	o.IgnorePause = r.request.IgnorePause

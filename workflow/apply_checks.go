@@ -2,6 +2,7 @@ package workflow
 
 import (
 	"cmp"
+	"context"
 	"strconv"
 
 	"ballast/apply"
@@ -19,13 +20,14 @@ import (
 
 // approve checks a plan against the current configuration. A saved plan can be older than the configuration,
 // and a resumed plan could come from anyone with write access to the journal.
-func (r *applyRun) approve(p *plans.Plan, live *state.Snapshot) error {
+func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snapshot) error {
 	r.Plan = p
 	if r.request.Resume {
 		r.ws.Options.View.Resuming(p)
 	} else if r.request.PlanFile == "" {
-		// This process has just made the plan from the configuration.
-		return nil
+		// This process has just made the plan from the configuration. But a merge can have been applied while it
+		// waited for confirmation or for the lock.
+		return r.checkCheckout(ctx, false)
 	}
 	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
 		return err

@@ -73,7 +73,7 @@ topic "a" {
 		ws.Options.Config.Cluster = "prod"
 		must(t, ws.LoadValid())
 		r := &applyRun{ws: ws, request: test.request}
-		expectError(t, name, r.approve(planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
+		expectError(t, name, r.approve(t.Context(), planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
 	}
 }
 

@@ -92,15 +92,20 @@ func cursorOf(cursors map[string]journal.Cursor, label, dir string) (name string
 // lock, so it is for commands that do not change the cursor.
 func (ws *workspace) readCursor(ctx context.Context) (journal.Cursor, error) {
 	recorded, err := ws.Journal.Read(ctx)
+	return ws.cursorIn(ctx, recorded), err
+}
+
+// cursorIn is like readCursor, for a journal that was already read.
+func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) journal.Cursor {
 	cursors := recorded.Cursors()
 	name, c := cursorOf(cursors, ws.Loaded.Desired.Cluster.Name, "")
 	if name != "" || len(cursors) == 0 {
-		return c, err
+		return c
 	}
 	if checkout, notInGit := git.Open(ctx, ws.Options.Dir); notInGit == nil {
 		_, c = cursorOf(cursors, ws.Loaded.Desired.Cluster.Name, checkout.Dir)
 	}
-	return c, err
+	return c
 }
 
 // AddLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the

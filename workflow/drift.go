@@ -30,13 +30,19 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	}
 	unfinished, runs := ws.unfinishedPlan(ctx, seen.snapshot)
 	r = drift.Make(ws.Options.Tool, p, seen.snapshot, declared)
-	r.MarkPending(pendingKeys(ctx, ws, seen.snapshot, p.Scope), time.Now())
 	if seen.snapshot == nil {
 		return r, false
 	}
 	if ws.Journal != nil {
 		r.Pause = ws.Journal.PauseAt(time.Now())
 	}
+	r.AddUndeclaredAccess(declared, seen.snapshot, ws.Options.Targets)
+	pending, err := pendingKeys(ctx, ws, seen.snapshot, p.Scope)
+	if err != nil {
+		r.Warnings = append(r.Warnings, warning("merges_unknown", "Cannot compare the checkout with the last applied commit",
+			"Merges without a job are not counted as pending, because %v.", err))
+	}
+	r.MarkPending(pending, time.Now())
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
 	if runs {
 		r.MarkInProgress(unfinished)
@@ -47,15 +53,17 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 }
 
 // pendingKeys returns the merged changes within scope that are not applied yet. It returns none if the journal
-// was not read.
-func pendingKeys(ctx context.Context, ws *workspace, snap *state.Snapshot, scope plans.Scope) []journal.PendingChange {
-	if ws.Journal == nil || snap == nil || snap.IsUnread(state.PartJournal) {
-		return nil
+// was not read. The error is that of unappliedChanges.
+func pendingKeys(ctx context.Context, ws *workspace, snap *state.Snapshot, scope plans.Scope) ([]journal.PendingChange, error) {
+	var cursor journal.Cursor
+	if applied := snap.LastApplied; len(applied) > 0 { // Only a snapshot file has them.
+		cursor = journal.Cursor{Commit: applied[0].Commit, Dir: applied[0].Dir, Behind: applied[1:]}
+	} else if ws.Journal != nil && !snap.IsUnread(state.PartJournal) {
+		cursor = ws.cursorIn(ctx, ws.Journal.LastRead())
 	}
-	// The error is ignored, because the journal was just read successfully.
-	cursor, _ := ws.readCursor(ctx)
-	return slices.DeleteFunc(merge.Pending(cursor.Pending, ws.Loaded.Desired, snap, time.Now()), func(key journal.PendingChange) bool {
+	unapplied, err := ws.unappliedChanges(ctx, cursor, snap)
+	return slices.DeleteFunc(merge.Pending(unapplied, ws.Loaded.Desired, snap, time.Now()), func(key journal.PendingChange) bool {
 		isInTeam := func(a plans.Address) bool { return strings.HasSuffix(string(a), "."+string(key.Address)) }
 		return !scope.Has(key.Address) && !slices.ContainsFunc(scope.Addresses, isInTeam)
-	})
+	}), err
 }

@@ -46,6 +46,9 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	}
 	// The way to continue is -changed, so the result must not suggest -resume.
 	result.CanResume = false
+	if m.leavesOnlyKnown {
+		result.Reason += ". An earlier job has reported that, so it does not fail this one"
+	}
 	return Applied{Result: result, Unapplied: m.UnappliedError(result), Unrecorded: unrecorded}, nil
 }
 
@@ -81,11 +84,14 @@ type mergeRun struct {
 	// name is the name of the cursor in the journal.
 	name     string
 	cursor   journal.Cursor
+	skipped  merge.Skipped
 	decision *merge.Decision
 	// live is the cluster as it was read under the lock.
 	live *state.Snapshot
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
 	isIdle bool
+	// leavesOnlyKnown is true if the run has only postponed changes that earlier jobs have reported.
+	leavesOnlyKnown bool
 }
 
 // planMerge plans the merged changes that are not applied yet. It takes the lock first, because the previous
@@ -126,12 +132,16 @@ func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base m
 		return nil, seen, err
 	}
 	options.Scope = balanceScope(base, m.history.Latest, m.cursor.Pending)
-	if meta := m.metadataIfIdle(ctx, base); meta != nil {
+	if m.skipped, err = readSkipped(ctx, m.history, base); err != nil {
+		return nil, seen, err
+	}
+	if meta := m.metadataIfIdle(ctx, base); meta != nil && !m.skipped.HasChanges() {
 		m.isIdle = true
 		return base, observation{snapshot: meta, live: meta, options: options, client: m.ws.Client}, nil
 	}
-	extra := extraReads{acls: base.HasPrincipals() || len(m.cursor.Pending) > 0, values: base.ValueKinds()}
-	if len(m.cursor.Pending) > 0 {
+	extra := extraReads{acls: base.HasPrincipals(), values: base.ValueKinds()}
+	if len(m.cursor.Pending) > 0 || m.skipped.HasChanges() {
+		extra.acls = true
 		extra.values = state.ValueKinds
 	}
 	seen, err = observe(ctx, m.ws, options, extra)
@@ -186,7 +196,8 @@ func balanceScope(base merge.Versions, head *merge.Version, open []journal.Pendi
 // the plan leaves alone.
 func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observation) (p *plans.Plan, err error) {
 	run := &merge.Merge{
-		Head: m.history.Latest, Base: base, Cursor: m.cursor, Read: readerOf(ctx, m.history), Live: seen.snapshot, Now: time.Now(),
+		Head: m.history.Latest, Base: base, Skipped: m.skipped, Cursor: m.cursor,
+		Read: readerOf(ctx, m.history), Live: seen.snapshot, Now: time.Now(),
 	}
 	m.decision, err = run.Decide(func(declared *config.Desired, scope plans.Scope) *plans.Plan {
 		d := *declared
@@ -265,6 +276,8 @@ func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refuse
 		cursor = merge.Stopped(cursor, diag.FromError(refused, "").Summary)
 	case result.Exit == apply.ExitDone:
 		cursor = merge.Done(cursor)
+	case result.OnlyPostponed:
+		cursor, m.leavesOnlyKnown = merge.Postponed(cursor, result.Deferred)
 	default:
 		cursor = merge.Stopped(cursor, "its run has stopped: "+result.Reason)
 	}
@@ -277,7 +290,7 @@ func (m *mergeRun) UnappliedError(result apply.Result) error {
 	again := m.ws.Suggest("apply", "-changed")
 	own := m.Notes.Own()
 	lines := own.Lines()
-	if len(lines) == 0 && result.Exit == apply.ExitDone {
+	if len(lines) == 0 && (result.Exit == apply.ExitDone || m.leavesOnlyKnown) {
 		return nil
 	}
 	const maxLines = 20

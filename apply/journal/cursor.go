@@ -74,6 +74,8 @@ type PendingChange struct {
 	Copied int64 `json:"copied,omitempty"`
 	// Copying is true if an unfinished plan copies replicas for the change.
 	Copying bool `json:"copying,omitempty"`
+	// Postponed is true if a job has already failed because a gate of apply postponed the change.
+	Postponed bool `json:"postponed,omitempty"`
 	// Sent lists the requests for the change whose outcome no run has seen.
 	Sent []Sent `json:"sent,omitempty"`
 

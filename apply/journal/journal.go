@@ -182,6 +182,9 @@ func (j *Journal) Latest(ctx context.Context) (*State, error) {
 	return j.Read(ctx)
 }
 
+// LastRead returns the state as of the last Read or Append, without any request.
+func (j *Journal) LastRead() *State { return j.state }
+
 // replay builds the state from the text of all records. It also returns their format version.
 func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 	s = Empty()

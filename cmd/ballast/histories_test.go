@@ -38,6 +38,9 @@ var (
 // cluster, before and after each job.
 func TestRandomHistories(t *testing.T) {
 	t.Parallel()
+	if got, want := slices.Sorted(maps.Keys(historyEdits)), declaredFields(); !slices.Equal(got, want) {
+		t.Fatalf("historyEdits has the fields %q, want %q", got, want)
+	}
 	count := *historyCount
 	if count == 0 {
 		count = map[bool]int{true: 5, false: 30}[testing.Short()]
@@ -71,7 +74,9 @@ type history struct {
 	*rand.Rand
 	// The embedded draft becomes the next commit.
 	draft
-	// consent is the value of allow_data_loss in all blocks.
+	// clusterFile is cluster.hcl without a throttle.
+	clusterFile string
+	// consent says whether all blocks allow the loss of records.
 	consent bool
 	// pending is the input for `git fast-import` with the commits that git does not have yet.
 	pending string
@@ -92,6 +97,8 @@ type history struct {
 
 	// shown has the keys that a review has shown since the last job.
 	shown map[plans.Key]bool
+	// removed has those of them that a review has shown as revoked, deleted or removed with their block.
+	removed map[plans.Key]bool
 	// owed has the keys that a merge has changed, until a job applies them or reports a conflict.
 	owed map[plans.Key]bool
 	// allowed has the keys that a job can write but does not have to: forged keys, and the drain of a killed
@@ -105,6 +112,8 @@ var (
 	historyTeams  = []string{"one", "two"}
 	historyTopics = []string{"one.a", "one.b", "two.a", "two.b"}
 	drainKey      = plans.BrokerKey(4, plans.FieldDrain, "")
+	demotionKey   = plans.BrokerKey(2, plans.FieldLeaders, "")
+	deadKey       = plans.BrokerKey(3, plans.FieldDead, "")
 	pinKey        = topicKey(pinnedTopic, plans.FieldReplicas)
 	quotaKey      = plans.ValueKey(state.Entity{Block: "quota", Name: "User:app"}, "producer_byte_rate")
 	defaultKey    = plans.ValueKey(state.Entity{Block: "broker_defaults"}, "log.retention.ms")
@@ -136,6 +145,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 		declareTopic(files, name)
 	}
 	h := &history{branch: startBranch(t, snap), Rand: rand.New(rand.NewPCG(seed, 0)), draft: draft{files: files, broken: map[string]string{}, path: "prod"}}
+	h.clusterFile = h.read("cluster.hcl")
 	h.commit()
 	h.startAnew()
 	h.beforeJob, h.replicasBeforeJob = h.live()
@@ -156,7 +166,7 @@ func (h *history) play() {
 		h.runJob, h.runJob, h.runJob, h.killJob, h.killJob, h.toggleBroker, h.loseJournal, h.forge, h.runOldJob,
 		h.editWhatWasChangedByHand, h.cutRetentionWithoutConsent, h.killAndRollBack,
 		h.breakOrFix, h.rebaseDrafts, h.collide, h.moveDirectory, h.pinAndDrain, h.changeWhileBroken,
-		h.editValues, h.editValues, h.editValues, h.setValueByHand,
+		h.edit, h.edit, h.edit, h.edit, h.setValueByHand, h.skipJob, h.skipJob, h.applyByPerson,
 	}
 	// A short history is cheaper, and its failure is easier to understand.
 	for range 4 + h.IntN(17) {
@@ -177,48 +187,87 @@ func (h *history) edit() {
 	h.push()
 }
 
-// change makes one or two changes to some topics, or to the drain.
+// historyEdits has a random edit for each of declaredFields. An edit of a topic or an ACL uses the given topic.
+var historyEdits = map[string]func(h *history, topic string){
+	"topic exists": func(h *history, topic string) {
+		maps.DeleteFunc(h.files, func(k plans.Key, _ string) bool { return k.Address == plans.TopicAddress(topic) })
+		h.set(topicKey(topic, plans.FieldExists), plans.Absent, "")
+	},
+	"topic partitions":         func(h *history, topic string) { h.set(topicKey(topic, plans.FieldPartitions), "2", "3") },
+	"topic replication_factor": func(h *history, topic string) { h.set(topicKey(topic, plans.FieldReplicationFactor), "2", "3", "4") },
+	"topic config": func(h *history, topic string) {
+		h.set(topicKey(topic, plans.FieldConfig, segment), "3600000", "7200000", "")
+	},
+	"topic consent": func(h *history, topic string) {
+		h.consent = h.IntN(2) == 0
+		h.set(topicKey(topic, plans.FieldConfig, "retention.ms"), "7200000", "999000000", "")
+	},
+	"topic replicas": func(h *history, topic string) {
+		h.set(topicKey(topic, plans.FieldReplicas), `replicas { balance = "topic" }`, "")
+	},
+	"topic leaders": func(h *history, topic string) {
+		h.set(topicKey(topic, plans.FieldLeaders), "leaders { brokers = [2] }", "")
+	},
+	"principal acl":           func(h *history, topic string) { h.set(aclKey(topic), plans.Present, "") },
+	"principal absent":        func(h *history, _ string) { h.set(absentKey, "true", "") },
+	"quota value":             func(h *history, _ string) { h.set(quotaKey, "7200000", "999000000", "") },
+	"broker_defaults value":   func(h *history, _ string) { h.set(defaultKey, "7200000", "999000000", "") },
+	"broker_defaults consent": func(h *history, _ string) { h.consent = !h.consent },
+	"broker drain":            func(h *history, _ string) { h.set(drainKey, "true", "") },
+	"broker leaders":          func(h *history, _ string) { h.set(demotionKey, `broker "2" { leaders = false }`, "") },
+	"broker dead":             func(h *history, _ string) { h.set(deadKey, `broker "3" { dead = true }`, "") },
+	"balance balance":         func(h *history, _ string) { h.set(plans.BalanceKey, `balance { by = ["replicas"] }`, "") },
+	"apply throttle":          func(h *history, _ string) { h.set(plans.ThrottleKey, `throttle = "80MB/s"`, "") },
+}
+
+// set gives a key one of the choices that differs from its value. The choice "" removes its declaration.
+func (h *history) set(k plans.Key, choices ...string) {
+	if h.files[k] = h.pick(slices.DeleteFunc(choices, func(v string) bool { return v == h.files[k] })...); h.files[k] == "" {
+		delete(h.files, k)
+	}
+}
+
+// change makes one or two edits. Unless it gets all topics, it edits only their folders.
 func (h *history) change(topics ...string) {
 	for range 1 + h.IntN(2) {
-		topic := h.pick(topics...)
-		set := func(k plans.Key, choices ...string) {
-			if h.files[k] = h.pick(choices...); h.files[k] == "" {
-				delete(h.files, k)
-			}
+		fields := declaredFields()
+		if len(topics) < len(historyTopics) {
+			fields = lists.Filter(fields, func(field string) bool { return strings.HasPrefix(field, "topic ") || field == "principal acl" })
 		}
-		switch choice := h.IntN(12); {
-		case choice < 2:
-			set(aclKey(topic), plans.Present, "")
-		case choice == 2 && len(topics) == len(historyTopics):
-			set(drainKey, "true", "")
-		case h.files[topicKey(topic, plans.FieldExists)] != plans.Present:
+		field, topic := h.pick(fields...), h.pick(topics...)
+		if strings.HasPrefix(field, "topic ") && h.files[topicKey(topic, plans.FieldExists)] != plans.Present {
 			declareTopic(h.files, topic)
-		case choice == 3:
-			maps.DeleteFunc(h.files, func(k plans.Key, _ string) bool { return k.Address == plans.TopicAddress(topic) })
-			set(topicKey(topic, plans.FieldExists), plans.Absent, "")
-		case choice == 4:
-			set(topicKey(topic, plans.FieldPartitions), "2", "3")
-		case choice < 7:
-			set(topicKey(topic, plans.FieldReplicationFactor), "2", "3", "4")
-		case choice == 7:
-			h.consent = h.IntN(2) == 0
-			set(topicKey(topic, plans.FieldConfig, "retention.ms"), "7200000", "999000000", "")
-		default:
-			set(topicKey(topic, plans.FieldConfig, segment), "3600000", "7200000", "")
+		} else {
+			historyEdits[field](h, topic)
 		}
 	}
 }
 
-// editValues merges a change of the quota, the default retention or the absent principal.
-func (h *history) editValues() {
-	k := []plans.Key{quotaKey, defaultKey, absentKey}[h.IntN(3)]
-	if h.files[k] = h.pick("7200000", "999000000", ""); h.files[k] == "" {
-		delete(h.files, k)
-	} else if k == absentKey {
-		h.files[k] = "true"
-	}
-	h.consent = h.IntN(3) > 0
+// skipJob merges an edit and undoes it before any job runs. A person can apply it in between.
+func (h *history) skipJob() {
+	historyEdits[h.pick("principal acl", "principal absent", "quota value", "topic exists")](h, h.pick(historyTopics...))
 	h.push()
+	if h.IntN(2) == 0 {
+		h.applyByPerson()
+	}
+	h.revert()
+	h.runJob()
+}
+
+// applyByPerson runs a plain apply of the main branch. To the model, that is a change by hand.
+func (h *history) applyByPerson() {
+	h.checkOut()
+	h.letAnHourPass()
+	code, out := h.applyBesideOthers("-auto-approve")
+	h.Logf("a person applies commit %d: exit %d\n%s", len(h.commits)-1, code, out)
+}
+
+// consentTo returns the allow_data_loss of the block that declares a key. Commits take turns in its two forms.
+func (h *history) consentTo(k plans.Key) string {
+	if h.consent && len(h.commits)%2 == 0 {
+		return fmt.Sprintf("allow_data_loss = { %q = %s }", k.Item, cmp.Or(h.files[k], "null"))
+	}
+	return fmt.Sprint("allow_data_loss = ", h.consent)
 }
 
 func (h *history) setValueByHand() {
@@ -233,7 +282,8 @@ func (h *history) setValueByHand() {
 
 // valueBlocks returns the broker_defaults, quota and absent_principal blocks.
 func (h *history) valueBlocks() string {
-	text := fmt.Sprintf("broker_defaults {\nallow_data_loss = %v\nconfig = { %q = %s }\n}\n", h.consent, defaultKey.Item, cmp.Or(h.files[defaultKey], "null"))
+	text := fmt.Sprintf("broker_defaults {\n%s\nconfig = { \"min.insync.replicas\" = 1, %q = %s }\n}\n",
+		h.consentTo(defaultKey), defaultKey.Item, cmp.Or(h.files[defaultKey], "null"))
 	if rate := h.files[quotaKey]; rate != "" {
 		text += "quota \"User:app\" { producer_byte_rate = " + rate + " }\n"
 	}
@@ -353,6 +403,9 @@ func (h *history) push() {
 	}
 	for _, k := range p.Review.Keys {
 		h.shown[k.Key] = true
+		if k.Revokes() || (k.Field == plans.FieldExists && k.After == plans.Absent) || (k.Key == quotaKey && h.files[quotaKey] == "") {
+			h.removed[k.Key] = true
+		}
 	}
 }
 
@@ -364,8 +417,8 @@ func (h *history) commit() {
 	if isFirst && len(h.commits) > 0 {
 		h.pending += "from refs/heads/main^0\n"
 	}
-	h.pending += "deleteall\n" + inlineFile("644", h.path+"/cluster.hcl", h.read("cluster.hcl"))
-	top := h.valueBlocks()
+	h.pending += "deleteall\n" + inlineFile("644", h.path+"/cluster.hcl", strings.Replace(h.clusterFile, "apply {", "apply {\n"+h.files[plans.ThrottleKey], 1))
+	top := h.valueBlocks() + h.files[demotionKey] + "\n" + h.files[deadKey] + "\n" + h.files[plans.BalanceKey] + "\n"
 	if h.files[drainKey] != "" {
 		top += "broker \"4\" { drain = true }\n"
 	}
@@ -428,7 +481,8 @@ func (h *history) folderOf(team string) (text string) {
 		case plans.Present:
 			text += topicWith(topic, "partitions = "+h.files[topicKey(topic, plans.FieldPartitions)],
 				"replication_factor = "+h.files[topicKey(topic, plans.FieldReplicationFactor)],
-				fmt.Sprint("allow_data_loss = ", h.consent), "config = {\n"+configs+"}")
+				h.files[topicKey(topic, plans.FieldReplicas)], h.files[topicKey(topic, plans.FieldLeaders)],
+				h.consentTo(topicKey(topic, plans.FieldConfig, "retention.ms")), "config = {\n"+configs+"}")
 		}
 	}
 	return text
@@ -600,7 +654,7 @@ func (h *history) startAnew() {
 	h.checkJobChangesNothing(exitDone, "", "-since", "HEAD")
 	h.takeSnapshot()
 	h.cursor, h.applied = len(h.commits)-1, maps.Clone(h.files)
-	h.shown = map[plans.Key]bool{}
+	h.shown, h.removed = map[plans.Key]bool{}, map[plans.Key]bool{}
 	h.owed, h.allowed, h.byHand = map[plans.Key]bool{}, map[plans.Key]bool{}, map[plans.Key]bool{}
 }
 
@@ -641,6 +695,9 @@ func (h *history) runOldJob() {
 		h.git("checkout", "--quiet", "--force", h.commitID(old))
 		h.workIn(h.commits[old].path)
 		h.checkJobChangesNothing(exitError, "is newer than the checkout")
+		if code, out := h.applyBesideOthers("-auto-approve"); code != exitError {
+			h.Fatalf("a plain apply of an old commit ends with %d, want 1:\n%s", code, out)
+		}
 		h.git("checkout", "--quiet", "--force", "main")
 		h.workIn(h.path)
 	}
@@ -670,6 +727,10 @@ func (h *history) checkJob(stopAt int32) {
 		}
 	}
 	clear(h.shown)
+	if !stopped && !strings.Contains(out, "Stopped") {
+		h.checkRemovals(after, out)
+	}
+	clear(h.removed)
 	h.takeSnapshot()
 	if !stopped && !strings.Contains(out, "Stopped") {
 		h.checkDrain(replicasBefore, replicas)
@@ -680,7 +741,10 @@ func (h *history) checkJob(stopAt int32) {
 		}
 	}
 	for topic, was := range replicasBefore {
-		canMove := h.canWrite(drainKey) || h.canWrite(topicKey(topic, plans.FieldReplicationFactor)) || h.canWrite(topicKey(topic, plans.FieldReplicas))
+		canMove := slices.ContainsFunc([]plans.Key{
+			drainKey, demotionKey, deadKey, plans.BalanceKey,
+			topicKey(topic, plans.FieldReplicationFactor), topicKey(topic, plans.FieldReplicas), topicKey(topic, plans.FieldLeaders),
+		}, h.canWrite)
 		if now, exists := replicas[topic]; exists && !slices.Equal(now, was) && !canMove {
 			h.Fatalf("no merge has asked to move %s from %v to %v", topic, was, now)
 		}
@@ -696,8 +760,8 @@ func (h *history) checkJob(stopAt int32) {
 func (h *history) canWrite(k plans.Key) bool { return h.owed[k] || h.allowed[k] }
 
 // pendingInJournal returns the keys of the pending changes in the journal.
-func (h *history) pendingInJournal() (keys map[plans.Key]bool) {
-	h.editJournal(func(_ *journal.Journal, s *journal.State) error {
+func (b *branch) pendingInJournal() (keys map[plans.Key]bool) {
+	b.editJournal(func(_ *journal.Journal, s *journal.State) error {
 		_, cursor := onlyCursor(s)
 		keys = lists.Set(lists.Map(cursor.Pending, func(k journal.PendingChange) plans.Key { return k.Key }))
 		return nil
@@ -713,13 +777,24 @@ func (h *history) checkShown(k plans.Key) {
 	}
 }
 
+// checkRemovals checks that each removal that a review has shown is applied or reported, unless a later merge
+// declares its key again.
+func (h *history) checkRemovals(after values, out string) {
+	for k := range h.removed {
+		isRemoved := (after[k] == "") != (k == absentKey)
+		if !isRemoved && h.applied[k] == "" && !h.isUnreadable(k) && !strings.Contains(out, ": "+k.Words()+":") {
+			h.Fatalf("a review has shown the removal of %s, but the job neither applies nor reports it", k.Words())
+		}
+	}
+}
+
 // checkDrain checks that a drain leaves the pinned topic on broker 4, and moves the other declared topics
 // away.
 func (h *history) checkDrain(before, after map[string][]state.BrokerID) {
 	if h.applied[pinKey] != "" && slices.Contains(before[pinnedTopic], 4) && !slices.Contains(after[pinnedTopic], 4) {
 		h.Fatal("the drain has moved a pinned partition")
 	}
-	if !h.owed[drainKey] || h.applied[drainKey] == "" || !h.box.Snapshot().Broker(3).Alive {
+	if !h.owed[drainKey] || h.applied[drainKey] == "" || h.applied[deadKey] != "" || !h.box.Snapshot().Broker(3).Alive {
 		return
 	}
 	for topic, replicas := range after {
@@ -748,6 +823,9 @@ func (h *history) recordMerges() {
 		}
 	}
 	h.applied = head
+	if h.shown[plans.BalanceKey] { // It also runs again if broker blocks change.
+		h.owed[plans.BalanceKey] = true
+	}
 	for _, v := range []values{base, head} {
 		for k := range v {
 			if base[k] != head[k] {
@@ -768,6 +846,12 @@ func (h *history) startJob(stopAt int32, flags ...string) (code int, out string,
 	if stopAt > 0 {
 		return h.stopJobAt(stopAt, []os.Signal{os.Interrupt, os.Kill, os.Kill}[h.IntN(3)], h.IntN(3) == 0)
 	}
+	code, out = h.applyBesideOthers(append(flags, "-changed")...)
+	return code, out, false
+}
+
+// applyBesideOthers runs apply in this process, and lets other tests run their commands meanwhile.
+func (b *branch) applyBesideOthers(flags ...string) (code int, out string) {
 	inProcess.Lock()
 	unlock := sync.OnceFunc(inProcess.Unlock)
 	defer unlock()
@@ -780,8 +864,8 @@ func (h *history) startJob(stopAt int32, flags ...string) (code int, out string,
 		unlock()
 		return action(c)
 	}
-	err := app.RunContext(h.Context(), reorderArgs(app, slices.Concat([]string{"ballast", "apply", "-changed", h.dir}, flags)))
-	return printError(app, err), printed.String(), false
+	err := app.RunContext(b.Context(), reorderArgs(app, slices.Concat([]string{"ballast", "apply", b.dir}, flags)))
+	return printError(app, err), printed.String()
 }
 
 // target returns the live value that a declaration asks for, or false if it asks for none.
@@ -818,11 +902,15 @@ func (h *history) checkWrite(k plans.Key, before, after values) {
 func (h *history) checkReported(k plans.Key, after values, out string, stopped bool) {
 	target, isDeclared := h.target(k)
 	isApplied := !isDeclared || after[k] == target
-	if k == pinKey {
-		// checkDrain checks the replicas of the pinned topic.
-		isApplied = true
-	} else if k == drainKey {
+	switch {
+	case k == drainKey:
 		isApplied = h.applied[k] == "" || h.box.Snapshot().Loads()[4].Replicas == 0 || strings.Contains(out, "will not be empty")
+	case k == deadKey:
+		isApplied = h.applied[k] == "" || h.box.Snapshot().Loads()[3].Replicas == 0
+	case k == demotionKey:
+		isApplied = h.applied[k] == "" || h.box.Snapshot().Loads()[2].Leaders == 0
+	case !k.CanConflict() && k != absentKey:
+		isApplied = true // The model does not place replicas, except in checkDrain.
 	}
 	// For a topic that does not exist yet, the output has one line with a sentence instead of one per field.
 	wholeTopic := regexp.MustCompile(regexp.QuoteMeta("Pending: "+k.Address.Words()+": ") + "[A-Z]")
@@ -830,7 +918,7 @@ func (h *history) checkReported(k plans.Key, after values, out string, stopped b
 	switch {
 	case staysOpen, strings.Contains(out, "Stopped"), stopped:
 		if isApplied && !staysOpen {
-			h.allowed[k] = h.allowed[k] || k == drainKey || k == pinKey
+			h.allowed[k] = h.allowed[k] || (k.CanMove() && !k.CanConflict())
 			delete(h.owed, k)
 		}
 		conflict := "Conflict: " + k.Words() + ":"

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"ballast/apply"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -17,6 +19,8 @@ type Merge struct {
 	Head *Version
 	// Base is what Head is compared with, as ReadBase returns it. It must not be empty.
 	Base Versions
+	// Skipped has the commits between Base and Head, as ReadSkipped returns them.
+	Skipped Skipped
 	// Cursor has the last applied commit and the pending changes, as the last run has left them.
 	Cursor journal.Cursor
 	// Read reads the commits that declare the old values of pending changes.
@@ -69,6 +73,7 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	for _, key := range unconfirmed {
 		d.Unconfirmed = append(d.Unconfirmed, Note{Key: key, Reason: "the journal has it as pending, but git shows no change of it"})
 	}
+	d.Skipped = slices.Concat(m.Skipped.notes(changes, head, m.Live), m.abandoned(changes, head))
 	w := workOf(p)
 	for _, c := range changes {
 		if c.verdict == writes {
@@ -173,6 +178,38 @@ func Stopped(c journal.Cursor, reason string) journal.Cursor {
 	return c
 }
 
+// Postponed returns the cursor to save after a run that has applied its plan except for the given parts, which
+// gates have postponed. isKnown is true if earlier jobs have reported all the changes that wait for these parts.
+func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKnown bool) {
+	after = withoutPending(c)
+	after.Plan = c.Plan // `apply -resume` can still finish it.
+	var others journal.Cursor
+	isKnown = true
+	for _, key := range c.Pending {
+		i := slices.IndexFunc(parts, func(part apply.Left) bool { return canWaitFor(key, part) })
+		if !key.Started || (i < 0 && len(key.Awaits) == 0) {
+			others.Pending = append(others.Pending, key)
+			continue
+		}
+		isKnown = isKnown && key.Postponed
+		key.Postponed, key.Reason = true, "its run has postponed it"
+		if i >= 0 {
+			key.Reason += ", because " + parts[i].Why
+		}
+		after.Pending = append(after.Pending, key)
+	}
+	isKnown = isKnown && len(after.Pending) > 0
+	after.Pending = append(after.Pending, Done(others).Pending...)
+	return after, isKnown
+}
+
+// canWaitFor reports whether a part of a plan can belong to a change. The change of a broker or of the balance
+// can cause any part that is about partitions or log dirs.
+func canWaitFor(key journal.PendingChange, part apply.Left) bool {
+	isMove := len(part.Partitions) > 0 || part.Address.IsBroker()
+	return key.Address == part.Address || (isMove && key.CanMove() && topicOf(key.Key) == "")
+}
+
 // Cancelled returns the cursor to save after `ballast cancel`. It drops the changes that were copying
 // replicas, and returns their keys. The other changes stay pending for the next run.
 func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
@@ -186,6 +223,20 @@ func Cancelled(c journal.Cursor) (journal.Cursor, []plans.Key) {
 		}
 	}
 	return after, closed
+}
+
+// Unapplied returns the cursor's pending changes, followed by the changes since the base that no job has seen.
+// Those get the given reason, and are pending since m.Now. Pass the result to Pending.
+func (m *Merge) Unapplied(reason string) []journal.PendingChange {
+	all := slices.Clone(m.Cursor.Pending)
+	isRecorded := lists.Set(lists.Map(all, func(k journal.PendingChange) plans.Key { return k.Key }))
+	for _, c := range m.newChanges(m.declarations()) {
+		if !isRecorded[c.Key] {
+			c.Reason = reason
+			all = append(all, c.PendingChange)
+		}
+	}
+	return all
 }
 
 // Pending filters the journal's pending changes for reports. It returns those that the next run would

@@ -21,10 +21,11 @@
 //	stuck.go         lets a drain skip the topics that cannot move
 //	sites.go         applies the placement rules again if a merge groups racks into other sites
 //	work.go          maps each change to the Kafka writes that must succeed before it is closed
+//	skipped.go       reports what only the commits between the base and the head declare
 //	notes.go         reports what is not applied
 //
-// review.go uses the same parts for a pull request. A new kind of key needs its declared value in
-// declarations.go, its live value in judge.go, and its request in work.go.
+// review.go uses the same parts for a pull request. A new kind of key needs a row in plans.Fields,
+// its declared value in declarations.go, its live value in judge.go, and its request in work.go.
 //
 // This package reads no files, no clock and no cluster. Package workflow/internal/git reads the repository.
 package merge

@@ -14,6 +14,9 @@ type Notes struct {
 	// Conflicts lists the changes that were dropped without a write, because somebody has changed their
 	// live values.
 	Conflicts []Note
+	// Skipped lists what reviews have shown, but no diff of applied commits has. It is reported once, and never
+	// applied.
+	Skipped []Note
 	// Waiting lists the changes that stay pending even if the plan succeeds.
 	Waiting []Note
 	// Unreadable lists the teams, topics and principals with errors. Their keys have only an address.
@@ -102,14 +105,14 @@ func (n *Notes) Own() *Notes {
 	own := func(notes []Note) []Note {
 		return slices.DeleteFunc(slices.Clone(notes), func(n Note) bool { return !n.Own })
 	}
-	return &Notes{Conflicts: own(n.Conflicts), Waiting: own(n.Waiting), Unreadable: own(n.Unreadable)}
+	return &Notes{Conflicts: own(n.Conflicts), Skipped: own(n.Skipped), Waiting: own(n.Waiting), Unreadable: own(n.Unreadable)}
 }
 
 // Addresses returns the addresses of the run's own changes that are not applied, sorted.
 func (n *Notes) Addresses() []plans.Address {
 	own := n.Own()
 	var addresses []plans.Address
-	for _, note := range slices.Concat(own.Conflicts, own.Waiting, own.Unreadable) {
+	for _, note := range slices.Concat(own.Conflicts, own.Skipped, own.Waiting, own.Unreadable) {
 		addresses = append(addresses, note.Address)
 	}
 	return plans.Only(addresses...).Addresses
@@ -121,7 +124,8 @@ func (n *Notes) Lines() (lines []string) {
 		label string
 		notes []Note
 	}{
-		{"Conflict", n.Conflicts}, {"Pending", n.Waiting}, {"Cannot be read", n.Unreadable}, {"Dropped", n.Unconfirmed}, {"Drift", n.Drift},
+		{"Conflict", n.Conflicts}, {"Skipped", n.Skipped}, {"Pending", n.Waiting},
+		{"Cannot be read", n.Unreadable}, {"Dropped", n.Unconfirmed}, {"Drift", n.Drift},
 	} {
 		for _, note := range kind.notes {
 			lines = append(lines, fmt.Sprintf("%s: %s: %s.", kind.label, note.Words(), note.Reason))

@@ -60,6 +60,9 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
 	r.checkSites()
+	if pr.Live != nil && len(pr.Base) > 0 && len(r.head.Policies) > 0 {
+		r.checkPolicies()
+	}
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
 }

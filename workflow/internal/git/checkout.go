@@ -11,7 +11,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sort"
+	"strconv"
 	"strings"
+	"time"
 
 	"ballast/workflow/merge"
 )
@@ -132,7 +135,7 @@ func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
 	if err == nil {
 		return commit, nil
 	}
-	if c.isShallow(ctx) {
+	if c.IsShallow(ctx) {
 		return "", tooShallow(name)
 	}
 	return "", fmt.Errorf("the repository has no commit %q\nUse a commit, a branch or a tag, such as HEAD~1 or origin/main", name)
@@ -148,7 +151,7 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 	switch {
 	case err == nil:
 		return ancestor, nil
-	case c.isShallow(ctx):
+	case c.IsShallow(ctx):
 		return "", tooShallow(commit)
 	}
 	return "", merge.Unusable("commit %.12s has no history in common with the checkout", commit)
@@ -157,10 +160,38 @@ func (c *Checkout) CommonAncestor(ctx context.Context, commit string) (string, e
 // FirstCommit returns the first commit of the head's branch, which identifies the repository. It returns
 // "" in a shallow checkout.
 func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
-	if c.isShallow(ctx) {
+	if c.IsShallow(ctx) {
 		return "", nil
 	}
 	return c.text(ctx, "rev-list", "--first-parent", "--max-parents=0", c.Head)
+}
+
+// Merged is a commit of the head's branch.
+type Merged struct {
+	Commit string
+	// At is the committer's time.
+	At time.Time
+}
+
+// MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It follows only the
+// first parent of a merge commit, and leaves out the commits that change none of the given directories.
+func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...string) (merged []Merged, err error) {
+	if ancestor == c.Head {
+		return nil, nil
+	}
+	if err := c.CheckAncestor(ctx, ancestor); err != nil {
+		return nil, err
+	}
+	args := []string{"rev-list", "--first-parent", "--reverse", "--timestamp", ancestor + ".." + c.Head, "--"}
+	out, err := c.text(ctx, append(args, dirs...)...)
+	for line := range strings.Lines(out) {
+		seconds, commit, _ := strings.Cut(strings.TrimSpace(line), " ")
+		at, _ := strconv.ParseInt(seconds, 10, 64) // git prints a number, also for a malformed date.
+		merged = append(merged, Merged{Commit: commit, At: time.Unix(at, 0)})
+	}
+	// If the ancestor came in as a second parent, the first commits are drafts that do not contain it.
+	first := sort.Search(len(merged)-1, func(i int) bool { return c.isAncestor(ctx, ancestor, merged[i].Commit) })
+	return merged[first:], err
 }
 
 var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
@@ -180,7 +211,7 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 		return ctx.Err()
 	case c.IsOlderThan(ctx, commit):
 		return merge.Unusable("commit %.12s is newer than the checkout, which is at %.12s", commit, c.Head)
-	case c.isShallow(ctx):
+	case c.IsShallow(ctx):
 		return tooShallow(commit)
 	}
 	return merge.Unusable("commit %.12s is not an ancestor of the checkout, which is at %.12s", commit, c.Head)
@@ -196,7 +227,8 @@ func (c *Checkout) isAncestor(ctx context.Context, older, newer string) bool {
 	return err == nil
 }
 
-func (c *Checkout) isShallow(ctx context.Context) bool {
+// IsShallow reports whether the repository lacks the start of its history.
+func (c *Checkout) IsShallow(ctx context.Context) bool {
 	answer, _ := c.text(ctx, "rev-parse", "--is-shallow-repository")
 	return answer == "true"
 }

@@ -1,10 +1,12 @@
 package drift
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -38,6 +40,24 @@ type UndeclaredPrincipal struct {
 	ACLs []state.ACL `json:"acls"`
 	// Vital is true if the brokers or ballast may depend on the principal, so that it must not be retired.
 	Vital bool `json:"-"`
+}
+
+// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. If one team
+// declares a principal, its ACLs on the names of another team are drift of that other team. No plan revokes them,
+// because a team's folder must not affect the names of others. Call it before MarkPending.
+func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
+	isDeclared := lists.Set(lists.Map(d.Principals, func(p config.Principal) string { return p.Name }))
+	crossesTeams := func(p UndeclaredPrincipal) bool { return p.Team != "" && isDeclared[p.Principal] }
+	all := undeclaredPrincipals(d, s.Access, matcherOf(d, targets))
+	for _, p := range lists.Filter(all, crossesTeams) {
+		for _, acl := range p.ACLs {
+			detail := fmt.Sprintf("%s is allowed, but not declared; apply leaves it, so declare it in %s, or revoke it with kafka-acls",
+				acl, (&config.Team{Name: p.Team}).Folder())
+			r.Durable = append(r.Durable, Item{Kind: ACLSurplus, Principal: p.Principal, Team: p.Team, Detail: detail, acl: acl})
+		}
+	}
+	r.Principals = slices.DeleteFunc(all, crossesTeams)
+	r.Drifted = r.hasDrift()
 }
 
 // undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages, as far as

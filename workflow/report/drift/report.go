@@ -186,16 +186,18 @@ func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Rep
 // hides differences is an error.
 func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 	for _, d := range list {
+		// A policy about the whole plan can refuse all changes of a team. That counts as an error of the team.
+		isOfWholeTeam := plans.Address(d.Address).Block() == "team"
 		switch {
-		// This error hides nothing, because the value's difference is listed anyway.
-		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe:
+		// These errors hide nothing, because the differences are listed anyway.
+		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe || (d.Code == "policy" && !isOfWholeTeam):
 			d.Severity = diag.SeverityWarning
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
 			d.Severity = diag.SeverityError
 			r.Diagnostics = append(r.Diagnostics, d)
 			r.Errored = true
-		case d.Code == "policy" || d.Code == "consent_unused":
+		case d.Code == "consent_unused":
 			r.Warnings = append(r.Warnings, d)
 		}
 	}

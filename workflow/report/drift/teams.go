@@ -18,7 +18,7 @@ type UndeclaredTopic struct {
 }
 
 // AddOwners sets the team of each item that is about a topic, and finds the teams with errors. It also lists
-// the undeclared topics and principals. If there are targets, it lists only those that match.
+// the undeclared topics. If there are targets, it lists only those that match.
 func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []string) {
 	for _, items := range [][]Item{r.Durable, r.Transient, r.Leftovers} {
 		for i := range items {
@@ -36,10 +36,7 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 		}
 	}
 	r.BrokenTeams = lists.SortedUnique(r.BrokenTeams)
-	// The plan already reports an invalid target.
-	globs, _ := d.ExpandTargets(targets)
-	isTargeted := func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
-	r.Principals = undeclaredPrincipals(d, s.Access, isTargeted)
+	isTargeted := matcherOf(d, targets)
 	usage := findings.NewUsage(d, s)
 	for i := range s.Topics {
 		t := &s.Topics[i]
@@ -47,6 +44,12 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 			r.Undeclared = append(r.Undeclared, UndeclaredTopic{Topic: t.Name, Team: d.TeamOf(t.Name)})
 		}
 	}
+}
+
+// matcherOf returns a function that reports whether the targets select an address. No targets select all.
+func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
+	globs, _ := d.ExpandTargets(targets) // The plan already reports an invalid target.
+	return func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }
 }
 
 // Failed reports whether the report has an error that does not belong to a team. With targets, any error

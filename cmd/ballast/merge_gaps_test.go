@@ -1,0 +1,160 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"ballast/test/wait"
+)
+
+// These tests have a cluster that is not at the checked-out commit, or that differs from it in other ways.
+
+func TestWhatOnlySkippedCommitsDeclareIsReported(t *testing.T) {
+	const absent, quota = `absent_principal "User:app" {}`, `quota "User:app" { producer_byte_rate = "1MB/s" }`
+	for name, test := range map[string]struct {
+		base, skipped, head string
+		// byPerson is true if somebody applies the skipped commit.
+		byPerson bool
+		code     int
+		// note follows "Skipped: ". It is "" if nothing must be reported.
+		note string
+	}{
+		"an adopted grant":             {skipped: appReadsA, code: exitPartWay, note: `principal "User:app": Read on topic "a"`},
+		"an absent principal":          {skipped: absent, code: exitPartWay, note: `principal "User:app": commit`},
+		"an applied absent principal":  {skipped: absent, byPerson: true},
+		"access that the diff revokes": {base: appReadsA, skipped: absent},
+		"a deletion":                   {base: topicA, skipped: `absent_topic "a" {}`, code: exitPartWay, note: `topic "a": commit`},
+		"a reverted deletion":          {base: topicA, skipped: `absent_topic "a" {}`, head: topicA, note: `topic "a": commit`},
+		"an applied quota":             {skipped: quota, byPerson: true, code: exitPartWay, note: "quota"},
+		"an applied config":            {base: topicA, skipped: topicWith("a", segmentOf("1h")), head: topicA, byPerson: true, code: exitPartWay, note: `topic "a": segment.ms`},
+		"a reverted config":            {base: topicA, skipped: topicWith("a", segmentOf("1h")), head: topicA},
+		"a topic":                      {skipped: topicC, note: `topic "c": commit`},
+		"a drain":                      {skipped: drain1, note: "broker 1: drain"},
+		"a commit with errors":         {skipped: "topic {"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, test.base, readACL("User:app", "a"))
+			b.commit(test.skipped)
+			if test.byPerson {
+				b.ballast(exitDone, "Done", "apply", "-auto-approve")
+			}
+			b.commit(test.head)
+			out := b.job(test.code, "")
+			if isReported := strings.Contains(out, "Skipped: "+test.note); isReported != (test.note != "") || (isReported && !strings.Contains(out, "Nothing to do")) {
+				t.Errorf("want the note %q, and no write for it:\n%s", test.note, out)
+			}
+			b.job(exitDone, "Nothing to do")
+		})
+	}
+}
+
+func TestAPendingRemovalThatIsTidiedAwayIsReported(t *testing.T) {
+	b := newBranch(t, "", readACL("User:app", "a"))
+	b.commit(`absent_principal "User:app" {}`)
+	b.stopJobAt(1, os.Kill, true)
+	b.merge(exitDone, `Skipped: principal "User:app": its removal was still pending`, "")
+}
+
+func TestDriftCountsAMergeWithoutAJobAsPending(t *testing.T) {
+	b := newBranch(t, topicA+appReadsA, readACL("User:app", "a"))
+	b.commit(topicWith("a", segmentOf("1h")))
+	b.ballast(exitDone, "No drift, 2 pending changes", "drift")
+	b.takeSnapshot()
+	b.ballast(exitDone, "No drift, 2 pending changes", "drift", "-snapshot", b.snapshotFile())
+	b.setByHand("a", segment, "60000")
+	b.ballast(exitChanges, "1 lasting difference, 1 pending change", "drift")
+	b.makeShallow()
+	b.ballast(exitChanges, "Cannot compare the checkout", "drift")
+}
+
+// makeShallow cuts off the history before HEAD.
+func (b *branch) makeShallow() {
+	b.must(os.WriteFile(filepath.Join(b.root, ".git", "shallow"), []byte(b.git("rev-parse", "HEAD")+"\n"), 0o644))
+}
+
+func TestAnOldCheckoutIsNotAppliedWithoutConfirmation(t *testing.T) {
+	b := newBranch(t, appReadsA+`broker "1" { leaders = false }`, readACL("User:app", "a"))
+	applied := b.commit("")[:12]
+	b.job(exitDone, "Revoked")
+	b.git("checkout", "--quiet", "HEAD~1")
+	b.ballast(exitError, "Error: This checkout lacks commit "+applied, "apply", "-auto-approve")
+	b.ballast(exitError, "Warning: This checkout lacks commit "+applied, "apply") // Nobody confirms.
+	b.ballast(exitError, applied, "apply", "-auto-approve", "-target", "broker.1,principal.*")
+	b.ballast(exitDone, applied, "apply", "-auto-approve", "-target", "broker.1")
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+	b.makeShallow()
+	b.ballast(exitDone, "may lack commit "+applied, "apply", "-auto-approve")
+}
+
+func TestAGrantByHandAcrossTeamsIsDriftButIsNotPlanned(t *testing.T) {
+	b := newBranch(t, "", readACL("User:app", "b"), readACL("User:other", "b"))
+	b.write(folderOne, appReadsA)
+	b.merge(exitDone, "Granted", twoTeams)
+	b.ballast(exitChanges, `principal "User:app" (team two): Read on topic "b" is allowed, but not declared`, "drift")
+	b.ballast(exitChanges, "1 lasting difference", "drift")
+	b.ballast(exitDone, "No drift", "drift", "-target", "team.one")
+	b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
+}
+
+func TestAPostponedChangeFailsOnlyItsOwnJob(t *testing.T) {
+	b := newBranch(t, topicA+topicB)
+	b.must(b.box.StopBroker(2))
+	const stricter = "min_insync_replicas = 2"
+	b.merge(exitPartWay, "Postponed", topicWith("a", stricter)+topicB)
+	b.merge(exitDone, "1 topic created", topicWith("a", stricter)+topicB+topicC)
+	b.ballast(exitDone, "1 pending change", "drift")
+	b.merge(exitPartWay, "Postponed", topicWith("a", stricter)+topicWith("b", stricter)+topicC)
+	b.must(b.box.RestartBroker(2))
+	wait.Until(b, "broker 2 is in sync", func() bool { return len(b.box.Snapshot().Topic("a").Partitions[0].ISR) == 2 })
+	b.job(exitDone, "2 configs changed")
+}
+
+func TestAMergedDrainIsNotDoneWhileAnotherToolEmptiesItsBroker(t *testing.T) {
+	for name, declared := range map[string]string{"declared": topicA, "undeclared": ""} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, declared)
+			b.box.StallMove("a", 0)
+			b.must(b.box.ForeignReassignment("a", 0, 3, 2))
+			b.commit(declared + drain1)
+			b.job(exitPartWay, "a-0", "-max-duration", "1s")
+			b.checkText(b.pendingInJournal(), "map[{broker.1 drain }:true]")
+		})
+	}
+}
+
+func TestNoDefaultKeepsTheJournalFromBeingWritten(t *testing.T) {
+	b := newBranch(t, "")
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
+	withLimit := func(size string) string {
+		return fmt.Sprintf(`broker_defaults { config = { "message.max.bytes" = %q } }`, size)
+	}
+	b.propose(exitError, "from writing its journal", withLimit("4095B"))
+	b.job(exitPartWay, "from writing its journal", "-since", "HEAD~1")
+	b.merge(exitDone, "1 value changed", withLimit("4KiB"))
+	b.merge(exitDone, "1 value changed", withLimit("1MB"))
+}
+
+func TestOldFailuresOfAPolicyStopOnlyRelatedChanges(t *testing.T) {
+	wide := func(lines ...string) string {
+		return blockWith(`policy "wide"`, append(lines, "condition = topic.partitions >= 3", `error_message = "Too few partitions."`)...)
+	}
+	const failure = "Too few partitions"
+	b := newBranch(t, topicA)
+	b.propose(exitDone, failure, topicA+wide(`severity = "warning"`))
+	b.propose(exitError, failure, topicA+wide())
+	b.propose(exitDone, "change policy", topicA+wide(`topics = ["a", "b"]`))
+	b.propose(exitDone, failure, topicWith("a", segmentOf("1h"))+wide())
+	b.job(exitDone, "1 config changed")
+	b.setByHand("a", segment, "60000")
+	if out := b.ballast(exitChanges, "Drift: 1 lasting difference", "drift"); !strings.Contains(out, `Policy "wide"`) {
+		t.Errorf("drift does not name the policy:\n%s", out)
+	}
+	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve")
+	b.propose(exitError, failure, topicWith("a", "partitions = 2")+wide())
+	b.propose(exitError, failure, topicB+wide())
+	b.commit(topicA)
+	b.propose(exitDone, "add", topicWith("a", "partitions = 3")+wide())
+}

@@ -1,0 +1,84 @@
+package config
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/hashicorp/hcl/v2/hclsyntax"
+	"github.com/zclconf/go-cty/cty"
+)
+
+// This file finds the values that the condition of a policy reads. A topic that already fails the policy can
+// still change in all other values.
+
+// policyRead is one reference to the variables topic, change or plan.
+type policyRead struct {
+	path hcl.Traversal
+	// word is set if the condition only asks whether the value is this word, or contains it.
+	word *string
+}
+
+// ReadsTheSame reports whether all values that the condition reads are equal in two inputs.
+func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
+	first, second := &hcl.EvalContext{Variables: a.Values()}, &hcl.EvalContext{Variables: b.Values()}
+	return !p.usesEdits && !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
+}
+
+// valueIn returns the value that is read. For a key that its map lacks, that is cty.DynamicVal.
+func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
+	v, _ := r.path.TraverseAbs(ctx)
+	if r.word == nil {
+		return v
+	}
+	values := []cty.Value{v}
+	if v.Type().IsListType() {
+		values = v.AsValueSlice()
+	}
+	return cty.BoolVal(slices.ContainsFunc(values, cty.StringVal(*r.word).RawEquals))
+}
+
+// readsOf returns the references in a condition. Three usual forms read only a part of their value:
+// lookup(MAP, KEY, …) or MAP[KEY], contains(LIST, WORD), and a comparison of change.action with a word.
+func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
+	reads := map[hcl.Range]policyRead{}
+	for _, path := range condition.Variables() {
+		if slices.Contains([]string{"topic", "change", "plan"}, path.RootName()) {
+			reads[path.SourceRange()] = policyRead{path: path}
+		}
+	}
+	narrowed := maps.Clone(reads)
+	_ = hclsyntax.VisitAll(condition, func(node hclsyntax.Node) hcl.Diagnostics {
+		whole, part, isKey := l.selectionIn(node)
+		if whole == nil {
+			return nil
+		}
+		r, isRead := reads[whole.Range()]
+		switch word, isConstant := l.plainText(part); {
+		case !isRead, !isConstant:
+		case isKey:
+			narrowed[whole.Range()] = policyRead{path: append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})}
+		default:
+			narrowed[whole.Range()] = policyRead{path: r.path, word: &word}
+		}
+		return nil
+	})
+	return slices.Collect(maps.Values(narrowed))
+}
+
+// selectionIn returns the operands of a node that has one of the forms of readsOf. Otherwise whole is nil.
+func (l *loader) selectionIn(node hclsyntax.Node) (whole, part hclsyntax.Expression, isKey bool) {
+	switch e := node.(type) {
+	case *hclsyntax.IndexExpr:
+		return e.Collection, e.Key, true
+	case *hclsyntax.FunctionCallExpr:
+		if (e.Name == "lookup" || e.Name == "contains") && len(e.Args) >= 2 {
+			return e.Args[0], e.Args[1], e.Name == "lookup"
+		}
+	case *hclsyntax.BinaryOpExpr:
+		if l.text(e.LHS.Range()) == "change.action" {
+			return e.LHS, e.RHS, false
+		}
+	}
+	return nil, nil, false
+}

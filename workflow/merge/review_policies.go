@@ -1,0 +1,52 @@
+package merge
+
+import (
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner"
+	"ballast/planner/plans"
+)
+
+// A plan only warns of a topic that already fails a policy. But a pull request can add such a failure without any
+// change in the cluster: by a new or stricter policy, or by declaring an existing topic. This file finds those.
+
+// checkPolicies adds the failures that the head has and the base does not, with the severity of their policy.
+func (r *reviewer) checkPolicies() {
+	checks := r.changedPolicyChecks()
+	after := planner.FailuresAsDeclared(&r.head.Desired, r.live, checks)
+	checks = lists.Filter(checks, func(check planner.PolicyCheck) bool { return len(after[check]) > 0 })
+	before := planner.FailuresAsDeclared(&r.base.Desired, r.live, checks)
+	var added []diag.Diagnostic
+	for _, check := range checks {
+		if len(before[check]) == 0 || (diag.HasErrors(after[check]) && !diag.HasErrors(before[check])) {
+			added = append(added, after[check]...)
+		}
+	}
+	// The plan can have the same failures, perhaps only as warnings.
+	identify := func(d diag.Diagnostic) [2]string { return [2]string{d.Topic, d.Summary} }
+	isAdded := lists.Set(lists.Map(added, identify))
+	r.plan.Diagnostics = append(slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isAdded[identify(d)] }), added...)
+}
+
+// changedPolicyChecks returns the pairs of policies and topics whose result can change without a write.
+func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
+	isChanged := lists.Set(lists.Map(r.plan.Review.Blocks, func(b config.BlockChange) string { return b.Block }))
+	hasKey := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))
+	for i := range r.head.Topics {
+		t := &r.head.Topics[i]
+		old := r.base.Topic(t.Name)
+		isRedeclared := hasKey[t.Name] || old == nil || old.Keyed != t.Keyed || r.base.TeamOf(t.Name) != r.head.TeamOf(t.Name)
+		// The plan itself checks a new topic.
+		isRedeclared = isRedeclared && r.live.Topic(t.Name) != nil
+		for _, policy := range r.head.Policies {
+			if !policy.OfPlan && policy.Applies(t.Name) && (isRedeclared || isChanged["policy "+strconv.Quote(policy.Name)]) {
+				checks = append(checks, planner.PolicyCheck{Policy: policy.Name, Topic: t.Name})
+			}
+		}
+	}
+	return checks
+}

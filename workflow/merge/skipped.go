@@ -1,0 +1,199 @@
+package merge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// A job compares the head with the last applied commit. If no job ran for the commits between them, that diff
+// lacks a declaration that one of them adds and a later one removes. Yet reviews have shown both steps. This
+// file reports such keys if the cluster is not as those reviews said. It never applies them, because a skipped
+// commit can also be a draft that nobody has reviewed.
+
+// maxSkipped limits how many skipped commits are evaluated, since a pull request can have any number of them.
+const maxSkipped = 200
+
+// Skipped has the changes of the commits for which no job has run. The zero value has none.
+type Skipped struct {
+	// steps has the changes of each key from commit to commit, the oldest first.
+	steps map[plans.Key][]step
+	// last is the head. Its parts with errors come from the latest commit that can read them.
+	last *declarations
+	// unread counts the oldest commits, which were beyond maxSkipped.
+	unread int
+}
+
+// step is the change of a key by one commit.
+type step struct {
+	before, after value
+	commit        string
+}
+
+// ReadSkipped evaluates the commits between the base and the head, which are given with the oldest first. It
+// leaves out those that cannot be used, and returns an error only if read fails.
+func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, read Reader) (Skipped, error) {
+	if len(commits) == 0 {
+		return Skipped{}, nil
+	}
+	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: max(0, len(commits)-maxSkipped)}
+	for _, c := range commits[s.unread:] {
+		v, err := read.usable(c.Commit, c.Dir, config.Part{})
+		if err != nil {
+			return Skipped{}, err
+		}
+		if v != nil && !v.IsEmpty() {
+			s.advanceTo(v)
+		}
+	}
+	s.advanceTo(head)
+	return s, nil
+}
+
+// advanceTo adds the steps of the next commit. It keeps only those earlier versions that are still needed.
+func (s *Skipped) advanceTo(v *Version) {
+	needed := lists.Filter(s.last.versions, func(old *Version) bool { return old == s.last.versions[0] || s.last.used[old] != nil })
+	next := declare(slices.Concat(Versions{v}, needed))
+	for _, key := range diff(s.last, next, &state.Snapshot{}) {
+		s.steps[key] = append(s.steps[key], step{before: s.last.value(key), after: next.value(key), commit: v.Commit})
+	}
+	s.last = next
+}
+
+// HasChanges reports whether a skipped commit changes a key, which must then be compared with the cluster.
+func (s *Skipped) HasChanges() bool { return len(s.steps) > 0 }
+
+// notes returns a note for each key whose steps have not taken effect, and that none of the changes covers.
+func (s *Skipped) notes(changes []*change, head *declarations, live *state.Snapshot) (notes []Note) {
+	covered := map[plans.Key]bool{}
+	for _, c := range changes {
+		covered[c.Key] = c.verdict != closes || c.conflict != ""
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
+		// The last step of a part with errors is not lost. The merge that repairs the part applies it.
+		awaitsRepair := differs(key, s.last, head) && len(s.steps[key]) == 1
+		if covered[key] || awaitsRepair || shownKey(key, live) != key {
+			continue
+		}
+		if note := cmp.Or(s.missedUndo(key, head, live), s.withdrawn(key, covered, live)); note.Reason != "" {
+			notes = append(notes, note)
+		}
+	}
+	if s.unread > 0 {
+		notes = append(notes, Note{Key: plans.Key{Address: "history"}, Own: true, Reason: fmt.Sprintf(
+			"only the last %d of %d skipped commits were read. To find what the others have left, run `%s`", maxSkipped, maxSkipped+s.unread, phrase.DriftCommand)})
+	}
+	return notes
+}
+
+// missedUndo returns a note if the key's last step would write to the cluster. Then somebody has applied a
+// skipped commit, or that commit declared what the cluster already had. Otherwise it returns the zero Note.
+func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
+	last := s.steps[key][len(s.steps[key])-1]
+	c := last.judged(key, s.last, live)
+	note := Note{Key: key, Own: true}
+	isOfAbsent := head.isOfAbsentPrincipal(key) || (isKnownValue(key) && head.AbsentPrincipal(entityOf(key).Principal()) != nil)
+	switch {
+	case c.verdict == closes, differs(key, s.last, head), isOfAbsent:
+		return Note{}
+	case c.revokes(), c.isRemovedWithBlock(), c.stopsDrain() && isCordoned(key, live):
+		note.Reason = fmt.Sprintf("commit %.12s removes it, but it stays, because no applied commit declares it. "+
+			"Declare it again, and remove it after that job has run", last.commit)
+	case key.CanConflict() && head.value(key).isDeclared():
+		note.Reason = fmt.Sprintf("commit %.12s changes it back, but the cluster has another value. That is drift now", last.commit)
+	default:
+		return Note{}
+	}
+	return note
+}
+
+// withdrawn returns a note if a step was never applied, and its declaration is gone. An example is an
+// absent_principal block that was tidied away. Otherwise it returns the zero Note.
+func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) Note {
+	steps := s.steps[key]
+	isDeclared := s.last.value(key).isDeclared()
+	for _, st := range slices.Backward(steps) {
+		isDeletion := key.Field == plans.FieldExists && st.after.text == plans.Absent
+		if !st.after.isDeclared() || (isDeclared && (!isDeletion || s.last.value(key).text == plans.Absent)) {
+			continue
+		}
+		if !st.isOutstanding(key, s.last, covered, live) {
+			break
+		}
+		isRemoval := isDeletion || key.Field == plans.FieldAbsent
+		declares := "changes it"
+		if isRemoval {
+			declares = "declares it absent"
+		}
+		// Only a removal fails the job, unless the head asks for the opposite.
+		return Note{Key: key, Own: isRemoval && !isDeclared,
+			Reason: fmt.Sprintf("commit %.12s %s, and was undone before a job applied it. If it is still needed, merge it again", st.commit, declares)}
+	}
+	return Note{}
+}
+
+// judged returns the step as a change that can overwrite any live value, with its verdict.
+func (st step) judged(key plans.Key, head *declarations, live *state.Snapshot) *change {
+	c := &change{PendingChange: journal.PendingChange{Key: key}, before: st.before, target: st.after}
+	c.judge(head, live)
+	return c
+}
+
+// isOutstanding reports whether applying the step would still change the cluster after this run. The map has the
+// keys that the run applies or reports.
+func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
+	switch id, _ := key.Address.Broker(); {
+	case key.Field == plans.FieldAbsent:
+		return keepsAccess(key, head, covered, live)
+	case key.Address.IsBroker():
+		return st.after.text == on && slices.ContainsFunc(live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(id) })
+	}
+	return key.CanConflict() && st.judged(key, head, live).verdict != closes
+}
+
+// keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that the head does not
+// declare, and that are not covered.
+func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
+	g, _ := key.Address.Grantee()
+	if live.Access == nil || live.Access.Unreadable != "" {
+		return true
+	}
+	for _, e := range live.Entities(state.Quotas) {
+		values, _ := live.ValuesOf(e)
+		for name := range values {
+			if e.Principal() == g.Principal && head.ValueBlock(e) == nil && !covered[plans.ValueKey(e, name)] {
+				return true
+			}
+		}
+	}
+	return slices.ContainsFunc(live.ACLs(), func(acl state.ACL) bool {
+		return acl.Principal == g.Principal && !acl.Deny && !covered[plans.ACLKey(acl)] && !head.implies(acl)
+	})
+}
+
+// isCordoned reports whether the broker of a key takes no new replicas.
+func isCordoned(key plans.Key, live *state.Snapshot) bool {
+	id, _ := key.Address.Broker()
+	return live.Broker(id) != nil && state.AllCordoned(live.Broker(id).LogDirs)
+}
+
+// abandoned returns a note for each pending removal whose absent_topic or absent_principal block is gone. Its
+// own job can have been killed before it reported anything.
+func (m *Merge) abandoned(changes []*change, head *declarations) (notes []Note) {
+	isPending := lists.Set(lists.Map(m.Cursor.Pending, func(k journal.PendingChange) plans.Key { return k.Key }))
+	for _, c := range changes {
+		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.text == plans.Absent)
+		if wasRemoval && isPending[c.Key] && !c.target.isDeclared() && (step{after: c.before}).isOutstanding(c.Key, head, nil, m.Live) {
+			notes = append(notes, Note{Key: c.Key, Reason: "its removal was still pending, and is no longer declared. If it is still needed, merge it again"})
+		}
+	}
+	return notes
+}

@@ -1,0 +1,117 @@
+package workflow
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+	"ballast/workflow/internal/git"
+	"ballast/workflow/merge"
+)
+
+// This file handles a checkout that is not at the last applied commit. It can be ahead, because jobs were
+// skipped or have not run yet. It can also be behind, like a laptop that has not pulled.
+
+// readSkipped evaluates the commits between the base and the head that change the configuration.
+func readSkipped(ctx context.Context, h *git.History, base merge.Versions) (merge.Skipped, error) {
+	merged, err := h.MergedSince(ctx, base[0].Commit, base[0].Dir, h.Dir)
+	if err != nil || len(merged) == 0 {
+		return merge.Skipped{}, err
+	}
+	// The last of these commits has the files of the head.
+	commits := lists.Map(merged[:len(merged)-1], func(m git.Merged) state.AppliedCommit {
+		return state.AppliedCommit{Commit: m.Commit, Dir: base[0].Dir}
+	})
+	return merge.ReadSkipped(base, commits, h.Latest, func(commit, dir string, only config.Part) (v *merge.Version, err error) {
+		if dir != h.Dir {
+			if dir, err = h.Find(ctx, commit, dir); err != nil {
+				return nil, err
+			}
+		}
+		return h.Read(ctx, commit, dir, only)
+	})
+}
+
+// unappliedChanges returns the cursor's pending changes, and those of the commits that the checkout has after the
+// last applied one. If the error is not nil, the latter are unknown. Outside of git, there are none.
+func (ws *workspace) unappliedChanges(ctx context.Context, cursor journal.Cursor, live *state.Snapshot) ([]journal.PendingChange, error) {
+	checkout := ws.checkoutApartFrom(ctx, cursor.Commit)
+	if checkout == nil {
+		return cursor.Pending, nil
+	}
+	defer checkout.Close()
+	merged, err := checkout.MergedSince(ctx, cursor.Commit, checkout.Dir)
+	if err != nil || len(merged) == 0 {
+		return cursor.Pending, err
+	}
+	h, err := checkout.ReadHead(ctx, ws.Options.Dir, ws.Options.Config)
+	if err != nil {
+		return cursor.Pending, err
+	}
+	if len(merge.SharedErrors(h.Latest.Loaded)) > 0 {
+		return cursor.Pending, fmt.Errorf("commit %.12s has errors", h.Head)
+	}
+	base, err := merge.ReadBase(nil, cursor.Applied(), readerOf(ctx, h))
+	if len(base) == 0 {
+		return cursor.Pending, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))
+	}
+	m := merge.Merge{Head: h.Latest, Base: base, Cursor: cursor, Live: live, Now: merged[0].At}
+	return m.Unapplied(fmt.Sprintf("no job has run since commit %.12s", cursor.Commit)), nil
+}
+
+// checkoutApartFrom returns the checkout of the configuration, if it is at another commit than the last applied
+// one. It returns nil otherwise, and also if no commit was applied or the configuration is not in git.
+func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) *git.Checkout {
+	if applied == "" {
+		return nil
+	}
+	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
+	if notInGit != nil || checkout.Head == applied {
+		return nil
+	}
+	return checkout
+}
+
+// checkCheckout warns if the checkout lacks the last applied commit, because its plan can then undo merges. If
+// nobody confirms the plan, it returns an error instead. That needs certainty, which a shallow clone cannot give.
+// A plan for brokers is never refused, because it changes no team's settings, and can be urgent.
+func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
+	if r.rehearsal != nil || r.request.Changed || r.ws.Journal == nil {
+		return nil
+	}
+	cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
+	if cursor.Commit == r.checkedCommit {
+		return nil
+	}
+	r.checkedCommit = cursor.Commit
+	checkout := r.ws.checkoutApartFrom(ctx, cursor.Commit)
+	if checkout == nil {
+		return nil
+	}
+	why := checkout.CheckAncestor(ctx, cursor.Commit)
+	if why == nil {
+		return nil
+	}
+	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
+	d := warning("checkout_behind", "This checkout lacks commit "+commit+", which was applied last",
+		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
+	targets := r.ws.Options.Targets
+	onlyBrokers := len(targets) > 0 && !slices.ContainsFunc(targets, func(t string) bool { return !plans.Address(t).IsBroker() })
+	switch {
+	case checkout.IsShallow(ctx):
+		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
+		d.Detail += " --unshallow"
+	case !isConfirmed && !onlyBrokers:
+		return diag.Fail(d.Summary, "Nothing was written. %s\nTo apply these files anyway, run the command again without -auto-approve.", d.Detail)
+	}
+	r.ws.Options.View.Diagnostics(r.ws.Loaded, []diag.Diagnostic{d})
+	return nil
+}
