@@ -59,6 +59,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()
+	r.checkUnexpectedLosses(changes)
 	r.checkSites()
 	if pr.Live != nil && len(pr.Base) > 0 && len(r.head.Policies) > 0 {
 		r.checkPolicies()

@@ -87,7 +87,7 @@ func (r *reviewer) allowedLoss(c *change) string {
 		return "all of its records (" + phrase.Bytes(live.Size().Bytes) + ")"
 	case want == nil:
 		return "all of its records"
-	case live == nil:
+	case live == nil, r.base.Topic(name) == nil && c.oldVersion != nil: // A new block has no pending changes.
 		return ""
 	}
 	transition := r.transition(&config.Topic{Name: name, Config: live.Overrides()}, want)
@@ -240,6 +240,21 @@ func (r *reviewer) checkConsent() {
 				Code:     "consent_reused",
 				Summary:  "An older allow_data_loss = true lets " + address.Words() + " delete records",
 				Detail:   "This pull request does not add that line. To agree to only this change, write: " + needed.Line(),
+			})
+		}
+	}
+}
+
+// checkUnexpectedLosses adds an error for each change that conflicts because it would delete records, and has no
+// consent either. Its author did not know of the loss, and consent alone would not help.
+func (r *reviewer) checkUnexpectedLosses(changes []*change) {
+	for _, c := range changes {
+		if c.isUnexpectedLoss && !r.isAllowed(c) {
+			r.report(c.Key, diag.Diagnostic{
+				Severity: diag.SeverityError,
+				Code:     "data_loss",
+				Summary:  "The merge would not change " + c.Words(),
+				Detail:   "In the snapshot, " + c.conflict + ". Declare the live value first. Then change it, with allow_data_loss.",
 			})
 		}
 	}

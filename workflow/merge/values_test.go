@@ -171,7 +171,7 @@ func TestAReviewShowsWhatADefaultDeletes(t *testing.T) {
 		"a longer one":             {withDefaults(days(1)), withDefaults(days(7)), 1, "log.retention.ms: ", true, false},
 		"the snapshot is too old":  {withDefaults(days(7)), withDefaults(days(1)), 1, "log.retention.ms: " + day, false, true},
 		"it was raised by hand":    {withDefaults(days(1)), withDefaults(days(2)), 7, "log.retention.ms: ", false, false},
-		"a new block":              {"", withDefaults(days(1)), 7, "log.retention.ms: " + day, true, true},
+		"a new block":              {"", withDefaults(days(1)), 7, "log.retention.ms: ", false, true},
 		"a new, longer one":        {"", withDefaults(days(7)), 1, "log.retention.ms: ", true, false},
 		"a removed block":          {withDefaults(days(7)), "", 7, "log.retention.ms: ", false, false},
 		"a reset":                  {withDefaults(days(7)), withDefaults(""), 7, `log.retention.ms: an unknown number of records in topic "a"`, true, true},
@@ -234,6 +234,6 @@ func TestANewDefaultIsComparedWithTheLiveOneForATopicWithUnknownConfigs(t *testi
 		live := clusterWithValues(brokerDefaults, map[string]string{"log.retention.ms": "604800000"})
 		live.Topics[0].Config = nil
 		p := review(t, "", withDefaults(`"log.retention.ms" = "`+retention+`"`), live)
-		expectEqual(t, retention, p.Review.Keys[0].Loss != "", loses)
+		expectEqual(t, retention, p.Errored, loses)
 	}
 }
