@@ -210,6 +210,7 @@ var historyEdits = map[string]func(h *history, topic string){
 	},
 	"principal acl":           func(h *history, topic string) { h.set(aclKey(topic), plans.Present, "") },
 	"principal absent":        func(h *history, _ string) { h.set(absentKey, "true", "") },
+	"principal consent":       func(h *history, _ string) { h.consent, h.files[absentKey] = !h.consent, "true" },
 	"quota value":             func(h *history, _ string) { h.set(quotaKey, "7200000", "999000000", "") },
 	"broker_defaults value":   func(h *history, _ string) { h.set(defaultKey, "7200000", "999000000", "") },
 	"broker_defaults consent": func(h *history, _ string) { h.consent = !h.consent },
@@ -288,7 +289,7 @@ func (h *history) valueBlocks() string {
 		text += "quota \"User:app\" { producer_byte_rate = " + rate + " }\n"
 	}
 	if h.files[absentKey] != "" {
-		text += "absent_principal \"User:legacy\" {}\n"
+		text += fmt.Sprintf("absent_principal \"User:legacy\" { allow_cluster_lockout = %t }\n", h.consent)
 	}
 	return text
 }

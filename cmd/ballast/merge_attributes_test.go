@@ -46,20 +46,19 @@ func declaredFields() (fields []string) {
 
 // unmerged says why attributes need no case. Its keys are globs of their paths.
 var unmerged = map[string]string{
-	"variable.*":              "a merge compares the values that use a variable",
-	"*.name":                  "it only names a block, and a merge compares evaluated blocks",
-	"*.for_each":              "it only repeats a block, and a merge compares evaluated blocks",
-	"*.clusters":              "it only adds or removes a block, and a merge compares evaluated blocks",
-	"cluster.*":               "it says how to reach and treat the cluster; a review shows the block",
-	"journal.*":               "it says where runs are recorded; a review shows the block",
-	"apply.*":                 "each run reads it from its own commit; a review shows the block",
-	"policy.*":                "it only judges plans; a review shows the block, and the topics that fail it",
-	"ignore_warning.*":        "it only hides warnings; a review shows the block",
-	"team.topics":             "it only says who can declare a name; a review shows the block",
-	"unmanaged.expected":      "only drift and import read it",
-	"*.keyed":                 "only warnings and policies read it",
-	"*.allow_cluster_lockout": "it only lifts the error of a revocation, which has its own key",
-	"broker.rack":             "it states a fact about a broker that is down, which each run reads from its own commit",
+	"variable.*":         "a merge compares the values that use a variable",
+	"*.name":             "it only names a block, and a merge compares evaluated blocks",
+	"*.for_each":         "it only repeats a block, and a merge compares evaluated blocks",
+	"*.clusters":         "it only adds or removes a block, and a merge compares evaluated blocks",
+	"cluster.*":          "it says how to reach and treat the cluster; a review shows the block",
+	"journal.*":          "it says where runs are recorded; a review shows the block",
+	"apply.*":            "each run reads it from its own commit; a review shows the block",
+	"policy.*":           "it only judges plans; a review shows the block, and the topics that fail it",
+	"ignore_warning.*":   "it only hides warnings; a review shows the block",
+	"team.topics":        "it only says who can declare a name; a review shows the block",
+	"unmanaged.expected": "only drift and import read it",
+	"*.keyed":            "only warnings and policies read it",
+	"broker.rack":        "it states a fact about a broker that is down, which each run reads from its own commit",
 }
 
 func blockWith(header string, lines ...string) string {
@@ -169,6 +168,12 @@ func clientCases() map[string]attributeCase {
 	}
 	for _, name := range []string{"writes", "reads", "groups", "transactional_ids", "owns"} {
 		cases["principal."+name] = attributeCase{field: "principal acl", before: blockWith(app), after: blockWith(app, name+` = ["b*"]`)}
+	}
+	for _, kind := range []string{"principal", "absent_principal"} {
+		header := kind + ` "User:app"`
+		cases[kind+".allow_cluster_lockout"] = attributeCase{
+			field: "principal consent", before: blockWith(header), after: blockWith(header, "allow_cluster_lockout = true"), writesNothing: true,
+		}
 	}
 	for _, kind := range []string{"allow", "deny"} {
 		for name, line := range map[string]string{"resources": "", "operations": "", "hosts": `hosts = ["10.0.0.1"]`, "pattern_type": `pattern_type = "prefixed"`} {
