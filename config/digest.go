@@ -20,3 +20,12 @@ func digest(d Desired) string {
 	}
 	return "sha256:" + hex.EncodeToString(h.Sum(nil))
 }
+
+// DeclaresSameAs reports whether two configurations differ at most in how they connect to the cluster.
+func (d *Desired) DeclaresSameAs(other *Desired) bool {
+	withoutConnection := func(d Desired) string {
+		d.Cluster = Cluster{Hosted: d.Cluster.Hosted}
+		return digest(d)
+	}
+	return withoutConnection(*d) == withoutConnection(*other)
+}

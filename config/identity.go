@@ -91,7 +91,7 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 }
 
 // statedID returns the cluster_id of a block as the files alone state it, or "". Every review and every job
-// gets the same answer, whatever its flags and its environment.
+// gets the same answer, regardless of its flags and its environment.
 func (l *loader) statedID(b *hcl.Block) string {
 	stated := idAttribute(b)
 	if stated == nil || l.options.skipsIDs {
@@ -121,7 +121,7 @@ func idAttribute(b *hcl.Block) *hclsyntax.Attribute {
 	return b.Body.(*hclsyntax.Body).Attributes["cluster_id"]
 }
 
-// checkIdentity reports an error if the cluster_id of the chosen block does not tell it from the others.
+// checkIdentity reports an error if the cluster_id of the chosen block is not unique, or not in the files.
 // Commands that load only some blocks skip this check, so that they still work during an incident.
 func (l *loader) checkIdentity(d *Desired) {
 	stated := idAttribute(l.cluster)

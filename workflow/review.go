@@ -160,7 +160,7 @@ func (r *review) replacedClusterID() string {
 func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
 	code := diag.FromError(failure, "").Code
 	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == CodeUnreachable {
-		if planned, err := r.planWithoutCluster(ctx); err != nil || changesNothing(planned.Plan) {
+		if planned, err := r.planWithoutCluster(ctx); err != nil || r.changesNothing(planned.Plan) {
 			return planned, err
 		}
 	}
@@ -173,10 +173,11 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 
 // changesNothing reports whether a review is known to have no change that the cluster's state could affect.
 // The cluster block can change, so that a pull request can correct the address of an unreachable cluster.
-func changesNothing(p *plans.Plan) bool {
+// The changed keys would not show enough, because rules for undeclared topics have keys only for live topics.
+func (r *review) changesNothing(p *plans.Plan) bool {
+	base := r.request.Target.Desired
 	needsState := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }
-	hidesChanges := func(d diag.Diagnostic) bool { return d.Code == "base_unreadable" }
-	return len(p.Review.Keys) == 0 && !slices.ContainsFunc(p.Review.Blocks, needsState) && !slices.ContainsFunc(p.Diagnostics, hidesChanges)
+	return base != nil && base.DeclaresSameAs(r.request.Head.Desired) && !slices.ContainsFunc(p.Review.Blocks, needsState)
 }
 
 // planWithoutCluster returns a plan that only lists the changed settings.

@@ -39,6 +39,7 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 	}
 	fresh, old := saved("prod", "kafka", 0), saved("prod", "kafka", 2*time.Hour)
 	sound, broken, moved := configs{"kafka": withA}, configs{"kafka": "{"}, configs{"old": withA}
+	const forUndeclared = "defaults \"x\" {\n topics = [\"x*\"]\n undeclared = true\n replication_factor = 1\n}\n"
 	same := configs{"kafka": withA + withB}
 	otherAddress := configs{"kafka": strings.Replace(withA, "{}", `{ bootstrap = ["old:9092"] }`, 1) + withB}
 	brokenTopic := configs{"kafka": prodBlock + `topic "a" { partitions = -1 }`}
@@ -54,6 +55,7 @@ func TestWhatAReviewComparesWith(t *testing.T) {
 		"nor the cluster":                     {same, same, nothing, ""},
 		"nor does a new address":              {same, otherAddress, missing, ""},
 		"a changed rule needs one":            {same, configs{"kafka": withA + withB + "unmanaged {}"}, missing, "snapshot_unreadable"},
+		"so does one for undeclared topics":   {same, configs{"kafka": withA + withB + forUndeclared}, missing, "snapshot_unreadable"},
 		"a snapshot is too old":               {sound, sound, old, "snapshot_too_old"},
 		"its age does not block a fix":        {sound, broken, old, "base_replaced topic.b"},
 		"a snapshot is missing":               {sound, sound, missing, "snapshot_unreadable"},
