@@ -194,7 +194,7 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 	t.Replicas.Pin = nil
 	t.IgnoreConfig = []string{"*"}
 	maps.DeleteFunc(t.Config, func(key, _ string) bool { return key != state.MinISRConfig })
-	if topic == d.Journal.Topic && !keepJournalSafe(&t) {
+	if topic == d.Journal.Topic && !d.keepJournalSafe(&t) {
 		return nil, nil
 	}
 	if len(matches) == 0 {
@@ -217,13 +217,22 @@ func (d *Desired) UndeclaredRules(topic string) (*Topic, []diag.Diagnostic) {
 }
 
 // keepJournalSafe keeps rules for undeclared topics from weakening the journal. Every repair needs the journal,
-// so it must keep its records and stay writable while a broker is down. The function drops a min ISR that
-// would prevent that. It returns false if the rules ask for too few replicas to be used at all.
-func keepJournalSafe(rules *Topic) bool {
-	const safeMinISR = 2
-	minISR, _ := strconv.Atoi(rules.Config[state.MinISRConfig]) // It is 0 if the rules have none.
-	if minISR < safeMinISR || minISR >= rules.ReplicationFactor {
-		delete(rules.Config, state.MinISRConfig)
+// so it must keep its records and stay writable while a broker is down. A replication factor therefore always
+// comes with the min ISR of a new journal. The function returns false if the rules ask for too few replicas.
+func (d *Desired) keepJournalSafe(rules *Topic) bool {
+	const minISR = 2
+	r := &rules.Replicas
+	if rules.ReplicationFactor == 0 {
+		for _, n := range r.PerRack {
+			rules.ReplicationFactor += n
+		}
 	}
-	return rules.ReplicationFactor == 0 || rules.ReplicationFactor > safeMinISR
+	if rules.ReplicationFactor == 0 {
+		rules.Config = nil
+		// Brokers that were chosen for topics with fewer replicas can be too few for the journal.
+		limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
+		return !limitsBrokers || max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor) > minISR
+	}
+	rules.Config = map[string]string{state.MinISRConfig: strconv.Itoa(minISR)}
+	return rules.ReplicationFactor > minISR
 }

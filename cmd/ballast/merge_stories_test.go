@@ -340,8 +340,10 @@ func TestTheJournalFollowsMergedRulesThatDoNotWeakenIt(t *testing.T) {
 	b.job(exitDone, "", "-since", "HEAD")
 	for _, step := range []struct{ rules, want string }{
 		{"replication_factor = 1\n min_insync_replicas = 1", "[1 2 3] 2"},
+		{"replicas { brokers = [4, 5] }", "[1 2 3] 2"},
+		{"replicas { per_rack = { r1 = 2 } }", "[1 2 3] 2"},
 		{"replication_factor = 3\n min_insync_replicas = 3\n replicas { brokers = [3, 4, 5] }", "[3 4 5] 2"},
-		{"replication_factor = 5\n min_insync_replicas = 3", "[1 2 3 4 5] 3"},
+		{"replication_factor = 5\n min_insync_replicas = 3", "[1 2 3 4 5] 2"},
 	} {
 		b.merge(exitDone, "", "defaults \"all\" {\n topics = [\"*\"]\n undeclared = true\n "+step.rules+"\n}\n")
 		topic := b.box.Snapshot().Topic("ballast-journal")

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// The search tries to give a hot partition brokers of its own (see capHeavyPartitions). But if the partition
+// The search tries to reserve whole brokers for a hot partition (see capHeavyPartitions). But if the partition
 // has 50 times a broker's share of traffic, that copies whole disks to relieve them of 2 %. This file checks
 // what the search has gained, and otherwise lets those brokers keep their other traffic.
 
