@@ -2,6 +2,7 @@ package config
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/hashicorp/hcl/v2"
@@ -119,7 +120,11 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	evaluation := *l // The copy collects only the diagnostics of this evaluation.
 	evaluation.Set = diag.Set{}
 	if text := evaluation.evaluateCondition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
-		violation := diag.New(p.Severity, "policy", "Policy "+phrase.Quote(p.Name), text, condition.Range())
+		summary := "Policy " + phrase.Quote(p.Name)
+		if topic != "" {
+			summary += " fails for topic " + strconv.Quote(topic)
+		}
+		violation := diag.New(p.Severity, "policy", summary, text, condition.Range())
 		evaluation.add(violation.About(topic).Evaluating(condition, ctx))
 	}
 	return evaluation.All

@@ -50,9 +50,9 @@ func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
 		want string
 	}{
 		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 3}}, ""},
-		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 2}}, `error a Policy "copies": a needs 3 replicas`},
+		{PolicyInput{Topic: PolicyTopic{Name: "a", ReplicationFactor: 2}}, `error a Policy "copies" fails for topic "a": a needs 3 replicas`},
 		{PolicyInput{Topic: PolicyTopic{Name: "tmp-a", ReplicationFactor: 1}}, ""},
-		{PolicyInput{Topic: PolicyTopic{Name: "orders-eu", ReplicationFactor: 3}, Change: PolicyChange{Bytes: 1000}}, `warning orders-eu Policy "small moves": too much at once`},
+		{PolicyInput{Topic: PolicyTopic{Name: "orders-eu", ReplicationFactor: 3}, Change: PolicyChange{Bytes: 1000}}, `warning orders-eu Policy "small moves" fails for topic "orders-eu": too much at once`},
 		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3, Config: map[string]string{"cleanup.policy": "compact"}}}, ""},
 		{PolicyInput{Topic: PolicyTopic{Name: "state-x", ReplicationFactor: 3}}, `error state-x Invalid index: The given key does not identify an element in this collection value.`},
 	} {

@@ -65,6 +65,15 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	wait.Until(t, "the plan names the broker's own value", func() bool {
 		return strings.Contains(b.ballast(exitDone, "", "plan"), "has no effect on broker 1")
 	})
+
+	// The journal works with the lowest defaults that ballast accepts, so their merge can be reverted.
+	own.Changes[0].Value = nil
+	errs, err = client.AlterConfigs(t.Context(), []state.AlterConfigs{own})
+	b.must(errors.Join(append(errs, err)...))
+	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
+	b.commit(topic + defaultsWith(defaultOfOneDay+"\n\"message.max.bytes\" = \"4KiB\""))
+	b.job(exitDone, "1 value changed", "-since", "HEAD~1")
+	b.merge(exitDone, "values changed", topicWith("orders", retentionOf("1h"), consentTo("1h"))+quotas+defaultsWith(defaultOfOneDay))
 }
 
 // producedPerSecond measures the bytes per second that a producer can write, after the initial burst that a

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"ballast/test/wait"
+	"ballast/workflow"
 )
 
 // These tests have a cluster that is not at the checked-out commit, or that differs from it in other ways.
@@ -51,6 +52,18 @@ func TestWhatOnlySkippedCommitsDeclareIsReported(t *testing.T) {
 	}
 }
 
+func TestASkippedRevocationCanBeRepeatedAsAdvised(t *testing.T) {
+	b := newBranch(t, topicA, readACL("User:app", "a"))
+	b.setByHand("a", segment, "60000")
+	b.commit(topicWith("a", segmentOf("1h")) + appReadsA)
+	b.moveTo("clusters/prod")
+	if out := b.merge(exitPartWay, "Declare it again", topicA); strings.Contains(out, segment) {
+		t.Errorf("the job blames a change by hand on a skipped commit:\n%s", out)
+	}
+	b.merge(exitDone, "Nothing to do", topicA+appReadsA)
+	b.merge(exitDone, "Revoked", topicA)
+}
+
 func TestAPendingRemovalThatIsTidiedAwayIsReported(t *testing.T) {
 	b := newBranch(t, "", readACL("User:app", "a"))
 	b.commit(`absent_principal "User:app" {}`)
@@ -61,7 +74,9 @@ func TestAPendingRemovalThatIsTidiedAwayIsReported(t *testing.T) {
 func TestDriftCountsAMergeWithoutAJobAsPending(t *testing.T) {
 	b := newBranch(t, topicA+appReadsA, readACL("User:app", "a"))
 	b.commit(topicWith("a", segmentOf("1h")))
-	b.ballast(exitDone, "No drift, 2 pending changes", "drift")
+	if out := b.ballast(exitDone, "No drift, 2 pending changes", "drift"); strings.Contains(out, "Undeclared principals") {
+		t.Errorf("drift advises importing a grant whose revocation is pending:\n%s", out)
+	}
 	b.takeSnapshot()
 	b.ballast(exitDone, "No drift, 2 pending changes", "drift", "-snapshot", b.snapshotFile())
 	b.setByHand("a", segment, "60000")
@@ -87,6 +102,19 @@ func TestAnOldCheckoutIsNotAppliedWithoutConfirmation(t *testing.T) {
 	b.checkText(b.box.Snapshot().ACLs(), "[]")
 	b.makeShallow()
 	b.ballast(exitDone, "may lack commit "+applied, "apply", "-auto-approve")
+}
+
+func TestAMergeDuringTheConfirmationStopsAPlainApply(t *testing.T) {
+	b := newBranch(t, appReadsA)
+	_, err := workflow.Apply(t.Context(), workflow.Options{Dir: b.dir}, workflow.ApplyRequest{Confirm: func(string) error {
+		b.merge(exitDone, "", "")
+		b.git("checkout", "--quiet", "HEAD~1")
+		return nil
+	}})
+	if err == nil || !strings.Contains(err.Error(), "lacks commit") {
+		t.Errorf("got %v, want an error that names the last applied commit", err)
+	}
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
 }
 
 func TestAGrantByHandAcrossTeamsIsDriftButIsNotPlanned(t *testing.T) {
@@ -149,7 +177,7 @@ func TestOldFailuresOfAPolicyStopOnlyRelatedChanges(t *testing.T) {
 	b.propose(exitDone, failure, topicWith("a", segmentOf("1h"))+wide())
 	b.job(exitDone, "1 config changed")
 	b.setByHand("a", segment, "60000")
-	if out := b.ballast(exitChanges, "Drift: 1 lasting difference", "drift"); !strings.Contains(out, `Policy "wide"`) {
+	if out := b.ballast(exitChanges, "Drift: 1 lasting difference", "drift"); !strings.Contains(out, `Policy "wide" fails for topic "a"`) {
 		t.Errorf("drift does not name the policy:\n%s", out)
 	}
 	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve")

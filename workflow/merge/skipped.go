@@ -100,6 +100,10 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	last := s.steps[key][len(s.steps[key])-1]
 	c := last.judged(key, s.last, live)
 	note := Note{Key: key, Own: true}
+	// The change expects exactly the live value. One that no skipped commit declares is ordinary drift.
+	isLive := func(st step) bool {
+		return c.expects(cmp.Or(st.before.text, plans.Absent)) && (st.before.isDeclared() || key.Field == plans.FieldACL)
+	}
 	isOfAbsent := head.isOfAbsentPrincipal(key) || (isKnownValue(key) && head.AbsentPrincipal(entityOf(key).Principal()) != nil)
 	switch {
 	case c.verdict == closes, differs(key, s.last, head), isOfAbsent:
@@ -107,8 +111,8 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	case c.revokes(), c.isRemovedWithBlock(), c.stopsDrain() && isCordoned(key, live):
 		note.Reason = fmt.Sprintf("commit %.12s removes it, but it stays, because no applied commit declares it. "+
 			"Declare it again, and remove it after that job has run", last.commit)
-	case key.CanConflict() && head.value(key).isDeclared():
-		note.Reason = fmt.Sprintf("commit %.12s changes it back, but the cluster has another value. That is drift now", last.commit)
+	case head.value(key).isDeclared() && slices.ContainsFunc(s.steps[key], isLive):
+		note.Reason = fmt.Sprintf("commit %.12s changes it back, but the cluster has the value from before. That is drift now", last.commit)
 	default:
 		return Note{}
 	}

@@ -8,6 +8,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/planner/plans"
+	"ballast/state"
 )
 
 // Pending is a merged change that `apply -changed` has not applied yet.
@@ -51,6 +52,9 @@ func (r *Report) MarkPending(open []journal.PendingChange, now time.Time) {
 		}
 	}
 	r.Durable = durable
+	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool {
+		return !slices.ContainsFunc(p.ACLs, func(acl state.ACL) bool { return !isPending[plans.ACLKey(acl)] })
+	})
 	r.Drifted = r.hasDrift()
 }
 
