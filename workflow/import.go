@@ -7,11 +7,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 
 	"ballast/apply/temporary"
 	"ballast/config"
 	"ballast/config/diag"
-	"ballast/config/specialtopics"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
@@ -87,9 +87,13 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 	for _, group := range lists.GroupBy(skipped, func(s importer.Skipped) string { return s.Reason }) {
 		names := lists.Map(group, func(s importer.Skipped) string { return s.Topic })
-		ws.Options.View.Notice(fmt.Sprintf("Skipped %s, %s: %s.", phrase.Count(len(names), "topic"), group[0].Reason, phrase.List("%q", names)))
+		list := phrase.List("%s", names)
+		if group[0].Glob != "" { // ballast has guessed, so a person must be able to check each name.
+			list = strings.Join(names, ", ")
+		}
+		ws.Options.View.Notice(fmt.Sprintf("Skipped %s, %s: %s", phrase.Count(len(names), "topic"), group[0].Reason, list))
 	}
-	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return !specialtopics.IsKafkasOwn(s.Topic) }) {
+	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return s.Glob != "" }) {
 		ws.Options.View.Notice("If one of them is yours, import it with -topic NAME.")
 	}
 }
@@ -323,9 +327,11 @@ func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 			"No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
 	case o.Update || (len(r.Files) > 0 && !onlyConnects):
 		return nil
+	case len(snap.Topics) == 0 && o.NewCluster != nil:
+		return diag.Fail("The cluster has no topics yet", "To start a configuration for it, run: %s", ws.Suggest("init"))
 	case len(snap.Topics) == 0:
 		return diag.Fail("The cluster has no topics yet",
-			"To create some, declare them and run `"+phrase.ApplyCommand+"`. `ballast init` shows how.")
+			"To create some, declare them and run `"+phrase.ApplyCommand+"`. `ballast help topic` shows how.")
 	}
 	return diag.Fail("No topics to import", "All topics are declared already, managed by Kafka or applications, or not selected.\n"+
 		"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")

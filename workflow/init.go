@@ -29,7 +29,7 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	defer ws.Close()
 	ws.setLoaded(config.Empty())
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
-	block, live := &config.Cluster{}, &state.Snapshot{}
+	block, live := &config.Cluster{Name: o.Config.Cluster}, &state.Snapshot{}
 	if o.Connect.SpecifiesCluster() {
 		var err error
 		if block, live, err = ws.readForInit(ctx); err != nil {

@@ -40,7 +40,7 @@ func showSection(c *cli.Context, section docs.Section) error {
 	})
 	text := section.Markdown
 	if len(below) > 0 {
-		text += "\n\nballast help NAME also explains: " + strings.Join(below, ", ")
+		text += "\n\n`ballast help NAME` also explains: " + strings.Join(below, ", ")
 	}
 	return render.Reference(c.App.Writer, "In *.hcl files: "+section.Name, text, textOptions(c))
 }

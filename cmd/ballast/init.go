@@ -17,7 +17,11 @@ func initCommand() *cli.Command {
 			"An existing file is not changed.\n\n" +
 			"Examples:\n" +
 			"  ballast init -bootstrap kafka-1:9092 prod\tcreate prod/cluster.hcl for this cluster",
-		Flags:  []cli.Flag{stringFlag("bootstrap", "fill in the cluster at `HOST:PORT,…`"), commandConfigFlag()},
+		Flags: []cli.Flag{
+			stringFlag("bootstrap", "fill in the cluster at `HOST:PORT,…`"),
+			commandConfigFlag(),
+			stringFlag("cluster", "give the cluster block the label `NAME`"),
+		},
 		Action: runInit,
 	}
 }
@@ -29,6 +33,9 @@ func runInit(c *cli.Context) error {
 	}
 	fmt.Fprintln(c.App.Writer, phrase.Safe(result.File))
 	in := invocationOf(c.App)
+	if !in.Options.Connect.SpecifiesCluster() {
+		fmt.Fprintln(c.App.ErrWriter, "Without -bootstrap, it assumes three brokers and localhost:9092. Check bootstrap and defaults in it.")
+	}
 	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings.
 	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", in.Suggest("plan"))
 	if result.Topics > 0 {

@@ -54,7 +54,7 @@ func (im *importer) sharedFile() string {
 func (im *importer) topicBlocks() (added []newBlock) {
 	d := im.desired()
 	topics, skipped := im.undeclaredTopics()
-	expected := without(lists.SortedUnique(lists.Map(skipped, func(s Skipped) string { return s.glob })), "")
+	expected := without(lists.SortedUnique(lists.Map(skipped, func(s Skipped) string { return s.Glob })), "")
 	switch {
 	case len(expected) == 0:
 	case d.Unmanaged.Source.File == "":
@@ -124,7 +124,7 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 		case d.Expects(t):
 			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "expected by the unmanaged block"})
 		case manager.Glob != "":
-			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "named like those of " + manager.Name, glob: manager.Glob})
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "named like those of " + manager.Name, Glob: manager.Glob})
 		default:
 			topics = append(topics, describe(t))
 		}

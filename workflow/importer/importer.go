@@ -67,8 +67,8 @@ type Skipped struct {
 	Topic string
 	// Reason continues "3 topics, ", as in "internal to Kafka".
 	Reason string
-	// glob is what unmanaged.expected needs for the topic, or "".
-	glob string
+	// Glob is what unmanaged.expected needs for the topic. It is "" if the topic is already expected.
+	Glob string
 }
 
 // File is a file of a configuration, formatted.

@@ -58,7 +58,7 @@ func writeReferenceRow(t *layout.Writer, header, cells []string) {
 			term += " (" + header[i] + ": " + cells[i] + ")"
 		}
 	}
-	t.Painted(layout.Bold, "  ", "  ", term)
+	t.Painted(layout.Bold, "  ", "  ", strings.ReplaceAll(term, "`", ""))
 	t.Wrapped("      ", cells[last])
 }
 
@@ -74,5 +74,5 @@ func withoutMarkup(text string) string {
 	text = linkWithinPage.ReplaceAllString(text, "$1")
 	text = linkToPage.ReplaceAllString(text, "$1 (docs/$2)")
 	text = linkToSite.ReplaceAllString(text, "$1 ($2)")
-	return strings.NewReplacer("**", "", "`", "").Replace(text)
+	return strings.ReplaceAll(text, "**", "")
 }
