@@ -59,6 +59,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		}
 		o.NewCluster = ws.newClusterBlock(snap.ClusterID, whyHosted != "")
 		inputs.Cluster = o.NewCluster.Name
+	} else if !o.Update {
+		o.ClusterID = snap.ClusterID
 	}
 	if err := ws.checkUnreadForImport(ctx, cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster).View(snap)); err != nil {
 		return nil, err

@@ -74,6 +74,16 @@ func (im *importer) addCluster(c config.Cluster) {
 	im.change(edited, added)
 }
 
+// addClusterID completes a cluster block that a person wrote. With several clusters, apply needs the id.
+func (im *importer) addClusterID() {
+	if im.options.ClusterID == "" || !im.hasOtherClusters() {
+		return
+	}
+	if b := im.blockAt(im.desired().Cluster.Source); b.Body.Attributes["cluster_id"] == nil {
+		im.edit(map[*block][]edit{b: {{path: "cluster_id", value: cty.StringVal(im.options.ClusterID)}}})
+	}
+}
+
 // shareBlocksOf adds the imported cluster to blocks of the other clusters. It chooses the blocks that fit the
 // cluster, and that declare something that is not yet declared for it.
 func (im *importer) shareBlocksOf(others []*config.Desired) {

@@ -36,6 +36,8 @@ type Options struct {
 	// NewCluster is a cluster block to add. Addresses of live brokers are added to it until it has
 	// three. It is nil if the configuration already has the block, or needs none.
 	NewCluster *config.Cluster
+	// ClusterID is added to the existing block of the imported cluster, unless that has one. It can be "".
+	ClusterID string
 	// Separator splits topics into files by the part of their names before it. With "",
 	// they share one file.
 	Separator string
@@ -106,6 +108,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 			return Result{}, diag.Fail("Invalid -team", "Cannot use it, because %v", err)
 		}
 	}
+	im.addClusterID()
 	im.managedBefore = managedGrantees(im.desired(), s)
 	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, func(b config.ValueBlock) state.Entity { return b.Entity }))
 	if !o.Update {
