@@ -38,7 +38,7 @@ var standardFunctions = map[string]function.Function{
 	"keys":            stdlib.KeysFunc,
 	"length":          stdlib.LengthFunc,
 	"log":             stdlib.LogFunc,
-	"lookup":          stdlib.LookupFunc,
+	"lookup":          lookup,
 	"lower":           stdlib.LowerFunc,
 	"max":             stdlib.MaxFunc,
 	"merge":           stdlib.MergeFunc,
@@ -201,3 +201,15 @@ func withCost(f function.Function, pay func([]cty.Value) error) function.Functio
 		},
 	})
 }
+
+// lookup is cty's function of that name, but it also finds a known element in a map that has unknown ones.
+var lookup = function.New(&function.Spec{
+	Params: stdlib.LookupFunc.Params(),
+	Type:   stdlib.LookupFunc.ReturnTypeForValues,
+	Impl: func(args []cty.Value, _ cty.Type) (cty.Value, error) {
+		if elements, key := args[0], args[1]; elements.Type().IsMapType() && elements.HasIndex(key).RawEquals(cty.True) {
+			return elements.Index(key), nil
+		}
+		return stdlib.LookupFunc.Call(args)
+	},
+})

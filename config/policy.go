@@ -7,7 +7,6 @@ import (
 
 	"github.com/hashicorp/hcl/v2"
 	"github.com/hashicorp/hcl/v2/hclsyntax"
-	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config/diag"
 	"ballast/config/internal/budget"
@@ -63,6 +62,7 @@ func (l *loader) readPolicies() []Policy {
 		if *b.failed || condition == nil || message == nil || !l.checkPolicy(condition, message) {
 			continue
 		}
+		l.checkPolicyWords(condition)
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
@@ -78,10 +78,7 @@ func (l *loader) readPolicies() []Policy {
 // finds most mistakes without a plan.
 func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
 	ctx := l.ctx.NewChild()
-	ctx.Variables = PolicyInput{}.Values()
-	for name, v := range ctx.Variables {
-		ctx.Variables[name] = cty.UnknownVal(v.Type())
-	}
+	ctx.Variables = unknownPolicyValues()
 	before := len(l.All)
 	for _, e := range expressions {
 		l.evaluate(e, scope{ctx: ctx, allowsUnknown: true})
@@ -119,7 +116,8 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	}
 	evaluation := *l // The copy collects only the diagnostics of this evaluation.
 	evaluation.Set = diag.Set{}
-	if text := evaluation.evaluateCondition(condition, message, scope{ctx: ctx, topic: topic}); text != "" {
+	within := scope{ctx: ctx, topic: topic, allowsUnknown: in.declared != nil}
+	if text := evaluation.evaluateCondition(condition, message, within); text != "" {
 		summary := "Policy " + phrase.Quote(p.Name)
 		if topic != "" {
 			summary += " fails for topic " + strconv.Quote(topic)

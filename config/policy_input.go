@@ -11,6 +11,9 @@ type PolicyInput struct {
 	Topic  PolicyTopic  `cty:"topic"`
 	Change PolicyChange `cty:"change"`
 	Plan   PolicyPlan   `cty:"plan"`
+
+	// declared is nil, or has the variables for a check without a cluster. Some of their values are unknown.
+	declared map[string]cty.Value
 }
 
 // PolicyTopic is a topic as it will be after the plan.
@@ -78,6 +81,9 @@ type PolicyPlan struct {
 
 // Values returns the variables of a policy's expressions.
 func (in PolicyInput) Values() map[string]cty.Value {
+	if in.declared != nil {
+		return in.declared
+	}
 	t, err := gocty.ImpliedType(in)
 	if err != nil {
 		panic(err) // The struct types above are fixed, so this is a bug in them.

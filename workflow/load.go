@@ -35,8 +35,14 @@ func (ws *workspace) Load() {
 	}
 }
 
-// load is like config.Load, but fills in Options.Submodules from git when it loads all blocks.
+// load is like config.Load, but fills in Options.Submodules from git when it loads all blocks. It refuses a
+// team's folder, which would be planned without the defaults and policies of its top folder.
 func load(dir string, o config.Options) *config.Loaded {
+	if top, team := topFolderOf(dir); team != "" {
+		return &config.Loaded{Diagnostics: []diag.Diagnostic{diag.ErrorAt("no_configuration",
+			fmt.Sprintf("Directory %q is a folder of team %q", dir, team),
+			"Run the command with the configuration's top folder as DIR: "+phrase.ShellWord(top), diag.Source{}.Range())}}
+	}
 	if o.Blocks == nil {
 		o.Submodules = git.Submodules(context.Background(), dir)
 	}
@@ -83,44 +89,6 @@ func shownError(diags []diag.Diagnostic) error {
 		return errors.Join(&diag.Failure{Diagnostic: diags[i]}, diag.ErrShown)
 	}
 	return diag.ErrShown
-}
-
-// Validate checks the configuration for the chosen cluster, or else for each of its clusters, and returns one
-// result per cluster. It shows each diagnostic once, and returns diag.ErrShown if there are errors.
-func Validate(options Options) ([]*config.Desired, error) {
-	ws := newWorkspace(options)
-	o := ws.Options.Config
-	// Validation runs on pull requests that nobody has reviewed yet, so it must not read secrets.
-	o.Offline = true
-	ws.setLoaded(load(ws.Options.Dir, o))
-	names := ws.Loaded.Clusters
-	if o.Cluster != "" || len(names) <= 1 {
-		return []*config.Desired{ws.Loaded.Desired}, ws.checkLoaded(plans.Scope{})
-	}
-	var declared []*config.Desired
-	var found diag.Set
-	// clustersOf maps the key of a diagnostic to the clusters that have it.
-	clustersOf := map[string][]string{}
-	for _, o.Cluster = range names {
-		loaded := load(ws.Options.Dir, o)
-		declared = append(declared, loaded.Desired)
-		ws.Loaded.AddFilesOf(loaded)
-		for _, d := range loaded.Diagnostics {
-			found.Add(d)
-			clustersOf[d.Key()] = append(clustersOf[d.Key()], o.Cluster)
-		}
-	}
-	diags := found.Sorted()
-	for i, d := range diags {
-		if clusters := clustersOf[d.Key()]; len(clusters) < len(names) {
-			diags[i].Clusters = clusters
-		}
-	}
-	ws.Options.View.Diagnostics(ws.Loaded, diags)
-	if diag.HasErrors(diags) {
-		return nil, shownError(diags)
-	}
-	return declared, nil
 }
 
 // checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares

@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"errors"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -42,9 +41,9 @@ func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
 func TestValidationKeepsTheFilesOfAllClustersForItsMessages(t *testing.T) {
 	ws := workspaceOf(t, prodBlock+devBlock+`team "t" { topics = ["t*"] }`)
 	writeConfig(t, filepath.Join(ws.Options.Dir, "teams", "t"), `topic "t1" { partitions = -1 }`)
-	view := record(ws)
-	if _, err := Validate(ws.Options); !errors.Is(err, diag.ErrShown) || view.loaded.Text("teams/t/main.hcl") == nil {
-		t.Errorf("got %v, and the text %q", err, view.loaded.Text("teams/t/main.hcl"))
+	v := Validate(ws.Options)
+	if text := v.Loaded.Text("teams/t/main.hcl"); !diag.HasErrors(v.Diagnostics) || text == nil {
+		t.Errorf("got %v and the text %q, want an error and the team's file", v.Diagnostics, text)
 	}
 }
 
@@ -52,8 +51,7 @@ func TestValidationReturnsTheChosenClusterOrElseEachOne(t *testing.T) {
 	for label, want := range map[string][]string{"": {"dev", "prod"}, "prod": {"prod"}} {
 		ws := workspaceOf(t, devBlock+prodBlock)
 		ws.Options.Config.Cluster = label
-		declared, err := Validate(ws.Options)
-		must(t, err)
+		declared := Validate(ws.Options).Declared
 		if got := lists.Map(declared, func(d *config.Desired) string { return d.Cluster.Name }); !slices.Equal(got, want) {
 			t.Errorf("with the label %q: got %q", label, got)
 		}

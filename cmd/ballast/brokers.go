@@ -6,6 +6,7 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/state"
 	"ballast/workflow"
 	"ballast/workflow/files"
@@ -61,8 +62,7 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 	case "snapshot":
 		if c.NArg() > 0 && !files.HasConfiguration(pathArgument(c)) {
 			// Loading fails here, with an error that says what is wrong with the directory.
-			_, err := workflow.Validate(o)
-			return nil, nil, err
+			return nil, nil, &diag.Failure{Diagnostic: config.Load(o.Dir, o.Config).Diagnostics[0]}
 		}
 	default:
 		// A snapshot from the environment must not override -bootstrap.

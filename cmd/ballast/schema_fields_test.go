@@ -42,6 +42,7 @@ var documentTypes = map[string]reflect.Type{
 	"size":       reflect.TypeFor[sizing.Report](),
 	"status":     reflect.TypeFor[statusDocument](),
 	"topics":     reflect.TypeFor[topics.Report](),
+	"validate":   reflect.TypeFor[validateDocument](),
 }
 
 // schemaExceptions maps each field in which a schema differs from its Go type on purpose to the reason.

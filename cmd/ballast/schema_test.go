@@ -69,7 +69,7 @@ func TestDocumentsMatchTheirSchemas(t *testing.T) {
 	}
 }
 
-// TestOutputMatchesItsSchema validates the JSON of allocate and size, including refusals and exceeded limits.
+// TestOutputMatchesItsSchema validates the JSON of allocate, validate and size, including refusals and exceeded limits.
 func TestOutputMatchesItsSchema(t *testing.T) {
 	snapshot := "../../examples/quickstart/snapshot.json"
 	for _, line := range [][]string{
@@ -88,6 +88,8 @@ func TestOutputMatchesItsSchema(t *testing.T) {
 			"../../examples/quickstart",
 		},
 		{"allocation", "allocate", "-partitions", "2", "-replication-factor", "9", "-brokers", "3"},
+		{"validate", "validate", "../../examples/quickstart"},
+		{"validate", "validate", "missing"},
 		{"size", "size", "-throughput", "30MB/s", "-topic", "payments", "-snapshot", snapshot, "-broker-network", "1GB/s"},
 		{"size", "size", "-throughput", "30MB/s", "-brokers", "2", "-consumers", "1"},
 	} {

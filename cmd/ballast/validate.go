@@ -5,6 +5,10 @@ import (
 
 	"github.com/urfave/cli/v2"
 
+	"ballast/cmd/ballast/internal/render"
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/workflow"
 )
@@ -13,31 +17,99 @@ func validateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "validate",
 		Usage: "check the configuration without a cluster",
-		Description: "Prints all errors at once, each with its line, and exits with 1 if there are any. `ballast plan`\n" +
-			"checks the rest, such as whether the racks have enough brokers. Without -cluster, it checks the\n" +
-			"files for each cluster.\n\n" +
+		Description: "Prints all errors at once, each with its line, and exits with 1 if there are any. It checks policies\n" +
+			"as far as the files state their values. `ballast plan` checks the rest, such as whether the racks\n" +
+			"have enough brokers. Without -cluster, it checks the files for each cluster.\n\n" +
 			"Examples:\n" +
 			"  ballast validate kafka\n" +
-			"  ballast validate -cluster prod kafka\tfor only one of its clusters",
-		Flags:  configFlags(),
+			"  ballast validate -cluster prod kafka\tfor only one of its clusters\n" +
+			"  ballast validate kafka/teams/shop\tfor only one team",
+		Flags:  configFlags(jsonFlag(), fullFlag()),
 		Action: runValidate,
 	}
 }
 
-func runValidate(c *cli.Context) error {
-	declared, err := workflow.Validate(optionsOf(c, pathArgument(c)))
-	if err != nil {
+func runValidate(c *cli.Context) (err error) {
+	v := workflow.Validate(optionsOf(c, pathArgument(c)))
+	if formatOf(c) == formatJSON {
+		err = printJSON(c, newValidateDocument(v))
+	} else {
+		err = printValidation(c, v)
+	}
+	if err == nil && diag.HasErrors(v.Diagnostics) {
+		return exit(exitError)
+	}
+	return err
+}
+
+func printValidation(c *cli.Context, v workflow.Validation) error {
+	// Only the topics that fail at the same line share a message, so that each line to edit is shown.
+	place := func(d diag.Diagnostic) string { return fmt.Sprint(d.File, ":", d.Line, d.Clusters) }
+	var shown []diag.Diagnostic
+	for _, atLine := range lists.GroupBy(v.Diagnostics, place) {
+		if !c.Bool("full") {
+			atLine = render.MergeSimilar(atLine)
+		}
+		shown = append(shown, atLine...)
+	}
+	if err := v.Loaded.Print(c.App.ErrWriter, shown, diagnosticOptions(c)); err != nil || diag.HasErrors(shown) {
 		return err
 	}
-	for _, d := range declared {
-		verdict := "The configuration is valid"
-		if len(d.Clusters) > 1 {
-			verdict += " for cluster " + phrase.Quote(d.Cluster.Name)
-		}
-		if _, err := fmt.Fprintf(c.App.Writer, "%s: %s in %s.\n",
-			verdict, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file")); err != nil {
+	for _, d := range v.Declared {
+		if _, err := fmt.Fprintln(c.App.Writer, validSentence(d, v.Team)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func validSentence(d *config.Desired, team string) string {
+	valid := "valid"
+	if len(d.Clusters) > 1 {
+		valid += " for cluster " + phrase.Quote(d.Cluster.Name)
+	}
+	if team == "" {
+		return fmt.Sprintf("The configuration is %s: %s in %s.", valid, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file"))
+	}
+	own := lists.Filter(d.Topics, func(t config.Topic) bool { return d.TeamOf(t.Name) == team })
+	return fmt.Sprintf("The files of team %q are %s: %s.", team, valid, phrase.Count(len(own), "topic"))
+}
+
+// validateDocument is the output of -json. docs/schemas/validate.schema.json describes it.
+type validateDocument struct {
+	Format      string           `json:"format"`
+	Version     int              `json:"version"`
+	Tool        string           `json:"tool"`
+	Valid       bool             `json:"valid"`
+	Dir         string           `json:"dir"`
+	Team        string           `json:"team,omitempty"`
+	Diagnostics []fileDiagnostic `json:"diagnostics"`
+}
+
+// fileDiagnostic has the fields of a diag.Diagnostic that an editor or a CI job needs to mark a line.
+type fileDiagnostic struct {
+	Severity diag.Severity `json:"severity"`
+	Code     string        `json:"code"`
+	Summary  string        `json:"summary"`
+	Detail   string        `json:"detail"`
+	Topic    string        `json:"topic,omitempty"`
+	Address  string        `json:"address,omitempty"`
+	File     string        `json:"file,omitempty"`
+	Line     int           `json:"line,omitempty"`
+	Column   int           `json:"column,omitempty"`
+	Clusters []string      `json:"clusters,omitempty"`
+}
+
+func newValidateDocument(v workflow.Validation) validateDocument {
+	document := validateDocument{
+		Format: "ballast-validate", Version: 1, Tool: toolName(),
+		Valid: !diag.HasErrors(v.Diagnostics), Dir: v.Dir, Team: v.Team, Diagnostics: []fileDiagnostic{},
+	}
+	for _, d := range v.Diagnostics {
+		document.Diagnostics = append(document.Diagnostics, fileDiagnostic{
+			Severity: d.Severity, Code: d.Code, Summary: d.Summary, Detail: d.Detail, Topic: d.Topic, Address: d.Address,
+			File: d.File, Line: d.Line, Column: d.At.Start.Column, Clusters: d.Clusters,
+		})
+	}
+	return document
 }

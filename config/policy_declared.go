@@ -1,0 +1,116 @@
+package config
+
+import (
+	"slices"
+
+	"github.com/hashicorp/hcl/v2"
+	"github.com/zclconf/go-cty/cty"
+
+	"ballast/config/diag"
+	"ballast/config/internal/budget"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// This file evaluates policies without a cluster. Each value that the files do not state is unknown, and so is
+// a condition that depends on one.
+
+// CheckDeclared returns the failures of policies that follow from the files alone, whatever the cluster has.
+func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
+	unknown := unknownPolicyValues()
+	for i := range d.Policies {
+		p := &d.Policies[i]
+		for j := range d.Topics {
+			t := &d.Topics[j]
+			if p.OfPlan || !p.Applies(t.Name) {
+				continue
+			}
+			in := PolicyInput{Topic: PolicyTopic{Name: t.Name, Team: d.TeamOf(t.Name)}}
+			in.declared = map[string]cty.Value{
+				"topic": p.declaredTopic(t, in.Topic.Team, unknown["topic"].Type()), "change": unknown["change"], "plan": unknown["plan"],
+			}
+			failures = append(failures, p.certainFailures(in)...)
+		}
+	}
+	return failures
+}
+
+// certainFailures evaluates a policy with unknown values. It drops the errors of an expression that reads one,
+// since the real value could avoid the failing branch.
+func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
+	ctx := &hcl.EvalContext{Variables: in.declared}
+	isUnknown := func(r policyRead) bool {
+		v, _ := r.path.TraverseAbs(ctx) // After an error, the value is unknown.
+		return !v.IsWhollyKnown()
+	}
+	return lists.Filter(p.Evaluate(in), func(d diag.Diagnostic) bool { return d.Code == "policy" || !slices.ContainsFunc(p.reads, isUnknown) })
+}
+
+// unknownPolicyValues returns the variables of a policy, with their types but without values.
+func unknownPolicyValues() map[string]cty.Value {
+	values := PolicyInput{}.Values()
+	for name, v := range values {
+		values[name] = cty.UnknownVal(v.Type())
+	}
+	return values
+}
+
+// declaredTopic returns the variable "topic", as far as the files state it.
+func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value {
+	values := map[string]cty.Value{}
+	for name, attribute := range object.AttributeTypes() {
+		values[name] = cty.UnknownVal(attribute)
+	}
+	values["name"] = cty.StringVal(t.Name)
+	values["team"] = cty.StringVal(team)
+	values["keyed"] = cty.BoolVal(t.Keyed)
+	values["config"] = p.declaredConfig(t)
+	for name, n := range map[string]int{
+		"partitions":          t.Partitions,
+		"replication_factor":  t.ReplicationFactor,
+		"min_insync_replicas": topicconfig.IntValue(t.Config[state.MinISRConfig]),
+	} {
+		if n > 0 {
+			values[name] = cty.NumberIntVal(int64(n))
+		}
+	}
+	return cty.ObjectVal(values)
+}
+
+// declaredConfig returns topic.config with the keys that the topic states or the condition reads. If the
+// condition reads the map as a whole, it is unknown, since the cluster adds the inherited keys.
+func (p *Policy) declaredConfig(t *Topic) cty.Value {
+	unknown := cty.UnknownVal(cty.Map(cty.String))
+	values := map[string]cty.Value{}
+	for _, r := range p.reads {
+		switch names := namesIn(r.path); {
+		case names[0] != "topic", len(names) > 1 && names[1] != "config":
+		case len(names) < 3:
+			return unknown
+		default:
+			values[names[2]] = cty.UnknownVal(cty.String)
+		}
+	}
+	for key, value := range t.Config {
+		values[key] = cty.StringVal(value)
+	}
+	if len(values) == 0 {
+		return unknown
+	}
+	return cty.MapVal(values)
+}
+
+// namesIn returns the steps of a reference: "topic", "config" and "a" for topic.config["a"].
+func namesIn(path hcl.Traversal) []string {
+	names := []string{path.RootName()}
+	for _, step := range path[1:] {
+		switch step := step.(type) {
+		case hcl.TraverseAttr:
+			names = append(names, step.Name)
+		case hcl.TraverseIndex:
+			names = append(names, budget.TextOf(step.Key))
+		}
+	}
+	return names
+}

@@ -1,0 +1,58 @@
+package config
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func policyWith(condition string) string {
+	return "policy \"p\" {\n condition = " + condition + "\n error_message = \"${change.action} is refused\"\n}\n"
+}
+
+func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
+	const topic = "defaults { partitions = 500 }\ntopic \"a\" { config = { \"retention.ms\" = \"1d\" } }\n"
+	for condition, want := range map[string]int{
+		`topic.partitions <= 120`:                     1,
+		`topic.partitions <= 120 && change.bytes < 9`: 1,
+		`topic.team != ""`:                            1,
+		`regex("^b", topic.name) == "b"`:              1,
+		`topic.config["retention.ms"] < 1000`:         1,
+		`lookup(topic.config, "segment.ms", 0) > 9 && lookup(topic.config, "retention.ms", 0) < 1000`: 1,
+
+		`topic.partitions <= 500`:                                         0,
+		`topic.partitions <= 120 || change.action != "create"`:            0,
+		`change.action == "none" || regex("^b", topic.name) == "b"`:       0,
+		`topic.replication_factor >= 3`:                                   0,
+		`topic.min_insync_replicas >= 2`:                                  0,
+		`lookup(topic.config, "cleanup.policy", "") == "delete"`:          0,
+		`try(topic.config["cleanup.policy"], "") == "delete"`:             0,
+		`contains(keys(topic.config), "cleanup.policy")`:                  0,
+		`[for k in ["segment.ms"] : lookup(topic.config, k, "")] != [""]`: 0,
+		`length(topic.replicas_per_rack) > 1`:                             0,
+		`length(plan.edits) > 0`:                                          0,
+	} {
+		if got := loadValid(t, topic+policyWith(condition)).CheckDeclared(); len(got) != want {
+			t.Errorf("%s: failures = %v, want %d", condition, got, want)
+		}
+	}
+}
+
+func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
+	for condition, valid := range map[string]string{
+		`change.action != WORD`:                                              "delete",
+		`(WORD) == change["action"]`:                                         "none",
+		`contains(["create", WORD], change.action)`:                          "update",
+		`!contains(change.risks, WORD)`:                                      "retention_lowered",
+		`length(setintersection(toset(plan.risks), local.words)) == 0`:       "topic_deleted",
+		`length([for r in change.risks : r if r == WORD]) == 0`:              "topic_deleted",
+		`length([for w in local.words : w if contains(plan.risks, w)]) == 0`: "topic_deleted",
+	} {
+		for word, want := range map[string]int{valid: 0, valid + "x": 1} {
+			text := strings.ReplaceAll("locals { words = [WORD] }\n"+policyWith(condition), "WORD", fmt.Sprintf("%q", word))
+			if got := Load(write(t, "main.hcl", text), Options{}).Diagnostics; len(got) != want {
+				t.Errorf("%s with %q: diagnostics = %v, want %d", condition, word, got, want)
+			}
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package workflow
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/internal/phrase"
+	"ballast/workflow/files"
+)
+
+// Validation is the result of Validate.
+type Validation struct {
+	// Dir is the configuration's top folder. The files of diagnostics are relative to it.
+	Dir string
+	// Team is the team whose folder was given, or "". The folders of other teams are then not checked.
+	Team string
+	// Declared has one entry for each checked cluster for which the files can be evaluated.
+	Declared []*config.Desired
+	// Diagnostics has each problem once, in the order of the files.
+	Diagnostics []diag.Diagnostic
+	// Loaded can print the diagnostics with their lines.
+	Loaded *config.Loaded
+}
+
+// Validate checks all that needs no cluster, for the chosen cluster or else for each one. In a team's folder,
+// it checks that folder together with the top folder. It reads no secrets, because it runs on pull requests
+// that nobody has reviewed yet.
+func Validate(options Options) Validation {
+	o := options.Config
+	o.Offline = true
+	v := Validation{}
+	if v.Dir, v.Team = topFolderOf(options.Dir); v.Team != "" {
+		o.Only.Team = func(t *config.Team) bool { return t.Name == v.Team }
+	}
+	v.Loaded = load(v.Dir, o)
+	loads := []*config.Loaded{v.Loaded}
+	if o.Cluster == "" && len(v.Loaded.Clusters) > 1 {
+		loads = nil
+		for _, o.Cluster = range v.Loaded.Clusters {
+			loaded := load(v.Dir, o)
+			v.Loaded.AddFilesOf(loaded)
+			loads = append(loads, loaded)
+		}
+	}
+	v.check(loads)
+	v.checkTeamIsDeclared()
+	return v
+}
+
+// check collects the problems of one load, or of one load per cluster.
+func (v *Validation) check(loads []*config.Loaded) {
+	var found diag.Set
+	// clustersOf maps the key of a diagnostic to the clusters that have it.
+	clustersOf := map[string][]string{}
+	for i, loaded := range loads {
+		diags := loaded.Diagnostics
+		if loaded.Desired != nil {
+			v.Declared = append(v.Declared, loaded.Desired)
+			diags = slices.Concat(diags, loaded.Desired.CheckDeclared())
+		}
+		for _, d := range diags {
+			found.Add(d)
+			if len(loads) > 1 {
+				clustersOf[d.Key()] = append(clustersOf[d.Key()], v.Loaded.Clusters[i])
+			}
+		}
+	}
+	v.Diagnostics = found.Sorted()
+	for i, d := range v.Diagnostics {
+		if clusters := clustersOf[d.Key()]; len(clusters) < len(loads) {
+			v.Diagnostics[i].Clusters = clusters
+		}
+	}
+}
+
+// checkTeamIsDeclared keeps a folder that was not read from counting as valid.
+func (v *Validation) checkTeamIsDeclared() {
+	hasTeam := func(d *config.Desired) bool {
+		return slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == v.Team })
+	}
+	if v.Team == "" || len(v.Declared) == 0 || slices.ContainsFunc(v.Declared, hasTeam) {
+		return
+	}
+	v.Diagnostics = append(v.Diagnostics, diag.ErrorAt("file_not_read", "Team "+phrase.Quote(v.Team)+" is not declared",
+		fmt.Sprintf("So ballast does not read its folder. Add to a file in %s: team %q { topics = […] }", v.Dir, v.Team), diag.Source{}.Range()))
+}
+
+// topFolderOf returns the configuration that has dir in its folder teams/NAME, and that name. For any other
+// directory, or one with its own cluster block, it returns dir and "".
+func topFolderOf(dir string) (top, team string) {
+	folder, err := filepath.Abs(dir)
+	if info, missing := os.Stat(dir); err != nil || missing != nil || !info.IsDir() {
+		return dir, ""
+	}
+	for top = filepath.Join(dir, "..", ".."); folder != filepath.Dir(folder); top = filepath.Join(top, "..") {
+		team, folder = filepath.Base(folder), filepath.Dir(folder)
+		if filepath.Base(folder) == "teams" && files.HasConfiguration(top) && len(config.ClusterNames(dir)) == 0 {
+			return top, team
+		}
+	}
+	return dir, ""
+}
