@@ -175,7 +175,12 @@ func (im *importer) turnOffPolicies() {
 	edits := map[*block][]edit{}
 	for _, d := range planner.Make(im.desired(), im.snapshot, planner.Options{}).Diagnostics {
 		b := im.blockAt(diag.Source{File: d.File, Line: d.Line})
-		if _, seen := edits[b]; seen || d.Severity != diag.SeverityError || b == nil || b.Type != "policy" {
+		if _, seen := edits[b]; seen || b == nil || b.Type != "policy" {
+			continue
+		}
+		// A plan only warns of existing topics that fail, but the policy would refuse new ones like them.
+		isEnforced := d.Code == "policy" && im.desired().Policy(b.label()).Severity == diag.SeverityError
+		if d.Severity != diag.SeverityError && !isEnforced {
 			continue
 		}
 		if edits[b] = im.exclusionEdits(b); edits[b] != nil {
