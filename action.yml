@@ -124,7 +124,7 @@ runs:
         if [ -f "$WORK/plan" ]; then
           "$WORK/bin/ballast" show -format html "$WORK/plan" > "$WORK/plan.html"
           echo "page=$WORK/plan.html" >> "$GITHUB_OUTPUT"
-          echo "unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$WORK/plan")" >> "$GITHUB_OUTPUT"
+          echo "unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == [] and all(.diagnostics[]?; .code != "unused_edit")' "$WORK/plan")" >> "$GITHUB_OUTPUT"
         fi
         exit "$gate"
 

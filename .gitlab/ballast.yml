@@ -130,7 +130,7 @@ review:
       -out "$work/plan" -format markdown > "$work/comment.md" || gate=$?
     - |
       if [ -f "$work/plan" ]; then
-        unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == []' "$work/plan")
+        unchanged=$(jq '(.errored | not) and .review.keys + .review.blocks + .steps == [] and all(.diagnostics[]?; .code != "unused_edit")' "$work/plan")
         command ballast show -format html "$work/plan" > .ballast-out/plan.html
         printf '\n[The whole plan as a web page](%s)\n' "$CI_JOB_URL/artifacts/file/.ballast-out/plan.html" >> "$work/comment.md"
       fi

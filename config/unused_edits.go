@@ -33,9 +33,9 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 				if old := earlier[headerOf(b)]; old == nil || old[[2]string{path, string(at.SliceBytes(after))}] {
 					continue
 				}
-				warnings = append(warnings, diag.WarningAt("unused_attribute",
+				warnings = append(warnings, diag.WarningAt("unused_edit",
 					fmt.Sprintf("No cluster uses the new %s of %s", phrase.OneLine(strings.TrimPrefix(path, "config.")), headerOf(b)),
-					fmt.Sprintf("Each cluster overrides it. To change it here, edit or remove the value in the block on %q.", head.Desired.Cluster.Name), at))
+					fmt.Sprintf("Each cluster overrides it. To change it for this cluster, edit its line inside `on %q`.", head.Desired.Cluster.Name), at))
 			}
 		}
 	}

@@ -27,8 +27,13 @@ type Source struct {
 	Line int `json:"line"`
 }
 
-// Place returns "FILE:LINE".
-func (s Source) Place() string { return fmt.Sprintf("%s:%d", phrase.OneLine(s.File), s.Line) }
+// Place returns "FILE:LINE", or only the file if there is no line.
+func (s Source) Place() string {
+	if s.Line == 0 {
+		return phrase.OneLine(s.File)
+	}
+	return fmt.Sprintf("%s:%d", phrase.OneLine(s.File), s.Line)
+}
 
 // Range returns the range for a diagnostic about the whole line.
 func (s Source) Range() hcl.Range {
