@@ -834,7 +834,7 @@ func TestAnImportPromisesAnEmptyPlanOnlyIfItIsSure(t *testing.T) {
 		`topic "a" { partitions = 2 }`:  false,
 		"balance {}":                    false,
 		`balance { by = ["replicas"] }`: false,
-		"policy \"never\" {\n condition = topic.name == \"\"\n error_message = \"no\"\n}": false,
+		"policy \"never\" {\n condition = false\n error_message = \"no\"\n}": false,
 	} {
 		dir := directory{t: t, path: t.TempDir()}
 		dir.write("main.hcl", onlyDev+main)
