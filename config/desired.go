@@ -249,8 +249,7 @@ type Topic struct {
 	// Partitions and ReplicationFactor are 0 if they are not declared. The live values then stay.
 	Partitions        int
 	ReplicationFactor int
-	// Keyed means that all records of the topic have keys. Plans then warn that adding partitions
-	// sends keys to different partitions.
+	// Keyed means that all records of the topic have keys. IsKeyless reports whether none has.
 	Keyed bool
 	// AllowDataLoss permits changes that delete records, such as a shorter retention.
 	AllowDataLoss Consent
@@ -268,6 +267,12 @@ type Topic struct {
 
 // At returns where an attribute is declared, or else where the block begins.
 func (t *Topic) At(attribute string) diag.Source { return lineOf(t.Lines, attribute, t.Source) }
+
+// IsKeyless reports whether the topic is declared with keyed = false. Without that attribute, records can have keys.
+func (t *Topic) IsKeyless() bool {
+	_, isDeclared := t.Lines["keyed"]
+	return isDeclared && !t.Keyed
+}
 
 // Replicas are the placement rules of a topic. Plans list them under their JSON names.
 type Replicas struct {

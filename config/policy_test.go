@@ -99,7 +99,7 @@ ignore_warning "keys_remapped" { topics = "*" }
 	}
 	for warning, want := range map[[2]string]bool{
 		{"broker_load", ""}: true, {"few_replicas", "tmp-a"}: true, {"few_replicas", "orders"}: false,
-		{"keys_remapped", "orders"}: true, {"keys_remapped", ""}: false, {"new_partitions", "tmp-a"}: false,
+		{"keys_remapped", "orders"}: true, {"keys_remapped", ""}: false, {"growth_factor", "tmp-a"}: false,
 	} {
 		if l.Desired.IgnoredWarnings.Has(warning[0], warning[1]) != want {
 			t.Errorf("%q: want %t", warning, want)

@@ -22,7 +22,7 @@ func TestAWarningIsTurnedOffOnlyWhereAValidBlockSaysSo(t *testing.T) {
 		if codesAt(l) != c.problem || off.Has(c.code, "a") != c.a || off.Has(c.code, "b") != c.b || off.Has(c.code, "") != c.none {
 			t.Errorf("%+v turns off %v, with\n%s", c, off, printed(t, l))
 		}
-		if off.Has("no_leader", "a") {
+		if off.Has("broker_load", "a") {
 			t.Errorf("%+v turns off another warning", c)
 		}
 	}

@@ -200,7 +200,7 @@ func TestAnEvenTopicStopsAtAFullDisk(t *testing.T) {
 	w.Replicas.Balance = config.BalanceTopic
 	p := planOf(desired(w), withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100, 100, 100)), 400, 250))
 	expectGigabytes(t, p, 500, 100)
-	diagnostic(t, p, "no_room")
+	diagnostic(t, p, "balance_out_of_reach")
 
 	// The sizes of a broker's replicas limit its share, even if it reports more free space.
 	s := withFreeSpace(cluster(2, 0, storedOn("t", 1, 100, 100, 100, 100, 100, 100), storedOn("u", 2, 750)), 400, 900)

@@ -167,16 +167,16 @@ func TestRisks(t *testing.T) {
 		risk string
 	}{
 		{"keys", topic("t", on(1)), keyed(declaredTopic("t", 2, 1)), "keys_remapped"},
-		{"no keys", topic("t", on(1)), declaredTopic("t", 2, 1), "new_partitions"},
+		{"no keys", topic("t", on(1)), declaredTopic("t", 2, 1), "keys_remapped"},
 		{"compacted", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 2, 1, "cleanup.policy", "compact"), "keys_remapped"},
 		{"retention", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "5"), "retention_lowered"},
 		{"retention raised", topic("t", on(1)), declaredTopic("t", 1, 1, "retention.ms", "-1"), ""},
 		{"compaction", topic("t", on(1)), declaredTopic("t", 1, 1, "cleanup.policy", "compact"), "cleanup_policy_compact keyless_records_refused"},
 		{"deletion", withOverrides(topic("t", on(1)), "cleanup.policy", "compact"), declaredTopic("t", 1, 1, "cleanup.policy", "delete"), "cleanup_policy_delete"},
 		{"unclean", topic("t", on(1)), declaredTopic("t", 1, 1, "unclean.leader.election.enable", "true"), "unclean_leader_election"},
-		{"min ISR is RF", topic("t", on(1, 2)), declaredTopic("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf"},
+		{"min ISR is RF", topic("t", on(1, 2)), declaredTopic("t", 1, 2, "min.insync.replicas", "2"), "min_isr_equals_rf broker_failure"},
 		{"min ISR lowered", withOverrides(topic("t", on(1, 2, 3)), "min.insync.replicas", "2"), declaredTopic("t", 1, 3, "min.insync.replicas", "1"), "min_isr_lowered"},
-		{"one copy", topic("t", on(1, 2)), declaredTopic("t", 1, 1), "redundancy_lowered"},
+		{"one copy", topic("t", on(1, 2)), declaredTopic("t", 1, 1), "redundancy_lowered broker_failure"},
 		{"messages", topic("t", on(1)), declaredTopic("t", 1, 1, "max.message.bytes", "10"), "max_message_bytes_lowered"},
 	}
 	for _, test := range tests {
@@ -226,7 +226,7 @@ func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
 	s.Topics[0].Partitions[0].ISR, s.Topics[0].Partitions[0].Leader = nil, state.NoLeader
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 2), s)
 	noErrors(t, p)
-	if got := riskCodes(change(t, p, "t")); got != "no_leader" {
+	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
 		t.Error(got)
 	}
 }

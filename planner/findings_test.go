@@ -66,3 +66,21 @@ func TestAnAbsentNameCollidesWithNothing(t *testing.T) {
 	d.Absent = []config.AbsentTopic{{Name: "a.b"}}
 	noErrors(t, planOf(d, cluster(1, 0, topic("a_b", on(1)))))
 }
+
+func TestOneEditGivesOneWarningWithAllItsCodes(t *testing.T) {
+	const weaker = "topic \"t\" {\n replication_factor = 2\n min_insync_replicas = 2\n}\n"
+	for hcl, want := range map[string]string{
+		`topic "t" { partitions = 2 }`:                                                 "keys_remapped grown_topic_in_use",
+		"topic \"t\" {\n partitions = 2\n keyed = false\n}":                            "grown_topic_in_use",
+		"defaults { keyed = false }\ntopic \"t\" {\n partitions = 2\n keyed = null\n}": "keys_remapped grown_topic_in_use",
+		weaker: "redundancy_lowered few_replicas min_isr_equals_rf broker_failure",
+		weaker + `ignore_warning "redundancy_lowered" {}`: "few_replicas min_isr_equals_rf broker_failure",
+	} {
+		s := cluster(3, 0, topic("t", on(1, 2, 3)))
+		s.Topics[0].Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Latest: 10}, Committed: map[string]int64{"billing": 5}}
+		p := planOfText(t, hcl, s)
+		if got := riskCodes(change(t, p, "t")); len(p.Diagnostics) != 1 || got != want {
+			t.Errorf("%s: the risks are %q in %v, want %q in one warning", hcl, got, codes(p), want)
+		}
+	}
+}

@@ -15,10 +15,10 @@ func TestPoliciesSeeWarningsThatAreTurnedOff(t *testing.T) {
 	d := loadHCL(t, `
 topic "a" { partitions = 2 }
 principal "User:app" { reads = ["gone"] }
-ignore_warning "new_partitions" { topics = "a" }
+ignore_warning "keys_remapped" { topics = "a" }
 ignore_warning "grant_without_topic" {}
 policy "of the topic" {
-  condition     = !contains(change.risks, "new_partitions")
+  condition     = !contains(change.risks, "keys_remapped")
   error_message = "no"
 }
 policy "of the plan" {
@@ -28,7 +28,7 @@ policy "of the plan" {
 `)
 	s := cluster(3, 0, topic("a", on(1, 2, 3)))
 	p := planOf(d, s)
-	if risk := change(t, p, "a").Risks[0]; risk.Code != "new_partitions" || !risk.Ignored {
+	if risk := change(t, p, "a").Risks[0]; risk.Code != "keys_remapped" || !risk.Ignored {
 		t.Errorf("%+v", risk)
 	}
 	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "grant_without_topic" }) {

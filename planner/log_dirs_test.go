@@ -247,7 +247,7 @@ func TestLogDirsThatABalanceLeavesUnevenAreNamed(t *testing.T) {
 		"the topic cannot move":  {d: balanced(desired(), config.ByDisk), uneven: true},
 		"disks are not balanced": {d: balanced(desired(), config.ByReplicas)},
 	} {
-		if p := planOf(test.d, withLogDirs(cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000)); reports(p, "log_dirs_uneven") != test.uneven {
+		if p := planOf(test.d, withLogDirs(cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000)); reports(p, "balance_out_of_reach") != test.uneven {
 			t.Errorf("%s: %v", name, codes(p))
 		}
 	}

@@ -322,7 +322,7 @@ topic "a" {
 }
 policy "everything" {
   condition     = false
-  error_message = "${change.partitions_before} ${change.replication_factor_before} ${contains(plan.risks, "new_partitions")}"
+  error_message = "${change.partitions_before} ${change.replication_factor_before} ${contains(plan.risks, "keys_remapped")}"
 }`, cluster(4, 0, topic("a", on(1, 2, 3))))
 	if got := policyFailures(p.Diagnostics); got != "1 3 true" {
 		t.Errorf("the policy sees %q", got)

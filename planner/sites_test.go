@@ -237,7 +237,7 @@ func TestABalanceNamesSitesOfDifferentSizes(t *testing.T) {
 		t.Error(all)
 	}
 	p = planOf(withSites(desired(declaredTopic("t", 0, 4))), clusterInRacks("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))
-	mentions(t, diagnostic(t, p, "small_site"), `80 replicas in site "west"`)
+	mentions(t, diagnostic(t, p, "small_rack"), `80 replicas in site "west"`)
 }
 
 func TestAnExplanationNamesTheSite(t *testing.T) {

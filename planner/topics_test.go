@@ -470,7 +470,7 @@ func TestAPinThatRemovesReplicasIsChecked(t *testing.T) {
 	s := cluster(3, 0, withOverrides(topic("a", on(1, 2, 3), on(2, 3, 1)), "min.insync.replicas", "2"))
 	pinned := declaredTopic("a", 2, 0, "min.insync.replicas", "2")
 	pinned.Replicas.Pin = map[int32][]state.BrokerID{0: on(1, 2)}
-	if got := riskCodes(change(t, planOf(desired(pinned), s), "a")); got != "redundancy_lowered" {
+	if got := riskCodes(change(t, planOf(desired(pinned), s), "a")); got != "redundancy_lowered broker_failure" {
 		t.Errorf("the risks of two replicas: %q", got)
 	}
 	pinned.Replicas.Pin[0] = on(1)
@@ -537,8 +537,8 @@ func TestATopicWaitsForARackOnlyIfItNeedsNoNewReplicas(t *testing.T) {
 		blocks []config.Broker
 		code   string
 	}{
-		"nothing changes":        {declaredTopic("t", 1, 2), nil, "rack_down"},
-		"another broker is dead": {declaredTopic("t", 1, 2), []config.Broker{{ID: 5, Dead: true}}, "rack_down"},
+		"nothing changes":        {declaredTopic("t", 1, 2), nil, "rack_without_brokers"},
+		"another broker is dead": {declaredTopic("t", 1, 2), []config.Broker{{ID: 5, Dead: true}}, "rack_without_brokers"},
 		"a new topic":            {declaredTopic("new", 1, 2), nil, "no_such_rack"},
 		"more partitions":        {declaredTopic("t", 2, 2), nil, "no_such_rack"},
 		"more replicas":          {declaredTopic("t", 1, 3), nil, "no_such_rack"},
@@ -554,7 +554,7 @@ func TestATopicWaitsForARackOnlyIfItNeedsNoNewReplicas(t *testing.T) {
 		d := desired(test.want)
 		d.Brokers = test.blocks
 		p := planOf(d, s)
-		if unchanged(t, p, test.want.Name); codesAmong(p, "rack_down", "no_such_rack") != test.code {
+		if unchanged(t, p, test.want.Name); codesAmong(p, "rack_without_brokers", "no_such_rack") != test.code {
 			t.Errorf("%s: %v", name, codes(p))
 		}
 	}
@@ -567,7 +567,7 @@ func TestATopicThatWaitsForARackDoesNotMove(t *testing.T) {
 	w := declaredTopic("t", 1, 1)
 	w.Replicas.Racks = []string{"a", "c"}
 	p := planOf(desired(w), s)
-	diagnostic(t, p, "rack_down")
+	diagnostic(t, p, "rack_without_brokers")
 	unchanged(t, p, "t")
 }
 

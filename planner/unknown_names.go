@@ -73,7 +73,7 @@ func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diag
 			listRacks(c.topology, rack)+siteAdvice(c.config, rack))
 	case canAwaitRack(c.topology, t):
 		t.awaitsRack = true
-		r.warn("rack_down", t.name, n.source,
+		r.warn("rack_without_brokers", t.name, n.source,
 			fmt.Sprintf("%s names rack %q, which no live broker has", n.rule, rack),
 			listRacks(c.topology, rack)+" Brokers with an unknown rack are down, so the topic's replicas do not move. "+
 				"To move them, declare these racks in broker blocks.")

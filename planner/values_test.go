@@ -379,7 +379,7 @@ policy "everything" {
 	}
 	p := planOf(d, s)
 	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
-		if got != "grown false 1 min_isr_lowered,new_partitions; heir true 1 min_isr_lowered" {
+		if got != "grown false 1 keys_remapped,min_isr_lowered; heir true 1 min_isr_lowered" {
 			t.Error(got)
 		}
 	}

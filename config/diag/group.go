@@ -7,8 +7,11 @@ import (
 	"ballast/internal/lists"
 )
 
-// minTopicsInGroup is the smallest number of topics that share a Similar.
+// minTopicsInGroup is the smallest number of topics that share a Similar, unless one line affects them all.
 const minTopicsInGroup = 3
+
+// maxDifferentErrors is how many different errors with one code stand alone.
+const maxDifferentErrors = 10
 
 // Similar is a diagnostic that stands for those of other topics, too.
 type Similar struct {
@@ -19,14 +22,16 @@ type Similar struct {
 	Plural string
 }
 
-// Group joins the diagnostics that are equal but for the name of their topic. It also joins the warnings whose
-// Code has a Plural. Each group has the place of its first member.
+// Group joins the diagnostics that are equal but for the name of their topic. Three kinds are joined although their
+// texts differ: warnings whose Code has a Plural, warnings about the clients that one line affects in the same way,
+// and a flood of errors with one code. Each group has the place of its first member.
 func Group(all []Diagnostic) (groups []Similar) {
-	for _, alike := range lists.GroupBy(all, groupKey) {
+	keyOf := groupKeys(all)
+	for _, alike := range lists.GroupBy(all, keyOf) {
 		first := alike[0]
 		rest := lists.Filter(alike, func(d Diagnostic) bool { return d.Topic != first.Topic })
 		others := lists.SortedUnique(lists.Map(rest, func(d Diagnostic) string { return d.Topic }))
-		isGroup := 1+len(others) >= minTopicsInGroup
+		isGroup := 1+len(others) >= minTopicsInGroup || (len(others) > 0 && keyOf(first).line != Source{})
 		for _, d := range alike {
 			if !isGroup || d.Topic == first.Topic {
 				groups = append(groups, Similar{Diagnostic: d})
@@ -35,23 +40,63 @@ func Group(all []Diagnostic) (groups []Similar) {
 		if isGroup {
 			last := &groups[len(groups)-1]
 			last.Others = others
-			if len(lists.GroupBy(alike, textWithoutTopic)) > 1 {
-				last.Plural = Lookup(first.Code).Plural
+			if len(lists.GroupBy(alike, exactKey)) > 1 {
+				last.Plural = keyOf(first).plural
 			}
 		}
 	}
 	return groups
 }
 
-// groupKey is equal for the diagnostics that Group can join.
-func groupKey(d Diagnostic) [3]string {
-	text := ""
-	if d.Topic == "" || d.Severity == SeverityError || Lookup(d.Code).Plural == "" {
-		text = textWithoutTopic(d)
-	}
-	return [3]string{string(d.Severity), strings.Join(d.Codes(), " "), text}
+// groupKey has what the members of a group have in common.
+type groupKey struct {
+	severity                       Severity
+	codes, summary, detail, plural string
+	line                           Source
 }
 
-func textWithoutTopic(d Diagnostic) string {
-	return strings.ReplaceAll(d.Summary+"\n"+d.Detail, strconv.Quote(d.Topic), `""`)
+// groupKeys returns a function that gives the key of each of the diagnostics.
+func groupKeys(all []Diagnostic) func(Diagnostic) groupKey {
+	texts := map[groupKey]map[groupKey]bool{}
+	members := map[groupKey]int{}
+	for _, d := range all {
+		key := looseKey(d)
+		if texts[key] == nil {
+			texts[key] = map[groupKey]bool{}
+		}
+		texts[key][exactKey(d)] = true
+		members[key]++
+	}
+	return func(d Diagnostic) groupKey {
+		key := looseKey(d)
+		if members[key] == 1 || (d.Severity == SeverityError && len(texts[key]) <= maxDifferentErrors) {
+			return exactKey(d)
+		}
+		return key
+	}
+}
+
+func exactKey(d Diagnostic) groupKey {
+	name := strconv.Quote(d.Topic)
+	return groupKey{
+		severity: d.Severity,
+		codes:    strings.Join(d.Codes(), " "),
+		summary:  strings.ReplaceAll(d.Summary, name, `""`),
+		detail:   strings.ReplaceAll(d.Detail, name, `""`),
+	}
+}
+
+// looseKey is like exactKey, without the parts that can differ within a group.
+func looseKey(d Diagnostic) groupKey {
+	key := exactKey(d)
+	switch code := Lookup(d.Code); {
+	case d.Topic == "":
+	case d.Severity == SeverityError:
+		key.summary, key.detail, key.plural = "", "", "have errors of this kind"
+	case code.Plural != "":
+		key.summary, key.detail, key.plural = "", "", code.Plural
+	case code.Kind == Clients && code.Off != Never && d.File != "":
+		key.detail, key.plural, key.line = "", "will be affected in the same way", Source{File: d.File, Line: d.Line}
+	}
+	return key
 }

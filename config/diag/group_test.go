@@ -40,3 +40,25 @@ func TestTheTableHidesNothingSerious(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichDifferentTextsAreGrouped(t *testing.T) {
+	for name, test := range map[string]struct {
+		severity            Severity
+		code                string
+		topics, lines, want int
+	}{
+		"the clients of one line":  {SeverityWarning, "revoked_access_in_use", 2, 1, 1},
+		"the clients of two lines": {SeverityWarning, "revoked_access_in_use", 6, 2, 2},
+		"unread records":           {SeverityWarning, "unread_records_deleted", 4, 1, 4},
+		"a few errors":             {SeverityError, "racks", 4, 1, 4},
+		"a flood of errors":        {SeverityError, "racks", 400, 400, 1},
+	} {
+		var all []Diagnostic
+		for i := range test.topics {
+			all = append(all, Diagnostic{Severity: test.severity, Code: test.code, Topic: fmt.Sprint("t", i), Detail: fmt.Sprint(i), File: "f", Line: i % test.lines})
+		}
+		if got := Group(all); len(got) != test.want || (got[0].Plural != "") != (test.want < test.topics) {
+			t.Errorf("%s: %d groups, and the first says %q; want %d", name, len(got), got[0].Plural, test.want)
+		}
+	}
+}

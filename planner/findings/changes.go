@@ -17,7 +17,7 @@ import (
 // has the rules that depend on who uses the topic.
 var changeRules = []func(t *topicChange){
 	harmToOwner,
-	newPartitions,
+	remappedKeys,
 	otherFactorOfNewPartitions,
 	lowerMinISR,
 	dataLoss,
@@ -28,7 +28,6 @@ var changeRules = []func(t *topicChange){
 	copiesWithoutLeader,
 	deletion,
 	temporaryMinISR,
-	singlePartition,
 	deletedInUse,
 	grownInUse,
 	unreadRecords,
@@ -77,7 +76,9 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
 // are skipped. The result is valid until the next finding is added.
 func (t *topicChange) describe(code, effect string, detail ...string) *Finding {
-	t.found = append(t.found, aboutChange(t.Change, code, effect, joinSentences(detail...)))
+	f := aboutChange(t.Change, code, effect, joinSentences(detail...))
+	f.addition = append([]string{effect + "."}, detail...)
+	t.found = append(t.found, f)
 	return &t.found[len(t.found)-1]
 }
 
@@ -93,9 +94,27 @@ func aboutChange(c *plans.Change, code, effect, detail string) Finding {
 	}
 }
 
-// warn adds a finding that points to an attribute of the topic.
-func (t *topicChange) warn(code, attribute, problem string, detail ...string) {
-	t.found = append(t.found, *t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...)))
+// warn is like describe, for a problem that the edit of an attribute causes. The attribute is "" for the whole block.
+func (t *topicChange) warn(code, attribute, problem string, detail ...string) *Finding {
+	f := t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...))
+	f.edit, f.addition = t.editOf(attribute), append([]string{"The topic " + problem + "."}, detail...)
+	t.found = append(t.found, *f)
+	return &t.found[len(t.found)-1]
+}
+
+// editOf returns the edit that an attribute belongs to. Configs that take effect together are one edit.
+func (t *topicChange) editOf(attribute string) string {
+	switch key := strings.TrimPrefix(attribute, "config."); {
+	case t.Action != plans.Update:
+		return string(t.Action)
+	case key == state.MinISRConfig:
+		return redundancy
+	case plans.CanDeleteRecords(key):
+		return "retention"
+	case strings.HasPrefix(key, "message.timestamp."):
+		return "timestamps"
+	}
+	return attribute
 }
 
 // joinSentences joins the sentences that are not empty with spaces.
@@ -143,9 +162,11 @@ func harmToOwner(t *topicChange) {
 		return
 	}
 	var harm []string
+	attribute := "config." + state.CleanupPolicy
 	isNew := t.Action == plans.Create
 	if t.grows() || (isNew && kind.SinglePartition && t.Partitions.After > 1) {
-		harm = append(harm, kind.MorePartitions, "Partitions cannot be removed again.")
+		harm = append(harm, kind.MorePartitions, partitionsStay)
+		attribute = "partitions"
 	}
 	if t.Action == plans.Delete || t.LosesData() {
 		harm = append(harm, kind.LostRecords)
@@ -154,41 +175,37 @@ func harmToOwner(t *topicChange) {
 		harm = append(harm, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
 	}
 	if len(harm) > 0 {
-		t.describe("special_topic", strings.TrimSuffix(harm[0], "."), append(harm[1:], "By its name, this topic belongs to "+kind.Owner+".")...)
+		one := diag.Remedy{Purpose: "To give it exactly one partition", Declare: "partitions = 1"}
+		harm = append(harm, "By its name, this topic belongs to "+kind.Owner+".", sentenceIf(attribute == "partitions" && kind.SinglePartition, "%s", one))
+		f := t.describe("special_topic", strings.TrimSuffix(harm[0], "."), harm[1:]...)
+		f.edit, f.Source = t.editOf(attribute), t.cluster.source(t.Topic, attribute)
 	}
 }
 
-// singlePartition warns if a topic gets several partitions although its owner needs exactly one. The finding
-// points to the line that declares the number, which is often in defaults.
-func singlePartition(t *topicChange) {
-	if t.Partitions == nil || t.Partitions.After <= 1 {
-		return
-	}
-	if kind, _ := specialtopics.Of(t.Topic); kind != nil && kind.SinglePartition {
-		t.warn("single_partition", "partitions", "needs exactly one partition if it belongs to "+kind.Owner, "Declare partitions = 1 in its block.")
-	}
+const partitionsStay = "Partitions cannot be removed again."
+
+// movesKeys reports whether a topic gets more partitions, and its records can have keys.
+func (t *topicChange) movesKeys() bool {
+	block := t.cluster.config.Topic(t.Topic)
+	return t.grows() && (block == nil || !block.IsKeyless() || state.Compacts(t.cluster.value(t.after, state.CleanupPolicy)))
 }
 
-// newPartitions says what new partitions mean for consumers. A consumer with auto.offset.reset=latest notices a
-// new partition late, and skips the records that were written until then. Records with keys go to other partitions
-// than before, because producers choose by hash(key) modulo the number of partitions. Both claims come
-// from Kafka's documentation, and were not tested.
-func newPartitions(t *topicChange) {
-	if !t.grows() {
+// remappedKeys says that records with keys go to other partitions than before, because producers choose by
+// hash(key) modulo the number of partitions. This comes from Kafka's documentation, and was not tested.
+func remappedKeys(t *topicChange) {
+	if !t.movesKeys() {
 		return
 	}
-	const latest = "Consumers with auto.offset.reset=latest skip records that are written before they see the new partitions, " +
-		"which takes up to 5 minutes (metadata.max.age.ms)."
 	compacted := state.Compacts(t.cluster.value(t.after, state.CleanupPolicy))
-	if !t.isKeyed() && !compacted {
-		t.describe("new_partitions", "New partitions can lose their first records for some consumers", latest)
-		return
-	}
-	t.describe("keys_remapped",
+	f := t.describe("keys_remapped",
 		fmt.Sprintf("With %d instead of %d partitions, existing keys map to different partitions", t.Partitions.After, t.Partitions.Before),
 		"Per-key ordering breaks at the change, and stateful consumers may lose track of keys.",
 		sentenceIf(compacted, "The topic is compacted, so the old partitions also keep the last value of each of these keys."),
-		latest)
+		partitionsStay)
+	f.edit = "partitions"
+	if !compacted && !t.isKeyed() {
+		f.Detail = diag.Advise(f.Detail, diag.Remedy{Purpose: "If its records have no keys", Declare: "keyed = false"})
+	}
 }
 
 // lowerMinISR says that a lower min.insync.replicas weakens acks=all. Package clustertest tests that
@@ -263,7 +280,7 @@ func lowerRedundancy(t *topicChange) {
 	if factor := t.ReplicationFactor; factor != nil {
 		if t.Action == plans.Update && factor.After < factor.Before {
 			t.describe("redundancy_lowered", fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After),
-				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too.")).edit = "replication_factor"
+				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too.")).edit = redundancy
 		}
 		return
 	}
@@ -271,7 +288,7 @@ func lowerRedundancy(t *topicChange) {
 		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
 	}
 	if which := t.countPartitions(shrinks); which != "" {
-		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now").edit = "replication_factor"
+		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now").edit = redundancy
 	}
 }
 
@@ -342,7 +359,7 @@ func mayNotComplete(t *topicChange) {
 func copiesWithoutLeader(t *topicChange) {
 	which := t.countPartitions(func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) })
 	if which != "" {
-		t.describe("no_leader", which+" without a live leader cannot be copied",
+		t.describe("may_not_complete", which+" without a live leader cannot be copied",
 			"The move waits until an in-sync replica is back. Moving does not rescue data that is only on brokers that are down.")
 	}
 }

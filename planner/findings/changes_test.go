@@ -70,7 +70,7 @@ func TestWhichChangesHarmTheOwnerOfATopic(t *testing.T) {
 			}
 			found := func() []findings.Finding { return findingsOfChanges(&config.Desired{}, before, after, test.change) }
 			expectPart(t, each(withCode("special_topic", found()), summary), test.harm)
-			equal(t, len(withCode("single_partition", found())) == 1, test.needsOne)
+			equal(t, strings.Contains(each(found(), message), "partitions = 1"), test.needsOne)
 		})
 	}
 }
@@ -81,8 +81,8 @@ func TestMorePartitionsRemapKeysIfRecordsHaveKeys(t *testing.T) {
 		keyed        bool
 		code, detail string
 	}{
-		{"", false, "new_partitions", "auto.offset.reset=latest"},
-		{"", true, "keys_remapped", "track of keys. Consumers"},
+		{"", false, "keys_remapped", "keyed = false"},
+		{"", true, "keys_remapped", "track of keys. Partitions cannot be removed"},
 		{"cleanup.policy compact", false, "keys_remapped", "also keep the last value"},
 	} {
 		d, list := &config.Desired{Topics: []config.Topic{{Name: "a", Keyed: test.keyed}}}, ids{1, 2, 3}
@@ -191,7 +191,7 @@ func TestTheRisksOfAMove(t *testing.T) {
 		"a lagging replica goes":     {isr: ids{2, 3}, after: ids{4, 2, 3}},
 		"a replica is being copied":  {isr: ids{1, 2}, adding: ids{3}, after: ids{4, 2, 3}},
 		"a replica that is down":     {down: ids{3}, after: ids{4, 2, 3}, want: "may_not_complete"},
-		"the leader is down":         {down: ids{1}, after: ids{4, 2, 3}, want: "no_leader"},
+		"the leader is down":         {down: ids{1}, after: ids{4, 2, 3}, want: "may_not_complete"},
 		"another order copies never": {down: ids{1}, after: ids{2, 1, 3}},
 	} {
 		t.Run(name, func(t *testing.T) {

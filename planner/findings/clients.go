@@ -87,11 +87,14 @@ func grownInUse(t *topicChange) {
 		if i >= 0 {
 			t.warn("streams_input_grows", "partitions", fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID),
 				fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.", app.ID, app.Topics[i]),
-				"Partitions cannot be removed again. Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
+				partitionsStay, "Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
 		}
 	}
-	if u.describeClients() != "" {
-		t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.describeClients())
+	// According to Kafka's documentation, consumers notice a new partition only after metadata.max.age.ms.
+	late := sentenceIf(len(u.Groups) > 0, "Consumers with auto.offset.reset=latest can skip the first 5 minutes of a new partition.")
+	if late != "" || (t.movesKeys() && u.describeClients() != "") {
+		f := t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.describeClients(), late, partitionsStay)
+		f.addition = []string{u.describeClients(), late}
 	}
 }
 

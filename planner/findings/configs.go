@@ -10,6 +10,7 @@ import (
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -71,6 +72,7 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), condition.on, c.value(t, condition.on)),
 					condition.advice+" Otherwise remove the line.")
 				f.subject = t.Name + " " + strings.Join(keys, " ")
+				f.settings = lists.Map(keys, func(key string) plans.Key { return plans.TopicKey(t.Name, plans.FieldConfig, key) })
 				found = append(found, *f)
 			}
 		}
@@ -141,6 +143,7 @@ func configsOfKafka3(c *cluster) (found []Finding) {
 			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key,
 				fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(problems[key])), detail)
 			f.subject = t.Name + " " + key
+			f.settings = []plans.Key{plans.TopicKey(t.Name, plans.FieldConfig, key)}
 			found = append(found, *f)
 		}
 	}

@@ -93,7 +93,7 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 			sentenceIf(d.Planned != d.Used, " after its moves"), FastestGrowing(d, left))
 	}
 	isNew := c.live.Topic(cause.Topic) == nil
-	f := Finding{Code: "disk_will_fill"}
+	f := Finding{Code: "disk_will_fill", isImminent: left < 30*state.Day}
 	f.Detail = joinSentences(why, basisOf(untilFull, c.live.TrafficPeriod), spaceAdvice(c, cause.Topic),
 		sentenceIf(isNew, "retention.bytes limits each partition, not the topic."))
 	if cause.Changed {
@@ -166,8 +166,9 @@ func nearlyFullLogDirs(c *cluster) []Finding {
 		return nil
 	}
 	return []Finding{{
-		Code:    "log_dir_nearly_full",
-		Summary: phrase.Count(len(full), "nearly full log dir"),
+		Code:       "log_dir_nearly_full",
+		isImminent: true,
+		Summary:    phrase.Count(len(full), "nearly full log dir"),
 		Detail: phrase.List("%s", full) + ". A full log dir goes offline. " +
 			"Free some space, or even out the disks with a balance block.",
 	}}

@@ -8,6 +8,7 @@ import (
 
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -68,6 +69,8 @@ type Finding struct {
 	// partitions that another finding explains are not listed.
 	Partitions []state.TopicPartition
 
+	// isImminent is true if a risk will come true within weeks, even if nothing fails.
+	isImminent bool
 	// topic names the topic that the finding is about, if Address is that of something else, such as a principal.
 	topic string
 	// subject distinguishes findings with the same code. Compare uses the code and the subject to
@@ -76,8 +79,14 @@ type Finding struct {
 	figure  figure
 	// failsNow is true if a risk has already come true. A plan then shows the finding even if it is old.
 	failsNow bool
-	// edit names the attribute that causes the finding. Warnings joins the findings with the same address and edit.
+	// edit names the attribute that causes the finding. Warnings joins the findings with the same subject and edit.
 	edit string
+	// addition has the sentences that the finding adds to the warning of another one with the same edit.
+	addition []string
+	// settings are set if the finding is about single settings. A merge then repeats it only if it changes one of them.
+	settings []plans.Key
+	// newlyAffected are the topics whose partitions a plan adds to a finding with detailOf.
+	newlyAffected []string
 	// detailOf returns a Detail that names the given partitions. If it is set, the finding is shown only
 	// if it has Partitions. A plan then shows it only for the partitions that are newly affected.
 	detailOf func([]state.TopicPartition) string
@@ -85,6 +94,11 @@ type Finding struct {
 
 // Kind says how serious the finding is.
 func (f *Finding) Kind() diag.Kind { return diag.Lookup(f.Code).Kind }
+
+// IsStanding reports whether a finding can stay for long without harm, so that a daily report need not repeat it.
+func (f *Finding) IsStanding() bool {
+	return (f.Kind() == diag.Risky || f.Kind() == diag.Ineffective) && !f.isImminent && !f.failsNow
+}
 
 // figure is the size of a problem, by which Compare decides whether a plan makes it worse. A finding with the zero
 // figure cannot get worse.
@@ -151,11 +165,16 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
 		isBroken := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
-		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope)) {
+		if f.markIfWorse(old) || (isBroken && f.Concerns(c.InScope) && !c.leavesAlone(f.settings)) {
 			shown = append(shown, f)
 		}
 	}
 	return shown
+}
+
+// leavesAlone reports whether the plan is that of a merge, and changes none of some settings.
+func (c Change) leavesAlone(settings []plans.Key) bool {
+	return len(settings) > 0 && c.Plan != nil && c.Plan.Scope.ByKeys && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 }
 
 // markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to
@@ -178,6 +197,7 @@ func (f *Finding) markIfWorse(old *Finding) bool {
 			return false
 		}
 		f.Detail = f.detailOf(added)
+		f.newlyAffected = lists.SortedUnique(lists.Map(added, func(tp state.TopicPartition) string { return tp.Topic }))
 	}
 	if old.figure.words != "" {
 		f.Summary += " (" + old.figure.words + " without this plan)"

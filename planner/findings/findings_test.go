@@ -402,7 +402,7 @@ func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
 	read, write := acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares")
 	one, both := clusterWithACLs(deny(read)), clusterWithACLs(deny(read), deny(write))
 	anew(granting(config.Desired{}, read, write), one, one, both, "grant_denied")
-	anew(declaring(), both, one, clusterWithACLs(), "deny_removed")
+	anew(declaring(), both, one, clusterWithACLs(), "wide_access")
 }
 
 func TestARiskIsAWarningWithTheSummaryAndTheDetail(t *testing.T) {

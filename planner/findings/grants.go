@@ -23,25 +23,27 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	}
 	denials := slices.DeleteFunc(slices.Clone(c.snapshot.ACLs()), func(acl state.ACL) bool { return !acl.Deny })
 	others := undeclaredPrincipals(c)
-	seen := map[[2]string]bool{}
+	indexOf := map[[2]string]int{}
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		add := func(code, subject string, g config.Grantee, topic, summary, detail string) {
-			if key := [2]string{code, subject}; !seen[key] {
-				seen[key] = true
-				found = append(found, Finding{Code: code, Address: plans.AccessAddress(g), Source: block.Source,
+		add := func(code, subject string, acl state.ACL, topic, summary, detail string) {
+			key := [2]string{code, subject}
+			if _, exists := indexOf[key]; !exists {
+				indexOf[key] = len(found)
+				found = append(found, Finding{Code: code, Address: plans.AccessAddress(c.config.GranteeOf(acl)), Source: block.Source,
 					Summary: summary, Detail: detail, subject: subject, topic: topic})
 			}
+			f := &found[indexOf[key]]
+			f.settings = append(f.settings, plans.ACLKey(acl))
 		}
 		meant := usualSpelling(block.Name, others)
 		for _, acl := range block.ACLs {
-			g := c.config.GranteeOf(acl)
 			if meant != block.Name {
-				add("principal_misspelt", block.Name, g, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
+				add("principal_misspelt", block.Name, acl, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
 					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
 			}
 			if advice := hostAdvice(acl.Host); advice != "" {
-				add("principal_misspelt", block.Name+" "+acl.Host, g, "", fmt.Sprintf("Host %q of principal %q matches no client", acl.Host, block.Name), advice)
+				add("principal_misspelt", block.Name+" "+acl.Host, acl, "", fmt.Sprintf("Host %q of principal %q matches no client", acl.Host, block.Name), advice)
 			}
 			if acl.Deny {
 				continue
@@ -51,11 +53,11 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 				if c.live.Topic(acl.Name) != nil {
 					why, advice = "will be deleted", "The access would apply to any later topic of that name. Remove it from the block."
 				}
-				add("grant_without_topic", acl.Principal+" "+acl.Name, g, acl.Name,
+				add("grant_without_topic", acl.Principal+" "+acl.Name, acl, acl.Name,
 					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
 			}
 			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return deny.Covers(acl.Resource) && deny.Matches(acl.Attempt()) }); j >= 0 {
-				add("grant_denied", acl.Principal+" "+acl.String(), g, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
+				add("grant_denied", acl.Principal+" "+acl.String(), acl, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
 					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
 			}
 		}
@@ -188,7 +190,7 @@ func removedDenials(c *cluster) (found []Finding) {
 		}
 		if _, stays := slices.BinarySearchFunc(c.snapshot.ACLs(), acl, state.ACL.Compare); !stays {
 			found = append(found, Finding{
-				Code:    "deny_removed",
+				Code:    "wide_access",
 				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
 				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
 				Detail:  "Grants that this rule overrides take effect. To keep it, declare it in the principal's block.",

@@ -147,6 +147,6 @@ func TestMisspeltPrincipals(t *testing.T) {
 
 func TestOnlyADenialThatGoesWidensAccess(t *testing.T) {
 	grant, stays, goes := acl("User:a", state.OpRead, "fares"), deny(acl("User:b", state.OpRead, "fares")), deny(acl("User:c", state.OpRead, "fares"))
-	f := only(t, "deny_removed", findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays)))
+	f := only(t, "wide_access", findingsOfPlan(&config.Desired{}, clusterWithACLs(grant, stays, goes), clusterWithACLs(stays)))
 	expectLocation(t, f, diag.Risky, "principal.User:c", diag.Source{})
 }

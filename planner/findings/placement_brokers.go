@@ -103,7 +103,7 @@ func unevenLogDirs(p *placedPlan) []Finding {
 	if len(uneven) == 0 {
 		return nil
 	}
-	f := aboutPlan("log_dirs_uneven", "Log dirs stay uneven on broker "+phrase.List("%d", uneven),
+	f := aboutPlan("balance_out_of_reach", "Log dirs stay uneven on broker "+phrase.List("%d", uneven),
 		"No other move helps within max_copy. Large partitions, undeclared topics and data that is not Kafka's can also prevent it.")
 	f.Source = p.config.Balance.Source
 	return []Finding{f}
@@ -144,7 +144,7 @@ func unevenBytes(p *placedPlan) []Finding {
 func unevenForLackOfSpace(p *placedPlan) (found []Finding) {
 	for i, row := range p.plan.Brokers {
 		if topics := p.Brokers[i].LacksSpaceFor; len(topics) > 0 {
-			f := aboutPlan("no_room", fmt.Sprintf("Broker %d has too little disk space for its share of %s", row.ID, phrase.Count(len(topics), "topic")),
+			f := aboutPlan("balance_out_of_reach", fmt.Sprintf("Broker %d has too little disk space for its share of %s", row.ID, phrase.Count(len(topics), "topic")),
 				fmt.Sprintf(`These stay uneven despite balance = "topic": %s. Free some space, or give the other brokers a higher weight.`,
 					phrase.List("%q", topics)))
 			f.Source = p.config.DeclaredBroker(row.ID).Source
@@ -183,7 +183,7 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		}
 		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
 			named = append(named, growing...)
-			found = append(found, aboutPlan("small_"+d.Kind,
+			found = append(found, aboutPlan("small_rack",
 				fmt.Sprintf("Broker %s will hold %.1f times the replicas of brokers in other %ss", phrase.List("%d", growing), ratio, d.Kind),
 				fmt.Sprintf("The rack rule puts %s in %s %q, which has few brokers (%s). "+
 					"Add brokers to the %[2]s first, or keep topics out of it with replicas.racks.",

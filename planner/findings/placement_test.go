@@ -166,7 +166,7 @@ func TestWhenTheBalanceBlockIsSuggested(t *testing.T) {
 func TestALackOfSpacePointsToItsBroker(t *testing.T) {
 	p := newPlaced()
 	p.Brokers[2].LacksSpaceFor = []string{"a", "b"}
-	f := only(t, "no_room", p.diagnose())
+	f := only(t, "balance_out_of_reach", p.diagnose())
 	expectLocation(t, f, diag.Limitation, "", line(3))
 	expect(t, message(f), "Broker 3 has too little disk space for its share of 2 topics", `"a", "b"`)
 }

@@ -60,7 +60,7 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 	}
 	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect+howToTurnOff("few_replicas"))
 	f.figure = figure{value: int64(-factor), words: strconv.Itoa(factor)}
-	f.edit = "replication_factor"
+	f.edit = redundancy
 	return f
 }
 
@@ -71,9 +71,11 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
 	minISR := c.minISR(t)
 	if minISR == factor && factor > 1 {
-		return c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
+		f := c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
 			fmt.Sprintf("has min.insync.replicas as high as the replication factor (%d)", factor),
 			ifOneIsDown+howToTurnOff("min_isr_equals_rf"))
+		f.edit, f.addition = redundancy, []string{fmt.Sprintf("min.insync.replicas is as high as the replication factor (%d).", factor), ifOneIsDown}
+		return f
 	}
 	if minISR <= factor {
 		return nil
@@ -90,6 +92,7 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 		f.failsNow = true
 	}
 	f.Detail += " Add replicas, or lower min_insync_replicas."
+	f.edit, f.addition = redundancy, []string{f.Summary + ".", f.Detail}
 	return f
 }
 

@@ -34,7 +34,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(quotas), state.Entity.Compare) {
 		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
-			found = append(found, c.ineffectiveValue("quota_without_user", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
+			found = append(found, c.ineffectiveValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
 		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {

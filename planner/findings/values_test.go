@@ -20,7 +20,7 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		{"client_id:*", "User:*/client_id:*", produce, "quota_hidden"},
 		{"User:a", "User:a/client_id:*", produce, "quota_hidden"},
 		{"User:*", "client_id:a", produce, "quota_hidden"},
-		{"User:User:a", "User:b", produce, "quota_without_user"},
+		{"User:User:a", "User:b", produce, "principal_misspelt"},
 		{"ip:10.0.0.1", "User:*", produce, ""},
 		{"ip:10.0.0.1", "User:*/client_id:*", produce, ""},
 		{"User:a/client_id:b", "User:a/client_id:*", produce, ""},
@@ -34,7 +34,7 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		s.Values = map[string]*state.ValueSet{"quota": {Entities: map[string]map[string]string{test.live: {test.liveKey: "1"}}}}
 		block := config.ValueBlock{Entity: state.Entity{Block: "quota", Name: test.declared}, Values: map[string]string{produce: "2"}}
 		codes := lists.Map(findings.Diagnose(&config.Desired{Values: []config.ValueBlock{block}}, s), func(f findings.Finding) string { return f.Code })
-		codes = slices.DeleteFunc(codes, func(code string) bool { return !strings.HasPrefix(code, "quota_") })
+		codes = slices.DeleteFunc(codes, func(code string) bool { return code != "quota_hidden" && code != "principal_misspelt" })
 		if got := strings.Join(codes, " "); got != test.want {
 			t.Errorf("%+v has %q", test, got)
 		}

@@ -1,24 +1,61 @@
 package findings
 
 import (
+	"cmp"
+	"slices"
+	"strings"
+
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
 )
+
+// This file makes one warning of the findings that one edit causes.
+
+// redundancy is the edit of a topic's replication factor or min.insync.replicas, which take effect together.
+const redundancy = "redundancy"
 
 // Warnings converts the findings of a plan. Those about the same edit become one warning, which keeps all their
 // codes. A finding that the configuration turns off stays apart, so that it takes no other with it.
-func Warnings(found []Finding, ignored config.IgnoredWarnings) (warnings []diag.Diagnostic) {
-	byEdit := map[[2]string]int{}
+func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic {
+	type edit struct {
+		address     plans.Address
+		topic, name string
+	}
+	var groups [][]Finding
+	byEdit := map[edit]int{}
+	// The risk of a failure comes last. If it rises for only one topic, it joins the warning about that topic.
+	found = slices.SortedStableFunc(slices.Values(found), func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) })
 	for _, f := range found {
-		if f.edit != "" && !ignored.Has(f.Code, f.Topic()) {
-			edit := [2]string{string(f.Address), f.edit}
-			if i, exists := byEdit[edit]; exists {
-				warnings[i].OtherCodes = append(warnings[i].OtherCodes, f.Code)
+		key := edit{address: f.Address, topic: f.Topic(), name: f.edit}
+		if len(f.newlyAffected) == 1 {
+			key = edit{address: plans.TopicAddress(f.newlyAffected[0]), topic: f.newlyAffected[0], name: redundancy}
+			f.addition = []string{f.Summary + "."}
+		}
+		if key.name != "" && !ignored.Has(f.Code, f.Topic()) {
+			if i, exists := byEdit[key]; exists {
+				groups[i] = append(groups[i], f)
 				continue
 			}
-			byEdit[edit] = len(warnings)
+			byEdit[key] = len(groups)
 		}
-		warnings = append(warnings, f.Warning())
+		groups = append(groups, []Finding{f})
 	}
-	return warnings
+	return lists.Map(groups, joinFindings)
+}
+
+// joinFindings returns the most serious finding as a warning. Each other one adds a line with what is not yet said.
+func joinFindings(found []Finding) diag.Diagnostic {
+	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind(), b.Kind()) })
+	warning, said := found[0].Warning(), slices.Clone(found[0].addition)
+	for _, f := range found[1:] {
+		if !slices.Contains(warning.Codes(), f.Code) {
+			warning.OtherCodes = append(warning.OtherCodes, f.Code)
+		}
+		news := lists.Filter(f.addition, func(sentence string) bool { return !slices.Contains(said, sentence) })
+		warning.Detail = strings.TrimSpace(warning.Detail + "\n" + joinSentences(news...))
+		said = append(said, news...)
+	}
+	return warning
 }

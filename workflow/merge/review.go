@@ -145,10 +145,21 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 		return true
 	case c.oldVersion == nil && c.verdict == closes:
 		return false // The old value is unknown, and the snapshot needs no change.
+	case r.followsUnmanagedBlock(c):
+		return false
 	case isWhole && c.Field != plans.FieldExists:
 		return c.verdict == writes && !r.isNew(c) && c.target.text != "{}"
 	}
 	return true
+}
+
+// followsUnmanagedBlock reports whether an undeclared topic gains or loses its placement rules. The review shows
+// the cause instead, which is the change of the unmanaged block.
+func (r *reviewer) followsUnmanagedBlock(c *change) bool {
+	name := topicOf(c.Key)
+	isUndeclared := name != "" && !r.base.Declares(name) && !r.head.Declares(name)
+	isPlacement := c.Field == plans.FieldReplicas || c.Field == plans.FieldLeaders
+	return isUndeclared && isPlacement && c.before.isDeclared() != c.target.isDeclared()
 }
 
 // isNew reports whether the snapshot lacks the topic of a key.

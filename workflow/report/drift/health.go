@@ -52,13 +52,31 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	slices.SortStableFunc(items, func(a, b Item) int { return cmp.Compare(a.Topic, b.Topic) })
 	r.Transient = append(r.Transient, items...)
 
+	r.isStanding = map[string]bool{}
 	for _, f := range found {
 		isItem := f.Kind() == diag.Outage || f.Kind() == diag.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 		if !isItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())
+			r.isStanding[f.Warning().Key()] = f.IsStanding()
 		}
 	}
 }
+
+// SplitWarnings divides the Warnings into those that need attention now, and the standing risks that every run finds
+// again.
+func (r *Report) SplitWarnings() (urgent, standing []diag.Diagnostic) {
+	for _, d := range r.Warnings {
+		if r.isStanding[d.Key()] {
+			standing = append(standing, d)
+		} else {
+			urgent = append(urgent, d)
+		}
+	}
+	return urgent, standing
+}
+
+// IsOutage reports whether clients fail because of a temporary difference.
+func (i Item) IsOutage() bool { return i.Kind == Offline || i.Kind == UnderMinISR }
 
 // itemsByTopic returns one item for each topic in a sorted list of partitions.
 func itemsByTopic(s *state.Snapshot, kind Kind, text string, list []state.TopicPartition) (items []Item) {

@@ -55,6 +55,8 @@ type Report struct {
 	// UnreadWarnings describes the entries of Unread that are not errors.
 	UnreadWarnings []diag.Diagnostic `json:"-"`
 
+	// isStanding has the keys of the Warnings that are standing risks.
+	isStanding map[string]bool
 	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
 	withLogDirs []state.Broker
 	// onlyTeamsFail is true if every error belongs to a team, so the report is complete for the other teams.

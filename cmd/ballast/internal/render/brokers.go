@@ -32,12 +32,7 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	if !movesSomething(p) || len(list) == 0 {
 		return
 	}
-	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), func(b plans.Broker) float64 {
-		bytes := float64(b.After.Bytes - b.Before.Bytes)
-		// Byte counts are far larger, so leaders decide the ranking only if no data moves.
-		leaders := float64(b.After.Leaders - b.Before.Leaders)
-		return math.Abs(bytes) + math.Abs(leaders)
-	})
+	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), relativeChange)
 	t.Line("Brokers:")
 	t.Table("  ", brokerTable(shown))
 	writeFoldedBrokers(t, len(list)-len(shown), "with smaller changes")
@@ -49,6 +44,15 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	}
 	writeUsageNote(t, planUsages(list))
 	t.Blank()
+}
+
+// relativeChange adds up the shares by which a broker's bytes, replicas and leaders change. So a new or a drained
+// broker ranks highest, even if it is small, or sizes are unknown.
+func relativeChange(b plans.Broker) float64 {
+	share := func(before, after float64) float64 { return math.Abs(after-before) / max(1, before, after) }
+	return share(float64(b.Before.Bytes), float64(b.After.Bytes)) +
+		share(float64(b.Before.Replicas), float64(b.After.Replicas)) +
+		share(float64(b.Before.Leaders), float64(b.After.Leaders))
 }
 
 // writeFoldedBrokers writes that n brokers are left out. The last argument describes them, such as "with

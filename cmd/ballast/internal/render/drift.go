@@ -8,14 +8,15 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/workflow/report/drift"
 )
 
-// Drift writes the result of `ballast drift`. The differences that count as drift come before the temporary
-// ones.
+// Drift writes the result of `ballast drift`. Outages come first, then the differences that count as
+// drift, and then the temporary ones.
 func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
@@ -24,19 +25,37 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		for _, n := range r.UnreadWarnings {
 			writeNotice(t, n)
 		}
-		writeBriefNotices(t, r.Warnings)
+		temporary := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
+		writeDifferences(t, "Outages (for their causes, run `"+phrase.StatusCommand+"`)", lists.Filter(temporary, drift.Item.IsOutage), layout.Red)
+		urgent, standing := r.SplitWarnings()
+		writeBriefNotices(t, urgent)
 		writeDifferences(t, "Lasting differences", r.Durable, layout.Yellow)
 		writePending(t, r.Pending)
 		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
 		}
-		writeDifferences(t, "Temporary differences", drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems)), layout.Dim)
+		writeDifferences(t, "Temporary differences", slices.DeleteFunc(temporary, drift.Item.IsOutage), layout.Dim)
 		writeUndeclared(t, r.Undeclared)
 		for _, alike := range lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) bool { return p.Vital }) {
 			writeUndeclaredPrincipals(t, alike)
 		}
+		writeStandingRisks(t, standing)
 		t.Paragraph(layout.Bold, driftSummary(r))
 	})
+}
+
+// writeStandingRisks counts the warnings that every run finds again. -full shows them.
+func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
+	if t.Full || len(list) == 0 {
+		writeBriefNotices(t, list)
+		return
+	}
+	line := "Not shown: " + phrase.Count(len(diag.Group(list)), "standing risk") + ". See `" + phrase.StatusCommand + "`"
+	if slices.ContainsFunc(list, func(d diag.Diagnostic) bool { return diag.Needs(d.Code)&diag.ACLs != 0 }) {
+		line += ", or add -full, which also has those of ACLs" // status reads no ACLs.
+	}
+	t.Advice("", line+".")
+	t.Blank()
 }
 
 func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour layout.Style) {

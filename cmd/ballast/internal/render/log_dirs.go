@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/cmd/ballast/internal/render/layout"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -32,10 +33,7 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 		moves.Add(int32(m.Broker), PartitionName(m.Topic, m.Partition), Arrow(m.From, m.To), sizeWords(m.Bytes), reason)
 	}
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Left("used"), layout.Left("disk"))
-	for _, b := range p.Brokers {
-		if !slices.ContainsFunc(b.LogDirs, func(d plans.LogDir) bool { return d.UsedBefore != d.UsedAfter }) {
-			continue
-		}
+	for _, b := range brokersWithChangedLogDirs(p) {
 		for _, d := range b.LogDirs {
 			if d.Offline {
 				dirs.Add(int32(b.ID), d.Path, "failed", "")
@@ -46,6 +44,26 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 		}
 	}
 	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: "Log dirs", Table: dirs})
+}
+
+// brokersWithChangedLogDirs returns the brokers whose log dirs a plan fills or empties. If their table is too long to
+// be shown whole, those that change most come first.
+func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
+	changedBytes := func(b plans.Broker) (bytes int64) {
+		for _, d := range b.LogDirs {
+			bytes += max(d.UsedAfter-d.UsedBefore, d.UsedBefore-d.UsedAfter)
+		}
+		return bytes
+	}
+	changed := lists.Filter(p.Brokers, func(b plans.Broker) bool { return changedBytes(b) > 0 })
+	rows := 0
+	for _, b := range changed {
+		rows += len(b.LogDirs)
+	}
+	if rows > layout.FoldBrokers {
+		slices.SortStableFunc(changed, func(a, b plans.Broker) int { return cmp.Compare(changedBytes(b), changedBytes(a)) })
+	}
+	return changed
 }
 
 func percentUsed(used, total int64) string {

@@ -84,6 +84,9 @@ func withoutReorderings(changes []plans.Change) (out []plans.Change) {
 	return out
 }
 
+// onlyReordered counts the topics that withoutReorderings removes.
+func onlyReordered(p *plans.Plan) int { return len(p.Changes) - len(withoutReorderings(p.Changes)) }
+
 func isReordering(a plans.Assignment) bool { return slices.Contains(a.Reasons, plans.ReasonFailover) }
 
 // reorderings counts the partitions whose followers are only reordered.
@@ -191,7 +194,9 @@ func changeWords(alike ...plans.Change) string {
 // changedSettings returns the name of each setting that a change sets, and a text with its old and new value.
 func changedSettings(c plans.Change) (out [][2]string) {
 	add := func(name, value string) { out = append(out, [2]string{name, value}) }
-	if c.Partitions != nil {
+	if c.Partitions != nil && c.Action == plans.Update {
+		add("partitions", numberChange(c.Action, c.Partitions)+" (cannot be undone)")
+	} else if c.Partitions != nil {
 		add("partitions", numberChange(c.Action, c.Partitions))
 	}
 	if c.ReplicationFactor != nil {

@@ -12,6 +12,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 )
 
@@ -51,7 +52,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.notices(diag.Group(allNotices(p)))
 	b.access("Grants to", grants)
 	b.values(p)
-	b.overview(groupChanges(sortedChanges(withoutReorderings(p.Changes))))
+	b.overview(p)
 	if words := outsideWords(p); words != "" {
 		b.line("%s\n", words)
 	}
@@ -107,11 +108,13 @@ func (b *markdown) notices(list []diag.Similar) {
 			b.folded = true
 			break
 		}
-		text := truncateMessage(d.Summary + sourceSuffix(d.File, d.Line) + ". " + d.Detail)
+		text := truncateTo(maxMessageLength*len(d.Codes()), d.Summary+sourceSuffix(d.File, d.Line)+". "+d.Detail)
 		if len(d.Others) > 0 {
-			text += ". " + truncateMessage(othersSentence(d))
+			text += "\n" + truncateMessage(othersSentence(d))
 		}
-		b.line("- **%s:** %s", noticeWord(d.Diagnostic), text)
+		// Line breaks stay, because a remedy ends with what is to be copied.
+		lines := lists.Map(strings.Split(text, "\n"), layout.EscapeMarkdown)
+		b.line("- **%s:** %s", noticeWord(d.Diagnostic), layout.Raw(strings.Join(lines, "<br>")))
 	}
 	if len(list) > 0 {
 		b.line("")
@@ -119,7 +122,8 @@ func (b *markdown) notices(list []diag.Similar) {
 }
 
 // overview writes a table with a row for each group of similar changes.
-func (b *markdown) overview(groups [][]plans.Change) {
+func (b *markdown) overview(p *plans.Plan) {
+	groups := groupChanges(sortedChanges(withoutReorderings(p.Changes)))
 	if len(groups) == 0 {
 		return
 	}
@@ -133,15 +137,20 @@ func (b *markdown) overview(groups [][]plans.Change) {
 		names := namesWithSizes(g, func(name string) string { return string(layout.Code(shorten(name, 100))) })
 		b.line("| %s | %s | %s |", verbs[g[0].Action], layout.Raw(layout.Options{}.List(names)), truncateMessage(changeWords(g...)))
 	}
+	if n := onlyReordered(p); n > 0 {
+		b.line("| change | %s | only the order of followers |", More(n, "topic"))
+	}
 	b.line("")
 }
 
-// truncateMessage cuts a message to maxMessageLength, and removes its final period. It counts characters
+func truncateMessage(message string) string { return truncateTo(maxMessageLength, message) }
+
+// truncateTo cuts a message to a length, and removes its final period. It counts characters
 // instead of their width, because any number of zero-width characters would fit into the limit.
-func truncateMessage(message string) string {
+func truncateTo(length int, message string) string {
 	text := []rune(strings.TrimSuffix(strings.TrimSpace(message), "."))
-	if len(text) > maxMessageLength {
-		return string(text[:maxMessageLength-2]) + " …"
+	if len(text) > length {
+		return string(text[:length-2]) + " …"
 	}
 	return string(text)
 }

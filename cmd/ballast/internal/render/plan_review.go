@@ -169,6 +169,9 @@ func causeWords(p *plans.Plan) []string {
 		objects := phrase.Count(len(alike), alike[0].noun)
 		if len(alike) == 1 {
 			objects = alike[0].noun + " " + shorten(alike[0].name, 40)
+		} else if first := alike[0]; first.verb == "change" && first.noun == "topic" && len(alike) < p.Summary.TopicsUpdate {
+			// Other causes change more topics, and a second count would contradict the summary.
+			objects = "topics such as " + shorten(first.name, 40)
 		}
 		groups = append(groups, alike[0].verb+" "+objects)
 	}

@@ -232,7 +232,7 @@ func TestLongPlansAreFoldedAndFullShowsAll(t *testing.T) {
 	for _, want := range []string{
 		`topic "topic-0900" will be deleted`, `Error: Topic "topic-0700"`, `Warning: Topic "topic-0000"`,
 		"The same applies to 1,497 more topics: topic-0001 … topic-0699 (699), topic-0701 … topic-0899 (199), topic-0901 … topic-1499 (599)",
-		`topic "topic-0002" will be changed`, "… 28 more partitions; -full shows all", "~ 1,496 topics will be changed partitions 8 -> 12",
+		`topic "topic-0002" will be changed`, "… 28 more partitions; -full shows all", "~ 1,496 more topics will be changed partitions 8 -> 12",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is missing:\n%s", want, got)
@@ -409,5 +409,21 @@ func TestAPlanExplainsTheTrafficOfBrokers(t *testing.T) {
 		for _, output := range []string{draw(t, p, layout.Options{}), pageOf(t, p)} {
 			checkShown(t, output, u.NetworkIn != nil, "Traffic is the mean of the last 1h.")
 		}
+	}
+}
+
+func TestTheTablesOfALargePlanHaveItsNewBroker(t *testing.T) {
+	p := &plans.Plan{Summary: plans.Summary{ReplicasAdded: 1}}
+	for id := range state.BrokerID(50) {
+		p.Brokers = append(p.Brokers, plans.Broker{
+			ID: id, Before: plans.Load{Replicas: 100, Bytes: 9e12}, After: plans.Load{Replicas: 99, Bytes: 8e12},
+			LogDirs: []plans.LogDir{{Path: "/old", UsedBefore: 9, UsedAfter: 8}},
+		})
+	}
+	p.Brokers = append(p.Brokers, plans.Broker{
+		ID: 50, Rack: "new-rack", After: plans.Load{Replicas: 50, Bytes: 1e9}, LogDirs: []plans.LogDir{{Path: "/new", UsedAfter: 50}},
+	})
+	for _, want := range []string{"new-rack", "/new"} {
+		checkShown(t, draw(t, p, layout.Options{}), true, want)
 	}
 }

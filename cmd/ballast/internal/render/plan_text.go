@@ -54,6 +54,10 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeAccess(t, grants, t.Paint(layout.Green, "+"))
 			writeValues(t, p, false)
 			writeChanges(t, list[destructive:])
+			if n := onlyReordered(p); n > 0 && len(list) > 0 && !o.Full {
+				t.Line("  … %s with only a new order of followers", More(n, "topic"))
+				t.Blank()
+			}
 			writeInFlight(t, p.InFlight)
 			writeBrokers(t, p)
 			t.Tables(planLogDirs(p))
@@ -128,6 +132,9 @@ func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 	topics := "topic " + strconv.Quote(alike[0].Topic)
 	if len(alike) > 1 {
 		topics = phrase.Count(len(alike), "topic")
+		if alike[0].Action == plans.Update {
+			topics = More(len(alike), "topic") // Some updates are always shown in detail before.
+		}
 	}
 	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
 }

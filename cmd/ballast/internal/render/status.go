@@ -112,8 +112,8 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	}
 	out := slices.Clone(d.Findings[d.Causes:])
 	for i, f := range out {
-		if list := partitions[f.Code]; len(list) > 0 {
-			out[i].Detail = strings.Replace(f.Detail, phrase.List("%s", list), o.List(PartitionNames(list)), 1)
+		if list := partitions[f.Code]; len(list) > layout.FoldNames {
+			out[i].Detail += "\nAll of them: " + o.List(PartitionNames(list))
 		}
 	}
 	return out
