@@ -16,7 +16,7 @@ import (
 // This file evaluates policies without a cluster. Each value that the files do not state is unknown, and so is
 // a condition that depends on one.
 
-// CheckDeclared returns the failures of policies that follow from the files alone, whatever the cluster has.
+// CheckDeclared returns the failures of policies that follow from the files alone.
 func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	unknown := unknownPolicyValues()
 	for i := range d.Policies {

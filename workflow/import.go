@@ -78,6 +78,10 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		return nil, err
 	}
 	ws.warnOfHosted(whyHosted)
+	if len(r.ChangedDefaults) > 0 {
+		ws.Options.View.Notice(fmt.Sprintf("Check the defaults in %s. New topics in this cluster now get: %s.",
+			r.Loaded.Desired.Defaults.Source.Place(), strings.Join(r.ChangedDefaults, ", ")))
+	}
 	result := &Imported{Result: r, SavedConnection: isNew && ws.Client != nil}
 	if isNew && len(r.Loaded.Clusters) > 1 {
 		result.AddedCluster = inputs.Cluster
@@ -120,6 +124,9 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 // of other clusters.
 func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	dir, name := ws.Options.Dir, ws.Options.Config.Cluster
+	if err := refuseTeamFolder(dir); err != nil {
+		return false, err
+	}
 	exists := files.HasConfiguration(dir)
 	hasSource := ws.Options.Snapshot != "" || ws.Options.Connect.SpecifiesCluster()
 	switch {

@@ -60,6 +60,9 @@ func (ws *workspace) readForInit(ctx context.Context) (*config.Cluster, *state.S
 
 // checkStarterFits refuses a first file that would repeat the blocks of other files in the directory.
 func checkStarterFits(dir string, text []byte) error {
+	if err := refuseTeamFolder(dir); err != nil {
+		return err
+	}
 	with := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
 	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" || d.Code == "duplicate_cluster" }
 	if len(with.Clusters) > 1 || slices.ContainsFunc(with.Diagnostics, isRepeated) {

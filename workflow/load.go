@@ -36,12 +36,10 @@ func (ws *workspace) Load() {
 }
 
 // load is like config.Load, but fills in Options.Submodules from git when it loads all blocks. It refuses a
-// team's folder, which would be planned without the defaults and policies of its top folder.
+// team's folder.
 func load(dir string, o config.Options) *config.Loaded {
-	if top, team := topFolderOf(dir); team != "" {
-		return &config.Loaded{Diagnostics: []diag.Diagnostic{diag.ErrorAt("no_configuration",
-			fmt.Sprintf("Directory %q is a folder of team %q", dir, team),
-			"Run the command with the configuration's top folder as DIR: "+phrase.ShellWord(top), diag.Source{}.Range())}}
+	if err := refuseTeamFolder(dir); err != nil {
+		return &config.Loaded{Diagnostics: []diag.Diagnostic{diag.FromError(err, "")}}
 	}
 	if o.Blocks == nil {
 		o.Submodules = git.Submodules(context.Background(), dir)

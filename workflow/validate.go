@@ -79,9 +79,7 @@ func (v *Validation) check(loads []*config.Loaded) {
 
 // checkTeamIsDeclared keeps a folder that was not read from counting as valid.
 func (v *Validation) checkTeamIsDeclared() {
-	hasTeam := func(d *config.Desired) bool {
-		return slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == v.Team })
-	}
+	hasTeam := func(d *config.Desired) bool { return declaresTeam(d, v.Team) }
 	if v.Team == "" || len(v.Declared) == 0 || slices.ContainsFunc(v.Declared, hasTeam) {
 		return
 	}
@@ -90,7 +88,7 @@ func (v *Validation) checkTeamIsDeclared() {
 }
 
 // topFolderOf returns the configuration that has dir in its folder teams/NAME, and that name. For any other
-// directory, or one with its own cluster block, it returns dir and "".
+// directory, it returns dir and "".
 func topFolderOf(dir string) (top, team string) {
 	folder, err := filepath.Abs(dir)
 	if info, missing := os.Stat(dir); err != nil || missing != nil || !info.IsDir() {
@@ -98,9 +96,30 @@ func topFolderOf(dir string) (top, team string) {
 	}
 	for top = filepath.Join(dir, "..", ".."); folder != filepath.Dir(folder); top = filepath.Join(top, "..") {
 		team, folder = filepath.Base(folder), filepath.Dir(folder)
-		if filepath.Base(folder) == "teams" && files.HasConfiguration(top) && len(config.ClusterNames(dir)) == 0 {
+		if filepath.Base(folder) == "teams" && files.HasConfiguration(top) && !isIndependent(dir, top, team) {
 			return top, team
 		}
 	}
 	return dir, ""
+}
+
+// isIndependent reports whether a directory below teams/NAME is a separate configuration. It must have a
+// cluster block, and the top folder must not declare that team.
+func isIndependent(dir, top, team string) bool {
+	return len(config.ClusterNames(dir)) > 0 && !declaresTeam(config.Load(top, config.Options{Offline: true, Blocks: []string{"team"}}).Desired, team)
+}
+
+func declaresTeam(d *config.Desired, name string) bool {
+	return d != nil && slices.ContainsFunc(d.Teams, func(t config.Team) bool { return t.Name == name })
+}
+
+// refuseTeamFolder returns an error for a team's folder. Used alone, it would lack the defaults and policies of
+// its top folder.
+func refuseTeamFolder(dir string) error {
+	top, team := topFolderOf(dir)
+	if team == "" {
+		return nil
+	}
+	return diag.FailAt(diag.Source{}, "no_configuration", fmt.Sprintf("Directory %q is a folder of team %q", dir, team),
+		"Use the configuration's top folder as DIR: %s", phrase.ShellWord(top))
 }

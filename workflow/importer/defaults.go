@@ -186,6 +186,17 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	}
 }
 
+// changedDefaults returns a line for each usual value that differs. A person must see these, since old topics
+// can outvote a replication factor or a min ISR that was chosen for new ones.
+func changedDefaults(before, after *config.Topic) (lines []string) {
+	for _, path := range usualPaths {
+		if value := declaredValue(after, path); !value.RawEquals(declaredValue(before, path)) {
+			lines = append(lines, attributeOrder[attributeRank(path)]+" = "+hclfile.ValueText(value))
+		}
+	}
+	return lines
+}
+
 // shortenOverrides rewrites the edited topic blocks in which several on blocks only restore their clusters'
 // defaults. It changes no declared value.
 func (im *importer) shortenOverrides(others []*config.Desired) {

@@ -44,7 +44,10 @@ func TestDefaultsFitAnEmptyClusterOfOneBroker(t *testing.T) {
 	dir := directory{t: t, path: t.TempDir()}
 	dir.write("main.hcl", onlyProd+"defaults {\n replication_factor = 3\n min_insync_replicas = 2\n}\n")
 	dev := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}}
-	dir.importAs("dev", dev, Options{})
+	want := []string{"replication_factor = 1", "min_insync_replicas = null"}
+	if got := dir.importAs("dev", dev, Options{}).ChangedDefaults; !slices.Equal(got, want) {
+		t.Errorf("changed defaults = %q, want %q", got, want)
+	}
 	if d := dir.checkPlanIsEmpty("dev", dev).Defaults; d.ReplicationFactor != 1 || len(d.Config) > 0 {
 		t.Errorf("got\n%s\nwant one replica and no min ISR in dev", dir.text())
 	}

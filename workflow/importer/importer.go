@@ -53,6 +53,8 @@ type Result struct {
 	// Values counts the blocks of key-value settings, such as quotas, that were added or changed,
 	// keyed by block type.
 	Values map[string]int
+	// ChangedDefaults has the new values of an existing defaults block, such as "partitions = 1".
+	ChangedDefaults []string
 	// Skipped lists the selected topics that got no block.
 	Skipped []Skipped
 	// Matches reports whether the next plan has neither changes nor errors.
@@ -118,6 +120,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 		}
 		im.shareBlocksOf(others)
 	}
+	im.defaultsBefore = im.desired().Defaults
 	for range maxChanges {
 		if !im.runSteps(others) {
 			break
@@ -139,6 +142,8 @@ type importer struct {
 	managedBefore map[config.Grantee]bool
 	// declaredBefore has the entities that had a block of plain values before the import.
 	declaredBefore map[state.Entity]bool
+	// defaultsBefore has the defaults of the imported cluster before any edit of their block.
+	defaultsBefore config.Topic
 	skipped        []Skipped
 	// withoutRules has the topics whose placement rules the import has turned off.
 	withoutRules []string
@@ -212,6 +217,7 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 		Loaded:      loaded,
 		Skipped:     im.skipped,
 	}
+	r.ChangedDefaults = changedDefaults(&im.defaultsBefore, &loaded.Desired.Defaults)
 	r.Values = map[string]int{}
 	for _, kind := range state.ValueKinds {
 		r.Values[kind.Block] = len(im.changed[kind.Block])
