@@ -1,6 +1,7 @@
 package phrase
 
 import (
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -34,6 +35,11 @@ func Safe(text string) string {
 
 // OneLine is like Safe, and also escapes line feeds. With those, a name could forge the lines of a message.
 func OneLine(name string) string { return strings.ReplaceAll(Safe(name), "\n", `\n`) }
+
+// JoinLines puts a message on one line, with a space in place of each line break and its indent.
+func JoinLines(message string) string { return lineBreak.ReplaceAllString(message, " ") }
+
+var lineBreak = regexp.MustCompile(`\s*\n\s*`)
 
 // Capitalize returns a text with its first letter in upper case.
 func Capitalize(text string) string {

@@ -53,8 +53,7 @@ func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic
 	})
 }
 
-// reasonOf formats an error as the Reason of a Note, which is one line.
+// reasonOf formats an error as the Reason of a Note.
 func reasonOf(d diag.Diagnostic) string {
-	lines := lists.Map(strings.Split(d.Detail, "\n"), strings.TrimSpace)
-	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+strings.Join(lines, " "), ". ")
+	return strings.TrimRight(strings.TrimSuffix(d.Summary, ".")+". "+d.Detail, ". \n")
 }

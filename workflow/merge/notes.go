@@ -6,6 +6,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -128,7 +129,7 @@ func (n *Notes) Lines() (lines []string) {
 		{"Cannot be read", n.Unreadable}, {"Dropped", n.Unconfirmed}, {"Drift", n.Drift},
 	} {
 		for _, note := range kind.notes {
-			lines = append(lines, fmt.Sprintf("%s: %s: %s.", kind.label, note.Words(), note.Reason))
+			lines = append(lines, fmt.Sprintf("%s: %s: %s.", kind.label, note.Words(), phrase.JoinLines(note.Reason)))
 		}
 	}
 	return lines

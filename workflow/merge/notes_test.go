@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"strings"
 	"testing"
 
 	"ballast/config"
@@ -86,5 +87,12 @@ func TestAnErrorFailsOnlyTheRunThatAddsIt(t *testing.T) {
 		d := decide(t, base, brokenTopic+"\n", cluster(""), acceptAll)
 		expectEqual(t, base+": notes", len(d.Unreadable), 1)
 		expectEqual(t, base+": own", d.Addresses(), want)
+	}
+}
+
+func TestANoteIsOneLine(t *testing.T) {
+	n := Notes{Waiting: []Note{{Key: plans.Key{Address: "broker.1"}, Reason: "Add:\n  rack = \"r1\""}}}
+	if got, want := n.Lines()[0], `Add: rack = "r1".`; !strings.HasSuffix(got, want) {
+		t.Errorf("line = %q, want it to end with %q", got, want)
 	}
 }

@@ -151,7 +151,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	t.Line("Merged, but pending (`%s` continues):", t.Complete(phrase.ApplyChangedCommand))
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
-		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), layout.OneLine(key.Reason))
+		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), phrase.JoinLines(key.Reason))
 	}
 	t.Folded("  ", len(keys)-n, "change")
 	t.Blank()
