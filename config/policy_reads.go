@@ -19,10 +19,14 @@ type policyRead struct {
 	word *string
 }
 
-// ReadsTheSame reports whether all values that the condition reads are equal in two inputs.
+// ReadsTheSame reports whether all values that the condition reads are equal in two inputs. It is false for
+// a condition that reads none, such as that of a freeze, because its failure is not a property of a topic.
 func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
+	if p.usesEdits || len(p.reads) == 0 {
+		return false
+	}
 	first, second := &hcl.EvalContext{Variables: a.Values()}, &hcl.EvalContext{Variables: b.Values()}
-	return !p.usesEdits && !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
+	return !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 
 // valueIn returns the value that is read. For a key that its map lacks, that is cty.DynamicVal.

@@ -159,6 +159,7 @@ func TestWhichValuesAConditionReads(t *testing.T) {
 		`topic.config["segment.ms"] == "2"`:                    false,
 		`lookup(topic.config, "segment.ms", "") == "2"`:        false,
 		`contains(change.configs, "segment.ms")`:               false,
+		`false`:                                                false,
 		`change.action == "none"`:                              false,
 		`[for k in ["a"] : lookup(topic.config, k, "")] == []`: false,
 		`length(plan.edits) == topic.partitions`:               false,

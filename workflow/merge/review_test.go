@@ -141,14 +141,16 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 		base, head string
 		// compacted is true if somebody has made the live topic compacted by hand.
 		compacted bool
+		// conflicts is true if the change would delete records from a value that no commit declares.
+		conflicts bool
 		want      string
 	}{
 		"a shorter retention":                 {base: block(week), head: block(oneDay), want: day},
 		"a longer one":                        {base: block(oneDay), head: block(week)},
-		"an adopted topic":                    {head: block(oneDay)},
+		"an adopted topic":                    {head: block(oneDay), conflicts: true},
 		"a removed block":                     {base: block(week)},
 		"a retention that is now ignored":     {base: block(week), head: block(`ignore_config = ["retention.ms"]`)},
-		"a retention that was ignored":        {base: block(`ignore_config = ["retention.ms"]`), head: block(oneDay)},
+		"a retention that was ignored":        {base: block(`ignore_config = ["retention.ms"]`), head: block(oneDay), conflicts: true},
 		"drift does not hide it":              {base: block(week), head: block(oneDay), compacted: true, want: day},
 		"an ignored policy counts as it is":   {base: block(week, ignored), head: block(oneDay, ignored), compacted: true},
 		"a declared policy counts":            {base: block(compactedWeek), head: strings.Replace(block(compactedWeek), "7d", "1d", 1)},
@@ -164,7 +166,7 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 			got += k.Loss
 		}
 		expectEqual(t, name, got, test.want)
-		expectEqual(t, name+": errored", p.Errored, got != "")
+		expectEqual(t, name+": errored", p.Errored, got != "" || test.conflicts)
 	}
 }
 
@@ -343,7 +345,7 @@ func TestWhenConsentHasItsOwnLineInAReview(t *testing.T) {
 		"it comes with its loss":       {block(days(7)), block(days(1), consent), week, "retention.ms: " + day},
 		"it comes with a new topic":    {"", block(consent), &state.Snapshot{}, ": "},
 		"its topic is missing":         {block(), block(consent), &state.Snapshot{}, "allow_data_loss: "},
-		"it comes with an adoption":    {"", block(days(1), consent), week, "allow_data_loss: " + day + "; retention.ms: ; : "},
+		"it comes with an adoption":    {"", block(days(1), consent), week, "retention.ms: ; : "},
 		"it comes with its deletion":   {block(), `absent_topic "a" { max_bytes = 5 }`, week, ": " + all},
 		"the base cannot be read":      {brokenTopic, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all + "; : " + all},
 		"the size is unknown":          {`absent_topic "a" {}`, `absent_topic "a" { max_bytes = 5 }`, week, "max_bytes: " + all},
