@@ -380,3 +380,20 @@ func TestABalanceSaysHowFarABrokerIsFromItsShare(t *testing.T) {
 	}
 	mentions(t, diagnostic(t, p, "balance_out_of_reach"), "Broker 2 remains 100 % above its share")
 }
+
+func TestABalanceIsNotUndoneBecauseNewReplicasSkippedUploads(t *testing.T) {
+	s := cluster(2, 0, withOverrides(topic("t", on(1), on(1), on(2), on(2)), state.RemoteStorage, "true"))
+	for i, local := range []int64{90, 90, 1, 1} {
+		p := &s.Topics[0].Partitions[i]
+		p.Size, p.Offsets = state.KnownSize(local*gigabyte), &state.Positions{Offsets: state.Offsets{Earliest: 100 - local, Latest: 100}}
+	}
+	for skips, wantCopies := range map[string]bool{"true": false, "false": true} {
+		for i := range s.Brokers {
+			s.Brokers[i].Config = map[string]state.ConfigValue{state.SkipTieredConfig: {Value: skips, Source: state.SourceCluster}}
+		}
+		p := planOfText(t, "topic \"t\" { ignore_config = [\"*\"] }\nbalance { by = [\"disk\"] }", s)
+		if copies := p.Summary.ReplicasAdded; (copies > 0) != wantCopies {
+			t.Errorf("skipping is %s: %d copies, want any: %t", skips, copies, wantCopies)
+		}
+	}
+}

@@ -12,11 +12,13 @@ import (
 // This file connects the planner with package findings, which has the warnings about a cluster or a change.
 
 // compareFindings returns the findings about what the plan does and makes worse, and about what is broken in
-// its scope. The argument after is the cluster once the plan is applied.
+// its scope. The argument after is the cluster once the plan is applied. It also adds the limits in effect to the
+// changes.
 func compareFindings(c *clusterModel, p *plans.Plan, after *state.Snapshot) []findings.Finding {
 	changes := changesByAddress(p)
 	// Every broker matters to a plan that chooses brokers for new replicas.
 	choosesBrokers := p.Summary.TopicsCreate+p.Summary.PartitionsAdded+p.Summary.ReplicasAdded > 0
+	findings.AddLimitsInEffect(c.declared, c.snapshot, after, p)
 	found := findings.Compare(c.declared, findings.Change{
 		Live:    c.snapshot,
 		Without: newReplay(c.snapshot, c.topology).snapshot(),

@@ -105,6 +105,7 @@ func checkCompletePlan(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 	if len(o.Targets) > 0 && !o.Scope.Limited {
 		warnPartial(c, topics, p, r)
 	}
+	checkRemoteRecords(topics, r)
 	checkDefaultMinISR(c.config, p, after, r)
 	warnUnusedConsent(c.config, p, r)
 	addPolicyFailures(c, topics, p, after, r)

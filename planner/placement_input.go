@@ -40,6 +40,7 @@ func placementTopic(c *clusterModel, t *topicModel, balance *placement.Balance) 
 		for i := range out.Partitions {
 			out.Partitions[i] = livePartition(c.topology, &t.live.Partitions[i], t.after[i])
 		}
+		useRegrownSizes(c, t, out.Partitions)
 		return out
 	}
 	in := newTopicInput(c, t, balance)
@@ -47,7 +48,20 @@ func placementTopic(c *clusterModel, t *topicModel, balance *placement.Balance) 
 	for i := range in.rules.Partitions {
 		in.rules.Partitions[i] = in.partition(i)
 	}
+	useRegrownSizes(c, t, in.rules.Partitions)
 	return in.rules
+}
+
+// useRegrownSizes gives tiered partitions the size that they return to after a move that skipped their uploads.
+// Otherwise the brokers that a balance has just filled would look empty to the next one.
+func useRegrownSizes(c *clusterModel, t *topicModel, partitions []placement.Partition) {
+	if t.live == nil || !t.live.Tiered() || !c.snapshot.SkipsTiered() {
+		return
+	}
+	sizes := t.live.RegrownSizes()
+	for i := range min(len(sizes), len(partitions)) {
+		partitions[i].Size = sizes[i]
+	}
 }
 
 // topicInput translates the partitions of one planned topic.

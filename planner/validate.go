@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
 	"ballast/planner/plans"
@@ -370,6 +371,19 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 	case t.live.HasRemoteData() && !a.AllowRemote:
 		t.reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
 			"max_bytes does not cover that data. To delete it, too, set allow_remote = true.")
+	}
+}
+
+// checkRemoteRecords refuses to delete a tiered topic with max_bytes = 0, unless its offsets show that it is empty.
+// Apply has the same rule. The plan keeps the deletion, so that it names the topic's users.
+func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
+	for _, t := range topics {
+		if t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0 && t.live.Size().Known && t.live.HasRemoteData() && !t.live.HasNoRecords() {
+			r.fail("absent_topic_too_large", t.name, t.absent.Source,
+				fmt.Sprintf("Topic %q can have records in tiered storage, so it will not be deleted", t.name),
+				diag.Advise("Without max_bytes, the topic must be empty. That limit counts only the data on the brokers.",
+					diag.Remedy{Purpose: "To delete its remote records", Declare: "max_bytes = 1"}))
+		}
 	}
 }
 

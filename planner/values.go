@@ -248,6 +248,10 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
 				fmt.Sprintf("The default min.insync.replicas = %s is above the replicas of %s", *v.After, phrase.NounAndList("topic", "%q", short)),
 				"Producers with acks=all would fail, or get less than it promises. Give these topics more replicas or their own min_insync_replicas.")
+		} else if hidden := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil }); len(hidden) > 0 && v.NumberAfter() > 1 {
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
+				fmt.Sprintf("The default min.insync.replicas = %s cannot be checked for %s", *v.After, phrase.NounAndList("topic", "%q", hidden)),
+				"If they have fewer replicas, producers with acks=all would fail. Give ballast's principal Describe and DescribeConfigs on all topics.")
 		}
 	}
 }

@@ -403,3 +403,22 @@ func TestNewPartitionsOfAHostedTopicHaveEnoughReplicasForADefaultMinISR(t *testi
 	s := withPlainValues(cluster(3, 0, topic("t", on(1, 2, 3))), state.MinISRConfig, "1")
 	noErrors(t, planOfText(t, hcl+defaultsBlock(`"min.insync.replicas" = 2`, false), s))
 }
+
+func TestADefaultMinISRCannotRiseWhileTopicsAreHidden(t *testing.T) {
+	for _, unread := range []state.Unread{{What: state.PartTopic, Name: "secret"}, {What: state.PartTopicList}} {
+		s := withPlainValues(cluster(2, 0, topic("t", on(1, 2))), state.MinISRConfig, "1")
+		s.AddUnread(unread)
+		mentions(t, diagnostic(t, planOfText(t, defaultsBlock(`"min.insync.replicas" = 2`, false), s), plans.ValueUnsafe), "cannot be checked")
+	}
+}
+
+func TestADefaultBelowALocalRetentionIsNamed(t *testing.T) {
+	tiered := withOverrides(topic("t", on(1)), state.RemoteStorage, "true", state.LocalRetentionMs, days(2))
+	s := withPlainValues(cluster(2, 0, tiered), "log.retention.ms", days(7))
+	const problem = "local.retention.ms is above retention.ms"
+	mentions(t, diagnostic(t, planOfText(t, defaultsBlock(`"log.retention.ms" = "1d"`, true), s), "default_conflict"), problem)
+
+	s.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: days(1), Source: state.SourceCluster}
+	drain := planOfText(t, "unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }", s)
+	mentions(t, diagnostic(t, drain, "default_conflict"), problem)
+}

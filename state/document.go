@@ -53,12 +53,14 @@ type logDirDocument struct {
 }
 
 type topicDocument struct {
-	Name       string                 `json:"name"`
-	ID         string                 `json:"id,omitempty"`
-	Internal   bool                   `json:"internal"`
-	Remote     bool                   `json:"remote_log_dir,omitempty"`
-	Partitions []partitionDocument    `json:"partitions"`
-	Config     map[string]ConfigValue `json:"config,omitzero"`
+	Name        string                 `json:"name"`
+	ID          string                 `json:"id,omitempty"`
+	Internal    bool                   `json:"internal"`
+	Remote      bool                   `json:"remote_log_dir,omitempty"`
+	ShareGroups []string               `json:"share_groups,omitempty"`
+	Members     map[string]int         `json:"group_members,omitempty"`
+	Partitions  []partitionDocument    `json:"partitions"`
+	Config      map[string]ConfigValue `json:"config,omitzero"`
 }
 
 type partitionDocument struct {
@@ -131,7 +133,10 @@ func (d LogDir) document() logDirDocument {
 
 func (t *Topic) document() topicDocument {
 	partitions := convertAll(t.Partitions, (*Partition).document)
-	return topicDocument{Name: t.Name, ID: t.ID, Internal: t.Internal, Remote: t.RemoteLogDir, Partitions: partitions, Config: t.Config}
+	return topicDocument{
+		Name: t.Name, ID: t.ID, Internal: t.Internal, Remote: t.RemoteLogDir, Partitions: partitions, Config: t.Config,
+		ShareGroups: t.ShareGroups, Members: t.Members,
+	}
 }
 
 func (p *Partition) document() partitionDocument {
@@ -220,7 +225,10 @@ func (t *topicDocument) topic() (Topic, error) {
 		}
 	}
 	partitions := convertAll(t.Partitions, (*partitionDocument).partition)
-	return Topic{Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config}, nil
+	return Topic{
+		Name: t.Name, ID: t.ID, Internal: t.Internal, RemoteLogDir: t.Remote, Partitions: partitions, Config: t.Config,
+		ShareGroups: t.ShareGroups, Members: t.Members,
+	}, nil
 }
 
 func (p *partitionDocument) partition() Partition {

@@ -81,7 +81,7 @@ func drawPartition(t *rapid.T, brokers []Broker, id int32) Partition {
 		p.TrafficPeriod = time.Duration(rapid.IntRange(0, 86400).Draw(t, "seconds")) * time.Second
 		p.markApproximate(rapid.Bool().Draw(t, "compacted"))
 		committed := []map[string]int64{nil, {}, {"billing": 7}}
-		p.Offsets = &Positions{Offsets{Earliest: 3, Latest: 9}, rapid.SampledFrom(committed).Draw(t, "committed")}
+		p.Offsets = &Positions{Offsets: Offsets{Earliest: 3, Latest: 9}, Committed: rapid.SampledFrom(committed).Draw(t, "committed")}
 	}
 	for _, b := range drawSet(t, p.Replicas) {
 		p.AddReplica(ReplicaSize{Broker: b, Dir: "/d0", Bytes: 5, Future: rapid.Bool().Draw(t, "future")}, 2)

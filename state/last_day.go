@@ -49,11 +49,15 @@ func (s *Snapshot) DayQueries(now time.Time) []OffsetQuery {
 // RecentQueries returns a query for each log whose records cover only part of the last day. The
 // query looks for a record in the last quarter of the covered time. If there is none, the log was
 // written in a burst that has ended, such as a batch job.
+//
+// It also asks for the newest record of each compacted log that seems idle. A lookup by time can miss
+// the records of such a log if compaction has emptied its first segment, as seen on Kafka 4.4.
 func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	return s.queriesWhere(func(t *Topic, p *Partition, q *OffsetQuery) bool {
 		log := s.dayLog(t, p, day)
 		q.Since = s.TakenAt.Add(-log.age / 4)
-		return log.shows == partOfDay
+		q.Newest = log.shows == noneOfDay && t.Compacted() && log.Earliest < log.Latest
+		return log.shows == partOfDay || q.Newest
 	})
 }
 
@@ -82,7 +86,7 @@ func (s *Snapshot) MeasureLastDay(day, recent FirstRecords, samples *Samples) {
 			log := s.dayLog(t, p, day)
 			log.sample, log.growth = samples.of(tp)
 			next, isAnswered := recent[tp]
-			log.hasEnded = next.At.IsZero()
+			log.recent = next
 			var w writes
 			if isAnswered || log.shows != partOfDay {
 				w = log.writes()
@@ -123,8 +127,10 @@ type dayLog struct {
 	// first is the first record of the last day, and age is the time since its timestamp.
 	first FirstRecord
 	age   time.Duration
-	// hasEnded means that the log has no recent record; see Snapshot.RecentQueries.
-	hasEnded bool
+	// recent is the answer to the log's query in Snapshot.RecentQueries.
+	recent FirstRecord
+	// uploaded is Positions.Uploaded.
+	uploaded *int64
 	sample   sample
 	// growth is how all sampled logs of the topic grew during the sample.
 	growth logGrowth
@@ -135,7 +141,7 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 		return dayLog{}
 	}
 	first, isAnswered := day[TopicPartition{Topic: t.Name, Partition: p.ID}]
-	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At)}
+	l := dayLog{topic: t, LogReading: s.logOf(p), first: first, age: s.TakenAt.Sub(first.At), uploaded: p.Offsets.Uploaded}
 	switch {
 	case l.Latest == 0:
 		l.shows = wholeDay // Nothing was ever written.
@@ -220,7 +226,7 @@ func (l dayLog) partialWrites() writes {
 	switch {
 	case l.needsSample() && !l.sample.isTaken():
 		return writes{}
-	case l.hasEnded && !isWritten:
+	case l.recent.At.IsZero() && !isWritten:
 		w.period = Day // A burst that has ended must not count as if it went on all day.
 	case l.age < time.Minute && isWritten:
 		return l.sampledWrites()
@@ -234,6 +240,8 @@ func (l dayLog) partialWrites() writes {
 // zero records, with the period for which the log is known to have been idle.
 func (l dayLog) idleWrites() writes {
 	switch retention := l.topic.shownRetention().Local.Seconds; {
+	case l.Earliest < l.Latest && l.topic.Compacted():
+		return l.compactedWrites()
 	case l.Earliest < l.Latest:
 		return writes{period: Day}
 	case l.Size.Bytes > 0: // Its last records were just purged, so it may not be idle.
@@ -244,15 +252,32 @@ func (l dayLog) idleWrites() writes {
 	return writes{period: Day}
 }
 
+// compactedWrites returns the writes of a compacted log in which a lookup has found no record of the
+// last day. If its newest record is of that day after all, the log's size stands for the day's
+// writes. The log is certain to be idle only if its last record is older. One transaction marker can
+// follow that record.
+func (l dayLog) compactedWrites() writes {
+	if l.At.Sub(l.recent.At) < Day {
+		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
+	}
+	return writes{period: Day, approximate: l.recent.At.IsZero() || l.recent.Offset < l.Latest-2}
+}
+
 // localWrites estimates the writes of a tiered log as its local records over its local retention
 // time. It returns false unless that retention limits the log and the log has at least ten
 // segments. Retention deletes whole segments, so with ten of them the error is at most a tenth.
+//
+// Local retention waits for the upload, and runs only every few minutes. So it does not limit a log
+// with a backlog of uploads, or one that is far larger than its sample explains.
 func (l dayLog) localWrites() (writes, bool) {
-	const minSegments = 10
+	const minSegments, maxWaitingSegments, maxSampleRatio = 10, 3, 30
 	retention := l.topic.shownRetention().Local.Seconds
 	segment := l.topic.shownRetention().Segment.Bytes
 	isAtLimit := l.topic.Tiered() && l.Earliest > 0 && retention >= 1 && retention <= maxTrafficPeriod.Seconds() && !l.isAtByteLimit()
-	if !isAtLimit || float64(l.Size.Bytes) < minSegments*segment {
+	hasBacklog := l.uploaded != nil && float64(l.Size.Bytes-l.BytesBefore(*l.uploaded)) > maxWaitingSegments*segment
+	sample := l.sampledWrites()
+	isTooLarge := sample.records > 0 && float64(l.Latest-l.Earliest) > maxSampleRatio*retention*float64(sample.records)/sample.period.Seconds()
+	if !isAtLimit || hasBacklog || isTooLarge || float64(l.Size.Bytes) < minSegments*segment {
 		return writes{}, false
 	}
 	return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
@@ -287,7 +312,7 @@ func (p *Partition) setRates(w writes) {
 // reads once a night.
 func (o *Positions) groupsWithin(records float64) (n int64) {
 	for _, at := range o.Committed {
-		if at >= cmp.Or(o.Earliest, 1) && float64(o.Latest-at) <= records {
+		if at >= max(1, *cmp.Or(o.Start, &o.Earliest)) && float64(o.Latest-at) <= records {
 			n++
 		}
 	}

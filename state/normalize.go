@@ -151,6 +151,9 @@ func (p *Partition) checkFigures() error {
 	if o := p.Offsets; o != nil && (o.Earliest < 0 || o.Latest < o.Earliest) {
 		return fmt.Errorf("offsets cannot run from %d to %d", o.Earliest, o.Latest)
 	}
+	if o := p.Offsets; o != nil && o.Start != nil && (*o.Start < 0 || *o.Start > o.Earliest) {
+		return fmt.Errorf("a log cannot start at %d if its local part starts at %d", *o.Start, o.Earliest)
+	}
 	for _, bytes := range p.Copied {
 		if bytes < 0 {
 			return errors.New("the size of a copy is negative")

@@ -153,6 +153,13 @@ type Topic struct {
 	// disks.
 	RemoteLogDir bool
 
+	// ShareGroups names the share groups that read the topic (KIP-932), sorted. It is read with the
+	// offsets.
+	ShareGroups []string
+	// Members counts the members of each group that subscribe to the topic now, whether they commit
+	// offsets or not. It is empty if they were not read.
+	Members map[string]int
+
 	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. Config then
 	// shows the value that apply will restore. At all other times the field is 0. It is not saved
 	// in snapshot files.
@@ -313,7 +320,7 @@ func (t *Topic) HasRemoteData() bool { return t.Tiered() || t.RemoteLogDir }
 
 // HasNoRecords reports whether the offsets of all partitions are known, and show no record.
 func (t *Topic) HasNoRecords() bool {
-	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || p.Offsets.Earliest != p.Offsets.Latest })
+	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || t.StartOf(&p) != p.Offsets.Latest })
 }
 
 // UsualFactor returns the number of replicas that most partitions have after moves in flight. In a

@@ -1,6 +1,8 @@
 package state
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 )
@@ -17,7 +19,7 @@ func isTrue(v ConfigValue) bool { return strings.EqualFold(strings.TrimSpace(v.V
 // SkipsTiered reports whether all live brokers are known to have SkipTieredConfig turned on. If
 // only some brokers have it, ballast assumes that every new replica copies the whole local log.
 func (s *Snapshot) SkipsTiered() bool {
-	return !slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Alive && !isTrue(b.Config[SkipTieredConfig]) })
+	return !slices.ContainsFunc(s.Brokers, func(b Broker) bool { return b.Alive && !b.skipsTiered() })
 }
 
 // BytesBefore estimates the bytes of a log before an offset. Kafka does not report them, so the
@@ -34,4 +36,97 @@ func (r LogReading) BytesBefore(offset int64) int64 {
 // whole Size, because it grows to that size as producers write.
 func (p *Partition) CopySize() Size {
 	return Size{Bytes: max(0, p.Size.Bytes-p.Skipped), Known: p.Size.Known}
+}
+
+func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) }
+
+// CannotStartCopy reports whether a new replica on a broker would wait for the partition's next record. With
+// SkipTieredConfig, it asks the leader for the first offset that awaits its upload. A leader without local records
+// has none, as seen on Kafka 4.4. The broker can be nil.
+func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
+	isAllRemote := p.Size == KnownSize(0) && (p.Offsets == nil || p.Offsets.Earliest > 0)
+	return isAllRemote && t.Tiered() && to != nil && to.skipsTiered()
+}
+
+// StartCopyAdvice says what to do if Topic.CannotStartCopy is true for a broker.
+func StartCopyAdvice(id BrokerID) string {
+	return fmt.Sprintf("Write a record to the partition, or turn off the config on the new broker until the move has ended:\n"+
+		"  kafka-configs --bootstrap-server HOST:PORT --alter --broker %d --add-config %s=false", id, SkipTieredConfig)
+}
+
+// StartOf returns the first offset that consumers can read, in tiered storage or on the disks. If the start of a
+// tiered log is unknown, it assumes that no record has expired. The partition must have offsets.
+func (t *Topic) StartOf(p *Partition) int64 {
+	switch {
+	case p.Offsets.Start != nil:
+		return *p.Offsets.Start
+	case t.Tiered():
+		return 0
+	}
+	return p.Offsets.Earliest
+}
+
+// Lag returns how many of a partition's records come after a committed offset. The partition must have offsets.
+func (t *Topic) Lag(p *Partition, committed int64) int64 {
+	return max(0, p.Offsets.Latest-max(committed, t.StartOf(p)))
+}
+
+// RemoteRecords returns how many records of the topic are only in tiered storage, or false if that is unknown.
+func (t *Topic) RemoteRecords() (records int64, known bool) {
+	if !t.Tiered() {
+		return 0, t.Config != nil && !t.RemoteLogDir
+	}
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		if p.Offsets == nil || (p.Offsets.Start == nil && p.Offsets.Earliest > 0) {
+			return 0, false
+		}
+		records += p.Offsets.Earliest - t.StartOf(p)
+	}
+	return records, true
+}
+
+// RemoteSize estimates the bytes of RemoteRecords. Kafka does not report them, so it assumes that they are as large
+// as the topic's local records. Without local records, the size is unknown.
+func (t *Topic) RemoteSize() Size {
+	remote, known := t.RemoteRecords()
+	if remote == 0 {
+		return Size{Known: known}
+	}
+	local := LogReading{Size: t.Size()}
+	for i := range t.Partitions {
+		local.Latest += t.Partitions[i].Offsets.Latest - t.Partitions[i].Offsets.Earliest
+	}
+	return Size{Bytes: wholeBytes(float64(remote) * local.meanRecordSize()), Known: local.meanRecordSize() > 0}
+}
+
+// WholeSize estimates the size of a partition with its records in tiered storage, as RemoteSize does.
+func (t *Topic) WholeSize(p *Partition) Size {
+	switch {
+	case !t.Tiered() || (p.Offsets != nil && t.StartOf(p) == p.Offsets.Earliest):
+		return p.Size
+	case p.Offsets == nil:
+		return Size{}
+	}
+	recordSize := LogReading{Offsets: p.Offsets.Offsets, Size: p.Size}.meanRecordSize()
+	return Size{Bytes: wholeBytes(float64(t.Lag(p, 0)) * recordSize), Known: recordSize > 0}
+}
+
+// RegrownSizes returns the local size that each partition of a tiered topic has once its leader holds the whole
+// local retention. A replica that has skipped tiered records is far smaller until then. The estimate scales the
+// largest partition by the number of records that each has received. It is nil if sizes or offsets are unknown.
+func (t *Topic) RegrownSizes() (bytes []int64) {
+	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }) {
+		return nil
+	}
+	largest := slices.MaxFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Size.Bytes, b.Size.Bytes) })
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		bytes = append(bytes, p.Size.Bytes)
+		if p.Offsets.Earliest > 0 {
+			share := min(1, float64(p.Offsets.Latest)/float64(largest.Offsets.Latest))
+			bytes[i] = max(bytes[i], int64(share*float64(largest.Size.Bytes)))
+		}
+	}
+	return bytes
 }

@@ -51,6 +51,8 @@ type OffsetQuery struct {
 
 	// Since is set only for a lookup by time; see FirstRecord.
 	Since time.Time
+	// Newest makes a lookup by time ask for the record with the highest timestamp instead (KIP-734).
+	Newest bool
 }
 
 // OffsetQueries returns the queries for all partitions.
@@ -85,12 +87,15 @@ func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool
 type Positions struct {
 	// Offsets covers the records on the leader's disk.
 	Offsets
-	// Committed has the committed offset of each consumer group. It is nil if they are unknown.
+	// Start is the first offset of a tiered log, including its remote records. It is nil if it is unknown, and
+	// for other logs.
+	Start *int64 `json:"start,omitempty"`
+	// Uploaded is the offset up to which a tiered log is in remote storage, or nil if that is unknown.
+	Uploaded *int64 `json:"-"`
+	// Committed has the committed offset of each group. For a share group, that is the first offset that it has
+	// not acknowledged. It is nil if they are unknown.
 	Committed map[string]int64 `json:"committed,omitzero"`
 }
-
-// Lag returns how many of the records on the leader's disk come after a committed offset.
-func (p *Positions) Lag(committed int64) int64 { return max(0, p.Latest-max(committed, p.Earliest)) }
 
 // Compacted reports whether the topic's cleanup.policy is known to include compaction.
 func (t *Topic) Compacted() bool { return Compacts(t.Config[CleanupPolicy].Value) }
@@ -231,9 +236,14 @@ func (p *Partition) isOnAny(brokers []BrokerID) bool {
 	return CountWithout(p.Replicas, brokers) < len(p.Replicas)
 }
 
-// CopyTraffic copies the offsets and the rates from another snapshot of the same cluster.
+// CopyTraffic copies the offsets, the groups and the rates from another snapshot of the same cluster.
 func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	s.TrafficPeriod = from.TrafficPeriod
+	for i := range s.Topics {
+		if was := from.Topic(s.Topics[i].Name); was != nil {
+			s.Topics[i].ShareGroups, s.Topics[i].Members = was.ShareGroups, was.Members
+		}
+	}
 	for tp, p := range s.Partitions {
 		if was := from.Partition(tp); was != nil {
 			p.Offsets, p.WriteRate, p.ReadRate, p.TrafficPeriod = was.Offsets, was.WriteRate, was.ReadRate, was.TrafficPeriod
@@ -258,7 +268,7 @@ func recordsRead(before, after *Positions, elapsed time.Duration) int64 {
 		if !known {
 			from = before.Latest // By default, a new group starts at the end of the log.
 		}
-		from = max(from, before.Earliest)
+		from = max(from, *cmp.Or(before.Start, &before.Earliest))
 		to = min(to, after.Latest)
 		keepsUp := before.Latest-from <= uncommitted && after.Latest-to <= uncommitted
 		switch {

@@ -9,7 +9,7 @@ type commits = map[string]int64
 
 // logAt returns a snapshot with one partition.
 func logAt(second, earliest, latest, bytes int64, committed commits) *Snapshot {
-	p := Partition{Size: KnownSize(bytes), Offsets: &Positions{Offsets{Earliest: earliest, Latest: latest}, committed}}
+	p := Partition{Size: KnownSize(bytes), Offsets: &Positions{Offsets: Offsets{Earliest: earliest, Latest: latest}, Committed: committed}}
 	return &Snapshot{TakenAt: time.Unix(second, 0), Topics: []Topic{{Name: "t", Partitions: []Partition{p}}}}
 }
 

@@ -150,6 +150,7 @@ const (
 	PartELR           Part = "elr"
 	PartGroups        Part = "groups"
 	PartGroupOffsets  Part = "group_offsets"
+	PartGroupMembers  Part = "group_members"
 	PartOffsets       Part = "offsets"
 	PartACLs          Part = "acls"
 	PartQuorum        Part = "quorum"
@@ -183,6 +184,7 @@ var parts = map[Part]partInfo{
 	PartFencedBrokers: {"which brokers are down", "", Right{Operation: OpDescribe}},
 	PartELR:           {"the eligible leader replicas", "topic", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartGroups:        {"the consumer groups", "broker", Right{Operation: OpDescribe}},
+	PartGroupMembers:  {"the members", "group", Right{Operation: OpDescribe, Group: Wildcard}},
 	PartGroupOffsets:  {"the offsets", "group", Right{Operation: OpDescribe, Group: Wildcard}},
 	PartOffsets:       {"the offsets", "broker", Right{Operation: OpDescribe, Topic: Wildcard}},
 	PartACLs:          {"the ACLs", "", Right{Operation: OpDescribe}},

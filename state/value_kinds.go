@@ -14,8 +14,8 @@ var Quotas = &ValueKind{
 	Block: "quota",
 	Noun:  "quotas",
 	Keys: []ValueKey{
-		{Name: "producer_byte_rate", Type: TypeLong, Unit: BytesPerSecond},
-		{Name: "consumer_byte_rate", Type: TypeLong, Unit: BytesPerSecond},
+		{Name: ProducerRate, Type: TypeLong, Unit: BytesPerSecond},
+		{Name: ConsumerRate, Type: TypeLong, Unit: BytesPerSecond},
 		{Name: "request_percentage", Type: TypeDouble, Unit: Percent},
 		{Name: "controller_mutation_rate", Type: TypeDouble, Unit: PerSecond},
 		{Name: ConnectionRate, Type: TypeInt, Unit: PerSecond},

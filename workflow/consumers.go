@@ -39,7 +39,7 @@ func Consumers(ctx context.Context, o Options, file string, globs []string) (r *
 func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
-		p, seen := planTargets(ctx, ws, extraReads{})
+		p, seen := planTargets(ctx, ws, extraReads{onlyEdits: true})
 		if p.Errored {
 			ws.Options.View.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}

@@ -19,7 +19,7 @@ import (
 func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	ws := newWorkspace(o)
 	defer ws.Close()
-	p, seen := planTargets(ctx, ws, extraReads{acls: true})
+	p, seen := planTargets(ctx, ws, extraReads{acls: true, onlyEdits: true})
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {
 		d := drift.Comparable(declared, seen.snapshot)

@@ -12,7 +12,6 @@ import (
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner"
-	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -31,12 +30,16 @@ type observation struct {
 	live *state.Snapshot
 	// client is nil if the snapshot comes from a file.
 	client *kafka.Client
+	// facts is nil if plans get no facts beyond those in the snapshot.
+	facts *factReader
 }
 
 // extraReads names the parts of a live cluster to read even if the configuration has no blocks for them.
 type extraReads struct {
 	acls   bool
 	values []*state.ValueKind
+	// onlyEdits means that the command does not show the findings of its plans, and needs no facts for them.
+	onlyEdits bool
 }
 
 // savedSnapshot is the result of reading the file of -snapshot.
@@ -127,9 +130,6 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if kinds := slices.Concat(extra.values, d.ValueKinds()); err == nil {
 		err = ws.Client.AddValues(ctx, snap, lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return slices.Contains(kinds, k) }))
 	}
-	if err == nil {
-		err = addGroups(ctx, ws.Client, d, snap)
-	}
 	if err != nil {
 		return ReadError(ctx, err)
 	}
@@ -150,24 +150,13 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 		})
 	}
 	seen.client, seen.live = ws.Client, snap
+	if !extra.onlyEdits {
+		seen.facts = ws.newFactReader(t, snap)
+	}
 	seen.options.Ours = recorded.OwnsMove
 	seen.options.OursInLogDir = recorded.HasLogDirMove
 	seen.snapshot = temporary.WithoutHolds(snap, recorded.SortedSettings())
 	return nil
-}
-
-// addGroups reads the consumer groups that a plan can affect, so that warnings can name them. Failed reads go
-// into snap.Unread. It returns an error only if ctx ends.
-func addGroups(ctx context.Context, client *kafka.Client, d *config.Desired, snap *state.Snapshot) error {
-	lacksOffsets := func(t state.Topic) bool { return len(t.Partitions) > 0 && t.Partitions[0].Offsets == nil }
-	// These topics share their partitions with snap, so AddOffsets fills in both.
-	affected := &state.Snapshot{Topics: lists.Filter(findings.TopicsNeedingGroups(d, snap), lacksOffsets)}
-	if len(affected.Topics) == 0 {
-		return nil
-	}
-	err := client.AddOffsets(ctx, affected)
-	snap.AddUnread(affected.Unread...)
-	return err
 }
 
 // declaredNames returns the names of all topics that must exist, or must be absent.
@@ -181,14 +170,14 @@ func declaredNames(d *config.Desired) (names []string) {
 	return names
 }
 
-// readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the plan need
+// readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the balance need
 // them.
 func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, options planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
 		return readRehearsal(ctx, ws.Client, file)
 	}
 	snap, err := t.read(ctx, ws.Client)
-	if d := ws.Loaded.Desired; err == nil && ws.Options.Traffic == "" && (balancesTraffic(d, options) || raisesRetention(d, snap)) {
+	if d := ws.Loaded.Desired; err == nil && ws.Options.Traffic == "" && balancesTraffic(d, options) {
 		err = t.addLastDay(ctx, ws.Client, snap)
 	}
 	return snap, err
@@ -202,20 +191,6 @@ func balancesTraffic(d *config.Desired, options planner.Options) bool {
 	// An empty snapshot is enough, since live topics do not decide whether the balance is in scope.
 	scope, _ := planner.ScopeOf(d, &state.Snapshot{}, options)
 	return scope.Has(plans.BalanceAddress)
-}
-
-// raisesRetention reports whether the configuration raises a retention limit of an existing topic. The planner
-// then needs write rates to forecast disk use.
-func raisesRetention(d *config.Desired, snap *state.Snapshot) bool {
-	for i := range d.Topics {
-		live := snap.Topic(d.Topics[i].Name)
-		for _, key := range []string{state.RetentionMs, state.RetentionBytes, state.LocalRetentionMs, state.LocalRetentionBytes} {
-			if value, isDeclared := d.Topics[i].Config[key]; isDeclared && live != nil && plans.ParseLimit(value) > plans.ParseLimit(live.Config[key].Value) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // readRehearsal reads the embedded cluster of a rehearsal. Its clock is simulated, so the traffic rates are

@@ -20,12 +20,12 @@ import (
 func TestWhichPlansMeasureTraffic(t *testing.T) {
 	retention := func(value string) string { return `topic "a" { config = { "retention.ms" = "` + value + `" } }` }
 	for hcl, want := range map[string]bool{
-		`topic "a" {}`:              false,
-		retention("1d"):             false,
-		retention("7d"):             false,
-		retention("8d"):             true,
-		`balance { by = ["disk"] }`: false,
-		balanceByNetwork:            true,
+		`topic "a" { ignore_config = ["*"] }`: false,
+		retention("1d"):                       true,
+		retention("7d"):                       false,
+		retention("8d"):                       true,
+		`balance { by = ["disk"] }`:           false,
+		balanceByNetwork:                      true,
 	} {
 		ws, snap := workspaceOf(t, hcl), snapshotOf("a")
 		snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
@@ -74,17 +74,6 @@ func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	r, _ := Drift(t.Context(), ws.Options)
 	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
 		t.Errorf("for drift: got %+v", r.Unread)
-	}
-}
-
-func TestATopicWithoutPartitionsNeedsNoGroups(t *testing.T) {
-	ws, snap := workspaceOf(t, `absent_topic "a" {}`), snapshotOf("a")
-	box := useCluster(t, ws, snapshotOf("a"))
-	must(t, ws.Connect(t.Context()))
-	snap.Topics[0].Partitions = nil
-	must(t, addGroups(t.Context(), ws.Client, ws.Loaded.Desired, snap))
-	if got := box.Requests(kmsg.ListGroups.Int16()); len(got) > 0 {
-		t.Errorf("got %+v", got)
 	}
 }
 

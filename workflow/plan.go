@@ -89,12 +89,19 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan calls the planner with the observed state, and lets the brokers validate the result. If they would
-// refuse some changes, it plans again, and the new plan reports the refusals as errors.
+// plan calls the planner with the observed state, and again once it has read the facts that the edits need.
+// It lets the brokers validate the result. If they would refuse
+// some changes, it plans again, and the new plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
 	options := seen.options
 	options.Scope = scope
 	p := planner.Make(d, seen.snapshot, options)
+	if seen.facts != nil && seen.facts.add(ctx, seen.snapshot, findings.NeedsOf(d, seen.snapshot, p)) {
+		if ctx.Err() != nil {
+			return unreadablePlan(options, diag.Interrupted())
+		}
+		p = planner.Make(d, seen.snapshot, options)
+	}
 	refused, noAnswer := seen.refusalsOf(ctx, p)
 	// Some hosted clusters set topic configs that cannot be removed. Once the snapshot lists them, the plan
 	// keeps them.

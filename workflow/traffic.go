@@ -100,18 +100,28 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 		snap.CopyTraffic(t.earlier)
 		return nil
 	}
+	err := t.measureLastDay(ctx, client, snap, true)
+	// Incomplete rates are not cached, so that the next reading tries again.
+	if err == nil && !snap.IsUnread(state.TrafficParts...) {
+		t.earlier = snap
+	}
+	return err
+}
+
+// measureLastDay is like addLastDay, but has no cache. Without the groups, read rates stay unknown.
+func (t *trafficMeter) measureLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool) error {
+	addOffsets := client.AddLogOffsets
+	if withGroups {
+		addOffsets = client.AddOffsets
+	}
 	// The lookup by time comes before the offsets. Otherwise a log that is purged between the two reads would
 	// seem to have older records than it has.
 	day := client.FirstRecords(ctx, snap, snap.DayQueries(time.Now()))
-	if err := client.AddOffsets(ctx, snap); err != nil {
+	if err := addOffsets(ctx, snap); err != nil {
 		return err
 	}
 	recent := client.FirstRecords(ctx, snap, snap.RecentQueries(day))
 	snap.MeasureLastDay(day, recent, t.sample(ctx, client, snap, snap.DaySampleQueries(day)))
-	// Incomplete rates are not cached, so that the next reading tries again.
-	if !snap.IsUnread(state.TrafficParts...) {
-		t.earlier = snap
-	}
 	return ctx.Err()
 }
 

@@ -152,6 +152,9 @@ func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 		err = ws.Client.AddOffsets(ctx, snap)
 	}
 	if err == nil {
+		err = ws.Client.AddMembers(ctx, snap)
+	}
+	if err == nil {
 		err = ws.Client.AddAccess(ctx, snap)
 	}
 	if err == nil {

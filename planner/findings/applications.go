@@ -3,6 +3,7 @@ package findings
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -19,6 +20,8 @@ type Usage struct {
 	permissions *state.Authorizer
 	// ownerACLs give a principal all rights on a prefix of topics. That principal's application manages them.
 	ownerACLs []state.ACL
+	// groupsOf has the groups that the ACLs of each principal name.
+	groupsOf map[string][]string
 	// mirrorAliases are the names of the clusters that MirrorMaker copies from.
 	mirrorAliases []string
 	// streams returns the internal topics of each Kafka Streams application. They are worked out on first use.
@@ -49,7 +52,8 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	for i := range d.Principals {
 		acls = append(acls, d.Principals[i].ACLs...)
 	}
-	u := &Usage{permissions: state.NewAuthorizer(acls), streams: sync.OnceValue(func() map[string][]string { return streamsTopics(s) })}
+	u := &Usage{permissions: state.NewAuthorizer(acls), groupsOf: namedGroups(acls)}
+	u.streams = sync.OnceValue(func() map[string][]string { return streamsTopics(s, u.groupsOf) })
 	own := s.Access.OwnPrincipals()
 	u.ownerACLs = lists.Filter(acls, func(acl state.ACL) bool {
 		if acl.Kind != state.OnTopic || !acl.Prefixed || acl.Operation != state.OpAll || acl.Deny {
@@ -67,15 +71,31 @@ func newUsage(d *config.Desired, s *state.Snapshot, acls []state.ACL) *Usage {
 	return u
 }
 
+// namedGroups returns the groups that each principal can join. A prefix stands for the group of that name.
+func namedGroups(acls []state.ACL) map[string][]string {
+	groups := map[string][]string{}
+	for _, acl := range acls {
+		if acl.Kind == state.OnGroup && !acl.Deny && (acl.Operation == state.OpRead || acl.Operation == state.OpAll) {
+			groups[acl.Principal] = append(groups[acl.Principal], strings.TrimSuffix(acl.Name, "-"))
+		}
+	}
+	return groups
+}
+
 // Of returns the clients of a topic.
 func (u *Usage) Of(t *state.Topic) Users {
 	users := UsersOf(t)
 	topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 	users.Writers = u.permissions.On(topic).NamedPrincipals(state.OpWrite)
 	users.Readers = u.permissions.On(topic).NamedPrincipals(state.OpRead)
-	for _, g := range users.Groups {
-		if internal := u.streams()[g.Name]; internal != nil && !slices.Contains(internal, t.Name) {
-			users.Streams = append(users.Streams, StreamsApplication{ID: g.Name, Topics: internal})
+	groups := lists.Map(users.Groups, func(g Group) string { return g.Name })
+	if users.Groups == nil {
+		// Without offsets, each group of a principal that can read the topic counts.
+		groups = lists.SortedUnique(slices.Concat(lists.Map(users.Readers, func(principal string) []string { return u.groupsOf[principal] })...))
+	}
+	for _, group := range groups {
+		if internal := u.streams()[group]; internal != nil && !slices.Contains(internal, t.Name) {
+			users.Streams = append(users.Streams, StreamsApplication{ID: group, Topics: internal})
 		}
 	}
 	return users
@@ -119,8 +139,16 @@ func (u *Usage) mirrorSource(topic string) string {
 // streamsTopics returns the internal topics of Kafka Streams by application. Their names begin with the
 // application's group and a dash, which TestClientsOnRealKafka confirms. If several groups fit a topic, it belongs
 // to the group with the longest name.
-func streamsTopics(s *state.Snapshot) map[string][]string {
+func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][]string {
 	groups := lists.Set(cmp.Or(s.Access, &state.Access{}).Groups)
+	for _, named := range groupsOf {
+		maps.Copy(groups, lists.Set(named))
+	}
+	for i := range s.Topics {
+		for group := range s.Topics[i].Members {
+			groups[group] = true
+		}
+	}
 	for _, p := range s.Partitions {
 		if p.Offsets != nil {
 			for group := range p.Offsets.Committed {

@@ -26,6 +26,7 @@ var changeRules = []func(t *topicChange){
 	lowerRackDiversity,
 	mayNotComplete,
 	copiesWithoutLeader,
+	copiesWithoutLocalRecord,
 	deletion,
 	temporaryMinISR,
 	deletedInUse,
@@ -38,6 +39,7 @@ var changeRules = []func(t *topicChange){
 	refusedTimestamps,
 	otherTimestamps,
 	changedMirror,
+	cappedRetention,
 }
 
 // topicChange is the input of the changeRules, and collects their findings.
@@ -70,7 +72,7 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 		found = append(found, t.found...)
 	}
-	return slices.Concat(found, diagnoseInherited(c, p), drainedVoters(c, p), revokedInUse(c, p.Access), diagnoseAccess(c, p))
+	return slices.Concat(found, diagnoseInherited(c, p), throttlingQuotas(c, p), drainedVoters(c, p), revokedInUse(c, p.Access), diagnoseAccess(c, p))
 }
 
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
@@ -238,6 +240,7 @@ func dataLoss(t *topicChange) {
 		if k := &t.Config[i]; k.LosesData() {
 			effective := t.configs.Describe(k.Name)
 			t.describe(lossCode(k), fmt.Sprintf("Deletes %s: %s", k.DataLoss, effective.Words()),
+				sentenceIf(t.before.HasRemoteData() && t.before.Size().Known, "The topic has %s%s.", phrase.Bytes(t.before.Size().Bytes), remoteWords(t.before)),
 				sentenceIf(!t.AllowDataLoss, "apply refuses this until the topic's block has %s.", t.NeededConsent().Line()))
 		}
 	}
@@ -270,9 +273,9 @@ func deletion(t *topicChange) {
 		return
 	}
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
-	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", phrase.Bytes(size.Bytes)),
+	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", phrase.Bytes(size.Bytes)+remoteWords(t.before)),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
-		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s.", phrase.Bytes(*t.MaxBytes)))
+		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s%s.", phrase.Bytes(*t.MaxBytes), sentenceIf(t.before.HasRemoteData(), " on the brokers")))
 }
 
 // lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.

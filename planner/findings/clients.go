@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"ballast/config"
-	"ballast/config/topicconfig"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -20,42 +18,15 @@ import (
 
 // The topic configs that decide which records Kafka accepts from producers.
 const (
-	maxBatchBytes  = "max.message.bytes"
-	segmentBytes   = "segment.bytes"
-	compression    = "compression.type"
-	timestampType  = "message.timestamp.type"
-	maxPastMs      = "message.timestamp.before.max.ms"
-	maxFutureMs    = "message.timestamp.after.max.ms"
-	brokersSetTime = "LogAppendTime" // This is a value of timestampType.
+	maxBatchBytes        = "max.message.bytes"
+	maxDecompressedBytes = "max.decompressed.message.bytes"
+	compression          = "compression.type"
+	timestampType        = "message.timestamp.type"
+	maxPastMs            = "message.timestamp.before.max.ms"
+	maxFutureMs          = "message.timestamp.after.max.ms"
+	maxDifferenceMs      = "message.timestamp.difference.max.ms"
+	brokersSetTime       = "LogAppendTime" // This is a value of timestampType.
 )
-
-// needsGroups reports whether the findings about a change depend on the topic's consumer groups.
-func needsGroups(c *plans.Change) bool {
-	return c.Action == plans.Delete || (c.Action == plans.Update && (c.Partitions != nil || c.LosesData() || c.Changed(timestampType) != nil))
-}
-
-// TopicsNeedingGroups returns the topics whose consumer groups a plan may need to know. Reading groups is slow on
-// a large cluster, so callers read only these. The function runs before the plan is made, and can therefore return
-// more topics than necessary.
-func TopicsNeedingGroups(d *config.Desired, s *state.Snapshot) []state.Topic {
-	losesAccess := slices.ContainsFunc(d.Access(s.ACLs()), func(a *config.Access) bool { return takesAccess(a.Missing(), a.Surplus()) })
-	keys := append(lists.Filter(topicconfig.KnownKeys(), plans.CanDeleteRecords), timestampType)
-	return lists.Filter(s.Topics, func(t state.Topic) bool {
-		if slices.ContainsFunc(keys, func(key string) bool { return inheritsOtherValue(d, &t, key) }) {
-			return true
-		}
-		want := d.Topic(t.Name)
-		if losesAccess || want == nil {
-			return losesAccess || slices.ContainsFunc(d.Absent, func(a config.AbsentTopic) bool { return a.Name == t.Name })
-		}
-		return want.Partitions > len(t.Partitions) || slices.ContainsFunc(keys, func(key string) bool {
-			if value, isDeclared := want.Config[key]; isDeclared {
-				return !topicconfig.SameValue(key, value, t.Config[key].Value)
-			}
-			return t.Config[key].Source == state.SourceTopic && !topicconfig.IsForeignKey(key, want.IgnoreConfig)
-		})
-	})
-}
 
 // users returns the clients of the topic, which must exist.
 func (t *topicChange) users() Users { return t.cluster.usage().Of(t.before) }
@@ -110,8 +81,7 @@ func unreadRecords(t *topicChange) {
 		if p := &t.before.Partitions[j]; p.Offsets != nil {
 			kept := t.keptShare(p)
 			for group, at := range p.Offsets.Committed {
-				isInTieredStorage := at < p.Offsets.Earliest && t.before.Tiered()
-				if isInTieredStorage || float64(p.Offsets.Lag(at)) > kept*float64(p.Offsets.Latest-p.Offsets.Earliest) {
+				if float64(t.before.Lag(p, at)) > math.Round(kept*float64(t.before.Lag(p, 0))) {
 					behind[group] = true
 				}
 			}
@@ -130,10 +100,10 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 	// milliseconds.
 	const cleanerDelay = float64(time.Minute / time.Millisecond)
 	ofBytes := func(bytes float64) float64 {
-		if !p.Size.Known {
-			return 0
+		if size := t.before.WholeSize(p); size.Known {
+			return bytes / float64(max(1, size.Bytes))
 		}
-		return bytes / float64(max(1, p.Size.Bytes))
+		return 0
 	}
 	ofAge := func(ms float64) float64 {
 		if p.WriteRate.Known {
@@ -154,9 +124,9 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 				kept = math.Min(kept, ofAge(max(float64(lost.To), cleanerDelay)))
 			case plans.LossUnknown:
 				kept = 0
-			// These two losses do not lower the share. The loss of tiered storage spares the local
-			// records, and catching up does not protect a consumer from an election.
-			case plans.LossOfTieredStorage, plans.LossByElection:
+			case plans.LossOfTieredStorage:
+				kept = math.Min(kept, float64(t.before.Lag(p, p.Offsets.Earliest))/float64(max(1, t.before.Lag(p, 0))))
+			case plans.LossByElection: // Catching up does not protect a consumer from an election.
 			}
 		}
 	}
@@ -183,7 +153,7 @@ func keylessRecords(t *topicChange) {
 // lowerBatchLimit warns if Kafka will refuse batches that it accepts now. The limit after decompression
 // comes from Kafka's documentation, and was not tested.
 func lowerBatchLimit(t *topicChange) {
-	for _, key := range []string{maxBatchBytes, "max.decompressed.message.bytes"} {
+	for _, key := range []string{maxBatchBytes, maxDecompressedBytes} {
 		if before, after, isLower := t.lowers(key); isLower {
 			producers := t.users().describeProducers()
 			t.describe("max_message_bytes_lowered", fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after),
@@ -224,8 +194,7 @@ func tooFewInSync(t *topicChange) {
 // copiesOfLargeBatches warns if a topic gets new replicas while its segments are smaller than its largest batch.
 // If the plan itself changes one of the two sizes, smallSegments reports the problem instead.
 func copiesOfLargeBatches(t *topicChange) {
-	copies := slices.ContainsFunc(t.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 })
-	if !copies || t.updates(segmentBytes) || t.updates(maxBatchBytes) {
+	if !hasCopies(t.Change) || t.updates(state.SegmentBytes) || t.updates(maxBatchBytes) {
 		return
 	}
 	if f := smallSegment(t.cluster, t.after); f != nil {
@@ -243,7 +212,7 @@ func refusedTimestamps(t *topicChange) {
 	}
 	beginsToApply := t.updates(timestampType) && t.configs.Before.Has(timestampType, brokersSetTime)
 	for _, limit := range []struct{ key, direction string }{
-		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {"message.timestamp.difference.max.ms", "from the broker's time"},
+		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {maxDifferenceMs, "from the broker's time"},
 	} {
 		value, _ := t.configs.After(limit.key)
 		if _, _, isLower := t.lowers(limit.key); isLower || (beginsToApply && plans.ParseLimit(value) < math.MaxInt64) {

@@ -520,32 +520,6 @@ func TestAConfigOfAMirrorIsUndone(t *testing.T) {
 	}
 }
 
-func TestGroupsAreReadOnlyIfAPlanCanNeedThem(t *testing.T) {
-	s := cluster(topicWithDefaults("retention.ms 5000"))
-	read := acl("User:a", state.OpRead, "a")
-	s.Access = &state.Access{ACLs: []state.ACL{read}}
-	declare := func(partitions int, configs map[string]string) *config.Desired {
-		return &config.Desired{Topics: []config.Topic{{Name: "a", Partitions: partitions, Config: configs}}}
-	}
-	same := map[string]string{"retention.ms": "5000", "segment.ms": day}
-	for name, test := range map[string]struct {
-		d    *config.Desired
-		want int
-	}{
-		"nothing that matters":             {declare(1, same), 0},
-		"more partitions":                  {declare(2, same), 1},
-		"another retention":                {declare(1, map[string]string{"retention.ms": "1000"}), 1},
-		"a reset":                          {declare(1, nil), 1},
-		"an ignored config":                {&config.Desired{Topics: []config.Topic{{Name: "a", IgnoreConfig: []string{"retention.*"}}}}, 0},
-		"a deletion":                       {&config.Desired{Absent: []config.AbsentTopic{{Name: "a"}}}, 1},
-		"a revocation on a declared topic": {granting(*declare(1, same), onGroup("User:a", "g")), 1},
-		"the same access":                  {granting(config.Desired{}, read), 0},
-		"a revocation":                     {granting(config.Desired{}, onGroup("User:a", "g")), 1},
-	} {
-		t.Run(name, func(t *testing.T) { equal(t, len(findings.TopicsNeedingGroups(test.d, s)), test.want) })
-	}
-}
-
 // A new warning needs its code in config/diag/codes.go and in docs/monitoring.md.
 func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	read := func(path string) string {
@@ -571,4 +545,12 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWithoutOffsetsTheACLsShowAStreamsApplication(t *testing.T) {
+	s := cluster(topic("a", "", ids{1}), topic("matcher-store-changelog", "", ids{1}))
+	usage := findings.NewUsage(granting(config.Desired{}, acl("User:m", state.OpRead, "a"), onGroup("User:m", "matcher")), s)
+	equal(t, len(usage.Of(&s.Topics[0]).Streams), 1)
+	s.Topics[0].Partitions[0].Offsets = &state.Positions{Committed: map[string]int64{}}
+	equal(t, len(usage.Of(&s.Topics[0]).Streams), 0)
 }

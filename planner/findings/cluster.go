@@ -26,6 +26,8 @@ type cluster struct {
 	// usage combines the clients of the live state with the ACLs of the state to diagnose. It is worked
 	// out on first use.
 	usage func() *Usage
+	// clientTraffic is also worked out on first use.
+	clientTraffic func() map[quotaUse]clientTraffic
 }
 
 func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
@@ -35,6 +37,7 @@ func newCluster(d *config.Desired, live, s *state.Snapshot) *cluster {
 		c.racks.Set(b.ID, c.rack(&b))
 	}
 	c.usage = sync.OnceValue(func() *Usage { return newUsage(d, live, s.ACLs()) })
+	c.clientTraffic = sync.OnceValue(func() map[quotaUse]clientTraffic { return trafficByPrincipal(c) })
 	return c
 }
 

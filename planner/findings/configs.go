@@ -111,12 +111,12 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	// Kafka's default for max.message.bytes exceeds its smallest segment by these bytes, which must not cause a
 	// finding.
 	const batchHeader = 12
-	segment, batch := int64(topicconfig.IntValue(c.value(t, segmentBytes))), int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
+	segment, batch := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes))), int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
 	if segment == 0 || segment+batchHeader >= batch {
 		return nil
 	}
-	f := c.aboutTopic("segment_below_batch", t.Name, "config."+segmentBytes,
-		fmt.Sprintf("has %s (%s) below %s (%s)", segmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch)),
+	f := c.aboutTopic("segment_below_batch", t.Name, "config."+state.SegmentBytes,
+		fmt.Sprintf("has %s (%s) below %s (%s)", state.SegmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch)),
 		"Kafka refuses a batch that is larger than a segment. A new replica cannot copy such a batch either, and never gets in sync. "+
 			"Raise segment.bytes.")
 	f.figure = figure{value: batch - segment, words: phrase.Bytes(segment) + " and " + phrase.Bytes(batch)}

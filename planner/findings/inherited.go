@@ -1,10 +1,7 @@
 package findings
 
 import (
-	"ballast/config"
-	"ballast/config/topicconfig"
 	"ballast/planner/plans"
-	"ballast/state"
 )
 
 // This file says what a new broker default does to the clients of the topics that inherit it.
@@ -19,6 +16,7 @@ var inheritedRules = []func(t *topicChange){
 	tooFewInSync,
 	refusedTimestamps,
 	otherTimestamps,
+	cappedRetention,
 }
 
 // internalRules are the inheritedRules that matter for Kafka's internal topics. The brokers write these topics
@@ -61,17 +59,4 @@ func diagnoseInherited(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 	}
 	return found
-}
-
-// inheritsOtherValue reports whether a topic would get another value for a config from the declared defaults.
-func inheritsOtherValue(d *config.Desired, t *state.Topic, key string) bool {
-	defaults := d.ValueBlock(state.Entity{Block: state.BrokerDefaults.Block})
-	if defaults == nil || t.Config[key].Source == state.SourceTopic {
-		return false
-	}
-	known, _ := topicconfig.KnownKey(key)
-	if value, isDeclared := defaults.Values[known.Broker]; isDeclared {
-		return !topicconfig.SameValue(key, value, t.Config[key].Value)
-	}
-	return t.Config[key].Source == state.SourceCluster // The plan resets the cluster's default.
 }

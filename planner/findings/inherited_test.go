@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"ballast/config"
-	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -60,25 +59,4 @@ func TestANewDefaultDoesNotRepeatTheFindingsOfATopicsOwnChange(t *testing.T) {
 	p := &plans.Plan{Changes: []plans.Change{own}, Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{edit}}}}
 	found := findingsOfWholePlan(&config.Desired{}, before, after, p)
 	equal(t, each(found, code), "batches_uncompressed; timestamps_refused; timestamps_change")
-}
-
-func TestGroupsAreReadIfATopicInheritsAnotherRetention(t *testing.T) {
-	for name, test := range map[string]struct {
-		source   state.ConfigSource
-		defaults map[string]string
-		want     int
-	}{
-		"another default":    {state.SourceStatic, map[string]string{"log.retention.ms": "1000"}, 1},
-		"the same default":   {state.SourceCluster, map[string]string{"log.retention.ms": day}, 0},
-		"an override":        {state.SourceTopic, map[string]string{"log.retention.ms": "1000"}, 0},
-		"a reset":            {state.SourceCluster, nil, 1},
-		"nothing is to undo": {state.SourceStatic, nil, 0},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := cluster(topicWithDefaults(""))
-			s.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: day, Source: test.source}
-			d := &config.Desired{Values: []config.ValueBlock{{Entity: brokerDefaults, Values: test.defaults}}}
-			equal(t, len(findings.TopicsNeedingGroups(d, s)), test.want)
-		})
-	}
 }

@@ -24,20 +24,31 @@ func Unread(list []state.Unread) []diag.Diagnostic {
 
 // UnreadForPlan is like Unread for the parts of a snapshot that can matter to a plan.
 func UnreadForPlan(d *config.Desired, s *state.Snapshot, p *plans.Plan) []Finding {
-	revokes := slices.ContainsFunc(p.Access, func(a plans.AccessChange) bool { return takesAccess(a.Grants, a.Revocations) })
-	needsOffsets := revokes || (p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork)) ||
-		slices.ContainsFunc(p.Values, func(change plans.ValueChange) bool { return change.LosesData() }) ||
-		slices.ContainsFunc(p.Changes, func(change plans.Change) bool { return needsGroups(&change) })
+	if len(s.Unread) == 0 {
+		return nil
+	}
+	needs := NeedsOf(d, s, p).All()
+	if p.Scope.Has(plans.BalanceAddress) && d.Balance.Uses(config.ByNetwork) {
+		needs |= diag.Groups | diag.Traffic
+	}
 	unread := lists.Filter(s.UnexpectedUnread(), func(u state.Unread) bool {
 		switch u.What {
-		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas, state.PartACLs:
+		case state.PartTopicConfig, state.PartTopicList, state.PartReplicas:
 			return false // The declarations that need these parts have their own errors.
 		case state.PartJournal:
 			return false // Package workflow warns of an unreadable journal.
+		case state.PartACLs:
+			// A principal's block has its own error. Many hosted clusters show their ACLs to nobody.
+			hasError := slices.ContainsFunc(d.Principals, func(b config.Principal) bool {
+				return p.Scope.Has(plans.AccessAddress(config.Grantee{Principal: b.Name}))
+			})
+			return needs&diag.ACLs != 0 && !hasError && (!d.Cluster.Hosted || !u.Cause.IsDenial())
 		case state.PartGroups:
-			return needsOffsets || len(p.Access) > 0
-		case state.PartGroupOffsets, state.PartOffsets:
-			return needsOffsets
+			return needs&diag.Groups != 0 || len(p.Access) > 0
+		case state.PartGroupOffsets, state.PartGroupMembers:
+			return needs&diag.Groups != 0
+		case state.PartOffsets:
+			return needs&(diag.Groups|diag.Traffic) != 0
 		default:
 			return u.What.ValueKind() == nil // The blocks of plain values have their own errors.
 		}

@@ -50,20 +50,22 @@ func TestAPlanWarnsOfUnreadOffsetsOnlyIfItNeedsThem(t *testing.T) {
 		balance *config.ClusterBalance
 		want    string
 	}{
-		"a deletion":            {plan: changing(deletion), want: both},
-		"more partitions":       {plan: changing(growth("a", 1, 2)), want: both},
-		"a shorter retention":   {plan: changing(shorter), want: both},
-		"other timestamps":      {plan: changing(setting("a", "message.timestamp.type", "LogAppendTime")), want: both},
-		"another config":        {plan: changing(setting("a", "segment.ms", day))},
-		"a new topic":           {plan: changing(plans.Change{Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}})},
-		"a shorter default":     {plan: plans.Plan{Values: []plans.ValueChange{{Values: []plans.ValueEdit{{Losses: []plans.InheritedLoss{{Loss: loss}}}}}}}, want: both},
+		"a deletion":          {plan: changing(deletion), want: both},
+		"more partitions":     {plan: changing(growth("a", 1, 2)), want: both},
+		"a shorter retention": {plan: changing(shorter), want: both},
+		"other timestamps":    {plan: changing(setting("a", "message.timestamp.type", "LogAppendTime")), want: both},
+		"another config":      {plan: changing(setting("a", "flush.ms", day))},
+		"a new topic":         {plan: changing(plans.Change{Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}})},
+		"a shorter default": {plan: plans.Plan{Values: []plans.ValueChange{{Entity: brokerDefaults, Values: []plans.ValueEdit{{
+			StepConfig: plans.StepConfig{Name: "log.retention.ms"}, Topics: []string{"a"}, Losses: []plans.InheritedLoss{{Topics: []string{"a"}, Loss: loss}},
+		}}}}}, want: both},
 		"a revocation":          {plan: plans.Plan{Access: []plans.AccessChange{{Revocations: read}}}, want: both},
 		"a grant":               {plan: plans.Plan{Access: []plans.AccessChange{{Grants: read}}}, want: groups},
 		"a balance of traffic":  {balance: byNetwork, want: both},
 		"it is not in the plan": {plan: plans.Plan{Scope: plans.Only("topic.a")}, balance: byNetwork},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := cluster()
+			s := cluster(topicWithDefaults(""))
 			s.Unread = []state.Unread{{What: state.PartGroups}, {What: state.PartOffsets}}
 			equal(t, each(findings.UnreadForPlan(&config.Desired{Balance: test.balance}, s, &test.plan), summary), test.want)
 		})

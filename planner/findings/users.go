@@ -12,12 +12,12 @@ import (
 	"ballast/state"
 )
 
-// Users is what a snapshot shows of a topic's clients. It has no share groups (KIP-932), because a snapshot does
-// not say which topics they read. So no text may conclude from it that a topic is unused.
+// Users is what a snapshot shows of a topic's clients. It lacks consumers that neither join a group nor commit
+// offsets. So no text may conclude from it that a topic is unused.
 type Users struct {
 	// Writes and Reads are the sums over all partitions. A sum is unknown if the rate of one partition is unknown.
 	Writes, Reads state.Rate
-	// Groups are the consumer groups with committed offsets, the furthest behind first. An empty list
+	// Groups are the groups with offsets or members, the furthest behind first. An empty list
 	// means that the topic has none. Nil means that none was found, but some offsets could not be read.
 	Groups []Group
 
@@ -33,6 +33,12 @@ type Group struct {
 	Name string `json:"name"`
 	// Lag counts the records that the group has not read, in the partitions for which it has committed an offset.
 	Lag int64 `json:"lag"`
+	// NoOffsets means that no offset of the group is known, so that Lag says nothing.
+	NoOffsets bool `json:"no_offsets,omitempty"`
+	// Members counts the members that subscribe to the topic now.
+	Members int `json:"members,omitempty"`
+	// Share marks a share group (KIP-932).
+	Share bool `json:"share,omitempty"`
 }
 
 // UsersOf returns the traffic and the consumer groups of a topic.
@@ -49,14 +55,15 @@ func UsersOf(t *state.Topic) Users {
 			continue
 		}
 		for group, at := range p.Offsets.Committed {
-			lags[group] += p.Offsets.Lag(at)
+			lags[group] += t.Lag(p, at)
 		}
 	}
 	if groupsKnown {
 		u.Groups = []Group{}
 	}
-	for _, name := range slices.Sorted(maps.Keys(lags)) {
-		u.Groups = append(u.Groups, Group{Name: name, Lag: lags[name]})
+	for _, name := range lists.SortedUnique(slices.Concat(slices.Collect(maps.Keys(lags)), slices.Collect(maps.Keys(t.Members)), t.ShareGroups)) {
+		lag, hasOffsets := lags[name]
+		u.Groups = append(u.Groups, Group{Name: name, Lag: lag, NoOffsets: !hasOffsets, Members: t.Members[name], Share: slices.Contains(t.ShareGroups, name)})
 	}
 	slices.SortStableFunc(u.Groups, func(a, b Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	return u
@@ -107,6 +114,11 @@ func (u Users) describeConsumers() string {
 // groupSentence names the first groups with their lags. It returns "" if there are none.
 func groupSentence(groups []Group) string {
 	return sentenceIf(len(groups) > 0, "Consumer groups: %s.", phrase.Fold(groups, 5, func(g Group) string {
-		return fmt.Sprintf("%q (%s behind)", g.Name, phrase.Count(int(g.Lag), "record"))
+		position := phrase.Count(int(g.Lag), "record") + " behind"
+		if g.NoOffsets {
+			position = "no offsets"
+		}
+		return fmt.Sprintf("%q (%s%s%s)", g.Name, sentenceIf(g.Share, "share group, "),
+			sentenceIf(g.Members > 0, "%s, ", phrase.Count(g.Members, "member")), position)
 	}))
 }

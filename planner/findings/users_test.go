@@ -24,11 +24,11 @@ func TestTheGroupsOfATopic(t *testing.T) {
 		"offsets not read":       {topicWith("", state.Partition{}), nil},
 		"groups not read":        {topicWith("", committed(0, 9, nil), committed(0, 9, at{})), nil},
 		"none":                   {topicWith("", committed(0, 9, at{})), groups{}},
-		"some partitions unread": {topicWith("", state.Partition{}, committed(0, 9, at{"g": 5})), groups{{"g", 4}}},
-		"lags add up":            {topicWith("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{"g", 6}}},
-		"deleted records":        {topicWith("", committed(6, 9, at{"g": 2})), groups{{"g", 3}}},
-		"past the end":           {topicWith("", committed(0, 9, at{"g": 12})), groups{{"g", 0}}},
-		"by lag, then by name":   {topicWith("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})), groups{{"c", 8}, {"a", 1}, {"b", 1}}},
+		"some partitions unread": {topicWith("", state.Partition{}, committed(0, 9, at{"g": 5})), groups{{Name: "g", Lag: 4}}},
+		"lags add up":            {topicWith("", committed(0, 9, at{"g": 5}), committed(0, 9, at{"g": 7})), groups{{Name: "g", Lag: 6}}},
+		"deleted records":        {topicWith("", committed(6, 9, at{"g": 2})), groups{{Name: "g", Lag: 3}}},
+		"past the end":           {topicWith("", committed(0, 9, at{"g": 12})), groups{{Name: "g", Lag: 0}}},
+		"by lag, then by name":   {topicWith("", committed(0, 9, at{"b": 8, "a": 8, "c": 1})), groups{{Name: "c", Lag: 8}, {Name: "a", Lag: 1}, {Name: "b", Lag: 1}}},
 	} {
 		t.Run(name, func(t *testing.T) { equal(t, findings.UsersOf(&test.topic).Groups, test.want) })
 	}

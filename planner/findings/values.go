@@ -34,7 +34,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 	}
 	for _, e := range slices.SortedFunc(maps.Keys(quotas), state.Entity.Compare) {
 		if meant, hasTypeTwice := strings.CutPrefix(e.Principal(), "User:User:"); hasTypeTwice && len(quotas[e]) > 0 {
-			found = append(found, c.ineffectiveValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
+			found = append(found, c.aboutValue("principal_misspelt", e, "", fmt.Sprintf("The %s limits no client", e.Words()),
 				fmt.Sprintf("Its user's name begins with \"User:\". Did you mean %q?", "User:"+meant)))
 		}
 		for _, key := range slices.Sorted(maps.Keys(quotas[e])) {
@@ -43,7 +43,7 @@ func ineffectiveQuotas(c *cluster) (found []Finding) {
 			if i < 0 {
 				continue
 			}
-			f := c.ineffectiveValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
+			f := c.aboutValue("quota_hidden", e, key, fmt.Sprintf("%s of %s has no effect", key, e.Words()),
 				fmt.Sprintf("Kafka takes the first quota that matches a client, and %s comes first. "+
 					"Remove one of the two, or give this one both a principal and a client_id.", first[i].Words()))
 			if hider := c.config.ValueBlock(first[i]); hider != nil && c.config.ValueBlock(e) == nil {
@@ -87,7 +87,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 			continue
 		}
 		ids := lists.Map(hiding, func(broker state.Broker) state.BrokerID { return broker.ID })
-		found = append(found, c.ineffectiveValue("default_hidden", b.Entity, key, fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids)),
+		found = append(found, c.aboutValue("default_hidden", b.Entity, key, fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids)),
 			fmt.Sprintf("Broker %d has its own value, %s. To remove it: "+
 				"kafka-configs --bootstrap-server HOST:PORT --alter --broker %[1]d --delete-config %[3]s",
 				ids[0], plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value)), key)))
@@ -95,8 +95,8 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 	return found
 }
 
-// ineffectiveValue returns an Ineffective finding that points to a key of a quota or of the broker defaults.
-func (c *cluster) ineffectiveValue(code string, e state.Entity, key, summary, detail string) Finding {
+// aboutValue returns a finding that points to a key of a quota or of the broker defaults.
+func (c *cluster) aboutValue(code string, e state.Entity, key, summary, detail string) Finding {
 	f := Finding{Code: code, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
 	if b := c.config.ValueBlock(e); b != nil {
 		f.Source = b.At(key)

@@ -30,6 +30,8 @@ type Change struct {
 	Partitions        *BeforeAfter   `json:"partitions,omitempty"`
 	ReplicationFactor *BeforeAfter   `json:"replication_factor,omitempty"`
 	Config            []ConfigChange `json:"config,omitempty"`
+	// InEffect says what a changed retention keeps before and after, at the measured traffic. It is for readers.
+	InEffect string `json:"in_effect,omitempty"`
 	// Assignments has the partitions that are new, move or get another leader, sorted by number.
 	Assignments []Assignment `json:"assignments,omitempty"`
 	// MaxBytes is set for a deletion. Apply does not delete the topic if it holds more bytes than

@@ -201,6 +201,7 @@ func withoutExplanations(c Change) Change {
 	c.Risks = nil
 	c.Rules = nil
 	c.HeldBytes = 0
+	c.InEffect = ""
 	c.Config = slices.Clone(c.Config)
 	for i := range c.Config {
 		k := &c.Config[i]

@@ -41,6 +41,8 @@ type ValueEdit struct {
 	// Topics has the sorted names of the topics that inherit the value, if it is a default.
 	Topics []string        `json:"topics,omitempty"`
 	Losses []InheritedLoss `json:"losses,omitempty"`
+	// InEffect says which quota binds before and after, and what the clients use. It is for readers.
+	InEffect string `json:"in_effect,omitempty"`
 }
 
 // NumberBefore returns the old value as an integer, or 0 if it is not set or is not an integer.
@@ -182,7 +184,7 @@ func (c *ValueChange) edits(yield func(Edit) bool) bool {
 func (c ValueChange) withoutExplanations() ValueChange {
 	c.Source = diag.Source{}
 	c.Values = lists.Map(c.Values, func(v ValueEdit) ValueEdit {
-		v.Topics = nil
+		v.Topics, v.InEffect = nil, ""
 		return v
 	})
 	return c

@@ -15,8 +15,8 @@ import (
 
 // committedOffsets reads the offsets of all consumer groups, by partition and group. If any group
 // cannot be read, it returns no offsets and only the reason, because that group could be reading
-// any partition.
-func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition]map[string]int64, []state.Unread) {
+// any partition. It also sets Topic.ShareGroups in the snapshot.
+func (c *Client) committedOffsets(ctx context.Context, s *state.Snapshot) (map[state.TopicPartition]map[string]int64, []state.Unread) {
 	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
 	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
 	if len(missing) > 0 {
@@ -29,7 +29,9 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 	if len(unread) > 0 {
 		return nil, unread
 	}
-	groups = slices.DeleteFunc(groups, func(g state.GroupListing) bool { return g.Type == state.ShareGroup })
+	isShared := func(g state.GroupListing) bool { return g.Type == state.ShareGroup }
+	shared := lists.Filter(groups, isShared)
+	groups = slices.DeleteFunc(groups, isShared)
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	committed := map[state.TopicPartition]map[string]int64{}
@@ -50,6 +52,7 @@ func (c *Client) committedOffsets(ctx context.Context) (map[state.TopicPartition
 	}
 	batches := c.groupBatches(lists.Map(groups, func(g state.GroupListing) string { return g.Name }))
 	inParallel(len(batches), func(i int) { c.readGroupBatch(ctx, batches[i], add) })
+	c.readShareGroups(ctx, s, shared, add)
 	if len(unread) > 0 {
 		return nil, unread
 	}
@@ -163,4 +166,48 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 		}
 	}
 	return out
+}
+
+// shareGroupOffsets reads the first offset that a share group has not acknowledged in each partition (KIP-932). A
+// partition that it has never read has none. The second result names all of the group's topics.
+func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out groupOffsets, topics []string) {
+	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
+	out.err = c.readFromCoordinator(ctx, group, func(from requester) error {
+		out.committed, topics = map[state.TopicPartition]int64{}, nil
+		resp, err := req.RequestWith(ctx, from)
+		if err != nil || len(resp.Groups) == 0 {
+			return cmp.Or(err, errGroupNotMentioned)
+		}
+		answer := &resp.Groups[0]
+		if answer.ErrorCode == kerr.GroupIDNotFound.Code {
+			return nil
+		}
+		for _, t := range answer.Topics {
+			topics = append(topics, t.Topic)
+			for _, p := range t.Partitions {
+				if p.ErrorCode == 0 && p.StartOffset >= 0 {
+					out.committed[state.TopicPartition{Topic: t.Topic, Partition: p.Partition}] = p.StartOffset
+				}
+			}
+		}
+		return kafkaError(answer.ErrorCode, answer.ErrorMessage)
+	})
+	return out, topics
+}
+
+// readShareGroups calls add with the offsets of each share group in a list, and sets Topic.ShareGroups.
+func (c *Client) readShareGroups(ctx context.Context, s *state.Snapshot, listed []state.GroupListing, add func(string, groupOffsets)) {
+	topics := make([][]string, len(listed))
+	inParallel(len(listed), func(i int) {
+		var offsets groupOffsets
+		offsets, topics[i] = c.shareGroupOffsets(ctx, listed[i].Name)
+		add(listed[i].Name, offsets)
+	})
+	for i, g := range listed {
+		for _, name := range topics[i] {
+			if t := s.Topic(name); t != nil {
+				t.ShareGroups = lists.SortedUnique(append(t.ShareGroups, g.Name))
+			}
+		}
+	}
 }

@@ -21,6 +21,10 @@ import (
 const (
 	latestOffset   = -1
 	earliestOffset = -2
+	// newestRecord is the record with the highest timestamp (KIP-734).
+	newestRecord = -3
+	// lastUploadedOffset is the last offset in tiered storage (KIP-1005).
+	lastUploadedOffset = -5
 	// earliestLocalOffset is the first offset on the leader's disk (KIP-405).
 	earliestLocalOffset = -4
 	// pendingUploadOffset is the first offset that is not yet in tiered storage (KIP-1023).
@@ -104,7 +108,12 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 	found := make(state.FirstRecords, len(queries))
 	var mu sync.Mutex
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 { return q.Since.UnixMilli() })
+		answers, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(q state.OffsetQuery) int64 {
+			if q.Newest {
+				return newestRecord
+			}
+			return q.Since.UnixMilli()
+		})
 		mu.Lock()
 		defer mu.Unlock()
 		for tp, a := range answers {
@@ -117,7 +126,9 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 				delete(answers, tp)
 			}
 		}
-		return missingOffsets(err, len(answers), len(ofLeader))
+		// Not every cluster can look up the newest record. The rate is then approximate.
+		unanswered := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return answers[q.TopicPartition] == nil && !q.Newest })
+		return missingOffsets(err, len(ofLeader)-len(unanswered), len(ofLeader))
 	}))
 	return found
 }
@@ -239,7 +250,7 @@ func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery
 }
 
 // addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not
-// copy.
+// copy. It also keeps their offsets, which placement needs for state.Topic.RegrownSizes.
 func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	if !s.SkipsTiered() {
 		return
@@ -253,13 +264,33 @@ func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	for tp, o := range offsets {
 		p := s.Partition(tp)
 		p.Skipped = state.LogReading{Offsets: o, Size: p.Size}.BytesBefore(o.CopyFrom)
+		p.Offsets = &state.Positions{Offsets: o}
 	}
 }
 
-// AddOffsets adds the offsets of all partitions and consumer groups to a snapshot, and sets TakenAt
-// to the time of this reading. It reads no records. Offsets that cannot be read stay unknown, and
-// are listed in Unread. AddOffsets returns an error only if ctx has ended.
+// AddOffsets is like AddLogOffsets, but also adds the offsets of all groups.
 func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
+	if err := c.AddLogOffsets(ctx, s); err != nil {
+		return err
+	}
+	committed, unread := c.committedOffsets(ctx, s)
+	s.AddUnread(unread...)
+	noGroups := map[string]int64{}
+	for tp, p := range s.Partitions {
+		if p.Offsets == nil || len(unread) > 0 {
+			continue
+		}
+		if p.Offsets.Committed = committed[tp]; committed[tp] == nil {
+			p.Offsets.Committed = noGroups
+		}
+	}
+	return ctx.Err()
+}
+
+// AddLogOffsets adds the offsets of all partitions to a snapshot, and sets TakenAt to the time of
+// this reading. It reads no records. Offsets that cannot be read are unknown, and are listed in
+// Unread. It returns an error only if ctx has ended.
+func (c *Client) AddLogOffsets(ctx context.Context, s *state.Snapshot) error {
 	// A rate compares sizes with offsets, so both must be read at the same moment.
 	start := time.Now()
 	var reading sync.WaitGroup
@@ -268,19 +299,38 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	reading.Wait()
 	s.TakenAt = start.Add(time.Since(start) / 2).UTC().Truncate(time.Millisecond)
 	addUnreadOffsets(s, errs)
-	committed, unread := c.committedOffsets(ctx)
-	s.AddUnread(unread...)
-	noGroups := map[string]int64{}
-	for tp, ends := range offsets {
-		positions := &state.Positions{Offsets: ends, Committed: committed[tp]}
-		if len(unread) == 0 && positions.Committed == nil {
-			positions.Committed = noGroups
-		}
-		if p := s.Partition(tp); p != nil {
-			p.Offsets = positions
+	for tp, p := range s.Partitions {
+		p.Offsets = nil
+		if ends, isRead := offsets[tp]; isRead {
+			p.Offsets = &state.Positions{Offsets: ends}
 		}
 	}
+	c.addRemoteOffsets(ctx, s)
 	return ctx.Err()
+}
+
+// addRemoteOffsets sets Positions.Start and Positions.Uploaded of the tiered partitions that have
+// offsets. Leaders answer both from memory, without asking remote storage.
+func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
+	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool { return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil })
+	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
+		starts, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return earliestOffset })
+		var uploads offsetAnswers
+		if err == nil {
+			uploads, _ = c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return lastUploadedOffset })
+		}
+		for _, q := range ofLeader {
+			positions := s.Partition(q.TopicPartition).Offsets
+			if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
+				positions.Start = new(min(a.Offset, positions.Earliest))
+			}
+			// Before Kafka 3.9, a broker can take this for a lookup by time. Its answer then has a timestamp.
+			if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
+				positions.Uploaded = new(a.Offset + 1)
+			}
+		}
+		return missingOffsets(err, len(starts), len(ofLeader))
+	}))
 }
 
 // updateSizes reads the sizes of the partitions again, from the leaders that reported them before.

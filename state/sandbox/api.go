@@ -81,6 +81,8 @@ func init() {
 		{key: kmsg.DescribeQuorum, min: 0, max: 2, handle: on(describeQuorum)},
 		{key: kmsg.DescribeCluster, min: 0, max: 2, handle: on(describeCluster)},
 		{key: kmsg.ConsumerGroupDescribe, min: 0, max: 1, handle: on(describeConsumerGroups)},
+		{key: kmsg.ShareGroupDescribe, min: 1, max: 1, handle: on(describeShareGroups)},
+		{key: kmsg.DescribeShareGroupOffsets, min: 0, max: 1, handle: on(describeShareGroupOffsets)},
 		{key: kmsg.ListConfigResources, min: 0, max: 1, handle: on(listConfigResources)},
 		{key: kmsg.DescribeTopicPartitions, min: 0, max: 0, handle: on(describeTopicPartitions)},
 	}, valueAPIs...) {

@@ -37,9 +37,7 @@ type group struct {
 	offsets           map[state.TopicPartition]offset
 	rebalanceDeadline time.Time
 	idsIssued         int
-	// keepsUp marks a simulated consumer group. It has no members, but its committed offsets are
-	// always the latest; see addReaders.
-	keepsUp bool
+	simulatedGroup
 }
 
 type member struct {
@@ -232,6 +230,9 @@ func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.Describ
 		if g.state == groupStable {
 			out.Protocol = g.protocol
 		}
+		if g.showsSimulatedMembers() {
+			g.describeSimulatedMembers(out)
+		}
 		for _, m := range g.active() {
 			x := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instance, ClientID: m.client, ClientHost: m.host}
 			if g.state == groupStable {
@@ -252,14 +253,9 @@ func listGroups(c *call, req *kmsg.ListGroupsRequest, resp *kmsg.ListGroupsRespo
 		return len(filter) == 0 || slices.ContainsFunc(filter, func(f string) bool { return strings.EqualFold(f, value) })
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.sandbox.groups)) {
-		g := c.sandbox.groups[name]
-		if c.coordinator(name) == c.broker && wanted(req.StatesFilter, g.state) && wanted(req.TypesFilter, "classic") {
-			resp.Groups = append(resp.Groups, kmsg.ListGroupsResponseGroup{
-				Group:        name,
-				ProtocolType: g.protocolType,
-				GroupState:   g.state,
-				GroupType:    "classic",
-			})
+		g := c.sandbox.groups[name].listing()
+		if c.coordinator(name) == c.broker && wanted(req.StatesFilter, g.GroupState) && wanted(req.TypesFilter, g.GroupType) {
+			resp.Groups = append(resp.Groups, g)
 		}
 	}
 }

@@ -197,7 +197,7 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 	t.readThrottles()
 	t.partitions = make([]*partition, 0, len(from.Partitions))
 	for i := range from.Partitions {
-		if err := c.loadPartition(t, &from.Partitions[i]); err != nil {
+		if err := c.loadPartition(t, from, &from.Partitions[i]); err != nil {
 			return err
 		}
 	}
@@ -207,7 +207,7 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 	return nil
 }
 
-func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
+func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Partition) error {
 	if int(from.ID) != len(t.partitions) {
 		return fmt.Errorf("sandbox: partitions of topic %q are not 0, 1, 2, …: found %d in place of %d", t.name, from.ID, len(t.partitions))
 	}
@@ -229,13 +229,7 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	p.isr = intersect(p.isr, p.replicas)
 	p.elr = intersect(p.elr, p.replicas)
 	t.partitions = append(t.partitions, p)
-	// A new replica skips tiered records only if the leader's disk no longer has offset 0.
-	if p.skipped > 0 {
-		p.log.start, p.log.end = 1, 1
-	}
-	if p.size > 0 {
-		p.log.fill(p.size)
-	}
+	p.loadOffsets(from, fromTopic)
 	for _, id := range from.Replicas {
 		c.loadLog(p, from, id)
 	}
@@ -248,6 +242,26 @@ func (c *cluster) loadPartition(t *topic, from *state.Partition) error {
 	}
 	c.loadFollowers(p, from.Copied)
 	return nil
+}
+
+// loadOffsets gives a partition the offsets that it has in the snapshot. It makes them up if they are
+// missing, or if they imply records above Kafka's usual limit.
+func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
+	const maxRecordSize = 1 << 20
+	l := &p.log
+	if o := from.Offsets; o != nil {
+		l.start, l.remote = o.Earliest, o.Earliest-fromTopic.StartOf(from)
+		if records := o.Latest - o.Earliest; records > p.size/maxRecordSize {
+			l.end, l.recordSize = o.Latest, p.size/records
+			return
+		}
+	} else if p.skipped > 0 {
+		l.start = 1 // A new replica skips tiered records only if the leader's disk no longer has offset 0.
+	}
+	l.end = l.start
+	if p.size > 0 {
+		l.fill(p.size)
+	}
 }
 
 // loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. Each

@@ -55,6 +55,7 @@ func commitOffsets(c *call, req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetComm
 				item.ErrorCode = kerr.UnknownTopicOrPartition.Code
 			default:
 				tp := state.TopicPartition{Topic: t.Topic, Partition: p.Partition}
+				delete(g.lags, tp)
 				g.offsets[tp] = offset{offset: p.Offset, epoch: p.LeaderEpoch, metadata: p.Metadata}
 			}
 		}
@@ -110,9 +111,7 @@ func (c *call) offsetsOfGroup(name string, asked []kmsg.OffsetFetchRequestTopic)
 	if code != 0 {
 		return nil, code
 	}
-	if g.keepsUp {
-		c.catchUp(g)
-	}
+	c.catchUp(g)
 	if asked == nil {
 		all := slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare)
 		for _, ofTopic := range lists.GroupBy(all, func(tp state.TopicPartition) string { return tp.Topic }) {

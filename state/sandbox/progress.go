@@ -169,7 +169,7 @@ func (c *cluster) canCopy(f *follower) bool {
 	b := c.byID[f.broker]
 	followerUp := b.running && !b.fenced
 	leaderUp := f.p.leader >= 0 && c.running(f.p.leader)
-	paused := f.p.stalled || c.now.Before(f.startAt)
+	paused := f.p.stalled || c.now.Before(f.startAt) || c.waitsForLocalRecord(f)
 	if !followerUp || !leaderUp || paused {
 		return false
 	}

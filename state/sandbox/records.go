@@ -1,10 +1,13 @@
 package sandbox
 
 import (
+	"cmp"
 	"encoding/binary"
 	"sort"
 	"strconv"
 	"time"
+
+	"ballast/state"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -175,6 +178,8 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 			switch {
 			case p.Timestamp == pendingUploadOffset:
 				item.Offset = part.firstUntiered()
+			case p.Timestamp == lastUploadedOffset:
+				item.Offset = part.lastUploaded()
 			case p.Timestamp != latestOffset:
 				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
 			case req.ReplicaID == debuggingReplica:
@@ -210,6 +215,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 	if offset < 0 || offset > l.end {
 		return -1, kerr.OffsetOutOfRange.Code
 	}
+	l.remote = min(l.remote, max(0, l.start-offset))
 	if offset > l.start {
 		left := int64(float64(p.size) * float64(l.end-offset) / float64(l.end-l.start))
 		for _, f := range p.followers {
@@ -230,7 +236,7 @@ func (c *cluster) deleteBefore(p *partition, offset int64) (int64, int16) {
 		l.batches = l.batches[at:]
 		c.ratesStale = true
 	}
-	return l.start, 0
+	return l.start - l.remote, 0
 }
 
 // recordBytes is the number of bytes that count as one record if a partition gets
@@ -241,6 +247,10 @@ const recordBytes = 1000
 // without records, consumers meet a gap in the offsets, as they do in a compacted topic.
 type log struct {
 	start, end int64
+	// remote is the number of records before start, which are only in tiered storage.
+	remote int64
+	// recordSize replaces recordBytes if it is not 0.
+	recordSize int64
 	batches    []batch
 	// remainder is the bytes passed to fill that do not yet add up to a record.
 	remainder int64
@@ -254,11 +264,13 @@ type batch struct {
 	data        []byte
 }
 
+func (l *log) bytesPerRecord() int64 { return cmp.Or(l.recordSize, recordBytes) }
+
 // fill advances the offsets by the number of records that the bytes count as.
 func (l *log) fill(bytes int64) {
 	l.remainder += bytes
-	n := l.remainder / recordBytes
-	l.remainder %= recordBytes
+	n := l.remainder / l.bytesPerRecord()
+	l.remainder %= l.bytesPerRecord()
 	if n == 0 && l.end == l.start {
 		n = 1
 		l.remainder = 0
@@ -295,11 +307,16 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 }
 
 // offsetAt returns the offset and time of the first record at or after a timestamp in milliseconds,
-// or -1 if there is none. For Kafka's special timestamps -2 (earliest) and -4 (earliest on the
-// local disk), it returns the start of the log.
+// or -1 if there is none. It also knows Kafka's special timestamps for both ends of the log.
 func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
-	if timestamp == -2 || timestamp == -4 {
+	const earliest, newest, earliestLocal = -2, -3, -4
+	switch timestamp {
+	case earliest:
+		return l.start - l.remote, -1
+	case earliestLocal:
 		return l.start, -1
+	case newest:
+		return l.newestRecord(now)
 	}
 	offset, recordTime = l.simulatedOffsetAt(timestamp, now)
 	for _, b := range l.batches {
@@ -308,6 +325,19 @@ func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64
 		}
 	}
 	return offset, recordTime
+}
+
+// newestRecord returns the last offset and the highest timestamp, or -1 for an empty log. Records
+// without a time count as very old.
+func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
+	if l.start == l.end {
+		return -1, -1
+	}
+	isAfterAll := func(timestamp int) bool {
+		at, _ := l.offsetAt(int64(timestamp), now)
+		return at < 0
+	}
+	return l.end - 1, int64(max(1, sort.Search(int(time.Now().Add(state.Day).UnixMilli()), isAfterAll)-1))
 }
 
 // offsetAt is like log.offsetAt, for the records of one batch from a given offset on. It does not

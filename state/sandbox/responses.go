@@ -46,7 +46,7 @@ func answerTo(r kmsg.Request, code int16) kmsg.Response {
 }
 
 // requestFieldFor maps fields of responses to the differently named request fields that fill them.
-var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys"}
+var requestFieldFor = map[string]string{"Topics": "TopicNames", "Coordinators": "CoordinatorKeys", "Groups": "GroupIDs"}
 
 // mirror fills a response struct from its request struct. It copies the fields with the same name
 // and type, gives each slice of structs one element per element in the request, and sets every

@@ -123,7 +123,7 @@ func Start(o Options) (*Sandbox, error) {
 	if o.Link == 0 {
 		s.SetLink(s.WideLink(0))
 	}
-	s.addReaders()
+	s.loadGroups()
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.listen(cmp.Or(o.Listen, "127.0.0.1:0")); err != nil {
 		s.Close()

@@ -1,7 +1,6 @@
 package sandbox
 
 import (
-	"fmt"
 	"iter"
 	"math"
 	"time"
@@ -9,12 +8,9 @@ import (
 	"ballast/state"
 )
 
-// This file simulates producers and consumers for the partitions that have rates in the snapshot.
+// This file simulates producers for the partitions that have rates in the snapshot.
 // Such a partition counts as being at its retention limit. Its offsets advance and copies must
 // fetch the new records, but its size stays the same. This kind of traffic is called turnover.
-
-// maxReaders limits the consumer groups that addReaders creates.
-const maxReaders = 100
 
 // writeRate returns the bytes per second of the partition's producers.
 func (p *partition) writeRate() float64 { return p.growth + p.turnover }
@@ -40,8 +36,9 @@ func (p *partition) applyTurnover(now time.Time) {
 	if p.turnover == 0 {
 		return
 	}
-	records := int64(now.Sub(p.turnedAt).Seconds() * p.turnover / recordBytes)
-	p.turnedAt = p.turnedAt.Add(time.Duration(float64(records) * recordBytes / p.turnover * float64(time.Second)))
+	recordSize := float64(p.log.bytesPerRecord())
+	records := int64(now.Sub(p.turnedAt).Seconds() * p.turnover / recordSize)
+	p.turnedAt = p.turnedAt.Add(time.Duration(float64(records) * recordSize / p.turnover * float64(time.Second)))
 	p.log.start += records
 	p.log.end += records
 }
@@ -74,8 +71,9 @@ func (p *partition) startTurnover(from *state.Partition, now time.Time) {
 	p.turnover = float64(from.WriteRate.BytesPerSecond)
 	p.readers = float64(from.ReadRate.BytesPerSecond) / p.turnover
 	p.turnedAt = now
-	records := min(float64(p.log.end-p.log.start), maxAge.Seconds()*p.turnover/recordBytes)
-	age := time.Duration(records * recordBytes / p.turnover * float64(time.Second))
+	recordSize := float64(p.log.bytesPerRecord())
+	records := min(float64(p.log.end-p.log.start), maxAge.Seconds()*p.turnover/recordSize)
+	age := time.Duration(records * recordSize / p.turnover * float64(time.Second))
 	p.log.spans = []span{{first: p.log.end - int64(records), from: now.Add(-age)}}
 }
 
@@ -99,27 +97,4 @@ func (l *log) simulatedOffsetAt(timestamp int64, now time.Time) (offset, recordT
 		}
 	}
 	return -1, -1
-}
-
-// addReaders creates consumer groups that keep up with the producers. A partition that is read
-// three times as fast as it is written has three of them.
-func (s *Sandbox) addReaders() {
-	for _, p := range s.cluster.steady {
-		for i := range int(min(math.Round(p.readers), maxReaders)) {
-			name := fmt.Sprintf("sandbox-reader-%d", i+1)
-			if s.groups[name] == nil {
-				s.groups[name] = &group{name: name, state: groupEmpty, keepsUp: true, offsets: map[state.TopicPartition]offset{}}
-			}
-			s.groups[name].offsets[state.TopicPartition{Topic: p.topic.name, Partition: p.id}] = offset{epoch: -1}
-		}
-	}
-}
-
-// catchUp commits the latest offsets for a group that addReaders created.
-func (c *cluster) catchUp(g *group) {
-	for tp := range g.offsets {
-		if p := c.partition(tp.Topic, tp.Partition); p != nil {
-			g.offsets[tp] = offset{offset: c.highWatermark(p), epoch: -1}
-		}
-	}
 }

@@ -64,7 +64,7 @@ func (c *cluster) highWatermark(p *partition) int64 {
 	if p.writeRate() > 0 && !alone {
 		delay = c.writeDelay(p)
 	}
-	committed := p.log.end - int64(p.writeRate()*delay.Seconds()/recordBytes)
+	committed := p.log.end - int64(p.writeRate()*delay.Seconds()/float64(p.log.bytesPerRecord()))
 	for len(p.pending) > 0 && c.now.Sub(p.pending[0].at) >= delay {
 		committed = max(committed, p.pending[0].end)
 		p.pending = p.pending[1:]

@@ -407,6 +407,10 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
 	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
 	silent := lists.Filter(p.Adding, m.isUnresponsive)
+	waiting := lists.Filter(p.Adding, func(id state.BrokerID) bool {
+		was := m.job.Initial.Partition(mv.Partition())
+		return was != nil && m.sizes[mv.Partition()] == 0 && m.job.Initial.Topic(mv.Topic).CannotStartCopy(was, m.job.Initial.Broker(id))
+	})
 	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
 	case len(down) > 0:
 		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. If it never comes back, declare dead = true for it.",
@@ -416,6 +420,9 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	case len(silent) > 0:
 		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
+	case len(waiting) > 0:
+		blocker = event.PartitionBlocker(stallGate, mv.Partition(), waiting[0], state.StartCopyAdvice(waiting[0]),
+			"all of its records are in tiered storage, and broker %d waits for a local one", waiting[0])
 	case standsStill:
 		blocker.Why = fmt.Sprintf("its copy has made no progress for %s", phrase.Round(now.Sub(mv.advanced)))
 	}

@@ -292,7 +292,7 @@ func (c checker) needs(u state.Unread) bool {
 		return false
 	}
 	switch u.What {
-	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartOffsets, state.PartValidation:
+	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets, state.PartValidation:
 		return false
 	case state.PartTopicConfig:
 		return false // The method outage already fails the check for each partition whose min ISR is unknown.

@@ -52,6 +52,10 @@ type Topic struct {
 	Team              string `json:"team,omitempty"`
 	ReplicationFactor int    `json:"replication_factor"`
 	Load
+	// Tiered means that the topic can have more data than the Bytes on the brokers. RemoteBytes estimates how much
+	// more, and is nil if that is unknown.
+	Tiered      bool   `json:"tiered,omitempty"`
+	RemoteBytes *int64 `json:"remote_bytes,omitempty"`
 	// TrafficSeconds is the shortest period that the rates of any partition cover.
 	TrafficSeconds int64            `json:"traffic_seconds,omitempty"`
 	Groups         []findings.Group `json:"groups,omitzero"`
@@ -79,7 +83,8 @@ type Options struct {
 	Team string
 	// Brokers selects the topics with a replica on any of these brokers.
 	Brokers []state.BrokerID
-	// Idle selects the topics that nobody wrote or read during the whole measured period.
+	// Idle selects the topics that nobody wrote or read during the whole measured period, and that no
+	// consumer subscribes to.
 	Idle bool
 	// ByTeam makes Make fill in Report.Teams.
 	ByTeam bool
@@ -104,7 +109,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		}
 		t := describe(d, &s.Topics[i], permissions)
 		t.ManagedBy = usage.ManagerOf(t.Name).Name
-		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0
+		isUsed := valueOf(t.Writes) > 0 || valueOf(t.Reads) > 0 || len(s.Topics[i].Members) > 0
 		switch {
 		case o.Idle && isUsed:
 		case o.Idle && (t.Writes == nil || t.Reads == nil || t.TrafficSeconds < r.TrafficSeconds):
@@ -182,6 +187,9 @@ func describe(d *config.Desired, t *state.Topic, permissions *state.Authorizer) 
 			Reads:       ifKnown(users.Reads.BytesPerSecond, users.Reads.Known),
 			Approximate: users.Writes.Known && users.Writes.Approximate,
 		},
+	}
+	if remote := t.RemoteSize(); t.HasRemoteData() {
+		row.Tiered, row.RemoteBytes = true, ifKnown(remote.Bytes, remote.Known)
 	}
 	if users.Writes.Known && len(t.Partitions) > 0 {
 		row.TrafficSeconds = int64(period.Seconds())

@@ -188,6 +188,9 @@ func changeWords(alike ...plans.Change) string {
 	if len(alike) > 1 && len(moves) > 0 {
 		words += " in all"
 	}
+	if len(alike) == 1 && alike[0].InEffect != "" {
+		words += "; " + inEffectWords(alike[0].InEffect)
+	}
 	return words
 }
 

@@ -160,6 +160,9 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isL
 		values.Add(s[0], s[1])
 	}
 	t.Table("      ", values)
+	if c.InEffect != "" {
+		t.Wrapped("        ", inEffectWords(c.InEffect))
+	}
 	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && (isLargePlan || len(c.Assignments) > layout.FoldPartitions) {
 		t.Line("      copies %s in all", phrase.Bytes(bytes))
 	}

@@ -24,16 +24,21 @@ func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
 	return before + " -> " + after
 }
 
-// inheritanceWords says how a changed default affects the topics that inherit it, or returns "" if there are
-// none.
-func inheritanceWords(v *plans.ValueEdit) string {
-	if len(v.Losses) > 0 {
+// valueEffectWords says which quota binds, or how a changed default affects the topics that inherit it. It returns
+// "" if there is nothing to say.
+func valueEffectWords(v *plans.ValueEdit) string {
+	switch {
+	case len(v.Losses) > 0:
 		return "deletes " + v.LossWords()
-	} else if len(v.Topics) > 0 {
+	case len(v.Topics) > 0:
 		return "inherited by " + phrase.NounAndList("topic", "%q", v.Topics)
+	case v.InEffect != "":
+		return inEffectWords(v.InEffect)
 	}
 	return ""
 }
+
+func inEffectWords(limits string) string { return "in effect: " + limits }
 
 // writeValues writes the changed values. If the argument losing is true, it writes only the changes that
 // delete records. Otherwise it writes only the other changes.
@@ -48,6 +53,9 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 		for j := range c.Values {
 			v := &c.Values[j]
 			t.Line("      %s: %s", v.Name, valueEditWords(c, v))
+			if v.InEffect != "" {
+				t.Wrapped("        ", inEffectWords(v.InEffect))
+			}
 			if len(v.Losses) > 0 {
 				t.Painted(layout.BoldRed, "        ", "        ", "Deletes "+v.LossWords()+". No way back.")
 			}
@@ -77,7 +85,7 @@ func (b *markdown) values(p *plans.Plan) {
 		}
 		for j := range c.Values {
 			v := &c.Values[j]
-			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), inheritanceWords(v)), "; ")
+			words := strings.Join(NonEmpty(v.Name+" "+valueEditWords(c, v), valueEffectWords(v)), "; ")
 			b.line("- **%s:** %s", truncateMessage(c.Entity.Words()), truncateMessage(words))
 		}
 	}
@@ -92,10 +100,10 @@ func valueTable(p *plans.Plan) []layout.TitledTable {
 	if len(p.Values) == 0 {
 		return nil
 	}
-	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("topics"))
+	rows := layout.NewTable(layout.Left("block"), layout.Left("key"), layout.Left("change"), layout.Left("effect"))
 	for e := range p.Edits() {
 		if e.Values != nil {
-			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), inheritanceWords(e.Value))
+			rows.Add(e.Values.Entity.Words(), e.Item, valueEditWords(e.Values, e.Value), valueEffectWords(e.Value))
 		}
 	}
 	return []layout.TitledTable{{Title: "Values", Table: rows}}

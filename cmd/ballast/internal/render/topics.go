@@ -57,6 +57,7 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
+	add(layout.Right("remote"), func(r row) bool { return r.Tiered }, remoteCell)
 	add(layout.Right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
 	add(layout.Right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
 	add(layout.Left("groups").Optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
@@ -98,6 +99,14 @@ func cellOf[T any](o layout.Options, list []T, name func(T) string) string {
 		return "unknown"
 	}
 	return cmp.Or(phrase.Fold(list, o.ShownCount(len(list), 1), name), "-")
+}
+
+// remoteCell returns how much of a topic is only in tiered storage.
+func remoteCell(t topics.Topic) any {
+	if !t.Tiered {
+		return "-"
+	}
+	return approximately(t.RemoteBytes != nil && *t.RemoteBytes > 0) + sizeWords(t.RemoteBytes)
 }
 
 func rateOrUnknown(bytes *int64, isApproximate bool) string {

@@ -1,0 +1,109 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"ballast/config"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file says which of a topic's limits decides its retention. quotas.go does the same for clients.
+
+// AddLimitsInEffect sets the field InEffect of a plan's changes of retention and quotas. The snapshots are the
+// cluster as it was read, and as it is after the plan.
+func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.Plan) {
+	c := newCluster(d, live, after)
+	for i := range p.Changes {
+		if change := &p.Changes[i]; change.Changed(state.RetentionMs) != nil || change.Changed(state.RetentionBytes) != nil {
+			change.InEffect = retentionInEffect(c, live.Topic(change.Topic), after.Topic(change.Topic))
+		}
+	}
+	for _, change := range quotaChanges(c, p) {
+		for i := range change.Values {
+			change.Values[i].InEffect = quotaInEffect(c, change.Entity, &change.Values[i])
+		}
+	}
+}
+
+// retained is what a limit keeps of a topic at its measured rates.
+type retained struct {
+	// seconds is the age that the records of the busiest partition reach. It can be +Inf.
+	seconds float64
+	// bytes counts each partition once.
+	bytes float64
+	// bySize means that retention.bytes decides that age.
+	bySize bool
+}
+
+func retainedBy(limit state.Limit, measured *state.Topic) retained {
+	r := retained{seconds: limit.Seconds}
+	for i := range measured.Partitions {
+		rate := float64(measured.Partitions[i].WriteRate.BytesPerSecond)
+		r.bytes += limit.BytesAt(rate)
+		if rate > 0 && limit.Bytes/rate < r.seconds {
+			r.seconds, r.bySize = limit.Bytes/rate, true
+		}
+	}
+	return r
+}
+
+// longestAge is the age from which a retention counts as unlimited.
+const longestAge = 100 * 365 * state.Day
+
+func (r retained) age() string {
+	return phrase.Roughly(time.Duration(min(r.seconds, longestAge.Seconds())) * time.Second)
+}
+
+func (r retained) String() string {
+	if r.seconds >= longestAge.Seconds() {
+		return "no limit"
+	}
+	return fmt.Sprintf("%s (%s%s)", r.age(), phrase.Bytes(int64(min(r.bytes, 1<<62))), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
+}
+
+// retentionLimits returns the limits of a topic before and after a plan. It returns false unless they alone
+// decide what the topic keeps. Either topic can be nil.
+func retentionLimits(c *cluster, before, after *state.Topic) (was, now state.Limit, apply bool) {
+	for _, t := range []*state.Topic{before, after} {
+		if t == nil || c.value(t, state.CleanupPolicy) != "delete" {
+			return was, now, false
+		}
+	}
+	return c.inheritance.RetentionOf(before).Total, c.inheritance.RetentionOf(after).Total, true
+}
+
+// retentionInEffect returns plans.Change.InEffect, or "" if the topic has no measured traffic.
+func retentionInEffect(c *cluster, before, after *state.Topic) string {
+	was, now, apply := retentionLimits(c, before, after)
+	if !apply || was == now {
+		return ""
+	}
+	writes := UsersOf(before).Writes
+	return sentenceIf(writes.Known && writes.BytesPerSecond > 0, "%s -> %s at %s%s/s",
+		retainedBy(was, before), retainedBy(now, before), sentenceIf(writes.Approximate, "~"), phrase.Bytes(writes.BytesPerSecond))
+}
+
+// cappedRetention warns if retention.ms rises, but retention.bytes deletes records sooner.
+func cappedRetention(t *topicChange) {
+	if !t.updates(state.RetentionMs) {
+		return
+	}
+	was, now, apply := retentionLimits(t.cluster, t.before, t.after)
+	// An edit that removes the age and sets a size means that size to decide.
+	if !apply || now.Seconds <= was.Seconds || (math.IsInf(now.Seconds, 1) && now.Bytes != was.Bytes) {
+		return
+	}
+	isAtLimit := func(p state.Partition) bool { return !p.WriteRate.Known && now.IsReachedBy(t.before.WholeSize(&p)) }
+	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", phrase.Bytes(int64(min(now.Bytes, 1<<62))))
+	if kept := retainedBy(now, t.before); kept.seconds < 0.9*min(now.Seconds, longestAge.Seconds()) {
+		t.warn("retention_capped", "config."+state.RetentionMs, "keeps records for only "+kept.age()+", although retention.ms rises",
+			UsersOf(t.before).describeProducers(), why)
+	} else if slices.ContainsFunc(t.before.Partitions, isAtLimit) {
+		t.warn("retention_capped", "config."+state.RetentionMs, "keeps no more records, although retention.ms rises", why)
+	}
+}

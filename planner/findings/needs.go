@@ -1,0 +1,160 @@
+package findings
+
+import (
+	"math"
+	"slices"
+
+	"ballast/config"
+	"ballast/config/diag"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file says which costly facts the findings about a plan depend on. A live command reads only these, and then
+// plans again. TestALivePlanFindsWhatASnapshotFinds checks that nothing is missing.
+
+// Needs are the facts that the edits of a plan must be judged with.
+type Needs struct {
+	// ofAll are needed for every topic.
+	ofAll   diag.Facts
+	byTopic map[string]diag.Facts
+}
+
+// Of returns the facts that are needed for a topic.
+func (n Needs) Of(topic string) diag.Facts { return n.ofAll | n.byTopic[topic] }
+
+// All returns the facts that are needed for any topic, or for the cluster.
+func (n Needs) All() diag.Facts {
+	all := n.ofAll
+	for _, ofTopic := range n.byTopic {
+		all |= ofTopic
+	}
+	return all
+}
+
+// configCodes has the findings about clients and limits that the change of a topic config can cause.
+var configCodes = map[string][]string{
+	state.CleanupPolicy:  {"keyless_records_refused"},
+	state.MinISRConfig:   {"writes_refused"},
+	state.RetentionMs:    {"retention_capped"},
+	state.RetentionBytes: {"retention_capped"},
+	maxBatchBytes:        {"max_message_bytes_lowered"},
+	maxDecompressedBytes: {"max_message_bytes_lowered"},
+	compression:          {"batches_uncompressed"},
+	timestampType:        {"timestamps_change", "timestamps_refused"},
+	maxPastMs:            {"timestamps_refused"},
+	maxFutureMs:          {"timestamps_refused"},
+	maxDifferenceMs:      {"timestamps_refused"},
+}
+
+// NeedsOf returns the needs of a plan that was made from a snapshot, with or without these facts.
+func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
+	n := Needs{ofAll: diag.Needs(clusterCodes(d, p)...), byTopic: map[string]diag.Facts{}}
+	inheritance := state.NewInheritance(s)
+	add := func(c *plans.Change) {
+		live := s.Topic(c.Topic)
+		n.byTopic[c.Topic] |= diag.Needs(topicCodes(c, live)...)
+		// All topics of a disk decide when it is full.
+		if !d.Cluster.Hosted && needsSpace(c, plans.NewConfigTransition(live, c.Config, inheritance)) {
+			n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
+		}
+	}
+	for i := range p.Changes {
+		add(&p.Changes[i])
+	}
+	for i := range s.Topics {
+		if c := p.InheritedChange(s.Topics[i].Name); c != nil {
+			add(c)
+		}
+	}
+	// A plan can lack a deletion just because the topic's offsets are unknown.
+	for _, absent := range d.Absent {
+		if s.Topic(absent.Name) != nil && p.Scope.Has(plans.TopicAddress(absent.Name)) {
+			n.byTopic[absent.Name] |= diag.Needs("deleted_topic_in_use")
+		}
+	}
+	return n
+}
+
+// clusterCodes returns the findings that a plan can cause for topics that it does not change.
+func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
+	if takesAccess(plans.ChangedACLs(p.Access)) {
+		codes = append(codes, "revoked_access_in_use")
+	}
+	if len(p.LogDirMoves) > 0 {
+		codes = append(codes, "disk_will_fill")
+	}
+	for _, b := range d.Values {
+		if b.Kind() == state.Quotas && p.Scope.Has(plans.EntityAddress(b.Entity)) {
+			codes = append(codes, "principal_misspelt")
+		}
+	}
+	for _, c := range p.Values {
+		codes = append(codes, "limits_ballast")
+		if c.Cause == "" && slices.ContainsFunc(c.Values, func(v plans.ValueEdit) bool { return v.Name == state.ProducerRate || v.Name == state.ConsumerRate }) {
+			codes = append(codes, "quota_throttles")
+		}
+	}
+	return codes
+}
+
+// topicCodes returns the findings that a change can cause for its own topic, which is nil if it is new.
+func topicCodes(c *plans.Change, live *state.Topic) (codes []string) {
+	if c.Action == plans.Delete {
+		return []string{"deleted_topic_in_use"}
+	}
+	if c.Action == plans.Create {
+		return nil
+	}
+	if c.Partitions != nil {
+		codes = append(codes, "grown_topic_in_use", "streams_input_grows")
+	}
+	if c.LosesData() {
+		codes = append(codes, "unread_records_deleted")
+	}
+	for _, k := range c.Config {
+		if !isHarmless(k, live) {
+			codes = append(codes, configCodes[k.Name]...)
+		}
+	}
+	return codes
+}
+
+// isHarmless reports whether the change of a config cannot affect clients, whoever they are.
+func isHarmless(k plans.ConfigChange, live *state.Topic) bool {
+	if k.Pins || k.After == nil || live == nil {
+		return k.Pins
+	}
+	after := plans.ParseLimit(*k.After)
+	switch k.Name {
+	case state.MinISRConfig:
+		return !slices.ContainsFunc(live.Partitions, func(p state.Partition) bool { return int64(len(p.ISR)) < after })
+	case compression:
+		return *k.After != "uncompressed"
+	case maxBatchBytes, maxDecompressedBytes, maxPastMs, maxFutureMs, maxDifferenceMs:
+		return after >= plans.ParseLimit(live.Config[k.Name].Value)
+	}
+	return false
+}
+
+// needsSpace reports whether a change can make a disk fill sooner, by state.DiskForecast.
+func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
+	hasLimit := func(key string) bool {
+		value, _ := configs.After(key)
+		return plans.ParseLimit(value) < math.MaxInt64
+	}
+	if hasCopies(c) || (c.Action != plans.Delete && c.Partitions != nil && (hasLimit(state.RetentionBytes) || hasLimit(state.LocalRetentionBytes))) {
+		return true
+	}
+	return c.Action == plans.Update && slices.ContainsFunc(c.Config, func(k plans.ConfigChange) bool {
+		before, isKnown := configs.Before(k.Name)
+		_, after := k.Values()
+		switch k.Name {
+		case state.RetentionMs, state.RetentionBytes, state.SegmentMs, state.SegmentBytes:
+			return !isKnown || plans.ParseLimit(after) > plans.ParseLimit(before)
+		case state.LocalRetentionMs, state.LocalRetentionBytes, state.RemoteStorage, state.CleanupPolicy:
+			return before != after
+		}
+		return false
+	})
+}

@@ -1,0 +1,193 @@
+package findings
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file compares the quotas that bind clients before and after a plan, with each other and with their traffic.
+
+// binding is the quota that limits some clients in one key.
+type binding struct {
+	clients, quota state.Entity
+	key            string
+	// value is nil if the clients have no limit.
+	value *string
+}
+
+func bindingOf(s *state.Snapshot, clients state.Entity, key string) binding {
+	quota, value := s.BindingQuota(clients, key)
+	return binding{clients: clients, quota: quota, key: key, value: value}
+}
+
+// limit returns the value as a number, or +Inf.
+func (b binding) limit() float64 {
+	if b.value == nil {
+		return math.Inf(1)
+	}
+	n, _ := strconv.ParseFloat(*b.value, 64)
+	return n
+}
+
+// isInherited reports whether the limit comes from another quota than that of the clients themselves.
+func (b binding) isInherited() bool { return b.value != nil && b.quota != b.clients }
+
+func (b binding) String() string {
+	switch words := plans.ValueWords(b.clients, b.key, b.value); {
+	case b.value == nil:
+		return "no limit"
+	case b.isInherited():
+		return words + " (from " + b.quota.Words() + ")"
+	default:
+		return words
+	}
+}
+
+// clientTraffic is what a principal seems to write, or to read.
+type clientTraffic struct {
+	// byBroker is in bytes per second.
+	byBroker map[state.BrokerID]int64
+	topics   []string
+}
+
+// peak returns the bytes per second on the busiest broker, since a quota holds per broker.
+func (t clientTraffic) peak() (most int64) {
+	for _, rate := range t.byBroker {
+		most = max(most, rate)
+	}
+	return most
+}
+
+// quotaUse is a principal and the key of a quota. The principal "" stands for all clients together.
+type quotaUse struct{ principal, key string }
+
+// trafficByPrincipal divides the traffic of each topic evenly among the principals whose ACLs name it. Kafka does
+// not report which of them causes it.
+func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
+	all := map[quotaUse]clientTraffic{}
+	add := func(t *state.Topic, key string, sum state.Rate, principals []string) {
+		if sum.BytesPerSecond == 0 {
+			return
+		}
+		for _, principal := range principals {
+			all[quotaUse{principal, key}] = all[quotaUse{principal, key}].with(t, key, len(principals))
+		}
+		all[quotaUse{key: key}] = all[quotaUse{key: key}].with(t, key, 1)
+	}
+	for i := range c.live.Topics {
+		if t := &c.live.Topics[i]; t.HasRates() && !t.Internal {
+			u := c.usage().Of(t)
+			add(t, state.ProducerRate, u.Writes, u.Writers)
+			add(t, state.ConsumerRate, u.Reads, u.Readers)
+		}
+	}
+	return all
+}
+
+// with adds one of several equal shares of the traffic of a topic that a key limits.
+func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTraffic {
+	if t.byBroker == nil {
+		t.byBroker = map[state.BrokerID]int64{}
+	}
+	for i := range topic.Partitions {
+		p := &topic.Partitions[i]
+		rate := p.WriteRate
+		if key == state.ConsumerRate {
+			rate = p.ReadRate
+		}
+		t.byBroker[p.Leader] += rate.BytesPerSecond / int64(shares)
+	}
+	t.topics = append(t.topics, topic.Name)
+	return t
+}
+
+// quotaInEffect returns plans.ValueEdit.InEffect for a key of a quota, or "" if the edit itself says it all.
+func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
+	before, after := bindingOf(c.live, e, v.Name), bindingOf(c.snapshot, e, v.Name)
+	words := before.String() + " -> " + after.String()
+	if peak := c.clientTraffic()[quotaUse{e.Principal(), v.Name}].peak(); peak > 0 && e.Principal() != "" {
+		return fmt.Sprintf("%s; by its ACLs, the principal uses up to %s/s per broker", words, phrase.Bytes(peak))
+	}
+	if peak := c.clientTraffic()[quotaUse{key: v.Name}].peak(); peak > 0 {
+		return fmt.Sprintf("%s; all clients together use up to %s/s per broker", words, phrase.Bytes(peak))
+	}
+	return sentenceIf(before.isInherited() || after.isInherited() || v.After == nil, "%s", words)
+}
+
+// quotaChanges returns the changes of quotas whose effect can be judged. A principal that is retired has no
+// clients to limit.
+func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
+	return lists.Filter(p.Values, func(change plans.ValueChange) bool {
+		return change.Kind() == state.Quotas && change.Cause == "" && c.live.Values[change.Block].IsKnown()
+	})
+}
+
+// throttlingQuotas warns if a removed limit gives way to a lower one, or if a limit falls below the traffic.
+func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
+	for _, change := range quotaChanges(c, p) {
+		for _, v := range change.Values {
+			before, after := bindingOf(c.live, change.Entity, v.Name), bindingOf(c.snapshot, change.Entity, v.Name)
+			throttled := throttledBy(c, change.Entity, v.Name)
+			traffic := sentenceIf(len(throttled) > 0, "Per broker, guessed from ACLs: %s.", phrase.List("%s", throttled))
+			switch {
+			case v.After == nil && after.limit() < before.limit():
+				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
+					fmt.Sprintf("Without %s, the limit of %s falls from %s to %s", v.Name, change.Entity.Words(), before, after),
+					joinSentences(traffic, "Kafka takes the next quota that matches. To lift the limit, declare a high value instead.")))
+			case v.After != nil && len(throttled) > 0:
+				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
+					fmt.Sprintf("%s of %s is %s, which is below the traffic", v.Name, change.Entity.Words(), after),
+					joinSentences(traffic, "Kafka will delay these clients. Raise the limit, or lower their traffic first.")))
+			}
+		}
+	}
+	return found
+}
+
+// throttledBy describes the principals whose limit a changed quota lowers to less than their traffic.
+func throttledBy(c *cluster, changed state.Entity, key string) (principals []string) {
+	for use, traffic := range c.clientTraffic() {
+		name, isUser := strings.CutPrefix(use.principal, "User:")
+		if use.key != key || !isUser || use.principal == state.AnyUser {
+			continue
+		}
+		clients := state.Entity{Block: changed.Block, Name: state.QuotaEntity{state.QuotaPrincipal: &name}.String()}
+		before, after := bindingOf(c.live, clients, key), bindingOf(c.snapshot, clients, key)
+		isCause := after.quota == changed || before.quota == changed
+		if isCause && after.limit() < min(before.limit(), float64(traffic.peak())) {
+			principals = append(principals, fmt.Sprintf("%q uses up to %s/s (%s)", use.principal, phrase.Bytes(traffic.peak()),
+				phrase.Fold(traffic.topics, 3, strconv.Quote)))
+		}
+	}
+	slices.Sort(principals)
+	return principals
+}
+
+// misspeltQuotas names the declared quotas whose principal is not spelt as Kafka spells those of clients.
+func misspeltQuotas(c *cluster) (found []Finding) {
+	quotas := lists.Filter(c.config.Values, func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 })
+	if len(quotas) == 0 {
+		return nil
+	}
+	hasACLs, spellings := map[string]bool{}, map[string]string{}
+	for _, acl := range c.snapshot.ACLs() {
+		hasACLs[acl.Principal] = true
+		spellings[strings.ToLower(acl.Principal)] = acl.Principal
+	}
+	for _, b := range quotas {
+		if meant := usualSpelling(b.Principal(), spellings); meant != b.Principal() && !hasACLs[b.Principal()] {
+			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", fmt.Sprintf("The %s probably limits no client", b.Words()),
+				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))
+		}
+	}
+	return found
+}

@@ -1,0 +1,70 @@
+package findings
+
+import (
+	"fmt"
+	"slices"
+
+	"ballast/internal/phrase"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file has what is special about topics with tiered storage. Each claim was seen on Kafka 4.4.
+
+// remoteWords continues the local size of a topic with what it has only in tiered storage. It returns "" if there
+// is nothing.
+func remoteWords(t *state.Topic) string {
+	amount := "an unknown amount"
+	switch records, isCounted := t.RemoteRecords(); {
+	case !t.HasRemoteData() || (isCounted && records == 0):
+		return ""
+	case t.RemoteSize().Known:
+		amount = "about " + phrase.Bytes(t.RemoteSize().Bytes)
+	case isCounted:
+		amount = phrase.Count(int(records), "record") + " of unknown size"
+	}
+	return " on the brokers, and " + amount + " in tiered storage"
+}
+
+// copiesWithoutLocalRecord names the moves that would never end; see state.Topic.CannotStartCopy.
+func copiesWithoutLocalRecord(t *topicChange) {
+	if t.before == nil || !t.before.Tiered() {
+		return
+	}
+	var brokers []state.BrokerID
+	which := t.countPartitions(func(a *plans.Assignment) bool {
+		waiting := slices.DeleteFunc(state.Without(a.After, a.Before), func(id state.BrokerID) bool {
+			return !t.before.CannotStartCopy(&t.before.Partitions[a.Partition], t.cluster.live.Broker(id))
+		})
+		brokers = state.Union(brokers, waiting...)
+		return len(waiting) > 0
+	})
+	if which != "" {
+		t.warn("copy_needs_local_record", "", "has "+which+" whose move will not end, because all records are in tiered storage",
+			fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.", state.SkipTieredConfig, phrase.Brokers(brokers)),
+			state.StartCopyAdvice(brokers[0]))
+	}
+}
+
+// conflictingConfigs names the topics whose own configs conflict with a default that they inherit. Kafka accepts
+// such a default, but then refuses all changes of these topics' configs.
+func conflictingConfigs(c *cluster) (found []Finding) {
+	for i := range c.snapshot.Topics {
+		t := &c.snapshot.Topics[i]
+		shown := func(key string) (string, bool) {
+			v, isShown := t.Config[key]
+			return v.Value, isShown
+		}
+		// The plan has an error of its own if a topic's block causes the conflict.
+		if conflicts := state.ConfigConflicts(shown, false); len(conflicts) > 0 {
+			found = append(found, *c.aboutTopic("default_conflict", t.Name, "config."+conflicts[0].Key, "has invalid configs: "+conflicts[0].Problem,
+				conflicts[0].Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle."))
+		}
+	}
+	return found
+}
+
+// hasCopies reports whether a change copies an existing partition.
+func hasCopies(c *plans.Change) bool {
+	return slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool { return a.Copies() > 0 })
+}

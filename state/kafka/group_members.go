@@ -1,0 +1,101 @@
+package kafka
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// AddMembers sets Topic.Members for all topics of a snapshot. It finds the consumers that commit no offsets. A
+// classic group does not show its topics while it rebalances. Groups that cannot be read are listed in Unread.
+// AddMembers returns an error only if ctx has ended.
+func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
+	if s.IsUnread(state.PartGroups, state.PartGroupOffsets) {
+		return ctx.Err() // The same reason would hide the members, perhaps after another timeout.
+	}
+	listed, unread, _ := c.ListGroups(ctx)
+	s.AddUnread(unread...)
+	active := lists.Filter(listed, func(g state.GroupListing) bool {
+		readsTopics := g.ProtocolType == state.ConsumerProtocol || g.Type == state.ShareGroup || g.Type == state.StreamsGroup
+		return readsTopics && g.State != state.GroupEmpty
+	})
+	groups := c.describeInBatches(ctx, active)
+	described := lists.Set(lists.Map(groups, func(g state.Group) string { return g.Name }))
+	if rest := lists.Filter(active, func(g state.GroupListing) bool { return !described[g.Name] }); len(rest) > 0 {
+		more, errs, _ := c.DescribeGroups(ctx, rest)
+		groups = append(groups, more...)
+		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.Is(err, kerr.GroupIDNotFound) }); i >= 0 {
+			s.AddUnread(state.NewUnread(state.PartGroupMembers, rest[i].Name, errs[i]))
+		}
+	}
+	members := membersByTopic(groups)
+	for i := range s.Topics {
+		s.Topics[i].Members = members[s.Topics[i].Name]
+	}
+	return ctx.Err()
+}
+
+// membersByTopic counts the members of groups, by topic and group.
+func membersByTopic(groups []state.Group) map[string]map[string]int {
+	members := map[string]map[string]int{}
+	for _, g := range groups {
+		for _, m := range g.Members {
+			assigned := lists.Map(m.Assigned, func(tp state.TopicPartition) string { return tp.Topic })
+			for _, topic := range lists.SortedUnique(append(assigned, m.Topics...)) {
+				if members[topic] == nil {
+					members[topic] = map[string]int{}
+				}
+				members[topic][g.Name]++
+			}
+		}
+	}
+	return members
+}
+
+// describeInBatches reads classic and consumer groups with few requests per coordinator. It leaves out groups of
+// other types, and those with any error.
+func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupListing) (groups []state.Group) {
+	var mu sync.Mutex
+	for _, ofType := range lists.GroupBy(listed, func(g state.GroupListing) state.GroupType { return g.Type }) {
+		batches := c.groupBatches(lists.Map(ofType, func(g state.GroupListing) string { return g.Name }))
+		inParallel(len(batches), func(i int) {
+			_ = c.readFromCoordinator(ctx, batches[i][0], func(from requester) error {
+				batch := describeBatch(ctx, from, ofType[0].Type, batches[i])
+				mu.Lock()
+				defer mu.Unlock()
+				groups = append(groups, batch...)
+				return nil
+			})
+		})
+	}
+	return groups
+}
+
+// describeBatch sends one request for groups of the same type, and returns those without an error.
+func describeBatch(ctx context.Context, from requester, groupType state.GroupType, names []string) (groups []state.Group) {
+	switch groupType {
+	case state.ShareGroup, state.StreamsGroup:
+	case state.ConsumerGroup:
+		resp, err := (&kmsg.ConsumerGroupDescribeRequest{Groups: names}).RequestWith(ctx, from)
+		for i := 0; err == nil && i < len(resp.Groups); i++ {
+			if resp.Groups[i].ErrorCode == 0 {
+				groups = append(groups, consumerGroup(&resp.Groups[i]))
+			}
+		}
+	default:
+		resp, err := (&kmsg.DescribeGroupsRequest{Groups: names}).RequestWith(ctx, from)
+		for i := 0; err == nil && i < len(resp.Groups); i++ {
+			if resp.Groups[i].ErrorCode == 0 {
+				groups = append(groups, classicGroup(&resp.Groups[i]))
+			}
+		}
+	}
+	return groups
+}

@@ -1,0 +1,169 @@
+package sandbox
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+// This file simulates the groups of a snapshot. Clients can describe them, but the members take part in no
+// rebalance, and share groups cannot be joined.
+
+// simulatedGroup is what a group has from the snapshot.
+type simulatedGroup struct {
+	// lags has the partitions in which the group keeps up, with the number of records that it stays behind.
+	lags map[state.TopicPartition]int64
+	// subscriptions has the topics of each member.
+	subscriptions [][]string
+	// sharedTopics are the topics of a share group. Other groups have none.
+	sharedTopics []string
+}
+
+// maxSimulated limits the groups that are made up for a read rate, and the members of a group.
+const maxSimulated = 100
+
+// loadGroups creates the groups of the snapshot.
+func (s *Sandbox) loadGroups() {
+	for _, t := range s.cluster.Snapshot.Topics {
+		for _, name := range t.ShareGroups {
+			g := s.simulatedGroup(name)
+			g.sharedTopics = append(g.sharedTopics, t.Name)
+		}
+		for name, members := range t.Members {
+			s.simulatedGroup(name).subscribe(t.Name, min(members, maxSimulated))
+		}
+	}
+	for tp, from := range s.cluster.Snapshot.Partitions {
+		end := s.cluster.partition(tp.Topic, tp.Partition).log.end
+		for name, lag := range lagsOf(from) {
+			g := s.simulatedGroup(name)
+			g.offsets[tp] = offset{offset: max(0, end-lag), epoch: -1}
+			if from.ReadRate.BytesPerSecond > 0 {
+				g.lags[tp] = lag
+			}
+		}
+	}
+}
+
+// lagsOf returns how many records each group of a partition is behind. If the snapshot has only rates, a partition
+// that is read three times as fast as it is written gets three groups.
+func lagsOf(p *state.Partition) map[string]int64 {
+	lags := map[string]int64{}
+	switch {
+	case p.Offsets != nil && len(p.Offsets.Committed) > 0:
+		for name, at := range p.Offsets.Committed {
+			lags[name] = p.Offsets.Latest - at
+		}
+	case p.WriteRate.BytesPerSecond > 0:
+		readers := math.Round(float64(p.ReadRate.BytesPerSecond) / float64(p.WriteRate.BytesPerSecond))
+		for i := range int(min(readers, maxSimulated)) {
+			lags[fmt.Sprintf("sandbox-reader-%d", i+1)] = 0
+		}
+	}
+	return lags
+}
+
+// simulatedGroup returns a group of the snapshot, and creates it if necessary.
+func (s *Sandbox) simulatedGroup(name string) *group {
+	if s.groups[name] == nil {
+		s.groups[name] = &group{name: name, state: groupEmpty, offsets: map[state.TopicPartition]offset{}}
+		s.groups[name].lags = map[state.TopicPartition]int64{}
+	}
+	return s.groups[name]
+}
+
+// subscribe adds a topic to the subscriptions of the group's first members.
+func (g *simulatedGroup) subscribe(topic string, members int) {
+	for i := range members {
+		if i == len(g.subscriptions) {
+			g.subscriptions = append(g.subscriptions, nil)
+		}
+		g.subscriptions[i] = append(g.subscriptions[i], topic)
+	}
+}
+
+// catchUp commits the offsets that a simulated group has reached by now.
+func (c *cluster) catchUp(g *group) {
+	for tp, lag := range g.lags {
+		if p := c.partition(tp.Topic, tp.Partition); p != nil {
+			g.offsets[tp] = offset{offset: max(0, c.highWatermark(p)-lag), epoch: -1}
+		}
+	}
+}
+
+// showsSimulatedMembers reports whether the group has members from the snapshot. They give way once a client joins.
+func (g *group) showsSimulatedMembers() bool { return len(g.subscriptions) > 0 && g.idsIssued == 0 }
+
+// listing returns the group as ListGroups shows it.
+func (g *group) listing() kmsg.ListGroupsResponseGroup {
+	out := kmsg.ListGroupsResponseGroup{Group: g.name, ProtocolType: g.protocolType, GroupState: g.state, GroupType: string(state.ClassicGroup)}
+	if g.showsSimulatedMembers() {
+		out.ProtocolType, out.GroupState = state.ConsumerProtocol, groupStable
+	}
+	if len(g.sharedTopics) > 0 {
+		out.ProtocolType, out.GroupType = string(state.ShareGroup), string(state.ShareGroup)
+	}
+	return out
+}
+
+// describeSimulatedMembers adds the members from the snapshot to the description of a classic group.
+func (g *group) describeSimulatedMembers(out *kmsg.DescribeGroupsResponseGroup) {
+	out.State, out.ProtocolType, out.Protocol = groupStable, state.ConsumerProtocol, "range"
+	for i, topics := range g.subscriptions {
+		subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
+		out.Members = append(out.Members, kmsg.DescribeGroupsResponseGroupMember{MemberID: simulatedID(i), ProtocolMetadata: subscription.AppendTo(nil)})
+	}
+}
+
+func simulatedID(index int) string { return fmt.Sprint("sandbox-member-", index+1) }
+
+// shareGroup returns a share group that this broker coordinates, or an error code.
+func (c *call) shareGroup(name string) (*group, int16) {
+	g, code := c.coordinatedGroup(name)
+	if code == 0 && len(g.sharedTopics) == 0 {
+		code, _ = encodeError(noGroup(name))
+	}
+	return g, code
+}
+
+func describeShareGroups(c *call, req *kmsg.ShareGroupDescribeRequest, resp *kmsg.ShareGroupDescribeResponse) {
+	for i, name := range req.GroupIDs {
+		out := &resp.Groups[i]
+		g, code := c.shareGroup(name)
+		if out.GroupID, out.ErrorCode = name, code; code != 0 {
+			continue
+		}
+		out.GroupState = g.listing().GroupState
+		for j, topics := range g.subscriptions {
+			out.Members = append(out.Members, kmsg.ShareGroupDescribeResponseGroupMember{MemberID: simulatedID(j), SubscribedTopicNames: topics})
+		}
+	}
+}
+
+// describeShareGroupOffsets returns all offsets of each group, even if the request names some topics.
+func describeShareGroupOffsets(c *call, _ *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse) {
+	for i := range resp.Groups {
+		out := &resp.Groups[i]
+		g, code := c.shareGroup(out.GroupID)
+		if out.Topics, out.ErrorCode = nil, code; code != 0 {
+			continue
+		}
+		c.catchUp(g)
+		read := slices.SortedFunc(maps.Keys(g.offsets), state.TopicPartition.Compare)
+		for _, name := range g.sharedTopics {
+			topic := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: name}
+			for _, tp := range lists.Filter(read, func(tp state.TopicPartition) bool { return tp.Topic == name }) {
+				item := kmsg.NewDescribeShareGroupOffsetsResponseGroupTopicPartition()
+				item.Partition, item.StartOffset = tp.Partition, g.offsets[tp].offset
+				topic.Partitions = append(topic.Partitions, item)
+			}
+			out.Topics = append(out.Topics, topic)
+		}
+	}
+}
