@@ -39,9 +39,6 @@ func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
 	for i, m := range sim.moves {
 		scheduled[i] = &m.Move
 	}
-	for _, i := range schedule.Handovers(scheduled, len(sim.brokers), c.config.Apply.BytesPerSecond) {
-		scheduled[i].Source = scheduled[i].Successor
-	}
 	addExistingThrottles(c, sim)
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
 	return sim
@@ -95,7 +92,6 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	m := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
-		Successor: schedule.None,
 		NewLeader: leader != state.NoLeader && !slices.Contains(a.After, leader),
 		WriteRate: p.WriteRate.BytesPerSecond,
 	}
@@ -118,9 +114,6 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 	}
 	if topo.broker(leader).Alive {
 		m.Source = int32(topo.broker(leader).index)
-		if next, exists := p.Successor(a.After, func(id state.BrokerID) bool { return topo.broker(id).Alive }); exists {
-			m.Successor = int32(topo.broker(next).index)
-		}
 	}
 	return move{Move: m, topic: t, assignment: a}
 }
@@ -187,7 +180,7 @@ const movesPerSecond = 200
 
 // estimateDuration returns how long the moves between brokers take. Call addTransfers first.
 func estimateDuration(p *plans.Plan, sim *simulation) plans.Estimate {
-	seconds := max(sim.Seconds, electionSeconds(p))
+	seconds := max(handoverSeconds(p, sim)+sim.Seconds, electionSeconds(p))
 	seconds += slowStartSeconds(p, sim)
 	overheadSeconds := len(sim.moves) / movesPerSecond
 	out := plans.Estimate{Seconds: int64(math.Ceil(seconds)) + int64(overheadSeconds)}
@@ -298,8 +291,7 @@ func electionSeconds(p *plans.Plan) float64 {
 			}
 		}
 	}
-	pauses := max(elections-1, 0) / max(p.Apply.Elections.Count, 1)
-	return float64(pauses) * float64(p.Apply.Elections.Every)
+	return plans.LimitsOf(p.Apply).ElectionSeconds(elections)
 }
 
 // estimateLogDirMoves adds the moves between log dirs to a plan's estimate. They run after the moves between

@@ -63,6 +63,8 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 		return finish(p, d, o, r)
 	}
 
+	planHandovers(c, topics)
+
 	// For a large plan, the simulation takes as long as the verification and the findings, so it runs alongside
 	// them. It reads only the assignments, which no longer change.
 	simulated := make(chan *simulation, 1)

@@ -40,10 +40,3 @@ func (s ReplicaState) CanLead() bool { return s == InSync || s == Arriving }
 
 // Online reports whether the replica is in sync, or can catch up.
 func (s ReplicaState) Online() bool { return s.CanLead() || s == Lagging }
-
-// Successor returns the partition's preferred leader after a move to the given replicas. It also
-// reports whether that broker can lead from the start of the move, because it is alive and already
-// in sync.
-func (p *Partition) Successor(list []BrokerID, isAlive func(BrokerID) bool) (next BrokerID, exists bool) {
-	return list[0], isAlive(list[0]) && slices.Contains(p.ISR, list[0])
-}

@@ -101,11 +101,10 @@ type Op string
 
 // These writes do not correspond to a kind of step.
 const (
-	OpCancel   Op = "cancel"    // It cancels moves in progress.
-	OpReorder  Op = "reorder"   // It restores the order of a partition's replicas after a cancel.
-	OpHandOver Op = "hand_over" // It elects the planned leader at the start of a copy.
-	OpSet      Op = "set"       // It sets temporary settings.
-	OpRestore  Op = "restore"   // It restores the values from before temporary settings.
+	OpCancel  Op = "cancel"  // It cancels moves in progress.
+	OpReorder Op = "reorder" // It restores the order of a partition's replicas after a cancel.
+	OpSet     Op = "set"     // It sets temporary settings.
+	OpRestore Op = "restore" // It restores the values from before temporary settings.
 
 	OpChooseLogDir Op = "choose_log_dir" // It chooses the log dirs of new replicas.
 	OpCancelLogDir Op = "cancel_log_dir" // It cancels moves between log dirs.
@@ -116,7 +115,7 @@ type Write struct {
 	Op Op `json:"op"`
 	// Items names the tasks that the request is for, if Op is a kind of step.
 	Items []Item `json:"-"` // See storedWrite.
-	// Moves is set if Op is reassign, demote, cancel, reorder or hand_over.
+	// Moves is set if Op is reassign, demote, cancel or reorder.
 	Moves []plans.Move `json:"moves,omitempty"`
 	// Settings is set if Op is set or restore.
 	Settings []temporary.Setting `json:"settings,omitempty"`

@@ -139,6 +139,9 @@ type Assignment struct {
 	// Interim is set if the leader must change at once, whatever is being copied. It is Before in another
 	// order, and begins with a replica that is in sync. A demote step submits it and elects that replica.
 	Interim []state.BrokerID `json:"interim,omitempty"`
+	// Handover means that Interim only shortens the run: the new leader sends the copy, instead of a broker
+	// that has too much to send.
+	Handover bool `json:"handover,omitempty"`
 	// Origin is set if apply cancels its own running move to Before, instead of waiting for it. It has the
 	// replicas from before that move, from which the new move starts.
 	Origin []state.BrokerID `json:"origin,omitempty"`

@@ -219,7 +219,7 @@ func withoutExplanations(c Change) Change {
 		a.Reasons = nil
 		a.DiskFullIn = 0
 		// These only say how apply gets to After. They depend on the live leader and on the journal.
-		a.Interim = nil
+		a.Interim, a.Handover = nil, false
 		a.Origin = nil
 	}
 	return c

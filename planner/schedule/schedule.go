@@ -31,9 +31,6 @@ type Move struct {
 	From []int32
 	// NewLeader means that the leader's replica is removed, so another one takes over.
 	NewLeader bool
-	// Successor is the planned leader if that replica is already in sync, and otherwise None. It has
-	// a meaning only if NewLeader is true and Source is not None.
-	Successor int32
 	Need
 }
 

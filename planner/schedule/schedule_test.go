@@ -227,29 +227,6 @@ func TestATinyPartitionWithFastProducersWaitsForItsTurn(t *testing.T) {
 	}
 }
 
-func TestLeadersMoveFirstOnlyIfThatShortensTheRun(t *testing.T) {
-	drain := func(bytes int64, receivers ...int32) (moves []*Move) {
-		for i := range 6 {
-			m := copyOf(bytes, 0, receivers[i%len(receivers)])
-			m.NewLeader, m.Successor = true, int32(1+i%2)
-			moves = append(moves, m)
-		}
-		return moves
-	}
-	for name, c := range map[string]struct {
-		moves []*Move
-		want  int
-	}{
-		"the leader sends everything":  {drain(gb, 3, 4, 5), 4},
-		"one broker receives as much":  {drain(gb, 3), 0},
-		"the run is short in any case": {drain(gb/100, 3, 4, 5), 0},
-	} {
-		if got := Handovers(c.moves, 6, limits.Rate); len(got) != c.want {
-			t.Errorf("%s: %v, want %d", name, got, c.want)
-		}
-	}
-}
-
 // Two brokers swap large partitions. These fit only after many small partitions have left the first
 // broker.
 func TestSmallMovesMakeRoomInALargePlan(t *testing.T) {

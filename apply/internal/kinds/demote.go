@@ -96,8 +96,29 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
 		return event.PartitionBlocker("in_sync", tp, leader, event.CheckReplica, "its new leader, broker %d, is out of sync", leader).
 			LastingIf(true)
+	case k.isHandover(t):
+		return k.handoverGate(t)
 	}
 	return nil
+}
+
+// isHandover reports whether a task only shortens the run. See plans.Assignment.Handover.
+func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
+
+// handoverGate waits for a healthy cluster, since a handover is not urgent. Once the run has stopped waiting
+// for a handover, its move and the cordon go ahead, so the gate stays closed. The move then completes the task.
+func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
+	if len(t.PostponedBy) > 0 {
+		return t.Blocker
+	}
+	for _, id := range state.Without(t.Move.After, k.cordons.liftable) {
+		// An earlier run of this plan has set the cordon, after it had postponed the handover.
+		if b := k.job.Initial.Broker(id); b != nil && b.Cordoned && k.needsReorder(t) {
+			return event.ClusterBlocker("cordoned", id, "For a shorter drain, plan again.",
+				"broker %d is already cordoned, so it sends its partitions itself", id).LastingIf(true)
+		}
+	}
+	return k.health.Unhealthy
 }
 
 // Admit lifts the cordons that are in the way, and restores those that no longer are. It starts as many
@@ -109,6 +130,9 @@ func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if isLifted, err := k.cordons.lift(k.brokersToSubmit(ready)); !isLifted || err != nil {
 		return nil, err
 	}
+	// Demotions come before handovers.
+	handovers := lists.Filter(ready, k.isHandover)
+	ready = append(slices.DeleteFunc(ready, k.isHandover), handovers...)
 	return lists.Filter(ready, func(t *step.Task) bool {
 		return t.Retries > 0 || k.leaderChanges.Allows(t.Partition(), k.session.View.At)
 	}), nil

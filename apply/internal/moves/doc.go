@@ -9,7 +9,6 @@
 //	throttles.go  requests the throttles that package throttle computes
 //	pacer.go      adapts the throttles to the write delay
 //	progress.go   reports the progress of both kinds of move
-//	handover.go   elects the planned leader at the start of a copy
 //	takeover.go   replaces the moves of earlier runs
 //	writes.go     keeps the moving partitions writable
 //	space.go      keeps the copies from filling a disk

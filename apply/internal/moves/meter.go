@@ -52,6 +52,8 @@ type copyProgress struct {
 	remaining schedule.Move
 	// whole is the same description with all copies.
 	whole schedule.Move
+	// outline is that of the partition when the descriptions were made.
+	outline outline
 	// arrived is the number of bytes that all copies have received together.
 	arrived int64
 	// onDisk has the size in bytes of the copy on each receiver.
@@ -316,7 +318,37 @@ func (m *meter) updateMoves() {
 			m.updateCopies(mv, p)
 		}
 	}
+	m.sortMoves()
+}
+
+func (m *meter) sortMoves() {
 	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
+}
+
+// followMetadata updates the pending moves whose partitions have another leader or other replicas in sync
+// than before. That can change their sender and their urgency.
+func (m *meter) followMetadata() {
+	hasChanged := false
+	for _, mv := range m.moves {
+		p := m.session.View.Partition(mv.Partition())
+		if p != nil && mv.Status == step.Pending && outlineOf(p) != mv.outline {
+			m.updateCopies(mv, p)
+			hasChanged = true
+		}
+	}
+	if hasChanged {
+		m.sortMoves()
+	}
+}
+
+// outline has the few facts about a partition that show whether its pending move needs an update.
+type outline struct {
+	leader                    state.BrokerID
+	replicas, inSync, offline int16
+}
+
+func outlineOf(p *state.Partition) outline {
+	return outline{leader: p.Leader, replicas: int16(len(p.Replicas)), inSync: int16(len(p.ISR)), offline: int16(len(p.Offline))}
 }
 
 // updateCopies recomputes mv.whole, mv.remaining and the move's progress from the partition's metadata and
@@ -325,7 +357,6 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
-		Successor: schedule.None,
 		WriteRate: mv.writeRate,
 		To:        m.indices(mv.receivers),
 		From:      m.indices(state.Without(mv.sources, mv.Move.After)),
@@ -335,15 +366,12 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 		c.Skipped = size - c.Bytes
 	}
 	if p.Leader != state.NoLeader {
-		c.Source = m.indexOf[mv.sender(p)]
+		c.Source = m.indexOf[p.Leader]
 		// A move that only reorders the replicas also counts as a leader change. Kafka can elect new
 		// preferred leaders by itself (auto.leader.rebalance.enable), and then does so for all partitions
 		// at once. Moves that copy data end at different times, which spreads their elections out.
 		isReordered := len(mv.receivers) == 0 && mv.Move.After[0] != p.Leader
 		c.NewLeader = isReordered || !slices.Contains(mv.Move.After, p.Leader)
-		if next, exists := p.Successor(mv.Move.After, func(id state.BrokerID) bool { return m.session.View.Alive[id] }); exists {
-			c.Successor = m.indexOf[next]
-		}
 	}
 	c.Need = mv.planned
 	c.Live = len(m.session.View.Online(p, mv.sources))
@@ -353,6 +381,7 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	mv.whole = c
 	c.To = m.indices(state.Without(mv.receivers, p.ISR))
 	mv.remaining = c
+	mv.outline = outlineOf(p)
 
 	mv.arrived = 0
 	for _, id := range mv.receivers {

@@ -47,6 +47,9 @@ func isHeldBack(s *session.Session, job *step.Job, t *step.Task) bool {
 	if t.Move == nil {
 		return t.DirMove != nil
 	}
+	if t.Step.Kind == plans.Demote && job.Assignment(t.Partition()).Handover {
+		return true // It only prepares a copy.
+	}
 	p := s.View.Partition(t.Partition())
 	present := p.Replicas
 	if t.Step.Kind == plans.Reassign && job.Assignment(t.Partition()).Origin != nil {

@@ -74,9 +74,6 @@ type move struct {
 	sources []state.BrokerID
 	// planned has the facts about the move's urgency that only the plan knows.
 	planned schedule.Need
-	// handsOver is true if the planned leader still has to be elected at the start of the move. See
-	// handover.go.
-	handsOver bool
 	// targetFailed is true once the run has reported that a receiver's log dir has failed.
 	targetFailed bool
 
@@ -137,7 +134,6 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		}
 	}
 	k.meter = newMeter(k.session, k.job, k.disks, k.moves)
-	k.meter.planHandovers()
 	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.moves)
 	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter, rates: k.throttles.rates}
 	k.pacer = &pacer{session: k.session, job: k.job, moves: k.moves, throttles: k.throttles}
@@ -289,9 +285,7 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 // in place. For the other moves that fit, it requests the settings, so that they can start in a later
 // round.
 func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
-	if err := k.handOver(); err != nil {
-		return nil, err
-	}
+	k.meter.followMetadata()
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
 	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && k.space.gate(m) == nil })

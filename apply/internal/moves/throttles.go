@@ -119,7 +119,7 @@ func (t *throttles) copyOf(m *move) *throttle.Copy {
 	}
 	c := &throttle.Copy{
 		TopicPartition: m.Partition(),
-		Leader:         m.sender(p),
+		Leader:         p.Leader,
 		Sources:        m.sources,
 		Receivers:      receivers,
 		Followers:      max(len(t.session.View.Live(state.Without(p.Replicas, receivers)))-1, 0),

@@ -36,7 +36,7 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 		add("Copies", copiesWords(p)+crossRackWords(p.Estimate))
 	}
 	if m := p.Optimality.LeaderMoves; m.Planned > 0 {
-		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m))
+		add("Leaders", english.Plural(m.Planned, "leader moves", "leaders move")+lowerBoundWords(m)+handoverWords(p))
 	}
 	if words := takeoverWords(p); words != "" {
 		add("Takeover", words)
@@ -63,6 +63,29 @@ func costFacts(p *plans.Plan) (out []layout.Fact) {
 		}
 	}
 	return out
+}
+
+// handoverWords returns a suffix that counts the leaders that leave before their copies, or "".
+func handoverWords(p *plans.Plan) string {
+	var early, twice int
+	for _, c := range p.Changes {
+		for i := range c.Assignments {
+			if a := &c.Assignments[i]; a.Handover && a.Interim != nil {
+				early++
+				if a.Interim[0] != a.LeaderAfter {
+					twice++
+				}
+			}
+		}
+	}
+	if early == 0 {
+		return ""
+	}
+	words := ". " + english.Plural(early, "leaves before its copy", "leave before their copies") + ", so that more brokers send"
+	if twice > 0 {
+		words += "; " + english.Plural(twice, "of them moves", "of them move") + " again afterwards"
+	}
+	return words
 }
 
 // lowerBoundWords returns a suffix that compares a planned number with the proven minimum, or "" if no minimum

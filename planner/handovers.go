@@ -1,0 +1,65 @@
+package planner
+
+import (
+	"slices"
+
+	"ballast/config"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// planHandovers lets leaders leave a broker before their partitions are copied, if that shortens the run.
+// It sets Interim and Handover of the assignments. The final replicas and leaders stay as planned.
+func planHandovers(c *clusterModel, topics []*topicModel) {
+	var moves []*move
+	for _, t := range topics {
+		ofTopic := movesOf(c, t)
+		for i := range ofTopic {
+			moves = append(moves, &ofTopic[i])
+		}
+	}
+	// Handovers take the first leader changes of a run, which an urgent move may need.
+	if slices.ContainsFunc(moves, func(m *move) bool { return m.NewLeader && m.Urgency() >= schedule.DiskFills }) {
+		return
+	}
+	scheduled := lists.Map(moves, func(m *move) *schedule.Move { return &m.Move })
+	successors := func(i int) []int32 {
+		return lists.Map(successorsOf(c, moves[i]), func(id state.BrokerID) int32 { return int32(c.broker(id).index) })
+	}
+	for _, h := range schedule.Handovers(scheduled, successors, len(c.brokers), plans.LimitsOf(c.config.Apply)) {
+		a := moves[h.Move].assignment
+		a.Interim, a.Handover = ledBy(c.topology, a.Before, c.brokers[h.To].ID), true
+	}
+}
+
+// successorsOf returns the replicas that can lead a partition during its copy. The planned leader is the only
+// choice if it can, since that saves an election. Other replicas stand in only for a draining broker, and only
+// if the topic does not say where its leaders should be.
+func successorsOf(c *clusterModel, m *move) []state.BrokerID {
+	a := m.assignment
+	p := &m.topic.live.Partitions[a.Partition]
+	preventsReorder := func(id state.BrokerID) bool {
+		b := c.broker(id)
+		return b.ReplicaState(p) != state.InSync || (b.Cordoned && !c.declared.DeclaredBroker(id).Drain)
+	}
+	if a.Interim != nil || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
+		return nil
+	}
+	staying := lists.Filter(a.After, func(id state.BrokerID) bool { return slices.Contains(a.Before, id) && c.broker(id).acceptsLeaders() })
+	placesLeader := func(t *config.Topic) bool { return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil) }
+	switch {
+	case slices.Contains(staying, a.After[0]):
+		return a.After[:1]
+	case !c.declared.DeclaredBroker(p.Leader).Drain, placesLeader(m.topic.want), placesLeader(c.declared.Topic(m.topic.name)):
+		return nil
+	}
+	return staying
+}
+
+// handoverSeconds returns the longest time that a move waits for the elections of handovers.
+func handoverSeconds(p *plans.Plan, sim *simulation) float64 {
+	handovers := lists.Filter(sim.moves, func(m *move) bool { return m.assignment.Handover })
+	return plans.LimitsOf(p.Apply).ElectionSeconds(len(handovers))
+}
