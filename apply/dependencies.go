@@ -5,21 +5,14 @@ import (
 
 	"ballast/apply/internal/step"
 	"ballast/planner/plans"
-	"ballast/state"
 )
 
 // dependencies works out which tasks must wait for other tasks. A plan orders its steps in two ways. With
 // Step.WaitsFor, a task waits as long as the earlier task is active, even if it then fails. With
 // Step.Needs, a task starts only if the earlier task has succeeded.
 type dependencies struct {
-	steps       []plans.Step
-	byStep      map[int][]*step.Task
-	byPartition map[stepPartition]*step.Task
-}
-
-type stepPartition struct {
-	step      int
-	partition state.TopicPartition
+	steps  []plans.Step
+	byStep map[int][]*step.Task
 }
 
 // stepState sums up the tasks of a step.
@@ -30,17 +23,29 @@ type stepState struct {
 }
 
 func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
-	d := dependencies{steps: steps, byStep: map[int][]*step.Task{}, byPartition: map[stepPartition]*step.Task{}}
+	d := dependencies{steps: steps, byStep: map[int][]*step.Task{}}
 	for _, t := range tasks {
 		if t.Step == nil {
 			continue
 		}
 		d.byStep[t.Step.ID] = append(d.byStep[t.Step.ID], t)
-		if t.Move != nil {
-			d.byPartition[stepPartition{t.Step.ID, t.Partition()}] = t
+	}
+	for _, tasks := range d.byStep {
+		if tasks[0].Move != nil {
+			slices.SortFunc(tasks, comparePartitions)
 		}
 	}
 	return d
+}
+
+func comparePartitions(a, b *step.Task) int { return a.Partition().Compare(b.Partition()) }
+
+// ofSamePartition returns the task in a sorted list that has the partition of t, or nil.
+func ofSamePartition(sorted []*step.Task, t *step.Task) *step.Task {
+	if i, found := slices.BinarySearchFunc(sorted, t, comparePartitions); found {
+		return sorted[i]
+	}
+	return nil
 }
 
 // update sets Blocked and UnmetNeed of all tasks. A step waits only for earlier steps, so one pass in the
@@ -67,7 +72,7 @@ func (d dependencies) updateTask(t *step.Task, states map[int]stepState) {
 		if others := d.byStep[id]; t.Move != nil && len(others) > 0 && others[0].Move != nil {
 			// If both steps have one task per partition, a task waits only for the task of the same
 			// partition.
-			before = stateOf(d.byPartition[stepPartition{id, t.Partition()}])
+			before = stateOf(ofSamePartition(others, t))
 		}
 		if before.unmetNeed != nil && slices.Contains(t.Step.Needs, id) {
 			t.UnmetNeed = before.unmetNeed

@@ -43,6 +43,8 @@ type loop struct {
 	lastChange time.Time
 	// lastInProgress is when a task was last seen in progress.
 	lastInProgress time.Time
+	// lastSweep is when all tasks were last compared with the cluster.
+	lastSweep time.Time
 
 	quotaReported time.Time
 }
@@ -144,14 +146,19 @@ func (l *loop) observeAll() error {
 
 // finish updates the status of every task from the latest view, and reports the tasks that have ended.
 func (l *loop) finish() error {
+	isSweep := l.startSweep()
 	for _, q := range l.queues {
 		for _, t := range q.tasks {
-			if !t.Finished() {
+			switch {
+			case t.Finished():
+			case !isSweep && t.Status == step.Pending && (t.Blocked || t.FarBack):
+				t.AsAssumed = false // It cannot start without a check.
+			default:
 				l.updateStatus(t, l.check(t))
 			}
 		}
 		ended := lists.Filter(q.tasks, (*step.Task).Finished)
-		q.tasks = lists.Filter(q.tasks, isUnfinished)
+		q.tasks = slices.DeleteFunc(q.tasks, (*step.Task).Finished)
 		if len(ended) > 0 {
 			l.lastChange = l.session.View.At
 		}
@@ -162,6 +169,18 @@ func (l *loop) finish() error {
 	}
 	l.dependencies.update()
 	return nil
+}
+
+// startSweep reports whether this round checks all tasks. In a large plan, most rounds check only those that
+// are in progress or can start soon.
+func (l *loop) startSweep() bool {
+	const largePlan, rounds, longestPause = 5000, 8, 30 * time.Second
+	now := l.session.View.At
+	if len(l.tasks) > largePlan && !l.session.Stopping && now.Sub(l.lastSweep) < min(l.session.Poll.Every(0, rounds), longestPause) {
+		return false
+	}
+	l.lastSweep = now
+	return true
 }
 
 // check compares a task with the cluster. It adds two rules to Kind.Check. If the topic is missing, but

@@ -111,6 +111,9 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 			return runInterruptibly(c, events, func(ctx context.Context) (apply.Result, error) {
 				o.Rate = rateFactors(ctx)
 				o.Events = warnOfLocalJournal(c, o.Events)
+				if c.String("sandbox") == "" {
+					o.Events = saveMemoryOnceStarted(o.Events)
+				}
 				return executePlan(ctx, o)
 			})
 		},

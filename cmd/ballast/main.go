@@ -11,11 +11,14 @@ import (
 	"syscall"
 
 	"github.com/urfave/cli/v2"
+
+	"ballast/apply/event"
 )
 
 func main() {
 	if os.Getenv("GOGC") == "" {
 		tuneGarbageCollection()
+		tunesGarbageCollection = true
 	}
 	os.Exit(run(os.Args, os.Stdin, os.Stdout, os.Stderr))
 }
@@ -35,6 +38,24 @@ func tuneGarbageCollection() {
 		debug.SetGCPercent(percent)
 		debug.SetMemoryLimit(limit)
 	}, noLimit)
+}
+
+// tunesGarbageCollection is false in tests, and if the user has set GOGC.
+var tunesGarbageCollection bool
+
+// saveMemoryOnceStarted returns a handler of events that collects garbage more often once a large run has
+// started. Such a run lasts for hours and mostly waits, so its memory matters more than its speed.
+func saveMemoryOnceStarted(next func(event.Event)) func(event.Event) {
+	const largeHeap, percent = 200 << 20, 15
+	return func(e event.Event) {
+		if e.Kind == event.Started && tunesGarbageCollection {
+			var memory runtime.MemStats
+			if runtime.ReadMemStats(&memory); memory.HeapAlloc > largeHeap {
+				debug.SetGCPercent(percent)
+			}
+		}
+		next(e)
+	}
 }
 
 // commands returns all commands, grouped as in the help text.

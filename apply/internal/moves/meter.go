@@ -2,6 +2,7 @@ package moves
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -39,6 +40,8 @@ type meter struct {
 	measured time.Time
 	// sized is when the leaders were last asked.
 	sized time.Time
+	// turn is the position among the pending moves at which their next reading begins.
+	turn int
 
 	// received and sent count the bytes of this run's copies per broker.
 	received, sent map[state.BrokerID]int64
@@ -50,9 +53,11 @@ type meter struct {
 type copyProgress struct {
 	// remaining describes the move to package schedule, with only the copies that are not in sync yet.
 	remaining schedule.Move
-	// whole is the same description with all copies.
-	whole schedule.Move
-	// outline is that of the partition when the descriptions were made.
+	// copies counts all copies, also those that are in sync.
+	copies int
+	// hasFreshSize means that the last reading of the leaders, or a later one, included this move.
+	hasFreshSize bool
+	// outline is that of the partition when the description was made.
 	outline outline
 	// arrived is the number of bytes that all copies have received together.
 	arrived int64
@@ -65,6 +70,8 @@ type copyProgress struct {
 
 	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
 	counted map[state.BrokerID]int64
+	// isCounted means that the move has ended, and all of its bytes are included.
+	isCounted bool
 
 	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
 	// once the move has started.
@@ -90,7 +97,7 @@ type sample struct {
 }
 
 // total returns the bytes of all copies, or 0 if the size is unknown.
-func (c *copyProgress) total() int64 { return max(c.whole.Bytes, 0) * int64(len(c.whole.To)) }
+func (c *copyProgress) total() int64 { return max(c.remaining.Bytes, 0) * int64(c.copies) }
 
 // copySize returns how many bytes each copy must receive, given the size of the partition on its leader.
 // With tiered storage, that can be less than the leader has.
@@ -108,7 +115,7 @@ func (c *copyProgress) copySize(ofLeader int64) int64 {
 
 // arrivedPerCopy returns the mean size of the copies that are not in sync yet.
 func (c *copyProgress) arrivedPerCopy() int64 {
-	inSync := int64(len(c.whole.To)-len(c.remaining.To)) * max(c.whole.Bytes, 0)
+	inSync := int64(c.copies-len(c.remaining.To)) * max(c.remaining.Bytes, 0)
 	return max(c.arrived-inSync, 0) / int64(max(len(c.remaining.To), 1))
 }
 
@@ -150,8 +157,6 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 		m.brokers = append(m.brokers, b.ID)
 	}
 	for _, mv := range moves {
-		mv.onDisk = map[state.BrokerID]int64{}
-		mv.counted = map[state.BrokerID]int64{}
 		if p := s.View.Partition(mv.Partition()); p != nil && p.Size.Known {
 			m.sizes[mv.Partition()] = p.Size.Bytes
 		}
@@ -162,7 +167,7 @@ func newMeter(s *session.Session, job *step.Job, d *disks.Disks, moves []*move) 
 			m.updateCopies(mv, p) // The reported progress includes the bytes of earlier runs.
 		}
 	}
-	m.updateMoves()
+	m.updateMoves(moves)
 	return m
 }
 
@@ -189,34 +194,89 @@ func (m *meter) measure(often bool) bool {
 	}
 	m.measured = now
 	withLeaders := now.Sub(m.sized) >= m.session.Poll.Every(least, 8)
-	ask := map[state.BrokerID][]state.TopicPartition{}
-	for _, mv := range m.moves {
-		if mv.Finished() || len(mv.receivers) == 0 {
-			continue
-		}
-		brokers := slices.Clone(mv.receivers)
-		if withLeaders {
-			brokers = state.Union(brokers, m.session.View.Leader(mv.Partition()))
-		}
-		for _, id := range m.session.View.Live(brokers) {
-			if !now.Before(m.unresponsive[id]) {
-				ask[id] = append(ask[id], mv.Partition())
-			}
-		}
+	due := lists.Filter(m.moves, func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
+	ask := m.receiverQueries()
+	if withLeaders {
+		due = append(due, m.pendingToMeasure()...)
+		m.addLeaderQueries(ask, due)
 	}
-	if len(ask) == 0 {
+	if !m.readLogDirs(ask) {
 		return false
 	}
-	m.readLogDirs(ask)
 	if withLeaders {
 		m.sized = now
-		m.measureTraffic()
+		m.measureTraffic(due, now)
 	}
-	m.updateMoves()
+	m.updateMoves(due)
 	if m.session.MaxDuration > 0 {
 		m.speeds.add(now, m.backlogs())
 	}
 	return true
+}
+
+// sizeQueries has the partitions to ask each broker about.
+type sizeQueries map[state.BrokerID][]state.TopicPartition
+
+// receiverQueries asks about the copies in flight. A broker whose copies are all pending is asked about one of
+// them, since any answer has its free space.
+func (m *meter) receiverQueries() sizeQueries {
+	ask := sizeQueries{}
+	for _, mv := range m.moves {
+		if mv.FarBack {
+			continue
+		}
+		for _, id := range mv.receivers {
+			if mv.Status == step.Submitted || (mv.Status == step.Pending && ask[id] == nil) {
+				ask[id] = append(ask[id], mv.Partition())
+			}
+		}
+	}
+	return ask
+}
+
+func (m *meter) addLeaderQueries(ask sizeQueries, moves []*move) {
+	for _, mv := range moves {
+		leader := m.session.View.Leader(mv.Partition())
+		ask[leader] = append(ask[leader], mv.Partition())
+		mv.hasFreshSize = true
+	}
+}
+
+// pendingPerReading is how many of the next moves each reading includes, and how many of the later ones.
+const pendingPerReading = 300
+
+// pendingToMeasure returns the pending moves for a reading of the leaders: the next ones, those of unknown
+// size, and the others in turns. So a reading costs about the same for a plan of any size.
+func (m *meter) pendingToMeasure() (due []*move) {
+	pending := lists.Filter(m.moves, func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
+	if m.turn += pendingPerReading; m.turn >= len(pending) {
+		m.turn = pendingPerReading
+	}
+	for i, mv := range pending {
+		mv.hasFreshSize = false
+		hasTurn := i >= m.turn && i < m.turn+pendingPerReading
+		if i < pendingPerReading || hasTurn || mv.remaining.Bytes < 0 {
+			due = append(due, mv)
+		}
+	}
+	return due
+}
+
+// measureBeforeStart measures the given moves if the last reading has left them out. A move must not claim
+// disk space by a size that is hours old. If its leader does not answer, its size becomes unknown.
+func (m *meter) measureBeforeStart(moves []*move) {
+	stale := lists.Filter(moves, func(mv *move) bool { return !mv.hasFreshSize && len(mv.receivers) > 0 })
+	if len(stale) == 0 || m.sized.IsZero() {
+		return
+	}
+	for _, mv := range stale {
+		delete(m.sizes, mv.Partition())
+	}
+	ask := sizeQueries{}
+	m.addLeaderQueries(ask, stale)
+	m.readLogDirs(ask)
+	m.measureTraffic(stale, m.session.Clock.Now())
+	m.updateMoves(stale)
 }
 
 // copied returns how many bytes each broker has received and sent in this run, up to the last reading.
@@ -226,19 +286,28 @@ func (m *meter) measure(often bool) bool {
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
 	for _, mv := range m.moves {
+		if mv.Status == step.Pending || mv.isCounted {
+			continue
+		}
+		if mv.counted == nil {
+			mv.counted = map[state.BrokerID]int64{}
+		}
 		for _, id := range mv.receivers {
 			if mv.Status == step.Submitted && m.isUnresponsive(id) {
 				unknown = state.Union(unknown, id, m.session.View.Leader(mv.Partition()))
 			}
 			bytes := mv.onDisk[id]
 			if mv.Status == step.Succeeded {
-				bytes = max(bytes, mv.whole.Bytes)
+				bytes = max(bytes, mv.remaining.Bytes)
 			}
-			if added := bytes - mv.counted[id]; added > 0 && mv.whole.Source != schedule.None {
+			if added := bytes - mv.counted[id]; added > 0 && mv.remaining.Source != schedule.None {
 				m.received[id] += added
-				m.sent[m.brokers[mv.whole.Source]] += added
+				m.sent[m.brokers[mv.remaining.Source]] += added
 			}
 			mv.counted[id] = bytes
+		}
+		if mv.Finished() {
+			mv.isCounted, mv.counted, mv.onDisk = true, nil, nil
 		}
 	}
 	bytes := map[temporary.Key]int64{}
@@ -253,7 +322,14 @@ func (m *meter) copied() map[temporary.Key]int64 {
 	return bytes
 }
 
-func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
+// readLogDirs sends the queries, except to brokers that are down or unresponsive. It reports whether it sent any.
+func (m *meter) readLogDirs(ask sizeQueries) bool {
+	maps.DeleteFunc(ask, func(id state.BrokerID, _ []state.TopicPartition) bool {
+		return !m.session.View.Alive[id] || m.measured.Before(m.unresponsive[id])
+	})
+	if len(ask) == 0 {
+		return false
+	}
 	answers := m.disks.Read(ask)
 	for id := range ask {
 		answer, answered := answers[id]
@@ -268,18 +344,19 @@ func (m *meter) readLogDirs(ask map[state.BrokerID][]state.TopicPartition) {
 			}
 		}
 	}
+	return true
 }
 
 // isUnresponsive reports whether the last request for a broker's log dirs has failed.
 func (m *meter) isUnresponsive(id state.BrokerID) bool { return !m.unresponsive[id].IsZero() }
 
-// measureTraffic reads the offsets of the partitions that are still to be copied, to measure how fast
+// measureTraffic reads the offsets of the partitions of the given moves, to measure how fast
 // producers write to them. It uses the same method as the flag -traffic.
-func (m *meter) measureTraffic() {
-	due := lists.Filter(m.moves, func(mv *move) bool {
+func (m *meter) measureTraffic(moves []*move, now time.Time) {
+	due := lists.Filter(moves, func(mv *move) bool {
 		leader := m.session.View.Leader(mv.Partition())
-		answers := m.session.View.Alive[leader] && !m.sized.Before(m.unresponsive[leader])
-		return !mv.Finished() && len(mv.receivers) > 0 && answers && mv.isDue(m.sized, mv.Status == step.Submitted)
+		answers := m.session.View.Alive[leader] && !now.Before(m.unresponsive[leader])
+		return answers && mv.isDue(now, mv.Status == step.Submitted)
 	})
 	if len(due) == 0 {
 		return
@@ -302,7 +379,7 @@ func (m *meter) measureTraffic() {
 		if !hasOffsets || !hasSize {
 			continue
 		}
-		log := state.LogReading{At: m.sized, Offsets: o, Size: state.KnownSize(size)}
+		log := state.LogReading{At: now, Offsets: o, Size: state.KnownSize(size)}
 		if !mv.duringCopy {
 			mv.copyFrom = o.CopyFrom
 		}
@@ -311,9 +388,9 @@ func (m *meter) measureTraffic() {
 	}
 }
 
-// updateMoves updates what each move has to copy, and the order in which they start.
-func (m *meter) updateMoves() {
-	for _, mv := range m.moves {
+// updateMoves updates what the given moves have to copy, and the order in which all start.
+func (m *meter) updateMoves(moves []*move) {
+	for _, mv := range moves {
 		if p := m.session.View.Partition(mv.Partition()); p != nil && !mv.Finished() {
 			m.updateCopies(mv, p)
 		}
@@ -330,8 +407,10 @@ func (m *meter) sortMoves() {
 func (m *meter) followMetadata() {
 	hasChanged := false
 	for _, mv := range m.moves {
-		p := m.session.View.Partition(mv.Partition())
-		if p != nil && mv.Status == step.Pending && outlineOf(p) != mv.outline {
+		if mv.Status != step.Pending || !mv.AsAssumed {
+			continue
+		}
+		if p := m.session.View.Partition(mv.Partition()); p != nil && outlineOf(p) != mv.outline {
 			m.updateCopies(mv, p)
 			hasChanged = true
 		}
@@ -351,14 +430,14 @@ func outlineOf(p *state.Partition) outline {
 	return outline{leader: p.Leader, replicas: int16(len(p.Replicas)), inSync: int16(len(p.ISR)), offline: int16(len(p.Offline))}
 }
 
-// updateCopies recomputes mv.whole, mv.remaining and the move's progress from the partition's metadata and
+// updateCopies recomputes mv.remaining and the move's progress from the partition's metadata and
 // the last reading of the log dirs.
 func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c := schedule.Move{
 		Bytes:     -1,
 		Source:    schedule.None,
 		WriteRate: mv.writeRate,
-		To:        m.indices(mv.receivers),
+		To:        m.indices(state.Without(mv.receivers, p.ISR)),
 		From:      m.indices(state.Without(mv.sources, mv.Move.After)),
 	}
 	if size, known := m.sizes[mv.Partition()]; known {
@@ -377,13 +456,18 @@ func (m *meter) updateCopies(mv *move, p *state.Partition) {
 	c.Live = len(m.session.View.Online(p, mv.sources))
 	c.LiveAfter = len(m.session.View.Online(p, mv.Move.After))
 	c.Unwritable = p.Leader != state.NoLeader && !m.session.View.Writable(p, m.minISR[mv.Topic])
-	previousSize := mv.whole.Bytes
-	mv.whole = c
-	c.To = m.indices(state.Without(mv.receivers, p.ISR))
+	previousSize := mv.remaining.Bytes
+	mv.copies = len(mv.receivers)
 	mv.remaining = c
 	mv.outline = outlineOf(p)
 
 	mv.arrived = 0
+	if mv.onDisk == nil {
+		if mv.Status == step.Pending {
+			return // Most moves of a large plan are pending, and these maps would double their size.
+		}
+		mv.onDisk = map[state.BrokerID]int64{}
+	}
 	for _, id := range mv.receivers {
 		copied := m.disks.Logs[disks.ReplicaOf(mv.Partition(), id)].Bytes
 		inSync := slices.Contains(p.ISR, id)

@@ -74,6 +74,8 @@ type move struct {
 	sources []state.BrokerID
 	// planned has the facts about the move's urgency that only the plan knows.
 	planned schedule.Need
+	// lacksSpace is true if the move did not fit when its gate was last checked.
+	lacksSpace bool
 	// targetFailed is true once the run has reported that a receiver's log dir has failed.
 	targetFailed bool
 
@@ -262,6 +264,7 @@ func (k *Reassign) Ended(tasks []*step.Task) error {
 // Gate returns the blocker of the first gate that is closed for a move, or nil.
 func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 	m := k.byTask[t]
+	m.FarBack = false // Admit sets it again if the gate is open.
 	if m.awaitsEarlier {
 		// While the earlier move advances, Admit holds this one back, without starting gate_timeout.
 		return m.earlier.Blocker
@@ -275,7 +278,9 @@ func (k *Reassign) Gate(t *step.Task) *event.Blocker {
 // spaceGate closes if a broker lacks the space for a move. It stays open while moves in progress can still
 // change that broker's free space. Admit then holds the move back, without starting gate_timeout.
 func (k *Reassign) spaceGate(m *move) *event.Blocker {
-	if blocker := k.space.gate(m); blocker != nil && !k.window.willChangeSpace(blocker.Broker) {
+	blocker := k.space.gate(m)
+	m.lacksSpace = blocker != nil
+	if m.lacksSpace && !k.window.willChangeSpace(blocker.Broker) {
 		return blocker
 	}
 	return nil
@@ -288,13 +293,15 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.meter.followMetadata()
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
-	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && k.space.gate(m) == nil })
+	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && !m.lacksSpace })
 	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
 	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
 	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
 	slices.SortStableFunc(candidates, func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) })
 	chosen := k.window.choose(candidates)
+	markFarBack(candidates, chosen)
+	k.meter.measureBeforeStart(chosen)
 
 	// The loop writes these settings at the end of the round.
 	k.throttles.prepare(chosen)
@@ -371,7 +378,7 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 func (k *Reassign) cancelStuck() (bool, error) {
 	var stuck []*move
 	reasons := map[*move]string{}
-	for _, m := range lists.Filter(k.moves, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
+	for _, m := range lists.Filter(k.moves, func(m *move) bool { return !m.FarBack && startedByBallast(k.session, m.Task) }) {
 		switch dir := k.space.failedTarget(m); {
 		case dir != nil && !m.targetFailed:
 			m.targetFailed = true

@@ -211,6 +211,9 @@ func (t *throttles) gate(m *move) (blocker *event.Blocker) {
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
 	for _, m := range t.moves {
+		if m.FarBack {
+			continue
+		}
 		brokers := slices.Concat(m.sources, m.receivers)
 		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven &&
 			t.session.Pause == nil && !t.wasSlowed(m)
@@ -258,8 +261,9 @@ func (t *throttles) choose() map[temporary.Key]string {
 	if t.rates == nil {
 		return nil
 	}
-	inFlight := lists.Filter(t.moves, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
-	next := lists.Filter(t.moves, func(m *move) bool {
+	near := lists.Filter(t.moves, func(m *move) bool { return !m.FarBack })
+	inFlight := lists.Filter(near, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
+	next := lists.Filter(near, func(m *move) bool {
 		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)
 	})
 	var copies []*throttle.Copy

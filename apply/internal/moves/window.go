@@ -87,3 +87,20 @@ func (w *window) choose(candidates []*move) []*move {
 	slices.Sort(chosen)
 	return lists.Map(chosen, func(i int) *move { return candidates[i] })
 }
+
+// markFarBack marks the candidates that are unlikely to start in the next rounds. It spares the first ones of
+// the plan and of each receiver, and the smallest, which can start out of turn.
+func markFarBack(candidates, chosen []*move) {
+	const first, firstOfReceiver, smallest = 3000, 20, 1000
+	queued := map[state.BrokerID]int{}
+	for i, m := range candidates {
+		m.FarBack = i >= first && i < len(candidates)-smallest && !m.Ours
+		for _, id := range m.receivers {
+			queued[id]++
+			m.FarBack = m.FarBack && queued[id] > firstOfReceiver
+		}
+	}
+	for _, m := range chosen {
+		m.FarBack = false
+	}
+}

@@ -129,6 +129,9 @@ func (g *writeGuard) heldValue(topic string) string {
 // topic is in progress, it keeps any existing hold, including one from an earlier run.
 func (g *writeGuard) temporary(wanted temporary.Wanted, moves []*move) {
 	for _, m := range moves {
+		if m.FarBack && len(g.job.MinISRHolds) == 0 {
+			continue
+		}
 		key := temporary.MinISRKey(m.Topic)
 		held := g.session.Recorded.Setting(key) != nil
 		switch {

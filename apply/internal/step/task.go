@@ -63,6 +63,9 @@ type Task struct {
 	Postponed bool
 	// PostponedBy lists the keys of all blockers that have ever postponed the task.
 	PostponedBy []string
+	// FarBack is true for a pending task whose gate is open, and that has thousands of others before it. The
+	// loop does not look at it in every round.
+	FarBack bool
 	// TooLong is true if the task would not finish within -max-duration.
 	TooLong bool
 	// Unrelated is true for a move of an earlier run that is outside of this run's -target.
@@ -70,7 +73,7 @@ type Task struct {
 }
 
 // Status is the state of a task.
-type Status int
+type Status int8
 
 // The states of a task.
 const (
@@ -95,6 +98,7 @@ func (t *Task) SetStatus(to Status) {
 		return
 	}
 	t.Status = to
+	t.FarBack = false
 	t.MismatchSince = time.Time{}
 	t.WaitFor(nil, time.Time{})
 }

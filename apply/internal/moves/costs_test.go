@@ -1,0 +1,49 @@
+package moves
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	. "ballast/apply/internal/fixture"
+	"ballast/internal/lists"
+	"ballast/state"
+)
+
+func manyMoves(t *testing.T, n int) *Reassign {
+	return planMoves(sizedFixture(t, 1e6, slices.Repeat([]string{"1,2"}, n)...), slices.Repeat([]string{"1,3"}, n)...)
+}
+
+func TestPendingMovesAreMeasuredInTurns(t *testing.T) {
+	k := manyMoves(t, 4*pendingPerReading)
+	Expect(t, "partitions that the receiver is asked about", len(k.meter.receiverQueries()[3]), 1)
+	measured := map[*move]bool{}
+	for range 3 {
+		due := k.meter.pendingToMeasure()
+		Expect(t, "moves in a reading", len(due), 2*pendingPerReading)
+		maps.Copy(measured, lists.Set(due))
+	}
+	Expect(t, "moves in three readings", len(measured), len(k.moves))
+}
+
+func TestAMoveDoesNotStartWithAnOldSize(t *testing.T) {
+	k := manyMoves(t, 2)
+	k.meter.sized = k.session.Clock.Now()
+	k.meter.unresponsive[1] = k.meter.sized.Add(time.Hour)
+	fresh, stale := k.moves[0], k.moves[1]
+	fresh.hasFreshSize = true
+	k.meter.measureBeforeStart([]*move{fresh, stale})
+	Expect(t, "the size that was just read", fresh.remaining.Bytes, 1e6)
+	Expect(t, "the size that its leader does not confirm", stale.remaining.Bytes, -1)
+}
+
+func TestEachReceiverKeepsMovesThatCanStartInAnyRound(t *testing.T) {
+	moves := manyMoves(t, 5000).moves
+	moves[3500].receivers = []state.BrokerID{4}
+	markFarBack(moves, moves[3600:3601])
+	for i, want := range map[int]bool{0: false, 3499: true, 3500: false, 3600: false, 4999: false} {
+		Expect(t, fmt.Sprintf("move %d is far back", i), moves[i].FarBack, want)
+	}
+}
