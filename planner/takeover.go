@@ -87,6 +87,8 @@ func markOwnCordons(c *clusterModel, p *plans.Plan) {
 		// The configs of a broker can be unknown, as while it is down.
 		_, supportsCordon := b.Config[state.CordonConfig]
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
-		row.LiftsCordon = row.KeepsCordon && b.Cordoned && slices.ContainsFunc(p.Steps, func(s plans.Step) bool { return s.Reorders(b.ID) })
+		// If a run postpones demotions, it sets the cordon first. The run that resumes the plan must lift it.
+		mayBeCordoned := b.Cordoned || row.Cordons != nil
+		row.LiftsCordon = row.KeepsCordon && mayBeCordoned && slices.ContainsFunc(p.Steps, func(s plans.Step) bool { return s.Reorders(b.ID) })
 	}
 }

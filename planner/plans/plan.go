@@ -136,7 +136,7 @@ type Broker struct {
 	// KeepsCordon is true if the files declare drain = true, in or outside of the scope, and the broker
 	// supports cordons. Only then does apply restore a cordon that it has lifted.
 	KeepsCordon bool `json:"keeps_cordon,omitempty"`
-	// LiftsCordon is true if apply lifts the broker's cordon while demotions reorder its partitions.
+	// LiftsCordon is true if apply can lift the broker's cordon while demotions reorder its partitions.
 	LiftsCordon bool `json:"lifts_cordon,omitempty"`
 	// Cordons is true if apply cordons the broker (KIP-1066), and false if apply removes the cordon.
 	// It is nil if the cordon stays as it is.

@@ -23,7 +23,7 @@ type Handover struct {
 	To   int32
 }
 
-// Handovers chooses as few handovers as keep the senders from limiting the run, or none if they gain too
+// Handovers chooses the handovers that keep the senders from limiting the run, or none if they gain too
 // little. The function successors returns the brokers that can take over the move with an index. It is called
 // only for moves that remove their leader.
 func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l Limits) (chosen []Handover) {
@@ -39,7 +39,8 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	}
 	before := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
 	enough := int64(senderShare * float64(slices.Max(t.received)))
-	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
+	// A broker keeps its largest partitions. They start first, so it sends while the others do, and not afterwards.
+	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[a].Bytes, moves[b].Bytes) })
 	for _, i := range leaving {
 		if t.sent[moves[i].Source] <= enough {
 			continue

@@ -43,7 +43,9 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 		if b.KeepsCordon {
 			c.declared = append(c.declared, b.ID)
 		}
-		if b.KeepsCordon && b.LiftsCordon {
+		live := s.View.Broker(b.ID)
+		comesLater := b.Cordons != nil && (live == nil || !live.Cordoned)
+		if b.KeepsCordon && b.LiftsCordon && !comesLater {
 			c.liftable = append(c.liftable, b.ID)
 		}
 	}

@@ -111,13 +111,6 @@ func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	if len(t.PostponedBy) > 0 {
 		return t.Blocker
 	}
-	for _, id := range state.Without(t.Move.After, k.cordons.liftable) {
-		// An earlier run of this plan has set the cordon, after it had postponed the handover.
-		if b := k.job.Initial.Broker(id); b != nil && b.Cordoned && k.needsReorder(t) {
-			return event.ClusterBlocker("cordoned", id, "For a shorter drain, plan again.",
-				"broker %d is already cordoned, so it sends its partitions itself", id).LastingIf(true)
-		}
-	}
 	return k.health.Unhealthy
 }
 

@@ -134,7 +134,7 @@ func takeoverWords(p *plans.Plan) string {
 			phrase.Count(len(replaced), "move"), phrase.List("%s", replaced)))
 	}
 	for _, b := range p.Brokers {
-		if b.LiftsCordon {
+		if b.LiftsCordon && b.Cordons == nil {
 			sentences = append(sentences, fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID))
 		}
 	}
