@@ -28,11 +28,12 @@ import (
 // loop carries out the tasks of a plan in rounds. It keeps their states, retries their requests and
 // enforces their deadlines. All that is specific to a kind of step is behind the interface step.Kind.
 type loop struct {
-	session  *session.Session
-	job      *step.Job
-	health   *health.Health
-	settings *settings.Settings
-	disks    *disks.Disks
+	session       *session.Session
+	job           *step.Job
+	health        *health.Health
+	settings      *settings.Settings
+	leaderChanges *step.LeaderBudget
+	disks         *disks.Disks
 
 	queues []*queue
 	// tasks has the tasks of all queues, including the finished ones.
@@ -63,6 +64,7 @@ func newLoop(r parts, kinds []step.Kind, answers map[journal.Request]journal.Out
 		job:            r.job,
 		health:         r.health,
 		settings:       r.settings,
+		leaderChanges:  r.leaderChanges,
 		disks:          r.disks,
 		lastChange:     r.session.View.At,
 		lastInProgress: r.session.View.At,
@@ -117,11 +119,17 @@ func (l *loop) runRounds() error {
 		if err := l.checkDeadlines(); err != nil {
 			return err
 		}
-		lastChange := session.Latest(l.lastChange, l.settings.Written)
-		if err := l.session.Sleep(l.session.Poll.Next(l.session.Clock.Now(), lastChange)); err != nil {
+		if err := l.session.Sleep(l.nextWait()); err != nil {
 			return err
 		}
 	}
+}
+
+// nextWait returns the time until the next round.
+func (l *loop) nextWait() time.Duration {
+	now := l.session.Clock.Now()
+	wait := l.session.Poll.Next(now, session.Latest(l.lastChange, l.settings.Written))
+	return l.session.Poll.UntilElections(wait, l.leaderChanges.UntilRenewal(now))
 }
 
 // observeAll reads the cluster for one round. It reads the metadata last, so that the metadata is as fresh

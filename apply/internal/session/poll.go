@@ -81,6 +81,16 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
+// UntilElections shortens a wait of a rehearsal, so that it ends when leaders can change again. A rehearsal's
+// rounds can be minutes apart, and would otherwise slow down the pace of elections.
+func (p *Poller) UntilElections(wait, untilRenewal time.Duration) time.Duration {
+	if p.foresee == nil || untilRenewal <= 0 || untilRenewal >= wait {
+		return wait
+	}
+	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval)
+	return untilRenewal
+}
+
 // Every scales a period or a timeout to the size of the cluster. It returns the given duration, or the
 // time that the given number of rounds takes, whichever is longer.
 func (p *Poller) Every(least time.Duration, rounds int) time.Duration {

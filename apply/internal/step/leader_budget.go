@@ -27,6 +27,14 @@ func (b *LeaderBudget) Left(now time.Time) int {
 	return max(b.Limit.Count-b.Used, 0)
 }
 
+// UntilRenewal returns the time until leaders can change again, or 0 if they can change now.
+func (b *LeaderBudget) UntilRenewal(now time.Time) time.Duration {
+	if b.Used < b.Limit.Count {
+		return 0
+	}
+	return max(b.began.Add(b.Limit.Every.Duration()).Sub(now), 0)
+}
+
 // Count counts a move that changes a partition's leader. Call Left first. If the partition's election
 // follows in the same interval, Allows does not count it again.
 func (b *LeaderBudget) Count(tp state.TopicPartition) {
