@@ -105,8 +105,7 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 	if len(partitions) == 0 {
 		return
 	}
-	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves. "+
-		"`"+phrase.ApplyCommand+"` corrects declared topics", phrase.List("%s", partitions))
+	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves", phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 

@@ -10,6 +10,7 @@ import (
 	"ballast/apply/internal/settings"
 	"ballast/apply/journal"
 	"ballast/apply/temporary"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -96,8 +97,8 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 			phrase.Count(len(refilling), "throttle"), phrase.List("%d", slices.Compact(slices.Sorted(slices.Values(refilling)))))
 	}
 	if kept > 0 {
-		s.Warn("Kept %s of an unfinished apply. To restore the values from before, run `"+phrase.ResumeCommand+"` or `"+phrase.CancelCommand+"`",
-			phrase.Count(kept, "throttle"))
+		s.Warn("Kept %s of an unfinished apply, which restores them when it ends. %s", phrase.Count(kept, "throttle"),
+			diag.Remedy{Purpose: "To finish it", Command: s.Recorded.NextCommand()})
 	}
 	return chosen, nil
 }
@@ -144,7 +145,8 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	}
 	return session.RefuseIfAny(uses, "throttle_in_use",
 		"Moves in progress need these throttles. Without them, they would copy at full speed",
-		"Wait for the moves (`"+phrase.StatusCommand+"` shows them), or cancel them: "+phrase.CancelAllCommand)
+		diag.Advise("Wait for the moves. `"+phrase.StatusCommand+"` shows them.",
+			diag.Remedy{Purpose: "To cancel them instead", Command: phrase.CancelAllCommand}))
 }
 
 // removeThrottles removes the chosen throttles, except those whose value has changed in the meantime. It

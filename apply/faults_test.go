@@ -75,7 +75,7 @@ func TestARefusedListNamesItsBrokerThatIsDown(t *testing.T) {
 	p := l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 2, 3))))
 	l.InjectFault(sandbox.Fault{Key: int16(kmsg.AlterPartitionAssignments), Code: kerr.InvalidReplicaAssignment.Code})
 	l.apply(p)
-	l.expectMessage("Broker 2 is down. If it was unregistered, declare dead = true for it")
+	l.expectMessage("Broker 2 is down, and may be unregistered")
 }
 
 func TestTheSourcesLeaderDies(t *testing.T) {

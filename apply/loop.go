@@ -395,8 +395,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 		case errors.Is(err, kerr.UnknownTopicOrPartition):
 			l.failOutdated(t, step.TopicMissing.Why)
 		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
-			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down. If it was unregistered, declare dead = true for it",
-				err, l.downBrokers(t)[0]))
+			down := l.downBrokers(t)[0]
+			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down, and may be unregistered. %s", err, down, plans.ReplaceBroker(down)))
 		case len(t.Step.Moves) > 0 && (state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)):
 			l.fail(t, strings.TrimSuffix(err.Error(), ".")+". "+plans.HostedAdvice)
 		default:

@@ -12,6 +12,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -121,7 +122,7 @@ func CheckPlan(p *plans.Plan) error {
 		blocks[line] = append(blocks[line], fmt.Sprintf("%s (%s)", c.Entity.Words(), c.Source.Place()))
 	}
 	advice := lists.Map(slices.Sorted(maps.Keys(blocks)), func(line string) string {
-		return "If you agree to the loss, put this line in the block of " + phrase.List("%s", blocks[line]) + " and plan again:\n  " + line
+		return diag.Remedy{Purpose: "If you agree to the loss", In: phrase.List("%s", blocks[line]), Declare: line}.String()
 	})
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
 		"Nothing was written. "+phrase.Lines(advice, 10))
@@ -177,7 +178,7 @@ func (p preflight) supported() error {
 		}
 	}
 	return session.RefuseIfAny(missing, "unsupported", "This plan needs requests that the brokers do not know",
-		"Nothing was written. "+plans.HostedAdvice+".")
+		"Nothing was written. "+plans.HostedAdvice)
 }
 
 // movesReadable refuses a plan with moves if ballast is not allowed to list the reassignments in progress.
@@ -190,7 +191,7 @@ func (p preflight) movesReadable() error {
 		}
 	}
 	return session.RefuseIfAny(denials, "unsupported", "This plan moves replicas, but the cluster denies the list of its moves",
-		"Nothing was written. "+plans.HostedAdvice+".")
+		"Nothing was written. "+plans.HostedAdvice)
 }
 
 // warnOfSkippedGates warns of the safety checks that are skipped for moves, because the cluster does not
@@ -291,8 +292,9 @@ func (p preflight) warnOfLeftovers() {
 	if len(throttles) == 0 || p.job.Plan.Hosted() { // A hosted cluster can set throttles for its own moves.
 		return
 	}
-	p.session.Warn("%s not in the journal, and will stay: %s. If no move needs them, run: "+phrase.ClearThrottlesCommand,
-		english.Plural(len(throttles), "throttle is", "throttles are"), phrase.Fold(throttles, 2, temporary.Key.String))
+	p.session.Warn("%s not in the journal, and will stay: %s. %s",
+		english.Plural(len(throttles), "throttle is", "throttles are"), phrase.Fold(throttles, 2, temporary.Key.String),
+		diag.Remedy{Purpose: "If no move needs them, run", Command: phrase.ClearThrottlesCommand})
 	low, inherited := temporary.LowMinISRs(live)
 	for _, t := range low {
 		if key := temporary.MinISRKey(t.Name); slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {

@@ -14,6 +14,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -106,7 +107,7 @@ func resume(s *session.Session, o *Options) (err error) {
 		return &Refusal{
 			Code:    "journal_plan",
 			Summary: err.Error(),
-			Next:    "To cancel the moves in progress: " + phrase.CancelCommand + "\nTo plan again: " + phrase.ApplyCommand,
+			Next:    diag.Remedy{Purpose: "To end that apply, and cancel its moves", Command: phrase.CancelCommand}.String() + "\nTo see what is left: " + phrase.PlanCommand,
 		}
 	}
 	if o.Settings != nil {

@@ -6,8 +6,8 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
+	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -92,6 +92,6 @@ func recordEnd(s *session.Session) error {
 	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	s.Warn("An earlier apply is not finished. To continue it: " + phrase.ResumeCommand)
+	s.Warn("An earlier apply is not finished. %s", diag.Remedy{Purpose: "To continue it", Command: s.Recorded.NextCommand()})
 	return nil
 }

@@ -90,11 +90,11 @@ func missingFor(c *clusterModel, e *plans.Edit) (missing, advice string) {
 	}
 	for _, api := range needed {
 		if c.snapshot.Lacks(api) {
-			return api.Name, plans.HostedAdvice + "."
+			return api.Name, plans.HostedAdvice
 		}
 	}
 	if moves && e.Copies > 0 && c.config.Apply.BytesPerSecond > 0 && c.snapshot.LacksConfig(state.FollowerList) {
-		return "replication throttles", plans.HostedAdvice + `. To copy without a limit, set throttle = "none" in the apply block.`
+		return "replication throttles", plans.HostedAdvice
 	}
 	return "", ""
 }

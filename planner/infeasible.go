@@ -8,9 +8,11 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -66,7 +68,8 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) string {
 	case t.awaitsSync[partition] != nil:
 		return "the replicas that it would keep are out of sync. Wait until they have caught up."
 	case topo.namesUnregistered(p.Target()):
-		return "one of its brokers is not registered. Start that broker, or declare dead = true for it."
+		unregistered := lists.Filter(p.Target(), func(id state.BrokerID) bool { return topo.namesUnregistered([]state.BrokerID{id}) })
+		return diag.Advise("one of its brokers is not registered. Start that broker.", plans.ReplaceBroker(unregistered[0]))
 	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
 		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`
 	case slices.ContainsFunc(p.Target(), isCordoned):
@@ -76,7 +79,11 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) string {
 }
 
 // infeasibleRules describes each rule that placement can fail to meet.
-var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string }{
+var infeasibleRules = map[placement.Rule]struct {
+	attribute, problem, fix string
+	// relax gives up the rule. It can be nil.
+	relax *diag.Remedy
+}{
 	placement.RuleEnoughBrokers: {
 		attribute: "replication_factor",
 		problem:   "too few eligible brokers",
@@ -85,7 +92,8 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	placement.RuleEven: {
 		attribute: "replicas.rack_spread",
 		problem:   "no even spread over racks",
-		fix:       relaxSpreadAdvice,
+		fix:       "change replication_factor, or add brokers",
+		relax:     &relaxSpread,
 	},
 	placement.RuleSites: {
 		attribute: "replicas.rack_spread",
@@ -95,7 +103,8 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	placement.RuleDistinct: {
 		attribute: "replicas.rack_spread",
 		problem:   "too few racks with brokers",
-		fix:       relaxSpreadAdvice,
+		fix:       "change replication_factor, or add brokers",
+		relax:     &relaxSpread,
 	},
 	placement.RulePerRack: {
 		attribute: "replicas.per_rack",
@@ -110,11 +119,16 @@ var infeasibleRules = map[placement.Rule]struct{ attribute, problem, fix string 
 	placement.RuleLeaderRequired: {
 		attribute: "leaders.required",
 		problem:   "no eligible broker in the required place for leaders",
-		fix:       "declare required = false, or allow replicas there",
+		fix:       "allow replicas there",
+		relax:     &diag.Remedy{Purpose: "To only prefer that place", In: "its block", Declare: "leaders { required = false }"},
 	},
 }
 
-const relaxSpreadAdvice = "declare rack_spread = \"none\", change replication_factor, or add brokers"
+var relaxSpread = diag.Remedy{
+	Purpose: "To place the topic without that rule",
+	In:      "its block",
+	Declare: `replicas { rack_spread = "none" }`,
+}
 
 // rejectInfeasible reports the rule that a topic cannot meet, and the brokers that the topic can use. The advice
 // is to wait for some brokers or to lift their cordons if that helps, and otherwise to relax the rule.
@@ -129,6 +143,7 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	if t.want == nil {
 		source = c.config.Unmanaged.Source
 		rule.fix = "drain fewer brokers at once, or list the topic in unmanaged.exclude"
+		rule.relax = nil
 	}
 	where := ""
 	for d := range c.namedDomains {
@@ -149,8 +164,12 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	if awaited := brokersThatHelp(c, problem, t, c.brokersWhere(restarts)); len(awaited) > 0 {
 		rule.problem = phrase.Brokers(awaited) + english.PluralWord(len(awaited), " is", " are") + " down"
 		advice = waitAdvice(awaited)
+		rule.relax = nil
 	} else if cordoned := brokersThatHelp(c, problem, t, c.brokersWhere(isCordoned)); len(cordoned) > 0 {
 		advice = fmt.Sprintf("To fix this, lift the cordon of %s. Otherwise, %s.", phrase.Brokers(cordoned), rule.fix)
+	}
+	if rule.relax != nil {
+		advice = diag.Advise(advice, *rule.relax)
 	}
 	t.reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",

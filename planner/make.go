@@ -201,7 +201,7 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is another cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
 	case c.snapshot.NotOffered.Replicas && !c.config.Cluster.Hosted:
-		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice+".")
+		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", plans.HostedAdvice)
 	}
 	return len(r.list) == 0
 }

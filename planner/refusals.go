@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/config/specialtopics"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
@@ -135,7 +136,12 @@ func checkInternalTopic(t *topicModel) {
 			"The brokers create it with the right settings when a client first needs it. Remove the block until then.")
 	case t.partitionCount() > len(t.live.Partitions):
 		refuse("partitions", "cannot get more partitions",
-			fmt.Sprintf("%s Remove the line, or declare partitions = %d.", kind.MorePartitions, len(t.live.Partitions)))
+			diag.Advise(kind.MorePartitions,
+				diag.Remedy{
+					Purpose: "To keep its partitions",
+					In:      "its block",
+					Declare: fmt.Sprint("partitions = ", len(t.live.Partitions)),
+				}))
 	case kind.Compacted && strings.Contains(t.want.Config[state.CleanupPolicy], "delete"):
 		refuse("config."+state.CleanupPolicy, "must stay compacted", kind.LostRecords+" Remove cleanup.policy from the block.")
 	}
@@ -149,7 +155,7 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 	if live := c.snapshot.HostedFactor(t.live); live > 0 && live != t.want.ReplicationFactor {
 		t.reject("needs_placement", t.source("replication_factor"),
 			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
-			fmt.Sprintf("With %s, ballast moves no replicas. Declare replication_factor = %d. %s",
-				c.config.Cluster.HostedLine(), live, config.NotHostedAdvice))
+			diag.Advise(fmt.Sprintf("With %s, ballast moves no replicas.", c.config.Cluster.HostedLine()),
+				diag.Remedy{Purpose: "To keep its replicas", In: "its block", Declare: fmt.Sprint("replication_factor = ", live)})+"\n"+config.NotHostedAdvice)
 	}
 }

@@ -84,15 +84,18 @@ func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
 		names = append(names, t.name)
 	}
 	slices.Sort(names)
-	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q. To place them in fewer racks for now, "+
-		"declare replicas { rack_spread = \"none\" } in defaults, or for %s.", full.Rack, phrase.List("%q", names))
+	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q.", full.Rack)
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want == nil }) {
 		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
 	}
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want != nil && t.want.Replicas.PerRack != nil }) {
-		advice += " Remove their per_rack, too."
+		advice += " First remove their per_rack."
 	}
-	return advice
+	return diag.Advise(advice, diag.Remedy{
+		Purpose: "To place them in fewer racks for now",
+		In:      "defaults, or in " + phrase.List("%q", names),
+		Declare: `replicas { rack_spread = "none" }`,
+	})
 }
 
 // failUnplaced reports copies that fit into no log dir, unless the plan already lacks space.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -119,8 +120,12 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 		switch before, after := v.NumberBefore(), v.NumberAfter(); {
 		case v.Name == state.MinISRConfig && v.After == nil:
 			fail("The cluster's min.insync.replicas cannot be reset",
-				fmt.Sprintf("Kafka refuses that with eligible leader replicas, and the value below it is unknown. Declare it in %s: %q = %d",
-					c.Block, v.Name, before))
+				diag.Advise("Kafka refuses that with eligible leader replicas, and the value below it is unknown.",
+					diag.Remedy{
+						Purpose: "To keep the value",
+						In:      "its block",
+						Declare: fmt.Sprintf("config = { %q = %d }", v.Name, before),
+					}))
 		case slices.Contains(state.ThreadCounts, v.Name) && before > 0 && (after > 2*before || after < before/2):
 			fail(fmt.Sprintf("%s cannot change from %d to %d at once", v.Name, before, after),
 				fmt.Sprintf("Kafka at most doubles or halves a number of threads. Apply a value from %d to %d first.", max(1, before/2), 2*before))

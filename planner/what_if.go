@@ -37,9 +37,7 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 		return
 	}
 	detail := "It cannot be saved or applied. Plan again without -what-if once the brokers run."
-	if c.declared.Balance == nil {
-		detail += " To see them take over data, add: balance {}."
-	} else if c.config.Balance == nil {
+	if c.declared.Balance != nil && c.config.Balance == nil {
 		detail += " To see them take over data, add -target balance."
 	}
 	if racks := newRacks(c, assumed); len(racks) > 0 {
@@ -47,6 +45,9 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 	}
 	if rackless := c.withoutRack(c.indexes(assumed)); len(rackless) > 0 && len(c.usedRacks()) > 0 {
 		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.usedRacks()[0])
+	}
+	if c.declared.Balance == nil {
+		detail = diag.Advise(detail, diag.Remedy{Purpose: "To see them take over data", Declare: "balance {}"})
 	}
 	r.warn("what_if", "", diag.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail)
 }

@@ -89,7 +89,7 @@ func (r *applyRun) checkDeclared() error {
 		}
 	}
 	if what := planner.Undeclared(d, p); what != "" {
-		return diag.Fail(name+what+", but the configuration does not", "Nothing was written. To make a new plan: %s", r.ws.Suggest("apply"))
+		return diag.Fail(name+what+", but the configuration does not", "Nothing was written. To make a new plan: %s", r.ws.Suggest("plan"))
 	}
 	return nil
 }

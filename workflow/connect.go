@@ -49,7 +49,8 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	}
 	return diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could change the wrong one. Nothing was written.\n"+
-			"Check that the brokers at %s are those of %q. Then add this line to its block:\n  cluster_id = %q", brokers, own.Label, found)
+			"Check that the brokers at %s are those of %q.\n%s", brokers, own.Label,
+		diag.Remedy{Purpose: "If they are", In: "its block", Declare: fmt.Sprintf("cluster_id = %q", found)})
 }
 
 // CodeUnreachable is the diagnostic code for a cluster that cannot be reached.

@@ -113,7 +113,7 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 	}
 	return diag.FailAt(at, "region_unknown", "Unknown AWS region",
 		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. "+
-			"Set AWS_REGION, or add to the sasl block:\n  region = \"eu-west-1\"")
+			"Set AWS_REGION, or add the region to the sasl block, for instance:\n  region = \"eu-west-1\"")
 }
 
 // securityOptions returns the TLS and SASL options from -command-config, or else from the cluster block. If

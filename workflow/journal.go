@@ -14,7 +14,6 @@ import (
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
-	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/state/kafka"
@@ -143,7 +142,7 @@ func (ws *workspace) localJournalAdvice(ctx context.Context) string {
 	for _, id := range down {
 		flags = append(flags, "-target", string(plans.BrokerAddress(id)))
 		if !ws.Declarations().DeclaredBroker(id).Dead {
-			blocks = append(blocks, findings.ReplaceBroker(id).Declare)
+			blocks = append(blocks, plans.ReplaceBroker(id).Declare)
 		}
 	}
 	return diag.Advise("Start "+phrase.Brokers(down)+".", diag.Remedy{

@@ -287,7 +287,6 @@ func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refuse
 // UnappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
 // run is complete.
 func (m *mergeRun) UnappliedError(result apply.Result) error {
-	again := m.ws.Suggest("apply", "-changed")
 	own := m.Notes.Own()
 	lines := own.Lines()
 	if len(lines) == 0 && (result.Exit == apply.ExitDone || m.leavesOnlyKnown) {
@@ -298,11 +297,16 @@ func (m *mergeRun) UnappliedError(result apply.Result) error {
 		lines = append(lines[:maxLines], fmt.Sprintf("And %s.", phrase.Count(len(lines)-maxLines, "other")))
 	}
 	if len(own.Conflicts) > 0 {
-		lines = append(lines, "A conflict is drift from now on. Declare the live value, or overwrite it: "+
-			m.ws.Suggest("apply", "-target", string(own.Conflicts[0].Address)))
+		lines = append(lines, "A conflict is drift from now on. "+diag.Remedy{
+			Purpose: "Declare the live value, or overwrite it",
+			Command: m.ws.Suggest("apply", "-target", string(own.Conflicts[0].Address)),
+		}.String())
 	}
 	if len(own.Waiting) > 0 || result.Exit != apply.ExitDone {
-		lines = append(lines, "The next run continues with the pending changes: "+again)
+		lines = append(lines, diag.Remedy{
+			Purpose: "The next run continues with the pending changes",
+			Command: m.ws.Suggest("apply", "-changed"),
+		}.String())
 	}
 	return diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
 }

@@ -76,12 +76,16 @@ func changeOf(p *plans.Plan, topic string) *plans.Change {
 // refusalAdvice says what to do about a change that the brokers refuse.
 func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) string {
 	if onlyBrokersRefused {
-		return "They accept it without a choice of brokers. " + plans.HostedAdvice + "."
+		return "They accept it without a choice of brokers. " + plans.HostedAdvice
 	}
 	advice := "Change the topic's block accordingly."
 	for _, k := range change.Config {
 		if k.Step().After == nil {
-			return advice + fmt.Sprintf(" To keep an override that the cluster sets itself, add: ignore_config = [%q]", k.Name)
+			return diag.Advise(advice, diag.Remedy{
+				Purpose: "To keep an override that the cluster sets itself",
+				In:      "its block",
+				Declare: fmt.Sprintf("ignore_config = [%q]", k.Name),
+			})
 		}
 	}
 	return advice

@@ -10,6 +10,7 @@ import (
 	"ballast/apply"
 	"ballast/cmd/ballast/internal/render"
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/state"
 	"ballast/workflow"
@@ -74,7 +75,8 @@ func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Sna
 		return 0, err
 	case len(electable) == 0:
 		return 0, fail("No preferred leader can be elected now",
-			"Nothing was written. Start the brokers that are down, wait until their replicas are in sync, and run `"+phrase.ElectCommand+"` again.")
+			"Nothing was written. Start the brokers that are down, and wait until their replicas are in sync.\n%s",
+			diag.Remedy{Purpose: "Then elect again", Command: phrase.ElectCommand})
 	case c.Bool("auto-approve"):
 		return len(electable), nil
 	}

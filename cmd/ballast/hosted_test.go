@@ -134,7 +134,7 @@ func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
 
 func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 	t.Parallel()
-	const setIt = "set place_replicas = false"
+	const setIt = "place_replicas = false"
 	plan, apply := []string{"plan"}, []string{"apply", "-auto-approve"}
 	newTopic := func(lines ...string) string {
 		return topicWith("orders") + topicWith("new", append(lines, "partitions = 2")...)
@@ -153,7 +153,7 @@ func TestWhatAHostedClusterCannotDoIsOneClearError(t *testing.T) {
 		"other brokers":          {sandbox.IgnoreAssignments, false, newTopic(three, moves), apply, exitPartWay, setIt},
 		"refused factor":         {sandbox.RefuseFactor, true, newTopic(two), plan, exitError, "factor must be 3"},
 		"replaced factor":        {sandbox.ReplaceFactor, true, newTopic(two), plan, exitError, "would use replication_factor = 3"},
-		"another factor":         {sandbox.RefuseFactor, true, topicWith("orders", two), plan, exitError, "Declare replication_factor = 3"},
+		"another factor":         {sandbox.RefuseFactor, true, topicWith("orders", two), plan, exitError, "its block: replication_factor = 3"},
 		"another factor drifts":  {sandbox.RefuseFactor, true, topicWith("orders", two), []string{"drift"}, exitChanges, "so declare 3"},
 		"a rule":                 {sandbox.LackReassignments, true, topicWith("orders", moves), []string{"validate"}, exitError, "replicas.brokers needs"},
 		"a drain":                {sandbox.LackReassignments, true, drain1, plan, exitError, "broker block needs"},

@@ -64,7 +64,7 @@ func rollingRestartLosesNothing(t *testing.T, s *story) {
 	refusesToRestart(t, bootstrap, "Broker 3 (does not answer|is down)")
 }
 
-// readsBack fails unless a topic has n records with different keys.
+// readsBack fails unless a topic has n records with different keys. Records without a key do not count.
 func readsBack(t *testing.T, bootstrap []string, topic string, n int) {
 	t.Helper()
 	consumer, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.ConsumeTopics(topic))
@@ -76,7 +76,11 @@ func readsBack(t *testing.T, bootstrap []string, topic string, n int) {
 	defer cancel()
 	keys := map[string]bool{}
 	for len(keys) < n && ctx.Err() == nil {
-		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { keys[string(r.Key)] = true })
+		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+			if len(r.Key) > 0 {
+				keys[string(r.Key)] = true
+			}
+		})
 	}
 	if len(keys) != n {
 		t.Errorf("%d of %d records are read back", len(keys), n)

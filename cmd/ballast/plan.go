@@ -14,6 +14,7 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -120,6 +121,10 @@ func printWithSource(c *cli.Context, loaded *config.Loaded, diags []diag.Diagnos
 	if !c.Bool("full") {
 		diags = render.MergeSimilar(diags)
 	}
+	diags = lists.Map(diags, func(d diag.Diagnostic) diag.Diagnostic {
+		d.Detail = phrase.CompleteCommands(d.Detail, commandCompleter(c.App))
+		return d
+	})
 	if len(diags) > 0 {
 		loaded.Print(c.App.ErrWriter, diags, diagnosticOptions(c))
 	}

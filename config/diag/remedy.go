@@ -11,8 +11,9 @@ type Remedy struct {
 	// Purpose begins the sentence, such as "If it never comes back". It must be a string literal, by which the tests
 	// find the remedy.
 	Purpose string
-	// Declare is HCL. Its attributes belong into the block that the message is about. Its blocks are merged with
-	// those of the same name.
+	// In names the block that Declare belongs into, such as "the cluster block". It is "" for the top of a file.
+	In string
+	// Declare is HCL. It replaces attributes of the same name, and extends blocks that already exist.
 	Declare string
 	// Command is a command line that begins with "ballast". Views add the flags that reach the same cluster: see
 	// phrase.CompleteCommands.
@@ -25,9 +26,14 @@ func (r Remedy) String() string {
 	if r.Declare == "" {
 		return r.Purpose + ": " + r.Command
 	}
-	text := r.Purpose + ", declare: " + r.Declare
+	text := r.Purpose + ", declare"
+	if r.In != "" {
+		text += " in " + r.In
+	}
 	if strings.Contains(r.Declare, "\n") {
-		text = r.Purpose + ", declare:" + strings.ReplaceAll("\n"+r.Declare, "\n", "\n  ")
+		text += ":" + strings.ReplaceAll("\n"+r.Declare, "\n", "\n  ")
+	} else {
+		text += ": " + r.Declare
 	}
 	if r.Command != "" {
 		text += "\nThen run: " + r.Command

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/mattn/go-runewidth"
-	"github.com/mitchellh/go-wordwrap"
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
@@ -158,7 +157,7 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 // indent wraps a text and puts two spaces before each line.
 func indent(text string, width int) string {
 	if width > 20 {
-		text = wordwrap.WrapString(text, uint(width-2))
+		text = strings.Join(phrase.Wrap(text, width-2), "\n")
 	}
 	return "  " + strings.ReplaceAll(text, "\n", "\n  ")
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"ballast/config"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/placement"
@@ -69,7 +70,8 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 	}
 	if len(b.Down) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", b.Down)),
-			"It continues when the broker is back. If the broker does not come back, declare dead = true for it.")
+			diag.Advise("It continues when the broker is back.",
+				plans.ReplaceBroker(b.Down[0])))
 	} else if len(b.Refilling) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling)),
 			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
@@ -131,10 +133,12 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 		return outOfReach("the rack rules give some racks more load per broker",
 			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.", b.BrokersByRack))
 	case placement.ImmovableLoad:
-		return outOfReach("too much load cannot move",
-			sentenceIf(len(b.UndeclaredTopics) > 0, `These undeclared topics stay: %s. `+
-				`Declare them, or set unmanaged { replicas = "place" } without excluding them.`, phrase.List("%q", b.UndeclaredTopics)),
-			"Balance does not move partitions that are pinned, out of sync or already moving.")
+		detail := "Balance does not move partitions that are pinned, out of sync or already moving."
+		if len(b.UndeclaredTopics) > 0 {
+			detail = diag.Advise(fmt.Sprintf("%s These undeclared topics stay: %s.", detail, phrase.List("%q", b.UndeclaredTopics)),
+				diag.Remedy{Purpose: "To balance those that are not excluded", Declare: `unmanaged { replicas = "place" }`})
+		}
+		return outOfReach("too much load cannot move", detail)
 	case placement.TopicRules:
 		return outOfReach("rules keep load on some brokers",
 			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. Balance evens out the load within these rules.")

@@ -69,18 +69,9 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 		has = "It gets no new replicas."
 	case len(latest) > 0:
 		has += fmt.Sprintf(" Start it first: no live broker has all records of %s. Only the others can be rebuilt.", phrase.List("%s", latest))
-		return diag.Advise(has, ReplaceBroker(id))
+		return diag.Advise(has, plans.ReplaceBroker(id))
 	}
-	return diag.Advise(has+" Start it.", ReplaceBroker(id))
-}
-
-// ReplaceBroker returns the remedy that rebuilds the replicas of a broker that is down, and changes nothing else.
-func ReplaceBroker(id state.BrokerID) diag.Remedy {
-	return diag.Remedy{
-		Purpose: "If it never comes back",
-		Declare: fmt.Sprintf(`broker "%d" { dead = true }`, id),
-		Command: phrase.ApplyBrokersCommand(id),
-	}
+	return diag.Advise(has+" Start it.", plans.ReplaceBroker(id))
 }
 
 // withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
@@ -279,8 +270,8 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 				Code:    "leaders_away",
 				Address: plans.BrokerAddress(b.ID),
 				Summary: fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
-				Detail: "`" + phrase.ElectCommand + "` does not change that. " +
-					"To move leaders there, declare leaders { balance = \"topic\" } for topics or in defaults.",
+				Detail: diag.Advise("An election does not change that.",
+					diag.Remedy{Purpose: "To move leaders there", In: "topics or defaults", Declare: `leaders { balance = "topic" }`}),
 				subject: fmt.Sprint(b.ID),
 			})
 		}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -146,7 +147,7 @@ func keylessRecords(t *topicChange) {
 	gainsCompaction := !t.configs.Before.Has(state.CleanupPolicy, "compact") && t.configs.After.Has(state.CleanupPolicy, "compact")
 	if t.updates(state.CleanupPolicy) && gainsCompaction && !t.isKeyed() {
 		t.warnProducers("keyless_records_refused", state.CleanupPolicy, "becomes compacted, so Kafka will refuse records without a key",
-			"Check first that all producers set keys. Then declare keyed = true.")
+			diag.Remedy{Purpose: "Once you have checked that all producers set keys", In: "its block", Declare: "keyed = true"}.String())
 	}
 }
 

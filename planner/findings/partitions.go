@@ -7,6 +7,7 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -50,7 +51,7 @@ var healthRules = []struct {
 		},
 	}, {
 		code: NotPreferred, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
-		advice: ". To elect those that are in sync, run `" + phrase.ElectCommand + "`.",
+		advice: diag.Advise(".", diag.Remedy{Purpose: "To elect those that are in sync", Command: phrase.ElectCommand}),
 		holds:  func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
 	},
 }

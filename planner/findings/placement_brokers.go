@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -26,26 +27,31 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		}
 		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), joinSentences(
 			fmt.Sprintf("This plan does not move these topics away from it: %s.", phrase.List("%q", remaining.All)),
-			sentenceIf(remaining.HasUndeclared, `Declare them, or set unmanaged { replicas = "drain" }.`),
 			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
-			widenScope)))
+			widenScope,
+			sentenceIf(remaining.HasUndeclared, "%s", drainUndeclared))))
 	}
 	return found
 }
 
 // stuckWords has the finding for each StuckReason. The summary is a format for the broker's id and the
 // number of partitions, and the detail is a format for their names.
-var stuckWords = [...]struct{ code, summary, detail string }{
+var stuckWords = [...]struct {
+	code, summary, detail string
+	// remedies can be nil.
+	remedies func(state.BrokerID) []diag.Remedy
+}{
 	Unregistered: {
-		code:    "broker_unregistered",
-		summary: "Broker %d is not registered, so ballast cannot change %s",
-		detail: "It has a replica of %s, and Kafka refuses every list that names it. " +
-			"To rebuild its replicas on other brokers, declare dead = true for it. Or start it again.",
+		code:     "broker_unregistered",
+		summary:  "Broker %d is not registered, so ballast cannot change %s",
+		detail:   "It has a replica of %s, and Kafka refuses every list that names it. Start it again.",
+		remedies: ifItNeverReturns,
 	},
 	UnknownRack: {
-		code:    "rack_unknown",
-		summary: "Broker %d is down and its rack is unknown, so ballast cannot move %s",
-		detail:  "It has a replica of %s. Declare the broker's rack, or dead = true if it never comes back.",
+		code:     "rack_unknown",
+		summary:  "Broker %d is down and its rack is unknown, so ballast cannot move %s",
+		detail:   "It has a replica of %s. Start the broker, or declare its rack.",
+		remedies: ifItNeverReturns,
 	},
 	NoOtherLeader: {
 		code:    "leaders_stay",
@@ -59,11 +65,31 @@ var stuckWords = [...]struct{ code, summary, detail string }{
 		detail:  "This plan cannot follow the pins of %s. Change a pin that names the broker. To follow any other one, add its topic with -target.",
 	},
 	Cordoned: {
-		code:    "broker_cordoned",
-		summary: "Broker %d is cordoned, so ballast cannot change %s",
-		detail: "It has a replica of %s. To empty the broker, declare drain = true for it. " +
-			"To remove the cordon, declare drain = false.",
+		code:     "broker_cordoned",
+		summary:  "Broker %d is cordoned, so ballast cannot change %s",
+		detail:   "It has a replica of %s.",
+		remedies: drainOrUncordon,
 	},
+}
+
+var drainUndeclared = diag.Remedy{
+	Purpose: "To move undeclared topics to other brokers, too",
+	Declare: `unmanaged { replicas = "drain" }`,
+}
+
+func ifItNeverReturns(id state.BrokerID) []diag.Remedy { return []diag.Remedy{plans.ReplaceBroker(id)} }
+
+func drainOrUncordon(id state.BrokerID) []diag.Remedy {
+	drain := diag.Remedy{Purpose: "To empty the broker", Declare: fmt.Sprintf(`broker "%d" { drain = true }`, id)}
+	return []diag.Remedy{drain, Uncordon(id)}
+}
+
+// Uncordon returns the remedy that removes the cordon of a broker.
+func Uncordon(id state.BrokerID) diag.Remedy {
+	return diag.Remedy{
+		Purpose: "To remove the cordon",
+		Declare: fmt.Sprintf(`broker "%d" { drain = false }`, id),
+	}
 }
 
 // stuckPartitions names the partitions that a plan cannot change because of one of their brokers.
@@ -71,8 +97,11 @@ func stuckPartitions(p *placedPlan) (found []Finding) {
 	for reason, words := range stuckWords {
 		for i, row := range p.plan.Brokers {
 			if stuck := p.Brokers[i].Stuck[StuckReason(reason)]; len(stuck) > 0 {
-				found = append(found, p.aboutBroker(words.code, row.ID,
-					fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition")), fmt.Sprintf(words.detail, phrase.List("%s", stuck))))
+				detail := fmt.Sprintf(words.detail, phrase.List("%s", stuck))
+				if words.remedies != nil {
+					detail = diag.Advise(detail, words.remedies(row.ID)...)
+				}
+				found = append(found, p.aboutBroker(words.code, row.ID, fmt.Sprintf(words.summary, row.ID, phrase.Count(len(stuck), "partition")), detail))
 			}
 		}
 	}
@@ -85,8 +114,8 @@ func incompleteLogDirDrains(p *placedPlan) (found []Finding) {
 		var detail string
 		switch dirs := &p.Brokers[i].LogDirs; {
 		case len(dirs.Remaining) > 0:
-			detail = fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them. "+
-				`To move them to other brokers, declare the topics, or set unmanaged { replicas = "drain" }.`, phrase.List("%s", dirs.Remaining))
+			detail = fmt.Sprintf("These replicas stay: %s. Their topics are excluded, or no other log dir can take them.\n%s",
+				phrase.List("%s", dirs.Remaining), drainUndeclared)
 		case dirs.DrainsUnknownReplicas:
 			detail = "The snapshot does not have the log dir of each replica. Take a new one: ballast snapshot -out FILE"
 		default:
@@ -137,7 +166,8 @@ func unevenBytes(p *placedPlan) []Finding {
 		return nil
 	}
 	return []Finding{aboutPlan("bytes_uneven", fmt.Sprintf("Brokers will hold between %s and %s", phrase.Bytes(least), phrase.Bytes(most)),
-		`The plan balances the number of replicas. To balance bytes, too, add the block: balance { by = ["disk"] }`)}
+		diag.Advise("The plan balances the number of replicas.",
+			diag.Remedy{Purpose: "To balance bytes, too", Declare: `balance { by = ["disk"] }`}))}
 }
 
 // unevenForLackOfSpace names the topics with balance = "topic" that stay uneven because a broker is too full.

@@ -109,7 +109,7 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 		byKeys    bool
 		advice    string
 	}{
-		"undeclared":            {findings.RemainingTopics{HasUndeclared: true}, false, `Declare them, or set unmanaged { replicas = "drain" }.`},
+		"undeclared":            {findings.RemainingTopics{HasUndeclared: true}, false, `To move undeclared topics to other brokers, too, declare: unmanaged { replicas = "drain" }`},
 		"with errors":           {findings.RemainingTopics{WithErrors: a}, true, `Fix the errors of "a".`},
 		"outside of the target": {findings.RemainingTopics{OutOfScope: a}, false, `A plan that also covers "a" may move more: add -target topic.a.`},
 		"outside of a merge":    {findings.RemainingTopics{OutOfScope: a}, true, `The change is pending until the rules of "a" let them move.`},

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -108,7 +109,7 @@ func uncleanElection(c *cluster, t *state.Topic) *Finding {
 
 // howToTurnOff returns the last line of a warning that users often accept on purpose.
 func howToTurnOff(code string) string {
-	return fmt.Sprintf("\nTo turn off this warning: ignore_warning %q {}", code)
+	return "\n" + diag.Remedy{Purpose: "To turn off this warning", Declare: fmt.Sprintf("ignore_warning %q {}", code)}.String()
 }
 
 // isTestTopic reports whether one of the words in a topic's name is "test" or "tests".

@@ -58,10 +58,6 @@ type Change struct {
 	AllowDataLoss bool `json:"allow_data_loss,omitempty"`
 }
 
-// HostedAdvice is appended to an error if the likely cause is that the cluster does not let ballast choose
-// brokers.
-const HostedAdvice = "If the cluster places replicas itself, set place_replicas = false in the cluster block"
-
 // BeforeAfter is a count that changes.
 type BeforeAfter struct {
 	Before int `json:"before"`

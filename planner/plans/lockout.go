@@ -70,8 +70,11 @@ func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
 	if c.AllowClusterLockout {
 		return c.diagnostic(diag.SeverityWarning, code, summary, why+" allow_cluster_lockout permits this.")
 	}
-	return c.diagnostic(diag.SeverityError, code, summary,
-		fmt.Sprintf("%s\nRemove that change. If no broker depends on it, add allow_cluster_lockout = true to a block of %q in the top folder.", why, c.Principal))
+	return c.diagnostic(diag.SeverityError, code, summary, diag.Advise(why+" Remove that change.", diag.Remedy{
+		Purpose: "If no broker depends on it",
+		In:      fmt.Sprintf("the top folder's block of %q", c.Principal),
+		Declare: "allow_cluster_lockout = true",
+	}))
 }
 
 func (t *AccessTransition) ofBallast(isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {

@@ -239,7 +239,8 @@ func (r *reviewer) checkConsent() {
 				Severity: diag.SeverityWarning,
 				Code:     "consent_reused",
 				Summary:  "An older allow_data_loss = true lets " + address.Words() + " delete records",
-				Detail:   "This pull request does not add that line. To agree to only this change, write: " + needed.Line(),
+				Detail: diag.Advise("This pull request does not add that line.",
+					diag.Remedy{Purpose: "To agree to only this change", In: "its block", Declare: needed.Line()}),
 			})
 		}
 	}
@@ -270,7 +271,8 @@ func (r *reviewer) refuseLoss(k plans.KeyChange, needed config.Consent) {
 		Severity: diag.SeverityError,
 		Code:     "data_loss",
 		Summary:  summary,
-		Detail:   fmt.Sprintf("The merge would not change %s. If you agree to the loss, put this line in the block:\n  %s", k.Item, needed.Line()),
+		Detail: diag.Advise("The merge would not change "+k.Item+".",
+			diag.Remedy{Purpose: "If you agree to the loss", In: "its block", Declare: needed.Line()}),
 	})
 }
 

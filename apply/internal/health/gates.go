@@ -5,6 +5,7 @@ import (
 
 	"ballast/apply/event"
 	"ballast/apply/internal/step"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -72,13 +73,17 @@ func (h *Health) NewPartitionsGate(partitions []plans.Move) *event.Blocker {
 	return h.targetsGate(slices.Concat(step.ReplicaLists(partitions)...))
 }
 
+// CancelOwnMoves is the remedy for a task that waits for a move of ballast.
+var CancelOwnMoves = diag.Remedy{Purpose: "Wait, or cancel ballast's moves", Command: phrase.CancelCommand}
+
 // RunningMove returns the blocker of a task that waits until the move of its partition has ended.
 func (h *Health) RunningMove(tp state.TopicPartition) *event.Blocker {
 	p := h.session.View.Partition(tp)
 	if h.session.OwnsMove(tp) {
-		return event.PartitionBlocker("own_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelCommand,
+		return event.PartitionBlocker("own_move", tp, event.NoBroker, CancelOwnMoves.String(),
 			"ballast is still moving it to %v", p.Target()).UntilMoved()
 	}
-	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, "Wait, or cancel that move: "+phrase.CancelAllCommand,
+	remedy := diag.Remedy{Purpose: "Wait, or cancel all moves", Command: phrase.CancelAllCommand}
+	return event.PartitionBlocker("foreign_move", tp, event.NoBroker, remedy.String(),
 		"another tool is moving it to %v", p.Target()).UntilMoved()
 }

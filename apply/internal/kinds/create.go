@@ -14,6 +14,7 @@ import (
 	"ballast/apply/internal/settings"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -121,7 +122,7 @@ func differsFrom(v *session.View, t *state.Topic, s *plans.Step) (why, advice st
 	}
 	if factor := v.HostedFactor(t); s.ReplicationFactor > 0 && factor > 0 && factor != s.ReplicationFactor {
 		return fmt.Sprintf("it has %s, not %d", phrase.Count(factor, "replica"), s.ReplicationFactor),
-			fmt.Sprintf("Declare replication_factor = %d", factor)
+			diag.Remedy{Purpose: "To accept that", In: "its block", Declare: fmt.Sprint("replication_factor = ", factor)}.String()
 	}
 	for i, p := range t.Partitions[n.After-len(s.Moves):] {
 		if !slices.Equal(p.Target(), s.Moves[i].After) {

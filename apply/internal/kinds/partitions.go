@@ -79,7 +79,7 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 		if _, ours := k.session.Recorded.Moves[tp]; !ours {
 			return k.health.RunningMove(tp)
 		}
-		return event.PartitionBlocker("topic_still", tp, event.NoBroker, "Wait, or cancel the move: "+phrase.CancelCommand,
+		return event.PartitionBlocker("topic_still", tp, event.NoBroker, health.CancelOwnMoves.String(),
 			"it is moving to %v, and new partitions have to wait for that", p.Target()).UntilMoved()
 	}
 	has := len(topic.Partitions[0].Replicas)

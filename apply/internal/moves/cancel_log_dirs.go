@@ -12,6 +12,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/journal"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -104,8 +105,8 @@ func partitionsByBroker(moves []plans.LogDirMove) map[state.BrokerID][]state.Top
 func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
 	why := fmt.Sprintf("broker %d does not confirm the cancel. Check that it runs", m.Broker)
 	if errors.Is(err, kerr.InvalidReplicaAssignment) {
-		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d, and run: "+phrase.CancelCommand,
-			m.From, state.CordonConfig, m.Broker)
+		why = fmt.Sprintf("Kafka cannot cancel a move out of a cordoned log dir. Remove %q from %s of broker %d. %s",
+			m.From, state.CordonConfig, m.Broker, diag.Remedy{Purpose: "Then cancel again", Command: phrase.CancelCommand})
 	} else if err != nil {
 		why = fmt.Sprintf("broker %d refuses the cancel: %v", m.Broker, err)
 	}

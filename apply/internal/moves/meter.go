@@ -11,8 +11,10 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/apply/temporary"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/planner/schedule"
 	"ballast/state"
 )
@@ -526,7 +528,7 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	})
 	switch down := state.Without(p.Adding, m.session.View.Live(p.Adding)); {
 	case len(down) > 0:
-		blocker = event.ClusterBlocker(stallGate, down[0], "Start it. If it never comes back, declare dead = true for it.",
+		blocker = event.ClusterBlocker(stallGate, down[0], diag.Advise("Start it.", plans.ReplaceBroker(down[0])),
 			"broker %d is down, but should get replicas", down[0])
 	case p.Leader == state.NoLeader:
 		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")

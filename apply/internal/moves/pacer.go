@@ -14,7 +14,6 @@ import (
 	"ballast/apply/journal"
 	"ballast/apply/throttle"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -135,8 +134,8 @@ func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.Br
 			Kind:    event.Warning,
 			Brokers: []state.BrokerID{id},
 			Message: fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, because its write delay stays high: %d ms now, and %d ms "+
-				"before the copies. Check its load, network and disks. To copy faster anyway, stop the run, "+
-				"raise max_write_delay (now %s), and run `"+phrase.ResumeCommand+"`",
+				"before the copies. Check its load, network and disks. To copy faster anyway, "+
+				"raise max_write_delay (now %s) for the next run",
 				id, lowestRateFor.Minutes(), readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds(), p.job.Limits.MaxWriteDelay.Duration()),
 		})
 	}

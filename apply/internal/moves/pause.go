@@ -6,6 +6,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -15,7 +16,7 @@ import (
 // refuses writes is exempt. A run does not wait for such tasks, so it soon releases the lock.
 
 func pauseBlocker(s *session.Session) *event.Blocker {
-	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "To end the pause: "+phrase.UnpauseCommand,
+	return event.ClusterBlocker(event.PauseGate, event.NoBroker, diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}.String(),
 		"copies and balancing are %s", s.Pause).LastingIf(true)
 }
 

@@ -12,6 +12,7 @@ import (
 	"ballast/apply/internal/health"
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
@@ -192,7 +193,8 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 	for _, r := range lists.Filter(copies, func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
 			g.warned[g.disks.Claims[r].Dir] = true
-			g.session.Warn("Another tool is moving %s, and %s. Free space, or stop apply and run: "+phrase.CancelAllCommand, r.TopicPartition, why)
+			g.session.Warn("Another tool is moving %s, and %s. %s", r.TopicPartition, why,
+				diag.Remedy{Purpose: "Free space, or cancel all moves", Command: phrase.CancelAllCommand})
 		}
 	}
 	return reasons, nil

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"ballast/apply/journal"
+	"ballast/config/diag"
 	"ballast/internal/phrase"
 )
 
@@ -19,8 +20,8 @@ func (s *Session) Lock() error {
 	err := s.waitForLock(s.Journal.Lock, "Waiting for the lock of %s, held by %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
 		return s.lockRefusal(held, "Another run holds the lock of this cluster's journal",
-			"To stop that run and slow its copies: "+phrase.PauseCommand+"\nTo see its moves: "+phrase.StatusCommand+
-				"\nTo wait for it, add -lock-timeout 10m")
+			diag.Remedy{Purpose: "To stop that run and slow its copies", Command: phrase.PauseCommand}.String()+
+				"\nTo see its moves: "+phrase.StatusCommand+"\nTo wait for it, add -lock-timeout 10m")
 	}
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/findings"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -220,7 +221,7 @@ func (c checker) missingBrokers() (found []Finding) {
 			found = append(found, Finding{
 				Code:    BrokerDown,
 				Summary: fmt.Sprintf("Broker %d is down", id),
-				Detail:  fmt.Sprintf(`Start it. If it never comes back, declare: broker "%d" { dead = true }`, id),
+				Detail:  diag.Advise("Start it.", plans.ReplaceBroker(id)),
 				Brokers: []state.BrokerID{id},
 			})
 		case b.noAnswer != nil:

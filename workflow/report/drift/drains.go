@@ -53,7 +53,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		}
 		detail := fmt.Sprintf("broker %d %s: %s%s of %s must still change", b.ID, problem,
 			phrase.Count(w.partitions, "partition"), size, phrase.Count(len(w.topics), "topic"))
-		fix := phrase.ApplyCommand + " -target " + string(address)
+		fix := phrase.ApplyBrokersCommand(b.ID)
 		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, Detail: detail, Fix: fix})
 	}
 	return items

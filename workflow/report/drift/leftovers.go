@@ -6,6 +6,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/config"
+	"ballast/planner/findings"
 	"ballast/state"
 )
 
@@ -35,7 +36,7 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 		switch declared := d.DeclaredBroker(b.ID); {
 		case declared.Drain || declared.Undrain:
 		case b.Cordoned && len(declared.LogDirs) == 0:
-			detail := fmt.Sprintf("broker %d is cordoned, but not declared to drain", b.ID)
+			detail := fmt.Sprintf("broker %d is cordoned, but not declared to drain. %s", b.ID, findings.Uncordon(b.ID))
 			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail})
 		default:
 			for _, dir := range b.LogDirs {

@@ -49,7 +49,7 @@ func writeFinding(t *layout.Writer, colour layout.Style, prefix string, f check.
 		t.Wrapped("  ", t.List(PartitionNames(f.Partitions)))
 	}
 	if f.Detail != "" {
-		t.Wrapped("  ", f.Detail)
+		t.Wrapped("  ", t.CompleteAdvice(f.Detail))
 	}
 	t.Blank()
 }

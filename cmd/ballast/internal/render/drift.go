@@ -62,7 +62,7 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 	if len(items) == 0 {
 		return
 	}
-	t.Line("%s:", t.CompleteAdvice(title))
+	t.Line("%s:", title)
 	n := t.ShownCount(len(items), layout.FoldTopics)
 	for _, item := range items[:n] {
 		name := layout.Raw("")
@@ -81,12 +81,15 @@ func writeDifferences(t *layout.Writer, title string, items []drift.Item, colour
 		}
 	}
 	t.Folded("  ", len(items)-n, "item")
+	if items[0].Kind == drift.Throttle {
+		t.Command("  To remove them: ", phrase.ClearThrottlesCommand)
+	}
 	t.Blank()
 }
 
 var leftoverTitles = map[drift.Kind]string{
-	drift.Cordon:    "Leftover cordons (for a whole broker, declare drain = false)",
-	drift.Throttle:  "Leftover throttles (to remove them, run `" + phrase.ClearThrottlesCommand + "`)",
+	drift.Cordon:    "Leftover cordons",
+	drift.Throttle:  "Leftover throttles",
 	drift.LowMinISR: "Undeclared topics with a low min ISR (declare them, or delete the config with kafka-configs)",
 }
 
@@ -148,12 +151,13 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	if len(keys) == 0 {
 		return
 	}
-	t.Line("Merged, but pending (`%s` continues):", t.Complete(phrase.ApplyChangedCommand))
+	t.Line("Merged, but pending:")
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
 		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), phrase.JoinLines(key.Reason))
 	}
 	t.Folded("  ", len(keys)-n, "change")
+	t.Command("  To continue: ", phrase.ApplyChangedCommand)
 	t.Blank()
 }
 

@@ -33,12 +33,12 @@ func TestDriftHasASectionOnlyForWhatItFound(t *testing.T) {
 	pending := drift.Pending{Key: plans.TopicKey("a", plans.FieldExists, "")}
 	principal := drift.UndeclaredPrincipal{Grantee: config.Grantee{Principal: "User:old"}, ACLs: []state.ACL{{Operation: state.OpRead}}}
 	for want, r := range map[string]drift.Report{
-		"Temporary differences: broker 2 is down":                         {Transient: []drift.Item{{Kind: drift.DeadBroker, Detail: "broker 2 is down"}}},
-		"not drained To finish: ballast apply -resume":                    {Durable: []drift.Item{{Detail: "not drained", Fix: "ballast apply -resume"}}},
-		`absent_principal block): principal "User:old"`:                   {Principals: []drift.UndeclaredPrincipal{principal}},
-		"Merged, but pending (`ballast apply -changed` continues): topic": {Pending: []drift.Pending{pending}},
-		"2 more changes": {Pending: slices.Repeat([]drift.Pending{pending}, layout.FoldTopics+2)},
-		"pending for 5m": {Pending: []drift.Pending{{Key: pending.Key, AgeSeconds: 300}}},
+		"Temporary differences: broker 2 is down":       {Transient: []drift.Item{{Kind: drift.DeadBroker, Detail: "broker 2 is down"}}},
+		"not drained To finish: ballast apply -resume":  {Durable: []drift.Item{{Detail: "not drained", Fix: "ballast apply -resume"}}},
+		`absent_principal block): principal "User:old"`: {Principals: []drift.UndeclaredPrincipal{principal}},
+		"Merged, but pending: topic":                    {Pending: []drift.Pending{pending}},
+		"2 more changes":                                {Pending: slices.Repeat([]drift.Pending{pending}, layout.FoldTopics+2)},
+		"pending for 5m":                                {Pending: []drift.Pending{{Key: pending.Key, AgeSeconds: 300}}},
 	} {
 		var found, nothing strings.Builder
 		if err := errors.Join(Drift(&found, &r, layout.Options{}), Drift(&nothing, &drift.Report{}, layout.Options{})); err != nil {

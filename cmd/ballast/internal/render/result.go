@@ -234,11 +234,12 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
 		if n := len(r.Throttles); n > 0 {
 			t.Wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
-				", because a move continues or a broker is down. Run `"+t.Complete(phrase.CancelCommand)+"` again afterwards.")
+				", because a move continues or a broker is down.")
+			t.Command("Afterwards, run again: ", phrase.CancelCommand)
 		}
 		if n := len(r.Others); n > 0 {
-			t.Command(english.Plural(n, "move of another tool continues", "moves of other tools continue")+
-				". To cancel them, too: ", phrase.CancelAllCommand)
+			t.Line("%s.", english.Plural(n, "move of another tool continues", "moves of other tools continue"))
+			t.Command("To cancel them, too: ", phrase.CancelAllCommand)
 		}
 		if n := len(r.Unordered); n > 0 {
 			t.Wrapped("", english.Plural(n, "partition can have", "partitions can have")+
@@ -256,8 +257,8 @@ func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 		t.Line("Elected %s.", phrase.Count(len(r.Elected), "preferred leader"))
 		writeNotDone(t, "Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
-			t.Wrapped("", "Start the brokers that are down, wait until their replicas are in sync, "+
-				"and run `"+t.Complete(phrase.ElectCommand)+"` again.")
+			t.Wrapped("", "Start the brokers that are down, and wait until their replicas are in sync.")
+			t.Command("Then elect again: ", phrase.ElectCommand)
 		}
 		writeReason(t, r.Reason)
 	})

@@ -128,11 +128,13 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil && d.Pause == nil {
 		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
-		warn(summary, "To continue: "+cmp.Or(d.Next, phrase.ResumeCommand), "To cancel its moves: "+phrase.CancelCommand)
+		warn(summary,
+			diag.Remedy{Purpose: "To continue", Command: cmp.Or(d.Next, phrase.ResumeCommand)}.String(),
+			diag.Remedy{Purpose: "To cancel its moves", Command: phrase.CancelCommand}.String())
 	}
 	if n := len(d.HeldMinISR); n > 0 {
 		warn("An apply has lowered min.insync.replicas of "+phrase.Count(n, "topic")+" for a copy",
-			o.List(d.HeldMinISR), "It restores the value when the copy has ended. `"+phrase.CancelCommand+"` does so, too.")
+			o.List(d.HeldMinISR), "It restores the value when the copy has ended, or is cancelled.")
 	}
 	if d.JournalError != "" {
 		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)

@@ -27,8 +27,8 @@ func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 	const command = "ballast cancel -bootstrap kafka-1:9092 -var copies=2 prod"
 	complete := strings.NewReplacer("ballast cancel", command).Replace
 	var b strings.Builder
-	err := Status(&b, &status.Report{Unfinished: true, HeldMinISR: []string{"orders"}}, layout.Options{Width: 40, CompleteCommand: complete})
-	if err != nil || strings.Count(b.String(), command) != 2 {
+	err := Status(&b, &status.Report{Unfinished: true}, layout.Options{Width: 40, CompleteCommand: complete})
+	if err != nil || strings.Count(b.String(), command) != 1 {
 		t.Errorf("%v\n%s", err, &b)
 	}
 }

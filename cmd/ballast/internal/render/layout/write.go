@@ -3,11 +3,9 @@ package layout
 import (
 	"bufio"
 	"io"
-	"regexp"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
-	"github.com/mitchellh/go-wordwrap"
 
 	"ballast/internal/phrase"
 )
@@ -126,7 +124,7 @@ func (t *Writer) Line(format string, args ...any) {
 	words := strings.TrimLeft(line, " ")
 	indent := line[:len(line)-len(words)]
 	hanging := indent + "  "
-	t.w.WriteString(indent + strings.Join(wrap(words, t.LineWidth()-len(hanging)), "\n"+hanging) + "\n")
+	t.w.WriteString(indent + strings.Join(phrase.Wrap(words, t.LineWidth()-len(hanging)), "\n"+hanging) + "\n")
 }
 
 // Blank writes an empty line.
@@ -139,7 +137,9 @@ func (t *Writer) Verbatim(format string, args ...any) {
 
 // Advice writes advice and completes the commands in it. It does not wrap, so that the commands can be copied.
 func (t *Writer) Advice(indent, advice string) {
-	t.Verbatim("%s%s", indent, t.CompleteAdvice(advice))
+	for line := range strings.SplitSeq(t.CompleteAdvice(advice), "\n") {
+		t.Verbatim("%s%s", indent, line)
+	}
 }
 
 // Command writes a completed command after a label. The line is not wrapped, so that it can be copied.
@@ -157,7 +157,7 @@ func (t *Writer) Paragraph(s Style, message string) { t.Painted(s, "", "", messa
 // Painted writes a wrapped message in a colour. The arguments first and next are prefixes: one for the first
 // line, and one for all further lines.
 func (t *Writer) Painted(s Style, first Raw, next, message string) {
-	for _, line := range wrap(phrase.Safe(message), t.LineWidth()-max(Width(string(first)), len(next))) {
+	for _, line := range phrase.Wrap(phrase.Safe(message), t.LineWidth()-max(Width(string(first)), len(next))) {
 		t.Verbatim("%s%s", first, t.Paint(s, line))
 		first = Raw(next)
 	}
@@ -182,22 +182,4 @@ func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
 		t.Line("%s… %s; -full shows all", indent, phrase.Count(n, "more "+noun))
 	}
-}
-
-// declaration matches the end of a diag.Remedy with one line for a file.
-var declaration = regexp.MustCompile(`declare: .*`)
-
-// wrap breaks escaped text at spaces into lines of at most width columns. A suggested command or
-// declaration stays on one line, so that it can be copied.
-func wrap(text string, width int) []string {
-	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
-	const keptSpace = "\x00"
-	text = phrase.ReplaceCommands(text, func(command string) string {
-		return strings.ReplaceAll(command, " ", keptSpace)
-	})
-	// A command also stays on the same line as the word before its colon.
-	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace)
-	text = declaration.ReplaceAllStringFunc(text, func(line string) string { return strings.ReplaceAll(line, " ", keptSpace) })
-	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
-	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
 }

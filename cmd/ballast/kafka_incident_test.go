@@ -1,0 +1,127 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+)
+
+// incident is a story whose configuration is in git. Each merge adds blocks.
+type incident struct {
+	*story
+	blocks string
+}
+
+// TestIncidentOnRealKafka plays a night on call under a producer with acks=all. A drain is paused, another broker is
+// demoted, and a target of the drain dies. After the pause, one job finishes all of it.
+func TestIncidentOnRealKafka(t *testing.T) {
+	realkafka.RequireAll(t)
+	const drained = 5
+	s := newIncident(t)
+	stopProducer := produce(t, s.kafka.Bootstrap(), "orders")
+
+	s.merge(drained, "drain = true")
+	s.pauseAJob()
+	moving := s.metadata().Topic("orders").Partitions[0]
+	target, demoted := moving.Adding[0], state.BrokerID(1)
+
+	s.merge(demoted, "leaders = false")
+	s.jobDuringPause()
+	s.awaitMetadata("the demoted broker leads nothing", func(now *state.Snapshot) bool { return now.Loads()[demoted].Leaders == 0 })
+
+	if err := s.kafka.Kill(target); err != nil {
+		t.Fatal(err)
+	}
+	s.awaitMetadata("the target is seen dead", func(now *state.Snapshot) bool { return !slices.Contains(now.LiveBrokers(), target) })
+	s.merge(target, "dead = true")
+	s.jobDuringPause()
+	if got := s.metadata().Topic("orders").Partitions[0].Adding; !slices.Equal(got, moving.Adding) {
+		t.Errorf("during the pause, orders-0 is copied to %v, want still to %v", got, moving.Adding)
+	}
+
+	s.show("unpause")
+	s.show("apply", "-changed", "-throttle", "100MB/s")
+	s.checkOnlyOn(state.Without([]state.BrokerID{1, 2, 3, 4}, []state.BrokerID{target}))
+	s.checkLeads(demoted, 0)
+	s.ballast(exitDone, "drift")
+	written, slowest, err := stopProducer()
+	if err != nil || written == 0 {
+		t.Fatalf("%d records are produced, and then: %v", written, err)
+	}
+	readsBack(t, s.kafka.Bootstrap(), "orders", written)
+	t.Logf("%d records are written and read back, the slowest write in %v", written, slowest)
+}
+
+// newIncident starts five brokers, and applies the first commit. orders-0 is on the brokers 1, 2 and 5. It is so large
+// that a slowed copy outlasts the test.
+func newIncident(t *testing.T) *incident {
+	s := &incident{story: newStoryOn(t, realkafka.Options{
+		Brokers: 5,
+		Racks:   1,
+		Config:  map[string]string{"offsets.topic.replication.factor": "3", "min.insync.replicas": "2"},
+	})}
+	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{
+		{Name: "orders", Assignments: [][]state.BrokerID{{1, 2, 5}, {5, 3, 4}, {1, 3, 4}, {2, 4, 5}}},
+	})
+	if err != nil || errs[0] != nil {
+		t.Fatal(err, errs)
+	}
+	if err := s.kafka.AwaitTopics(t.Context(), "orders"); err != nil {
+		t.Fatal(err)
+	}
+	s.fill("orders", 1, 80_000_000)
+	s.blocks = "unmanaged { replicas = \"drain\" }\napply {\ngate_settle = \"1s\"\nmax_write_delay = \"none\"\n}\n"
+	s.commit()
+	s.show("apply", "-changed", "-since", "HEAD")
+	return s
+}
+
+func (s *incident) merge(broker state.BrokerID, line string) {
+	s.blocks += fmt.Sprintf("broker \"%d\" { %s }\n", broker, line)
+	s.commit()
+}
+
+func (s *incident) commit() {
+	s.declare("replication_factor = 3", s.blocks)
+	commitMain(s.T, s.dir)
+}
+
+// pauseAJob starts a slow job, and pauses it from another process once it copies orders-0.
+func (s *incident) pauseAJob() {
+	job, log := s.command("apply", "-changed", "-throttle", "500kB/s")
+	if err := job.Start(); err != nil {
+		s.Fatal(err)
+	}
+	defer job.Process.Kill()
+	s.awaitMetadata("orders-0 is being copied", func(now *state.Snapshot) bool { return len(now.Topic("orders").Partitions[0].Adding) > 0 })
+	began := time.Now()
+	s.show("pause", "-reason", "backlog")
+	s.Logf("the pause took %v", time.Since(began))
+	if job.Wait(); job.ProcessState.ExitCode() != exitPartWay || !strings.Contains(log.String(), "interrupted: pause by") {
+		s.Fatalf("the job exits with %d, want %d because of the pause:\n%s", job.ProcessState.ExitCode(), exitPartWay, log)
+	}
+}
+
+// jobDuringPause runs a job that must name the pause. It fails only if the pause holds back a part of its own merge.
+func (s *incident) jobDuringPause() {
+	job, log := s.command("apply", "-changed", "-throttle", "100MB/s")
+	job.Run()
+	s.Logf("$ ballast apply -changed\n%s", log)
+	if code := job.ProcessState.ExitCode(); code == exitError || !strings.Contains(log.String(), `"backlog"`) {
+		s.Fatalf("the job exits with %d, want it to run and to name the pause", code)
+	}
+}
+
+// checkOnlyOn waits until each partition has exactly the given replicas, all in sync.
+func (s *incident) checkOnlyOn(brokers []state.BrokerID) {
+	for tp, p := range s.awaitInSync().Partitions {
+		if !state.SameSet(p.Replicas, brokers) {
+			s.Errorf("replicas of %s = %v, want %v", tp, p.Replicas, brokers)
+		}
+	}
+}
