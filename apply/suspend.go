@@ -8,6 +8,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -92,6 +93,19 @@ func recordEnd(s *session.Session) error {
 	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	s.Warn("An earlier apply is not finished. %s", diag.Remedy{Purpose: "To continue it", Command: s.Recorded.NextCommand()})
+	s.Warn("An earlier apply is not finished. %s", diag.Remedy{Purpose: "To continue it", Command: commandToContinue(s, begin)})
 	return nil
+}
+
+// commandToContinue returns the command that finishes the work of a suspended plan. That plan is stale if a
+// later one has given its partitions other replicas, or another order.
+func commandToContinue(s *session.Session, begin *journal.Begin) string {
+	command := s.Recorded.NextCommand()
+	if command != phrase.ResumeCommand {
+		return command
+	}
+	if p, err := begin.DecodePlan(s.Journal.Name()); err != nil || plans.HasStaleReplicas(p, s.View.Snapshot) {
+		return phrase.ApplyCommand
+	}
+	return command
 }

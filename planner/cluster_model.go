@@ -22,6 +22,8 @@ type clusterModel struct {
 	snapshot *state.Snapshot
 	scope    plans.Scope
 	configs  configResolver
+	// forecast returns how the disks fill without a plan. It computes that only once.
+	forecast func() *state.DiskForecast
 	// ours is Options.Ours.
 	ours func(state.TopicPartition, []state.BrokerID) bool
 	// shownKeys returns the snapshot's ShownConfigKeys, which it computes only once.
@@ -36,6 +38,7 @@ func newClusterModel(d *config.Desired, s *state.Snapshot) *clusterModel {
 		declared:  d,
 		snapshot:  s,
 		configs:   newConfigResolver(s),
+		forecast:  sync.OnceValue(func() *state.DiskForecast { return state.NewDiskForecast(s, s, d.DiskOf) }),
 		shownKeys: sync.OnceValue(s.ShownConfigKeys),
 	}
 }

@@ -3,6 +3,7 @@ package planner
 import (
 	"slices"
 
+	"ballast/config"
 	"ballast/planner/placement"
 	"ballast/planner/schedule"
 	"ballast/state"
@@ -22,6 +23,9 @@ func placementDisk(c *clusterModel, b *brokerModel, use diskUse) *placement.Disk
 	}
 	disk := &placement.Disk{Capacity: space.capacity, Free: free, Released: use.leaving, Scattered: space.scattered}
 	disk.Cordoned = b.cordonedCapacity()
+	if c.config.Balance.Uses(config.ByDisk) {
+		disk.NeededSoon = spaceNeededSoon(c, b.ID)
+	}
 	if c.config.Apply.ReclaimFirst {
 		disk.Free += use.deleted
 	} else {

@@ -9,12 +9,13 @@
 //	place.go        the brokers of each partition; package placement decides, with input from
 //	                placement_input.go, kept_racks.go, balance.go and disk_space.go
 //	access.go       which ACLs are granted and revoked; values.go does the same for quotas and broker defaults
-//	changes.go      how each topic changes (leaders.go, causes.go)
+//	changes.go      how each topic changes (leaders.go, causes.go); takeover.go says what waits for no copy
 //	log_dirs.go     which log dir of a broker holds each replica; package logdirs decides
 //	hosted.go       replaces the stages about brokers if the cluster places replicas itself
 //	verify.go       checks the result of the steps, which replay.go runs in memory
 //	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
 //	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
+//	urgency.go      which moves are urgent, and which repairs do not fit
 //	findings.go     the warnings; package findings decides, with input from placement_facts.go
 //	policy_input.go the policies that the configuration declares
 //

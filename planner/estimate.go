@@ -30,6 +30,8 @@ type simulation struct {
 	// brokers have their free space and throttles before the first move.
 	brokers []schedule.Broker
 	schedule.Simulation
+	// filling has the disks that the moves must relieve before the run ends.
+	filling []*fillingDisk
 }
 
 // simulateMoves schedules the moves of the topics' changes as apply would.
@@ -41,6 +43,7 @@ func simulateMoves(c *clusterModel, topics []*topicModel) *simulation {
 	}
 	addExistingThrottles(c, sim)
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
+	sim.relieveDisksFirst(c)
 	return sim
 }
 
@@ -106,8 +109,7 @@ func newMove(c *clusterModel, t *topicModel, a *plans.Assignment) move {
 		return slices.Clip(brokers[first:])
 	}
 	m.To, m.From = without(a.After, before), without(before, a.After)
-	m.Live, m.LiveAfter = topo.countOnline(p, before), topo.countOnline(p, a.After)
-	m.Unwritable = m.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
+	m.Need = needOf(c, t, p, topo.countOnline(p, before), topo.countOnline(p, a.After))
 	if p.Size.Known {
 		m.Bytes = p.CopySize().Bytes
 		m.Skipped = p.Size.Bytes - m.Bytes

@@ -65,6 +65,8 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) string {
 	switch {
 	case isLost(topo, p), awaitsFailedDisk(topo, p):
 		return "it has no replica to copy from. Start its brokers, or repair their disks."
+	case t.awaitsSpace[partition]:
+		return "no disk has the space for its lost replica. Add brokers, or free some space."
 	case t.awaitsSync[partition] != nil:
 		return "the replicas that it would keep are out of sync. Wait until they have caught up."
 	case topo.namesUnregistered(p.Target()):

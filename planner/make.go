@@ -80,8 +80,12 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p.Takeover = compareFailover(d, s, after)
 	r.addFindings(c.declared, compareFindings(c, p, after))
 	sim := <-simulated
+	sim.markRelief()
 	addTransfers(p.Brokers, sim)
 	p.Estimate = estimateDuration(p, sim)
+	if slices.ContainsFunc(topics, func(t *topicModel) bool { return len(t.awaitsSpace) > 0 }) {
+		p.Estimate.RestoredSeconds = 0 // Some lost replicas are not rebuilt at all.
+	}
 	estimateLogDirMoves(c, p)
 	disks := addUsage(c, after, p)
 	summarizeLogDirs(c, layouts, p)

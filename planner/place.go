@@ -43,7 +43,7 @@ func place(c *clusterModel, topics []*topicModel) (*placement.Solution, *plans.B
 func solve(c *clusterModel, problem *placement.Problem, topics []*topicModel, isChosen func(*topicModel) bool) (*placement.Solution, []*topicModel) {
 	// If the placement of one topic is discarded, the load that the other topics counted on changes. So all topics
 	// are placed again. The loop ends, because each repeat rejects a topic, or adds a partition to a
-	// topic's field leavesCordons or awaitsSync.
+	// topic's field leavesCordons, awaitsSpace or awaitsSync.
 	for {
 		placing := lists.Filter(topics, isChosen)
 		problem.Topics = make([]placement.Topic, len(placing))
@@ -107,7 +107,7 @@ func acceptPlacement(c *clusterModel, problem *placement.Problem, t *topicModel,
 			t.after[i] = withAllowedLeader(c.topology, &t.live.Partitions[i], t.after[i])
 		}
 	}
-	if leaveCordons(c, t) || awaitSync(c.topology, t) {
+	if awaitSpace(t, s.Unrepaired) || leaveCordons(c, t) || awaitSync(c.topology, t) {
 		return false
 	}
 	if checkPlacement(c.topology, t) && checkVendorConstraint(c.topology, t) {

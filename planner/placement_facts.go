@@ -20,6 +20,8 @@ func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, si
 		Brokers:       make([]findings.PlacedBroker, len(c.brokers)),
 		BrokersByRack: c.byRack(eligible),
 		Disks:         *disks,
+		LateRelief:    sim.lateRelief(),
+		Unrepaired:    unrepairedFacts(c, topics, sim),
 		SlowCopies:    sim.slowCopies(c.config.Apply.BytesPerSecond),
 	}
 	for i := range c.brokers {
@@ -64,7 +66,8 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	}
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
-		if t.isDeleted() || !slices.ContainsFunc(t.after, usesBroker) {
+		lacksSpace := !b.Alive && len(t.awaitsSpace) > 0 // That has a finding of its own.
+		if t.isDeleted() || lacksSpace || !slices.ContainsFunc(t.after, usesBroker) {
 			continue
 		}
 		remaining.All = append(remaining.All, t.name)

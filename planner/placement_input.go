@@ -157,7 +157,7 @@ func (in *topicInput) partition(id int) placement.Partition {
 	if live := in.topic.livePartitions(); id < len(live) {
 		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
 		awaitsScope := pinned && !in.topic.choosesBrokers(int32(id)) && !in.onlyEvacuates(&live[id], pin)
-		if awaitsBroker || awaitsScope || in.topic.unmoved || in.topic.awaitsRack || in.topic.awaitsSync[int32(id)] != nil {
+		if awaitsBroker || awaitsScope || in.topic.unmoved || in.topic.awaitsRack || in.topic.waits(int32(id)) {
 			p = livePartition(topo, &live[id], withAllowedLeader(topo, &live[id], live[id].Target()))
 			p.Frozen = true
 			return p
@@ -225,6 +225,7 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	}
 	p := livePartition(c.topology, live, replicas)
 	p.RF = int16(rf)
+	p.Repair = repairOf(c, in.topic, live)
 	for _, at := range p.Replicas {
 		if c.brokers[at].evicts(live) {
 			p.Lost = append(p.Lost, at)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -106,6 +107,20 @@ func awaitsSync(p *plans.Plan, topic string) bool {
 func TestPlansWithAllFeaturesPassTheSafetyCheck(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		expectVerified(t, planOf(drawEverything(t)))
+	})
+}
+
+func TestPlansThatTakeOverMovesPassTheSafetyCheckAndCanBeSaved(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		d, s := drawEverything(t)
+		p := planner.Make(d, s, planner.Options{
+			Ours:    func(state.TopicPartition, []state.BrokerID) bool { return true },
+			Targets: rapid.SampledFrom([][]string{nil, {"broker.*"}}).Draw(t, "targets"),
+		})
+		expectVerified(t, p)
+		if _, err := plans.Decode(strings.NewReader(encoded(t, p)), "the plan"); err != nil {
+			t.Fatalf("Decode = %v, want no error", err)
+		}
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/schedule"
 	"ballast/state"
@@ -27,7 +28,7 @@ func failDiskFull(c *clusterModel, topics []*topicModel, sim *simulation, r *dia
 		if m.Space() > 0 && slices.Contains(m.To, full) {
 			bytes += m.Space()
 			names = append(names, partitionName(m.topic.name, m.assignment.Partition))
-			if !slices.Contains(heldInRack, m.topic) && onlyRackRulePrevents(c, m, b) {
+			if !slices.Contains(heldInRack, m.topic) && fitsWithoutRackRule(c, sim, m.topic, m.assignment.Partition, 1) {
 				heldInRack = append(heldInRack, m.topic)
 			}
 		}
@@ -35,7 +36,7 @@ func failDiskFull(c *clusterModel, topics []*topicModel, sim *simulation, r *dia
 	r.fail("disk_full", "", diag.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID),
 		fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers.%s",
 			describeFree(spaceOf(c, b), diskUses(c.topology, topics)[full]), phrase.Bytes(bytes), c.config.Apply.DiskHeadroom,
-			phrase.List("%s", names), fewerRacksAdvice(b, heldInRack)))
+			phrase.List("%s", names), fewerRacksAdvice(heldInRack)))
 }
 
 // firstFullBroker returns the index of a broker that blocks a move for lack of space, or schedule.None.
@@ -63,19 +64,20 @@ func describeFree(space brokerSpace, use diskUse) string {
 	return words
 }
 
-// onlyRackRulePrevents reports whether only the topic's rack rule keeps a copy from going to a broker in another
-// rack than the receiver's.
-func onlyRackRulePrevents(c *clusterModel, m *move, receiver *brokerModel) bool {
-	p := &m.topic.rules.Partitions[m.assignment.Partition]
-	inOtherRack := func(at int16) bool {
-		return c.brokers[at].Rack != receiver.Rack && !slices.Contains(m.assignment.After, c.brokers[at].ID)
-	}
-	hasRule := boundsOf(c.topology, m.topic, p, int(p.RF)) != nil
-	return hasRule && p.Pin == nil && slices.ContainsFunc(m.topic.rules.Eligible, inOtherRack)
+// fitsWithoutRackRule reports whether a partition has a rack rule, and enough other brokers would have the
+// space for a number of its copies after the plan.
+func fitsWithoutRackRule(c *clusterModel, sim *simulation, t *topicModel, partition int32, copies int) bool {
+	p := &t.rules.Partitions[partition]
+	others := lists.Filter(t.rules.Eligible, func(at int16) bool {
+		b := &c.brokers[at]
+		needed := max(state.DiskNeeded(p.Size, c.config.Apply.DiskHeadroom), p.Size+state.DiskReserve(spaceOf(c, b).capacity))
+		return sim.Free[at] >= needed && !slices.Contains(t.after[partition], b.ID)
+	})
+	return boundsOf(c.topology, t, p, int(p.RF)) != nil && p.Pin == nil && len(others) >= copies
 }
 
 // fewerRacksAdvice says how the given topics can do without the rack of a full broker, or returns "".
-func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
+func fewerRacksAdvice(topics []*topicModel) string {
 	if len(topics) == 0 {
 		return ""
 	}
@@ -84,7 +86,7 @@ func fewerRacksAdvice(full *brokerModel, topics []*topicModel) string {
 		names = append(names, t.name)
 	}
 	slices.Sort(names)
-	advice := fmt.Sprintf("\nThe rack rule needs these copies in rack %q.", full.Rack)
+	advice := "\nOther racks have space, but the rack rule keeps the copies out."
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want == nil }) {
 		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
 	}

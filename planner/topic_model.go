@@ -246,6 +246,8 @@ type topicPlacement struct {
 	// awaitsSync has the partitions that awaitSync leaves unchanged, each with the lagging replicas that it waits
 	// for.
 	awaitsSync map[int32][]state.BrokerID
+	// awaitsSpace has the partitions that awaitSpace leaves unchanged.
+	awaitsSpace map[int32]bool
 
 	// after has the replica list of each partition after the plan.
 	after [][]state.BrokerID
@@ -253,6 +255,11 @@ type topicPlacement struct {
 	balanced map[int32]placement.Balanced
 	// noSpace has the indexes of the brokers that lack the disk space for their share of the topic.
 	noSpace []int16
+}
+
+// waits reports whether placement has found that a partition must stay as it is for now.
+func (t *topicPlacement) waits(partition int32) bool {
+	return t.awaitsSync[partition] != nil || t.awaitsSpace[partition]
 }
 
 // ignoredKeys returns the globs of the undeclared overrides that the plan does not reset. Kafka's own topics keep

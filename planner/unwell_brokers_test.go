@@ -297,9 +297,11 @@ func TestARepairThatFillsTheRackMateCanUseFewerRacks(t *testing.T) {
 	takeDown(s, 1)
 	d := desired(declaredTopic("t", 2, 3))
 	setBlock(d, config.Broker{ID: 1, Dead: true})
-	mentions(t, diagnostic(t, planOf(d, s), "disk_full"), "Broker 4", "has 300 GB free", "copies 400 GB", `rack_spread = "none"`)
+	mentions(t, diagnostic(t, planOf(d, s), "repair_incomplete"), "1 partition", "200 GB", `rack_spread = "none"`)
 	d.Topics[0].Replicas.RackSpread = config.SpreadNone
-	noErrors(t, planOf(d, s))
+	if p := planOf(d, s); p.Errored || p.Summary.ReplicasAdded != 2 {
+		t.Errorf("with the advice, the plan has %d copies and %v, want 2 and no error", p.Summary.ReplicasAdded, codes(p))
+	}
 }
 
 func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
@@ -386,7 +388,7 @@ func TestAdviceToUseFewerRacksFitsTheTopicsRules(t *testing.T) {
 	for want, d := range map[string]*config.Desired{"": desired(declaredTopic("t", 1, 2)), forUndeclared: desired(), forPerRack: desired(perRack)} {
 		s := withFreeSpace(cluster(4, 2, withSize(topic("t", on(1, 2)), 200)), 800, 800, 100, 1000)
 		takeDown(s, 1)
-		detail := diagnostic(t, planOf(declareBroker(d, config.Broker{ID: 1, Dead: true}), s), "disk_full").Detail
+		detail := diagnostic(t, planOf(declareBroker(d, config.Broker{ID: 1, Dead: true}), s), "repair_incomplete").Detail
 		for _, advice := range []string{forUndeclared, forPerRack} {
 			if strings.Contains(detail, advice) != (advice == want) {
 				t.Errorf("want only %q: %s", want, detail)

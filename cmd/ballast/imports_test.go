@@ -18,7 +18,7 @@ var layers = []string{"test", "cmd", "docs", "workflow", "calculators", "apply",
 // the product's rules, and the solvers must not depend on the language or on the plan document.
 var onlyImports = map[string]string{
 	"test/checker":             "state state/sandbox",
-	"planner/placement":        "state",
+	"planner/placement":        "planner/schedule state",
 	"planner/internal/logdirs": "state",
 	"planner/schedule":         "state",
 	"state/sandbox":            "state",

@@ -66,6 +66,7 @@ var codes = []Code{
 	{Name: "under_min_isr", Kind: Outage},
 
 	{Name: "broker_lags", Kind: Degraded},
+	{Name: "repair_incomplete", Kind: Degraded},
 	{Name: "at_min_isr", Kind: Degraded},
 	{Name: "under_replicated", Kind: Degraded},
 	{Name: "leader_not_preferred", Kind: Degraded},
@@ -128,6 +129,7 @@ var codes = []Code{
 	{Name: "copy_needs_local_record", Kind: Risky, Off: ByTopic},
 	{Name: "may_not_complete", Kind: Risky, Off: ByTopic, Plural: "have moves that may not finish"},
 	{Name: "disk_headroom", Kind: Risky, Off: ByTopic},
+	{Name: "disk_fills_first", Kind: Risky, Needs: Traffic},
 	{Name: "disk_will_fill", Kind: Risky, Off: Everywhere, Needs: Traffic},
 	{Name: "log_dir_nearly_full", Kind: Risky, Off: Everywhere},
 	{Name: "broker_failure", Kind: Risky, Off: Everywhere},

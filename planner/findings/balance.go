@@ -70,7 +70,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 	}
 	if len(b.Down) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", b.Down)),
-			diag.Advise("It continues when the broker is back.",
+			diag.Advise("Until the broker is back, it only relieves disks that are nearly full.",
 				plans.ReplaceBroker(b.Down[0])))
 	} else if len(b.Refilling) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling)),

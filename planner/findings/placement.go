@@ -11,6 +11,8 @@ import (
 
 // placementRules judge how far a plan gets, and what can slow down its copies.
 var placementRules = []func(p *placedPlan) []Finding{
+	incompleteRepair,
+	lateRelief,
 	incompleteDrains,
 	stuckPartitions,
 	incompleteLogDirDrains,
@@ -47,6 +49,8 @@ type Placement struct {
 	Disks state.DiskForecast
 	// SlowCopies are the partitions whose producers write too fast for the throttle of their copies.
 	SlowCopies []state.TopicPartition
+	LateRelief []LateRelief
+	Unrepaired Unrepaired
 }
 
 // PlacedBroker is what a plan means for one broker. All sizes are in bytes.

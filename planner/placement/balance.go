@@ -17,11 +17,13 @@ const maxPasses = 5
 // runs both stages again on its own result, as the user's next plan would. It adds the changes that
 // they find, until they find no more.
 func (m *model) balance() (report *BalanceReport, lists []int16) {
-	if absent := m.unavailableBrokers(); len(absent) > 0 || len(m.usable) == 0 {
+	absent := m.unavailableBrokers()
+	m.relieveDisks(len(absent) > 0)
+	if len(absent) > 0 || len(m.usable) == 0 {
 		return &BalanceReport{PausedFor: absent}, m.orderFollowers()
 	}
 	b := newBalancer(m)
-	overBudget := b.run(m.Balance.MaxCopy)
+	overBudget := b.run(m.Balance.MaxCopy - m.balanceBytes())
 	b.redirectForFailures()
 	// The passes below seldom change anything, so the followers are ordered in parallel with the
 	// first pass. If a pass does change something, they are ordered again.

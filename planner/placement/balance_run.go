@@ -139,7 +139,7 @@ func (b *balancer) collectItems() {
 // with a replica that is out of sync is left alone, because apply would have to wait for that
 // replica.
 func (p *partition) canBalance() bool {
-	if p.bounds == nil || p.pinned || p.leader == none {
+	if p.bounds == nil || p.pinned || p.leader == none || p.relievesDisk {
 		return false
 	}
 	lags := slices.ContainsFunc(p.OutOfISR, func(b int16) bool { return has(p.brokers, b) })

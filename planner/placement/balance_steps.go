@@ -319,7 +319,7 @@ func (b *balancer) isAllowed(s step) bool {
 	if !b.canMove(s.partition, s.from, s.to) || !b.isAffordable(s) {
 		return false
 	}
-	if !b.hasSpace(s.partition, s.from, s.to, atPeak) {
+	if !b.hasSpace(s.partition, s.from, s.to, atPeak) || (b.disks[s.to].fillsSoon() && !s.wasOn(s.to)) {
 		b.lackedSpace[s.to] = true
 		return false
 	}

@@ -38,6 +38,7 @@
 // and its result is not proven to be optimal.
 //
 //	balance.go                repeats the search until nothing changes
+//	relief.go                 before the search: small copies off disks that cannot wait
 //	balance_run.go            one run: whether to search, and which result to keep
 //	balance_loads.go          the load and the share of each broker
 //	balance_water_filling.go  the most even load that the rules allow

@@ -102,6 +102,8 @@ type partition struct {
 	// balancedFor.
 	balanced    bool
 	balancedFor Measure
+	// relievesDisk means that relieveDisks has moved the partition, which the search must not undo.
+	relievesDisk bool
 }
 
 // newBrokerModel returns a model with only the brokers of a problem.

@@ -1,6 +1,10 @@
 package placement
 
-import "slices"
+import (
+	"slices"
+
+	"ballast/planner/schedule"
+)
 
 // Problem is the input of [Solve]: the brokers of a cluster, and its topics with their rules. It
 // has no names or ids. A broker is identified by its index in Brokers, a topic by its index in
@@ -55,6 +59,8 @@ type Disk struct {
 	// ones. It is not part of Capacity. It still counts toward the broker's share of the data, so
 	// that setting a cordon does not move replicas.
 	Cordoned int64
+	// NeededSoon is the free space that the disk needs at once, because it is about to fill. It is usually 0.
+	NeededSoon int64
 }
 
 // RackSpread is how the replicas of a partition are spread over racks and sites.
@@ -144,6 +150,8 @@ type Partition struct {
 	Size int64
 	// WriteRate and ReadRate are the bytes per second that producers write and consumers read.
 	WriteRate, ReadRate int64
+	// Repair is set if the partition replaces a lost replica. If not all repairs fit, it decides which do.
+	Repair *schedule.Need
 }
 
 // IsDropped reports whether a broker's replica is lost and will not be rebuilt, because the
@@ -208,6 +216,9 @@ type TopicSolution struct {
 	// NoSpace lists the brokers that would get more replicas under EvenReplicas if they had the disk
 	// space.
 	NoSpace []int16
+	// Unrepaired lists the partitions whose repair does not fit on the disks. If any topic has some, the
+	// solution overfills disks. Freeze these partitions, and solve the problem again.
+	Unrepaired []int32
 }
 
 // Balanced says why and how much balancing changed a partition.

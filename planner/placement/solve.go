@@ -9,6 +9,7 @@ func Solve(in *Problem) *Solution {
 	m := newModel(in)
 	m.followRules()
 	out := &Solution{Topics: make([]TopicSolution, len(in.Topics)), CopiesBound: m.copiesBound()}
+	unrepaired := m.repairsWithoutSpace()
 	var lists []int16
 	if in.Balance != nil {
 		out.Balance, lists = m.balance()
@@ -20,6 +21,7 @@ func Solve(in *Problem) *Solution {
 		out.Topics[i] = TopicSolution{
 			Replicas:   make([][]int16, len(t.partitions)),
 			Infeasible: t.infeasible,
+			Unrepaired: unrepaired[i],
 			NoSpace:    m.brokersWithoutSpace(t),
 		}
 	}

@@ -39,6 +39,17 @@ func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 	return found
 }
 
+// HasStaleReplicas is the part of Stale that checks replica lists. It needs only the cluster's metadata.
+func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
+	s := &staleCheck{plan: p, live: live}
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.Action == Update && live.Topic(c.Topic) != nil {
+			s.checkPartitions(c.Topic, c, live.Topic(c.Topic))
+		}
+	}
+	return len(s.found) > 0
+}
+
 // staleCheck compares what a plan assumes with a cluster.
 type staleCheck struct {
 	plan *Plan

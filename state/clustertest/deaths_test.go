@@ -58,7 +58,9 @@ func deaths(s *suite) {
 func (s *suite) checkReportedDead(name string) error {
 	s.Helper()
 	snap, err := s.Cluster.Metadata(s.ctx, []string{name})
-	s.must(err)
+	if err != nil {
+		return err // With ZooKeeper, the broker can have been the controller.
+	}
 	b, p := snap.Broker(6), snap.Topic(name).Partitions[0]
 	switch {
 	case b == nil || b.Alive:

@@ -33,14 +33,17 @@ func (s *suite) stalledTopic() string {
 	s.Helper()
 	name := s.create(ids(1, 2, 3))
 	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
-	s.stallCopies(name)
+	for _, id := range ids(1, 2, 3) {
+		s.resetAtEnd(brokerRes(id), state.LeaderRate)
+		s.set(brokerRes(id), state.LeaderRate, "0")
+	}
+	s.set(topicRes(name), state.LeaderList, "*")
 	return name
 }
 
 func (s *suite) releaseCopies(topic string) {
 	s.Helper()
 	s.set(topicRes(topic), state.LeaderList, "")
-	s.set(topicRes(topic), state.FollowerList, "")
 }
 
 // reorderInFlight checks that a demotion works before and during a move, and that the move then ends in the new

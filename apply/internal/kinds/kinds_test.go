@@ -1,6 +1,7 @@
 package kinds
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 	"testing"
@@ -244,4 +245,31 @@ func TestADrainRecordsTheListOfCordonsThatItExtends(t *testing.T) {
 	Expect(t, "admitted", f.Admitted(k, task), 1)
 	Expect(t, "record", f.Recorded.Last.Kind, journal.KindCordons)
 	Expect(t, "list", f.Recorded.Cordons[1], "/b")
+}
+
+func TestADemotionOnlyReordersAndElectsAReplicaInSync(t *testing.T) {
+	for name, c := range map[string]struct {
+		partition       string
+		isOurs, isMoved bool
+		gate            string
+	}{
+		"at rest":                       {partition: "1,2"},
+		"the demoted broker lags":       {partition: "1,2 isr=2"},
+		"the new leader lags":           {partition: "1,2 isr=1", gate: "in_sync"},
+		"ballast's move":                {partition: "1,2 adding=1", isOurs: true},
+		"another tool's move":           {partition: "1,2 adding=1", gate: "foreign_move"},
+		"other replicas":                {partition: "1,2,3", gate: "replicas_changed"},
+		"a move that does not show yet": {partition: "1,2", isMoved: true, gate: "replicas_changed"},
+	} {
+		f := NewFixture(t, c.partition)
+		if c.isOurs {
+			f.Recorded.Moves[Orders0] = StepTo("2", "1,2").Moves[0]
+		}
+		if c.isMoved {
+			f.Recorded.Outcomes[journal.MoveRequest(plans.Reassign, "orders", 0)] = journal.Accepted
+		}
+		k := NewDemote(f.Session, f.Job, f.Health, f.LeaderChanges)
+		blocker := cmp.Or(k.Gate(k.Tasks([]*plans.Step{StepTo("1,2", "2,1")})[0]), &event.Blocker{})
+		Expect(t, name, blocker.Gate, c.gate)
+	}
 }

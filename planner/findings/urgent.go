@@ -1,0 +1,59 @@
+package findings
+
+import (
+	"fmt"
+	"time"
+
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file names the urgent work that a plan cannot do, or does too late.
+
+// LateRelief is a disk that fills before the plan has freed enough of its space.
+type LateRelief struct {
+	Disk *state.Disk
+	// FullIn is the time until the disk is full, and RelievedIn the time until the next replica leaves it.
+	FullIn, RelievedIn time.Duration
+}
+
+// Unrepaired describes the lost replicas that a plan does not rebuild, for lack of disk space.
+type Unrepaired struct {
+	// Unwritable are those of the Partitions that refuse writes with acks=all.
+	Partitions, Unwritable []state.TopicPartition
+	// Bytes is the size of the missing replicas.
+	Bytes int64
+	// RackAdvice is "" unless some of them would fit without their rack rule.
+	RackAdvice string
+}
+
+// lateRelief warns of each disk that fills before it is relieved.
+func lateRelief(p *placedPlan) (found []Finding) {
+	for _, late := range p.LateRelief {
+		disk := fmt.Sprintf("The disk of broker %d", late.Disk.Broker)
+		if late.Disk.Path != "" {
+			disk = fmt.Sprintf("Log dir %q of broker %d", late.Disk.Path, late.Disk.Broker)
+		}
+		advice := "Enlarge the disk, or raise the throttle."
+		if growing := late.Disk.Growing(late.RelievedIn); len(growing) > 0 {
+			advice += fmt.Sprintf(" Or lower the retention of topic %q, which grows most.", growing[0].Topic)
+		}
+		found = append(found, p.aboutBroker("disk_fills_first", late.Disk.Broker, disk+" fills before this plan relieves it",
+			fmt.Sprintf("It is full in about %s, but the next replica leaves it after about %s. %s",
+				phrase.Roughly(late.FullIn), phrase.Roughly(late.RelievedIn), advice)))
+	}
+	return found
+}
+
+// incompleteRepair names the partitions that keep a lost replica.
+func incompleteRepair(p *placedPlan) []Finding {
+	rest := p.Unrepaired
+	if len(rest.Partitions) == 0 {
+		return nil
+	}
+	return []Finding{aboutPlan("repair_incomplete", "Too little disk space to repair "+phrase.Count(len(rest.Partitions), "partition"), joinSentences(
+		fmt.Sprintf("The most urgent repairs get the space. These stay without their lost replicas (%s): %s.",
+			phrase.Bytes(rest.Bytes), phrase.List("%s", rest.Partitions)),
+		sentenceIf(len(rest.Unwritable) > 0, "These still refuse writes with acks=all: %s.", phrase.List("%s", rest.Unwritable)),
+		"Add brokers or free some space, and apply again.")+rest.RackAdvice)}
+}

@@ -1,0 +1,88 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"ballast/state"
+)
+
+// This file frees space on disks that cannot wait for the balance. The search of the second stage prefers a
+// few large copies, which free nothing for hours, and it does not run while a broker is down.
+
+// relieveDisks moves small replicas off each disk that lacks its Disk.NeededSoon. If the balance is paused, it
+// also relieves the disks that are nearly full. The copies count against Balance.MaxCopy.
+func (m *model) relieveDisks(isPaused bool) {
+	if !slices.Contains(m.Balance.Measures, DiskUse) {
+		return
+	}
+	lacking := func(broker int16) int64 {
+		switch d := &m.disks[broker]; {
+		case d.Disk == nil, d.NeededSoon == 0 && !isPaused:
+			return 0
+		default:
+			return max(d.NeededSoon, state.DiskReserve(d.Capacity)) - d.freeAtEnd
+		}
+	}
+	full := slices.DeleteFunc(slices.Clone(m.usable), func(broker int16) bool { return lacking(broker) <= 0 })
+	if len(full) == 0 {
+		return
+	}
+	slices.SortStableFunc(full, func(a, b int16) int { return cmp.Compare(m.disks[a].freeAtEnd, m.disks[b].freeAtEnd) })
+	b := newBalancer(m)
+	b.budget = m.Balance.MaxCopy
+	for _, from := range full {
+		for _, it := range b.quickestToMove(from, lacking(from)) {
+			if lacking(from) <= 0 {
+				break
+			}
+			if s, found := b.reliefStep(it, from); found {
+				b.takeStep(s)
+				it.balanced, it.balancedFor, it.relievesDisk = true, DiskUse, true
+			}
+		}
+	}
+}
+
+// quickestToMove returns the items with data on a broker, the smallest first. Those that would free only a
+// tiny part of the lacking bytes come last, the largest first.
+func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
+	const tinyPart = 200
+	var useful, tiny []*item
+	for i := range b.items {
+		switch it := &b.items[i]; {
+		case it.bytes() == 0 || !has(it.brokers, from) || !it.wasOn(from):
+		case it.bytes() < lacking/tinyPart:
+			tiny = append(tiny, it)
+		default:
+			useful = append(useful, it)
+		}
+	}
+	slices.SortStableFunc(useful, func(x, y *item) int { return cmp.Compare(x.Size, y.Size) })
+	slices.SortStableFunc(tiny, func(x, y *item) int { return cmp.Compare(y.Size, x.Size) })
+	return append(useful, tiny...)
+}
+
+// reliefStep returns the step that moves a replica to a broker with plenty of space. It prefers the broker
+// that receives least, so that the copies run side by side.
+func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
+	for _, to := range it.topic.Eligible {
+		if b.disks[to].Disk == nil || b.Brokers[to].Refills || b.pressureWith(it.partition, to, atPeak) != plentyOfSpace {
+			continue
+		}
+		if found && b.disks[to].arriving >= b.disks[best.to].arriving {
+			continue
+		}
+		for _, leader := range slices.Concat([]int16{it.leader, to}, it.brokers) {
+			s := step{item: it, from: from, to: to, newLeader: leader}
+			if leader != from && b.isAllowed(s) && b.keepsReplicasSpread(s) && b.keepsLeadersSpread(s) {
+				best, found = s, true
+				break
+			}
+		}
+	}
+	return best, found
+}
+
+// fillsSoon reports whether the disk must get no copy for the sake of balance.
+func (d *disk) fillsSoon() bool { return d.Disk != nil && d.NeededSoon > 0 }

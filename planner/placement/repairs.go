@@ -1,0 +1,65 @@
+package placement
+
+import (
+	"cmp"
+	"slices"
+
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// This file chooses which lost replicas are rebuilt if the remaining disks cannot hold all of them.
+
+// repairsWithoutSpace returns the partitions whose repair must wait, by the index of their topic. It is empty
+// if the placement so far fits. Otherwise the space goes to the repairs in their order of urgency.
+func (m *model) repairsWithoutSpace() map[int][]int32 {
+	if !m.overfillsForRepairs() {
+		return nil
+	}
+	trial := newModel(m.Problem)
+	trial.keepReplicas()
+	f := filler{model: trial, byFreeSpace: true, ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
+	var repairs []*partition
+	for i := range trial.partitions {
+		if p := &trial.partitions[i]; p.Repair != nil && has(p.brokers, none) {
+			repairs = append(repairs, p)
+		}
+	}
+	// Within one urgency, small partitions come first, so that the space repairs as many as possible.
+	slices.SortStableFunc(repairs, func(a, b *partition) int {
+		return cmp.Or(schedule.Compare(&schedule.Move{Need: *a.Repair}, &schedule.Move{Need: *b.Repair}), cmp.Compare(a.Size, b.Size))
+	})
+	unrepaired := map[int][]int32{}
+	for _, p := range repairs {
+		kept := slices.Clone(p.brokers)
+		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
+		// using up the reserve.
+		if f.complete(p); !trial.copiesFit(p, !p.Repair.Unwritable) {
+			trial.assignAll(p, kept)
+			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
+		}
+	}
+	return unrepaired
+}
+
+func (m *model) overfillsForRepairs() bool {
+	for i := range m.partitions {
+		if p := &m.partitions[i]; p.Repair != nil && !m.copiesFit(p, false) {
+			return true
+		}
+	}
+	return false
+}
+
+// copiesFit reports whether the placed copies of a partition have their headroom, even if they come last.
+func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
+	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, func(b int16) bool {
+		if b == none || p.wasOn(b) || m.disks[b].Disk == nil {
+			return false
+		}
+		d := &m.disks[b]
+		needed := state.DiskNeeded(p.bytes(), m.Headroom)
+		inOneDirectory := max(d.Free, d.freeAtEnd+p.bytes()) - d.Scattered
+		return needed > min(d.freeAtEnd+p.bytes(), inOneDirectory) || (keepsReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent)
+	})
+}

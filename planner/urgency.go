@@ -1,0 +1,181 @@
+package planner
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sort"
+	"time"
+
+	"ballast/internal/lists"
+	"ballast/planner/findings"
+	"ballast/planner/plans"
+	"ballast/planner/schedule"
+	"ballast/state"
+)
+
+// This file finds the facts that make a move urgent: partitions that refuse writes, and disks that are about
+// to fill. schedule/urgency.go turns them into an order.
+
+// needOf returns how much a partition needs a move that takes its online replicas from one number to another.
+func needOf(c *clusterModel, t *topicModel, p *state.Partition, live, liveAfter int) schedule.Need {
+	n := schedule.Need{Live: live, LiveAfter: liveAfter}
+	n.Unwritable = n.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
+	return n
+}
+
+// repairOf returns the need of a partition that has a replica on a dead broker or log dir, and otherwise nil.
+func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need {
+	isGone := func(id state.BrokerID) bool {
+		b := c.broker(id)
+		return (b.drains && !b.Alive) || b.replacesFailed(p)
+	}
+	if len(p.ISR) == len(p.Replicas) || !slices.ContainsFunc(p.Target(), isGone) {
+		return nil
+	}
+	return new(needOf(c, t, p, c.countOnline(p, p.Target()), len(p.Target())))
+}
+
+// awaitSpace notes the partitions whose repair does not fit. This plan leaves them as they are. It reports
+// whether the topic must be placed again.
+func awaitSpace(t *topicModel, unrepaired []int32) (again bool) {
+	for _, id := range unrepaired {
+		if t.awaitsSpace == nil {
+			t.awaitsSpace = map[int32]bool{}
+		}
+		t.awaitsSpace[id] = true
+	}
+	return len(unrepaired) > 0
+}
+
+// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. A disk that fills within a day
+// needs its reserve, and enough space for the time that a large copy takes.
+func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
+	const largeCopy = 2 * time.Hour
+	d := c.forecast().Broker(id)
+	if left, fills := d.FullIn(); !fills || left > state.Day {
+		return 0
+	}
+	if needed := max(state.DiskReserve(d.Capacity), min(d.WrittenIn(largeCopy), d.Capacity/4)); needed > d.Capacity-d.Planned {
+		return needed
+	}
+	return 0
+}
+
+// runMargin is by how much a run can exceed its estimate before a disk fills that was not relieved early.
+const runMargin = 2
+
+// fillingDisk is a disk that would fill during the run, with the moves that take replicas off it.
+type fillingDisk struct {
+	*state.Disk
+	fullIn time.Duration
+	moves  []*move
+}
+
+// relieveDisksFirst makes the moves urgent that keep a disk from filling during the run, and simulates the
+// run again. It takes the smallest moves, and only as many as the disk needs.
+func (sim *simulation) relieveDisksFirst(c *clusterModel) {
+	horizon := duration(runMargin * sim.Seconds)
+	sim.filling = fillingDisks(c, sim.moves, horizon)
+	if len(sim.filling) == 0 {
+		return
+	}
+	for _, d := range sim.filling {
+		slices.SortStableFunc(d.moves, func(a, b *move) int { return cmp.Compare(a.Bytes, b.Bytes) })
+		lacking := d.UsedAt(horizon) - d.Capacity
+		for i := 0; i < len(d.moves) && lacking >= 0; i++ {
+			m := d.moves[i]
+			m.DiskFullIn = cmp.Or(m.DiskFullIn, max(1, int64(d.fullIn.Seconds())))
+			lacking -= m.Space()
+		}
+	}
+	slices.SortStableFunc(sim.moves, func(a, b *move) int { return schedule.Compare(&a.Move, &b.Move) })
+	scheduled := lists.Map(sim.moves, func(m *move) *schedule.Move { return &m.Move })
+	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
+}
+
+// duration converts seconds of a simulation. It caps them at the longest time that disks are forecast for.
+func duration(seconds float64) time.Duration {
+	return time.Duration(min(seconds, state.ForecastPeriod.Seconds())) * time.Second
+}
+
+// fillingDisks returns the disks that lose replicas, and would otherwise fill within some time. The soonest
+// comes first.
+func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
+	known := map[*state.Disk]*fillingDisk{nil: nil}
+	for _, m := range moves {
+		for _, from := range m.From {
+			id := c.brokers[from].ID
+			disk := c.forecast().LogDir(id, m.topic.live.Partitions[m.assignment.Partition].LogDirs.On(id))
+			if _, isKnown := known[disk]; !isKnown {
+				known[disk] = nil
+				if left, fills := disk.FullIn(); fills && left <= within && c.brokers[from].Alive {
+					known[disk] = &fillingDisk{Disk: disk, fullIn: left}
+					filling = append(filling, known[disk])
+				}
+			}
+			if d := known[disk]; d != nil && m.Space() > 0 {
+				d.moves = append(d.moves, m)
+			}
+		}
+	}
+	slices.SortStableFunc(filling, func(a, b *fillingDisk) int { return cmp.Compare(a.fullIn, b.fullIn) })
+	return filling
+}
+
+// markRelief copies to the plan's assignments which moves relieve a disk, so that apply starts them early.
+func (sim *simulation) markRelief() {
+	for _, d := range sim.filling {
+		for _, m := range d.moves {
+			m.assignment.DiskFullIn = m.DiskFullIn
+		}
+	}
+}
+
+// lateRelief returns the disks that fill while they wait for one of their moves.
+func (sim *simulation) lateRelief() (late []findings.LateRelief) {
+	if len(sim.filling) == 0 {
+		return nil
+	}
+	ended := map[*move]time.Duration{}
+	for i, m := range sim.moves {
+		ended[m] = duration(sim.Ended[i])
+	}
+	for _, d := range sim.filling {
+		var freed, freedRate int64
+		isFull := func(at time.Duration) bool {
+			return d.UsedAt(at)-freed-min(d.WrittenIn(at), freedRate*int64(at.Seconds())) >= d.Capacity
+		}
+		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }) {
+			if isFull(ended[m]) {
+				fullIn := sort.Search(int(ended[m].Seconds()), func(s int) bool { return isFull(duration(float64(s))) })
+				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: duration(float64(fullIn)), RelievedIn: ended[m]})
+				break
+			}
+			freed += m.Space()
+			freedRate += m.WriteRate
+		}
+	}
+	return late
+}
+
+// unrepairedFacts returns the partitions whose repair does not fit, and what would help.
+func unrepairedFacts(c *clusterModel, topics []*topicModel, sim *simulation) (facts findings.Unrepaired) {
+	var heldByRacks []*topicModel
+	for _, t := range topics {
+		for _, id := range slices.Sorted(maps.Keys(t.awaitsSpace)) {
+			tp, p := state.TopicPartition{Topic: t.name, Partition: id}, &t.live.Partitions[id]
+			need := repairOf(c, t, p)
+			facts.Partitions = append(facts.Partitions, tp)
+			facts.Bytes += p.Size.Bytes * int64(need.LiveAfter-need.Live)
+			if need.Unwritable {
+				facts.Unwritable = append(facts.Unwritable, tp)
+			}
+			if t.planned() && !slices.Contains(heldByRacks, t) && fitsWithoutRackRule(c, sim, t, id, need.LiveAfter-need.Live) {
+				heldByRacks = append(heldByRacks, t)
+			}
+		}
+	}
+	facts.RackAdvice = fewerRacksAdvice(heldByRacks)
+	return facts
+}
