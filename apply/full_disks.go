@@ -17,7 +17,7 @@ const fullSoon = time.Hour
 // fullDisks describes the log dirs that got copies, and are now nearly full or fill soon. Nobody guards them once
 // the run has ended. It reads the cluster only if the run's last readings give a reason.
 func fullDisks(l *loop) (warnings []string) {
-	suspects := l.disks.Filling(int64(fullSoon.Seconds()) * l.job.Plan.Estimate.WriteRate)
+	suspects := l.disks.Filling(fullSoon)
 	if len(suspects) == 0 {
 		return nil
 	}
@@ -26,6 +26,11 @@ func fullDisks(l *loop) (warnings []string) {
 		now = &state.Snapshot{}
 	}
 	now.MeasureGrowth(l.job.Initial.Snapshot, l.session.Clock.Now().Sub(l.job.Initial.At))
+	for tp, rate := range l.disks.WriteRates {
+		if p := now.Partition(tp); p != nil && rate > p.WriteRate.BytesPerSecond {
+			p.WriteRate = state.KnownRate(rate)
+		}
+	}
 	forecast := state.NewDiskForecast(now, now, nil)
 	for _, dir := range suspects {
 		if warning := describeFullDisk(dir, forecast.LogDir(dir.Broker, dir.Path)); warning != "" {

@@ -110,7 +110,7 @@ func reportedDisk(b *Broker) *Disk {
 func (f *DiskForecast) Broker(id BrokerID) *Disk { return f.brokers.Get(id) }
 
 // LogDir returns one working log dir, or nil if it is unknown. If the broker has no other, the result is that of
-// Broker, whatever the path.
+// Broker, and the path is ignored.
 func (f *DiskForecast) LogDir(id BrokerID, path string) *Disk {
 	d := f.Broker(id)
 	if d == nil || len(d.LogDirs) == 0 {

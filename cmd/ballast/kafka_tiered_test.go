@@ -1,6 +1,8 @@
 package main
 
 import (
+	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,24 +11,40 @@ import (
 	"path/filepath"
 	"regexp"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"ballast/config/units"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/realkafka"
 	"ballast/test/wait"
+	"ballast/workflow/files"
 )
 
 // TestTieredStorageOnRealKafka compares the bytes of plans and of progress with those that reach
 // the disk of a new replica. Each partition has 31 MB in segments of 4 MB, and keeps 12 MB or more
-// on its brokers.
+// on its brokers. The story ends with the deletion of tiered topics.
 func TestTieredStorageOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
-	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Version: realkafka.DefaultVersion, Config: realkafka.TieredStorage(t)})
+	properties := realkafka.TieredStorage(t)
+	for _, key := range []string{"replication.factor", "min.isr", "num.partitions"} {
+		properties["share.coordinator.state.topic."+key] = "1"
+	}
+	s := newStoryOn(t, realkafka.Options{Brokers: 2, Racks: 1, Version: realkafka.DefaultVersion, Config: properties})
 	s.createTieredTopic("local", 31*megabyte)
 	s.createTieredTopic("skipping", 31*megabyte)
 	// This topic is so small that all of it is still on the leader's disk.
 	s.createTieredTopic("young", 10*megabyte)
+
+	// The segments of this topic are uploaded while the others are copied.
+	s.createTopic(state.NewTopic{Name: "cold", Assignments: [][]state.BrokerID{{1}}, Config: map[string]string{
+		state.RemoteStorage: "true", state.LocalRetentionMs: "1000",
+	}})
+	s.fill("cold", 1, megabyte)
 
 	s.copiesAsPlanned("local", 12*megabyte, 17*megabyte)
 
@@ -56,6 +74,82 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 		t.Error("apply has shown no progress")
 	}
 	s.copiesAsPlanned("young", 10*megabyte, 11*megabyte)
+
+	clients := &clientStory{story: s}
+	clients.deletesATieredQueue("local")
+	clients.movesAndDeletesARemoteTopic("cold")
+}
+
+// deletesATieredQueue plans to delete a tiered topic of 31 MB. Its users are a share group without members, a
+// consumer that never commits, and a group whose offset is in tiered storage.
+func (s *clientStory) deletesATieredQueue(topic string) {
+	connect := func(options ...kgo.Opt) *kgo.Client {
+		client, err := kgo.NewClient(append(options, kgo.SeedBrokers(s.kafka.Bootstrap()...))...)
+		s.must(err)
+		s.Cleanup(client.Close)
+		return client
+	}
+	s.app = connect()
+	s.admin = kadm.NewClient(s.app)
+	connect(kgo.ConsumerGroup("tail"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit(), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	worker := connect(kgo.ShareGroup("workers"), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(200*time.Millisecond))
+	// A share group begins at the end of the log, and has no offset until it acknowledges a record.
+	wait.Until(s.T, "the share group gets a record", func() bool {
+		s.must(s.send(kgo.Record{Topic: topic}))
+		ctx, cancel := context.WithTimeout(s.Context(), time.Second)
+		defer cancel()
+		fetched := worker.PollFetches(ctx)
+		fetched.EachRecord(func(r *kgo.Record) { r.Ack(kgo.AckAccept) })
+		return fetched.NumRecords() > 0
+	})
+	s.must(worker.FlushAcks(s.Context()))
+	var acknowledged int64
+	wait.Until(s.T, "both groups read the topic", func() bool {
+		now, err := s.client.Snapshot(s.Context())
+		if err != nil || errors.Join(s.client.AddOffsets(s.Context(), now), s.client.AddMembers(s.Context(), now)) != nil {
+			return false
+		}
+		acknowledged = cmp.Or(now.Topic(topic).Partitions[0].Offsets, &state.Positions{}).Committed["workers"]
+		return acknowledged > 0 && len(now.Topic(topic).Members) == 2
+	})
+	worker.Close()
+	for range 7 {
+		s.must(s.send(kgo.Record{Topic: topic}))
+	}
+	s.must(s.admin.CommitAllOffsets(s.Context(), "asleep", kadm.OffsetsList{{Topic: topic, At: 7, LeaderEpoch: -1}}.Offsets()))
+
+	s.declare(fmt.Sprintf("absent_topic %q {\nallow_remote = true\nmax_bytes = \"20MB\"\n}", topic))
+	s.shows("topics -full", "asleep, workers, tail")
+	file := filepath.Join(s.dir, "snapshot.json")
+	s.shows("snapshot -out " + file)
+	saved, _, err := files.ReadSnapshot(file)
+	s.must(err)
+	local, remote := saved.Topic(topic).Size().Bytes, saved.Topic(topic).RemoteSize().Bytes
+	if !isNear(local+remote, 31*megabyte) {
+		s.Errorf("the topic has %d local and %d remote bytes, want 31 MB in all", local, remote)
+	}
+	behind := func(offset int64) string {
+		return phrase.Count(int(saved.Topic(topic).Partitions[0].Offsets.Latest-offset), "record") + " behind)"
+	}
+	for _, command := range []string{"plan -snapshot " + file, "apply -auto-approve -sandbox " + file, "apply -auto-approve"} {
+		s.shows(command, "about "+phrase.Bytes(remote)+" in tiered storage", `"workers" (share group, `+behind(acknowledged),
+			`"tail" (1 member, no offsets)`, `"asleep" (`+behind(7))
+	}
+}
+
+// movesAndDeletesARemoteTopic follows the advice about a topic without local records.
+func (s *clientStory) movesAndDeletesARemoteTopic(topic string) {
+	wait.Until(s.T, "the last segment has left the disk", func() bool { return s.bytesOnDisk(topic, 1) == 0 })
+	s.declare(fmt.Sprintf("topic %q {\nignore_config = [\"*\"]\nreplicas { pin = { 0 = [1, 2] } }\n}", topic))
+	s.shows("plan", "move will not end", "--broker 2 --add-config "+state.SkipTieredConfig+"=false")
+	_, err := s.admin.AlterBrokerConfigs(s.Context(), []kadm.AlterConfig{{Name: state.SkipTieredConfig, Value: new("false")}}, 2)
+	s.must(err)
+	s.shows("apply -auto-approve", "1 replica copied")
+
+	s.declare(fmt.Sprintf("absent_topic %q { allow_remote = true }", topic))
+	s.ballast(exitError, "plan")
+	s.declare(fmt.Sprintf("absent_topic %q {\nallow_remote = true\nmax_bytes = 1\n}", topic))
+	s.shows("apply -auto-approve", "records of unknown size in tiered storage", "1 topic deleted")
 }
 
 // createTieredTopic fills a partition on broker 1, and waits until local retention has removed the old

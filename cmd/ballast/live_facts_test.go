@@ -78,6 +78,9 @@ func (r *remote) findings(flags string) (lines []string) {
 func everyEdit() []string {
 	edits := []string{
 		deleteJobs,
+		`absent_topic "jobs" { allow_remote = true }`,
+		`absent_topic "missing" {}`,
+		"unmanaged { replicas = \"place\" }\nbalance { by = [\"disk\"] }",
 		moveJobs,
 		"topic \"jobs\" {\nignore_config = [\"*\"]\npartitions = 3\n}",
 		"topic \"jobs\" {\nignore_config = [\"*\"]\nreplication_factor = 4\n}",
@@ -274,5 +277,17 @@ func TestAPlanShowsTheLimitsInEffect(t *testing.T) {
 
 		r.declareOnly(`quota "User:Shop" { request_percentage = 50 }`)
 		r.expect(exitDone, "plan", `Did you mean "User:shop"?`)
+	})
+}
+
+func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
+	t.Parallel()
+	onRemote(t, withJobs(func(s *state.Snapshot, _ *state.Topic, _ *state.Partition) {
+		s.Brokers[0].LogDirs[0].Usable = state.KnownSize(1000)
+	}), func(r *remote) {
+		r.declareOnly(deleteJobs + "\napply { reclaim_first = true }\ntopic \"orders\" {\nmin_insync_replicas = 2\nreplication_factor = 4\n}")
+		if o := r.run("apply -auto-approve"); o.code != exitDone || o.took < time.Minute || !strings.Contains(o.out, "Warning: The log dir") {
+			t.Errorf("apply should wait a minute for the space, and name the full disk:\n%s", o)
+		}
 	})
 }

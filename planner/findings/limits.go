@@ -15,7 +15,7 @@ import (
 // This file says which of a topic's limits decides its retention. quotas.go does the same for clients.
 
 // AddLimitsInEffect sets the field InEffect of a plan's changes of retention and quotas. The snapshots are the
-// cluster as it was read, and as it is after the plan.
+// cluster before and after the plan.
 func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.Plan) {
 	c := newCluster(d, live, after)
 	for i := range p.Changes {

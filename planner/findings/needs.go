@@ -120,7 +120,7 @@ func topicCodes(c *plans.Change, live *state.Topic) (codes []string) {
 	return codes
 }
 
-// isHarmless reports whether the change of a config cannot affect clients, whoever they are.
+// isHarmless reports whether the change of a config cannot affect any client.
 func isHarmless(k plans.ConfigChange, live *state.Topic) bool {
 	if k.Pins || k.After == nil || live == nil {
 		return k.Pins

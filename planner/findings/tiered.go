@@ -55,7 +55,7 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 			v, isShown := t.Config[key]
 			return v.Value, isShown
 		}
-		// The plan has an error of its own if a topic's block causes the conflict.
+		// If a topic's block causes the conflict, the planner has already refused it.
 		if conflicts := state.ConfigConflicts(shown, false); len(conflicts) > 0 {
 			found = append(found, *c.aboutTopic("default_conflict", t.Name, "config."+conflicts[0].Key, "has invalid configs: "+conflicts[0].Problem,
 				conflicts[0].Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle."))

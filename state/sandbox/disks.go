@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"ballast/state"
 )
@@ -31,6 +32,30 @@ type logDir struct {
 	// replicas is sorted by topic and id.
 	replicas []*partition
 	offline  bool
+	// deleted has the files of deleted topics that still count as used, oldest first.
+	deleted []deletedFiles
+}
+
+// deleteDelay is how long the files of a deleted topic stay: the default of log.segment.delete.delay.ms.
+const deleteDelay = time.Minute
+
+type deletedFiles struct {
+	until time.Time
+	bytes int64
+}
+
+// keepUntil counts the bytes of a deleted replica as used until the given time.
+func (d *logDir) keepUntil(until time.Time, bytes int64) {
+	d.used += float64(bytes)
+	d.deleted = append(d.deleted, deletedFiles{until: until, bytes: bytes})
+}
+
+// reclaim frees the space of the deleted files whose time has come.
+func (d *logDir) reclaim(now time.Time) {
+	for len(d.deleted) > 0 && !d.deleted[0].until.After(now) {
+		d.used -= float64(d.deleted[0].bytes)
+		d.deleted = d.deleted[1:]
+	}
 }
 
 // free returns the bytes left on a directory, and false if that is unknown.

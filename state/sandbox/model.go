@@ -273,6 +273,7 @@ func (c *cluster) removeTopic(t *topic) {
 			c.storedBytes -= int64(len(b.data))
 		}
 		for _, id := range p.replicas {
+			c.byID[id].dir(p).keepUntil(c.now.Add(deleteDelay), p.bytesAt(id))
 			c.dropLog(p, id)
 		}
 		for _, f := range p.followers {

@@ -67,6 +67,9 @@ func (c *cluster) nextEvent(to time.Time) time.Time {
 		consider(b.fenceAt)
 		consider(b.joinAt)
 		for _, d := range b.dirs {
+			if len(d.deleted) > 0 {
+				consider(d.deleted[0].until)
+			}
 			if free, known := d.free(); known && d.inflow > 0 {
 				consider(c.after(float64(free+1) / d.inflow))
 			}
@@ -147,6 +150,7 @@ func (c *cluster) runDueEvents() {
 			c.unfence(b)
 		}
 		for _, d := range b.dirs {
+			d.reclaim(c.now)
 			if !d.offline && d.overflows() {
 				c.failDir(d)
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -29,6 +30,8 @@ type Disks struct {
 	Dirs   map[state.BrokerID][]*LogDir
 	Logs   map[Replica]ReplicaLog
 	Claims map[Replica]*Claim
+	// WriteRates has the last measured bytes per second of the producers of each copied partition.
+	WriteRates map[state.TopicPartition]int64
 	// failures counts how often in a row each broker has refused ballast's choice of a log dir.
 	failures map[state.BrokerID]int
 }
@@ -74,12 +77,13 @@ const Gate = "disk"
 // New returns the Disks of a run, with the log dirs and replica sizes in the session's view.
 func New(s *session.Session, job *step.Job) *Disks {
 	d := &Disks{
-		session:  s,
-		job:      job,
-		Dirs:     map[state.BrokerID][]*LogDir{},
-		Logs:     map[Replica]ReplicaLog{},
-		Claims:   map[Replica]*Claim{},
-		failures: map[state.BrokerID]int{},
+		session:    s,
+		job:        job,
+		Dirs:       map[state.BrokerID][]*LogDir{},
+		Logs:       map[Replica]ReplicaLog{},
+		Claims:     map[Replica]*Claim{},
+		WriteRates: map[state.TopicPartition]int64{},
+		failures:   map[state.BrokerID]int{},
 	}
 	for _, b := range s.View.Brokers {
 		d.Store(nil, state.BrokerLogDirs{Broker: b.ID, Dirs: b.LogDirs})
@@ -201,9 +205,13 @@ func (d *Disks) Complete(r Replica) {
 	}
 }
 
-// Filling returns the log dirs that got copies, and would be nearly full with the given number of bytes more, by
-// their last reading. They are sorted by broker.
-func (d *Disks) Filling(more int64) (dirs []*LogDir) {
+// Filling returns the log dirs that got copies, and would be nearly full after some time if they got all of
+// WriteRates. It goes by their last reading. They are sorted by broker.
+func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
+	var more int64
+	for _, rate := range d.WriteRates {
+		more += rate * int64(after.Seconds())
+	}
 	for _, id := range slices.Sorted(maps.Keys(d.Dirs)) {
 		dirs = append(dirs, lists.Filter(d.Dirs[id], func(dir *LogDir) bool {
 			later := dir.LogDir

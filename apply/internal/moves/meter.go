@@ -387,6 +387,7 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 		}
 		mv.untiered = state.Size{Bytes: size - log.BytesBefore(mv.copyFrom), Known: mv.copyFrom > o.Earliest}
 		mv.addReading(log, mv.Status == step.Submitted)
+		m.disks.WriteRates[mv.Partition()] = mv.writeRate
 	}
 }
 
