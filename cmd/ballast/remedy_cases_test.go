@@ -152,7 +152,8 @@ var remedyCases = []remedyCase{
 	},
 	{
 		purpose: "Once you have checked that all producers set keys", command: "plan", in: ordersBlock,
-		hcl: inOrders(`config = { "cleanup.policy" = "compact" }`) + inOrders("allow_data_loss = true"),
+		setup: steps(func(r *remote) { r.must(r.Traffic("orders", 0, 1000)) }, passing(time.Minute)),
+		hcl:   inOrders(`config = { "cleanup.policy" = "compact" }`) + inOrders("allow_data_loss = true"),
 	},
 	{
 		purpose: "To delete it anyway", command: "plan", in: `absent_topic "old"`,
