@@ -69,6 +69,9 @@ func (s adviceSites) visit(node ast.Node) bool {
 			return note(s.purposes, strings.Trim(textOf(n.Args[0]), " :"))
 		}
 	case *ast.BinaryExpr, *ast.BasicLit:
+		if binary, is := n.(*ast.BinaryExpr); is && binary.Op != token.ADD {
+			return true
+		}
 		text := textOf(n.(ast.Expr))
 		if example.MatchString(text) {
 			return false
