@@ -422,3 +422,26 @@ func TestADefaultBelowALocalRetentionIsNamed(t *testing.T) {
 	drain := planOfText(t, "unmanaged { replicas = \"drain\" }\nbroker \"1\" { drain = true }", s)
 	mentions(t, diagnostic(t, drain, "default_conflict"), problem)
 }
+
+func TestALimitThatHitsBallastIsNamed(t *testing.T) {
+	quota := func(selector, limit string) string { return fmt.Sprintf("quota \"q\" {\n%s\n%s\n}\n", selector, limit) }
+	const tiny = "request_percentage = 0.01"
+	for hcl, want := range map[string]bool{
+		quota(`principal = "*"`, tiny):                                                      true,
+		quota(`client_id = "*"`, tiny):                                                      true,
+		quota(`client_id = "ballast"`, tiny):                                                true,
+		quota(`principal = "User:deploy"`, tiny):                                            true,
+		quota(`ip = "*"`, "connection_creation_rate = 1"):                                   true,
+		quota(`principal = "User:app"`, tiny):                                               false,
+		quota(`principal = "*"`, "request_percentage = 50"):                                 false,
+		quota(`principal = "*"`, tiny) + `quota "User:deploy" { request_percentage = 200 }`: false,
+		defaultsBlock(`"max.connections.per.ip" = 1`, false):                                true,
+		defaultsBlock(`"max.connections.per.ip" = 500`, false):                              false,
+	} {
+		s := withPlainValues(cluster(1, 0))
+		s.Access = &state.Access{Authorizer: true, Reader: []string{"User:deploy"}}
+		if p := planOfText(t, hcl, s); reports(p, "limits_ballast") != want {
+			t.Errorf("%s\ngives %v, want limits_ballast: %t", hcl, codes(p), want)
+		}
+	}
+}

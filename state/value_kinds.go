@@ -32,6 +32,9 @@ var Quotas = &ValueKind{
 // it.
 const ConnectionRate = "connection_creation_rate"
 
+// ClientID is ballast's client id in the brokers' quotas, logs and metrics.
+const ClientID = "ballast"
+
 // These are the parts of a QuotaEntity. Each is also the HCL attribute that selects the part.
 const (
 	QuotaPrincipal = "principal"

@@ -72,7 +72,8 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 		found = append(found, t.found...)
 	}
-	return slices.Concat(found, diagnoseInherited(c, p), throttlingQuotas(c, p), drainedVoters(c, p), revokedInUse(c, p.Access), diagnoseAccess(c, p))
+	return slices.Concat(found, diagnoseInherited(c, p), throttlingQuotas(c, p), limitsOfBallast(c, p), drainedVoters(c, p),
+		revokedInUse(c, p.Access), diagnoseAccess(c, p))
 }
 
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones

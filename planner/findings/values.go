@@ -98,6 +98,7 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 // aboutValue returns a finding that points to a key of a quota or of the broker defaults.
 func (c *cluster) aboutValue(code string, e state.Entity, key, summary, detail string) Finding {
 	f := Finding{Code: code, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
+	f.edit, f.addition = key, []string{summary + ".", detail}
 	if b := c.config.ValueBlock(e); b != nil {
 		f.Source = b.At(key)
 	}

@@ -12,6 +12,9 @@ import (
 
 // This file finds out whether a change of ACLs takes a right from the brokers, or from ballast itself.
 
+// ClusterLockout is the code for a change that can take ClusterAction from the brokers.
+const ClusterLockout = "cluster_lockout"
+
 // Lockouts returns a diagnostic for each change of a plan that takes a right from the brokers or from ballast.
 // live.Access must not be nil.
 //
@@ -65,7 +68,7 @@ func (t *AccessTransition) ofFirstClusterACL() (found []diag.Diagnostic) {
 // clusterLockout returns the diagnostic for a change that can take the brokers' ClusterAction. The effect was seen on
 // Kafka 4.4.
 func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
-	const code, summary = "cluster_lockout", "This plan can lock the brokers out"
+	const code, summary = ClusterLockout, "This plan can lock the brokers out"
 	why += " Without ClusterAction, all partitions go offline, and no broker can restore the grant."
 	if c.AllowClusterLockout {
 		return c.diagnostic(diag.SeverityWarning, code, summary, why+" allow_cluster_lockout permits this.")

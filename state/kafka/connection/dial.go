@@ -8,6 +8,8 @@ import (
 	"net"
 	"time"
 
+	"ballast/state"
+
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -17,7 +19,7 @@ import (
 const SilenceTimeout = 10 * time.Second
 
 // ClientID is the client id in the brokers' logs and metrics.
-const ClientID = "ballast"
+const ClientID = state.ClientID
 
 // Dialer says how to open connections to brokers.
 type Dialer struct {

@@ -1,0 +1,81 @@
+package findings
+
+import (
+	"fmt"
+	"strings"
+
+	"ballast/config"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// This file names the quotas and broker defaults that hinder ballast itself. Kafka applies them to super users, too.
+
+// ownLimits has the lowest value of each limit with which ballast is expected to work. They are estimates, and were
+// not measured: a run opens a few connections to each broker, and reads the metadata every few seconds.
+var ownLimits = map[string]float64{
+	"request_percentage":           1,
+	"controller_mutation_rate":     1,
+	state.ConnectionRate:           2,
+	"max.connection.creation.rate": 2,
+	"max.connections.per.ip":       10,
+	"max.connections":              20,
+}
+
+// minJournalRate is the lowest byte rate, per second, with which a journal in the cluster is expected to work.
+const minJournalRate = 10_000
+
+// limitsOfBallast warns if a plan lowers a limit that binds ballast so far that the change can be hard to undo.
+func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
+	for _, change := range p.Values {
+		for _, v := range change.Values {
+			least := ownLimits[v.Name]
+			if c.config.Journal.Backend == config.KafkaJournal && (v.Name == state.ProducerRate || v.Name == state.ConsumerRate) {
+				least = minJournalRate
+			}
+			if limit := loweredOwnLimit(c, change.Entity, &v); limit.limit() < least {
+				words := plans.ValueWords(change.Entity, v.Name, limit.value)
+				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
+					fmt.Sprintf("%s = %s hits ballast, too", v.Name, words),
+					"Its requests can then time out, also those that would undo this change. Use a higher value"+
+						sentenceIf(change.Kind() == state.Quotas, ", or give ballast a higher quota of its own")+"."))
+			}
+		}
+	}
+	return found
+}
+
+// loweredOwnLimit returns the limit that binds ballast after an edit. It returns no limit unless the edit lowers it.
+func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
+	if e.Kind() != state.Quotas {
+		if before, after := (binding{value: v.Before}), (binding{value: v.After}); after.limit() < before.limit() {
+			return after
+		}
+		return binding{}
+	}
+	for _, own := range ownClients(c.live) {
+		clients := state.Entity{Block: e.Block, Name: own.String()}
+		before, after := bindingOf(c.live, clients, v.Name), bindingOf(c.snapshot, clients, v.Name)
+		if after.limit() < before.limit() && (after.quota == e || before.quota == e) {
+			return after
+		}
+	}
+	return binding{}
+}
+
+// ownClients returns what quotas know ballast as. Its address is unknown, and so can be its principal. It then
+// counts as a client that no quota names.
+func ownClients(s *state.Snapshot) []state.QuotaEntity {
+	var users []*string
+	for _, principal := range s.Access.OwnPrincipals() {
+		users = append(users, new(strings.TrimPrefix(principal, "User:")))
+	}
+	if len(users) == 0 {
+		users = []*string{nil}
+	}
+	clients := []state.QuotaEntity{{state.QuotaIP: nil}}
+	for _, user := range users {
+		clients = append(clients, state.QuotaEntity{state.QuotaPrincipal: user, state.QuotaClientID: new(state.ClientID)})
+	}
+	return clients
+}
