@@ -192,7 +192,7 @@ func (r *Report) addDiagnostics(list []diag.Diagnostic) {
 		isOfWholeTeam := plans.Address(d.Address).Block() == "team"
 		switch {
 		// These errors hide nothing, because the differences are listed anyway.
-		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe || (d.Code == "policy" && !isOfWholeTeam):
+		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe || d.Code == plans.ClusterLockout || (d.Code == "policy" && !isOfWholeTeam):
 			d.Severity = diag.SeverityWarning
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):

@@ -48,3 +48,16 @@ func TestDriftHasASectionOnlyForWhatItFound(t *testing.T) {
 		checkShown(t, nothing.String(), false, "Temporary differences:", "To finish", "Undeclared principals", "Merged, but pending")
 	}
 }
+
+func TestDriftBeginsWithOutages(t *testing.T) {
+	r := &drift.Report{
+		Durable:   []drift.Item{{Detail: "a config"}},
+		Transient: []drift.Item{{Kind: drift.Leader, Detail: "a leader"}, {Kind: drift.Offline, Detail: "offline"}},
+	}
+	var out strings.Builder
+	err := Drift(&out, r, layout.Options{})
+	want := "`ballast status`): offline Lasting differences: a config Temporary differences: a leader No drift"
+	if got := strings.Join(strings.Fields(out.String()), " "); err != nil || !strings.Contains(got, want) {
+		t.Errorf("got %q, %v; want %q in it", got, err, want)
+	}
+}
