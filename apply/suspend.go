@@ -93,19 +93,11 @@ func recordEnd(s *session.Session) error {
 	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	s.Warn("An earlier apply is not finished. %s", diag.Remedy{Purpose: "To continue it", Command: commandToContinue(s, begin)})
+	remedy := diag.Remedy{Purpose: "To continue it", Command: s.Recorded.NextCommand()}
+	// The plan that has just ended can have given the same partitions other replicas, or another order.
+	if p, err := begin.DecodePlan(s.Journal.Name()); err == nil && !p.Scope.ByKeys && plans.HasStaleReplicas(p, s.View.Snapshot) {
+		remedy = diag.Remedy{Purpose: "To plan its rest and all other drift", Command: phrase.ApplyCommand}
+	}
+	s.Warn("An earlier apply is not finished. %s", remedy)
 	return nil
-}
-
-// commandToContinue returns the command that finishes the work of a suspended plan. That plan is stale if a
-// later one has given its partitions other replicas, or another order.
-func commandToContinue(s *session.Session, begin *journal.Begin) string {
-	command := s.Recorded.NextCommand()
-	if command != phrase.ResumeCommand {
-		return command
-	}
-	if p, err := begin.DecodePlan(s.Journal.Name()); err != nil || plans.HasStaleReplicas(p, s.View.Snapshot) {
-		return phrase.ApplyCommand
-	}
-	return command
 }

@@ -28,7 +28,13 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	successors := func(i int) []int32 {
 		return lists.Map(successorsOf(c, moves[i]), func(id state.BrokerID) int32 { return int32(c.broker(id).index) })
 	}
-	for _, h := range schedule.Handovers(scheduled, successors, len(c.brokers), plans.LimitsOf(c.config.Apply)) {
+	limits := plans.LimitsOf(c.config.Apply)
+	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
+	// A disk that is about to fill cannot wait for the elections either.
+	if wait := duration(runMargin * limits.ElectionSeconds(len(handovers))); wait > 0 && len(fillingDisks(c, moves, wait)) > 0 {
+		return
+	}
+	for _, h := range handovers {
 		a := moves[h.Move].assignment
 		a.Interim, a.Handover = ledBy(c.topology, a.Before, c.brokers[h.To].ID), true
 	}

@@ -3,6 +3,7 @@ package planner
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -34,9 +35,9 @@ func failDiskFull(c *clusterModel, topics []*topicModel, sim *simulation, r *dia
 		}
 	}
 	r.fail("disk_full", "", diag.Source{}, fmt.Sprintf("Broker %d has too little disk space for this plan", b.ID),
-		fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers.%s",
+		strings.TrimSpace(fmt.Sprintf("%s, but the plan copies %s to it (disk_headroom = %g): %s. Free some space, or allow other brokers. %s",
 			describeFree(spaceOf(c, b), diskUses(c.topology, topics)[full]), phrase.Bytes(bytes), c.config.Apply.DiskHeadroom,
-			phrase.List("%s", names), fewerRacksAdvice(heldInRack)))
+			phrase.List("%s", names), fewerRacksAdvice(heldInRack))))
 }
 
 // firstFullBroker returns the index of a broker that blocks a move for lack of space, or schedule.None.
@@ -86,7 +87,7 @@ func fewerRacksAdvice(topics []*topicModel) string {
 		names = append(names, t.name)
 	}
 	slices.Sort(names)
-	advice := "\nOther racks have space, but the rack rule keeps the copies out."
+	advice := "Other racks have space, but the rack rule keeps the copies out."
 	if slices.ContainsFunc(topics, func(t *topicModel) bool { return t.want == nil }) {
 		advice += " Undeclared topics follow defaults with unmanaged { replicas = \"place\" }."
 	}

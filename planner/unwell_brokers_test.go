@@ -384,7 +384,7 @@ func TestTheErrorNamesTheFullBrokerAmongThoseThatReceive(t *testing.T) {
 func TestAdviceToUseFewerRacksFitsTheTopicsRules(t *testing.T) {
 	perRack := declaredTopic("t", 1, 2)
 	perRack.Replicas.PerRack = map[string]int{"a": 1, "b": 1}
-	const forUndeclared, forPerRack = "Undeclared topics follow defaults", "Remove their per_rack"
+	const forUndeclared, forPerRack = "Undeclared topics follow defaults", "First remove their per_rack"
 	for want, d := range map[string]*config.Desired{"": desired(declaredTopic("t", 1, 2)), forUndeclared: desired(), forPerRack: desired(perRack)} {
 		s := withFreeSpace(cluster(4, 2, withSize(topic("t", on(1, 2)), 200)), 800, 800, 100, 1000)
 		takeDown(s, 1)

@@ -226,6 +226,11 @@ var remedyCases = []remedyCase{
 		byHand: steps(unstalling),
 	},
 	{
+		purpose: "To plan its rest and all other drift", command: applyAll + " -target broker.1", verify: noChanges, resetsDrift: true,
+		setup:  steps(stoppedApply, declaring("", `broker "1" { leaders = false }`)),
+		byHand: steps(unstalling),
+	},
+	{
 		purpose: "If nobody has it", command: applyAll, verify: noChanges,
 		hcl:   movesOrders,
 		setup: steps(stalling, later(10*time.Second, failingOnce(kmsg.OffsetCommit, kerr.UnknownMemberID), unstalling)),

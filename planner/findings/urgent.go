@@ -55,5 +55,5 @@ func incompleteRepair(p *placedPlan) []Finding {
 		fmt.Sprintf("The most urgent repairs get the space. These stay without their lost replicas (%s): %s.",
 			phrase.Bytes(rest.Bytes), phrase.List("%s", rest.Partitions)),
 		sentenceIf(len(rest.Unwritable) > 0, "These still refuse writes with acks=all: %s.", phrase.List("%s", rest.Unwritable)),
-		"Add brokers or free some space, and apply again.")+rest.RackAdvice)}
+		"Add brokers or free some space, and apply again.", rest.RackAdvice))}
 }
