@@ -107,11 +107,16 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 		return 0
 	}
 	ofAge := func(ms float64) float64 {
+		share := 1.0
 		if p.WriteRate.Known {
-			return ofBytes(float64(p.WriteRate.BytesPerSecond) * ms / 1000)
+			share = ofBytes(float64(p.WriteRate.BytesPerSecond) * ms / 1000)
+		}
+		// An approximate rate can be a burst, and 1 B/s stands for any trickle. Both can be far too high.
+		if p.WriteRate.Known && !p.WriteRate.Approximate && p.WriteRate.BytesPerSecond != 1 {
+			return share
 		}
 		if oldest, known := t.configs.Before.Number(state.RetentionMs); known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
-			return ms / float64(oldest)
+			return min(share, ms/float64(oldest))
 		}
 		return 0
 	}
