@@ -48,12 +48,12 @@ func awaitSpace(t *topicModel, unrepaired []int32) (again bool) {
 	return len(unrepaired) > 0
 }
 
-// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. A disk that fills within a day
-// needs its reserve, and enough space for the time that a large copy takes.
+// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. A disk that may fill before a
+// large copy has ended needs its reserve, and enough space for the time that such a copy takes.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	const largeCopy = 2 * time.Hour
 	d := c.forecast().Broker(id)
-	if left, fills := d.FullIn(); !fills || left > state.Day {
+	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopy {
 		return 0
 	}
 	if needed := max(state.DiskReserve(d.Capacity), min(d.WrittenIn(largeCopy), d.Capacity/4)); needed > d.Capacity-d.Planned {
