@@ -84,6 +84,7 @@ func (s *story) readsTheLastDay() {
 		{topic: "compacted", config: compacted, from: 3 * time.Hour, every: time.Second, isWrittenNow: true, want: 1, period: 3 * time.Hour, isApproximate: true},
 		{topic: "purged", from: time.Hour, every: time.Second, isWrittenNow: true, want: 10, isApproximate: true},
 		{topic: "idle", from: 3 * day, to: 2 * day, every: time.Hour, period: day},
+		{topic: "idle-compacted", config: compacted, from: 3 * day, to: 2 * day, every: time.Hour, period: day},
 		{topic: "backfill", from: 3 * day, to: 2 * day, every: time.Hour, isWrittenNow: true, liveAge: 2 * day, want: 10, isApproximate: true},
 		{topic: "future", from: -30 * time.Minute, to: -30 * time.Minute, every: time.Minute, isWrittenNow: true, want: 10, isApproximate: true},
 	}
