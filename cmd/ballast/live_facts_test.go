@@ -291,3 +291,11 @@ func TestTheSpaceOfADeletedTopicComesBackAfterAMinute(t *testing.T) {
 		}
 	})
 }
+
+func TestAQuietSampleDoesNotHideProducers(t *testing.T) {
+	t.Parallel()
+	onRemote(t, withJobs(func(_ *state.Snapshot, jobs *state.Topic, p *state.Partition) { tiered(jobs, p, 30) }), func(r *remote) {
+		r.declareOnly(`topic "jobs" { config = { "remote.storage.enable" = true, "message.timestamp.before.max.ms" = "1h" } }`)
+		r.expect(exitDone, "plan", "will refuse records")
+	})
+}

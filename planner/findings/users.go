@@ -77,10 +77,11 @@ func sumOf(a, b state.Rate) state.Rate {
 	}
 }
 
-// mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown.
+// mayBeWritten reports whether a topic has traffic or writers, or has records while its traffic is unknown. An
+// approximate rate of 0 can come from one quiet second, so it counts as unknown.
 func (u Users) mayBeWritten(t *state.Topic) bool {
 	hasRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
-	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (!u.Writes.Known && hasRecords)
+	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || ((!u.Writes.Known || u.Writes.Approximate) && hasRecords)
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.
