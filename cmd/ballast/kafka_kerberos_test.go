@@ -16,7 +16,8 @@ func TestKerberosOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	kdc := realkafka.StartKDC(t)
 	kdc.AddPrincipal("deploy/ci", "old.keytab")
-	kdc.Run("kadmin.local", "ktadd", "-k", "deploy.keytab", "deploy/ci")
+	// The new key has a type that the keys of the KDC and the broker lack.
+	kdc.Run("kadmin.local", "ktadd", "-e", "aes256-sha2:normal", "-k", "deploy.keytab", "deploy/ci")
 	kdc.Run("kinit", "-k", "-t", "deploy.keytab", "-c", "cache", "deploy/ci")
 	t.Setenv("KRB5_CONFIG", kdc.Path("krb5.conf"))
 	t.Setenv("KRB5CCNAME", "FILE:"+kdc.Path("cache"))

@@ -8,6 +8,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/client"
 	"github.com/jcmturner/gokrb5/v8/keytab"
 
+	"ballast/internal/lists"
 	"ballast/state/kafka/connection"
 )
 
@@ -86,12 +87,13 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		name, realm = entryName, entry.Principal.Realm
 		keyTypes = append(keyTypes, entry.Key.KeyType)
 	}
-	// The KDC must choose a type of key that the keytab has.
-	usable := slices.DeleteFunc(slices.Clone(aesKeyTypes), func(t int32) bool { return !slices.Contains(keyTypes, t) })
+	usable := lists.Filter(aesKeyTypes, func(t int32) bool { return slices.Contains(keyTypes, t) })
 	if len(usable) == 0 {
 		return nil, invalid(setting, "has no AES key for this principal. Compare the principal with the output of `klist -ke`")
 	}
-	conf.LibDefaults.DefaultTktEnctypeIDs = usable
+	// The KDC encrypts its answer with the first type that fits. It can need the others for the session's key.
+	others := lists.Filter(aesKeyTypes, func(t int32) bool { return !slices.Contains(keyTypes, t) })
+	conf.LibDefaults.DefaultTktEnctypeIDs = slices.Concat(usable, others)
 	// Active Directory does not negotiate FAST (RFC 6113), and gokrb5 would then refuse its answer.
 	return client.NewWithKeytab(name, realm, keys, conf.Config, client.DisablePAFXFAST(true)), nil
 }
