@@ -19,6 +19,8 @@ type KDC struct {
 	t      testing.TB
 	dir    string
 	server *exec.Cmd
+	// done is closed when the server has ended.
+	done chan struct{}
 }
 
 // krb5Conf configures both the KDC and its clients. Its arguments are the realm, the address and the
@@ -53,7 +55,7 @@ func StartKDC(t testing.TB) *KDC {
 	k.Run("kdb5_util", "create", "-s", "-P", "only for tests")
 	k.AddPrincipal("kafka/localhost", "broker.keytab")
 	k.server = k.command("krb5kdc", "-n")
-	if err := k.server.Start(); err != nil {
+	if k.done, err = startChild(k.server); err != nil {
 		t.Fatalf("starting the KDC: %v", err)
 	}
 	t.Cleanup(k.Stop)
@@ -67,7 +69,7 @@ func StartKDC(t testing.TB) *KDC {
 // Stop ends the KDC, if it still runs.
 func (k *KDC) Stop() {
 	_ = k.server.Process.Kill()
-	_ = k.server.Wait()
+	<-k.done
 }
 
 // Path returns the path of a file in the KDC's directory, such as "krb5.conf" or a keytab.

@@ -61,6 +61,19 @@ func (n *node) start() error {
 	cmd.Dir = n.dir
 	cmd.Stdout = log
 	cmd.Stderr = log
+	defer log.Close() // The process has its own copy.
+	done, err := startChild(cmd)
+	if err != nil {
+		return fmt.Errorf("starting node %d: %w", n.id, err)
+	}
+	n.cmd = cmd
+	n.done = done
+	return nil
+}
+
+// startChild starts a process that ends with the test, even after a panic. The channel is closed
+// when the process has ended.
+func startChild(cmd *exec.Cmd) (chan struct{}, error) {
 	cmd.SysProcAttr = ownGroup()
 	started := make(chan error)
 	done := make(chan struct{})
@@ -69,7 +82,6 @@ func (n *node) start() error {
 		// goroutine keeps its thread until the child has exited.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
-		defer log.Close()
 		defer close(done)
 		err := cmd.Start()
 		started <- err
@@ -77,12 +89,7 @@ func (n *node) start() error {
 			_ = cmd.Wait()
 		}
 	}()
-	if err := <-started; err != nil {
-		return fmt.Errorf("starting node %d: %w", n.id, err)
-	}
-	n.cmd = cmd
-	n.done = done
-	return nil
+	return done, <-started
 }
 
 func (n *node) log() string { return filepath.Join(n.dir, "node.log") }
