@@ -131,7 +131,7 @@ func (k *Kerberos) explain(err error, service string) error {
 		return &DeniedError{fmt.Sprintf("the KDC does not know %q: check the principal and its realm", k.Principal)}
 	case name == "KDC_ERR_S_PRINCIPAL_UNKNOWN":
 		return fmt.Errorf("the KDC does not know %q: check the service name, and use the host name that is in the broker's principal", service)
-	case name == "KDC_ERR_PREAUTH_FAILED", strings.Contains(text, "Decrypting_Error"):
+	case name == "KDC_ERR_PREAUTH_FAILED", strings.Contains(text, "Decrypting_Error"), strings.Contains(text, "key not found in keytab"):
 		return &DeniedError{fmt.Sprintf("the KDC has another key for %q: get a new keytab or ticket", k.Principal)}
 	case name == "KRB_AP_ERR_SKEW", strings.Contains(text, "clock skew"):
 		return errors.New("the clocks of this machine and the KDC differ too much: set the time")
