@@ -98,7 +98,7 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 	}
 	if kept > 0 {
 		s.Warn("Kept %s of an unfinished apply, which restores them when it ends. %s", phrase.Count(kept, "throttle"),
-			diag.Remedy{Purpose: "To finish it", Command: s.Recorded.NextCommand()})
+			diag.Remedy{Purpose: "To finish it", Command: s.Recorded.NextCommand(snap)})
 	}
 	return chosen, nil
 }

@@ -90,7 +90,7 @@ func TestADemotionDoesNotWaitForADrain(t *testing.T) {
 	if p := l.partition("orders", 0); p.Copied[2] == 0 {
 		t.Errorf("orders-0 = %+v, want its copy to continue", p)
 	}
-	l.expectMessage("To plan its rest and all other drift")
+	l.expectMessage("To continue it: ballast apply -target broker.")
 	l.cancel(false)
 	l.expectDemoted(3)
 }

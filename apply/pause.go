@@ -13,8 +13,8 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file implements the commands pause and unpause. What a pause holds back, and how it slows copies, is
-// in pause.go and slow.go of package moves.
+// This file implements the commands pause and unpause. In package moves, pause.go holds back tasks, and
+// slow.go slows the copies.
 
 // PauseResult describes what Pause did.
 type PauseResult struct {
@@ -85,7 +85,11 @@ func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 	if pause == nil {
 		return UnpauseResult{}, nil
 	}
-	return UnpauseResult{Lifted: pause, Next: s.Recorded.NextCommand()}, s.Record(journal.Record{Kind: journal.KindPause, Pause: &journal.Pause{}})
+	if err := s.Record(journal.Record{Kind: journal.KindPause, Pause: &journal.Pause{}}); err != nil {
+		return UnpauseResult{}, err
+	}
+	live, _ := s.Cluster.Metadata(s.ReadCtx, nil) // It only improves the advice.
+	return UnpauseResult{Lifted: pause, Next: s.Recorded.NextCommand(live)}, nil
 }
 
 // obeyPause makes a run obey the pause that is in effect at its start.

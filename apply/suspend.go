@@ -8,7 +8,6 @@ import (
 	"ballast/apply/journal"
 	"ballast/config/diag"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -93,11 +92,6 @@ func recordEnd(s *session.Session) error {
 	if err := s.Begin(begin); err != nil {
 		return err
 	}
-	remedy := diag.Remedy{Purpose: "To continue it", Command: s.Recorded.NextCommand()}
-	// The plan that has just ended can have given the same partitions other replicas, or another order.
-	if p, err := begin.DecodePlan(s.Journal.Name()); err == nil && !p.Scope.ByKeys && plans.HasStaleReplicas(p, s.View.Snapshot) {
-		remedy = diag.Remedy{Purpose: "To plan its rest and all other drift", Command: phrase.ApplyCommand}
-	}
-	s.Warn("An earlier apply is not finished. %s", remedy)
+	s.Warn("An earlier apply is not finished. %s", diag.Remedy{Purpose: "To continue it", Command: s.Recorded.NextCommand(s.View.Snapshot)})
 	return nil
 }

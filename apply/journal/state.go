@@ -8,6 +8,7 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -119,15 +120,30 @@ func (s *State) Unfinished() bool {
 	return s.Begin != nil && !s.ended && len(s.Begin.Plan) > 0
 }
 
-// NextCommand returns the command that continues the unfinished apply, or "" if there is none.
-func (s *State) NextCommand() string {
+// NextCommand returns the command that continues the unfinished apply, or "" if all have ended. The snapshot
+// needs only metadata, and can be nil.
+//
+// A plan cannot be resumed once another, such as a demotion, has changed its replica lists. The command then
+// applies only its drains, or shows a new plan. A full apply would also reset fixes by hand.
+func (s *State) NextCommand(live *state.Snapshot) string {
 	if !s.Unfinished() {
 		return ""
 	}
-	if p, err := s.Begin.DecodePlan(""); err == nil && p.Scope.ByKeys {
+	p, err := s.Begin.DecodePlan("")
+	switch {
+	case err != nil:
+		return phrase.PlanCommand
+	case p.Scope.ByKeys:
 		return phrase.ApplyChangedCommand
+	case live == nil || !plans.HasStaleReplicas(p, live):
+		return phrase.ResumeCommand
+	case len(p.Drains()) == 0:
+		return phrase.PlanCommand
 	}
-	return phrase.ResumeCommand
+	return phrase.ApplyBrokersCommand(lists.Map(p.Drains(), func(a plans.Address) state.BrokerID {
+		id, _ := a.Broker()
+		return id
+	})...)
 }
 
 // Complete reports whether the latest plan has ended, because it is done or was cancelled.

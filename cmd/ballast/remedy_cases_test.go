@@ -226,7 +226,7 @@ var remedyCases = []remedyCase{
 		byHand: steps(unstalling),
 	},
 	{
-		purpose: "To plan its rest and all other drift", command: applyAll + " -target broker.1", verify: noChanges, resetsDrift: true,
+		purpose: "To continue it", command: applyAll + " -target broker.1", verify: noChanges,
 		setup:  steps(stoppedApply, declaring("", `broker "1" { leaders = false }`)),
 		byHand: steps(unstalling),
 	},
@@ -257,6 +257,12 @@ var remedyCases = []remedyCase{
 	},
 
 	// Pauses
+	{
+		purpose: "To continue", command: "unpause", verify: noChanges,
+		hcl: `broker "4" { drain = true }`,
+		setup: steps(running(exitDone, "pause"), running(exitPartWay, applyAll),
+			declaring(`broker "2"`, "leaders = false"), running(exitDone, applyAll+" -target broker.2")),
+	},
 	{
 		purpose: "To stop that run and slow its copies", command: "throttle clear -auto-approve",
 		hcl:   movesOrders,

@@ -206,7 +206,7 @@ func listEntry(partition int32, id state.BrokerID) string { return fmt.Sprintf("
 
 func listEntries(list string) []string { return lists.Map(strings.Split(list, ","), strings.TrimSpace) }
 
-// slowForPause adds the throttles of a pause to those that the run wants for its repairs.
+// slowForPause adds the throttles of a pause to those that the run needs for its repairs.
 func (t *throttles) slowForPause(wanted temporary.Wanted) {
 	if t.session.View.MovesUnknown {
 		for key := range t.session.Recorded.Settings {

@@ -199,6 +199,9 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 	snap = d.Cluster.View(snap)
 	rep := newReport(snap, from.Now())
 	recorded := rep.readJournal(ctx, from.Journal, began)
+	if rep.Holder == nil {
+		rep.Next = recorded.NextCommand(snap)
+	}
 	stored, err := rep.readSizes(ctx, from.Cluster, snap)
 	if err != nil {
 		return nil, err
@@ -269,7 +272,6 @@ func (rep *Report) readJournal(ctx context.Context, j *journal.Journal, began ti
 		rep.Holder = (*Holder)(holder)
 	}
 	if rep.Holder == nil {
-		rep.Next = recorded.NextCommand()
 		return recorded
 	}
 	// The snapshot is older than the journal, so it can show moves and throttles that the run has finished
