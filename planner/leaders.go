@@ -18,7 +18,9 @@ func withAllowedLeader(topo *topology, p *state.Partition, list []state.BrokerID
 	first := topo.broker(topo.firstAlive(list))
 	cannotBeElected := first.Alive && !first.ReplicaState(p).CanLead() && !slices.Equal(list, p.Target())
 	mustHandOver := topo.broker(p.Leader).noLeaders || topo.broker(leaderAfterMove(topo, p)).noLeaders
-	if (!mustHandOver && !first.noLeaders && !cannotBeElected) || topo.namesUnregistered(list) {
+	// A pin must not give leaders back to a demoted broker whose block is outside of the scope.
+	mustNotLead := first.noLeaders || (first.noNewLeaders && first.ID != topo.firstAlive(p.Target()))
+	if (!mustHandOver && !mustNotLead && !cannotBeElected) || topo.namesUnregistered(list) {
 		return list
 	}
 	firstThat := func(holds func(*brokerModel) bool) int {
