@@ -8,7 +8,6 @@ import (
 
 	"ballast/apply/temporary"
 	"ballast/apply/throttle"
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -124,7 +123,7 @@ func (s *State) Unfinished() bool {
 // needs only metadata, and can be nil.
 //
 // A plan cannot be resumed once another, such as a demotion, has changed its replica lists. The command then
-// applies only its drains, or shows a new plan. A full apply would also reset fixes by hand.
+// targets what it changes, or shows a new plan if that is too much. A full apply would also reset fixes by hand.
 func (s *State) NextCommand(live *state.Snapshot) string {
 	if !s.Unfinished() {
 		return ""
@@ -137,13 +136,13 @@ func (s *State) NextCommand(live *state.Snapshot) string {
 		return phrase.ApplyChangedCommand
 	case live == nil || !plans.HasStaleReplicas(p, live):
 		return phrase.ResumeCommand
-	case len(p.Drains()) == 0:
-		return phrase.PlanCommand
 	}
-	return phrase.ApplyBrokersCommand(lists.Map(p.Drains(), func(a plans.Address) state.BrokerID {
-		id, _ := a.Broker()
-		return id
-	})...)
+	const maxTargets = 10
+	targets := slices.Sorted(maps.Keys(p.Work()))
+	if command, ok := phrase.ApplyTargetsCommand(targets); ok && len(targets) <= maxTargets {
+		return command
+	}
+	return phrase.PlanCommand
 }
 
 // Complete reports whether the latest plan has ended, because it is done or was cancelled.

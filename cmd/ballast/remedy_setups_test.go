@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -135,10 +136,18 @@ func foreignMove(r *remote) {
 
 // later performs actions in the background, after a delay on the simulated clock.
 func later(delay time.Duration, actions ...remoteAction) remoteAction {
-	return func(r *remote) { time.AfterFunc(delay, func() { r.perform(actions) }) }
+	return func(r *remote) {
+		go r.perform(append(steps(passing(delay)), actions...))
+	}
 }
 
-func passing(d time.Duration) remoteAction { return func(*remote) { time.Sleep(d) } }
+// passing lets time pass. It then waits until the other commands are blocked, because only one may parse flags at a time.
+func passing(d time.Duration) remoteAction {
+	return func(*remote) {
+		time.Sleep(d)
+		synctest.Wait()
+	}
+}
 
 func refusingConfigs(r *remote) {
 	r.InjectFault(sandbox.Fault{Key: kmsg.IncrementalAlterConfigs.Int16(), Code: kerr.PolicyViolation.Code})
@@ -149,7 +158,7 @@ func drainingLogDir(r *remote) {
 	r.declareIn(logDirBlock, "drain = true")
 	later(10*time.Second, running(exitDone, "pause"))(r)
 	r.exitsWith(exitPartWay, applyAll)
-	time.Sleep(time.Minute)
+	passing(time.Minute)(r)
 	r.setConfig(state.BrokerResource, "4", state.CordonConfig, "/a")
 }
 

@@ -44,14 +44,24 @@ func ApplyBrokersCommand[ID ~int32](ids ...ID) string {
 	return command
 }
 
-var applyOfBrokers = regexp.MustCompile(`^ballast apply( -target broker\.\d+)+$`)
+// ApplyTargetsCommand is like ApplyBrokersCommand for any addresses. It returns false for an empty list, and if a
+// shell would need quotes for an address.
+func ApplyTargetsCommand[Address ~string](addresses []Address) (command string, ok bool) {
+	command = ApplyCommand
+	for _, address := range addresses {
+		command += " -target " + ShellWord(string(address))
+	}
+	return command, applyOfTargets.MatchString(command)
+}
+
+var applyOfTargets = regexp.MustCompile(`^ballast apply( -target [\w.-]+)+$`)
 
 // CompleteCommands finds the commands above in a text of advice, and replaces each with what the
 // given function returns for it. Other commands stay as they are, because they are examples or
 // already have their arguments.
 func CompleteCommands(advice string, complete func(command string) string) string {
 	return ReplaceCommands(advice, func(command string) string {
-		if slices.Contains(adviceCommands, command) || applyOfBrokers.MatchString(command) {
+		if slices.Contains(adviceCommands, command) || applyOfTargets.MatchString(command) {
 			return complete(command)
 		}
 		return command
