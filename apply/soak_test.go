@@ -415,6 +415,8 @@ func TestSoakRegressions(t *testing.T) {
 		"a drained partition has never accepted writes":           110097,
 		"a partition is repaired although its hold is refused":    126176,
 		"a new plan waits for a move whose leader could go first": 78524,
+		"a demotion is planned from a replica that has just left": 1102,
+		"a move is planned from a replica that has just left":     1342,
 		"a run is killed before it sees that space was taken":     1157,
 	} {
 		t.Run(name, func(t *testing.T) {

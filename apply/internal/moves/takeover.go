@@ -37,7 +37,8 @@ func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	origin, present := k.job.Assignment(m.Partition()).Origin, state.Without(p.Replicas, p.Adding)
 	isRunning := m.earlier != nil && startedByBallast(k.session, m.earlier.Task) && k.session.OwnsMove(m.Partition())
 	m.replacesEarlier = isRunning && state.SameSet(present, origin) && state.SameSet(p.Target(), m.Move.Before)
-	m.awaitsEarlier = isRunning && !m.replacesEarlier
+	mayBeUnseen := m.earlier != nil && k.job.MayMissEarlierMove(k.session, m.Partition())
+	m.awaitsEarlier = (isRunning && !m.replacesEarlier) || mayBeUnseen
 	if origin == nil || state.SameSet(present, m.sources) {
 		return
 	}
