@@ -77,3 +77,22 @@ func TestACheckThatWaitsKeepsItsConnectionsAndPollsOnlyTheMetadata(t *testing.T)
 		expectRequests(t, box, kmsg.ApiVersions, 8)
 	})
 }
+
+func TestALongerRetentionWaitsForNoSampleOfACompactedTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		snap := snapshotOf("a", "compacted")
+		snap.Topics[1].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
+		for _, p := range snap.Partitions {
+			p.Size, p.WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
+		}
+		ws := workspaceIn(t, t.TempDir())
+		writeConfig(t, ws.Options.Dir, prodBlock+`topic "a" { config = { "retention.ms" = "30d" } }`)
+		useCluster(t, ws, snap)
+		ws.Options.SampleInterval = time.Minute
+		began := time.Now()
+		rate := Plan(t.Context(), ws.Options).Snapshot.Topic("a").Partitions[0].WriteRate
+		if took := time.Since(began); !rate.Known || took >= time.Minute {
+			t.Errorf("after %s the rate is %+v, want a known rate at once", took, rate)
+		}
+	})
+}

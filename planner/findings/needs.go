@@ -51,12 +51,16 @@ var configCodes = map[string][]string{
 func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	n := Needs{ofAll: diag.Needs(clusterCodes(d, p)...), byTopic: map[string]diag.Facts{}}
 	inheritance := state.NewInheritance(s)
+	forecastsDisks := false
 	add := func(c *plans.Change) {
 		live := s.Topic(c.Topic)
 		n.byTopic[c.Topic] |= diag.Needs(topicCodes(c, live)...)
-		// All topics of a disk decide when it is full.
 		if !d.Cluster.Hosted && needsSpace(c, plans.NewConfigTransition(live, c.Config, inheritance)) {
-			n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
+			forecastsDisks = true
+			n.byTopic[c.Topic] |= diag.Needs("disk_will_fill")
+			if hasCopies(c) {
+				n.ofAll |= diag.Needs("disk_will_fill", "copy_too_slow")
+			}
 		}
 	}
 	for i := range p.Changes {
@@ -65,6 +69,13 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	for i := range s.Topics {
 		if c := p.InheritedChange(s.Topics[i].Name); c != nil {
 			add(c)
+		}
+	}
+	// All topics of a disk decide when it is full. The forecast does not use the rates of compacted topics, which
+	// take seconds to sample.
+	for i := range s.Topics {
+		if t := &s.Topics[i]; forecastsDisks && !t.Compacted() {
+			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}
 	// A plan can lack a deletion just because the topic's offsets are unknown.
