@@ -136,7 +136,7 @@ func (l *loop) nextWait() time.Duration {
 // as possible when gates and requests use it.
 func (l *loop) observeAll() error {
 	for _, q := range l.queues {
-		if err := q.kind.Read(lists.Filter(q.tasks, isUnfinished)); err != nil {
+		if err := q.kind.Read(slices.DeleteFunc(slices.Clone(q.tasks), (*step.Task).Finished)); err != nil {
 			return err
 		}
 	}
@@ -484,18 +484,18 @@ func (l *loop) wantedSettings() temporary.Wanted {
 // It also returns one if nothing has happened for a long time, for example because a gate keeps opening
 // and closing.
 func (l *loop) checkDeadlines() error {
-	next := lists.Filter(l.tasks, func(t *step.Task) bool { return t.Active() && !t.Blocked })
-	mayFinish := func(t *step.Task) bool { return !t.TooLong || t.Blocker != nil }
-	if !slices.ContainsFunc(next, mayFinish) {
+	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked }
+	mayFinish := func(t *step.Task) bool { return isNext(t) && (!t.TooLong || t.Blocker != nil) }
+	if !slices.ContainsFunc(l.tasks, mayFinish) {
 		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
-			describeTasks(next), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
+			describeTasks(lists.Filter(l.tasks, isNext)), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At
 	}
 	limit := 2*l.job.Limits.GateTimeout.Duration() + l.job.Limits.Elections.Every.Duration() + time.Minute
 	if idle := l.session.View.At.Sub(session.Latest(l.lastInProgress, l.lastChange)); idle > limit {
-		return fmt.Errorf("the %s could not start for %s", describeTasks(next), phrase.Round(idle))
+		return fmt.Errorf("the %s could not start for %s", describeTasks(lists.Filter(l.tasks, isNext)), phrase.Round(idle))
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package plans
 import (
 	"strconv"
 	"strings"
+	"unique"
 
 	"ballast/state"
 )
@@ -18,7 +19,10 @@ const BalanceAddress Address = "balance"
 func TopicAddress(name string) Address { return Address("topic." + name) }
 
 // BrokerAddress returns the address of a broker.
-func BrokerAddress(id state.BrokerID) Address { return Address("broker." + strconv.Itoa(int(id))) }
+func BrokerAddress(id state.BrokerID) Address {
+	// A drain has this address in each of its moves, so they share one string.
+	return unique.Make(Address("broker." + strconv.Itoa(int(id)))).Value()
+}
 
 // Block returns the first word of the address, which is the type of a block, such as "topic" or "balance".
 func (a Address) Block() string {

@@ -98,6 +98,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 		if err := addTopic(s, &m.Topics[i]); err != nil {
 			return nil, err
 		}
+		m.Topics[i].Partitions = nil // A large cluster is then not in memory twice.
 	}
 	slices.SortFunc(s.Brokers, func(a, b state.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })

@@ -88,6 +88,32 @@ func BenchmarkRehearsal(b *testing.B) {
 	}
 }
 
+// BenchmarkWideDrain rehearses a drain of 1 of 60 brokers. It must take at most half of the time that this
+// broker would need to send all partitions that it leads, and stay within 30 % of the estimate.
+func BenchmarkWideDrain(b *testing.B) {
+	for b.Loop() {
+		box, options := drainOneBroker(b, Cluster{Racks: []int{20, 20, 20}, Topics: 600, Partitions: 50, RF: 3, Striped: true})
+		var alone float64
+		for _, p := range box.Snapshot().Partitions {
+			if p.Leader == BrokerID(0, 0) {
+				alone += float64(p.Size.Bytes) / float64(options.Plan.Apply.BytesPerSecond)
+			}
+		}
+		options.Foresee = box.UntilNextEvent
+		result, err := apply.Run(b.Context(), options)
+		if err != nil || result.Exit != apply.ExitDone {
+			b.Fatal(result.Reason, err)
+		}
+		estimate := float64(options.Plan.Estimate.Seconds)
+		b.ReportMetric(result.Elapsed, "rehearsed-s")
+		b.ReportMetric(estimate, "estimated-s")
+		b.ReportMetric(alone, "alone-s")
+		if result.Elapsed > alone/2 || math.Abs(result.Elapsed/estimate-1) > 0.3 {
+			b.Errorf("the drain takes %.0f s, want at most half of %.0f, and about %.0f", result.Elapsed, alone, estimate)
+		}
+	}
+}
+
 var everyRound = flag.Bool("every-round", false, "let BenchmarkTwelveHours skip no rounds, like a real run; it then takes half an hour")
 
 // BenchmarkTwelveHours rehearses a drain of 6 of 30 brokers with slow network links, while the load doubles
