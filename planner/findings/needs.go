@@ -71,10 +71,11 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			add(c)
 		}
 	}
-	// All topics of a disk decide when it is full. The forecast does not use the rates of compacted topics, which
-	// take seconds to sample.
+	// All topics of a disk decide when it is full. Compacted topics take seconds to sample, and the forecast
+	// uses their rates only to find a surge on a disk that is low on space.
+	isLowOnSpace := len(s.BrokersLowOnSpace()) > 0
 	for i := range s.Topics {
-		if t := &s.Topics[i]; forecastsDisks && !t.Compacted() {
+		if t := &s.Topics[i]; forecastsDisks && (isLowOnSpace || !t.Compacted()) {
 			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}
