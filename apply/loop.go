@@ -129,7 +129,8 @@ func (l *loop) runRounds() error {
 func (l *loop) nextWait() time.Duration {
 	now := l.session.Clock.Now()
 	wait := l.session.Poll.Next(now, session.Latest(l.lastChange, l.settings.Written))
-	return l.session.Poll.UntilElections(wait, l.leaderChanges.UntilRenewal(now))
+	wroteSettings := !l.settings.Written.Before(l.session.View.At)
+	return l.session.Poll.Hurry(wait, wroteSettings, l.leaderChanges.UntilRenewal(now))
 }
 
 // observeAll reads the cluster for one round. It reads the metadata last, so that the metadata is as fresh

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"time"
 
 	"ballast/config"
@@ -25,6 +26,8 @@ type Poller struct {
 	skip time.Duration
 	// idleWait is the longest jump. It is short enough for a stalled copy to be noticed in time.
 	idleWait time.Duration
+	// confirmsSettings means that the present round was added to confirm the settings of the one before.
+	confirmsSettings bool
 }
 
 const (
@@ -38,7 +41,7 @@ const (
 	// change quick on a large cluster.
 	burstRounds = 6
 	// partitionsPerRehearsal limits the total number of partitions that all rounds of a rehearsal read.
-	partitionsPerRehearsal = 3_000_000
+	partitionsPerRehearsal = 2_000_000
 	// skipsPerRehearsal is the number of skips into which the plan's estimated duration is divided. Each
 	// skip is then too short to change the result of the rehearsal.
 	skipsPerRehearsal = 500
@@ -81,14 +84,22 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
-// UntilElections shortens a wait of a rehearsal, so that it ends when leaders can change again. A rehearsal's
-// rounds can be minutes apart, and would otherwise slow down the pace of elections.
-func (p *Poller) UntilElections(wait, untilRenewal time.Duration) time.Duration {
-	if p.foresee == nil || untilRenewal <= 0 || untilRenewal >= wait {
+// Hurry shortens a result of Next in a rehearsal, whose rounds can be minutes apart. Two things must not take
+// longer than in a real run: moves start right after their throttles were written, and leaders change as soon as
+// the pace allows. The last argument is the time until then, or 0 if nothing waits for it.
+func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
+	if p.foresee == nil {
+		return wait
+	}
+	needed := cmp.Or(untilElections, wait)
+	if p.confirmsSettings = wroteSettings && !p.confirmsSettings && p.Interval > 2*LongestWait; p.confirmsSettings {
+		needed = LongestWait
+	}
+	if needed >= wait {
 		return wait
 	}
 	p.budgetUsedUntil = p.budgetUsedUntil.Add(-p.Interval)
-	return untilRenewal
+	return needed
 }
 
 // Every scales a period or a timeout to the size of the cluster. It returns the given duration, or the
