@@ -417,6 +417,7 @@ func TestSoakRegressions(t *testing.T) {
 		"a new plan waits for a move whose leader could go first": 78524,
 		"a demotion is planned from a replica that has just left": 1102,
 		"a move is planned from a replica that has just left":     1342,
+		"a lower min ISR restores writes during a pause":          2266,
 		"a run is killed before it sees that space was taken":     1157,
 	} {
 		t.Run(name, func(t *testing.T) {

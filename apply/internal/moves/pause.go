@@ -7,6 +7,7 @@ import (
 	"ballast/apply/internal/session"
 	"ballast/apply/internal/step"
 	"ballast/config/diag"
+	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -72,6 +73,12 @@ func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 	minISR, known := topic.MinISR()
 	if topic.TemporaryMinISR > 0 {
 		minISR = topic.TemporaryMinISR
+	}
+	if c := job.Changes[m.Topic]; c != nil {
+		// If the plan lowers the min ISR, it does so before the moves.
+		if k := c.Changed(state.MinISRConfig); k != nil && k.After != nil {
+			minISR = min(minISR, topicconfig.IntValue(*k.After))
+		}
 	}
 	old := state.Without(p.Replicas, p.Adding)
 	return known && !s.View.Writable(p, minISR) && len(s.View.Online(p, m.After)) > len(s.View.Online(p, old))
