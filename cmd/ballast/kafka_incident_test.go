@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -102,7 +103,9 @@ func (s *incident) pauseAJob() {
 	began := time.Now()
 	s.show("pause", "-reason", "backlog")
 	s.Logf("the pause took %v", time.Since(began))
-	if job.Wait(); job.ProcessState.ExitCode() != exitPartWay || !strings.Contains(log.String(), "interrupted: pause by") {
+	// If the drain is just moving the lock's coordinator, the job joins the group anew, and the pause wins the lock.
+	byThePause := regexp.MustCompile(`interrupted: pause by|another\s+run\s+has\s+it`)
+	if job.Wait(); job.ProcessState.ExitCode() != exitPartWay || !byThePause.MatchString(log.String()) {
 		s.Fatalf("the job exits with %d, want %d because of the pause:\n%s", job.ProcessState.ExitCode(), exitPartWay, log)
 	}
 }
