@@ -191,7 +191,7 @@ func (m *meter) measure(often bool) bool {
 	if often {
 		least = time.Second
 	}
-	if now.Sub(m.measured) < m.session.Poll.Every(least, 2) {
+	if now.Sub(m.measured) < m.session.Poll.CopiesEvery(least) {
 		return false
 	}
 	m.measured = now

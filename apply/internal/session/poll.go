@@ -108,6 +108,15 @@ func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
 	return max(least, time.Duration(rounds)*p.Interval)
 }
 
+// CopiesEvery returns the time between two readings of the copies, which is at least the given one. A rehearsal
+// reads them in each of its long rounds. Otherwise it would take brokers for busy that have nearly finished.
+func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
+	if p.foresee != nil {
+		return max(least, p.Interval/2)
+	}
+	return p.Every(least, 2)
+}
+
 // Latest returns the later of two times.
 func Latest(a, b time.Time) time.Time {
 	if a.After(b) {
