@@ -112,7 +112,7 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 				o.Rate = rateFactors(ctx)
 				o.Events = warnOfLocalJournal(c, o.Events)
 				if c.String("sandbox") == "" {
-					o.Events = saveMemoryOnceStarted(o.Events)
+					o.Events = saveMemoryInLargeRun(o.Events)
 				}
 				return executePlan(ctx, o)
 			})

@@ -43,16 +43,21 @@ func tuneGarbageCollection() {
 // tunesGarbageCollection is false in tests, and if the user has set GOGC.
 var tunesGarbageCollection bool
 
-// saveMemoryOnceStarted returns a handler of events that collects garbage more often once a large run has
-// started. Such a run lasts for hours and mostly waits, so its memory matters more than its speed.
-func saveMemoryOnceStarted(next func(event.Event)) func(event.Event) {
-	const largeHeap, percent = 200 << 20, 15
+// saveMemoryInLargeRun collects garbage more often if the plan is large. Its run lasts for hours and mostly
+// waits, so memory matters more than speed. The returned handler of events checks again at the start of the
+// run, since a resumed plan is read only then.
+func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
+	const largeHeap, percent = 250 << 20, 15
+	check := func() {
+		var memory runtime.MemStats
+		if runtime.ReadMemStats(&memory); tunesGarbageCollection && memory.HeapSys > largeHeap {
+			debug.SetGCPercent(percent)
+		}
+	}
+	check()
 	return func(e event.Event) {
-		if e.Kind == event.Started && tunesGarbageCollection {
-			var memory runtime.MemStats
-			if runtime.ReadMemStats(&memory); memory.HeapAlloc > largeHeap {
-				debug.SetGCPercent(percent)
-			}
+		if e.Kind == event.Started {
+			check()
 		}
 		next(e)
 	}

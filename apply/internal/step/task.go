@@ -28,7 +28,9 @@ type Task struct {
 	// DirMove is set if the task moves a replica between log dirs.
 	DirMove *plans.LogDirMove
 
-	Status Status
+	// Failure says why the task failed. It is empty if the task only failed because another one did.
+	Failure string
+	Status  Status
 	// Ours is true once a run of this plan has sent the task's request.
 	Ours bool
 	// Accepted is true if Kafka has accepted the request, or has answered that it was already done.
@@ -36,8 +38,6 @@ type Task struct {
 	// Effective is true if Kafka has accepted the request without an error. The cluster's state is then
 	// the result of this request, and not of somebody else's.
 	Effective bool
-	// Failure says why the task failed. It is empty if the task only failed because another one did.
-	Failure string
 	// Outdated is true if the task failed because the cluster is no longer as the plan assumes.
 	Outdated bool
 
@@ -58,11 +58,11 @@ type Task struct {
 	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.
 	Blocker      *event.Blocker
 	BlockedSince time.Time
+	// PostponedBy lists the keys of all blockers that have ever postponed the task.
+	PostponedBy []string
 	// Postponed is true if the run no longer waits for the gate. The task still starts if the gate opens
 	// before the run ends.
 	Postponed bool
-	// PostponedBy lists the keys of all blockers that have ever postponed the task.
-	PostponedBy []string
 	// FarBack is true for a pending task whose gate is open, and that has thousands of others before it. The
 	// loop does not look at it in every round.
 	FarBack bool
