@@ -1,7 +1,6 @@
 package apply_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"strings"
@@ -49,11 +48,11 @@ func TestAForgedPlanInTheJournalIsRefused(t *testing.T) {
 	l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2)))))
 	l.journal(func(j *journal.Journal) {
 		b := *l.recorded().Begin
-		steps := bytes.Replace(b.Plan, []byte(`"address":"topic.orders","topic":"orders"`), []byte(`"address":"topic.orders","topic":"users"`), 1)
-		if bytes.Equal(steps, b.Plan) {
-			t.Fatalf("the plan has no such step: %s", b.Plan)
-		}
-		b.Plan = steps
+		p, err := b.DecodePlan("memory")
+		l.must(err)
+		p.Steps[0].Topic = "users"
+		b.Plan, err = journal.EncodePlan(p)
+		l.must(err)
 		l.must(j.Append(t.Context(), journal.Record{At: l.clock.Now(), Kind: journal.KindBegin, Begin: &b}))
 	})
 	l.expectRefused(nil, "journal_plan")
