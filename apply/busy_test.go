@@ -93,8 +93,8 @@ func TestANewReplicaLeavesTheListOnceItIsInSync(t *testing.T) {
 		lists = append(lists, l.override("orders", state.LeaderList)+"/"+l.override("orders", state.FollowerList))
 	}
 	l.mustApply(desiredState(10*mb, pinnedTopic("orders", list(1, 2, 3))))
-	if got := fmt.Sprint(slices.Compact(lists)); got != "[/ 0:1/0:2,0:3 0:1/0:3 /]" {
-		t.Error(got)
+	if got, want := fmt.Sprint(slices.Compact(lists)), "[/ 0:1/0:2,0:3 0:1/0:3 /]"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -115,7 +115,8 @@ func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 	}
 	l.expectMessage("slowed for the producers of")
 	if r := res.WriteDelay; r == nil || len(r.Slowed) == 0 || len(state.Without(r.Slowed, list(1, 2, 4))) > 0 || r.Highest < 0.1 {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want other than nil, Slowed not empty, len(state.Without(Slowed, list(1, 2, 4))) at most 0 and Highest at least 0.1",
+			r)
 	}
 }
 
@@ -172,7 +173,7 @@ func TestRemovedListsArePutBackEveryTime(t *testing.T) {
 	}
 	l.mustApply(d)
 	if warnings := l.messages(event.Warning); len(warnings) == 0 || !strings.Contains(warnings[0], "puts it back every time") {
-		t.Errorf("%q", warnings)
+		t.Errorf("got %q, want some and %q in warnings[0]", warnings, "puts it back every time")
 	}
 }
 
@@ -300,7 +301,8 @@ func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	warnings := lists.Filter(l.messages(event.Warning), func(w string) bool { return strings.Contains(w, "lowest rate") })
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "Broker 4 ") || !strings.Contains(warnings[0], "max_write_delay (now 100ms)") {
-		t.Errorf("%q\n%s", warnings, l.eventLog())
+		t.Errorf("want len(warnings) = 1, %q in warnings[0] and %q in warnings[0], got %q\n%s",
+			"Broker 4 ", "max_write_delay (now 100ms)", warnings, l.eventLog())
 	}
 }
 
@@ -356,7 +358,7 @@ func TestTheProgressOfAResumedRunCountsTheWholePlan(t *testing.T) {
 	l.configureRun = nil
 	l.onEvent = func(e event.Event) {
 		if p := e.Progress; p != nil && (p.Bytes != 150*mb || p.BytesDone < 100*mb || p.Rate > 10*mb) {
-			t.Errorf("%+v", p)
+			t.Errorf("got %+v, want at least 100 of 150 MB done, at up to 10 MB/s", p)
 		}
 	}
 	l.expectDone(nil)

@@ -67,7 +67,8 @@ func TestACopyIsCancelledBeforeItFillsADisk(t *testing.T) {
 	l.once(copying, func() { l.must(l.SetDisk(2, 100*mb)) })
 	res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(2), list(4)))))
 	if len(res.Failed) != 1 || !strings.Contains(res.Failed[0].Why, `log dir "/var/lib/kafka/broker-2" of broker 2 has only`) || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Failed) = 1, %q in Failed[0].Why and Moves.Done = 1, got %+v\n%s",
+			`log dir "/var/lib/kafka/broker-2" of broker 2 has only`, res, l.eventLog())
 	}
 	l.expectLogDirs("orders", " ")
 	l.must(l.SetDisk(2, 1000*mb))
@@ -90,7 +91,7 @@ func TestAFullDiskFirstCancelsTheMovesThatProducersDoNotNeed(t *testing.T) {
 	})
 	res := l.expectStopped(l.plan(d))
 	if len(res.Failed) != 1 || res.Failed[0].Topic != "logs" {
-		t.Errorf("%+v\n%s", res.Failed, l.eventLog())
+		t.Errorf("want len(Failed) = 1 and Failed[0].Topic = %q, got %+v\n%s", "logs", res.Failed, l.eventLog())
 	}
 }
 
@@ -225,7 +226,7 @@ func TestAMoveOutOfACordonedDiskIsPausedUntilItCanBeCancelled(t *testing.T) {
 	l.passTime(5 * time.Minute)
 	l.cordonDirs(nil)
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want Exit = %v and len(Canceled) = 1", res, apply.ExitDone)
 	}
 	l.expectLogDirs("orders", "/a /a /a /a")
 }
@@ -260,7 +261,7 @@ func TestAFailedDiskIsRepairedWithOneBlock(t *testing.T) {
 	l.mustApply(d)
 	for tp, p := range l.Sandbox.Snapshot().Partitions {
 		if len(p.ISR) != 3 || slices.Contains(p.Replicas, 2) {
-			t.Errorf("%s: %+v", tp, p)
+			t.Errorf("%s: got %+v, want len(ISR) = 3 and no 2 in Replicas", tp, p)
 		}
 	}
 }
@@ -349,6 +350,7 @@ func TestNoCopyTakesTheSpaceThatARefillingBrokerNeeds(t *testing.T) {
 	l.must(l.SetDisk(2, 1000*mb))
 	res := l.expectStopped(p)
 	if len(res.Deferred) != 1 || !strings.Contains(res.Deferred[0].Why, "once it has fetched 800 MB for replicas out of sync") {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Deferred) = 1 and %q in Deferred[0].Why, got %+v\n%s",
+			"once it has fetched 800 MB for replicas out of sync", res, l.eventLog())
 	}
 }

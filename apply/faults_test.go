@@ -86,7 +86,7 @@ func TestTheSourcesLeaderDies(t *testing.T) {
 	// Broker 2 is down, so its throttle cannot be removed. The exit code is therefore not checked.
 	res := l.apply(p)
 	if q := l.partition("orders", 0); q.Leader != 3 || !slices.Contains(q.ISR, 5) || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", q, l.eventLog())
+		t.Errorf("want Leader = 3, 5 in ISR and Moves.Done = 1, got %+v\n%s", q, l.eventLog())
 	}
 }
 
@@ -101,7 +101,8 @@ func TestTheTargetDiesAndComesBack(t *testing.T) {
 	res := l.expectStopped(p)
 	l.expectBlocker(res, "stall", "broker 5 is down, but should get replicas")
 	if len(res.Blockers) != 1 || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Blockers) = 1, len(InFlight) = 1, Throttles not empty, CanResume = true, CanCancel = true and Moves.Done = 1, got %+v\n%s",
+			res, l.eventLog())
 	}
 	l.must(l.RestartBroker(5))
 	l.clock.Advance(time.Second)
@@ -118,7 +119,8 @@ func TestAStalledMoveIsTakenBackIfThePlanSaysSo(t *testing.T) {
 	p := l.plan(d)
 	l.once(copying, func() { l.must(l.KillBroker(5)) })
 	if res := l.expectStopped(p); len(res.InFlight) != 0 || len(l.messages(event.Canceled)) != 1 || fmt.Sprint(l.partition("orders", 0).Replicas) != "[1 3]" {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want InFlight empty, len(l.messages(event.Canceled)) = 1 and fmt.Sprint(l.partition(orders, 0).Replicas) = %q, got %+v\n%s",
+			"[1 3]", res, l.eventLog())
 	}
 }
 
@@ -190,7 +192,8 @@ func TestAMoveIsTakenBackBySomebodyElse(t *testing.T) {
 	l.once(copying, func() { l.must(l.ForeignReassignment("orders", 0)) })
 	res := l.expectStopped(p)
 	if len(res.Failed) != 1 || fmt.Sprint(res.Failed[0].Partitions) != "[0]" || !strings.Contains(res.Failed[0].Why, "cancelled its move") || res.Moves.Done != 1 || l.throttles() != "" {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Failed) = 1, fmt.Sprint(Failed[0].Partitions) = %q, %q in Failed[0].Why, Moves.Done = 1 and an empty l.throttles(), got %+v\n%s",
+			"[0]", "cancelled its move", res, l.eventLog())
 	}
 }
 
@@ -204,7 +207,8 @@ func TestTheNetworkToOneBrokerFails(t *testing.T) {
 	l.once(copying, func() { heal = l.InjectFault(sandbox.Fault{Key: sandbox.AnyKey, Brokers: list(5), NoRequest: true}) })
 	res := l.expectStopped(p)
 	if len(res.InFlight) > 0 || len(res.Throttles) != 1 || res.Throttles[0].Resource.Name != "5" || !res.CanResume || len(l.partition("orders", 0).ISR) != 3 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want InFlight empty, len(Throttles) = 1, Throttles[0].Resource.Name = %q, CanResume = true and len(l.partition(orders, 0).ISR) = 3, got %+v\n%s",
+			"5", res, l.eventLog())
 	}
 	heal()
 	l.onEvent = nil
@@ -261,7 +265,8 @@ func TestAJournalThatCannotBeWrittenEndsAllWriting(t *testing.T) {
 	l.journalIn(&fullDiskLog{l.log, 6}, func(j *journal.Journal) {
 		res, err := harness.Run(t.Context(), l.checker, apply.Options{Plan: p, Env: l.env(j)})
 		if err != nil || res.Exit != apply.ExitStopped || !strings.Contains(res.Reason, "no space left on device. Nothing more was written") {
-			t.Errorf("%+v, %v", res, err)
+			t.Errorf("got %+v, %v, want no error, Exit = %v and %q in Reason",
+				res, err, apply.ExitStopped, "no space left on device. Nothing more was written")
 		}
 	})
 	l.expectDone(nil)
@@ -280,7 +285,7 @@ func TestACancelledMoveIsNotTakenForDone(t *testing.T) {
 	d.Apply.OnFailedGate = config.CancelOnFailedGate
 	l.once(copying, func() { l.must(l.StopBroker(3)) })
 	if res := l.expectStopped(l.plan(d)); res.Moves.Done != 0 || len(l.messages(event.Canceled)) != 1 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want Moves.Done = 0 and len(l.messages(event.Canceled)) = 1, got %+v\n%s", res, l.eventLog())
 	}
 }
 

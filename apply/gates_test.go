@@ -54,7 +54,8 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 			res := l.expectStopped(p)
 			l.expectBlocker(res, c.gate, c.why)
 			if len(l.submitCounts()) > 1 || res.Elapsed < 180 || res.Elapsed > 200 || len(res.Deferred) != 1 {
-				t.Errorf("%+v\n%s", res, l.eventLog())
+				t.Errorf("want len(l.submitCounts()) at most 1, Elapsed at least 180, Elapsed at most 200 and len(Deferred) = 1, got %+v\n%s",
+					res, l.eventLog())
 			}
 			l.onEvent, l.events = nil, nil
 			if c.gate == "foreign_move" {
@@ -65,7 +66,7 @@ func TestGatesHoldMovesAndLetThemGo(t *testing.T) {
 				l.after(time.Minute, func() { l.must(c.mend(l)) })
 			}
 			if res := l.expectDone(nil); res.Elapsed < 60 {
-				t.Errorf("%+v\n%s", res, l.eventLog())
+				t.Errorf("want Elapsed at least 60, got %+v\n%s", res, l.eventLog())
 			}
 			l.expectConverged(d, "")
 		})
@@ -102,7 +103,8 @@ func TestOneLostPartitionStopsNothingElse(t *testing.T) {
 	d.Brokers = []config.Broker{{ID: 6, Drain: true}}
 	res := l.expectStopped(l.plan(d))
 	if len(res.Deferred) != 1 || res.Deferred[0].Topic != "lost" || fmt.Sprint(res.Deferred[0].Partitions) != "[1]" || len(res.Failed)+len(res.Left) != 0 || res.Elapsed > 30 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Deferred) = 1, Deferred[0].Topic = %q, fmt.Sprint(Deferred[0].Partitions) = %q, len(Failed)+len(Left) = 0 and Elapsed at most 30, got %+v\n%s",
+			"lost", "[1]", res, l.eventLog())
 	}
 	if again := l.plan(d); len(again.Changes) != 1 || len(again.Changes[0].Assignments) != 1 {
 		t.Errorf("left to do: %+v", again.Changes)
@@ -139,7 +141,8 @@ func TestAMoveThatKeepsADeadReplicaIsLeft(t *testing.T) {
 	l.once(began, func() { l.must(l.StopBroker(1)) })
 	res := l.expectStopped(p)
 	if len(res.Deferred) != 1 || fmt.Sprint(res.Deferred[0].Partitions) != "[0]" || res.Moves.Done != 1 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want len(Deferred) = 1, fmt.Sprint(Deferred[0].Partitions) = %q and Moves.Done = 1, got %+v\n%s",
+			"[0]", res, l.eventLog())
 	}
 	l.expectBlocker(res, "in_sync", "orders-0: its replica on broker 1 is out of sync")
 }
@@ -154,7 +157,7 @@ func TestMinISRIsNotRaisedAboveWhatIsInSync(t *testing.T) {
 	l.once(began, func() { l.must(l.StopBroker(2)) })
 	l.expectBlocker(l.expectStopped(p), "min_isr_change", "orders-0: it has 1 replica in sync, fewer than the new min.insync.replicas = 2")
 	if len(l.Writes()) != 0 {
-		t.Errorf("%+v", l.Writes())
+		t.Errorf("got %+v, want len(Writes()) = 0", l.Writes())
 	}
 	l.must(l.RestartBroker(2))
 	l.clock.Advance(time.Second)
@@ -227,7 +230,7 @@ func TestAThrottleOnABrokerThatNeverReturnsHoldsUpNoRun(t *testing.T) {
 		l.events = nil
 		l.expectDone(l.plan(d))
 		if said := l.messages(event.Skipped); len(said) != 1 || !strings.Contains(said[0], "Broker 5 is down and keeps its throttle") {
-			t.Errorf("%s", l.eventLog())
+			t.Errorf("got %s, want len(said) = 1 and %q in said[0]", l.eventLog(), "Broker 5 is down and keeps its throttle")
 		}
 	}
 	l.must(l.RestartBroker(5))

@@ -85,7 +85,7 @@ func (r *toolComparison) create(topic string, bytes int64, lists [][]state.Broke
 	r.Helper()
 	errs, err := r.client.CreateTopics(r.Context(), []state.NewTopic{{Name: topic, Assignments: lists}})
 	if err != nil || errs[0] != nil {
-		r.Fatal(err, errs)
+		r.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	if err := r.cluster.AwaitTopics(r.Context(), topic); err != nil {
 		r.Fatal(err)
@@ -251,6 +251,6 @@ func (r *toolComparison) ballast(topic string, m moveScenario) {
 	defer j.Close()
 	res, err := apply.Run(r.Context(), apply.Options{Plan: p, Env: apply.Env{Cluster: r.client, Journal: j}})
 	if err != nil || res.Exit != apply.ExitDone {
-		r.Fatal(err, res.Reason)
+		r.Fatalf("got %v, %+v, want no error and Exit = %v", err, res.Reason, apply.ExitDone)
 	}
 }

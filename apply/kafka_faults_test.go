@@ -35,7 +35,7 @@ func TestKafkaTheSourcesLeaderDies(t *testing.T) {
 	res := r.apply(r.plan(d))
 	r.must(r.cluster.Restart(1))
 	if res.Moves.Done != 1 || r.submitted() != 1 {
-		t.Errorf("%+v\n%s", res, r.eventLog())
+		t.Errorf("want Moves.Done = 1 and r.submitted() = 1, got %+v\n%s", res, r.eventLog())
 	}
 	r.awaitAlive(1, true)
 	r.onEvent = nil
@@ -54,7 +54,8 @@ func TestKafkaTheTargetDies(t *testing.T) {
 	r.once(copying, func() { r.must(r.cluster.Kill(5)) })
 	res := r.apply(p)
 	if res.Exit != apply.ExitStopped || len(res.Blockers) != 1 || res.Blockers[0].Broker != 5 || len(res.Throttles) == 0 {
-		t.Errorf("%+v\n%s", res, r.eventLog())
+		t.Errorf("want Exit = %v, len(Blockers) = 1, Blockers[0].Broker = 5 and Throttles not empty, got %+v\n%s",
+			apply.ExitStopped, res, r.eventLog())
 	}
 	r.must(r.cluster.Restart(5))
 	r.awaitAlive(5, true)

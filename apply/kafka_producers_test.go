@@ -76,7 +76,8 @@ func (r *realLab) writeNumbers(topic string, partitions int) (stop func() map[st
 			value := fmt.Sprint("record ", number)
 			err := producer.Write(ctx, state.TopicPartition{Topic: topic, Partition: int32(number % partitions)}, []byte(value))
 			if errors.Is(err, kerr.NotEnoughReplicas) || errors.Is(err, kerr.NotEnoughReplicasAfterAppend) {
-				r.Errorf("%s: %v", value, err)
+				r.Errorf("%s: got %v, want another error than %v and another error than %v",
+					value, err, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend)
 			}
 			if err == nil {
 				acknowledged[value] = true

@@ -99,7 +99,7 @@ func TestKafkaGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	r.mustAll(r.client.Reassign(t.Context(), []state.Reassignment{{TopicPartition: state.TopicPartition{Topic: "grown"}, Replicas: list(1, 3, 6)}}))
 	d := desiredState(50*mb, declaredTopic("grown", 4, 3))
 	if res := r.expectDone(r.plan(d)); res.Counts.PartitionsAdded != 3 || r.submitted() > 0 {
-		t.Errorf("%+v\n%s", res.Counts, r.eventLog())
+		t.Errorf("want Counts.PartitionsAdded = 3 and r.submitted() at most 0, got %+v\n%s", res.Counts, r.eventLog())
 	}
 	r.expectConverged(d, before)
 }
@@ -150,7 +150,8 @@ func TestKafkaInterrupted(t *testing.T) {
 			r.stop = make(chan struct{})
 			r.once(copying, func() { close(r.stop) })
 			if res := r.apply(r.plan(d)); res.Exit != apply.ExitStopped || len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume {
-				t.Fatalf("%+v\n%s", res, r.eventLog())
+				t.Fatalf("want Exit = %v, len(InFlight) = 1, Throttles not empty and CanResume = true, got %+v\n%s",
+					apply.ExitStopped, res, r.eventLog())
 			}
 			r.stop, r.onEvent = nil, nil
 			if !cancel {
@@ -164,7 +165,7 @@ func TestKafkaInterrupted(t *testing.T) {
 			r.must(err)
 			s := r.await("the old list", func(s *state.Snapshot) bool { return slices.Equal(s.Topic(name).Partitions[0].Replicas, list(1)) })
 			if len(res.Canceled) != 1 || s.Topic(name).Partitions[0].InFlight() || r.throttles() != "" {
-				t.Errorf("%+v", res)
+				t.Errorf("got %+v, want len(Canceled) = 1, Topic(name).Partitions[0].InFlight() = false and an empty r.throttles()", res)
 			}
 		})
 	}
@@ -231,7 +232,8 @@ func TestKafkaOneLostPartition(t *testing.T) {
 	p := r.plan(d)
 	res := r.apply(p)
 	if res.Exit != apply.ExitStopped || res.Moves.Done != 2 || len(res.Blockers) != 1 || res.Blockers[0].Topic != "lost" {
-		t.Errorf("%+v\n%s", res, r.eventLog())
+		t.Errorf("want Exit = %v, Moves.Done = 2, len(Blockers) = 1 and Blockers[0].Topic = %q, got %+v\n%s",
+			apply.ExitStopped, "lost", res, r.eventLog())
 	}
 	restart()
 	r.awaitAlive(5, true)

@@ -165,7 +165,7 @@ func (r *realLab) plan(d *config.Desired) *plans.Plan {
 	r.must(err)
 	p := planner.Make(d, snap, planner.Options{Tool: "test"})
 	if p.Errored {
-		r.Fatalf("%+v", p.Diagnostics)
+		r.Fatalf("got %+v, want no errors", p.Diagnostics)
 	}
 	return p
 }

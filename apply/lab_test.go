@@ -193,7 +193,7 @@ func (l *lab) plan(d *config.Desired) *plans.Plan {
 	l.Helper()
 	p := l.tryPlan(d)
 	if p.Errored {
-		l.Fatalf("%+v", p.Diagnostics)
+		l.Fatalf("got %+v, want no errors", p.Diagnostics)
 	}
 	return p
 }

@@ -283,11 +283,11 @@ func TestACancelKeepsANewReplicaThatProducersNeed(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	l.expectMessage("lower the topic's min.insync.replicas to 1")
 	if res := l.cancel(false); len(res.Refused) != 1 || res.Exit != apply.ExitStopped {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want len(Refused) = 1 and Exit = %v", res, apply.ExitStopped)
 	}
 	l.must(l.ForeignConfig(topicResource("orders"), state.MinISRConfig, new("1")))
 	if res := l.cancel(false); len(res.Canceled) != 1 {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want len(Canceled) = 1", res)
 	}
 }
 

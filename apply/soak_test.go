@@ -183,7 +183,7 @@ func (s *soak) converge() {
 			for _, d := range plan.Diagnostics {
 				isExplained := d.Code == "growth_factor" || (d.Code == "absent_topic_size_unknown" && s.hasLostADisk())
 				if d.Severity == diag.SeverityError && !isExplained { // a lost disk explains only these
-					s.Errorf("%+v", d)
+					s.Errorf("got %+v, want only errors that the case explains", d)
 				}
 			}
 			s.note("the plan has errors: %+v", plan.Diagnostics)

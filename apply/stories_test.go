@@ -81,7 +81,7 @@ func TestLeadersByOrderAlone(t *testing.T) {
 	topic := declaredTopic("orders", 3, 2)
 	topic.Leaders.Balance = config.BalanceTopic
 	if res := l.mustApply(desiredState(mb, topic)); res.Counts.ReplicasAdded != 0 || res.Counts.LeadersMoved != 2 {
-		t.Errorf("%+v", res.Counts)
+		t.Errorf("got %+v, want Counts.ReplicasAdded = 0 and Counts.LeadersMoved = 2", res.Counts)
 	}
 	leaders := map[state.BrokerID]bool{}
 	for id := range 3 {
@@ -153,7 +153,7 @@ func TestTheSamePlanAgainAndAClusterThatMovedOn(t *testing.T) {
 	l.must(l.ForeignReassignment("orders", 1, 2, 5))
 	l.clock.Advance(time.Minute)
 	if said := l.expectRefused(p, "stale_plan"); !strings.Contains(said, "[2 5]") || !strings.Contains(said, "ballast plan") {
-		t.Error(said)
+		t.Errorf("got %+v, want %q in it and %q in it", said, "[2 5]", "ballast plan")
 	}
 }
 
@@ -178,7 +178,7 @@ func TestInterruptedAndResumed(t *testing.T) {
 	l, d := newSlowCopyLab(t)
 	res := l.applyInterrupted(l.plan(d))
 	if len(res.InFlight) != 1 || len(res.Throttles) == 0 || !res.CanResume || !res.CanCancel || res.Elapsed > 30 {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want len(InFlight) = 1, Throttles not empty, CanResume = true, CanCancel = true and Elapsed at most 30", res)
 	}
 	l.expectDone(nil)
 	l.expectConverged(d, "")
@@ -209,7 +209,7 @@ func TestInterruptedAndCancelled(t *testing.T) {
 	d := desiredState(5*mb, pinnedTopic("orders", list(5, 3)))
 	l.applyInterrupted(l.plan(d))
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 || len(res.Restored) == 0 {
-		t.Fatalf("%+v\n%s", res, l.eventLog())
+		t.Fatalf("want Exit = %v, len(Canceled) = 1 and Restored not empty, got %+v\n%s", apply.ExitDone, res, l.eventLog())
 	}
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[1 3]" || q.Leader != 1 || q.InFlight() || l.throttles() != "" {
 		t.Errorf("%+v, throttles %s", q, l.throttles())
@@ -232,7 +232,7 @@ func TestADrainIsCancelled(t *testing.T) {
 	l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
 	l.applyInterrupted(l.plan(draining(desiredState(5*mb), 1)))
 	if res := l.cancel(false); res.Exit != apply.ExitDone || len(res.Canceled) != 1 {
-		t.Fatalf("%+v\n%s", res, l.eventLog())
+		t.Fatalf("want Exit = %v and len(Canceled) = 1, got %+v\n%s", apply.ExitDone, res, l.eventLog())
 	}
 	l.expectMessage("The preferred leader of orders-0 can differ")
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[3 1]" || l.throttles() != "" {
@@ -253,12 +253,13 @@ func TestACancelOfMovesOfOthers(t *testing.T) {
 	l.must(l.ForeignReassignment("strange", 1, 4))
 	l.must(l.ForeignReassignment("last", 0, 5))
 	if res := l.cancel(false); len(res.Others) != 4 || len(res.Canceled) != 0 {
-		t.Errorf("%+v", res)
+		t.Errorf("got %+v, want len(Others) = 4 and Canceled empty", res)
 	}
 	l.must(l.StopBroker(6))
 	res := l.cancel(true)
 	if res.Exit != apply.ExitStopped || fmt.Sprint(res.Canceled) != "[known-0 strange-0 strange-1]" || fmt.Sprint(res.Unordered) != "[strange-0]" || len(res.Refused) != 1 || res.Refused[0].Topic != "last" {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want Exit = %v, fmt.Sprint(Canceled) = %q, fmt.Sprint(Unordered) = %q, len(Refused) = 1 and Refused[0].Topic = %q, got %+v\n%s",
+			apply.ExitStopped, "[known-0 strange-0 strange-1]", "[strange-0]", "last", res, l.eventLog())
 	}
 	if got := l.partition("known", 0).Replicas; fmt.Sprint(got) != "[3 1]" {
 		t.Errorf("known-0 is on %v", got)
@@ -273,7 +274,8 @@ func TestElectMakesPreferredLeadersLead(t *testing.T) {
 	l.journal(func(j *journal.Journal) {
 		res, err := apply.Elect(t.Context(), l.env(j), func(topic string) bool { return topic == "orders" }, config.Elections{Count: 1, Every: 60})
 		if err != nil || res.Exit != apply.ExitStopped || fmt.Sprint(res.Elected) != "[orders-0 orders-1]" || len(res.Left) != 1 || !strings.Contains(res.Left[0].Why, "broker 4") {
-			t.Errorf("%+v, %v\n%s", res, err, l.eventLog())
+			t.Errorf("want no error, Exit = %v, fmt.Sprint(Elected) = %q, len(Left) = 1 and %q in Left[0].Why, got %+v, %v\n%s",
+				apply.ExitStopped, "[orders-0 orders-1]", "broker 4", res, err, l.eventLog())
 		}
 	})
 	if took := l.clock.Now().Sub(start); took < time.Minute || l.partition("other", 0).Leader != 2 {
@@ -289,7 +291,8 @@ func TestNoMoveBeginsThatCannotEndInTime(t *testing.T) {
 	l.configureRun = func(o *apply.Options) { o.MaxDuration = 150 * time.Second }
 	res := l.expectStopped(l.plan(d))
 	if len(res.InFlight) != 0 || len(res.Throttles) != 0 || res.Moves.Done != 2 || !strings.Contains(res.Reason, "-max-duration") {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want InFlight empty, Throttles empty, Moves.Done = 2 and %q in Reason, got %+v\n%s",
+			"-max-duration", res, l.eventLog())
 	}
 	l.configureRun = nil
 	l.expectDone(nil)
@@ -309,11 +312,12 @@ func TestStatusSaysWhoseMovesAndThrottlesAre(t *testing.T) {
 		rep, err := status.Read(t.Context(), from, first)
 		l.must(err)
 		if len(rep.Moves) != 1 || !rep.Moves[0].Ours || rep.Moves[0].Copies[0].Rate == nil || !rep.Unfinished || rep.Note != "interrupted" {
-			t.Errorf("%+v", rep)
+			t.Errorf("got %+v, want len(Moves) = 1, Moves[0].Ours = true, Moves[0].Copies[0].Rate other than nil, Unfinished = true and Note = %q",
+				rep, "interrupted")
 		}
 		for _, x := range rep.Throttles {
 			if x.Ours != (x.Resource.Name != "2") {
-				t.Errorf("%+v", x)
+				t.Errorf("got %+v, want Ours = %v", x, (x.Resource.Name != "2"))
 			}
 		}
 	})

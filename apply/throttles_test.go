@@ -77,7 +77,7 @@ func TestThrottlesOfOthersComeBack(t *testing.T) {
 			}, withOverride(orders, "follower.replication.throttled.replicas", "7:9"), withOverride(liveTopic("starred", 5*mb, list(5)), "follower.replication.throttled.replicas", "*"))
 			before := l.throttles()
 			if !strings.Contains(before, "007000000 ("+string(source)) {
-				t.Fatal(before)
+				t.Fatalf("got %+v, want %q in it", before, "007000000 ("+string(source))
 			}
 			res := l.mustApply(desiredState(5*mb, declaredTopic("orders", 2, 3), declaredTopic("starred", 1, 2)))
 			// The earlier leader throttle of 1,000 bytes per second must not slow down ballast's
@@ -103,7 +103,8 @@ func TestAThrottleStaysUntilTheLastMove(t *testing.T) {
 	}
 	l.mustApply(d)
 	if len(after) != 2 || !strings.Contains(after[0], "broker 4 "+followerRate+"=5000000") || l.throttles() != "" {
-		t.Errorf("%q\n%s", after, l.eventLog())
+		t.Errorf("want len(after) = 2, %q in after[0] and an empty l.throttles(), got %q\n%s",
+			"broker 4 "+followerRate+"=5000000", after, l.eventLog())
 	}
 }
 
@@ -151,7 +152,8 @@ func TestSomebodyChangesAThrottle(t *testing.T) {
 	}
 	res := l.expectStopped(p)
 	if !strings.Contains(res.Reason, "somebody has changed "+followerRate+" of broker 5 twice") || len(res.InFlight) != 1 {
-		t.Errorf("%+v\n%s", res, l.eventLog())
+		t.Errorf("want %q in Reason and len(InFlight) = 1, got %+v\n%s",
+			"somebody has changed "+followerRate+" of broker 5 twice", res, l.eventLog())
 	}
 	// The value belongs to the other tool, so it must stay.
 	if !strings.Contains(l.throttles(), "broker 5 "+followerRate+"=99999 (broker)") {
@@ -244,10 +246,10 @@ func TestLeftoverThrottlesAreCleared(t *testing.T) {
 	}
 	l.must(l.ForeignReassignment("orders", 0))
 	if gone, err := clear("3."); err != nil || len(gone) != 2 {
-		t.Fatalf("%+v, %v", gone, err)
+		t.Fatalf("got %+v, %v, want no error and len(gone) = 2", gone, err)
 	}
 	if got := l.throttles(); got != "broker 2 "+followerRate+"=52 (broker)\ntopic orders leader.replication.throttled.replicas=*" {
-		t.Error(got)
+		t.Errorf("got %+v, want only the follower rate 52 on broker 2, and the leader list *", got)
 	}
 }
 

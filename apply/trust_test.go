@@ -109,7 +109,7 @@ func TestWaitingForALock(t *testing.T) {
 	l.configureRun = func(o *apply.Options) { o.Journal, o.LockTimeout = l.sharedJournal(), time.Minute }
 	l.expectDone(l.plan(desiredState(0, pinnedTopic("orders", list(2)))))
 	if said := l.messages(event.Warning); len(said) != 1 || !strings.HasPrefix(said[0], "Waiting for the lock") || !strings.Contains(said[0], "by ann") {
-		t.Errorf("%q", said)
+		t.Errorf("got %q, want length = 1, %q at the start of said[0] and %q in said[0]", said, "Waiting for the lock", "by ann")
 	}
 }
 
@@ -125,7 +125,7 @@ func TestARunThatHasLostItsLockStops(t *testing.T) {
 	l.configureRun = func(o *apply.Options) { o.Journal = first }
 	l.once(func(e event.Event) bool { return e.Kind == event.Submitted }, func() { l.InjectFault(sandbox.Fault{Key: offsetCommit, Code: unknownMember, Times: 1}) })
 	if res := l.expectStopped(l.plan(d)); !strings.Contains(res.Reason, "the lock") || !res.CanResume || !res.JournalLost {
-		t.Fatalf("%s\n%s", res.Reason, l.eventLog())
+		t.Fatalf("want %q in Reason, CanResume = true and JournalLost = true, got %s\n%s", "the lock", res.Reason, l.eventLog())
 	}
 	l.must(first.Close())
 	l.configureRun = func(o *apply.Options) {
@@ -151,7 +151,7 @@ func TestAForgedMoveInTheJournalIsNotSubmitted(t *testing.T) {
 	})
 	l.expectDone(nil)
 	if p := l.partition("users", 0); len(p.Replicas) != 2 {
-		t.Errorf("%+v\n%s", p, l.eventLog())
+		t.Errorf("want len(Replicas) = 2, got %+v\n%s", p, l.eventLog())
 	}
 }
 

@@ -36,17 +36,19 @@ func TestConnectionIsDecoded(t *testing.T) {
 	dir := write(t, "main.hcl", secured)
 	l := Load(dir, Options{Vars: []string{"pass=hunter2"}})
 	if len(l.Diagnostics) > 0 {
-		t.Fatal(printed(t, l))
+		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	c := l.Desired.Cluster
 	if want := []string{filepath.Join(dir, "certs", "ca.pem"), "/etc/me.pem", filepath.Join(filepath.Dir(dir), "me.key")}; !cmp.Equal([]string{c.TLS.CAFile, c.TLS.CertFile, c.TLS.KeyFile}, want) {
-		t.Error(c.TLS, want)
+		t.Errorf("got %+v, %+v, want the files %q", c.TLS, want, want)
 	}
 	if c.SASL.Mechanism != SASLScram512 || c.SASL.Username != "me" || c.SASL.Password.Reveal() != "ahunter2" || c.Broken {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want SASL.Mechanism = %v, SASL.Username = %q, SASL.Password.Reveal() = %q and Broken = false",
+			c, SASLScram512, "me", "ahunter2")
 	}
 	if c.TLS.At("key_file").Line != 10 || c.TLS.At("x").Line != 7 || c.SASL.At("password").Line != 15 || c.SASL.At("token").Line != 12 {
-		t.Errorf("%+v %+v", c.TLS, c.SASL)
+		t.Errorf("got %+v %+v, want TLS.At(key_file).Line = 10, TLS.At(x).Line = 7, SASL.At(password).Line = 15 and SASL.At(token).Line = 12",
+			c.TLS, c.SASL)
 	}
 }
 
@@ -72,7 +74,7 @@ func TestSecretsAreNotPrinted(t *testing.T) {
 	}
 	for _, shown := range []string{text, string(encoded)} {
 		if strings.Contains(shown, "hunter2") || strings.Contains(shown, fmt.Sprintf("%x", "hunter2")) || !strings.Contains(shown, "(sensitive)") {
-			t.Error(shown)
+			t.Errorf("got %+v, want no %q in it, no %q in it and %q in it", shown, "hunter2", fmt.Sprintf("%x", "hunter2"), "(sensitive)")
 		}
 	}
 }
@@ -111,7 +113,7 @@ func TestCredentialsAreComplete(t *testing.T) {
 			t.Errorf("%s: %q, want %q; broken: %v", text, got, want, l.Desired.Cluster.Broken)
 		}
 		if out := printed(t, l); strings.Contains(out, "sesame1") || strings.Contains(out, `"ab"`) {
-			t.Error(out)
+			t.Errorf("got %v, want no %q in it and no %q in it", out, "sesame1", `"ab"`)
 		}
 	}
 }
@@ -214,7 +216,7 @@ func TestACommitAloneDecidesWhatTheFunctionFileReturnsToATopic(t *testing.T) {
 	const text = `topic "a" { partitions = file("count") }`
 	disk, commit := write(t, "main.hcl", text, "count", "1"), write(t, "main.hcl", text, "count", "2")
 	if l := Load(disk, Options{Commit: hclfile.Disk(commit)}); len(l.Diagnostics) > 0 || l.Desired.Topic("a").Partitions != 2 {
-		t.Errorf("%+v\n%s", l.Desired.Topics, printed(t, l))
+		t.Errorf("want Diagnostics empty and Desired.Topic(a).Partitions = 2, got %+v\n%s", l.Desired.Topics, printed(t, l))
 	}
 	withoutFile := hclfile.Disk(write(t, "main.hcl", text))
 	if got := codesAt(Load(disk, Options{Commit: withoutFile, Offline: true})); got != "invalid_call main.hcl:1" {

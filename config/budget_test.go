@@ -38,7 +38,7 @@ locals {
 		t.Run(name, func(t *testing.T) {
 			l := load(t, prelude+"topic \"a\" { name = "+expression+" }\n")
 			if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "too_expensive" {
-				t.Errorf("%.500s", printed(t, l))
+				t.Errorf("got %.500s, want Desired = nil, len(Diagnostics) = 1 and Diagnostics[0].Code = %q", printed(t, l), "too_expensive")
 			}
 		})
 	}
@@ -57,7 +57,7 @@ topic "all" {
 }
 `)
 	if len(l.Diagnostics) > 0 || len(l.Desired.Topics) != 10_000 {
-		t.Errorf("%.500s", printed(t, l))
+		t.Errorf("got %.500s, want Diagnostics empty and len(Desired.Topics) = 10_000", printed(t, l))
 	}
 }
 

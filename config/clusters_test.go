@@ -238,7 +238,7 @@ func TestAFileThatCannotBeParsedCausesNoOtherError(t *testing.T) {
 		"a variable can be in the file": {`topic "a" { partitions = var.n }`, Options{Vars: []string{"n=1"}}},
 	} {
 		if got := codesAt(Load(write(t, "a.hcl", c.text, "b.hcl", "locals {"), c.options)); got != "syntax_error b.hcl:1" {
-			t.Errorf("%s: %s", name, got)
+			t.Errorf("%s: got %s, want %q", name, got, "syntax_error b.hcl:1")
 		}
 	}
 }
@@ -388,7 +388,7 @@ func TestTheFileWithAPasswordIsNotPartOfACommit(t *testing.T) {
 		"a review does without it":     {without, Options{Commit: hclfile.Disk(without), Offline: true}, false},
 	} {
 		if l := Load(c.dir, c.options); diag.HasErrors(l.Diagnostics) != c.fails {
-			t.Errorf("%s: %s", name, printed(t, l))
+			t.Errorf("%s: got %s, want diag.HasErrors(Diagnostics) = %v", name, printed(t, l), c.fails)
 		}
 	}
 }

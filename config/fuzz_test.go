@@ -69,7 +69,7 @@ func FuzzLoad(f *testing.F) {
 		}
 		for _, topic := range l.Desired.Topics {
 			if CheckTopicName(topic.Name) != nil || topic.Partitions < 0 {
-				t.Fatalf("%+v", topic)
+				t.Fatalf("got %+v, want CheckTopicName(topic.Name) = nil and topic.Partitions at least 0", topic)
 			}
 		}
 	})

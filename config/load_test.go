@@ -70,7 +70,7 @@ func TestUnusualDirectories(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l := Load(dir, Options{}); len(l.Diagnostics) > 0 || len(l.Desired.Files) != 1 {
-		t.Errorf("%s%v", printed(t, l), l.Desired.Files)
+		t.Errorf("got %s%v, want Diagnostics empty and len(Desired.Files) = 1", printed(t, l), l.Desired.Files)
 	}
 	if err := os.Symlink(filepath.Join(dir, "nowhere"), filepath.Join(dir, "dangling.hcl")); err != nil {
 		t.Fatal(err)
@@ -81,7 +81,8 @@ func TestUnusualDirectories(t *testing.T) {
 	for _, missing := range []string{filepath.Join(dir, "nowhere"), filepath.Join(dir, "main.hcl")} {
 		l := Load(missing, Options{})
 		if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "unreadable" {
-			t.Errorf("%s: %s", missing, printed(t, l))
+			t.Errorf("%s: got %s, want Desired = nil, len(Diagnostics) = 1 and Diagnostics[0].Code = %q",
+				missing, printed(t, l), "unreadable")
 		}
 	}
 }
@@ -140,7 +141,7 @@ func TestOrdinaryDepthIsAllowed(t *testing.T) {
 	}
 	for _, text := range texts {
 		if l := load(t, text); diag.HasErrors(l.Diagnostics) {
-			t.Errorf("%.100s: %.1000s", text, printed(t, l))
+			t.Errorf("%.100s: got %.1000s, want no errors", text, printed(t, l))
 		}
 	}
 }
@@ -158,7 +159,7 @@ func TestHugeValuesAreRefused(t *testing.T) {
 	for name, text := range map[string]string{"texts": texts.String(), "lists": lists.String(), "numbers": numbers.String()} {
 		l := load(t, text+"}\ntopic \"a\" {\n  config = { \"vendor.x\" = \"${local.x1999}\" }\n}\n")
 		if len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "too_expensive" {
-			t.Errorf("%s: %.2000s", name, printed(t, l))
+			t.Errorf("%s: got %.2000s, want len(Diagnostics) = 1 and Diagnostics[0].Code = %q", name, printed(t, l), "too_expensive")
 		}
 	}
 }
@@ -254,7 +255,8 @@ func TestAnEditedTextReplacesOrAddsAFile(t *testing.T) {
 	}})
 	topics := lists.Map(l.Desired.Topics, func(t Topic) string { return t.Name })
 	if got := fmt.Sprint(topics, l.Desired.Files); got != "[a.new edited new] [main.hcl new.hcl old.hcl teams/a/new.hcl]" || len(l.Diagnostics) > 0 {
-		t.Errorf("%s\n%s", got, printed(t, l))
+		t.Errorf("want got = %q and Diagnostics empty, got %s\n%s",
+			"[a.new edited new] [main.hcl new.hcl old.hcl teams/a/new.hcl]", got, printed(t, l))
 	}
 	if edited, missing := l.Text("old.hcl"), l.Text("missing.hcl"); string(edited) != `topic "edited" {}` || missing != nil {
 		t.Errorf("the texts are %q and %q", edited, missing)
@@ -275,7 +277,7 @@ func TestOnlyThePartThatIsAskedForIsRead(t *testing.T) {
 	} {
 		d := Load(dir, c.options).Desired
 		if got := fmt.Sprint(lists.Map(d.Topics, func(t Topic) string { return t.Name }), d.IsBrokenTeam("b")); got != c.want {
-			t.Errorf("%s: got %s", name, got)
+			t.Errorf("%s: got %s, want %v", name, got, c.want)
 		}
 	}
 }

@@ -88,7 +88,7 @@ func TestManualsExamplesWork(t *testing.T) {
 		}
 		for _, cluster := range clusters {
 			if l := Load(dir, Options{Cluster: cluster}); len(l.Diagnostics) > 0 {
-				t.Errorf("%s\n%s", m[1], printed(t, l))
+				t.Errorf("want Diagnostics empty, got %s\n%s", m[1], printed(t, l))
 			}
 		}
 		if out, _ := hclfile.Format("main.hcl", []byte(m[1])); string(out) != m[1] {

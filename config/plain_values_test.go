@@ -179,7 +179,7 @@ func TestValuesAreTheSameIfKafkaReadsThemAlike(t *testing.T) {
 		{new("many"), new("few"), false},
 	} {
 		if got := SameValue(state.Quotas.Key("request_percentage"), c.a, c.b); got != c.want {
-			t.Errorf("%s and %s: got %t", state.QuoteValue(c.a), state.QuoteValue(c.b), got)
+			t.Errorf("%s and %s: got %t, want %v", state.QuoteValue(c.a), state.QuoteValue(c.b), got, c.want)
 		}
 	}
 }

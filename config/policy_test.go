@@ -43,7 +43,7 @@ func policyMessages(d *Desired, in PolicyInput) string {
 func TestPoliciesAreEvaluatedOnPlainData(t *testing.T) {
 	l := load(t, policies)
 	if len(l.Diagnostics) > 0 {
-		t.Fatal(printed(t, l))
+		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	for _, c := range []struct {
 		in   PolicyInput
@@ -95,7 +95,7 @@ ignore_warning "few_replicas" { topics = ["tmp-*"] }
 ignore_warning "keys_remapped" { topics = "*" }
 `)
 	if len(l.Diagnostics) > 0 {
-		t.Fatal(printed(t, l))
+		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	for warning, want := range map[[2]string]bool{
 		{"broker_load", ""}: true, {"few_replicas", "tmp-a"}: true, {"few_replicas", "orders"}: false,
@@ -117,7 +117,7 @@ func TestSomeWarningsCannotBeTurnedOff(t *testing.T) {
 	} {
 		l := load(t, block)
 		if got := printed(t, l); !strings.Contains(got, want) || (l.Desired != nil && len(l.Desired.IgnoredWarnings) > 0) {
-			t.Errorf("%s: %s", block, got)
+			t.Errorf("%s: got %s, want %q, and no warning turned off", block, got, want)
 		}
 	}
 }

@@ -40,7 +40,7 @@ cluster "c" {
 			code += " teams/a/x.hcl:1"
 		}
 		if got := codesAt(Load(write(t, "main.hcl", top, "teams/a/x.hcl", text), Options{})); got != code {
-			t.Errorf("%s: %s", text, got)
+			t.Errorf("%s: got %s, want %v", text, got, code)
 		}
 	}
 }
@@ -126,8 +126,8 @@ func TestAnACLMustFitInARequest(t *testing.T) {
 	long := strings.Repeat("x", 1<<15)
 	for _, names := range [][]any{{long, "g", "*"}, {"x", long, "*"}, {"x", "g", long}} {
 		const block = "principal \"User:%s\" {\nallow {\nresources = [\"group:%s\"]\nhosts = [%q]\noperations = [\"Read\"]\n}\n}"
-		if got := codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})); got != "invalid_value main.hcl:2" {
-			t.Errorf("got %q", got)
+		if got, want := codesAt(Load(write(t, "main.hcl", fmt.Sprintf(block, names...)), Options{})), "invalid_value main.hcl:2"; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }

@@ -106,8 +106,8 @@ func TestSourceLinesOfTopicsArePrinted(t *testing.T) {
 
 func TestAMissingPasswordIsExplained(t *testing.T) {
 	l := load(t, "cluster \"a\" {\n sasl {\n  mechanism = \"PLAIN\"\n  username = \"me\"\n  password = env(\"KAFKA_PASSWORD\")\n }\n}\n")
-	if out := printed(t, l); !strings.Contains(out, "the environment variable KAFKA_PASSWORD is not set") {
-		t.Error(out)
+	if out, want := printed(t, l), "the environment variable KAFKA_PASSWORD is not set"; !strings.Contains(out, want) {
+		t.Errorf("got %v, want %q in it", out, want)
 	}
 }
 
@@ -161,7 +161,7 @@ cluster "prod" {
 `
 	o := Options{Offline: true, Env: func(string) (string, bool) { return "\xff is not valid for anything", true }}
 	if l := Load(write(t, "main.hcl", text), o); len(l.Diagnostics) > 0 {
-		t.Error(printed(t, l))
+		t.Errorf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	if l := Load(write(t, "main.hcl", "cluster \"a\" {\n  bootstrap = [\"kafka\"]\n  sasl { mechanism = \"SCRM\" }\n}\n"), o); len(l.Diagnostics) != 2 {
 		t.Errorf("what is written down is checked: %s", printed(t, l))
@@ -246,14 +246,14 @@ func TestNoOutputDependsOnASecret(t *testing.T) {
 
 	const harmless = `topic "a.x" { name = "a.${var.stage}${file("teams/a/own")}" }`
 	if output, failed := outputWith(t, "hunter2", "teams/a/own", "1", "teams/a/x.hcl", harmless); failed {
-		t.Error(output)
+		t.Errorf("got %v, want failed = false", output)
 	}
 }
 
 func TestTryDoesNotHideThatEnvIsNotAllowed(t *testing.T) {
 	l := load(t, `topic "a" { partitions = try(env("SIZE"), 1) }`)
 	if codesAt(l) != "env_not_allowed main.hcl:1" || !strings.Contains(printed(t, l), "Use a variable") {
-		t.Error(printed(t, l))
+		t.Errorf("got %+v, want codesAt(l) = %q and %q in it", printed(t, l), "env_not_allowed main.hcl:1", "Use a variable")
 	}
 }
 

@@ -38,11 +38,11 @@ func TestTeamsHaveTheirOwnFoldersAndLocals(t *testing.T) {
 		"teams/b/topics.hcl", "locals { n = 1 }\ntopic \"b.x\" { partitions = local.n }\nabsent_topic \"b.old\" {}",
 	), Options{})
 	if len(l.Diagnostics) > 0 {
-		t.Fatal(printed(t, l))
+		t.Fatalf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	d := l.Desired
 	if d.Topic("a.x").Partitions != 6 || d.Topic("b.x").Partitions != 1 || len(d.Absent) != 1 || len(d.Files) != 4 {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Topic(a.x).Partitions = 6, Topic(b.x).Partitions = 1, len(Absent) = 1 and len(Files) = 4", d)
 	}
 	if d.TeamOf("b.undeclared") != "b" || d.TeamOf("c.x") != "" {
 		t.Error("a topic belongs to a team by its name")
@@ -65,7 +65,7 @@ func TestATeamCannotReachBeyondItsTopics(t *testing.T) {
 		l := Load(write(t, "main.hcl", twoTeams, "teams/a/x.hcl", "\n"+text,
 			"teams/b/x.hcl", "locals { of_b = 1 }\ntopic \"b.x\" { partitions = local.shared }"), Options{})
 		if got := codesAt(l); got != code+" teams/a/x.hcl:2" {
-			t.Errorf("%s: %s", text, got)
+			t.Errorf("%s: got %s, want %v", text, got, code+" teams/a/x.hcl:2")
 		}
 		d := l.Desired
 		if other := d.Topic("b.x"); other == nil || other.Partitions != 2 || len(d.Brokers)+len(d.Absent)+len(d.Patterns) > 0 {
@@ -114,7 +114,8 @@ policy "p" {
   error_message = "no"
 }`, "teams/a/x.hcl", `topic "x_1" {}`, "teams/b/x.hcl", `topic "x.1" {}`), Options{})
 	if diag.HasErrors(l.Diagnostics) || len(l.Desired.Topics) != 2 || codesAt(l) != "topic_name_collision teams/b/x.hcl:1" {
-		t.Error(printed(t, l))
+		t.Errorf("got %+v, want no errors, len(Desired.Topics) = 2 and codesAt(l) = %q",
+			printed(t, l), "topic_name_collision teams/b/x.hcl:1")
 	}
 	policy := l.Desired.Policies[0]
 	costly := policy.Evaluate(PolicyInput{Topic: PolicyTopic{Name: "x_1", Team: "a", Config: map[string]string{"v": strings.Repeat("a", 1e6)}}})
@@ -150,7 +151,7 @@ func TestInvalidTeamsAndPatterns(t *testing.T) {
 		`defaults { topics = ["a.*"] }`:    "invalid_block",
 	} {
 		if got := codesAt(load(t, twoTeams+text)); !strings.HasPrefix(got, code+" main.hcl:4") {
-			t.Errorf("%s: %s", text, got)
+			t.Errorf("%s: got %s, want %q at the start of it", text, got, code+" main.hcl:4")
 		}
 	}
 }
@@ -165,14 +166,14 @@ func TestATeamHasAtMostAThousandGlobs(t *testing.T) {
 
 func TestNoFileIsSkippedSilently(t *testing.T) {
 	dir := write(t, "main.hcl", twoTeams, "teams/ab/x.hcl", "", "old/x.hcl", "", ".git/x.hcl", "")
-	if got := codesAt(Load(dir, Options{})); got != "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0" {
-		t.Error(got)
+	if got, want := codesAt(Load(dir, Options{})), "file_not_read old/x.hcl:0, file_not_read teams/ab/x.hcl:0"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	if err := os.Symlink("../old", filepath.Join(dir, "teams/a")); err != nil {
 		t.Fatal(err)
 	}
 	if l := Load(dir, Options{}); !l.Desired.Teams[0].Broken || !strings.Contains(printed(t, l), "symbolic link") {
-		t.Error(printed(t, l))
+		t.Errorf("got %+v, want Desired.Teams[0].Broken = true and %q in it", printed(t, l), "symbolic link")
 	}
 }
 
@@ -187,7 +188,8 @@ func TestALinkOrAttributesBreakTheirTeam(t *testing.T) {
 			err = errors.Join(os.Remove(filepath.Join(dir, name)), os.Symlink("sub/own", filepath.Join(dir, name)))
 		}
 		if l := Load(dir, Options{}); err != nil || l.Desired.Teams[0].Broken != breaks || l.Desired.Teams[1].Broken {
-			t.Errorf("%s: %v\n%s", name, err, printed(t, l))
+			t.Errorf("%s: want no error, Desired.Teams[0].Broken = %v and Desired.Teams[1].Broken = false, got %v\n%s",
+				name, breaks, err, printed(t, l))
 		}
 	}
 }
@@ -200,7 +202,7 @@ func TestTheNameOfATeamsFileForgesNoLineOfAMessage(t *testing.T) {
 	for _, faulty := range []string{`topic "other" {}`, valid + valid, "topic \"a.x\" {\npartitions = 1\npartitions = 2\n}"} {
 		text := printed(t, Load(write(t, "main.hcl", twoTeams, name, faulty), Options{}))
 		if escaped := strings.Count(text, `x\nDone`); escaped == 0 || escaped != strings.Count(text, "Done") {
-			t.Error(text)
+			t.Errorf("got %v, want escaped other than 0 and escaped = %v", text, strings.Count(text, "Done"))
 		}
 	}
 }
@@ -284,7 +286,8 @@ topic "pay.dlq" {}`)
 		t.Error(diff)
 	}
 	if codesAt(l) != "defaults_conflict main.hcl:18" || !slices.Equal(l.Desired.Broken, []string{"pay.dlq"}) {
-		t.Error(printed(t, l))
+		t.Errorf("got %+v, want codesAt(l) = %q and Desired.Broken = %+v",
+			printed(t, l), "defaults_conflict main.hcl:18", []string{"pay.dlq"})
 	}
 }
 
@@ -292,8 +295,8 @@ func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
 	d := loadValid(t, rulesByPattern)
 	rules, errs := d.UndeclaredRules("a.dlq")
 	got := fmt.Sprint(rules.Partitions, rules.ReplicationFactor, rules.Replicas.Racks, rules.Config, errs)
-	if got != "0 3 [] map[min.insync.replicas:2] []" {
-		t.Error(got)
+	if want := "0 3 [] map[min.insync.replicas:2] []"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	for _, name := range []string{"plain", "fixed.dlq", "__internal.dlq"} {
 		if rules, _ := d.UndeclaredRules(name); rules != nil {
@@ -329,7 +332,7 @@ func TestASubmoduleAboveOrWithinItsFolderBreaksATeam(t *testing.T) {
 	for submodule, want := range map[string]string{"teams/": "true true", "teams/a/": "true false", "teams/a/sub/": "true false", "teams/ab/": "false false"} {
 		d := Load(write(t, "main.hcl", twoTeams), Options{Submodules: []string{submodule}}).Desired
 		if got := fmt.Sprint(d.IsBrokenTeam("a"), d.IsBrokenTeam("b")); got != want {
-			t.Errorf("%s: got %s", submodule, got)
+			t.Errorf("%s: got %s, want %v", submodule, got, want)
 		}
 	}
 }
@@ -343,7 +346,7 @@ func TestANameWithAnErrorCausesNoOtherError(t *testing.T) {
 		text := strings.Repeat(kind+" \"a\" { name = [] }\n", 2)
 		l := Load(write(t, "main.hcl", twoTeams, file, text), Options{Only: Part{Topic: func(string) bool { return false }}})
 		if got := codesAt(l); got != fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file) {
-			t.Errorf("%s: %s", kind, got)
+			t.Errorf("%s: got %s, want %v", kind, got, fmt.Sprintf("invalid_value %s:1, invalid_value %[1]s:2", file))
 		}
 	}
 }

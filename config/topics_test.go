@@ -147,7 +147,7 @@ journal { backend = "local" }
 	topic := d.Topics[0]
 	want := Replicas{Class: "ssd", PerRack: map[string]int{"r1": 2, "r2": 1}, Pin: map[int32][]state.BrokerID{1: {9, 8, 7}}, Balance: BalanceTopic}
 	if !cmp.Equal(topic.Replicas, want) || !topic.Leaders.Required {
-		t.Errorf("%+v", topic)
+		t.Errorf("got %+v, want topic.Replicas = %v and topic.Leaders.Required = true", topic, want)
 	}
 	if want := []BrokerClass{{"near", nil, []string{"r1"}, diag.Source{File: "main.hcl", Line: 3}}, {"ssd", []state.BrokerID{7, 8, 9}, nil, diag.Source{File: "main.hcl", Line: 2}}}; !cmp.Equal(d.Classes, want) {
 		t.Error(cmp.Diff(want, d.Classes))
@@ -176,7 +176,7 @@ topic "renamed" { name = "other" }
 		got = append(got, fmt.Sprint(topic.Name, " ", topic.Partitions))
 	}
 	if want := []string{"audit-eu 12", "audit-us 24", "other 0", "plain-x 0", "plain-y 0"}; !cmp.Equal(got, want) {
-		t.Error(got)
+		t.Errorf("got %+v, want %v", got, want)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestConfigsAcceptUnits(t *testing.T) {
 	}
 	for _, bad := range []string{`"retention.bytes" = "5 lots"`, `"retention.ms" = "7GB"`, `"segment.bytes" = "64m"`, `"retention.ms" = "1us"`, `"flush.messages" = "1k"`} {
 		if l := load(t, "topic \"a\" {\n config = { "+bad+" }\n}\n"); len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "invalid_config_value" {
-			t.Errorf("%s: %s", bad, printed(t, l))
+			t.Errorf("%s: got %s, want len(Diagnostics) = 1 and Diagnostics[0].Code = %q", bad, printed(t, l), "invalid_config_value")
 		}
 	}
 }
@@ -227,7 +227,7 @@ func TestConfigsAcceptUnits(t *testing.T) {
 func TestOnlyTheTopicItselfAllowsDataLoss(t *testing.T) {
 	d := loadValid(t, "topic \"a\" { allow_data_loss = true }\ntopic \"b\" {}\n")
 	if !d.Topics[0].AllowDataLoss.Any || d.Topics[1].AllowDataLoss.Any {
-		t.Errorf("%+v", d.Topics)
+		t.Errorf("got %+v, want Topics[0].AllowDataLoss.Any = true and Topics[1].AllowDataLoss.Any = false", d.Topics)
 	}
 }
 
@@ -241,7 +241,7 @@ topic "t" {
 }
 `)
 	if len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "invalid_broker_class" {
-		t.Errorf("%+v", l.Diagnostics)
+		t.Errorf("got %+v, want length = 1 and Diagnostics[0].Code = %q", l.Diagnostics, "invalid_broker_class")
 	}
 	if len(l.Desired.Topics) != 0 || len(l.Desired.Broken) != 1 {
 		t.Errorf("topics %+v are planned, %v are not", l.Desired.Topics, l.Desired.Broken)
@@ -261,7 +261,7 @@ func TestPerRackAndPinsWinOverRackSpread(t *testing.T) {
 }
 `)
 		if len(l.Diagnostics) > 0 {
-			t.Errorf("%s: %+v", rule, l.Diagnostics)
+			t.Errorf("%s: got %+v, want none", rule, l.Diagnostics)
 		}
 	}
 }
@@ -306,7 +306,7 @@ func TestAnInvalidMinISROfDefaultsBreaksOnlyTheTopicsThatInheritIt(t *testing.T)
 func TestSizesWithFractionsAreExact(t *testing.T) {
 	for size, want := range map[string]int64{"4.1MB": 4_100_000, "1.5 KiB": 1536, "010kB": 10_000, "7": 7} {
 		if got, err := units.ParseBytes(size); got != want {
-			t.Errorf("%s: got %d, %v", size, got, err)
+			t.Errorf("%s: got %d, %v, want got = %v", size, got, err, want)
 		}
 	}
 }

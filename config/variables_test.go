@@ -16,7 +16,7 @@ func partitions(t *testing.T, expression string) int {
 	t.Helper()
 	l := Load(write(t, "main.hcl", "topic \"a\" {\n partitions = "+expression+"\n}\n", "seven.txt", "7\n"), Options{})
 	if len(l.Diagnostics) > 0 {
-		t.Fatalf("%s:\n%s", expression, printed(t, l))
+		t.Fatalf("%s: got %s, want Diagnostics empty", expression, printed(t, l))
 	}
 	return l.Desired.Topics[0].Partitions
 }
@@ -76,7 +76,7 @@ func TestVariablesComeFromTheNearestSource(t *testing.T) {
 		}
 		l := Load(dir, o)
 		if diag.HasErrors(l.Diagnostics) {
-			t.Fatal(printed(t, l))
+			t.Fatalf("got %+v, want no errors", printed(t, l))
 		}
 		d := l.Desired
 		return fmt.Sprintf("%s %d %d %d", d.Topic("env").Config["confluent.env"], d.Topic("size").Partitions, d.Topic("names").Partitions, d.Topic("limits").Partitions)
@@ -198,7 +198,7 @@ func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
 		"no files":                    {nil, false},
 	} {
 		if got := Load(write(t, c.files...), Options{}).CanShowVariable("v"); got != c.want {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 		if got := Load(write(t, c.files...), Options{Blocks: []string{"cluster"}}).CanShowVariable("v"); got != c.want {
 			t.Errorf("%s: got %t when only the cluster block is read", name, got)
@@ -222,7 +222,7 @@ func TestWhichValueAVariableGetsAndWhoSeesIt(t *testing.T) {
 		"a local with the name of a secret":   {secret + "locals { n = 4 }\ntopic \"a\" { partitions = local.n }", Options{Env: given}, 4},
 	} {
 		if l := Load(write(t, "main.hcl", c.text), c.options); len(l.Diagnostics) > 0 || l.Desired.Topic("a").Partitions != c.want {
-			t.Errorf("%s: %s", name, printed(t, l))
+			t.Errorf("%s: got %s, want Diagnostics empty and Desired.Topic(a).Partitions = %v", name, printed(t, l), c.want)
 		}
 	}
 }

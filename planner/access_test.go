@@ -56,7 +56,7 @@ func TestWhatAClustersAuthorizerAllowsAPlanToDo(t *testing.T) {
 		s.Access = test.live
 		p := planOfText(t, test.hcl, s)
 		if codesAmong(p, "locks_out_ballast", "no_authorizer", plans.ACLsUnknown) != test.codes || changedACLs(p) != test.changes {
-			t.Errorf("%s: %q, %v", name, changedACLs(p), codes(p))
+			t.Errorf("%s: got %q, %v, want the codes %q and the changes %q", name, changedACLs(p), codes(p), test.codes, test.changes)
 		}
 	}
 }

@@ -131,7 +131,7 @@ func TestSmallDifferencesStartNoPlan(t *testing.T) {
 func TestUnknownTrafficIsNotBalanced(t *testing.T) {
 	p := planOf(balanced(desired(declaredTopic("t", 2, 1))), cluster(2, 0, storedOn("t", 1, 9, 9)))
 	if d := diagnostic(t, p, "balance_unknown"); !strings.Contains(d.Detail, "-traffic") || len(p.Balance.Measures) != 3 {
-		t.Errorf("%+v %+v", d, p.Balance)
+		t.Errorf("got %+v %+v, want %q in Detail and len(Balance.Measures) = 3", d, p.Balance, "-traffic")
 	}
 	if codesAmong(p, "balance_unknown") != "balance_unknown" {
 		t.Errorf("it is said more than once: %v", codes(p))
@@ -156,8 +156,8 @@ func TestUndeclaredTopicsMoveOnlyIfTheyArePlaced(t *testing.T) {
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	p := planOf(d, s)
 	expectGigabytes(t, p, 18, 0)
-	if detail := diagnostic(t, p, "balance_out_of_reach").Detail; !strings.Contains(detail, `undeclared topics stay: "theirs"`) {
-		t.Error(detail)
+	if detail, want := diagnostic(t, p, "balance_out_of_reach").Detail, `undeclared topics stay: "theirs"`; !strings.Contains(detail, want) {
+		t.Errorf("got %+v, want %q in it", detail, want)
 	}
 	d.Unmanaged.Replicas = config.UnmanagedPlace
 	expectGigabytes(t, planOf(d, s), 9, 9)
@@ -172,7 +172,7 @@ func TestBalanceAloneFollowsRulesButStartsNoneOfThem(t *testing.T) {
 	expectGigabytes(t, p, 20, 20, 0)
 	for _, a := range change(t, p, "t").Assignments {
 		if a.Partition == 0 || !slices.Equal(a.Causes, []plans.Address{plans.BalanceAddress}) {
-			t.Errorf("%+v", a)
+			t.Errorf("got %+v, want Partition other than 0 and Causes = %+v", a, []plans.Address{plans.BalanceAddress})
 		}
 	}
 }
@@ -186,7 +186,7 @@ func TestAnEvenTopicIsBalancedBySwaps(t *testing.T) {
 	p := planOf(balanced(desired(w), config.ByDisk), cluster(2, 0, live))
 	expectGigabytes(t, p, 50, 50)
 	if p.Brokers[0].After.Replicas != 2 {
-		t.Errorf("%+v", p.Brokers)
+		t.Errorf("got %+v, want Brokers[0].After.Replicas = 2", p.Brokers)
 	}
 }
 
@@ -301,7 +301,7 @@ func TestBalancePausesForABrokerThatLacksMoreThanATenthOfItsData(t *testing.T) {
 		s.Topics[0].Partitions[0].Copied = map[state.BrokerID]int64{2: test.fetched}
 		d := declareBroker(balanced(desired(), config.ByDisk), config.Broker{ID: 2, Drain: test.drains})
 		if p := planOf(d, s); reports(p, "balance_paused") != test.pauses {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, balance_paused) = %v", name, codes(p), test.pauses)
 		}
 	}
 }
@@ -328,7 +328,7 @@ func TestABalanceBlamesEvenTopicsOnlyIfThereAreAny(t *testing.T) {
 		s := cluster(2, 0, withSize(topic("a", on(1), on(2)), 100), storedOn("b", 1, 100))
 		d := diagnostic(t, planOf(balanced(desired(a, declaredTopic("b", 1, 1)), config.ByDisk), s), "balance_out_of_reach")
 		if strings.Contains(d.Detail, `balance = "topic"`) != test.blames {
-			t.Errorf("%s: %+v", name, d)
+			t.Errorf("%s: got %+v, want the topic's balance to be named: %t", name, d, test.blames)
 		}
 	}
 }
@@ -376,7 +376,7 @@ func TestABalanceSaysHowFarABrokerIsFromItsShare(t *testing.T) {
 	s := cluster(3, 0, storedOn("t", 2, 150, 150), storedOn("theirs", 2, 200, 200, 200))
 	p := planOf(balanced(desired(declaredTopic("t", 2, 1)), config.ByDisk), s)
 	if m := p.Balance.Measures[0]; m.BeforePercent != 200 || m.AfterPercent != 100 {
-		t.Errorf("%+v", m)
+		t.Errorf("got %+v, want BeforePercent = 200 and AfterPercent = 100", m)
 	}
 	mentions(t, diagnostic(t, p, "balance_out_of_reach"), "Broker 2 remains 100 % above its share")
 }

@@ -34,7 +34,7 @@ func BenchmarkMake(b *testing.B) {
 		b.Run(fmt.Sprintf("%dpartitions", topics*100), func(b *testing.B) {
 			for b.Loop() {
 				if p := planOf(d, s); p.Errored {
-					b.Fatal(codes(p))
+					b.Fatalf("got %v, want no errors", codes(p))
 				}
 			}
 		})

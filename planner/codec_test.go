@@ -68,7 +68,8 @@ func TestARefusalNamesTheFileAndWhatToDo(t *testing.T) {
 	} {
 		_, err := plans.Decode(strings.NewReader(bad), "p.plan")
 		if err == nil || !strings.Contains(err.Error(), name) || !strings.HasPrefix(err.Error(), "p.plan: ") || !strings.Contains(err.Error(), "ballast plan") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error, %q in the error, %q at the start of the error and %q in the error",
+				name, err, name, "p.plan: ", "ballast plan")
 		}
 	}
 }
@@ -78,7 +79,7 @@ func TestAPartitionWithoutReplicasIsRefused(t *testing.T) {
 	p := variedPlan()
 	p.Changes[len(p.Changes)-1].Assignments[0].After = nil
 	if _, err := plans.Decode(strings.NewReader(write(t, p)), "plan"); err == nil || !strings.Contains(err.Error(), "has no replicas") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q in the error", err, "has no replicas")
 	}
 }
 
@@ -117,7 +118,7 @@ func TestWithoutAConfigurationThereIsStillADocument(t *testing.T) {
 	o := planner.Options{Tool: "ballast test", ConfigDiagnostics: []diag.Diagnostic{{Severity: diag.SeverityError, Code: "syntax", Summary: "no"}}}
 	p := planner.Errored(o, nil)
 	if _, err := plans.Decode(strings.NewReader(write(t, p)), "p"); err != nil || !p.Errored || len(p.Diagnostics) != 1 {
-		t.Errorf("%v: %+v", err, p)
+		t.Errorf("%v: got %+v, want no error, errors and len(Diagnostics) = 1", err, p)
 	}
 }
 

@@ -56,8 +56,8 @@ func TestADeclaredConfigIsSetEvenIfIgnoreConfigMatchesIt(t *testing.T) {
 	live.IgnoreConfig, fresh.IgnoreConfig = []string{"*"}, []string{"*"}
 	p := planOf(desired(live, fresh), cluster(2, 0, withOverrides(topic("live", on(1, 2)), "retention.ms", "9", "segment.ms", "60000")))
 	noErrors(t, p)
-	if got := changedConfigs(change(t, p, "live")); got != "min.insync.replicas 1(default) -> 2(topic); retention.ms 9(topic) -> 7(topic)" {
-		t.Error(got)
+	if got, want := changedConfigs(change(t, p, "live")), "min.insync.replicas 1(default) -> 2(topic); retention.ms 9(topic) -> 7(topic)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	if got := len(change(t, p, "new").Config); got != 2 {
 		t.Errorf("a new topic is created with %d configs, not 2", got)
@@ -71,19 +71,19 @@ func TestANewTopicPinsWhatItWouldInherit(t *testing.T) {
 	other.Config["segment.ms"] = state.ConfigValue{Value: "1000", Source: state.SourceCluster}
 	p := planOf(desired(declaredTopic("new", 1, 1, "segment.ms", "1000", "retention.ms", "5", "flush.ms", "9223372036854775807")), cluster(1, 0, other))
 	noErrors(t, p)
-	if got := changedConfigs(change(t, p, "new")); got != "flush.ms null() -> 9223372036854775807(topic); retention.ms null() -> 5(topic); segment.ms null() -> 1000(topic) pins" {
-		t.Error(got)
+	if got, want := changedConfigs(change(t, p, "new")), "flush.ms null() -> 9223372036854775807(topic); retention.ms null() -> 5(topic); segment.ms null() -> 1000(topic) pins"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
 func TestAResetToAnUnknownValueIsShownAsUnknown(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
 	c := change(t, p, "t")
-	if got := changedConfigs(c); got != "retention.ms -1(topic) -> null(default)" {
-		t.Error(got)
+	if got, want := changedConfigs(c), "retention.ms -1(topic) -> null(default)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	if !strings.Contains(c.Risks[0].Message, "unknown") || c.Risks[0].Code != "retention_lowered" {
-		t.Errorf("%+v", c.Risks)
+		t.Errorf("got %+v, want %q in Risks[0].Message and Risks[0].Code = %q", c.Risks, "unknown", "retention_lowered")
 	}
 	if after := p.Steps[0].Config[0].After; after != nil {
 		t.Error("a reset does not delete the override")
@@ -99,12 +99,12 @@ func TestConfigsThatCouldNotBeReadAreNotEmpty(t *testing.T) {
 	unchanged(t, p, "t")
 	d := diagnostic(t, p, "config_unreadable")
 	if d.Severity != diag.SeverityError || d.Topic != "t" || !strings.Contains(d.Detail, "DescribeConfigs") {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Severity = %v, Topic = %q and %q in Detail", d, diag.SeverityError, "t", "DescribeConfigs")
 	}
 	p = planOf(desired(declaredTopic("t", 2, 1)), s)
 	noErrors(t, p)
 	if d := diagnostic(t, p, "config_unreadable"); d.Severity != diag.SeverityWarning || p.Summary.PartitionsAdded != 1 {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Severity = %v and Summary.PartitionsAdded = 1", d, diag.SeverityWarning)
 	}
 }
 
@@ -115,7 +115,7 @@ func TestAKeyThatTheBrokersDoNotKnowIsAnErrorOnALiveCluster(t *testing.T) {
 	complete.TopicConfigKeys = topicconfig.KnownKeys()
 	p := planOf(d, complete)
 	if got := diagnostic(t, p, "config_key_unknown"); got.Severity != diag.SeverityError || !strings.Contains(got.Detail, "retention.ms") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Severity = %v and %q in Detail", got, diag.SeverityError, "retention.ms")
 	}
 	unchanged(t, p, "t")
 	noErrors(t, planOf(d, cluster(1, 0, live)))
@@ -153,7 +153,7 @@ func TestFewerReplicasThanADeclaredOrInheritedMinISRAreRefused(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 1)), cluster(3, 0, live))
 	d := diagnostic(t, p, "rf_below_min_isr")
 	if d.Line != 7 || !strings.Contains(d.Detail, "min_insync_replicas") {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Line = 7 and %q in Detail", d, "min_insync_replicas")
 	}
 	unchanged(t, p, "t")
 	noErrors(t, planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, live)))
@@ -204,7 +204,7 @@ func TestFewerRacksThanBeforeAreARisk(t *testing.T) {
 	p := planOf(desired(w), cluster(4, 2, topic("t", on(1, 2))))
 	noErrors(t, p)
 	if got := riskCodes(change(t, p, "t")); got != "rack_diversity_lowered" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "rack_diversity_lowered")
 	}
 }
 
@@ -215,7 +215,7 @@ func TestAMoveThatKeepsADeadReplicaMayNotComplete(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 3)), s)
 	noErrors(t, p)
 	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "may_not_complete")
 	}
 	diagnostic(t, p, "broker_down")
 }
@@ -227,7 +227,7 @@ func TestWithoutALeaderThereIsNothingToCopyFrom(t *testing.T) {
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 2), s)
 	noErrors(t, p)
 	if got := riskCodes(change(t, p, "t")); got != "may_not_complete" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "may_not_complete")
 	}
 }
 
@@ -240,7 +240,7 @@ func TestAPlanThatHidesAnInheritedValuePassesVerification(t *testing.T) {
 	diagnostic(t, p, "rf_below_min_isr")
 	for _, d := range p.Diagnostics {
 		if d.Code == "internal_proof" {
-			t.Errorf("%+v", d)
+			t.Errorf("got %+v, want Code other than %q", d, "internal_proof")
 		}
 	}
 	unchanged(t, p, "falls")

@@ -70,8 +70,8 @@ func TestARetentionCanBeResetToThatOfTheBrokers(t *testing.T) {
 	for key, value := range map[string]string{"log.retention.ms": "3600000", "log.retention.minutes": "60", "log.retention.hours": "1"} {
 		s := cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "259200000"))
 		s.Brokers[0].Config = map[string]state.ConfigValue{key: {Value: value, Source: state.SourceStatic}}
-		if got := change(t, planOf(desired(declaredTopic("t", 1, 1)), s), "t").Config[0].DataLoss; got != "records older than 1 hour" {
-			t.Errorf("%s: %q", key, got)
+		if got, want := change(t, planOf(desired(declaredTopic("t", 1, 1)), s), "t").Config[0].DataLoss, "records older than 1 hour"; got != want {
+			t.Errorf("%s: got %q, want %q", key, got, want)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestARetentionCanBeResetToThatOfTheBrokers(t *testing.T) {
 func TestANewTopicLosesNothing(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 1, "retention.ms", "1", "cleanup.policy", "compact")), cluster(1, 0))
 	if c := change(t, p, "t"); c.LosesData() || len(plans.ChangesWithoutConsent(p)) > 0 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want LosesData() = false and len(plans.ChangesWithoutConsent(p)) at most 0", c)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestAnUnknownLimitNeedsConsent(t *testing.T) {
 		noErrors(t, p)
 		c := change(t, p, "t")
 		if c.LosesData() != test.needs || (plans.UnconsentedLosses(&c, test.live) != nil) != test.needs {
-			t.Errorf("%s: %+v", name, c.Config)
+			t.Errorf("%s: got %+v, want a loss that needs consent: %t", name, c.Config, test.needs)
 		}
 		c.AllowDataLoss = true
 		if got := plans.UnconsentedLosses(&c, test.live); got != nil {
@@ -189,7 +189,7 @@ func TestConsentCoversOnlyTheLossThatWasShown(t *testing.T) {
 		test.want.AllowDataLoss.Any = true
 		c := change(t, planOf(desired(test.want), test.planned), "t")
 		if got := plans.UnconsentedLosses(&c, test.now); (got != nil) != test.refused {
-			t.Errorf("%s: %q", name, got)
+			t.Errorf("%s: got %q, want a refusal: %t", name, got, test.refused)
 		}
 	}
 }
@@ -202,7 +202,7 @@ func TestAnUncleanElectionOfAnOfflinePartitionNeedsConsent(t *testing.T) {
 	s.Topics[0].Partitions[0].Leader = state.NoLeader
 	s.Topics[0].Partitions[0].ISR = on(1)
 	if c := change(t, planOf(d, s), "t"); !c.LosesData() || plans.UnconsentedLosses(&whileHealthy, s) == nil {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want LosesData() = true and plans.UnconsentedLosses(&whileHealthy, s) other than nil", c)
 	}
 }
 
@@ -211,7 +211,7 @@ func TestConsentCanBeWithdrawnBeforeARunIsResumed(t *testing.T) {
 	d.Topics[0].AllowDataLoss.Any = true
 	p := planOf(d, cluster(1, 0, withOverrides(topic("t", on(1)), "retention.ms", "-1")))
 	if got := planner.Undeclared(d, p); got != "" {
-		t.Error(got)
+		t.Errorf("got %+v, want an empty text", got)
 	}
 	d.Topics[0].IgnoreConfig = []string{"retention.*"}
 	if planner.Undeclared(d, p) == "" {

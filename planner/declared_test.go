@@ -115,7 +115,7 @@ func TestAForgedPlanWithoutBrokersIsUndeclared(t *testing.T) {
 	p := planOf(d, cluster(1, 0))
 	p.Assumptions.Brokers = nil
 	if got := planner.Undeclared(d, p); !strings.Contains(got, "uses broker 1") {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q in it", got, "uses broker 1")
 	}
 }
 
@@ -123,7 +123,7 @@ func TestBrokersWithoutARackAreNotDistinct(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 2)), cluster(2, 0, topic("t", on(1))))
 	d := desired(declaredTopic("t", 1, 2))
 	d.Topics[0].Replicas.RackSpread = config.SpreadDistinct
-	if got := planner.Undeclared(d, p); got != `uses broker 2 for topic "t"` {
-		t.Errorf("got %q", got)
+	if got, want := planner.Undeclared(d, p), `uses broker 2 for topic "t"`; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

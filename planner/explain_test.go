@@ -34,20 +34,20 @@ func TestAnExplanationNamesTheRuleOrTheCostOfEveryOtherBroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	if e.Reasons[0] != plans.ReasonDrain || len(e.Rules) != 4 {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want Reasons[0] = %v and len(Rules) = 4", e, plans.ReasonDrain)
 	}
 	for _, r := range e.Replicas {
 		switch r.Broker {
 		case 1:
 			if a := alternativeFor(t, r, 4); !r.Kept || !a.Allowed || a.Copies != 1 || *a.Bytes != 100 {
-				t.Errorf("%+v %+v", r, a)
+				t.Errorf("got %+v %+v, want Kept = true, Allowed = true, Copies = 1 and Bytes = 100", r, a)
 			}
 		case 3:
 			if a := alternativeFor(t, r, 5); r.Kept || a.Allowed || !strings.Contains(a.Verdict, `rack "b"`) {
-				t.Errorf("%+v %+v", r, a)
+				t.Errorf("got %+v %+v, want Kept = false, Allowed = false and %q in Verdict", r, a, `rack "b"`)
 			}
 			if a := alternativeFor(t, r, 6); a.Verdict != "is draining" {
-				t.Errorf("%+v", a)
+				t.Errorf("got %+v, want Verdict = %q", a, "is draining")
 			}
 		}
 	}
@@ -61,7 +61,8 @@ func TestAnExplanationShowsTheLoadThatDecided(t *testing.T) {
 	}
 	r := e.Replicas[0]
 	if r.Broker != 3 || !strings.Contains(r.Why, "best") || !strings.Contains(alternativeFor(t, r, 1).Verdict, "the topic would have 2 replicas there and 0 on broker 3") {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want Broker = 3, %q in Why and %q in alternativeFor(t, r, 1).Verdict",
+			r, "best", "the topic would have 2 replicas there and 0 on broker 3")
 	}
 }
 
@@ -69,7 +70,7 @@ func TestAnExplanationShowsTheErrorsOfItsTopic(t *testing.T) {
 	s := cluster(1, 0, topic("t", on(1)))
 	e, err := planner.Explain(desired(declaredTopic("t", 1, 2)), s, planner.Options{}, "t", 0)
 	if err != nil || len(e.Failed) != 1 || len(e.After) != 1 {
-		t.Errorf("%v %+v", err, e)
+		t.Errorf("got %v %+v, want no error, len(Failed) = 1 and len(After) = 1", err, e)
 	}
 	if _, err := planner.Explain(desired(), s, planner.Options{}, "t", 9); err == nil {
 		t.Error("a partition that does not exist is explained")
@@ -78,7 +79,7 @@ func TestAnExplanationShowsTheErrorsOfItsTopic(t *testing.T) {
 
 func TestAPartitionIsWrittenAsATargetWithItsNumber(t *testing.T) {
 	if topic, p, err := planner.ParsePartition("topic.a.b-c[12]"); topic != "a.b-c" || p != 12 || err != nil {
-		t.Error(topic, p, err)
+		t.Errorf("got %+v, %+v, %v, want topic = %q, p = 12 and no error", topic, p, err, "a.b-c")
 	}
 	for _, bad := range []string{"", "orders[0]", "topic.orders", "topic.[0]", "topic.a[-1]", "topic.a[x]", "topic.a[1", "topic.a[1]]"} {
 		if _, _, err := planner.ParsePartition(bad); err == nil {
@@ -98,7 +99,7 @@ func TestEveryPartitionCanBeExplained(t *testing.T) {
 					continue // it may be deleted
 				}
 				if err != nil || len(e.After) == 0 || len(e.Failed) == 0 && len(e.Replicas) != len(e.After) {
-					t.Fatalf("%v %+v", err, e)
+					t.Fatalf("got %v %+v, want an explanation of each replica", err, e)
 				}
 			}
 		}
@@ -110,7 +111,7 @@ func explained(t *testing.T, d *config.Desired, s *state.Snapshot, topic string,
 	t.Helper()
 	e, err := planner.Explain(d, s, planner.Options{}, topic, partition)
 	if err != nil || len(e.Failed) > 0 {
-		t.Fatal(err, e)
+		t.Fatalf("got %v, %+v, want no error and Failed empty", err, e)
 	}
 	return e
 }
@@ -121,7 +122,7 @@ func TestAPinAllowsNoOtherBroker(t *testing.T) {
 	e := explained(t, desired(pinned), cluster(3, 0, topic("t", on(1))), "t", 0)
 	for _, id := range []int{1, 3} {
 		if a := alternativeFor(t, e.Replicas[0], id); a.Allowed || a.Verdict != "is not in the pin" {
-			t.Errorf("%+v", a)
+			t.Errorf("got %+v, want Allowed = false and Verdict = %q", a, "is not in the pin")
 		}
 	}
 }
@@ -131,13 +132,13 @@ func TestAlternativesRespectARequiredLeaderPlace(t *testing.T) {
 	led.Leaders = config.Leaders{Brokers: on(1), Required: true}
 	e := explained(t, desired(led), cluster(4, 0, topic("t", on(1, 2))), "t", 0)
 	if !slices.Contains(e.Rules, "leaders only on broker 1") {
-		t.Errorf("%q", e.Rules)
+		t.Errorf("got %q, want %q in it", e.Rules, "leaders only on broker 1")
 	}
 	if a := alternativeFor(t, e.Replicas[0], 3); a.Allowed || !strings.Contains(a.Verdict, "required") {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want Allowed = false and %q in Verdict", a, "required")
 	}
 	if a := alternativeFor(t, e.Replicas[1], 3); !a.Allowed || a.Copies != 1 {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want Allowed = true and Copies = 1", a)
 	}
 }
 
@@ -152,7 +153,7 @@ func TestGoingBackWouldSaveTheCopyThatBalanceCosts(t *testing.T) {
 		}
 		a := alternativeFor(t, e.Replicas[0], 1)
 		if a.Copies != -1 || a.Bytes == nil || *a.Bytes != -100 || a.Verdict != "one copy fewer, but the topic would have 2 replicas there and 0 on broker 2 (all topics: 2 and 0)" {
-			t.Errorf("%+v", a)
+			t.Errorf("got %+v, want one copy and 100 bytes fewer, but an uneven topic", a)
 		}
 		return
 	}
@@ -165,7 +166,7 @@ func TestAnExplanationCountsTheRackOfAReplicaThatIsDown(t *testing.T) {
 	s.Brokers[2].Alive = false
 	e := explained(t, desired(declaredTopic("t", 1, 2)), s, "t", 0)
 	if !slices.Contains(e.Rules, `0 to 1 replicas in rack "b"`) || !slices.Contains(e.Rules, `0 to 1 replicas in rack "c"`) {
-		t.Errorf("%q", e.Rules)
+		t.Errorf("got %q, want %q in it and %q in it", e.Rules, `0 to 1 replicas in rack "b"`, `0 to 1 replicas in rack "c"`)
 	}
 }
 
@@ -175,17 +176,17 @@ func TestAnUndeclaredTopicThatDrainsIsExplainedByItsOwnBounds(t *testing.T) {
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	e := explained(t, d, cluster(6, 3, topic("t", on(4, 5, 6))), "t", 0)
 	if !slices.Contains(e.Rules, `1 replica in rack "a"`) {
-		t.Errorf("%q", e.Rules)
+		t.Errorf("got %q, want %q in it", e.Rules, `1 replica in rack "a"`)
 	}
 	for _, r := range e.Replicas {
 		if r.Broker != 1 {
 			continue
 		}
 		if a := alternativeFor(t, r, 2); a.Allowed || !strings.Contains(a.Verdict, `rack "b" has 1 of at most 1`) {
-			t.Errorf("%+v", a)
+			t.Errorf("got %+v, want Allowed = false and %q in Verdict", a, `rack "b" has 1 of at most 1`)
 		}
 		if r.Why != "every other allowed broker would need more copies" {
-			t.Errorf("%+v", r)
+			t.Errorf("got %+v, want Why = %q", r, "every other allowed broker would need more copies")
 		}
 	}
 }
@@ -196,7 +197,7 @@ func TestExplainSaysWhyATopicIsNotPlaced(t *testing.T) {
 	for name, reason := range map[string]string{"new": "no replication factor", "old": "deletes", "other": "exists neither"} {
 		_, err := planner.Explain(d, cluster(1, 0, topic("old", on(1))), planner.Options{}, name, 0)
 		if err == nil || !strings.Contains(err.Error(), reason) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error and %q in the error", name, err, reason)
 		}
 	}
 }
@@ -226,6 +227,6 @@ func TestAnAlternativeInTheSameRackIsAllowedWhileAnotherRackIsDown(t *testing.T)
 	takeDown(s, 3)
 	e := explained(t, desired(declaredTopic("t", 1, 2)), s, "t", 0)
 	if a := alternativeFor(t, e.Replicas[0], 4); !a.Allowed {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want Allowed = true", a)
 	}
 }

@@ -29,11 +29,11 @@ func TestAPlanNamesTheWorstBrokerAndRack(t *testing.T) {
 	guarded := withOverrides(topic("guarded", on(1, 2), on(2, 4)), "min.insync.replicas", "2")
 	p := planOf(desired(), cluster(4, 2, guarded, topic("single", on(3), on(3), on(1, 3))))
 	if l := p.Takeover.BrokerLoss; *l.Broker != 3 || l.Offline != 2 || l.BelowMinISR != 0 || l.Partitions[1] != "single-1" {
-		t.Errorf("%+v", l)
+		t.Errorf("got %+v, want Broker = 3, Offline = 2, BelowMinISR = 0 and Partitions[1] = %q", l, "single-1")
 	}
 	// Racks a and b have brokers 1, 3 and 2, 4.
 	if l := p.Takeover.RackLoss; l.Rack != "a" || l.Offline != 3 || l.BelowMinISR != 1 {
-		t.Errorf("%+v", l)
+		t.Errorf("got %+v, want Rack = %q, Offline = 3 and BelowMinISR = 1", l, "a")
 	}
 }
 

@@ -57,7 +57,7 @@ func TestAPlanRepeatsNoUnchangedFinding(t *testing.T) {
 func TestANewNameCannotCollideWithALiveOne(t *testing.T) {
 	p := planOf(desired(declaredTopic("a.b", 1, 1)), cluster(1, 0, topic("a_b", on(1))))
 	if e := diagnostic(t, p, "topic_name_collision"); !strings.Contains(e.Summary, `"a_b"`) || !p.Errored || !p.Empty() {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want %q in Summary, errors and Empty() = true", e, `"a_b"`)
 	}
 }
 

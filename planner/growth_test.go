@@ -17,13 +17,13 @@ func TestNewPartitionsHaveAsManyReplicasAsPartitionZero(t *testing.T) {
 		}
 	}
 	if w := diagnostic(t, p, "growth_factor"); w.Summary != `New partitions of topic "mixed" get 1 replica, but most have 2` || w.Line != 6 {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want Summary = %q and Line = 6", w, `New partitions of topic "mixed" get 1 replica, but most have 2`)
 	}
 
 	pinned := desired(declaredTopic("mixed", 6, 0))
 	pinned.Topics[0].Replicas.Pin = map[int32][]state.BrokerID{5: on(1, 2, 3)}
 	if e := diagnostic(t, planOf(pinned, mixed), "growth_factor"); !strings.Contains(e.Summary, "partition 5 would have 3 replicas, but partition 0 has 1") {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want %q in Summary", e, "partition 5 would have 3 replicas, but partition 0 has 1")
 	}
 }
 
@@ -33,7 +33,7 @@ func TestGrowthWhosePartitionZeroWaitsForARackIsAnError(t *testing.T) {
 	s.Topics[0].Partitions[0].ISR = on(1)
 	p := planOf(desired(declaredTopic("orders", 3, 3)), s)
 	if e := diagnostic(t, p, "growth_factor"); !strings.Contains(e.Detail, "the rack of a broker that is down is unknown") {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want %q in Detail", e, "the rack of a broker that is down is unknown")
 	}
 	unchanged(t, p, "orders")
 }
@@ -45,7 +45,7 @@ func TestGrowthWhosePartitionZeroIsOnAFailedDiskSaysSo(t *testing.T) {
 	first.Offline = on(1)
 	p := planOf(desired(declaredTopic("orders", 3, 2)), s)
 	if e := diagnostic(t, p, "growth_factor"); !strings.Contains(e.Detail, "it has no replica to copy from") {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want %q in Detail", e, "it has no replica to copy from")
 	}
 }
 
@@ -57,7 +57,7 @@ func TestMinISRAboveAPartitionThatWaitsForARackIsAnError(t *testing.T) {
 	orders := declaredTopic("orders", 2, 3)
 	orders.Config = map[string]string{"min.insync.replicas": "3"}
 	if e := diagnostic(t, planOf(desired(orders), s), "rf_below_min_isr"); !strings.Contains(e.Summary, "orders-0 keeps 2 replicas") {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want %q in Summary", e, "orders-0 keeps 2 replicas")
 	}
 }
 
@@ -70,6 +70,6 @@ func TestThrottlesOfOthersAreNamedOnBrokersThatCopy(t *testing.T) {
 	}
 	w := diagnostic(t, planOf(desired(declaredTopic("orders", 1, 2)), s), "throttles_present")
 	if !strings.Contains(w.Detail, "1.0 MB/s on broker 2") || strings.Contains(w.Detail, state.LeaderRate) {
-		t.Error(w.Detail)
+		t.Errorf("got %+v, want %q in it and no %q in it", w.Detail, "1.0 MB/s on broker 2", state.LeaderRate)
 	}
 }

@@ -29,14 +29,14 @@ policy "of the plan" {
 	s := cluster(3, 0, topic("a", on(1, 2, 3)))
 	p := planOf(d, s)
 	if risk := change(t, p, "a").Risks[0]; risk.Code != "keys_remapped" || !risk.Ignored {
-		t.Errorf("%+v", risk)
+		t.Errorf("got %+v, want risk.Code = %q and risk.Ignored = true", risk, "keys_remapped")
 	}
 	if slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "grant_without_topic" }) {
-		t.Errorf("%+v", p.Diagnostics)
+		t.Errorf("got %+v, want no grant_without_topic", p.Diagnostics)
 	}
 	for _, list := range [][]diag.Diagnostic{p.Diagnostics, planner.CheckPolicies(d, p, s)} {
 		if failed := slices.DeleteFunc(slices.Clone(list), func(d diag.Diagnostic) bool { return d.Code != "policy" }); len(failed) != 2 {
-			t.Errorf("%+v", list)
+			t.Errorf("got %+v, want len(failed) = 2", list)
 		}
 	}
 }
@@ -57,7 +57,7 @@ policy "durable" {
 	s.Topic("heir").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceCluster}}
 	s.Topic("own").Config = map[string]state.ConfigValue{state.MinISRConfig: {Value: "2", Source: state.SourceTopic}}
 	if failed := planner.CheckPolicies(d, planOf(d, s), s); len(failed) != 1 || failed[0].Topic != "heir" {
-		t.Errorf("%+v", failed)
+		t.Errorf("got %+v, want length = 1 and failed[0].Topic = %q", failed, "heir")
 	}
 }
 
@@ -84,7 +84,8 @@ func TestAPlanListsEachWarningThatIsTurnedOffOnce(t *testing.T) {
 	d := desired(declaredTopic("a", 1, 1), declaredTopic("b", 1, 1))
 	d.IgnoredWarnings[plans.ConfigUnreadable] = nil
 	if p := planOf(d, s); !slices.Equal(p.IgnoredWarnings, []string{plans.ConfigUnreadable}) || len(p.IgnoredByTopic) > 0 {
-		t.Errorf("%v %v", p.IgnoredWarnings, p.IgnoredByTopic)
+		t.Errorf("got %v %v, want IgnoredWarnings = %+v and IgnoredByTopic empty",
+			p.IgnoredWarnings, p.IgnoredByTopic, []string{plans.ConfigUnreadable})
 	}
 }
 
@@ -97,7 +98,7 @@ func TestASmallSegmentIsRefusedOnlyByKafka4(t *testing.T) {
 		}
 		noErrors(t, planOf(desired(declaredTopic("a", 0, 0, "segment.bytes", "5000000")), s))
 		if p := planOf(d, s); p.Errored != isRefused {
-			t.Errorf("%s: %+v", keys, p.Diagnostics)
+			t.Errorf("%s: got %+v, want Errored = %v", keys, p.Diagnostics, isRefused)
 		}
 	}
 }

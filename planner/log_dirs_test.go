@@ -151,7 +151,7 @@ func TestACopyCountsOnFreedSpaceOnlyIfItCanUseIt(t *testing.T) {
 			withLogDirs(s, 2, 100, 100)
 		}
 		if p := planOf(d, s); reports(p, "disk_full") == test.fits {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, disk_full) other than %v", name, codes(p), test.fits)
 		}
 	}
 }
@@ -219,7 +219,7 @@ func TestALogDirBlockIsComparedWithItsBroker(t *testing.T) {
 		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), config.Broker{ID: 1, LogDirs: config.LogDirs{test.block}}), s)
 		got := codesAmong(p, "log_dirs_unknown", "log_dir_not_found", "log_dir_alive", "drain_incomplete")
 		if got != test.code || len(p.LogDirMoves) != test.moves {
-			t.Errorf("%s: %+v; %v", name, p.LogDirMoves, codes(p))
+			t.Errorf("%s: got %+v; %v, want got = %v and len(LogDirMoves) = %v", name, p.LogDirMoves, codes(p), test.code, test.moves)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func TestLogDirsThatABalanceLeavesUnevenAreNamed(t *testing.T) {
 		"disks are not balanced": {d: balanced(desired(), config.ByReplicas)},
 	} {
 		if p := planOf(test.d, withLogDirs(cluster(1, 0, storedOn("t", 1, 300, 300)), 1, 400, 1000)); reports(p, "balance_out_of_reach") != test.uneven {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, balance_out_of_reach) = %v", name, codes(p), test.uneven)
 		}
 	}
 }
@@ -277,6 +277,6 @@ func TestUnknownContentOfLogDirsMattersOnlyIfOneDrains(t *testing.T) {
 	s := withLogDirs(cluster(2, 0, storedOn("t", 1, 100), storedOn("u", 2, 100)), 2, 900, 1000)
 	s.Topic("u").Partitions[0].LogDirs = nil
 	if p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s); p.Errored || reports(p, "drain_incomplete") {
-		t.Error(codes(p))
+		t.Errorf("got %v, want no errors and reports(p, drain_incomplete) = false", codes(p))
 	}
 }

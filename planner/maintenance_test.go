@@ -91,10 +91,10 @@ func TestOnlyListsOfTheBrokerWithoutLeadersAreReordered(t *testing.T) {
 	p := planOf(d, s)
 	noErrors(t, p)
 	if p.Summary.LeadersMoved != 4 || p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved != 0 {
-		t.Errorf("%+v", p.Summary)
+		t.Errorf("got %+v, want 4 leader changes and the same replicas", p.Summary)
 	}
 	if w := diagnostic(t, p, "leaders_stay"); !strings.Contains(w.Detail, "theirs-2") {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want %q in Detail", w, "theirs-2")
 	}
 	if two, three := p.Brokers[1].After.Leaders, p.Brokers[2].After.Leaders; two != 4 || three != 3 {
 		t.Errorf("brokers 2 and 3 lead %d and %d partitions", two, three)
@@ -106,13 +106,13 @@ func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 6, 2)), s)
 	unchanged(t, p, "t")
 	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is the preferred leader of no partition" {
-		t.Errorf("%+v", f)
+		t.Errorf("got %+v, want length = 1 and f[0].Summary = %q", f, "Broker 1 is the preferred leader of no partition")
 	}
 	balanced := declaredTopic("t", 6, 2)
 	balanced.Leaders.Balance = config.BalanceTopic
 	p = planOf(desired(balanced), s)
 	if p.Brokers[0].After.Leaders != 2 || p.Summary.ReplicasAdded > 0 {
-		t.Errorf("%+v %+v", p.Brokers, p.Summary)
+		t.Errorf("got %+v %+v, want Brokers[0].After.Leaders = 2 and Summary.ReplicasAdded at most 0", p.Brokers, p.Summary)
 	}
 }
 
@@ -168,11 +168,11 @@ func TestWhatIsLostWithADeadBrokerIsNamed(t *testing.T) {
 	p := planOf(declareBroker(desired(), config.Broker{ID: 4, Dead: true}), s)
 	noErrors(t, p)
 	if w := diagnostic(t, p, "partitions_lost"); !strings.Contains(w.Summary, "1 partition cannot be recovered: lost-0") {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want %q in Summary", w, "1 partition cannot be recovered: lost-0")
 	}
 	change(t, p, "__consumer_offsets")
 	if c := change(t, p, "lost"); len(c.Assignments) != 1 || c.Assignments[0].Partition != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want len(Assignments) = 1 and Assignments[0].Partition = 1", c)
 	}
 	unchanged(t, p, "untouched")
 	s.Brokers[3].Alive = true
@@ -247,7 +247,7 @@ func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
 	s.Brokers[3].Alive = false
 	p := planOf(declareBroker(drain(desired(), 1), config.Broker{ID: 4, Dead: true}), s)
 	if d := diagnostic(t, p, "drain_incomplete"); !strings.Contains(d.Detail, "To move undeclared topics") {
-		t.Error(d.Detail)
+		t.Errorf("got %+v, want %q in it", d.Detail, "To move undeclared topics")
 	}
 }
 
@@ -255,7 +255,7 @@ func TestADrainWarnsOfATopicThatOnlyLeavesADeadBroker(t *testing.T) {
 func TestABrokerWithoutLeadersIsTheLastToTakeOver(t *testing.T) {
 	p := planOf(declareBroker(desired(), config.Broker{ID: 1, NoLeaders: true}), cluster(3, 0, topic("a", on(1, 2, 3))))
 	if got := change(t, p, "a").Assignments[0].After; !slices.Equal(got, on(2, 3, 1)) {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want %v", got, on(2, 3, 1))
 	}
 }
 
@@ -319,7 +319,7 @@ func TestABrokerIsNamedOnlyForWhatKeepsItsPartitions(t *testing.T) {
 		test.block.ID = 1
 		p := planOf(declareBroker(desired(declaredTopic("t", 1, 1)), test.block), s)
 		if got := codesAmong(p, "rack_unknown", "broker_unregistered", "broker_cordoned", "leaders_stay"); got != test.want {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want got = %v", name, codes(p), test.want)
 		}
 	}
 
@@ -327,7 +327,7 @@ func TestABrokerIsNamedOnlyForWhatKeepsItsPartitions(t *testing.T) {
 	s := cluster(2, 0, topic("t", on(1)))
 	s.Broker(1).Cordoned = true
 	if p := planner.Make(drain(desired(declaredTopic("t", 1, 1)), 1), s, planner.Options{Scope: plans.Only("topic.t")}); reports(p, "broker_cordoned") {
-		t.Error(codes(p))
+		t.Errorf("got %v, want reports(p, broker_cordoned) = false", codes(p))
 	}
 }
 
@@ -342,7 +342,7 @@ func TestOnlyPartitionsThatABrokerHoldsBackAreNamed(t *testing.T) {
 		fault(s, 1)
 		p := planOf(desired(declaredTopic("t", 2, 2)), s)
 		if mentions(t, diagnostic(t, p, code), "1 partition", "t-0"); codesAmong(p, code, "leaders_stay") != code {
-			t.Error(codes(p))
+			t.Errorf("got %v, want codesAmong(p, code, leaders_stay) = %v", codes(p), code)
 		}
 	}
 }
@@ -361,7 +361,7 @@ func TestAnUnknownRackIsBlamedOnlyIfARuleNeedsIt(t *testing.T) {
 		s := cluster(4, 2, topic("t", on(1, 2), on(3, 4)))
 		takeDownAndHideRack(s, 1)
 		if p := planOf(d, s); reports(p, "rack_unknown") {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, rack_unknown) = false", name, codes(p))
 		}
 	}
 }

@@ -22,7 +22,7 @@ func loadHCL(t *testing.T, hcl string) *config.Desired {
 	}
 	l := config.Load(dir, config.Options{})
 	if diag.HasErrors(l.Diagnostics) {
-		t.Fatalf("%+v", l.Diagnostics)
+		t.Fatalf("got %+v, want no errors", l.Diagnostics)
 	}
 	return l.Desired
 }
@@ -69,7 +69,8 @@ policy "small" {
 	}
 	got := strings.Join(said, "; ")
 	if !strings.Contains(got, "warning low: low has 1") || !strings.Contains(got, "warning raised: 200 bytes, ") || len(said) != 2 || p.Errored {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want %q in it, %q in it, len(said) = 2 and no errors",
+			got, "warning low: low has 1", "warning raised: 200 bytes, ")
 	}
 	if change(t, p, "raised"); p.Summary.TopicsDelete != 1 {
 		t.Error("a policy changes what is planned")
@@ -94,7 +95,7 @@ policy "three copies" {
 	s.NotOffered.Replicas = true
 	scope := plans.OnlyKeys([]plans.Key{plans.TopicKey("a", plans.FieldPartitions, "")}, "topic.a")
 	if p := planner.Make(d, s, planner.Options{Scope: scope}); p.Errored || len(p.Changes) != 1 {
-		t.Errorf("%+v", p.Diagnostics)
+		t.Errorf("got %+v, want no errors and len(Changes) = 1", p.Diagnostics)
 	}
 }
 
@@ -119,7 +120,8 @@ policy "everything" {
 	p := planOf(d, s)
 	got := planner.CheckPolicies(d, p, s)
 	if len(got) != 1 || got[0].Detail != "raised 2 3 true 1000 6 update 100 1" || got[0].Severity != diag.SeverityError || got[0].Line == 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want length = 1, got[0].Detail = %q, got[0].Severity = %v and got[0].Line other than 0",
+			got, "raised 2 3 true 1000 6 update 100 1", diag.SeverityError)
 	}
 }
 
@@ -152,7 +154,7 @@ policy "every second" {
 		}
 	}
 	if len(said) != 2 || !strings.Contains(said[0], `for topic "a"`) || !strings.Contains(said[1], `for topic "b"`) || of != 2 {
-		t.Errorf("%d %q", of, said)
+		t.Errorf("got %d %q, want len(said) = 2, %q in said[0], %q in said[1] and of = 2", of, said, `for topic "a"`, `for topic "b"`)
 	}
 }
 
@@ -182,22 +184,22 @@ topic "a-test" {}
 	}
 	want := `d: Topic "d" has fewer than three replicas; b: Topic "b" has min.insync.replicas as high as the replication factor (2); d: Topic "d" has unclean.leader.election.enable = true`
 	if got := said(topics); got != want {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want %v", got, want)
 	}
 	if got := said(topics + `
 ignore_warning "few_replicas" {}
 ignore_warning "min_isr_equals_rf" { topics = "b" }
 ignore_warning "unclean_leader_election" {}
 `); got != "" {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want an empty text", got)
 	}
 	s.Brokers = s.Brokers[:2]
 	s.Topics = nil
-	if got := said(`topic "a" {
+	if got, want := said(`topic "a" {
   partitions         = 4001
   replication_factor = 1
-}`); got != ": Too many partitions per broker: up to 2001" {
-		t.Errorf("%s", got)
+}`), ": Too many partitions per broker: up to 2001"; got != want {
+		t.Errorf("got %s, want %q", got, want)
 	}
 }
 
@@ -222,7 +224,7 @@ policy "of the plan" {
 		}
 	}
 	if len(said) != 1 || said[0].Topic != "" || said[0].Line != 9 || !p.Errored {
-		t.Errorf("%+v", said)
+		t.Errorf("got %+v, want length = 1, an empty said[0].Topic, said[0].Line = 9 and errors", said)
 	}
 }
 
@@ -258,7 +260,8 @@ policy "of the plan" {
 		}
 	}
 	if len(said) != 1 || !strings.Contains(said[0].Summary, `"slip"`) || !strings.Contains(said[0].Detail, `"order", "orders-*"`) || said[0].Line != 4 {
-		t.Errorf("%+v", said)
+		t.Errorf("got %+v, want length = 1, %q in said[0].Summary, %q in said[0].Detail and said[0].Line = 4",
+			said, `"slip"`, `"order", "orders-*"`)
 	}
 }
 
@@ -294,7 +297,8 @@ team "shop" { topics = ["shop.*"] }
 principal "`+principal+`" { reads = ["shop.*"] }`)
 		p := planOf(d, s)
 		if p.Errored != refused || diag.HasErrors(planner.CheckPolicies(d, p, s)) != refused {
-			t.Errorf("%s: %+v", principal, p.Diagnostics)
+			t.Errorf("%s: got %+v, want Errored = %v and diag.HasErrors(planner.CheckPolicies(d, p, s)) = %v",
+				principal, p.Diagnostics, refused, refused)
 		}
 	}
 }
@@ -310,7 +314,7 @@ func TestAPolicyCanReadMoreEditsThanADeclaredValueCanHave(t *testing.T) {
 	}
 	in := config.PolicyInput{Plan: config.PolicyPlan{Edits: &config.PolicyEdits{All: edits}}}
 	if diags := loadHCL(t, noAnonymous).Policies[0].Evaluate(in); len(diags) > 0 {
-		t.Errorf("%+v", diags)
+		t.Errorf("got %+v, want none", diags)
 	}
 }
 

@@ -40,7 +40,7 @@ func afterMovesInFlight(s *state.Snapshot) *state.Snapshot {
 func expectVerified(t *rapid.T, p *plans.Plan) {
 	for _, d := range p.Diagnostics {
 		if d.Code == "internal_proof" {
-			t.Fatalf("%s: %s", d.Topic, d.Summary)
+			t.Fatalf("%s: got %s, want Code other than %q", d.Topic, d.Summary, "internal_proof")
 		}
 	}
 }

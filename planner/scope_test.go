@@ -70,7 +70,7 @@ func TestAPlanWarnsIfAPinOutsideOfItsScopeKeepsADeadReplica(t *testing.T) {
 	d := declareBroker(desired(a), config.Broker{ID: 1, Dead: true})
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
 	if got := diagnostic(t, p, "drain_incomplete").Detail; !strings.Contains(got, "-target topic.a") {
-		t.Error(got)
+		t.Errorf("got %+v, want %q in it", got, "-target topic.a")
 	}
 }
 
@@ -133,7 +133,7 @@ func TestADrainNamesOnlyPartitionsThatLoseARequiredLeader(t *testing.T) {
 		s := cluster(4, 0, topic("a", on(1, 2)))
 		s.Broker(4).Cordoned = true
 		if p := merged(drain(desired(a), 1), s, append(test.keys, drains)...); p.Errored || codesAmong(p, "leaders_no_replica") != test.want {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want no errors and codesAmong(p, leaders_no_replica) = %v", name, codes(p), test.want)
 		}
 	}
 }
@@ -157,7 +157,8 @@ func TestAMergeChangesOnlyTheConfigsAndFactorsOfItsKeys(t *testing.T) {
 	p := merged(desired(declaredTopic("t", 2, 2)), s, plans.TopicKey("t", plans.FieldConfig, "flush.ms"), plans.TopicKey("t", plans.FieldReplicationFactor, "1"))
 	c := change(t, p, "t")
 	if len(c.Config) != 1 || c.Config[0].Name != "flush.ms" || len(c.Assignments) != 1 || c.Assignments[0].Partition != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want len(Config) = 1, Config[0].Name = %q, len(Assignments) = 1 and Assignments[0].Partition = 1",
+			c, "flush.ms")
 	}
 }
 
@@ -183,7 +184,7 @@ func TestADrainStaysPendingWhileAMergeCannotMoveAllReplicas(t *testing.T) {
 			t.Errorf("%s: %d moves, pending %v; %v", name, p.Summary.ReplicasAdded, p.Scope.Unfinished, codes(p))
 		}
 		if reports(p, "pin_outside_scope") != test.blamesPin {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, pin_outside_scope) = %v", name, codes(p), test.blamesPin)
 		}
 	}
 }
@@ -211,7 +212,7 @@ func TestAMergeCreatesWholeTopicsAndFollowsChangedRules(t *testing.T) {
 	d := desired(declaredTopic("new", 3, 2, "flush.ms", "5"), moved)
 	p := merged(d, cluster(2, 0, topic("t", on(1))), plans.TopicKey("new", plans.FieldExists, ""), plans.TopicKey("t", plans.FieldReplicas, ""))
 	if c := change(t, p, "new"); len(c.Assignments) != 3 || len(c.Config) != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want len(Assignments) = 3 and len(Config) = 1", c)
 	}
 	if after := change(t, p, "t").Assignments[0].After; !slices.Equal(after, on(2)) {
 		t.Errorf("t-0 ends on %v", after)

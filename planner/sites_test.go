@@ -134,7 +134,7 @@ func TestDrainingAWholeSiteShowsWhatItsLossWouldDo(t *testing.T) {
 	noErrors(t, p)
 	mentions(t, diagnostic(t, p, "site_failure"), "1 partition goes offline (0 without this plan)", `site "east"`)
 	if loss := p.Takeover.SiteLoss; loss.Site != "east" || loss.Offline != 1 {
-		t.Errorf("%+v", loss)
+		t.Errorf("got %+v, want loss.Site = %q and loss.Offline = 1", loss, "east")
 	}
 }
 
@@ -220,7 +220,7 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 		found := diagnostic(t, p, "rack_without_site")
 		mentions(t, found, `Rack "n1" is in no site`, "broker 9")
 		if !p.Errored || len(p.Steps) > 0 || found.Line != 2 {
-			t.Errorf("%v: %v", targets, codes(p))
+			t.Errorf("%v: got %v, want errors, Steps empty and found.Line = 2", targets, codes(p))
 		}
 	}
 	p := planner.Make(d, s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{plans.TopicKey("t", plans.FieldConfig, "retention.ms")})})
@@ -233,8 +233,8 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 func TestABalanceNamesSitesOfDifferentSizes(t *testing.T) {
 	s := clusterInRacks("e1 e2 e3 e3 w1 w2 w3 e1 e2", topic("t", times(40, 1, 2, 5, 6)...))
 	p := planOf(withSites(balanced(desired(declaredTopic("t", 0, 4)), config.ByReplicas)), s)
-	if all := strings.Join(codes(p), "\n"); !strings.Contains(all, `site "east": 6, site "west": 3.`) {
-		t.Error(all)
+	if all, want := strings.Join(codes(p), "\n"), `site "east": 6, site "west": 3.`; !strings.Contains(all, want) {
+		t.Errorf("got %+v, want %q in it", all, want)
 	}
 	p = planOf(withSites(desired(declaredTopic("t", 0, 4))), clusterInRacks("e1 e2 e3 e3 w1 w2", topic("t", times(40, 1, 2, 3, 5)...)))
 	mentions(t, diagnostic(t, p, "small_rack"), `80 replicas in site "west"`)
@@ -302,7 +302,7 @@ func TestASecondPlanWithSitesIsEmpty(t *testing.T) {
 		d, s := drawStretched(t)
 		expectVerified(t, planOf(d, s))
 		if p := planOf(applied(d, s)); len(p.Changes) > 0 {
-			t.Fatalf("%+v", p.Changes)
+			t.Fatalf("got %+v, want none", p.Changes)
 		}
 	})
 }
@@ -350,7 +350,7 @@ func TestARackInNoSiteStopsMergesThatPlaceReplicas(t *testing.T) {
 		plans.TopicKey("t", plans.FieldPartitions, ""),
 	} {
 		if p := merged(d, s, key); !p.Errored || len(p.Steps) > 0 || !reports(p, "rack_without_site") {
-			t.Errorf("%s: %v", key.Words(), codes(p))
+			t.Errorf("%s: got %v, want errors, Steps empty and reports(p, rack_without_site) = true", key.Words(), codes(p))
 		}
 	}
 
@@ -366,7 +366,7 @@ func TestNothingIsExplainedIfNothingCanBePlanned(t *testing.T) {
 	for reason, d := range map[string]*config.Desired{"another cluster": other, "is in no site": withSites(desired())} {
 		_, err := planner.Explain(d, clusterInRacks("e1 n1", topic("t", on(1))), planner.Options{}, "t", 0)
 		if err == nil || !strings.Contains(err.Error(), reason) {
-			t.Errorf("%s: %v", reason, err)
+			t.Errorf("%s: got %v, want an error and %q in the error", reason, err, reason)
 		}
 	}
 }
@@ -408,7 +408,7 @@ func TestASiteInPlaceOfARackIsPointedOut(t *testing.T) {
 		mentions(t, diagnostic(t, p, "no_such_rack"), "The plan does not change the topic")
 		for _, code := range []string{"no_such_rack", "rack_without_brokers"} {
 			if d := diagnostic(t, p, code); strings.Contains(d.Detail, "is a site") != isSite {
-				t.Error(d.Detail)
+				t.Errorf("got %+v, want a hint that it is a site: %t", d.Detail, isSite)
 			}
 		}
 	}
@@ -417,7 +417,7 @@ func TestASiteInPlaceOfARackIsPointedOut(t *testing.T) {
 func TestASiteWithoutBrokersIsLeftOut(t *testing.T) {
 	p := planOf(withSites(desired(declaredTopic("t", 1, 2))), clusterInRacks("e1 e2"))
 	if noErrors(t, p); !state.SameSet(change(t, p, "t").Assignments[0].After, on(1, 2)) {
-		t.Errorf("%+v", p.Changes)
+		t.Errorf("got %+v, want brokers 1 and 2", p.Changes)
 	}
 }
 
@@ -481,7 +481,7 @@ func TestAPlanListsEachBrokerWithItsSiteAndItsDrain(t *testing.T) {
 	d, s := withSites(drain(desired(), 1)), clusterInRacks("e1 w1")
 	p := planOf(d, s)
 	if east, west := p.Brokers[0], p.Brokers[1]; east.Site != "east" || !east.Drains || west.Site != "west" || west.Drains {
-		t.Errorf("%+v", p.Brokers)
+		t.Errorf("got %+v, want east.Site = %q, east.Drains = true, west.Site = %q and west.Drains = false", p.Brokers, "east", "west")
 	}
 	if got := planner.Eligible(d, s, &config.Topic{Name: "t"}); len(got) != 1 || got[0].Site != "west" {
 		t.Errorf("eligible: %+v", got)

@@ -30,7 +30,7 @@ func TestKafkasOwnTopicsAreProtected(t *testing.T) {
 		const defaults = "defaults {\n partitions = 6\n config = { \"cleanup.policy\" = \"delete\" }\n}\n"
 		p := planOfText(t, defaults+fmt.Sprintf(`topic %q { replication_factor = 3 }`, name), s)
 		if got := formatSteps(p); p.Errored || got != "reassign("+name+")" {
-			t.Errorf("%s: %v", got, codes(p))
+			t.Errorf("%s: got %v, want no errors and got = %q", got, codes(p), "reassign("+name+")")
 		}
 	}
 }
@@ -40,7 +40,7 @@ func TestChangesOfOtherToolsTopicsSayWhatBreaks(t *testing.T) {
 		s := cluster(1, 0, withOverrides(topic(name, on(1)), "cleanup.policy", "compact"))
 		for _, block := range []string{`topic %q {}`, `absent_topic %q { max_bytes = "1TB" }`} {
 			if risk := change(t, planOfText(t, fmt.Sprintf(block, name), s), name).Risks; !strings.Contains(fmt.Sprint(risk), owner) {
-				t.Errorf("%s: %+v", name, risk)
+				t.Errorf("%s: got %+v, want %q in fmt.Sprint(risk)", name, risk, owner)
 			}
 		}
 	}
@@ -58,7 +58,7 @@ func TestNothingMovesAgainstAVendorsConstraint(t *testing.T) {
 		noErrors(t, p)
 		for _, a := range change(t, p, "t").Assignments {
 			if len(state.Without(a.After, on(1, 3, 5))) > 0 {
-				t.Errorf("%s: %v", text, a.After)
+				t.Errorf("%s: got %v, want len(state.Without(After, on(1, 3, 5))) at most 0", text, a.After)
 			}
 		}
 	}
@@ -114,6 +114,6 @@ func TestAVendorsConstraintDoesNotStopAConfigWhileARackIsUnknown(t *testing.T) {
 	s := cluster(4, 2, withOverrides(topic("t", on(1, 2)), "confluent.placement.constraints", "a newer format"))
 	takeDownAndHideRack(s, 2)
 	if p := planOf(desired(declaredTopic("t", 1, 2, "flush.ms", "5")), s); p.Errored || formatSteps(p) != "set_config(t flush.ms)" {
-		t.Errorf("%s: %v", formatSteps(p), codes(p))
+		t.Errorf("%s: got %v, want no errors and formatSteps(p) = %q", formatSteps(p), codes(p), "set_config(t flush.ms)")
 	}
 }

@@ -66,7 +66,7 @@ func TestCreatingOrDeletingATopicChangesNoOther(t *testing.T) {
 		}
 		for _, c := range planOf(d, s).Changes {
 			if c.Topic != name {
-				t.Fatalf("%+v", c)
+				t.Fatalf("got %+v, want Topic = %v", c, name)
 			}
 		}
 	})
@@ -91,7 +91,7 @@ func checkRestartsChangeNothing(t *rapid.T, d *config.Desired, s *state.Snapshot
 		}
 	}
 	if p := planOf(d, s); len(p.Changes) > 0 || p.Errored {
-		t.Fatalf("%+v\n%v", p.Changes, codes(p))
+		t.Fatalf("want Changes empty and no errors, got %+v\n%v", p.Changes, codes(p))
 	}
 }
 

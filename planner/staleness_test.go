@@ -71,7 +71,7 @@ func TestAPlanThatWasCarriedOutIsDone(t *testing.T) {
 	}
 	s.Brokers = append(s.Brokers, state.Broker{ID: 9, Alive: true})
 	if stale := plans.Stale(p, s); len(stale) > 0 {
-		t.Errorf("%q", stale)
+		t.Errorf("got %q, want none", stale)
 	}
 }
 
@@ -81,7 +81,7 @@ func TestAMoveInFlightTowardsWhatIsWantedIsNotStale(t *testing.T) {
 	part := &s.Topics[0].Partitions[move.Partition]
 	part.Replicas, part.Adding = move.After, move.After[2:]
 	if stale := plans.Stale(p, s); len(stale) > 0 {
-		t.Errorf("%q", stale)
+		t.Errorf("got %q, want none", stale)
 	}
 }
 

@@ -15,13 +15,13 @@ import (
 func TestMinISRIsLoweredBeforeReplicasGoAndRaisedAfterTheyCame(t *testing.T) {
 	down := planOf(desired(declaredTopic("t", 1, 1, "min.insync.replicas", "1")), cluster(3, 0, withOverrides(topic("t", on(1, 2, 3)), "min.insync.replicas", "2")))
 	noErrors(t, down)
-	if got := formatSteps(down); got != "set_config(t min.insync.replicas) reassign(t)" {
-		t.Error(got)
+	if got, want := formatSteps(down), "set_config(t min.insync.replicas) reassign(t)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	up := planOf(desired(declaredTopic("t", 1, 3, "min.insync.replicas", "2")), cluster(3, 0, topic("t", on(1))))
 	noErrors(t, up)
-	if got := formatSteps(up); got != "reassign(t) set_config(t min.insync.replicas)" {
-		t.Error(got)
+	if got, want := formatSteps(up), "reassign(t) set_config(t min.insync.replicas)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -31,12 +31,12 @@ func TestDataIsDeletedLastUnlessSpaceIsReclaimedFirst(t *testing.T) {
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}}
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := formatSteps(p); got != "set_config(kept max.message.bytes) reassign(kept) add_partitions(kept) set_config(kept retention.ms) delete_topic(gone)" {
-		t.Error(got)
+	if got, want := formatSteps(p), "set_config(kept max.message.bytes) reassign(kept) add_partitions(kept) set_config(kept retention.ms) delete_topic(gone)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	d.Apply.ReclaimFirst = true
-	if got := formatSteps(planOf(d, s)); got != "delete_topic(gone) set_config(kept max.message.bytes retention.ms) reassign(kept) add_partitions(kept)" {
-		t.Error(got)
+	if got, want := formatSteps(planOf(d, s)), "delete_topic(gone) set_config(kept max.message.bytes retention.ms) reassign(kept) add_partitions(kept)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -46,8 +46,8 @@ func TestRetentionChangesTogetherWithTheCleanupPolicy(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(1)))
 	p := planOf(desired(declaredTopic("t", 1, 2, "cleanup.policy", "compact", "retention.ms", "1000", "segment.ms", "1000")), s)
 	noErrors(t, p)
-	if got := formatSteps(p); got != "set_config(t segment.ms) reassign(t) set_config(t cleanup.policy retention.ms)" {
-		t.Error(got)
+	if got, want := formatSteps(p), "set_config(t segment.ms) reassign(t) set_config(t cleanup.policy retention.ms)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -57,20 +57,20 @@ func TestStepsWaitForStepsOfTheirTopic(t *testing.T) {
 	d := desired(declaredTopic("fresh", 1, 1), declaredTopic("grown", 2, 1), declaredTopic("raised", 2, 2))
 	p := planOf(d, s)
 	noErrors(t, p)
-	if got := formatSteps(p); got != "create_topic(fresh) add_partitions(grown) reassign(raised) add_partitions(raised)" {
-		t.Error(got)
+	if got, want := formatSteps(p), "create_topic(fresh) add_partitions(grown) reassign(raised) add_partitions(raised)"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 	if got := formatWaits(p); got != "[] [] [] [3]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[] [] [] [3]")
 	}
 	s.Topics = append([]state.Topic{topic("gone", on(1)), topic("gone2", on(1))}, s.Topics...)
 	d.Absent = []config.AbsentTopic{{Name: "gone", MaxBytes: 100}, {Name: "gone2", MaxBytes: 100}}
 	if got := formatWaits(planOf(d, s)); got != "[] [] [] [3] [3] [5]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[] [] [] [3] [3] [5]")
 	}
 	d.Apply.ReclaimFirst = true
 	if got := formatWaits(planOf(d, s)); got != "[] [] [2] [] [3] [5]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[] [] [2] [] [3] [5]")
 	}
 }
 
@@ -95,7 +95,7 @@ func TestElectionsAreSpacedOut(t *testing.T) {
 	p := planOf(d, s)
 	noErrors(t, p)
 	if p.Estimate.Seconds != 10 || p.Summary.LeadersMoved != 4 {
-		t.Errorf("%+v %+v", p.Estimate, p.Summary)
+		t.Errorf("got %+v %+v, want Estimate.Seconds = 10 and Summary.LeadersMoved = 4", p.Estimate, p.Summary)
 	}
 }
 
@@ -112,15 +112,15 @@ func TestWhatWaitsForAMoveInFlight(t *testing.T) {
 	p.Replicas, p.ISR, p.Adding, p.Removing = on(2, 3, 1), on(1), on(2, 3), on(1)
 	got := planOf(desired(declaredTopic("a", 2, 1), declaredTopic("b", 1, 2)), s)
 	noErrors(t, got)
-	if k := formatSteps(got); k != "reassign(a) add_partitions(a) elect_leaders(a) reassign(b)" {
-		t.Error(k)
+	if k, want := formatSteps(got), "reassign(a) add_partitions(a) elect_leaders(a) reassign(b)"; k != want {
+		t.Errorf("got %+v, want %q", k, want)
 	}
 	a := change(t, got, "a").Assignments[0]
 	if len(a.Before) != 2 || len(a.After) != 1 || a.Reasons[0] != plans.ReasonInFlight {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want len(Before) = 2, len(After) = 1 and Reasons[0] = %v", a, plans.ReasonInFlight)
 	}
 	if f := got.InFlight; len(f) != 1 || f[0].Topic != "a" || len(f[0].Target) != 2 || f[0].Ours {
-		t.Errorf("%+v", f)
+		t.Errorf("got %+v, want length = 1, f[0].Topic = %q, len(f[0].Target) = 2 and f[0].Ours = false", f, "a")
 	}
 }
 
@@ -133,13 +133,13 @@ func TestAStepHasItsBytesAndDuration(t *testing.T) {
 	noErrors(t, p)
 	step := p.Steps[0]
 	if step.Bytes != 400_000_000 || step.Throttle != 50_000_000 || step.Seconds != 8 {
-		t.Errorf("%+v", step)
+		t.Errorf("got %+v, want step.Bytes = 400_000_000, step.Throttle = 50_000_000 and step.Seconds = 8", step)
 	}
 	if e := p.Estimate; e.Bytes != 400_000_000 || e.Seconds != 9 || *e.BottleneckBroker != 1 {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want Bytes = 400_000_000, Seconds = 9 and BottleneckBroker = 1", e)
 	}
 	if b := p.Brokers[0]; b.BytesOut != 400_000_000 || b.BytesIn != 0 || b.Before.Replicas != 2 || b.After.Replicas != 2 {
-		t.Errorf("%+v", b)
+		t.Errorf("got %+v, want BytesOut = 400_000_000, BytesIn = 0, Before.Replicas = 2 and After.Replicas = 2", b)
 	}
 }
 
@@ -148,7 +148,8 @@ func TestThePeakCountsArrivingAndLeavingReplicas(t *testing.T) {
 	noErrors(t, p)
 	one, two := p.Brokers[0], p.Brokers[1]
 	if one.Peak.Replicas != 2 || one.After.Replicas != 0 || two.Before.Replicas != 0 || two.Peak.Replicas != 2 || two.Peak.Bytes != 200 {
-		t.Errorf("%+v %+v", one, two)
+		t.Errorf("got %+v %+v, want one.Peak.Replicas = 2, one.After.Replicas = 0, two.Before.Replicas = 0, two.Peak.Replicas = 2 and two.Peak.Bytes = 200",
+			one, two)
 	}
 }
 
@@ -158,10 +159,10 @@ func TestWithoutRoomOnDiskThePlanIsErroredAndSaysHowMuchIsMissing(t *testing.T) 
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	d := diagnostic(t, p, "disk_full")
 	if d.Severity != diag.SeverityError || !p.Errored {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Severity = %v and errors", d, diag.SeverityError)
 	}
 	if riskCodes(change(t, p, "t")) != "disk_headroom" {
-		t.Error(riskCodes(change(t, p, "t")))
+		t.Errorf("got %v, want %q", riskCodes(change(t, p, "t")), "disk_headroom")
 	}
 }
 
@@ -174,13 +175,14 @@ func TestMinISRIsRaisedAfterAStepThatWaitsForMovesInFlight(t *testing.T) {
 	p := planOf(desired(declaredTopic("orders", 2, 2, "min.insync.replicas", "2")), cluster(3, 0, moving))
 	noErrors(t, p)
 	if len(p.Steps) != 2 || p.Steps[0].Kind != plans.Reassign || p.Steps[1].Kind != plans.SetConfig {
-		t.Fatalf("%+v", p.Steps)
+		t.Fatalf("got %+v, want length = 2, Steps[0].Kind = %v and Steps[1].Kind = %v", p.Steps, plans.Reassign, plans.SetConfig)
 	}
 	if m := p.Steps[0].Moves; len(m) != 1 || m[0].Partition != 0 || len(m[0].Before) != 2 || len(m[0].After) != 2 || p.Steps[0].Bytes != 0 {
-		t.Errorf("%+v", p.Steps[0])
+		t.Errorf("got %+v, want len(m) = 1, m[0].Partition = 0, len(m[0].Before) = 2, len(m[0].After) = 2 and Steps[0].Bytes = 0",
+			p.Steps[0])
 	}
 	if c := change(t, p, "orders"); len(c.Assignments) != 0 || !p.InFlight[0].Wanted {
-		t.Errorf("%+v %+v", c, p.InFlight)
+		t.Errorf("got %+v %+v, want Assignments empty and InFlight[0].Wanted = true", c, p.InFlight)
 	}
 }
 
@@ -199,9 +201,9 @@ func TestACopyThatMayNeverCatchUpIsAWarning(t *testing.T) {
 		d.Apply.BytesPerSecond = c.throttle
 		p := planOf(d, s)
 		if warns := strings.Contains(fmt.Sprint(codes(p)), "copy_too_slow"); warns != (c.needs != "") {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want warns = %v", name, codes(p), (c.needs != ""))
 		} else if warns && !strings.Contains(diagnostic(t, p, "copy_too_slow").Detail, c.needs) {
-			t.Errorf("%s: %s", name, diagnostic(t, p, "copy_too_slow").Detail)
+			t.Errorf("%s: got %s, want %q in copy_too_slow", name, diagnostic(t, p, "copy_too_slow").Detail, c.needs)
 		}
 	}
 }
@@ -212,14 +214,14 @@ func TestThePeakCanExceedTheLoadBeforeAndAfter(t *testing.T) {
 	swapped.Replicas.Pin = map[int32][]state.BrokerID{0: on(2), 1: on(1)}
 	for _, b := range planOf(desired(swapped), cluster(2, 0, topic("t", on(1), on(2)))).Brokers {
 		if b.Before.Bytes != 100 || b.After.Bytes != 100 || b.Peak.Bytes != 200 || b.Peak.Replicas != 2 {
-			t.Errorf("%+v", b)
+			t.Errorf("got %+v, want Before.Bytes = 100, After.Bytes = 100, Peak.Bytes = 200 and Peak.Replicas = 2", b)
 		}
 	}
 }
 
 func TestThePeakCountsNewPartitions(t *testing.T) {
 	if b := planOf(desired(declaredTopic("t", 3, 1)), cluster(1, 0)).Brokers[0]; b.Peak.Replicas != 3 || b.Peak.Leaders != 3 {
-		t.Errorf("%+v", b)
+		t.Errorf("got %+v, want Peak.Replicas = 3 and Peak.Leaders = 3", b)
 	}
 }
 
@@ -246,7 +248,7 @@ func TestACopyThatLeavesLittleSpaceOrWaitsForItIsARisk(t *testing.T) {
 		noErrors(t, p)
 		risks := fmt.Sprint(change(t, p, "t").Risks)
 		if strings.Contains(risks, "disk_headroom") != (test.want != "") || !strings.Contains(risks, test.want) {
-			t.Errorf("%s: %s", name, risks)
+			t.Errorf("%s: got %s, want disk_headroom with %q, or none if that is empty", name, risks, test.want)
 		}
 	}
 }

@@ -23,11 +23,12 @@ func TestDeletionStopsAtItsGate(t *testing.T) {
 	d.Absent[2].MaxBytes = 99
 	p := planOf(d, s)
 	if p.Summary.TopicsDelete != 1 || riskCodes(change(t, p, "fits")) != "topic_deleted" || *p.Steps[0].MaxBytes != 200 {
-		t.Errorf("%+v %+v", p.Summary, p.Steps)
+		t.Errorf("got %+v %+v, want Summary.TopicsDelete = 1, riskCodes(change(t, p, fits)) = %q and Steps[0].MaxBytes = 200",
+			p.Summary, p.Steps, "topic_deleted")
 	}
 	for code, topic := range map[string]string{"absent_topic_too_large": "large", "absent_topic_remote": "remote", "absent_topic_size_unknown": "unknown"} {
 		if got := diagnostic(t, p, code); got.Topic != topic || got.Line != 3 || got.Severity != diag.SeverityError {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want Topic = %v, Line = 3 and Severity = %v", got, topic, diag.SeverityError)
 		}
 		unchanged(t, p, topic)
 	}
@@ -44,18 +45,18 @@ func TestATargetLeavesAllOthersAndTheirErrorsOut(t *testing.T) {
 	change(t, p, "alpha")
 	unchanged(t, p, "beta")
 	if p.Summary.TopicsUnmanaged != 1 || len(p.Targets) != 1 {
-		t.Errorf("%+v %v", p.Summary, p.Targets)
+		t.Errorf("got %+v %v, want Summary.TopicsUnmanaged = 1 and len(Targets) = 1", p.Summary, p.Targets)
 	}
 	p = planner.Make(d, s, planner.Options{Targets: []string{"topic.nothing"}})
 	if d := diagnostic(t, p, "target_unknown"); d.Severity != diag.SeverityError {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Severity = %v", d, diag.SeverityError)
 	}
 }
 
 func TestFewerPartitionsAreRefusedAtTheirLine(t *testing.T) {
 	p := planOf(desired(declaredTopic("t", 1, 3)), cluster(3, 0, topic("t", on(1), on(2))))
 	if d := diagnostic(t, p, "partitions_lowered"); d.Line != 6 || d.File != "main.hcl" {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want Line = 6 and File = %q", d, "main.hcl")
 	}
 	unchanged(t, p, "t")
 }
@@ -73,13 +74,13 @@ func TestADrainWarnsOfUndeclaredTopicsThatStay(t *testing.T) {
 	noErrors(t, p)
 	unchanged(t, p, "theirs")
 	if w := diagnostic(t, p, "drain_incomplete"); !strings.Contains(w.Detail, "theirs") || w.Line != 1 {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want %q in Detail and Line = 1", w, "theirs")
 	}
 	d.Unmanaged.Replicas = config.UnmanagedDrain
 	p = planOf(d, s)
 	noErrors(t, p)
 	if a := change(t, p, "theirs").Assignments[0]; slices.Contains(a.After, 1) || a.Reasons[0] != plans.ReasonDrain {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want no 1 in After and Reasons[0] = %v", a, plans.ReasonDrain)
 	}
 	d.Unmanaged.Exclude = []string{"th*"}
 	unchanged(t, planOf(d, s), "theirs")
@@ -93,7 +94,7 @@ func TestDrainingUndeclaredTopicsDoesNothingElse(t *testing.T) {
 	noErrors(t, p)
 	c := change(t, p, "theirs")
 	if len(c.Config) > 0 || len(c.Assignments) != 1 || c.Assignments[0].Partition != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want Config empty, len(Assignments) = 1 and Assignments[0].Partition = 1", c)
 	}
 	if after := c.Assignments[0].After; after[0] != 1 || after[1] == 4 {
 		t.Errorf("%v puts both copies into one rack", after)
@@ -108,7 +109,7 @@ func TestUndeclaredTopicsCanBePlacedByTheDefaults(t *testing.T) {
 	noErrors(t, p)
 	c := change(t, p, "theirs")
 	if len(c.Config) > 0 || c.Assignments[0].Reasons[0] != plans.ReasonRack || p.Summary.ReplicasAdded != 1 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want Config empty, Assignments[0].Reasons[0] = %v and Summary.ReplicasAdded = 1", c, plans.ReasonRack)
 	}
 }
 
@@ -117,7 +118,7 @@ func TestBrokersWithoutARackAreNamed(t *testing.T) {
 	s.Brokers[2].Rack = ""
 	p := planOf(desired(declaredTopic("t", 1, 2)), s)
 	if d := diagnostic(t, p, "rack_missing"); !strings.Contains(d.Summary, "3") {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want %q in Summary", d, "3")
 	}
 	unchanged(t, p, "t")
 	none := declaredTopic("t", 1, 2)
@@ -135,7 +136,7 @@ func TestAPartitionWaitsForTheRackOfADeadBroker(t *testing.T) {
 	unchanged(t, p, "t")
 	change(t, p, "u")
 	if w := diagnostic(t, p, "rack_unknown"); !strings.Contains(w.Detail, "t-0") || !strings.Contains(w.Summary, "5") {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want %q in Detail and %q in Summary", w, "t-0", "5")
 	}
 	d.Brokers = []config.Broker{{ID: 5, Rack: "b", Weight: 1}}
 	change(t, planOf(d, s), "t")
@@ -159,7 +160,7 @@ func TestAPinMustNameEligibleBrokers(t *testing.T) {
 	p := planOf(desired(w), s)
 	noErrors(t, p)
 	if a := change(t, p, "t").Assignments[0]; a.After[0] != 3 || a.Reasons[0] != plans.ReasonPin {
-		t.Errorf("%+v", a)
+		t.Errorf("got %+v, want After[0] = 3 and Reasons[0] = %v", a, plans.ReasonPin)
 	}
 }
 
@@ -174,7 +175,7 @@ func TestAllErrorsOfPinsAreReportedAtOnce(t *testing.T) {
 		got[d.Code]++
 	}
 	if got["pin_no_partition"] != 1 || got["pin_not_eligible"] != 1 {
-		t.Errorf("%v", got)
+		t.Errorf("got %v, want got[pin_no_partition] = 1 and got[pin_not_eligible] = 1", got)
 	}
 }
 
@@ -184,7 +185,7 @@ func TestTheLastLiveReplicaIsNeverGivenUp(t *testing.T) {
 	s.Topics[0].Partitions[0].ISR = on(1)
 	p := planOf(drain(desired(declaredTopic("t", 1, 1)), 1), s)
 	if d := diagnostic(t, p, "infeasible_enough_brokers"); d.Summary != `Cannot place 1 replica of t-0: broker 2 is down (1 needed, 0 possible)` {
-		t.Error(d.Summary)
+		t.Errorf("got %+v, want an error that names t-0 and broker 2, which is down", d.Summary)
 	}
 	unchanged(t, p, "t")
 }
@@ -212,7 +213,7 @@ func TestUnknownRacksAndBrokersAreReported(t *testing.T) {
 	p = planOf(drain(desired(), 66), cluster(2, 2))
 	noErrors(t, p)
 	if d := diagnostic(t, p, "broker_not_registered"); !strings.Contains(d.Summary, "66") {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want %q in Summary", d, "66")
 	}
 }
 
@@ -242,7 +243,7 @@ func TestNamesThatWouldMoveReplicasAreRefusedAtTheirLine(t *testing.T) {
 			}
 		}
 		if len(said) != 2 || !strings.Contains(said[0].Summary, what) || !strings.Contains(said[1].Summary, what) {
-			t.Errorf("%s: %+v", what, said)
+			t.Errorf("%s: got %+v, want length = 2, %q in said[0].Summary and %q in said[1].Summary", what, said, what, what)
 		}
 		unchanged(t, p, "t")
 		unchanged(t, p, "u")
@@ -267,7 +268,7 @@ func TestAnotherClusterIsRefused(t *testing.T) {
 	p := planOf(d, cluster(1, 0))
 	diagnostic(t, p, "cluster_id_mismatch")
 	if len(p.Changes)+len(p.Steps) > 0 {
-		t.Errorf("%+v", p.Changes)
+		t.Errorf("got %+v, want len(Changes)+len(Steps) at most 0", p.Changes)
 	}
 }
 
@@ -278,7 +279,7 @@ func TestALeaderPreferenceWithoutAReplicaGetsAWarning(t *testing.T) {
 	noErrors(t, p)
 	unchanged(t, p, "t")
 	if d := diagnostic(t, p, "leaders_no_replica"); !strings.Contains(d.Detail, "t-0") || strings.Contains(d.Detail, "t-1") {
-		t.Errorf("%+v", d)
+		t.Errorf("got %+v, want %q in Detail and no %q in Detail", d, "t-0", "t-1")
 	}
 }
 
@@ -319,11 +320,12 @@ func TestUnevenBytesGetAHintAtTheBalanceBlock(t *testing.T) {
 	p := planOf(desired(w), cluster(3, 0, live))
 	noErrors(t, p)
 	if d := diagnostic(t, p, "bytes_uneven"); p.Summary.BytesToCopy != 2 || !strings.Contains(d.Summary, "between 2 B and 2.0 kB") || !strings.Contains(d.Detail, `balance { by = ["disk"] }`) {
-		t.Errorf("%+v %+v", p.Summary, d)
+		t.Errorf("got %+v %+v, want Summary.BytesToCopy = 2, %q in Summary and %q in Detail",
+			p.Summary, d, "between 2 B and 2.0 kB", `balance { by = ["disk"] }`)
 	}
 	for _, d := range planOf(balanced(desired(w)), cluster(3, 0, live)).Diagnostics {
 		if d.Code == "bytes_uneven" {
-			t.Errorf("%+v", d)
+			t.Errorf("got %+v, want Code other than %q", d, "bytes_uneven")
 		}
 	}
 }
@@ -368,7 +370,7 @@ func TestACordonedBrokerGetsNoNewReplicasAndKeepsItsOwn(t *testing.T) {
 		}
 	}
 	if w := diagnostic(t, p, "broker_cordoned"); !strings.Contains(w.Summary, "1 partition") {
-		t.Errorf("%+v", w)
+		t.Errorf("got %+v, want %q in Summary", w, "1 partition")
 	}
 	d.Brokers = []config.Broker{{ID: 4, Drain: true, Weight: 1}}
 	change(t, planOf(d, s), "there")
@@ -383,7 +385,7 @@ func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 	p := planOf(d, s)
 	unchanged(t, p, "hidden")
 	if e := diagnostic(t, p, "drain_hidden"); e.Severity != diag.SeverityError || !strings.Contains(e.Detail, "replicas of hidden") {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want Severity = %v and %q in Detail", e, diag.SeverityError, "replicas of hidden")
 	}
 	errors := 0
 	for _, e := range p.Diagnostics {
@@ -392,7 +394,7 @@ func TestAHiddenTopicDoesNotCountAsAbsent(t *testing.T) {
 		}
 	}
 	if errors != 2 {
-		t.Errorf("%+v", p.Diagnostics)
+		t.Errorf("got %+v, want errors = 2", p.Diagnostics)
 	}
 }
 
@@ -431,7 +433,7 @@ func TestAFullyPinnedTopicNeedsNoRacks(t *testing.T) {
 	p := planOf(desired(w), cluster(3, 0, topic("t", on(1, 3))))
 	noErrors(t, p)
 	if c := change(t, p, "t"); len(c.Assignments) != 2 {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want len(Assignments) = 2", c)
 	}
 	delete(w.Replicas.Pin, 1)
 	diagnostic(t, planOf(desired(w), cluster(3, 0, topic("t", on(1, 3)))), "rack_missing")
@@ -450,7 +452,7 @@ func TestAnIneligibleBrokerInManyPinsIsOneError(t *testing.T) {
 		}
 	}
 	if len(got) != 1 || got[0] != "Cannot pin t-0, t-1 to broker 2, which is down" {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want length = 1 and got[0] = %q", got, "Cannot pin t-0, t-1 to broker 2, which is down")
 	}
 }
 
@@ -505,7 +507,7 @@ func TestAnOverrideStaysIfTheInheritedMinISRIsTooHigh(t *testing.T) {
 		s.NotOffered.Replicas = test.hidden
 		p := planOf(loadHCL(t, `cluster "lab" { place_replicas = false }`+"\n"+`topic "a" { `+test.block+` }`), s)
 		if p.Errored != test.refused || (p.Errored && p.Diagnostics[0].Code != "rf_below_min_isr") {
-			t.Errorf("%s: %+v", name, p.Diagnostics)
+			t.Errorf("%s: got %+v, want rf_below_min_isr: %t", name, p.Diagnostics, test.refused)
 		}
 	}
 }
@@ -555,7 +557,7 @@ func TestATopicWaitsForARackOnlyIfItNeedsNoNewReplicas(t *testing.T) {
 		d.Brokers = test.blocks
 		p := planOf(d, s)
 		if unchanged(t, p, test.want.Name); codesAmong(p, "rack_without_brokers", "no_such_rack") != test.code {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want %q", name, codes(p), test.code)
 		}
 	}
 }
@@ -646,7 +648,7 @@ func TestKeptRacksDoNotApplyIfABrokerHasNoRack(t *testing.T) {
 	w := declaredTopic("t", 3, 2)
 	w.Replicas = config.Replicas{RackSpread: config.SpreadKeep, Balance: config.BalanceTopic}
 	if p := planOf(desired(w), s); p.Brokers[2].After.Replicas != 2 {
-		t.Errorf("%+v; %v", p.Brokers[2], codes(p))
+		t.Errorf("got %+v; %v, want Brokers[2].After.Replicas = 2", p.Brokers[2], codes(p))
 	}
 }
 
@@ -701,7 +703,7 @@ func TestARackWithFewBrokersIsBlamedOnlyForWhatARulePutsThere(t *testing.T) {
 		if test.want != "" {
 			mentions(t, diagnostic(t, p, "small_rack"), test.want)
 		} else if reports(p, "small_rack") {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, small_rack) = false", name, codes(p))
 		}
 	}
 }
@@ -726,7 +728,8 @@ func TestAChangeShowsTheNewFactorAndTheDeclaredRules(t *testing.T) {
 	w.Replicas.Racks = []string{"a", "b"}
 	c := change(t, planOf(desired(w), cluster(3, 3, topic("t", on(1)))), "t")
 	if rf := c.ReplicationFactor; rf == nil || *rf != (plans.BeforeAfter{Before: 1, After: 2}) || c.Rules["replicas.racks"] != `["a","b"]` {
-		t.Errorf("%+v, %v", rf, c.Rules)
+		t.Errorf("got %+v, %v, want rf other than nil, rf = %+v and Rules[replicas.racks] = %q",
+			rf, c.Rules, plans.BeforeAfter{Before: 1, After: 2}, `["a","b"]`)
 	}
 }
 
@@ -750,7 +753,7 @@ func TestMinISRIsLoweredOnlyForCopiesOfAPartitionWithFewerReplicas(t *testing.T)
 		withOverrides(topic("enough", on(1, 2)), "min.insync.replicas", "2"),
 		withOverrides(topic("short", on(1)), "min.insync.replicas", "2"))
 	if got := planOf(d, s).TemporaryMinISRs; !slices.Equal(got, []plans.TemporaryMinISR{{Topic: "short", Value: 1, Before: 2}}) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want %+v", got, []plans.TemporaryMinISR{{Topic: "short", Value: 1, Before: 2}})
 	}
 }
 
@@ -770,7 +773,8 @@ func TestADeletionShowsThePartitionsAndReplicasThatGo(t *testing.T) {
 	d.Absent = []config.AbsentTopic{{Name: "t", MaxBytes: gigabyte}}
 	c := change(t, planOf(d, cluster(2, 0, topic("t", times(3, 1, 2)...))), "t")
 	if *c.Partitions != (plans.BeforeAfter{Before: 3}) || *c.ReplicationFactor != (plans.BeforeAfter{Before: 2}) {
-		t.Errorf("%+v, %+v", c.Partitions, c.ReplicationFactor)
+		t.Errorf("got %+v, %+v, want Partitions = %+v and ReplicationFactor = %+v",
+			c.Partitions, c.ReplicationFactor, plans.BeforeAfter{Before: 3}, plans.BeforeAfter{Before: 2})
 	}
 }
 
@@ -779,6 +783,6 @@ func TestUnreadableConfigsWithoutAKnownReasonGetNone(t *testing.T) {
 	s.Topic("t").Config = nil
 	p := planOf(desired(declaredTopic("t", 1, 1)), s)
 	if got := diagnostic(t, p, plans.ConfigUnreadable).Summary; !strings.HasSuffix(got, "could not be read") {
-		t.Errorf("%q", got)
+		t.Errorf("got %q, want %q at the end of it", got, "could not be read")
 	}
 }

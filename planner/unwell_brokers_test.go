@@ -333,7 +333,7 @@ func TestOnlyADeclaredLeaderThatLagsIsAwaited(t *testing.T) {
 	w.Replicas.Pin = map[int32][]state.BrokerID{0: on(3, 1)}
 	// Broker 3 is in sync but must not lead, and t-1 has no declared leader.
 	if p := planOf(declareBroker(desired(w), config.Broker{ID: 3, NoLeaders: true}), s); p.Errored || reports(p, "leader_lags") {
-		t.Error(codes(p))
+		t.Errorf("got %v, want no errors and reports(p, leader_lags) = false", codes(p))
 	}
 }
 
@@ -364,7 +364,7 @@ func TestWhatIfSaysWhyItsBrokersMayStayEmpty(t *testing.T) {
 
 	setBlock(d, config.Broker{ID: 13, Rack: "a"})
 	if w := diagnostic(t, planner.Make(d, s, planner.Options{WhatIf: true}), "what_if"); strings.Contains(w.Detail, "No existing broker") {
-		t.Error(w.Detail)
+		t.Errorf("got %+v, want no %q in it", w.Detail, "No existing broker")
 	}
 }
 

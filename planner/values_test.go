@@ -132,7 +132,7 @@ func TestAnAbsentPrincipalWarnsOfQuotasThatMayStay(t *testing.T) {
 		s := withPlainValues(cluster(1, 0))
 		s.Values[state.Quotas.Block] = test.live
 		if p := planOf(d, s); p.Errored || reports(p, plans.ValuesUnknown) != test.warns {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want no errors and reports(p, plans.ValuesUnknown) = %v", name, codes(p), test.warns)
 		}
 	}
 }
@@ -161,7 +161,7 @@ func TestDefaultsThatKafkaWouldRefuseFailThePlan(t *testing.T) {
 		if test.refusal == "" {
 			noErrors(t, p)
 		} else if codesAmong(p, plans.ValueRefused) != plans.ValueRefused {
-			t.Errorf("%s: %v", test.entries, codes(p))
+			t.Errorf("%s: got %v, want codesAmong(p, plans.ValueRefused) = %v", test.entries, codes(p), plans.ValueRefused)
 		} else {
 			mentions(t, diagnostic(t, p, plans.ValueRefused), test.refusal)
 		}
@@ -186,7 +186,8 @@ func TestConsentForADefaultCountsOnlyIfRecordsAreDeleted(t *testing.T) {
 		p := planner.Make(d, withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7)), planner.Options{Scope: test.scope})
 		noErrors(t, p)
 		if consents := len(p.Values) > 0 && p.Values[0].AllowDataLoss; consents != test.consents || reports(p, "consent_unused") != test.unused {
-			t.Errorf("%s: %+v, %v", name, p.Values, codes(p))
+			t.Errorf("%s: got %+v, %v, want consents = %v and reports(p, consent_unused) = %v",
+				name, p.Values, codes(p), test.consents, test.unused)
 		}
 	}
 }
@@ -207,7 +208,7 @@ func TestADefaultCannotDeleteRecordsOfATopicThatMayDeclareItsOwn(t *testing.T) {
 		test.declare(d)
 		s := withPlainValues(cluster(1, 0, topic("t", on(1))), "log.retention.ms", days(7))
 		if p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")}); reports(p, plans.ValueUnsafe) != test.refused {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want reports(p, plans.ValueUnsafe) = %v", name, codes(p), test.refused)
 		}
 	}
 }
@@ -231,7 +232,7 @@ func TestADefaultMinISRCannotRiseAboveTheReplicasOfItsTopics(t *testing.T) {
 		s := withPlainValues(cluster(2, 0, test.live), "min.insync.replicas", test.before)
 		d.Cluster.Hosted, s.NotOffered.Replicas = test.hidden, test.hidden
 		if p := planOf(d, s); p.Errored != test.refused || reports(p, plans.ValueUnsafe) != test.refused {
-			t.Errorf("%s: %v", name, codes(p))
+			t.Errorf("%s: got %v, want Errored = %v and reports(p, plans.ValueUnsafe) = %v", name, codes(p), test.refused, test.refused)
 		}
 	}
 }
@@ -305,8 +306,8 @@ func TestTheQuotaOfAnAbsentPrincipalIsRemovedOnce(t *testing.T) {
 	d := loadHCL(t, `absent_principal "User:b" {}`)
 	d.Values = []config.ValueBlock{{Entity: quotaOf("User:b")}}
 	p := merged(d, withPlainValues(cluster(1, 0)), plans.AbsentKey("User:b"), plans.ValueKey(quotaOf("User:b"), "producer_byte_rate"))
-	if got := changedValues(p); got != "quota.User:b producer_byte_rate=null" {
-		t.Error(got)
+	if got, want := changedValues(p), "quota.User:b producer_byte_rate=null"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -314,7 +315,7 @@ func TestOnlyAPrincipalThatLosesAQuotaIsSaidToKeepItsPassword(t *testing.T) {
 	for principal, warns := range map[string]bool{"User:b": true, "User:c": false} {
 		p := planOfText(t, fmt.Sprintf("absent_principal %q {}", principal), withPlainValues(cluster(1, 0)))
 		if reports(p, "password_stays") != warns {
-			t.Errorf("%s: %v", principal, codes(p))
+			t.Errorf("%s: got %v, want reports(p, password_stays) = %v", principal, codes(p), warns)
 		}
 	}
 }
@@ -328,7 +329,7 @@ func TestANewQuotaThatAnUndeclaredOneHidesGetsAWarning(t *testing.T) {
 	// Quotas that the plan removes hide nothing.
 	s.Values[state.Quotas.Block].Entities["User:c"] = map[string]string{"producer_byte_rate": "5000"}
 	if p := planOfText(t, "absent_principal \"User:c\" {}\nquota \"User:d\" { producer_byte_rate = 5000 }", s); reports(p, "quota_hidden") {
-		t.Error(codes(p))
+		t.Errorf("got %v, want reports(p, quota_hidden) = false", codes(p))
 	}
 }
 
@@ -346,7 +347,7 @@ policy "everything" {
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker_defaults")})
 	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
 		if got != "seen "+days(9)+" false" {
-			t.Error(got)
+			t.Errorf("got %+v, want %q", got, "seen "+days(9)+" false")
 		}
 	}
 }
@@ -379,8 +380,8 @@ policy "everything" {
 	}
 	p := planOf(d, s)
 	for _, got := range []string{policyFailures(p.Diagnostics), policyFailures(planner.CheckPolicies(d, p, s))} {
-		if got != "grown false 1 keys_remapped,min_isr_lowered; heir true 1 min_isr_lowered" {
-			t.Error(got)
+		if want := "grown false 1 keys_remapped,min_isr_lowered; heir true 1 min_isr_lowered"; got != want {
+			t.Errorf("got %+v, want %q", got, want)
 		}
 	}
 }
@@ -388,13 +389,13 @@ policy "everything" {
 func TestAChangeOfValuesPointsToTheBlockThatAsksForIt(t *testing.T) {
 	p := planOfText(t, "quota \"User:a\" { producer_byte_rate = 5000 }\nabsent_principal \"User:b\" {}", withPlainValues(cluster(1, 0)))
 	if len(p.Values) != 2 {
-		t.Fatal(changedValues(p))
+		t.Fatalf("got %+v, want len(Values) = 2", changedValues(p))
 	}
 	if declared := p.Values[0]; declared.Source.Line != 1 || declared.Cause != "" {
-		t.Errorf("%+v", declared)
+		t.Errorf("got %+v, want declared.Source.Line = 1 and an empty declared.Cause", declared)
 	}
 	if removed := p.Values[1]; removed.Source.Line != 2 || removed.Cause != "principal.User:b" {
-		t.Errorf("%+v", removed)
+		t.Errorf("got %+v, want removed.Source.Line = 2 and removed.Cause = %q", removed, "principal.User:b")
 	}
 }
 

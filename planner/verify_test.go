@@ -177,7 +177,7 @@ func TestABalanceThatWorsensTheSpreadIsNotSafe(t *testing.T) {
 		found := &diagnostics{}
 		verify(c, topics, plans.Order(&plans.Plan{Changes: planChanges(c, topics), Apply: d.Apply}), found)
 		if strings.Contains(fmt.Sprint(found.list), "breaks the rack rule") == test.isSafe {
-			t.Errorf("%v -> %v: %+v", test.before, test.after, found.list)
+			t.Errorf("%v -> %v: got %+v, want the rack rule to hold: %t", test.before, test.after, found.list, test.isSafe)
 		}
 	}
 }

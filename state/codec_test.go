@@ -59,7 +59,7 @@ func TestDecode(t *testing.T) {
 func TestUnknownFieldsAreAWarning(t *testing.T) {
 	got, warnings := decodeText(t, strings.ReplaceAll(small, `"isr"`, `"epoch":{"a":[1.5e3,null]},"isr"`))
 	if want := []string{`s.json: ignored unknown field "epoch"`}; !slices.Equal(warnings, want) {
-		t.Errorf("%q", warnings)
+		t.Errorf("got %q, want %v", warnings, want)
 	}
 	if want, _ := decodeText(t, small); !cmp.Equal(want, got) {
 		t.Error(cmp.Diff(want, got))
@@ -69,7 +69,7 @@ func TestUnknownFieldsAreAWarning(t *testing.T) {
 func TestNoClusterIDIsAWarning(t *testing.T) {
 	_, warnings := decodeText(t, strings.Replace(small, `"cluster_id":"c",`, "", 1))
 	if len(warnings) != 1 || !strings.Contains(warnings[0], "cluster_id") {
-		t.Error(warnings)
+		t.Errorf("got %+v, want length = 1 and %q in warnings[0]", warnings, "cluster_id")
 	}
 }
 
@@ -140,7 +140,7 @@ func TestEncodeAndDecodeAreInverse(t *testing.T) {
 		}
 		got, warnings, err := Decode(bytes.NewReader(first.Bytes()), "s.json")
 		if err != nil || len(warnings) > 0 {
-			t.Fatal(err, warnings)
+			t.Fatalf("got %v, %+v, want no error and warnings empty", err, warnings)
 		}
 		if diff := cmp.Diff(s, got); diff != "" {
 			t.Fatal(diff)
@@ -149,7 +149,7 @@ func TestEncodeAndDecodeAreInverse(t *testing.T) {
 			t.Fatalf("no JSON: %s", first.Bytes())
 		}
 		if err := Encode(&second, got); err != nil || !bytes.Equal(first.Bytes(), second.Bytes()) {
-			t.Fatalf("%v\n%s\n%s", err, first.Bytes(), second.Bytes())
+			t.Fatalf("want no error and first.Bytes() = %v, got %v\n%s\n%s", second.Bytes(), err, first.Bytes(), second.Bytes())
 		}
 	})
 }
@@ -224,7 +224,7 @@ func TestWriteFileKeepsTheOldFileIfTheSnapshotIsInvalid(t *testing.T) {
 func TestReadFileNamesAMissingFile(t *testing.T) {
 	_, _, err := ReadFile(filepath.Join(t.TempDir(), "none.json"))
 	if err == nil || !strings.Contains(err.Error(), "none.json") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q in the error", err, "none.json")
 	}
 }
 

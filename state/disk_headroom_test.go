@@ -26,7 +26,7 @@ func TestALogDirIsNearlyFullOnlyIfItsSizesAreKnown(t *testing.T) {
 		"unknown total":      {LogDir{Usable: KnownSize(0)}, false},
 	} {
 		if got := c.dir.NearlyFull(); got != c.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 	}
 }

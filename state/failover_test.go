@@ -27,10 +27,10 @@ func TestTheWorstFailuresAreFound(t *testing.T) {
 	s := busy([]state.BrokerID{1, 2, 3}, []state.BrokerID{2, 3, 4}, []state.BrokerID{3, 4})
 	f := s.Failover(s, noSites)
 	if p := f.Broker; p.Failed[0] != 1 || p.Broker != 2 || p.NetworkOut != 110+120 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want Failed[0] = 1, Broker = 2 and NetworkOut = %v", p, 110+120)
 	}
 	if p := f.Rack; p.FailedRack != "a" || p.Broker != 3 || p.NetworkOut != 100+110+110 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want FailedRack = %q, Broker = 3 and NetworkOut = %v", p, "a", 100+110+110)
 	}
 	s.Topics[0].Partitions[2].ReadRate = state.Rate{}
 	if f := s.Failover(s, noSites); f != nil {
@@ -45,7 +45,7 @@ func TestTheLossOfASiteIsAFailure(t *testing.T) {
 	s.Brokers[1].Rack = "c"
 	siteOf := func(rack string) string { return map[string]string{"a": "east", "c": "east", "b": "west"}[rack] }
 	if p := s.Failover(s, siteOf).Site; p.FailedSite != "west" || p.Broker != 1 || p.NetworkOut != 110+100 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want FailedSite = %q, Broker = 1 and NetworkOut = %v", p, "west", 110+100)
 	}
 	if p := s.Failover(s, noSites).Site; p != nil {
 		t.Errorf("without sites: %+v", p)
@@ -56,7 +56,7 @@ func TestOnlyAReplicaInSyncTakesOverTraffic(t *testing.T) {
 	s := busy([]state.BrokerID{1, 2, 3})
 	s.Topics[0].Partitions[0].ISR = []state.BrokerID{1, 3}
 	if got := s.NetworkOutWithout([]state.BrokerID{1}); !maps.Equal(got, map[state.BrokerID]int64{2: 0, 3: 110, 4: 0}) {
-		t.Error(got)
+		t.Errorf("got %+v, want %+v", got, map[state.BrokerID]int64{2: 0, 3: 110, 4: 0})
 	}
 	if got := s.NetworkOutWithout([]state.BrokerID{1, 3}); got[2] != 0 {
 		t.Errorf("an offline partition has traffic: %v", got)
@@ -67,7 +67,7 @@ func TestANewTopicDoesNotHideTheTrafficAfterAFailure(t *testing.T) {
 	s := busy(slices.Repeat([][]state.BrokerID{{1, 2}}, 20)...)
 	s.Topics[0].Partitions[0].ReadRate, s.Topics[0].Partitions[0].WriteRate = state.Rate{}, state.Rate{}
 	if f := s.Failover(s, noSites); f == nil || f.Broker.NetworkOut != 19*110 {
-		t.Errorf("%+v", f)
+		t.Errorf("got %+v, want other than nil and Broker.NetworkOut = %v", f, 19*110)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestAPlanDoesNotMakeALaggingFollowerAnHeir(t *testing.T) {
 	measured.Topics[0].Partitions[0].ISR = []state.BrokerID{1, 3, 4}
 	layout := busy([]state.BrokerID{1, 2, 3}, []state.BrokerID{3, 4})
 	if p := measured.Failover(layout, noSites).Broker; p.Broker != 3 || p.NetworkOut != 110+110 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want Broker = 3 and NetworkOut = %v", p, 110+110)
 	}
 	if most, failed := measured.MostLeaders(layout); most != 2 || failed != 1 {
 		t.Errorf("%d leaders without broker %d", most, failed)

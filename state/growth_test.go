@@ -72,7 +72,7 @@ func TestABurstCountsOnlyIfItImpliesMoreThanTheLogHolds(t *testing.T) {
 func TestNothingIsForecastWithoutASize(t *testing.T) {
 	for _, p := range []Partition{{WriteRate: KnownRate(10)}, {Size: KnownSize(0)}} {
 		if got := growthOf(&p, keeping(100, 0), keeping(200, 1000)); got != (growth{}) {
-			t.Errorf("%+v: got %+v", p, got)
+			t.Errorf("%+v: got %+v, want %+v", p, got, growth{})
 		}
 	}
 }

@@ -236,7 +236,7 @@ func TestAPartitionWithoutOffsetsHasNoRates(t *testing.T) {
 	unknown := OffsetQuery{TopicPartition: TopicPartition{Topic: "deleted"}}
 	s.MeasureLastDay(nil, nil, s.NewSamples(append(s.OffsetQueries(), unknown)))
 	if p := s.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
-		t.Errorf("got %v and %v", p.WriteRate, p.ReadRate)
+		t.Errorf("got %v and %v, want WriteRate.Known = false and ReadRate.Known = false", p.WriteRate, p.ReadRate)
 	}
 }
 

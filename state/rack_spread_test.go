@@ -12,7 +12,7 @@ func TestIsEven(t *testing.T) {
 		"a,b,down": true, "a,a,down": false, "a,": false,
 	} {
 		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
-			t.Errorf("%s: %v", list, got)
+			t.Errorf("%s: got %v, want %v", list, got, want)
 		}
 	}
 }
@@ -27,7 +27,7 @@ func TestSitesAreEvenBeforeRacks(t *testing.T) {
 		"e1,e2,e3,w1": false, "e1,e1,w1,w1": false, "e1,e2": false,
 	} {
 		if got := IsEvenSpread(strings.Split(list, ","), racks, func(rack string) string { return rack[:1] }); got != want {
-			t.Errorf("%s: %v", list, got)
+			t.Errorf("%s: got %v, want %v", list, got, want)
 		}
 	}
 }
@@ -36,7 +36,7 @@ func TestNoRackHasTooFewOrTooManyReplicas(t *testing.T) {
 	racks := map[string]bool{"a": true, "b": true, "c": true}
 	for list, want := range map[string]bool{"a,a,b,c": true, "a,a,b,b": false, "a,a,a,b,c": false} {
 		if got := IsEvenSpread(strings.Split(list, ","), racks, noSites); got != want {
-			t.Errorf("%s: %v", list, got)
+			t.Errorf("%s: got %v, want %v", list, got, want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func TestMinISRIsTheEffectiveValue(t *testing.T) {
 	} {
 		topic := Topic{Config: c.config}
 		if got, ok := topic.MinISR(); got != c.want || ok != c.ok {
-			t.Errorf("%v: %d %v", c.config, got, ok)
+			t.Errorf("%v: got %d %v, want got = %v and ok = %v", c.config, got, ok, c.want, c.ok)
 		}
 	}
 }
@@ -27,11 +27,11 @@ func TestMinISRIsTheEffectiveValue(t *testing.T) {
 func TestTopicSizeIsUnknownIfOnePartitionIs(t *testing.T) {
 	topic := Topic{Partitions: []Partition{{Size: KnownSize(3)}, {Size: KnownSize(4)}}}
 	if got := topic.Size(); got != KnownSize(7) {
-		t.Error(got)
+		t.Errorf("got %+v, want %v", got, KnownSize(7))
 	}
 	topic.Partitions[1].Size = Size{}
 	if got := topic.Size(); got.Known {
-		t.Error(got)
+		t.Errorf("got %+v, want Known = false", got)
 	}
 }
 
@@ -63,7 +63,7 @@ func TestResourcesInJSON(t *testing.T) {
 	} {
 		text, err := json.Marshal(r)
 		if err != nil || string(text) != want {
-			t.Errorf("%s, %v", text, err)
+			t.Errorf("got %s, %v, want no error and text = %v", text, err, want)
 		}
 	}
 }

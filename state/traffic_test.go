@@ -83,7 +83,7 @@ func TestTheRateOfARecreatedTopicIsUnknown(t *testing.T) {
 	now.Topics[0].ID = "new"
 	now.MeasureTraffic(earlier, nil)
 	if got := now.Topics[0].Partitions[0].WriteRate; got.Known {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want Known = false", got)
 	}
 }
 
@@ -95,7 +95,7 @@ func TestARateNeedsAnEarlierReading(t *testing.T) {
 		now := logAt(60, 0, 1600, 160_000, commits{})
 		now.MeasureTraffic(earlier, nil)
 		if p := now.Topics[0].Partitions[0]; p.WriteRate.Known || p.ReadRate.Known {
-			t.Errorf("%s: got %v and %v", name, p.WriteRate, p.ReadRate)
+			t.Errorf("%s: got %v and %v, want WriteRate.Known = false and ReadRate.Known = false", name, p.WriteRate, p.ReadRate)
 		}
 	}
 }
@@ -152,7 +152,8 @@ func TestTrafficIsCopiedOnlyToPartitionsThatWereMeasured(t *testing.T) {
 	s.Topics[0].Partitions = append(s.Topics[0].Partitions, Partition{ID: 1})
 	s.CopyTraffic(measured)
 	if p := s.Topics[0].Partitions; p[0].WriteRate != KnownRate(7) || p[1].WriteRate.Known {
-		t.Errorf("got %v and %v", p[0].WriteRate, p[1].WriteRate)
+		t.Errorf("got %v and %v, want p[0].WriteRate = %v and p[1].WriteRate.Known = false",
+			p[0].WriteRate, p[1].WriteRate, KnownRate(7))
 	}
 	if own := s.Topics[0].Partitions[0].TrafficPeriod; s.TrafficPeriod != Day || own != time.Hour {
 		t.Errorf("the snapshot's rates cover %s, and the partition's cover %s", s.TrafficPeriod, own)
@@ -183,7 +184,7 @@ func TestAnUnknownRateIsNotApproximate(t *testing.T) {
 	p := &now.Topics[0].Partitions[0]
 	p.markApproximate(true)
 	if p.WriteRate != (Rate{}) || p.ReadRate != (Rate{}) {
-		t.Errorf("got %+v and %+v", p.WriteRate, p.ReadRate)
+		t.Errorf("got %+v and %+v, want WriteRate = %+v and ReadRate = %+v", p.WriteRate, p.ReadRate, Rate{}, Rate{})
 	}
 }
 

@@ -50,7 +50,7 @@ func TestOnlyTheReadsOfDeadBrokersAreExpectedToFail(t *testing.T) {
 	s.AddUnread(unexpected...)
 	s.AddUnread(unexpected...)
 	if got := s.UnexpectedUnread(); !slices.Equal(got, unexpected) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want %v", got, unexpected)
 	}
 }
 
@@ -69,7 +69,7 @@ func TestNoBrokerAnswersOnlyIfAllLiveOnesCannotBeReached(t *testing.T) {
 			s.AddUnread(Unread{What: PartLogDirs, Name: fmt.Sprint(i), Cause: cause})
 		}
 		if got := s.NoBrokerAnswers(); got != c.want {
-			t.Errorf("%s: %t", name, got)
+			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 	}
 }

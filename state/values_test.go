@@ -39,7 +39,7 @@ func TestABlockRemovesOnlyTheUndeclaredKeysThatItManages(t *testing.T) {
 		{BrokerDefaults, LeaderRate, false},
 	} {
 		if got := c.kind.Removes(c.key); got != c.want {
-			t.Errorf("%s: %t", c.key, got)
+			t.Errorf("%s: got %t, want %v", c.key, got, c.want)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func TestUnreadDefaultsAreTakenFromTheBrokersAndTopicsThatInheritThem(t *testing
 
 func TestTheKeysOfBrokerDefaultsAreSorted(t *testing.T) {
 	if !slices.IsSortedFunc(BrokerDefaults.Keys, func(a, b ValueKey) int { return strings.Compare(a.Name, b.Name) }) {
-		t.Error(BrokerDefaults.Keys)
+		t.Errorf("got %+v, want keys sorted by name", BrokerDefaults.Keys)
 	}
 }
 

@@ -18,7 +18,7 @@ func planOf(t *testing.T, hcl, label string, snap *state.Snapshot) *plans.Plan {
 	useSnapshot(t, ws, snap)
 	p := Plan(t.Context(), ws.Options).Plan
 	if p.Errored {
-		t.Fatalf("got %+v", errorsOf(p))
+		t.Fatalf("got %+v, want no errors", errorsOf(p))
 	}
 	return p
 }

@@ -112,7 +112,7 @@ func TestWhichCursorAMergeContinuesFrom(t *testing.T) {
 		got, c, err := m.chooseCursor(t.Context(), map[string]journal.Cursor{"kafka": test.cursor})
 		expectError(t, name, err, test.want)
 		if err == nil && (got == "" || (got == "kafka") != test.continues || (c.Commit != "") != test.continues) {
-			t.Errorf("%s: got %q, %+v", name, got, c)
+			t.Errorf("%s: got %q, %+v, want the old cursor to continue: %t", name, got, c, test.continues)
 		}
 	}
 }
@@ -151,7 +151,8 @@ func TestASnapshotNamesTheCommitThatAnEarlierVersionHasApplied(t *testing.T) {
 	var snap state.Snapshot
 	must(t, ws.AddLastApplied(t.Context(), &snap))
 	if len(snap.LastApplied) != 1 || snap.LastApplied[0].Commit != head || snap.LastApplied[0].Dir != "kafka" {
-		t.Errorf("got %+v", snap.LastApplied)
+		t.Errorf("got %+v, want length = 1, snap.LastApplied[0].Commit = %v and snap.LastApplied[0].Dir = %q",
+			snap.LastApplied, head, "kafka")
 	}
 }
 
@@ -194,7 +195,7 @@ func TestAReviewOutsideOfGitFailsWithAnEmptyConfiguration(t *testing.T) {
 	ws := workspaceIn(t, filepath.Join(t.TempDir(), "missing"))
 	ws.Options.Tool = "ballast 1.2.3"
 	if p := Review(t.Context(), ws.Options, "HEAD").Plan; !p.Errored || p.Tool != ws.Options.Tool || ws.Loaded == nil {
-		t.Errorf("got %+v, %+v", p.Diagnostics, ws.Loaded)
+		t.Errorf("got %+v, %+v, want errors, Tool = %v and ws.Loaded other than nil", p.Diagnostics, ws.Loaded, ws.Options.Tool)
 	}
 }
 
@@ -217,7 +218,7 @@ func TestOutsideOfGitTheCursorOfAnotherLabelIsIgnored(t *testing.T) {
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.saveCursor(t.Context(), "dev", journal.Cursor{Cluster: "dev", Dir: ".", Commit: "applied"}))
 	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != "" {
-		t.Errorf("got %+v, %v", c, err)
+		t.Errorf("got %+v, %v, want no error and an empty Commit", c, err)
 	}
 }
 
@@ -231,6 +232,6 @@ func TestUncommittedChangesAreAWarning(t *testing.T) {
 	must(t, err)
 	defer h.Close()
 	if got := options.ConfigDiagnostics; len(got) != 1 || got[0].Code != "uncommitted_changes" || got[0].Severity != diag.SeverityWarning {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want length = 1, got[0].Code = %q and got[0].Severity = %v", got, "uncommitted_changes", diag.SeverityWarning)
 	}
 }

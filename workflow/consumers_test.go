@@ -19,7 +19,7 @@ func TestAPredictionForConsumersShowsThatItsPlanHasErrors(t *testing.T) {
 		view := record(ws)
 		p, _, err := planForConsumers(t.Context(), ws, "")
 		if err != nil || p.Errored != fails || (view.shown != "") != fails {
-			t.Fatalf("%s: got %q, %v", hcl, view.shown, err)
+			t.Fatalf("%s: got %q, %v, want errors in the plan and in the view: %t", hcl, view.shown, err, fails)
 		}
 
 		var text bytes.Buffer
@@ -39,7 +39,7 @@ func TestConsumersNeedNoConfigurationOnlyIfTheFlagsNameTheCluster(t *testing.T) 
 	ws := workspaceIn(t, t.TempDir())
 	useCluster(t, ws, snapshotOf("a"))
 	if p, snap, err := planForConsumers(t.Context(), ws, ""); err != nil || p != nil || snap.Topic("a") == nil {
-		t.Errorf("got %+v, %+v, %v", p, snap, err)
+		t.Errorf("got %+v, %+v, %v, want no error, p = nil and snap.Topic(a) other than nil", p, snap, err)
 	}
 	ws = workspaceIn(t, t.TempDir())
 	view := record(ws)

@@ -21,7 +21,7 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.saveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: ".", Pending: pending}))
 	if r, _ := Drift(t.Context(), ws.Options); r.Drifted || len(r.Pending) != 1 {
-		t.Errorf("got %+v", r)
+		t.Errorf("got %+v, want Drifted = false and len(Pending) = 1", r)
 	}
 }
 
@@ -29,7 +29,7 @@ func TestDriftNamesTheTeamThatFailsAPolicyAboutThePlan(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+"topic \"t1\" { partitions = 9 }\ntopic \"u1\" { partitions = 2 }")
 	useSnapshot(t, ws, snapshotOf("t1", "u1"))
 	if r, compared := Drift(t.Context(), ws.Options); !compared || !slices.Equal(r.BrokenTeams, []string{"t"}) {
-		t.Errorf("got %+v", r)
+		t.Errorf("got %+v, want compared = true and BrokenTeams = %+v", r, []string{"t"})
 	}
 }
 

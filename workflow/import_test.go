@@ -191,7 +191,7 @@ func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	must(t, err)
 	if !strings.Contains(view.shown, "place_replicas = false") || strings.Contains(view.shown, findings.Unread(snap.Unread)[0].Summary) {
-		t.Errorf("got %q", view.shown)
+		t.Errorf("got %q, want %q in it and no %q in it", view.shown, "place_replicas = false", findings.Unread(snap.Unread)[0].Summary)
 	}
 }
 

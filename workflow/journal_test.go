@@ -35,7 +35,7 @@ func TestWhereTheTopicOfAJournalIsCreated(t *testing.T) {
 			must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 			got := box.Snapshot().Topic(ws.Loaded.Desired.Journal.Topic).Partitions[0].Replicas
 			if !slices.Equal(slices.Sorted(slices.Values(got)), test.want) {
-				t.Errorf("%s: got %v", name, got)
+				t.Errorf("%s: got %v, want slices.Sorted(slices.Values(got)) = %v", name, got, test.want)
 			}
 		})
 	}

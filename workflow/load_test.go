@@ -24,7 +24,7 @@ func TestACommandThatNeedsOnlyTheClusterAlsoGetsTheBrokersIfTheyAreValid(t *test
 		ws.NeedOnly()
 		must(t, ws.LoadValid())
 		if got := ws.Loaded.Desired.Brokers; len(got) != want {
-			t.Errorf("%s: got %+v", hcl, got)
+			t.Errorf("%s: got %+v, want length = %v", hcl, got, want)
 		}
 	}
 }
@@ -34,7 +34,7 @@ func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
 	ws.Options.Config.Cluster = "prod"
 	must(t, ws.LoadOptional())
 	if got := ws.Loaded.Desired.Cluster.Name; got != "prod" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q", got, "prod")
 	}
 }
 

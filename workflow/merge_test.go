@@ -28,7 +28,7 @@ func (r *repository) planMerge(snap *state.Snapshot, cursor journal.Cursor) (Pla
 		return ws.Journal.Read(ctx)
 	}})
 	if planned.Plan.Errored {
-		r.Fatalf("got %+v", planned.Plan.Diagnostics)
+		r.Fatalf("got %+v, want planned.Plan.Errored = false", planned.Plan.Diagnostics)
 	}
 	return planned, m
 }
@@ -128,7 +128,7 @@ func TestDriftThatWouldFailAPolicyIsNoErrorOutsideOfAMerge(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+`topic "a" { partitions = 9 }`)
 	must(t, ws.LoadValid())
 	if p := driftPlan(ws.Loaded, snapshotOf("a")); p.Errored || len(p.Changes) != 1 {
-		t.Errorf("got %+v, %+v", p.Changes, p.Diagnostics)
+		t.Errorf("got %+v, %+v, want no errors and len(Changes) = 1", p.Changes, p.Diagnostics)
 	}
 }
 
@@ -150,7 +150,7 @@ func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
 		err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).UnappliedError(test.result)
 		expectError(t, name, err, test.want)
 		if err != nil && strings.Contains(err.Error(), continues) != (test.want == continues) {
-			t.Errorf("%s: got %v", name, err)
+			t.Errorf("%s: got %v, want only the advice %q", name, err, test.want)
 		}
 	}
 }

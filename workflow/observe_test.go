@@ -31,7 +31,7 @@ func TestWhichPlansMeasureTraffic(t *testing.T) {
 		snap.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
 		useCluster(t, ws, snap)
 		if got := Plan(t.Context(), ws.Options).Snapshot.Topics[0].Partitions[0].WriteRate.Known; got != want {
-			t.Errorf("%s: got %t", hcl, got)
+			t.Errorf("%s: got %t, want %v", hcl, got, want)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func TestEvenAFailedPlanNamesTheJournalOfItsConfiguration(t *testing.T) {
 	ws := workspaceOf(t, "journal {\n backend = \"kafka\"\n topic = \"log\"\n}")
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
 	if got := Plan(t.Context(), ws.Options).Plan.Journal; got.Backend != config.KafkaJournal || got.Topic != "log" {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want Backend = %v and Topic = %q", got, config.KafkaJournal, "log")
 	}
 }
 

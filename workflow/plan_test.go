@@ -15,6 +15,6 @@ func TestAnExplanationUsesTheFutureBrokersOfItsPlan(t *testing.T) {
 	got, err := planned.Explain("a", 0)
 	must(t, err)
 	if !slices.Equal(got.After, []state.BrokerID{2}) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want After = [2]", got)
 	}
 }

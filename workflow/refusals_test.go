@@ -33,7 +33,7 @@ func TestWhenNewPartitionsOnlyHaveToWait(t *testing.T) {
 	} {
 		change := &plans.Change{Topic: test.topic, Assignments: []plans.Assignment{{Partition: 1, After: test.replicas}}}
 		if got := mustWait(snap, change); got != test.want {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: got %t, want %v", name, got, test.want)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
 			Assignments: []plans.Assignment{{Partition: 1, After: []state.BrokerID{test.broker}}},
 		}}}
 		if got, err := (observation{snapshot: snap, client: ws.Client}).refusalsOf(t.Context(), p); err != nil || (got["a"] != "") != test.want {
-			t.Errorf("%s: got %q, %v", name, got, err)
+			t.Errorf("%s: got %q, %v, want a refusal: %t", name, got, err, test.want)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 	}
 	box.InjectFault(sandbox.Fault{Key: kmsg.AlterClientQuotas.Int16(), Code: kerr.PolicyViolation.Code})
 	if errs := errorsOf(Plan(t.Context(), ws.Options).Plan); len(errs) != 1 || errs[0].Code != plans.ValueRefused {
-		t.Errorf("got %+v", errs)
+		t.Errorf("got %+v, want length = 1 and errs[0].Code = %v", errs, plans.ValueRefused)
 	}
 }
 
@@ -96,7 +96,7 @@ func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
 		ws := workspaceOf(t, test.hcl)
 		useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: test.key.Int16(), Only: test.refuses, Code: kerr.PolicyViolation.Code})
 		if errs := errorsOf(Plan(t.Context(), ws.Options).Plan); len(errs) != 1 || !strings.Contains(errs[0].Detail, test.want) {
-			t.Errorf("%s: got %+v", name, errs)
+			t.Errorf("%s: got %+v, want length = 1 and %q in errs[0].Detail", name, errs, test.want)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
 			p := Plan(t.Context(), ws.Options).Plan
 			isUnanswered := func(d diag.Diagnostic) bool { return strings.Contains(d.Summary, "which changes the brokers accept") }
 			if p.Errored || slices.ContainsFunc(p.Diagnostics, isUnanswered) != want {
-				t.Errorf("%s: got %+v", key.Name(), p.Diagnostics)
+				t.Errorf("%s: got %+v, want no errors, and a warning of the missing answer: %t", key.Name(), p.Diagnostics, want)
 			}
 		})
 	}

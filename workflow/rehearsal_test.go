@@ -41,7 +41,7 @@ func TestARehearsalPlansWithTheRatesOfItsSnapshot(t *testing.T) {
 	planned, err := rehearse(t, workspaceOf(t, prodBlock), snap, ApplyRequest{})
 	must(t, err)
 	if got := planned.Snapshot.Topics[0].Partitions[0].WriteRate; got != state.KnownRate(1e6) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want %v", got, state.KnownRate(1e6))
 	}
 }
 

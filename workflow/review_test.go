@@ -95,7 +95,7 @@ func TestAReviewDoesNotConnectWithoutItsSecrets(t *testing.T) {
 	useCluster(t, ws, snapshotOf())
 	errs := errorsOf(Review(t.Context(), ws.Options, "HEAD").Plan)
 	if ws.Client != nil || len(errs) != 1 || !strings.Contains(errs[0].Summary+errs[0].Detail, "BALLAST_TEST_UNSET") {
-		t.Errorf("got %+v", errs)
+		t.Errorf("got %+v, want ws.Client = nil, length = 1 and %q in errs[0].Summary+errs[0].Detail", errs, "BALLAST_TEST_UNSET")
 	}
 }
 
@@ -121,7 +121,7 @@ func TestAFirstConfigurationWithoutALabelNeedsNoSnapshotAndShowsEachErrorOnce(t 
 	ws := workspaceIn(t, filepath.Join(r.root, "kafka"))
 	ws.Options.Snapshot = filepath.Join(t.TempDir(), "missing.json")
 	if p := Review(t.Context(), ws.Options, base).Plan; summarize(p) != "no_snapshot" || len(errorsOf(p)) != 1 {
-		t.Errorf("got %+v", p.Diagnostics)
+		t.Errorf("got %+v, want summarize(p) = %q and len(errorsOf(p)) = 1", p.Diagnostics, "no_snapshot")
 	}
 }
 

@@ -44,7 +44,8 @@ func TestWhichTeamsAPlanLeavesOut(t *testing.T) {
 		ws := workspaceOf(t, hcl)
 		useSnapshot(t, ws, snapshotOf(topics...))
 		if p := Plan(t.Context(), ws.Options).Plan; !slices.Equal(p.LeftOut, test.want) || p.Errored == (name == "nobody has errors") {
-			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))
+			t.Errorf("%s: got %q, %+v, want LeftOut = %v and Errored other than %v",
+				name, p.LeftOut, errorsOf(p), test.want, (name == "nobody has errors"))
 		}
 	}
 }
@@ -57,7 +58,7 @@ func TestNoTeamIsLeftOutIfAnObjectionOutlastsIt(t *testing.T) {
 		return []diag.Diagnostic{{Severity: diag.SeverityError, Address: "team.t"}}
 	})
 	if got != p {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want %v", got, p)
 	}
 }
 
@@ -81,7 +82,7 @@ func TestARevocationWaitsForTheOverlappingChangesOfATeamThatIsLeftOut(t *testing
 		p := Plan(t.Context(), ws.Options).Plan
 		waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
 		if waits != test.waits || (len(p.LeftOut) == 0) != test.waits {
-			t.Errorf("%s: got %q, %+v", name, p.LeftOut, errorsOf(p))
+			t.Errorf("%s: got %q, %+v, want the revocation to wait: %t", name, p.LeftOut, errorsOf(p), test.waits)
 		}
 	}
 }

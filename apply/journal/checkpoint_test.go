@@ -251,7 +251,7 @@ func TestAWriteThatFailedCanHaveArrived(t *testing.T) {
 	log.failure = nil
 	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
 	if s := read(t, log); s.Note != "interrupted" || !s.Complete() {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want Note = %q and Complete() = true", s, "interrupted")
 	}
 }
 
@@ -260,7 +260,8 @@ func TestAMoveThatAnotherToolHasRedirectedIsNotOurs(t *testing.T) {
 	s := stateAfter(Record{Kind: KindWrite, Write: &Write{Op: opReassign, Moves: []plans.Move{{Topic: "a", After: target}}}})
 	moved, other := state.TopicPartition{Topic: "a"}, state.TopicPartition{Topic: "b"}
 	if !s.OwnsMove(moved, target) || s.OwnsMove(moved, []state.BrokerID{1, 3}) || s.OwnsMove(other, nil) {
-		t.Errorf("%+v", s.Moves)
+		t.Errorf("got %+v, want OwnsMove(moved, target) = true, OwnsMove(moved, []state.BrokerID{1, 3}) = false and OwnsMove(other, nil) = false",
+			s.Moves)
 	}
 }
 
@@ -437,7 +438,7 @@ func TestACheckpointCanLackItsPlanOrItsHistory(t *testing.T) {
 	} {
 		c.Version, c.Cluster = Version, "c1"
 		if s := read(t, logOf(t, Record{Kind: KindCheckpoint, Checkpoint: &c}, Record{Kind: KindEnd})); !s.Complete() {
-			t.Errorf("%s: %+v", name, s)
+			t.Errorf("%s: got %+v, want Complete() = true", name, s)
 		}
 	}
 }
@@ -450,7 +451,7 @@ func TestACheckpointKeepsAllButTheDocumentOfAPlanThatHasEnded(t *testing.T) {
 		t.Errorf("the record is of the kind %q", s.Last.Kind)
 	}
 	if b := s.Begin; len(b.Plan) > 0 || b.Outline == nil || b.Outline.Digest != "d" || string(b.Unknown["newer"]) != "7" {
-		t.Errorf("%+v", b)
+		t.Errorf("got %+v, want Plan empty, Outline other than nil, Outline.Digest = %q and Unknown[newer] = %q", b, "d", "7")
 	}
 }
 
@@ -468,7 +469,7 @@ func TestACheckpointListsOutcomesInOrder(t *testing.T) {
 		want = append(want, requestOutcome{request, Accepted})
 	}
 	if got := s.checkpoint("c1").Checkpoint.Progress.Outcomes; !slices.Equal(got, want) {
-		t.Error(got)
+		t.Errorf("got %+v, want %v", got, want)
 	}
 }
 

@@ -87,7 +87,7 @@ func TestOnlyAnUnfinishedRunOfANewerVersionIsRefused(t *testing.T) {
 		s, err := Open(logOfLines(c.lines), "c1").Read(t.Context())
 		saysUpgrade := strings.Contains(fmt.Sprint(err), "Upgrade this ballast") && !errors.As(err, new(*DamagedError))
 		if (err != nil) != c.refused || saysUpgrade != c.refused || s.Outstanding() {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error: %v, saysUpgrade = %v and Outstanding() = false", name, err, c.refused, c.refused)
 		}
 	}
 }

@@ -24,7 +24,7 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		s.addCursors(s.Last)
 		s.addCursors(Record{Answer: &test.answer})
 		if open := s.cursors["prod"].Pending; len(open) != test.open || (test.open > 0 && len(open[0].Sent) != test.sent) {
-			t.Errorf("%s: %+v", name, open)
+			t.Errorf("%s: got %+v, want %d pending changes with %d requests", name, open, test.open, test.sent)
 		}
 	}
 }
@@ -52,7 +52,7 @@ func TestAChangeOfTheReplicationFactorKeepsWhichPartitionsAreDone(t *testing.T) 
 			Record{Kind: KindLost, Moves: []plans.Move{{Topic: "a", Partition: 2}}},
 		)
 		if got := s.Cursors()["prod"].Pending[0]; !slices.Equal(got.Closed, want) || len(got.Awaits) != 2 {
-			t.Errorf("%+v", got)
+			t.Errorf("got %+v, want Closed = %v and len(Awaits) = 2", got, want)
 		}
 	}
 }
@@ -61,6 +61,6 @@ func TestTheRecordOfACursorHasItsTime(t *testing.T) {
 	log := &memoryLog{}
 	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first"}, noon))
 	if got := read(t, log).Last.At; !got.Equal(noon) {
-		t.Error(got)
+		t.Errorf("got %+v, want Equal(noon) = true", got)
 	}
 }

@@ -16,6 +16,7 @@ func TestHistoryKeepsTheLastHundredApplies(t *testing.T) {
 	}
 	runs, err := Open(log, "c1").History(t.Context())
 	if err != nil || len(runs) != 100 || runs[99].Plan.Digest != "150" || runs[0].Plan.Digest != "249" || runs[0].Result != Done {
-		t.Errorf("%+v: %v", runs, err)
+		t.Errorf("%+v: got %v, want no error, len(runs) = 100, runs[99].Plan.Digest = %q, runs[0].Plan.Digest = %q and runs[0].Result = %v",
+			runs, err, "150", "249", Done)
 	}
 }

@@ -63,7 +63,8 @@ func TestASecondRunIsToldWhoHoldsTheLock(t *testing.T) {
 	must(t, first.Lock(t.Context(), Holder{User: "ann", Host: "runner-1", PID: 42, Command: "apply", Since: since}))
 	err := second.Lock(t.Context(), Holder{})
 	if !errors.As(err, new(*LockedError)) || !strings.Contains(err.Error(), "apply by ann on runner-1 (process 42) since 2026-01-02T03:04:05Z") {
-		t.Fatal(err)
+		t.Fatalf("got %v, want a *LockedError and %q in the error",
+			err, "apply by ann on runner-1 (process 42) since 2026-01-02T03:04:05Z")
 	}
 	must(t, first.Close())
 	must(t, second.Lock(t.Context(), Holder{}))
@@ -163,7 +164,7 @@ func TestAnUnreadableJournalIsRefusedWithItsLine(t *testing.T) {
 			_, err := j.Read(t.Context())
 			var damaged *DamagedError
 			if !errors.As(err, &damaged) || damaged.Line != c.line || !strings.Contains(err.Error(), c.why) || !strings.Contains(err.Error(), j.Name()) {
-				t.Error(err)
+				t.Errorf("got %v, want damage in line %d of the named journal: %s", err, c.line, c.why)
 			}
 		})
 	}
@@ -200,7 +201,7 @@ func TestAJournalRestoresThrottlesAlone(t *testing.T) {
 		} {
 			log := logOf(t, records...)
 			if _, err := Open(log, "").Read(t.Context()); (err == nil) != c.ok {
-				t.Errorf("%s: %v", log.records, err)
+				t.Errorf("%s: got %v, want success: %v", log.records, err, c.ok)
 			}
 		}
 	}

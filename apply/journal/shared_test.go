@@ -65,7 +65,7 @@ func TestTheNextRunFindsASharedJournal(t *testing.T) {
 	c.must(next.Lock(t.Context(), journal.Holder{}))
 	c.must(next.Append(t.Context(), journal.Record{Kind: journal.KindEnd}))
 	if s, err := c.open().Read(t.Context()); err != nil || s.Note != "interrupted" || !s.Complete() {
-		t.Errorf("%+v: %v", s, err)
+		t.Errorf("%+v: got %v, want no error, Note = %q and Complete() = true", s, err, "interrupted")
 	}
 }
 
@@ -87,7 +87,8 @@ func TestAnUnreadableSharedJournalIsRefused(t *testing.T) {
 		c.must(log.Checkpoint(t.Context(), []byte(x.record)))
 		_, err := c.open().Read(t.Context())
 		if !errors.As(err, new(*journal.DamagedError)) || !strings.Contains(err.Error(), x.why) || !strings.Contains(err.Error(), `the topic "runs", record 1`) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want a *journal.DamagedError, %q in the error and %q in the error",
+				name, err, x.why, `the topic "runs", record 1`)
 		}
 	}
 }

@@ -105,7 +105,7 @@ func TestPlansDoNotSeeAHold(t *testing.T) {
 		}
 	}
 	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--topic orders --delete-config min.insync.replicas") {
-		t.Error(undo)
+		t.Errorf("got %+v, want %q at the end of it", undo, "--topic orders --delete-config min.insync.replicas")
 	}
 }
 
@@ -133,7 +133,7 @@ func TestAListKeepsPriorEntriesIfTheyFit(t *testing.T) {
 		"no room for the comma": {ownValue(strings.Repeat("1", state.MaxConfigBytes-len("0:1"))), "0:1"},
 	} {
 		if _, next := Set(TopicKey("orders", state.LeaderList), nil, "0:1", c.seen, Attempt{}); *next.Latest() != c.want {
-			t.Errorf("%s: got %.20q", name, *next.Latest())
+			t.Errorf("%s: got %.20q, want %v", name, *next.Latest(), c.want)
 		}
 	}
 }
@@ -159,7 +159,7 @@ func TestPlansSeeTheOverrideFromBeforeAHold(t *testing.T) {
 		t.Errorf("a plan sees %+v by %+v", got, record)
 	}
 	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--add-config min.insync.replicas=3") {
-		t.Error(undo)
+		t.Errorf("got %+v, want %q at the end of it", undo, "--add-config min.insync.replicas=3")
 	}
 }
 
@@ -183,7 +183,7 @@ func TestAnOldValueOfThisRunIsNeverTakenForSomebodyElses(t *testing.T) {
 func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 	_, first := Set(rate, nil, "5000000", ownValue("7000000"), Attempt{Suffix: "137"})
 	if *first.Latest() != "4999137" {
-		t.Errorf("%+v", first)
+		t.Errorf("got %+v, want first.Latest() = %q", first, "4999137")
 	}
 	restored := first
 	restored.Restored = true
@@ -205,7 +205,7 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 	} {
 		_, next := Set(rate, &c.record, c.want, ownValue(c.seen), Attempt{Suffix: c.suffix})
 		if c.record.Covers(next) != c.covered || !next.IsOurs(next.Latest()) {
-			t.Errorf("%s: %+v", name, next)
+			t.Errorf("%s: got %+v, want c.record.Covers(next) = %v and next.IsOurs(next.Latest()) = true", name, next, c.covered)
 		}
 	}
 	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {

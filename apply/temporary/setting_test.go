@@ -45,7 +45,7 @@ func TestThePriorValueIsNeverOurs(t *testing.T) {
 	record := Setting{Prior: new("5"), Ours: []string{"5", "6"}}
 	for value, want := range map[*string]bool{nil: false, new("5"): false, new("6"): true, new("7"): false} {
 		if got := record.IsOurs(value); got != want {
-			t.Errorf("%s: got %t", state.QuoteValue(value), got)
+			t.Errorf("%s: got %t, want %v", state.QuoteValue(value), got, want)
 		}
 	}
 	if latest := (Setting{}).Latest(); latest != nil {

@@ -190,7 +190,7 @@ func TestOneHighReadingAtRestCostsOneWrite(t *testing.T) {
 	l.run(1)
 	l.added = 0
 	if o := l.run(120); o.mostWrites > 4 || o.rate < 0.5*l.spare {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want o.mostWrites at most 4 and o.rate at least %v", o, 0.5*l.spare)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestProducersSoonRecoverIfTheyNeedMore(t *testing.T) {
 	l.spare /= 3
 	l.run(20)
 	if o := l.run(120); o.slow > 6 || o.rate < 0.3*l.spare {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want o.slow at most 6 and o.rate at least %v", o, 0.3*l.spare)
 	}
 }
 
@@ -295,7 +295,7 @@ func TestProducersThatAlwaysWaitLeaveTheLowestRate(t *testing.T) {
 	l.added = time.Second
 	l.run(30)
 	if o := l.run(220); o.rate < 0.9*minRate || o.rate > 1.1*minRate || o.mostWrites > 0 {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want o.rate at least %v, o.rate at most %v and o.mostWrites at most 0", o, 0.9*minRate, 1.1*minRate)
 	}
 	lowest := func() string { return fmt.Sprint(l.AtLowestRate(at(l.second), 5*time.Minute)) }
 	if lowest() != "[]" {
@@ -386,7 +386,7 @@ func TestAReceiverFollowsTheCutOfASenderWithoutAThrottle(t *testing.T) {
 	r := NewRates(50*mb, false)
 	steer(r, 0, 1, nil, copyOf(0, 1, 2))
 	if values := steer(r, 1, 2, map[state.BrokerID]int{1: 900}, copyOf(0, 1, 2)); values[receiving(2)] != 40*mb {
-		t.Error(values)
+		t.Errorf("got %+v, want values[receiving(2)] = %v", values, 40*mb)
 	}
 }
 
@@ -410,7 +410,7 @@ func TestASlowStartContinuesIfRoundsAreFarApart(t *testing.T) {
 		r.Steer(at(300*round+300), nil)
 	}
 	if r.Of(2) != 50*mb {
-		t.Error(r.Of(2))
+		t.Errorf("got %+v, want %v", r.Of(2), 50*mb)
 	}
 }
 
@@ -673,7 +673,7 @@ func TestABrokerThatCouldOnlyBecomeASenderHasTheRateOfTheOthers(t *testing.T) {
 	c := copyOf(0, 1, 2)
 	c.Sources = append(c.Sources, 3)
 	if steer(r, 0, 30, nil, c); r.Of(3) != 50*mb {
-		t.Error(r.Of(3))
+		t.Errorf("got %+v, want %v", r.Of(3), 50*mb)
 	}
 }
 

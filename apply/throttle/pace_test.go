@@ -19,7 +19,7 @@ func TestAPaceSaysWhatLimitsIt(t *testing.T) {
 		", other moves wait for the gate disk":   {LimitedBy: ByGate, Gate: "disk"},
 	} {
 		if p.Rate = 42 * mb; p.String() != "42 MB/s"+want {
-			t.Error(p)
+			t.Errorf("got %+v, want p = %q", p, "42 MB/s"+want)
 		}
 	}
 }
@@ -28,12 +28,12 @@ func TestTheReportKeepsTheWorstDelayAndEachSlowedBroker(t *testing.T) {
 	var r Report
 	r.Add(900*time.Millisecond, 0, nil)
 	if want := "0 ms on average during them, and up to 900 ms."; !strings.Contains(r.String(), want) {
-		t.Error(r.String())
+		t.Errorf("got %+v, want %q in it", r.String(), want)
 	}
 	r.Add(0, time.Second, []state.BrokerID{4, 5})
 	r.Add(0, time.Second, []state.BrokerID{2, 4})
 	if r.Highest != 0.9 || r.SlowedSeconds != 2 || fmt.Sprint(r.Slowed) != "[2 4 5]" {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want Highest = 0.9, SlowedSeconds = 2 and fmt.Sprint(Slowed) = %q", r, "[2 4 5]")
 	}
 }
 
@@ -45,6 +45,6 @@ func TestTheReportWeighsDelaysByTheirTime(t *testing.T) {
 		"The slowest writes of producers wait longer, often ten times as long. " +
 		"Copies were slowed for the producers of broker 4, 25 % of the time."
 	if r.String() != want {
-		t.Error(r.String())
+		t.Errorf("got %+v, want %v", r.String(), want)
 	}
 }

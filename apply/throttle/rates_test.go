@@ -33,7 +33,7 @@ func TestWhatAThrottleHasRoomFor(t *testing.T) {
 		r := NewRates(40*mb, true)
 		c.change(r)
 		if got := r.Throttles(start, c.copies); !maps.Equal(got, c.want) {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func TestAFullListDoesNotKeepOtherTopicsOut(t *testing.T) {
 	other.Topic = "payments"
 	_, listed := Lists([]*Copy{copyOf(0, 1, 2, 3), other}, false, func(temporary.Key) int { return len("0:2,") })
 	if len(listed) != 1 || listed[0] != other {
-		t.Error(listed)
+		t.Errorf("got %+v, want length = 1 and listed[0] = %v", listed, other)
 	}
 }
 
@@ -203,7 +203,7 @@ func TestABrokerThatNoLongerLeadsKeepsItsThrottleForSending(t *testing.T) {
 	r.Throttles(start, []*Copy{c})
 	c.Leader = 3
 	if got := r.Throttles(at(60), []*Copy{c, copyOf(1, 4, 1)}); got[sending(1)] != 50*mb || got[sending(3)] != 50*mb || got[receiving(1)] != 40*mb {
-		t.Error(got)
+		t.Errorf("got %+v, want got[sending(1)] = %v, got[sending(3)] = %v and got[receiving(1)] = %v", got, 50*mb, 50*mb, 40*mb)
 	}
 }
 

@@ -77,7 +77,7 @@ func TestRatesFollowTheCopiesThatRun(t *testing.T) {
 			map[temporary.Key]int64{sending(1): 130 * mb, sending(5): 40 * mb, receiving(2): 70 * mb}},
 	} {
 		if got := NewRates(40*mb, c.bothSides).Throttles(start, c.copies); !maps.Equal(got, c.want) {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -139,7 +139,7 @@ func TestFiguresShowThatTheStripedPlacerOverloadsASmallRack(t *testing.T) {
 	d := Make(Request{Desired: &config.Desired{Apply: config.DefaultApply()}, Snapshot: s, Allocator: Striped, Draws: 20,
 		Topic: config.Topic{Name: "t", Partitions: 240, ReplicationFactor: 3}})
 	if len(d.Diagnostics) > 0 || d.Kafka == nil || d.Ballast == nil {
-		t.Fatalf("%+v", d)
+		t.Fatalf("got %+v, want Diagnostics empty, Kafka other than nil and Ballast other than nil", d)
 	}
 	if small := d.Brokers[8].Kafka.Leaders + d.Brokers[9].Kafka.Leaders; small < 75 || small > 85 || d.Kafka.Leaders.Most < 40 || d.Draws.EvenLeaders != 0 {
 		t.Errorf("Kafka: the small rack leads %d; %+v, draws %+v", small, d.Kafka, d.Draws)
@@ -203,7 +203,7 @@ func TestErrorsOfACLsDoNotPreventAPlacement(t *testing.T) {
 	r.Desired.Principals = []config.Principal{{Name: "User:app"}}
 	r.Snapshot.Access = &state.Access{Authorizer: true, Unreadable: "not authorized"}
 	if d := Make(r); d.Ballast == nil {
-		t.Errorf("%+v", d.Diagnostics)
+		t.Errorf("got %+v, want Ballast other than nil", d.Diagnostics)
 	}
 }
 

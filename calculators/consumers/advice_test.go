@@ -31,12 +31,12 @@ func TestAdviceFollowsTheGroupsNumbers(t *testing.T) {
 		}
 		got := advice(g, Assignor(c.assignor), c.spread)
 		if len(got) != len(c.want) {
-			t.Errorf("%s: %q", c.name, got)
+			t.Errorf("%s: got %q, want length = %v", c.name, got, len(c.want))
 			continue
 		}
 		for i := range got {
 			if !strings.Contains(got[i], c.want[i]) {
-				t.Errorf("%s: %q", c.name, got[i])
+				t.Errorf("%s: got %q, want %q in it", c.name, got[i], c.want[i])
 			}
 		}
 	}

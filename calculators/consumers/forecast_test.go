@@ -46,7 +46,7 @@ func TestPartitionsThatCannotExistAreGone(t *testing.T) {
 	g.Members[0].Assigned = tps("t", -1, 0, 1)
 	for _, a := range Assignors {
 		if f := Predict(a, g, snapshotOf(map[string]int32{"t": 4})); len(f.Gone) != 1 || f.After.Partitions != 4 {
-			t.Errorf("%s: %+v", a, f)
+			t.Errorf("%s: got %+v, want len(Gone) = 1 and After.Partitions = 4", a, f)
 		}
 	}
 }
@@ -55,7 +55,7 @@ func TestPartitionsOfADeletedTopicDoNotCountAsMoved(t *testing.T) {
 	for _, a := range Assignors {
 		f := Predict(a, twoMembers("t"), snapshotOf(nil))
 		if len(f.Moved) > 0 || len(f.Gone) != 4 || f.After.Idle != 2 {
-			t.Errorf("%s: %+v", a, f)
+			t.Errorf("%s: got %+v, want Moved empty, len(Gone) = 4 and After.Idle = 2", a, f)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestStickyAssignorsMoveNothingIfPartitionsAreAdded(t *testing.T) {
 	for _, a := range []Assignor{Sticky, CooperativeSticky} {
 		f := Predict(a, twoMembers("t"), snapshotOf(map[string]int32{"t": 6}))
 		if len(f.Moved) > 0 || f.After.Least != 3 || f.Rebalances != 1 {
-			t.Errorf("%s: %+v", a, f)
+			t.Errorf("%s: got %+v, want Moved empty, After.Least = 3 and Rebalances = 1", a, f)
 		}
 	}
 }
@@ -95,7 +95,7 @@ func TestRacksCountOnlyIfTheyMakeADifference(t *testing.T) {
 		g := twoMembers("t", "gone")
 		g.Members[0].Rack = c.rack
 		if got := LooksAtRacks(c.assignor, g, c.cluster); got != c.want {
-			t.Errorf("%s, %s: %v", c.what, c.assignor, got)
+			t.Errorf("%s, %s: got %v, want %v", c.what, c.assignor, got, c.want)
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestAnEmptyGroupHasNothing(t *testing.T) {
 	for _, a := range Assignors {
 		if got, _ := assign(a, nil, snapshotOf(map[string]int32{"t": 3})); len(got) != 0 {
-			t.Errorf("%s: %v", a, got)
+			t.Errorf("%s: got %v, want none", a, got)
 		}
 	}
 }

@@ -55,7 +55,7 @@ func TestANoteExplainsAMissingForecast(t *testing.T) {
 	} {
 		g := describeGroup(group(c.change), nil, c.asked...)
 		if len(g.Forecasts) > 0 || len(g.Notes) != 1 || !strings.Contains(g.Notes[0], c.want) {
-			t.Errorf("%s: %+v", c.name, g)
+			t.Errorf("%s: got %+v, want Forecasts empty, len(Notes) = 1 and %q in Notes[0]", c.name, g, c.want)
 		}
 	}
 }
@@ -82,14 +82,14 @@ func TestNewPartitionsAreUnassignedUntilARebalance(t *testing.T) {
 func TestAServerAssignedGroupIsPredictedForAGivenAssignor(t *testing.T) {
 	g := describeGroup(group(func(g *state.Group) { g.Type, g.Assignor = state.ConsumerGroup, "uniform" }), nil, Sticky)
 	if len(g.Forecasts) != 1 || g.Forecasts[0].Own || len(g.Forecasts[0].Moved) > 0 {
-		t.Errorf("%+v", g)
+		t.Errorf("got %+v, want len(Forecasts) = 1, Forecasts[0].Own = false and Forecasts[0].Moved empty", g)
 	}
 }
 
 func TestAnUnreadableGroupHasOnlyItsError(t *testing.T) {
 	g := describeGroup(group(func(*state.Group) {}), errors.New("may not"))
 	if g.Error != "may not" || len(g.Members) > 0 || g.Now != nil {
-		t.Errorf("%+v", g)
+		t.Errorf("got %+v, want Error = %q, Members empty and Now = nil", g, "may not")
 	}
 }
 
@@ -106,7 +106,7 @@ func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 	}})
 	got, _ := json.Marshal(Resized(before, after))
 	if want := `[{"topic":"comes","before":0,"after":2},{"topic":"goes","before":2,"after":0},{"topic":"grows","before":1,"after":3}]`; string(got) != want {
-		t.Errorf("%s", got)
+		t.Errorf("got %s, want got = %v", got, want)
 	}
 	if len(before.Topics[1].Partitions) != 1 || before.Topics[1].Partitions[0].Replicas[0] != 1 {
 		t.Errorf("the snapshot was changed: %+v", before.Topics[1])
@@ -119,14 +119,15 @@ func TestMissingSubscribedTopicsAreReported(t *testing.T) {
 		g.Members[1].Assigned = nil
 	}), nil)
 	if len(g.Missing) != 1 || g.Missing[0] != "gone" || len(g.Unassigned) != 1 || g.Unassigned[0].Partition != 1 || len(g.Forecasts) != 1 {
-		t.Errorf("%+v", g)
+		t.Errorf("got %+v, want len(Missing) = 1, Missing[0] = %q, len(Unassigned) = 1, Unassigned[0].Partition = 1 and len(Forecasts) = 1",
+			g, "gone")
 	}
 }
 
 func TestANoteForAllAssignorsIsShownOnce(t *testing.T) {
 	g := group(func(g *state.Group) { g.Members[0].Pattern = "t.*" })
 	if notes := describeGroup(g, nil, Assignors...).Notes; len(notes) != 1 {
-		t.Errorf("%q", notes)
+		t.Errorf("got %q, want length = 1", notes)
 	}
 }
 

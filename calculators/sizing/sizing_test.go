@@ -168,7 +168,7 @@ func TestLimitsOnPaper(t *testing.T) {
 	} {
 		c := r.of(code)
 		if c.Verdict != OK || c.Alive.Value != want[0] || c.Dead.Value != want[1] {
-			t.Errorf("%s: %s, %+v, %+v", code, c.Verdict, c.Alive, c.Dead)
+			t.Errorf("%s: got %s, %+v, %+v, want OK with the values %v", code, c.Verdict, c.Alive, c.Dead, want)
 		}
 	}
 	if c := r.of("network_in"); c.Alive.Limit != 80e6 {
@@ -200,10 +200,11 @@ func TestDiskIsOfTheFullestLogDir(t *testing.T) {
 		})).of("disk")
 	}
 	if c := on(dirs(900e9, 900e9)); c.Verdict != OK || c.Alive.Value != 68665470567 || c.Dead.Value < 2*c.Alive.Value-1 {
-		t.Errorf("%+v %+v %+v", c, c.Alive, c.Dead)
+		t.Errorf("got %+v %+v %+v, want Verdict = %v, Alive.Value = 68665470567 and Dead.Value at least %v",
+			c, c.Alive, c.Dead, OK, 2*c.Alive.Value-1)
 	}
 	if c := on(dirs(900e9, 60e9)); c.Verdict != Broken || *c.Alive.Broker != 5 || c.Alive.Limit != 60e9 {
-		t.Errorf("%+v %+v", c, c.Alive)
+		t.Errorf("got %+v %+v, want Verdict = %v, Alive.Broker = 5 and Alive.Limit = 60e9", c, c.Alive, Broken)
 	}
 	if c := on(nil); c.Verdict != Unchecked || c.Alive == nil {
 		t.Errorf("one broker does not tell: %+v", c)
@@ -219,7 +220,7 @@ func TestOtherTopicsCountOnADeadBroker(t *testing.T) {
 	})
 	c := mustMake(t, in).of("replicas")
 	if c.Verdict != Broken || c.Alive.Value != 106 || c.Dead.Value != 100+20+8 {
-		t.Errorf("%+v %+v %+v", c, c.Alive, c.Dead)
+		t.Errorf("got %+v %+v %+v, want Verdict = %v, Alive.Value = 106 and Dead.Value = %v", c, c.Alive, c.Dead, Broken, 100+20+8)
 	}
 }
 
@@ -233,10 +234,11 @@ func TestTooFewConsumersBreakALimit(t *testing.T) {
 func TestMoreReplicasThanBrokersBreakOneLimit(t *testing.T) {
 	r := mustMake(t, exampleInput(func(in *Input) { in.RF = 7 }))
 	if r.Broken != 1 || r.of("replication_factor").Verdict != Broken || r.of("replicas").Verdict != Unchecked {
-		t.Errorf("%+v", r.Checks)
+		t.Errorf("got %+v, want Broken = 1, r.of(replication_factor).Verdict = %v and r.of(replicas).Verdict = %v",
+			r.Checks, Broken, Unchecked)
 	}
 	if r := mustMake(t, exampleInput(func(in *Input) { in.RF = 6 })); r.of("replication_factor").Verdict != OK || r.of("replicas").Dead == nil {
-		t.Errorf("%+v", r.Checks)
+		t.Errorf("got %+v, want r.of(replication_factor).Verdict = %v and r.of(replicas).Dead other than nil", r.Checks, OK)
 	}
 }
 
@@ -249,7 +251,7 @@ func TestInvalidInputIsRefused(t *testing.T) {
 		"no consumers": func(in *Input) { in.ConsumerRate = 0 },
 	} {
 		if r, err := Make(exampleInput(change)); err == nil {
-			t.Errorf("%s: %+v", what, r)
+			t.Errorf("%s: got %+v, want an error", what, r)
 		}
 	}
 }
@@ -257,7 +259,7 @@ func TestInvalidInputIsRefused(t *testing.T) {
 func TestAnyBrokerCanGetItsShareRoundedUp(t *testing.T) {
 	list := []Broker{{ID: 1, Weight: 2}, {ID: 2, Weight: 3}}
 	if shares, _ := spread(list, oneDomain(list, 1), 3, 1); shares[0].replicas != 2 || shares[1].replicas != 2 {
-		t.Errorf("%+v", shares)
+		t.Errorf("got %+v, want shares[0].replicas = 2 and shares[1].replicas = 2", shares)
 	}
 }
 

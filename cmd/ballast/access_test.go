@@ -65,7 +65,7 @@ func TestNothingIsRevokedIfAGrantFails(t *testing.T) {
 	for topics, want := range map[string]string{``: "grants Read", `"new", "old"`: "revokes Read"} {
 		r.reads(topics)
 		if out := r.apply(exitError, "old", "-resume"); !strings.Contains(out, want) {
-			t.Error(out)
+			t.Errorf("got %v, want %q in it", out, want)
 		}
 	}
 	r.reads(`"new"`)
@@ -82,8 +82,8 @@ func TestACLsChangeAlthoughAnswersAreLost(t *testing.T) {
 func TestOnlyPrincipalBlocksNeedToReadACLs(t *testing.T) {
 	r := newReplacement(t)
 	r.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeACLs.Int16(), Code: kerr.ClusterAuthorizationFailed.Code})
-	if out := r.apply(exitError, "old"); !strings.Contains(out, "needs Describe on the cluster") {
-		t.Error(out)
+	if out, want := r.apply(exitError, "old"), "needs Describe on the cluster"; !strings.Contains(out, want) {
+		t.Errorf("got %v, want %q in it", out, want)
 	}
 	if err := os.Truncate(filepath.Join(r.dir, "main.hcl"), 0); err != nil {
 		t.Fatal(err)

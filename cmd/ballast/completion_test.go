@@ -112,6 +112,6 @@ func TestARequestForCompletionsWithoutArgumentsIsAnError(t *testing.T) {
 
 func TestTheChoicesOfAFlagAreCompleted(t *testing.T) {
 	if _, out, _ := ballast(completeRequest, "ma", "plan", "-format"); out != "markdown\t\n" {
-		t.Errorf("got %q", out)
+		t.Errorf("got %q, want %q", out, "markdown\t\n")
 	}
 }

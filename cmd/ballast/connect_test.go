@@ -151,7 +151,7 @@ func TestEncryptedAndAuthenticatedConnections(t *testing.T) {
 	for _, mechanism := range []string{"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"} {
 		f := newSecureServer(t, mechanism)
 		if out := f.ballast(exitDone, "s3same-open", "snapshot"); !strings.Contains(out, "orders") {
-			t.Errorf("%s: %s", mechanism, out)
+			t.Errorf("%s: got %s, want %q in it", mechanism, out, "orders")
 		}
 		f.ballast(exitDone, "s3same-open", "plan", "-json")
 		out := f.ballast(exitError, "wr0ng-word", "snapshot")
@@ -242,7 +242,7 @@ func TestClusterBlocksWithErrorsAreNotUsed(t *testing.T) {
 	f.edit(f.address, listener.Addr().String(), func() {
 		f.edit("ca_file  ", "ca_fil  ", func() {
 			if out := f.ballast(exitError, "s3same-open", "plan"); !strings.Contains(out, "ca_file") {
-				t.Error(out)
+				t.Errorf("got %v, want %q in it", out, "ca_file")
 			}
 			f.ballast(exitError, "s3same-open", "status")
 		})

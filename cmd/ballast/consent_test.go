@@ -57,8 +57,8 @@ func TestASavedRaiseThatHasBecomeACutIsRefused(t *testing.T) {
 	if err := l.box.ForeignConfig(state.ConfigResource{Type: state.BrokerResource}, "log.retention.ms", new("7776000000")); err != nil {
 		t.Fatal(err)
 	}
-	if out := l.run(exitError, twoWeeks, "apply", "-config", l.dir, saved); !strings.Contains(out, "from 90 days to 14 days") {
-		t.Error(out)
+	if out, want := l.run(exitError, twoWeeks, "apply", "-config", l.dir, saved), "from 90 days to 14 days"; !strings.Contains(out, want) {
+		t.Errorf("got %v, want %q in it", out, want)
 	}
 }
 
@@ -69,8 +69,8 @@ func TestADeletionDoesNotReachTheNextTopicOfThatName(t *testing.T) {
 	l.run(exitDone, absent, "plan", "-out", saved, l.dir)
 	l.run(exitDone, absent, "apply", "-config", l.dir, saved)
 	l.run(exitDone, topicT, "apply", "-auto-approve", l.dir)
-	if out := l.run(exitError, absent, "apply", "-config", l.dir, saved); !strings.Contains(out, "another topic of that name") {
-		t.Error(out)
+	if out, want := l.run(exitError, absent, "apply", "-config", l.dir, saved), "another topic of that name"; !strings.Contains(out, want) {
+		t.Errorf("got %v, want %q in it", out, want)
 	}
 }
 
@@ -113,8 +113,8 @@ func TestASavedDeletionNeedsItsBlock(t *testing.T) {
 	saved := filepath.Join(l.dir, "saved.plan")
 	l.run(exitDone, `absent_topic "t" {}`, "plan", "-out", saved, l.dir)
 	for _, withdrawn := range []string{"", topicT} {
-		if out := l.run(exitError, withdrawn, "apply", "-config", l.dir, saved); !strings.Contains(out, `deletes topic "t", but the configuration does not`) {
-			t.Error(out)
+		if out, want := l.run(exitError, withdrawn, "apply", "-config", l.dir, saved), `deletes topic "t", but the configuration does not`; !strings.Contains(out, want) {
+			t.Errorf("got %v, want %q in it", out, want)
 		}
 	}
 }

@@ -75,7 +75,7 @@ func (g *groupTest) consumers(code int, more ...string) consumers.Group {
 		checkSchema(g.T, schemaOf(g.T, "consumers"), "consumers", out)
 		var d consumers.Document
 		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 || d.Tool != toolName() {
-			g.Fatal(err, out)
+			g.Fatalf("got %v, %v, want no error, len(Groups) = 1 and Tool = %v", err, out, toolName())
 		}
 		group = d.Groups[0]
 		return !strings.HasSuffix(group.State, "Rebalance")
@@ -95,7 +95,8 @@ func (g *groupTest) checkPrediction() {
 	g.Helper()
 	predicted := g.consumers(exitDone)
 	if len(predicted.Forecasts) != 1 || !predicted.Forecasts[0].Own || predicted.Forecasts[0].After.Partitions != 8 {
-		g.Fatalf("%+v", predicted)
+		g.Fatalf("got %+v, want len(predicted.Forecasts) = 1, predicted.Forecasts[0].Own = true and predicted.Forecasts[0].After.Partitions = 8",
+			predicted)
 	}
 	if code, out := g.ballast("apply", "-auto-approve"); code != exitDone {
 		g.Fatalf("apply exits with %d: %s", code, out)
@@ -121,7 +122,7 @@ func TestHiddenGroupsAreErrors(t *testing.T) {
 	g := newGroupTest(t, "range")
 	defer g.box.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.GroupAuthorizationFailed.Code})()
 	if got := g.consumers(exitError); !strings.Contains(got.Error, "needs Describe on the group") || len(got.Members) > 0 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want %q in Error and Members empty", got, "needs Describe on the group")
 	}
 }
 
@@ -138,7 +139,8 @@ func TestDeletedTopicsAreNamedToTheirReaders(t *testing.T) {
 	}
 	got := g.consumers(exitDone)
 	if len(got.Forecasts) != 1 || len(got.Forecasts[0].Gone) != 5 || got.Forecasts[0].After.Idle != 2 || !strings.Contains(strings.Join(got.Notes, "\n"), "the plan deletes: orders") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want len(Forecasts) = 1, len(Forecasts[0].Gone) = 5, Forecasts[0].After.Idle = 2 and %q in strings.Join(Notes, \\n)",
+			got, "the plan deletes: orders")
 	}
 }
 
@@ -149,9 +151,9 @@ func TestBrokersThatDoNotListGroupsAreNamed(t *testing.T) {
 	// This command names its group, so it does not need the list of groups.
 	got := g.consumers(exitDone)
 	if len(got.Forecasts) != 1 {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want len(Forecasts) = 1", got)
 	}
 	if _, out := g.ballast("consumers"); !strings.Contains(out, "Cannot read the consumer groups of brokers 1, 2, 3") {
-		t.Errorf("%s", out)
+		t.Errorf("got %s, want %q in it", out, "Cannot read the consumer groups of brokers 1, 2, 3")
 	}
 }

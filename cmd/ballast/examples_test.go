@@ -207,6 +207,6 @@ func TestDemo(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "../../examples/demo/demo.sh", builtProgram(t)).CombinedOutput()
 	story := regexp.MustCompile(`(?s)Not safe to stop broker 1.*Balance:.*Done in.*Safe to stop broker 1.*1 run in`)
 	if err != nil || !story.Match(out) {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("want no error and story.Match(out) = true, got %v\n%s", err, out)
 	}
 }

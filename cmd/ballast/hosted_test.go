@@ -68,7 +68,7 @@ func (b *branch) followTheREADME(grants bool) {
 	applies := func(says string) {
 		b.Helper()
 		if out := b.ballast(exitDone, says, "apply", "-auto-approve"); strings.Contains(out, "is down") {
-			b.Error(out)
+			b.Errorf("got %v, want no %q in it", out, "is down")
 		}
 		b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
 	}
@@ -195,7 +195,7 @@ func TestReviewsSeeWhatIsNotOffered(t *testing.T) {
 	b.importCluster()
 	file := filepath.Join(b.root, "prod.json")
 	if out := b.ballast(exitDone, "Saved", "snapshot", "-out", file); strings.Contains(out, "Warning") {
-		t.Error(out)
+		t.Errorf("got %v, want no %q in it", out, "Warning")
 	}
 	b.ballast(exitDone, "No changes", "plan", "-snapshot", file)
 
@@ -204,7 +204,7 @@ func TestReviewsSeeWhatIsNotOffered(t *testing.T) {
 	b.ballast(exitDone, "1 topic created", "apply", "-auto-approve", "-sandbox", file)
 	b.ballast(exitDone, "", "plan", "-snapshot", file, "-out", saved)
 	if code, out, errOut := ballast("apply", "-config", b.dir, saved); code != exitDone {
-		t.Fatal(out, errOut)
+		t.Fatalf("got %v, %v, want code = exitDone", out, errOut)
 	}
 	for _, r := range b.box.Requests(kmsg.CreateTopics.Int16()) {
 		if topic := r.Message.(*kmsg.CreateTopicsRequest).Topics[0]; len(topic.ReplicaAssignment) > 0 {

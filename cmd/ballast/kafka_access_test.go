@@ -81,7 +81,7 @@ func TestAccessOnRealKafka(t *testing.T) {
 
 	s.declare(`principal "User:me" {}`)
 	if out := s.run(exitError, "apply", "-auto-approve"); !strings.Contains(out, "lock ballast out") {
-		t.Error(out)
+		t.Errorf("got %v, want %q in it", out, "lock ballast out")
 	}
 	s.declare(`principal "User:app" {}`)
 	s.run(exitChanges, "drift")
@@ -97,7 +97,7 @@ func TestEveryACLOnRealKafka(t *testing.T) {
 	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Authorizer: true})}
 	s.createACLs(randomACLs(rand.New(rand.NewPCG(1, 0)), 300))
 	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Left alone") {
-		t.Error(out)
+		t.Errorf("got %v, want no %q in it", out, "Left alone")
 	}
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	emptyPrincipals(t, s.dir)
@@ -163,7 +163,7 @@ func (s *accessStory) createOwnACLs() []state.ACL {
 // createACLs adds sorted ACLs to a cluster without any.
 func (s *accessStory) createACLs(acls []state.ACL) {
 	if errs, err := s.client.CreateACLs(s.Context(), acls); errors.Join(append(errs, err)...) != nil {
-		s.Fatal(errs, err)
+		s.Fatalf("got %v, %v, want errors.Join(append(errs, err)...) = nil", errs, err)
 	}
 	for _, id := range s.kafka.Brokers() {
 		wait.Until(s, "the broker has the ACLs", func() bool {
@@ -256,7 +256,7 @@ func (s *accessStory) importPlansEmpty() {
 	defer func(dir string) { s.dir = dir }(s.dir)
 	s.dir = s.TempDir()
 	if out := s.run(exitDone, "import", "-command-config", file); !regexp.MustCompile(`3 topics(,| and) 1 principal`).MatchString(out) {
-		s.Error(out)
+		s.Errorf("got %v, want 3 topics and 1 principal", out)
 	}
 	s.run(exitDone, "plan", "-detailed-exitcode")
 }

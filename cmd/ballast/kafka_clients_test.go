@@ -114,7 +114,7 @@ func (s *clientStory) streamsApplicationsStop() {
 	s.declare(`topic "customers" {}` + "\n" + `topic "orders" {}`)
 	s.shows("consumers -group totals -group packers", `Group "totals": streams, Stable, 1 member`, `Group "packers": share,`, "orders")
 	if out := s.ballast(exitDone, "consumers", "-group", "packers"); !strings.Contains(out, "1 member") {
-		s.Error(out)
+		s.Errorf("got %v, want %q in it", out, "1 member")
 	}
 	s.shows("topics -full", "-SUBSCRIPTION-REGISTRATION-")
 	if out := s.ballast(exitDone, "drift", "-full"); strings.Contains(out, "joins-") || strings.Contains(out, "totals-") {

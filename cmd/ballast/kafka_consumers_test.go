@@ -23,7 +23,7 @@ func TestConsumersOnRealKafka(t *testing.T) {
 		{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}, {3}, {1}, {2}}},
 	})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	if err := live.AwaitTopics(t.Context(), "orders"); err != nil {
 		t.Fatal(err)
@@ -55,7 +55,7 @@ func (g *groupTest) assignedByTheCoordinator() {
 		_, out := g.ballast("consumers", args...)
 		var d consumers.Document
 		if err := json.Unmarshal([]byte(out), &d); err != nil || len(d.Groups) != 1 {
-			g.Fatal(err, out)
+			g.Fatalf("got %v, %v, want no error and len(Groups) = 1", err, out)
 		}
 		got := d.Groups[0]
 		if got.Type != state.ConsumerGroup || got.Assignor != serverSideAssignor || got.Now == nil || got.Now.Partitions != 5 || (len(got.Forecasts) == 1) != (assignor != "") {

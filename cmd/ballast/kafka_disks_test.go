@@ -167,7 +167,7 @@ func (s *diskStory) leaveFree(dir string, free int64) {
 	now := s.untilSnapshot("broker 3 answers", func(*state.Snapshot) bool { return true })
 	data := make([]byte, now.Broker(3).LogDir(dir).Usable.Bytes-free)
 	if err := os.WriteFile(filepath.Join(dir, "other.data"), data, 0o644); err != nil && free > 0 {
-		s.Fatal(err)
+		s.Fatalf("got %v, want no error while space is free", err)
 	}
 }
 

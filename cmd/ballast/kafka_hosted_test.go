@@ -17,11 +17,11 @@ func everydayTasksNeedNoRightOnTheCluster(t *testing.T, s *story) {
 		acls = append(acls, state.ACL{Principal: "User:me", Resource: all, Operation: state.OpAll, Host: state.Wildcard})
 	}
 	if errs, err := s.client.CreateACLs(t.Context(), acls); err != nil || errs[0] != nil || errs[1] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error, errs[0] = nil and errs[1] = nil", errs, err)
 	}
 	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{{Name: "orders", Partitions: 2, ReplicationFactor: 3}})
 	if err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	s.client.AwaitAgreement(t.Context(), []string{"orders"})
 	for id := range state.BrokerID(3) {

@@ -70,7 +70,7 @@ func newIncident(t *testing.T) *incident {
 		{Name: "orders", Assignments: [][]state.BrokerID{{1, 2, 5}, {5, 3, 4}, {1, 3, 4}, {2, 4, 5}}},
 	})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	if err := s.kafka.AwaitTopics(t.Context(), "orders"); err != nil {
 		t.Fatal(err)

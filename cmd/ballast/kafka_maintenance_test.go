@@ -25,7 +25,7 @@ func brokersAreMaintained(t *testing.T, s *story) {
 		{Name: "theirs", Assignments: [][]state.BrokerID{{1, 2, 3}, {2, 3, 4}, {3, 4, 1}, {4, 1, 2}}},
 	})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	const again = "partitions = 4\nreplication_factor = 3\nreplicas { balance = \"topic\" }"
 	s.declare(again, `broker "4" { drain = true }`)

@@ -30,7 +30,7 @@ func rollingRestartLosesNothing(t *testing.T, s *story) {
 		Config:      map[string]string{state.MinISRConfig: "2"},
 	}})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	if err := cluster.AwaitTopics(t.Context(), "writes"); err != nil {
 		t.Fatal(err)

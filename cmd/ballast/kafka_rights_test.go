@@ -65,20 +65,20 @@ func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
 	grant := func(r documentedRight) {
 		t.Helper()
 		if done, err := admin.CreateACLs(t.Context(), r.acl(s)); err != nil || done[0].Err != nil {
-			t.Fatal(r, done, err)
+			t.Fatalf("got %+v, %+v, %v, want no error and no error", r, done, err)
 		}
 	}
 	revoke := func(r documentedRight) {
 		t.Helper()
 		if done, err := admin.DeleteACLs(t.Context(), r.acl(s)); err != nil || len(done) != 1 || len(done[0].Deleted) != 1 {
-			t.Fatal(r, done, err)
+			t.Fatalf("got %+v, %+v, %v, want no error, len(done) = 1 and len(done[0].Deleted) = 1", r, done, err)
 		}
 	}
 	errs, err := s.client.CreateTopics(t.Context(), []state.NewTopic{
 		{Name: "orders", Assignments: [][]state.BrokerID{{1}, {2}}}, {Name: "retired", Assignments: [][]state.BrokerID{{3}}},
 	})
 	if err != nil || errs[0] != nil || errs[1] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error, errs[0] = nil and errs[1] = nil", errs, err)
 	}
 	s.fill("orders", 2, 1_000_000)
 	offsets := kadm.Offsets{"orders": {0: {Topic: "orders", At: 1, LeaderEpoch: -1}}}
@@ -209,7 +209,7 @@ func (s *story) waitsForTheQuota(admin *kadm.Client) {
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "controller_mutation_rate", Value: 2}},
 	}
 	if done, err := admin.AlterClientQuotas(s.Context(), []kadm.AlterClientQuotaEntry{quota}); err != nil || done[0].Err != nil {
-		s.Fatal(done, err)
+		s.Fatalf("got %+v, %v, want no error and no error", done, err)
 	}
 	var blocks strings.Builder
 	for i := range topics {

@@ -53,7 +53,7 @@ func TestTieredStorageOnRealKafka(t *testing.T) {
 		Changes:  []state.ConfigChange{{Name: state.SkipTieredConfig, Value: new("true")}},
 	}
 	if errs, err := s.client.AlterConfigs(t.Context(), []state.AlterConfigs{skip}); err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	wait.Until(t, "all full segments are in tiered storage", func() bool {
 		now, err := s.client.Snapshot(t.Context())

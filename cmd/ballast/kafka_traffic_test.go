@@ -106,7 +106,7 @@ func (s *story) runClient(work func(context.Context, *kgo.Client), options ...kg
 func (s *story) createTopic(topic state.NewTopic) {
 	s.Helper()
 	if errs, err := s.client.CreateTopics(s.Context(), []state.NewTopic{topic}); err != nil || errs[0] != nil {
-		s.Fatal(err, errs)
+		s.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	if err := s.kafka.AwaitTopics(s.Context(), topic.Name); err != nil {
 		s.Fatal(err)

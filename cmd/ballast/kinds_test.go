@@ -171,7 +171,7 @@ func (k *kindTest) hasStep(p *plans.Plan) bool {
 func (k *kindTest) expect(holds bool, problem string) {
 	k.Helper()
 	if !holds {
-		k.Error(problem)
+		k.Errorf("got %+v, want holds = true", problem)
 	}
 }
 

@@ -181,7 +181,7 @@ func TestUndeclaredLocalJournalsWarn(t *testing.T) {
 	for _, backend := range []string{"local", "kafka"} {
 		s.declare("journal.hcl", "journal {\n  backend = \""+backend+"\"\n}\n")
 		if out := s.ballast(exitDone, "apply", "-auto-approve"); strings.Contains(out, "The journal is a local file") {
-			t.Errorf("%s: %s", backend, out)
+			t.Errorf("%s: got %s, want no %q in it", backend, out, "The journal is a local file")
 		}
 	}
 	if topic := s.box.Snapshot().Topic("ballast-journal"); topic == nil || topic.Config["cleanup.policy"].Value != "compact" || topic.Config["cleanup.policy"].Source != state.SourceTopic {

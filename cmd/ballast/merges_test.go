@@ -575,7 +575,7 @@ func TestTheExampleRepositoryIsValid(t *testing.T) {
 	t.Parallel()
 	for _, command := range [][]string{{"validate"}, {"fmt", "-check"}} {
 		if code, out, errOut := ballast(append(command, exampleRepository+"kafka")...); code != exitDone || errOut != "" {
-			t.Errorf("%s: %s%s", command, out, errOut)
+			t.Errorf("%s: got %s%s, want code = exitDone and an empty errOut", command, out, errOut)
 		}
 	}
 }

@@ -107,7 +107,7 @@ func TestTheActionBuildsACommit(t *testing.T) {
 	})
 	log, program := f.install(f.repo, f.git("rev-parse", "HEAD"))
 	if out, err := exec.Command(program).CombinedOutput(); err != nil || string(out) != "built\n" {
-		t.Errorf("%v: %s\n%s", err, out, log)
+		t.Errorf("%v: want no error and out = %q, got %s\n%s", err, "built\n", out, log)
 	}
 }
 

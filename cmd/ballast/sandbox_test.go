@@ -25,6 +25,6 @@ func TestAnEmptySandboxGetsTheIDOfItsPort(t *testing.T) {
 	flags.String("listen", "127.0.0.1:19092", "")
 	snap, err := sandboxSnapshot(cli.NewContext(&cli.App{}, flags, nil))
 	if err != nil || snap.ClusterID != "ballast-sandbox-19092" {
-		t.Errorf("got %+v, %v", snap, err)
+		t.Errorf("got %+v, %v, want no error and snap.ClusterID = %q", snap, err, "ballast-sandbox-19092")
 	}
 }

@@ -63,7 +63,7 @@ func onTerminal(t *testing.T, env []string, args ...string) string {
 	theirs.Close()
 	var out bytes.Buffer
 	if _, err := io.Copy(&out, ours); err != nil && !errors.Is(err, syscall.EIO) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want no error but the end of the terminal", err)
 	}
 	if err := cmd.Wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
@@ -243,7 +243,7 @@ func TestCancelAsksAboutMovesBetweenLogDirs(t *testing.T) {
 	cmd.Stdin = theirs
 	out, err := cmd.CombinedOutput()
 	if err == nil || !strings.Contains(string(out), "Cancel 0 of these 1 moves") {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("want an error and %q in out, got %v\n%s", "Cancel 0 of these 1 moves", err, out)
 	}
 }
 
@@ -252,6 +252,6 @@ func TestCommandsInTheOutputGetTheDirectoryOfTheWorkspace(t *testing.T) {
 	c.App.Metadata = map[string]any{}
 	view{c}.Loaded(workflow.Invocation{Options: optionsOf(c, "prod"), Loaded: config.Empty()})
 	if got := textOptions(c).Complete("ballast cancel"); got != "ballast cancel prod" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %q", got, "ballast cancel prod")
 	}
 }

@@ -42,7 +42,7 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 	} {
 		onRemote(t, test.scene, func(r *remote) {
 			if o := r.expect(exitDone, "topics", test.says, "Traffic is the mean of the last 24h."); o.took != test.took {
-				t.Errorf("%s: %s", name, o)
+				t.Errorf("%s: got %s, want o.took = %v", name, o, test.took)
 			}
 		})
 	}
@@ -91,7 +91,7 @@ func TestAPlanThatRaisesARetentionReadsTheDay(t *testing.T) {
 	onRemote(t, s, func(r *remote) {
 		r.expect(exitDone, "plan -target topic.clicks", "fill up", "the mean rates of the last day")
 		if o := r.expect(exitDone, "plan -target topic.clicks -traffic none", "fill up"); !strings.Contains(o.out, "guess") {
-			t.Error(o)
+			t.Errorf("got %+v, want %q in o.out", o, "guess")
 		}
 	})
 }

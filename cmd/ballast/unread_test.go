@@ -288,7 +288,7 @@ func TestNoVerdictWithoutItsFacts(t *testing.T) {
 						})
 						what := fmt.Sprintf("%s %s on brokers %v", kmsg.NameForKey(key), failure.name, brokers)
 						if problem := judgeOutcome(command, full, got, fault, failure.says); problem != "" {
-							t.Errorf("%s: %s:\n%s", what, problem, got)
+							t.Errorf("%s: want an empty problem, got %s:\n%s", what, problem, got)
 						}
 						if got.out != "" {
 							checkDocument(what, got)
@@ -416,7 +416,7 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 		onRemote(t, c.scene, func(r *remote) {
 			r.InjectFault(c.fault)
 			if o := r.run(c.command); o.code != c.code || !strings.Contains(o.out+o.errOut, c.says) {
-				t.Errorf("%s: %s", name, o)
+				t.Errorf("%s: got %s, want o.code = %v and %q in o.out+o.errOut", name, o, c.code, c.says)
 			}
 		})
 	}
@@ -433,7 +433,7 @@ func TestAStopIsNotSafeWithoutTheMovesAndTheQuorum(t *testing.T) {
 			remove()
 			r.InjectFault(sandbox.Fault{Key: api.Key, Delay: time.Hour})
 			if o := r.run("check -without-broker 3"); o.code != exitChanges || !strings.Contains(o.out, "Cannot read "+says) {
-				t.Error(o)
+				t.Errorf("got %+v, want o.code = exitChanges and %q in o.out", o, "Cannot read "+says)
 			}
 		})
 	}
@@ -460,7 +460,7 @@ func TestAddressesThatLeadToOneBrokerAreAnError(t *testing.T) {
 			r.network.Forward(r.address(id+1), r.address(1))
 		}
 		if o := r.expect(exitError, "status", "broker 4 at "+r.address(4)+": this address leads to broker 1", "advertised.listeners"); o.out != "" {
-			t.Error(o)
+			t.Errorf("got %+v, want an empty o.out", o)
 		}
 	})
 }
@@ -507,7 +507,7 @@ func TestMissingRightsAreNamedWithTheirCommands(t *testing.T) {
 	onRemote(t, scene{hcl: "topic \"new\" {\npartitions = 1\nreplication_factor = 3\n}"}, func(r *remote) {
 		r.InjectFault(sandbox.Fault{Key: kmsg.JoinGroup.Int16(), Code: kerr.GroupAuthorizationFailed.Code})
 		if o := r.expect(exitError, "apply -auto-approve", "--operation Read --group ballast-journal"); strings.Contains(o.errOut, "lost") {
-			t.Error(o)
+			t.Errorf("got %+v, want no %q in o.errOut", o, "lost")
 		}
 	})
 }

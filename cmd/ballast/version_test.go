@@ -27,7 +27,7 @@ func TestVersionLeavesOutUnknownFields(t *testing.T) {
 		_, after, _ := strings.Cut(string(text), `"version":"`+version+`",`)
 		before, _, _ := strings.Cut(after, `"go":`)
 		if err != nil || before != c.want {
-			t.Errorf("%s: %s, %v", name, text, err)
+			t.Errorf("%s: got %s, %v, want no error and before = %v", name, text, err, c.want)
 		}
 	}
 }

@@ -26,7 +26,7 @@ func TestAFilterRemovesOnlyWholeBlocksOfOtherTopics(t *testing.T) {
 			want = a + "locals {}\n" + named
 		}
 		if got := index.Filter([]byte(c.src), func(topic string) bool { return topic == "a" }); string(got) != want {
-			t.Errorf("%s: %s", name, got)
+			t.Errorf("%s: got %s, want got = %v", name, got, want)
 		}
 	}
 }

@@ -20,7 +20,8 @@ func TestANameTellsWhoKeepsItsStateInATopic(t *testing.T) {
 	} {
 		kafka, streams, alias := IsKafkasOwn(c.name), IsOfStreams(c.name), MirrorAlias(c.name)
 		if kafka != c.ofKafka || streams != c.ofStreams || alias != c.mirrorAlias {
-			t.Errorf("%+v: got %t, %t and %q", c, kafka, streams, alias)
+			t.Errorf("%+v: got %t, %t and %q, want kafka = %v, streams = %v and alias = %v",
+				c, kafka, streams, alias, c.ofKafka, c.ofStreams, c.mirrorAlias)
 		}
 	}
 }

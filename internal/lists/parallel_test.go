@@ -10,7 +10,7 @@ func TestEachNumberGetsOneCall(t *testing.T) {
 		calls := make([]int, n)
 		InParallel(n, func(i int) { calls[i]++ })
 		if !slices.Equal(calls, slices.Repeat([]int{1}, n)) {
-			t.Errorf("%d: %v", n, calls)
+			t.Errorf("%d: got %v, want %+v", n, calls, slices.Repeat([]int{1}, n))
 		}
 	}
 }

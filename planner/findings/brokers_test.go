@@ -112,8 +112,8 @@ func TestWhichPartitionsAreLost(t *testing.T) {
 func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 	s := down(cluster(topic("__consumer_offsets", "", ids{4}), topic("a", "", ids{4}, ids{1}), topic("b", "", ids{4})), 4)
 	found := withCode("partitions_lost", findings.Diagnose(declaring(config.Broker{ID: 4, Dead: true}), s))
-	if got := each(found, partitions); got != "[a-0 b-0]; [__consumer_offsets-0]" {
-		t.Fatal(got)
+	if got, want := each(found, partitions), "[a-0 b-0]; [__consumer_offsets-0]"; got != want {
+		t.Fatalf("got %+v, want %q", got, want)
 	}
 	expectLocation(t, found[0], diag.Broken, "", diag.Source{})
 	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To lose only these")

@@ -145,7 +145,7 @@ func TestHarmlessChangesAffectNoClient(t *testing.T) {
 		{topic: withWriteRate(topicWithDefaults(""), 5), key: "message.timestamp.type", value: "LogAppendTime"},
 	} {
 		if found := findingsOfConfig(test.block, test.topic, test.key, test.value); len(found) > 0 {
-			t.Errorf("%s = %s: %+v", test.key, test.value, found)
+			t.Errorf("%s = %s: got %+v, want none", test.key, test.value, found)
 		}
 	}
 }

@@ -192,7 +192,7 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 		p.Size, p.Offsets = state.KnownSize(test.bytes), &state.Positions{Offsets: state.Offsets{Earliest: test.earliest, Latest: 9}}
 		p.WriteRate, p.TrafficPeriod = state.Rate{BytesPerSecond: 10e6, Known: true, Approximate: test.isApproximate}, test.period
 		if got := diagnosed(&config.Desired{}, s, willFill); (got != "") != test.warns {
-			t.Errorf("%s: got %q", name, got)
+			t.Errorf("%s: got %q, want a warning: %t", name, got, test.warns)
 		}
 	}
 }

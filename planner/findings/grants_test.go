@@ -71,8 +71,8 @@ func TestAMissingTopicIsNamedOncePerPrincipal(t *testing.T) {
 		acl("User:a", state.OpRead, "fares"), acl("User:a", state.OpWrite, "fares"), acl("User:a", state.OpRead, "later"), acl("User:b", state.OpRead, "later"))
 	found := findingsOfPlan(d, clusterWithACLs(), cluster())
 	found = withCode("grant_without_topic", found)
-	if got := each(found, address); got != "team.t.principal.User:a; principal.User:a; principal.User:b" {
-		t.Fatal(got)
+	if got, want := each(found, address), "team.t.principal.User:a; principal.User:a; principal.User:b"; got != want {
+		t.Fatalf("got %+v, want %q", got, want)
 	}
 	expectLocation(t, found[1], diag.Ineffective, "principal.User:a", line(3))
 	expect(t, found[0].Summary, `"fares", which will be deleted`)
@@ -107,8 +107,8 @@ func TestEachGrantThatAPlannedDenialDefeatsIsNamed(t *testing.T) {
 		{Name: "User:b", ACLs: []state.ACL{acl("User:b", state.OpRead, "fares")}},
 	}}
 	found := findingsOfPlan(d, clusterWithACLs(), clusterWithACLs(deny(acl("User:*", state.OpAll, "a*")), deny(acl("User:*", state.OpAll, "f*"))))
-	if got := each(found, address); got != "principal.User:a; principal.User:a; principal.User:b" {
-		t.Fatal(got)
+	if got, want := each(found, address), "principal.User:a; principal.User:a; principal.User:b"; got != want {
+		t.Fatalf("got %+v, want %q", got, want)
 	}
 	expect(t, found[1].Summary+found[1].Detail, `"User:a" is denied Write on topic "fares"`, `"User:*" has DENY All on topic "f*"`)
 }

@@ -23,7 +23,7 @@ func TestMeasuresWithTheSameObstacleShareAFinding(t *testing.T) {
 		},
 	})
 	if len(found) != 2 || found[0].Code != "balance_limited" || found[1].Code != "balance_out_of_reach" {
-		t.Fatalf("got %+v", found)
+		t.Fatalf("got %+v, want length = 2, found[0].Code = %q and found[1].Code = %q", found, "balance_limited", "balance_out_of_reach")
 	}
 	expect(t, found[0].Detail, "Broker 1 remains 12.5 % above its share of disk. Broker 2 remains 20 % below its share of network in.")
 	expect(t, found[1].Detail, "Broker 3 remains 40 % above", `rack "a": 2, rack "b": 1`)
@@ -49,7 +49,7 @@ func TestCopiesThatNeedSeparateFileSystemsAreNamed(t *testing.T) {
 		facts := findings.Placement{Brokers: []findings.PlacedBroker{{LogDirs: findings.PlacedLogDirs{PeakGrowth: []int64{c.growth, c.growth}}}}}
 		found := findings.DiagnosePlacement(&config.Desired{}, live, &plans.Plan{Brokers: []plans.Broker{{ID: 1}}}, facts)
 		if len(found) != c.want || (c.want > 0 && found[0].Code != "log_dirs_may_share") {
-			t.Errorf("%s: got %+v", name, found)
+			t.Errorf("%s: got %+v, want %d of log_dirs_may_share", name, found, c.want)
 		}
 	}
 }

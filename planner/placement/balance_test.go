@@ -257,7 +257,7 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 			c.change(p)
 			s := Solve(p)
 			if got := s.Balance.Measures[c.measure]; got.Obstacle != c.obstacle {
-				t.Errorf("%+v", got)
+				t.Errorf("got %+v, want Obstacle = %v", got, c.obstacle)
 			}
 			if worst := worstDistance(p, s, c.peers); worst > 0.12 {
 				t.Errorf("the other brokers are up to %.3f from their mean", worst)
@@ -363,7 +363,7 @@ func TestAChangeNamesTheMeasureThatItServes(t *testing.T) {
 		p.Topics[0].EvenReplicas = test.even
 		got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced))
 		if !slices.Equal(got, slices.Repeat([]Balanced{test.want}, test.changes)) {
-			t.Errorf("%s: %+v", name, got)
+			t.Errorf("%s: got %+v, want %+v", name, got, slices.Repeat([]Balanced{test.want}, test.changes))
 		}
 	}
 }
@@ -600,7 +600,7 @@ func TestAChangeThatHelpsOnlyItsTargetNamesItsMeasure(t *testing.T) {
 	}
 	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(21, 0, 3), led(21, 1, 3), led(21, 2, 3), led(17, 3, 0))...)
 	if got := slices.Collect(maps.Values(Solve(p).Topics[0].Balanced)); !slices.Equal(got, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2)) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want %+v", got, slices.Repeat([]Balanced{{Serves: NetworkOut}}, 2))
 	}
 }
 

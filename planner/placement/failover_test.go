@@ -277,7 +277,7 @@ func TestSomeListsAreNeverReordered(t *testing.T) {
 			change(p, &p.Topics[0].Partitions[i])
 		}
 		if changed := Solve(p).Topics[0].Balanced; len(changed) > 0 {
-			t.Errorf("%s: %v", name, changed)
+			t.Errorf("%s: got %v, want none", name, changed)
 		}
 	}
 }

@@ -128,7 +128,7 @@ func TestARackWithTooFewBrokersIsNamed(t *testing.T) {
 	p.Topics[0].RackSpread, p.Topics[0].PerRack = SpreadPerRack, []int16{1, 2}
 	want := Infeasible{Rule: RulePerRack, RF: 3, Domain: 1, Need: 2, Have: 1}
 	if got := Solve(p).Topics[0].Infeasible; got == nil || *got != want {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want other than nil and got = %v", got, want)
 	}
 }
 

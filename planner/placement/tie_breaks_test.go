@@ -17,7 +17,7 @@ func TestSortingDoesNotDependOnTheOrderBefore(t *testing.T) {
 		descends := slices.IsSortedFunc(sorted[0], func(a, b int) int { return cmp.Compare(weight(b), weight(a)) })
 		keepsAll := len(slices.Compact(slices.Sorted(slices.Values(sorted[0])))) == n
 		if !descends || !keepsAll || !slices.Equal(sorted[0], sorted[1]) {
-			t.Errorf("%v", sorted)
+			t.Errorf("got %v, want all items in the same descending order", sorted)
 		}
 	}
 }

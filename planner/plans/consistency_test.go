@@ -42,7 +42,7 @@ func TestASealedPlanThatContradictsItselfIsRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := Decode(&document, name); (err == nil) != (name == "nothing") {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want success: %v", name, err, (name == "nothing"))
 		}
 	}
 }
@@ -79,7 +79,7 @@ func TestASealedPlanWithAccessOrValuesThatNoBlockCanHaveIsRefused(t *testing.T) 
 			t.Fatal(err)
 		}
 		if _, err := Decode(&b, "plan.json"); (err == nil) != test.valid {
-			t.Errorf("%s: got %v", name, err)
+			t.Errorf("%s: got %v, want success: %v", name, err, test.valid)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func TestAllButTheEndIsCopiedHoweverTheTextArrives(t *testing.T) {
 	for _, r := range []io.Reader{strings.NewReader(text), iotest.OneByteReader(strings.NewReader(text))} {
 		var b bytes.Buffer
 		if err := copyAllBut(&b, r, 3); err != nil || b.String() != `{"checksum":` {
-			t.Errorf("got %s, %v", &b, err)
+			t.Errorf("got %s, %v, want no error and b = %q", &b, err, `{"checksum":`)
 		}
 	}
 }

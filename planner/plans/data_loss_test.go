@@ -91,7 +91,7 @@ func TestWhichLossAConsentCovers(t *testing.T) {
 		"it is unknown now":        {size(4, 2), RecordLoss{{Rule: LossUnknown}}, false},
 	} {
 		if got := c.agreed.Covers(c.now); got != c.want {
-			t.Errorf("%s: got %t", name, got)
+			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func TestConsentIsComparedWithTheLiveTopic(t *testing.T) {
 		got := UnconsentedLosses(&p.Changes[0], &state.Snapshot{Topics: []state.Topic{{Name: c.topic, Config: overrides(c.live)}}})
 		wantOnly(t, name, got, c.want)
 		if strings.Contains(strings.Join(got, ""), "does not show") != c.unseen {
-			t.Errorf("%s: got %q", name, got)
+			t.Errorf("%s: got %q, want a note on what the cluster does not show: %t", name, got, c.unseen)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func TestOnlyALossNeedsConsent(t *testing.T) {
 		{Topic: "not agreed", Config: retention("3", "2", "old")},
 	}})
 	if len(got) != 1 || got[0].Topic != "not agreed" {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want length = 1 and got[0].Topic = %q", got, "not agreed")
 	}
 }
 
@@ -176,13 +176,13 @@ func TestATransitionInventsNoValues(t *testing.T) {
 	transition := NewConfigTransition(nil, changes, state.NewInheritance(&state.Snapshot{}))
 	for key, want := range map[string]*string{state.RetentionMs: new("2"), "reset": nil, "unchanged": nil} {
 		if got := transition.Describe(key); got.Before != nil || !state.SameOverride(got.After, want) {
-			t.Errorf("%s: got %s", key, got.Words())
+			t.Errorf("%s: got %s, want Before = nil and state.SameOverride(After, want) = true", key, got.Words())
 		}
 	}
 }
 
 func TestALocalRetentionOfMinusTwoIsNotUnlimited(t *testing.T) {
-	if got := ConfigWords("local.retention.ms", "-2"); got != "the same as retention.ms" {
-		t.Errorf("got %q", got)
+	if got, want := ConfigWords("local.retention.ms", "-2"), "the same as retention.ms"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -105,7 +105,7 @@ func TestOnlyADefaultThatDeletesRecordsNeedsConsent(t *testing.T) {
 		"no topics":       {shorterDefault(inheriting("2000")), 0},
 	} {
 		if got := plans.ValueChangesWithoutConsent(&plans.Plan{Values: []plans.ValueChange{test.change}}); len(got) != test.want {
-			t.Errorf("%s: got %+v", name, got)
+			t.Errorf("%s: got %+v, want length = %v", name, got, test.want)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestConsentToADefaultCoversOnlyTheLossesThatThePlanShows(t *testing.T) {
 		c := shorterDefault(inheriting("2000", "a"))
 		c.AllowDataLoss = test.allowed
 		if got := strings.Join(c.UnconsentedLosses(test.live, nil), "; "); got != test.want {
-			t.Errorf("%s: got %q", name, got)
+			t.Errorf("%s: got %q, want %v", name, got, test.want)
 		}
 	}
 }
@@ -138,7 +138,7 @@ func TestAnInheritedChangeHasTheLossOfItsOwnTopic(t *testing.T) {
 	p := &plans.Plan{Values: []plans.ValueChange{shorterDefault(s)}}
 	for topic, loses := range map[string]bool{"compacted": false, "heir": true} {
 		if c := p.InheritedChange(topic); len(c.Config) != 1 || c.Changed(state.RetentionMs) == nil || c.LosesData() != loses {
-			t.Errorf("%s: got %+v", topic, c)
+			t.Errorf("%s: got %+v, want len(Config) = 1, Changed(state.RetentionMs) other than nil and LosesData() = %v", topic, c, loses)
 		}
 	}
 	if p.InheritedChange("other") != nil || new(plans.Plan).InheritedChange("heir") != nil {

@@ -108,6 +108,6 @@ func TestNoStepLeavesWiderAccessThanBeforeOrAfter(t *testing.T) {
 	const want = `true [DENY Read on topic "new"] []; true [Read on topic "*"] [1]; ` +
 		`false [Write on topic "*"] [1 2]; false [DENY Write on topic "old"] [1 2 3]`
 	if strings.Join(got, "; ") != want {
-		t.Error(got)
+		t.Errorf("got %+v, want strings.Join(got, ; ) = %v", got, want)
 	}
 }

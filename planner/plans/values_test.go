@@ -77,7 +77,7 @@ func TestAPlanCanHaveOnlyValuesThatABlockCanDeclare(t *testing.T) {
 		"an entity twice":        {changes{quota, quota}, false},
 	} {
 		if err := checkValues(test.changes); (err == nil) != test.valid {
-			t.Errorf("%s: got %v", name, err)
+			t.Errorf("%s: got %v, want success: %v", name, err, test.valid)
 		}
 	}
 }

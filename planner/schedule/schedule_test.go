@@ -75,7 +75,7 @@ func TestCopiesInParallel(t *testing.T) {
 	w := NewWindow(l, []int64{-1, -1, -1, -1, -1})
 	got := w.Start([]*Move{copyOf(gb, 0, 1), copyOf(gb, 0, 1), copyOf(gb, 0, 2), copyOf(gb, 0, 3), copyOf(gb, 4, 3), copyOf(0, 0, 1)})
 	if !slices.Equal(got, []int{0, 2, 4, 5}) {
-		t.Error(got)
+		t.Errorf("got %+v, want [0 2 4 5]", got)
 	}
 }
 
@@ -84,7 +84,7 @@ func TestALargeCopyGoesAlone(t *testing.T) {
 	l.Bytes = 10 * gb
 	w := NewWindow(l, []int64{-1, -1})
 	if got := w.Start([]*Move{copyOf(50*gb, 0, 1), copyOf(gb, 0, 1)}); !slices.Equal(got, []int{0}) {
-		t.Error(got)
+		t.Errorf("got %+v, want [0]", got)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 	moves := []*Move{copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1), copyOf(5*gb, 0, 1)}
 	p := Simulate(moves, limits, []Broker{{Free: -1}, {Free: 13 * gb}})
 	if len(p.Blocked) != 1 || !p.WaitedForSpace[1] || p.Free[1] != 3*gb {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want len(Blocked) = 1, WaitedForSpace[1] = true and Free[1] = %v", p, 3*gb)
 	}
 	ends := []*Move{copyOf(5*gb, 0, 1, 2), copyOf(5*gb, 0, 1)}
 	if p := Simulate(ends, limits, []Broker{{Free: -1}, {Free: 8 * gb}, {Free: -1, In: 1_000_000}}); len(p.Blocked) != 1 {
@@ -135,7 +135,7 @@ func TestThePeakIsTheMostThatABrokerHoldsBeyondItsStart(t *testing.T) {
 	}
 	moves := []*Move{between(0, 1, 5*gb), between(0, 1, 4*gb), between(1, 0, 3*gb), between(1, 0, 2*gb), between(0, 1, gb)}
 	if p := Simulate(moves, l, unknownDisks(2)); !slices.Equal(p.PeakBytes, []int64{0, 9 * gb}) || !slices.Equal(p.PeakReplicas, []int{0, 2}) {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want PeakBytes = %+v and PeakReplicas = [0 2]", p, []int64{0, 9 * gb})
 	}
 }
 
@@ -149,7 +149,7 @@ func TestLeadersChangeAFewAtATime(t *testing.T) {
 		moves = append(moves, m)
 	}
 	if p := Simulate(moves, l, unknownDisks(2)); p.Seconds < 30 || p.Seconds > 31 || p.Requests != 4 {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want Seconds at least 30, Seconds at most 31 and Requests = 4", p)
 	}
 }
 
@@ -163,7 +163,7 @@ func TestAnExistingThrottleSlowsCopies(t *testing.T) {
 	}
 	brokers[0].Out = 10_000_000
 	if p := Simulate(moves, l, brokers); p.Seconds != gb/10_000_000/throttleEfficiency {
-		t.Errorf("%+v", p)
+		t.Errorf("got %+v, want Seconds = %v", p, gb/10_000_000/throttleEfficiency)
 	}
 }
 

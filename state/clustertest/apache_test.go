@@ -18,7 +18,7 @@ func TestKafkasToolsSeeWhatBallastCreates(t *testing.T) {
 	k := dial(t, c.Bootstrap())
 	errs, err := k.CreateTopics(t.Context(), []state.NewTopic{{Name: "seen", Assignments: [][]state.BrokerID{{5, 1, 3}}}})
 	if err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	t.Cleanup(func() { remove(t, k, "seen") })
 	if err := c.AwaitTopics(t.Context(), "seen"); err != nil {
@@ -29,7 +29,7 @@ func TestKafkasToolsSeeWhatBallastCreates(t *testing.T) {
 	}
 	out, err := c.Tool(realkafka.TopicCommand, "--bootstrap-server", c.Address(1), "--describe", "--topic", "seen")
 	if err != nil || !strings.Contains(out, "Replicas: 5,1,3") {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("want no error and %q in out, got %v\n%s", "Replicas: 5,1,3", err, out)
 	}
 	out, err = c.Tool(realkafka.LogDirsCommand, "--bootstrap-server", c.Address(1), "--describe", "--topic-list", "seen")
 	if err != nil || strings.Count(out, `"seen-0"`) != 3 {
@@ -89,6 +89,6 @@ func remove(t *testing.T, k *kafka.Client, topic string) {
 	ctx, cancel := context.WithTimeout(context.Background(), cleanupTimeout)
 	defer cancel()
 	if errs, err := k.DeleteTopics(ctx, []string{topic}); err != nil || errs[0] != nil {
-		t.Error(errs, err)
+		t.Errorf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 }

@@ -79,7 +79,7 @@ func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, no
 	predicted := consumers.Predict(a, &now, &state.Snapshot{Topics: []state.Topic{{Name: topic, Partitions: make([]state.Partition, 8)}}})
 	errs, err := c.AddPartitions(t.Context(), []state.NewPartitions{{Topic: topic, Count: 8, Assignments: [][]state.BrokerID{{1}, {2}, {3}}}})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	after := awaitStable(t, c, now.Name, 8)
 	want, got := consumers.Assignment{}, consumers.Present(&after)
@@ -106,7 +106,7 @@ func grows(t *testing.T, c *kafka.Client, topic string, a consumers.Assignor, no
 func checkEmptyAndUnknownGroups(t *testing.T, c *kafka.Client) {
 	list, unread, err := c.ListGroups(t.Context())
 	if err != nil || len(unread) > 0 {
-		t.Fatal(err, unread)
+		t.Fatalf("got %v, %+v, want no error and unread empty", err, unread)
 	}
 	var found []string
 	for _, l := range list {
@@ -190,7 +190,7 @@ func create(t *testing.T, c *kafka.Client, topic string, partitions int, awaitTo
 	}
 	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{n})
 	if err != nil || errs[0] != nil {
-		t.Fatal(err, errs)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", err, errs)
 	}
 	t.Cleanup(func() { remove(t, c, topic) })
 	if err := awaitTopics(t.Context(), topic); err != nil {

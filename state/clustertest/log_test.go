@@ -152,7 +152,7 @@ func pausedHolder(t *testing.T, c *kafka.Client, bootstrap []string) {
 	wait.UntilNil(t, "the lock of the paused process expires", func() error {
 		err := successor.Lock(t.Context(), []byte("successor"))
 		if err != nil && !errors.As(err, new(*kafka.LogHeldError)) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want the lock, or a LogHeldError", err)
 		}
 		return err
 	})

@@ -20,14 +20,14 @@ func TestASnapshotIsNotThatOfABrokerThatIsCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	if errs, err := connect(t, s).CreateTopics(t.Context(), []state.NewTopic{newTopic("later")}); err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	// The client chooses brokers at random, so one read would not be enough.
 	for range 8 {
 		c := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:2]})
 		snap, err := c.Snapshot(t.Context())
 		if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
-			t.Fatal(err, snap)
+			t.Fatalf("got %v, %+v, want no error, snap.Topic(later) other than nil and snap.Unread empty", err, snap)
 		}
 	}
 }
@@ -44,11 +44,11 @@ func TestASnapshotWaitsForABrokerThatIsBehind(t *testing.T) {
 	}
 	writer := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[1:]})
 	if errs, err := writer.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	snap, err := dial(t, kafka.Options{Bootstrap: s.Bootstrap()[:1]}).Snapshot(t.Context())
 	if err != nil || snap.Topic("later") == nil || len(snap.Unread) > 0 {
-		t.Fatal(err, snap)
+		t.Fatalf("got %v, %+v, want no error, snap.Topic(later) other than nil and snap.Unread empty", err, snap)
 	}
 }
 
@@ -60,11 +60,12 @@ func TestBrokersThatKeepDisagreeingAreReported(t *testing.T) {
 		}
 		c := dial(t, options)
 		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "later", Assignments: [][]state.BrokerID{{2, 1}}}}); err != nil || errs[0] != nil {
-			t.Fatal(errs, err)
+			t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 		}
 		snap, err := c.Snapshot(t.Context())
 		if err != nil || len(snap.Unread) != 1 || snap.Unread[0].What != "metadata" || !strings.Contains(snap.Unread[0].Reason, `topic "later": one of them is behind`) {
-			t.Fatal(err, snap)
+			t.Fatalf("got %v, %+v, want no error, len(snap.Unread) = 1, snap.Unread[0].What = %q and %q in snap.Unread[0].Reason",
+				err, snap, "metadata", `topic "later": one of them is behind`)
 		}
 		shownBy := "2"
 		if snap.Topic("later") == nil {

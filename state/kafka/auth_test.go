@@ -58,13 +58,13 @@ func TestConnectionsAreEncryptedAndAuthenticated(t *testing.T) {
 		who := &connection.SASL{Mechanism: mechanism, Username: "me", Password: "s3cret"}
 		c := dial(t, kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		if s, err := c.Snapshot(t.Context()); err != nil || len(s.Brokers) != 2 {
-			t.Errorf("%s: %v", mechanism, err)
+			t.Errorf("%s: got %v, want no error and len(Brokers) = 2", mechanism, err)
 		}
 		// The second write reuses a connection.
 		for _, name := range []string{"a", "b"} {
 			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: name, Assignments: [][]state.BrokerID{{0}}}})
 			if err != nil || errs[0] != nil {
-				t.Errorf("%s: %v %v", mechanism, errs, err)
+				t.Errorf("%s: got %v %v, want no error and errs[0] = nil", mechanism, errs, err)
 			}
 		}
 	}
@@ -77,10 +77,10 @@ func TestWrongCredentialsAreReportedButNotPrinted(t *testing.T) {
 		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs, TLS: config, SASL: who})
 		var unreachable *kafka.UnreachableError
 		if !errors.As(err, &unreachable) || !unreachable.Denied || !strings.Contains(err.Error(), addrs[0]+": authentication failed: it refuses user \"me\"") || strings.Contains(err.Error(), "wr0ng") {
-			t.Errorf("%s: %v", mechanism, err)
+			t.Errorf("%s: got %v, want a denial that names the address and the user, but not the password", mechanism, err)
 		}
 		if text := fmt.Sprintf("%v %+v %#v %s", who, who, kafka.Options{SASL: who}.SASL, who); strings.Contains(text, "wr0ng") {
-			t.Error(text)
+			t.Errorf("got %v, want no %q in it", text, "wr0ng")
 		}
 	}
 }
@@ -91,7 +91,7 @@ func TestAnUntrustedCertificateIsRefused(t *testing.T) {
 	for name, config := range map[string]*tls.Config{"another authority": {RootCAs: other}, "none": nil} {
 		_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, Timeout: time.Second})
 		if err == nil || !strings.Contains(err.Error(), addrs[0]) {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got %v, want an error that names %s", name, err, addrs[0])
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestAListenerWithAnotherProtocolIsExplained(t *testing.T) {
 	s := start(t, nil)
 	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], TLS: &tls.Config{}})
 	if err == nil || !strings.Contains(err.Error(), "remove the tls block") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q in the error", err, "remove the tls block")
 	}
 	addrs, config := secure(t, connection.Plain)
 	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: addrs[:1], TLS: config, SASL: &connection.SASL{Mechanism: "SCRAM-SHA-999", Username: "me"}})
@@ -124,7 +124,7 @@ func TestCredentialsThatCannotBeUsedAreRefused(t *testing.T) {
 		{}, {Mechanism: "GSSAPI", Username: "me"}, {Mechanism: connection.Plain}, {Mechanism: connection.OAuthBearer}, {Mechanism: "oauthbearer", Token: token},
 	} {
 		if _, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: []string{"127.0.0.1:1"}, SASL: bad}); err == nil || strings.Contains(err.Error(), "127.0.0.1") {
-			t.Errorf("%+v: %v", bad, err)
+			t.Errorf("%+v: got %v, want an error and no %q in the error", bad, err, "127.0.0.1")
 		}
 	}
 }
@@ -135,7 +135,7 @@ func TestOlderBrokersAreReadInTheirVersions(t *testing.T) {
 	t.Cleanup(c.Close)
 	s, err := dial(t, kafka.Options{Bootstrap: c.ListenAddrs()}).Snapshot(t.Context())
 	if err != nil || len(s.Brokers) != 3 || len(s.Topic("a").Partitions) != 2 {
-		t.Fatal(s, err)
+		t.Fatalf("got %+v, %v, want no error, len(Brokers) = 3 and len(Topic(a).Partitions) = 2", s, err)
 	}
 }
 
@@ -150,6 +150,6 @@ func TestAClientThatHasAuthenticatedIsNotToldToAddSASL(t *testing.T) {
 	who := &connection.SASL{Mechanism: connection.Plain, Username: "me", Password: "s3cret"}
 	_, err = kafka.Dial(t.Context(), kafka.Options{Bootstrap: c.ListenAddrs(), SASL: who})
 	if err == nil || !strings.HasSuffix(err.Error(), ": it closes the connection") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q at the end of the error", err, ": it closes the connection")
 	}
 }

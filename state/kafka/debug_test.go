@@ -76,6 +76,6 @@ func TestTheDebugLogHasNoCredentials(t *testing.T) {
 		}
 	}
 	if text := read(); strings.Contains(text, "s3cret") || !strings.Contains(text, "api=SASLAuthenticate") {
-		t.Error(text)
+		t.Errorf("got %v, want no %q in it and %q in it", text, "s3cret", "api=SASLAuthenticate")
 	}
 }

@@ -42,11 +42,11 @@ func TestDialRefusesAnotherCluster(t *testing.T) {
 	_, err := kafka.Dial(t.Context(), kafka.Options{Bootstrap: s.Bootstrap()[:1], ClusterID: "another"})
 	var other *kafka.OtherClusterError
 	if !errors.As(err, &other) || other.Want != "another" || other.Found != s.ClusterID() || !strings.Contains(err.Error(), `not "another"`) {
-		t.Fatal(err)
+		t.Fatalf("got %v, want an OtherClusterError with both ids", err)
 	}
 	c := dial(t, kafka.Options{Bootstrap: s.Bootstrap(), ClusterID: s.ClusterID()})
 	if c.ClusterID() != s.ClusterID() {
-		t.Error(c.ClusterID())
+		t.Errorf("got %+v, want %v", c.ClusterID(), s.ClusterID())
 	}
 }
 
@@ -54,7 +54,7 @@ func TestDialNeedsOneAddressThatAnswers(t *testing.T) {
 	s := start(t, nil)
 	c := dial(t, kafka.Options{Bootstrap: []string{closedPort(t), s.Bootstrap()[3]}})
 	if snap, err := c.Snapshot(t.Context()); err != nil || len(snap.Brokers) != 6 {
-		t.Fatal(snap, err)
+		t.Fatalf("got %+v, %v, want no error and len(snap.Brokers) = 6", snap, err)
 	}
 }
 
@@ -68,10 +68,10 @@ func TestAClosedClientSaysSo(t *testing.T) {
 	c := connect(t, start(t, nil))
 	c.Close()
 	if _, err := c.Snapshot(t.Context()); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
-		t.Fatal(err)
+		t.Fatalf("got %v, want an error and %q in the error", err, "closed by ballast")
 	}
 	if _, err := c.ACLsFrom(t.Context(), 1); err == nil || !strings.Contains(err.Error(), "closed by ballast") {
-		t.Fatal(err)
+		t.Fatalf("got %v, want an error and %q in the error", err, "closed by ballast")
 	}
 }
 
@@ -157,7 +157,8 @@ func TestDialIsNotDeniedIfNothingAnswersAndKeepsTheOrderOfTheAddresses(t *testin
 		_, err := kafka.Dial(t.Context(), n.options)
 		failure, ok := errors.AsType[*kafka.UnreachableError](err)
 		if !ok || failure.Denied || !strings.HasPrefix(failure.Reasons[0], n.address(1)) || !strings.HasPrefix(failure.Reasons[1], n.address(2)) {
-			t.Error(err)
+			t.Errorf("got %v, want ok = true, failure.Denied = false, %q at the start of failure.Reasons[0] and %q at the start of failure.Reasons[1]",
+				err, n.address(1), n.address(2))
 		}
 	})
 }
@@ -168,7 +169,7 @@ func TestTheBootstrapAddressServesReadsIfNoAdvertisedOneAnswers(t *testing.T) {
 			n.network.Fail(address, sandbox.Refused)
 		}
 		if snap, err := dial(t, n.options).Metadata(t.Context(), nil); err != nil || snap.ClusterID != n.ClusterID() {
-			t.Error(snap, err)
+			t.Errorf("got %+v, %v, want no error and snap.ClusterID = %v", snap, err, n.ClusterID())
 		}
 	})
 }

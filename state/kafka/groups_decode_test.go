@@ -54,7 +54,7 @@ func TestEveryVersionOfMemberMetadataIsRead(t *testing.T) {
 func TestAnEmptyAssignmentIsValid(t *testing.T) {
 	var m state.GroupMember
 	if readMember(&m, subscription(1), nil); m.Malformed != "" || m.Assigned != nil {
-		t.Errorf("%+v", m)
+		t.Errorf("got %+v, want an empty Malformed and Assigned = nil", m)
 	}
 }
 
@@ -68,7 +68,7 @@ func TestInvalidMemberMetadataIsMarkedAsMalformed(t *testing.T) {
 	} {
 		var m state.GroupMember
 		if readMember(&m, c[0], c[1]); m.Malformed == "" {
-			t.Errorf("%s: %+v", name, m)
+			t.Errorf("%s: got %+v, want Malformed other than %q", name, m, "")
 		}
 	}
 }
@@ -84,7 +84,7 @@ func FuzzReadMember(f *testing.F) {
 		var m state.GroupMember
 		readMember(&m, subscription, assignment)
 		if !slices.IsSorted(m.Topics) {
-			t.Errorf("%q", m.Topics)
+			t.Errorf("got %q, want sorted topics", m.Topics)
 		}
 	})
 }
@@ -104,7 +104,7 @@ func TestTheTasksOfAStreamsGroupReadTheirSourceTopics(t *testing.T) {
 		group.Topology = topology
 		from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
 		if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !slices.Equal(g.Members[0].Assigned, want) {
-			t.Errorf("%+v, %v", g, err)
+			t.Errorf("got %+v, %v, want no error and Members[0].Assigned = %v", g, err, want)
 		}
 	}
 }
@@ -113,7 +113,7 @@ func TestAShareOrStreamsGroupThatTheAnswerLeavesOutIsAnError(t *testing.T) {
 	_, ofShare := describeShareGroup(t.Context(), answerWith(&kmsg.ShareGroupDescribeResponse{}), state.GroupListing{})
 	_, ofStreams := describeStreamsGroup(t.Context(), answerWith(&kmsg.StreamsGroupDescribeResponse{}), state.GroupListing{})
 	if ofShare == nil || ofStreams == nil {
-		t.Errorf("%v, and %v", ofShare, ofStreams)
+		t.Errorf("got %v, and %v, want ofShare other than nil and ofStreams other than nil", ofShare, ofStreams)
 	}
 }
 
@@ -164,6 +164,6 @@ func TestAMemberOfAStreamsGroupSubscribesToAllSourceAndRepartitionTopics(t *test
 	from := answerWith(&kmsg.StreamsGroupDescribeResponse{Groups: []kmsg.StreamsGroupDescribeResponseGroup{group}})
 	want := []state.GroupMember{{Topics: []string{"by-customer", "orders"}, Assigned: []state.TopicPartition{{Topic: "by-customer", Partition: 2}}}}
 	if g, err := describeStreamsGroup(t.Context(), from, state.GroupListing{}); err != nil || !cmp.Equal(g.Members, want) {
-		t.Errorf("%+v, %v", g, err)
+		t.Errorf("got %+v, %v, want no error and Members = %v", g, err, want)
 	}
 }

@@ -58,7 +58,8 @@ func TestAGroupIsReadWithItsMembers(t *testing.T) {
 	got, _ := describe(t, c, "g")
 	m := got[0].Members[0]
 	if got[0].Assignor != "range" || m.InstanceID != "i" || len(m.Assigned) != 3 || !slices.Equal(m.Topics, []string{"t"}) {
-		t.Errorf("%+v", got[0])
+		t.Errorf("got %+v, want got[0].Assignor = %q, InstanceID = %q, len(Assigned) = 3 and Topics = %+v",
+			got[0], "range", "i", []string{"t"})
 	}
 }
 
@@ -71,7 +72,7 @@ func TestAnUnauthorizedGroupHasAnError(t *testing.T) {
 		_, errs := describe(t, connect(t, s), "g")
 		var of *state.Error
 		if !errors.As(errs[0], &of) || of.Code != kerr.GroupAuthorizationFailed.Code {
-			t.Errorf("%s: %v", name, errs[0])
+			t.Errorf("%s: got %v, want GROUP_AUTHORIZATION_FAILED", name, errs[0])
 		}
 	}
 }
@@ -88,7 +89,7 @@ func TestACoordinatorThatIsNotReadyIsAskedAgain(t *testing.T) {
 		s.InjectFault(sandbox.Fault{Key: fault[0], Code: fault[1], Times: 1})
 		list, unread, err := c.ListGroups(t.Context())
 		if err != nil || len(unread) > 0 || len(list) != 1 || list[0].Name != "g" {
-			t.Errorf("%s: %v %v %v", name, list, unread, err)
+			t.Errorf("%s: got %v %v %v, want no error, unread empty, len(list) = 1 and list[0].Name = %q", name, list, unread, err, "g")
 		}
 		if _, errs := describe(t, c, "g"); errs[0] != nil {
 			t.Errorf("%s: %v", name, errs[0])
@@ -101,7 +102,8 @@ func TestABrokerThatDoesNotListItsGroupsIsReported(t *testing.T) {
 	s.InjectFault(sandbox.Fault{Key: listGroupsKey, Brokers: []state.BrokerID{2}, Code: kerr.ClusterAuthorizationFailed.Code})
 	_, unread, err := c.ListGroups(t.Context())
 	if err != nil || len(unread) != 1 || unread[0].Name != "2" || !strings.Contains(unread[0].Reason, "CLUSTER_AUTHORIZATION_FAILED") {
-		t.Errorf("%v %v", unread, err)
+		t.Errorf("got %v %v, want no error, len(unread) = 1, unread[0].Name = %q and %q in unread[0].Reason",
+			unread, err, "2", "CLUSTER_AUTHORIZATION_FAILED")
 	}
 }
 
@@ -112,7 +114,7 @@ func TestNoCoordinatorIsRequestedIfThereAreNoGroups(t *testing.T) {
 	_, errs := describe(t, connect(t, s), "g")
 	var of *state.Error
 	if !errors.As(errs[0], &of) || of.Code != kerr.GroupIDNotFound.Code {
-		t.Errorf("%v", errs[0])
+		t.Errorf("got %v, want GROUP_ID_NOT_FOUND", errs[0])
 	}
 }
 
@@ -186,7 +188,7 @@ func TestAGroupIsListedOnceWithItsTypeAndState(t *testing.T) {
 	withFaults(t, faults{onEveryBroker}, func(t *testing.T, _ networked, c *kafka.Client) {
 		want := []state.GroupListing{{Name: "g", Type: state.ClassicGroup, ProtocolType: "connect", State: state.GroupStable}}
 		if got, unread, err := c.ListGroups(t.Context()); err != nil || len(unread) > 0 || !slices.Equal(got, want) {
-			t.Errorf("%+v, %v, %v", got, unread, err)
+			t.Errorf("got %+v, %v, %v, want no error, unread empty and got = %v", got, unread, err, want)
 		}
 	})
 }

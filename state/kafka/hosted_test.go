@@ -55,13 +55,13 @@ func TestEachKindOfDenialIsUnknownUnlessTheClusterIsHosted(t *testing.T) {
 				began := time.Now()
 				snap, err := client.Snapshot(t.Context())
 				if err != nil || len(snap.NotOffered.Requests) > 0 || len(snap.Unread) != 4 {
-					t.Fatalf("%+v, %v", snap, err)
+					t.Fatalf("got %+v, %v, want no error, snap.NotOffered.Requests empty and len(snap.Unread) = 4", snap, err)
 				}
 				if view := snap.Hosted(); len(view.Unread) > 0 || !view.Lacks(state.DescribeLogDirsAPI) || !view.Lacks(state.ListReassignmentsAPI) {
 					t.Errorf("unread: %v; not offered: %v", view.Unread, view.NotOffered)
 				}
 				if _, err := client.Voters(t.Context()); !state.CauseOf(err).IsDenial() {
-					t.Error(err)
+					t.Errorf("got %v, want state.CauseOf(err).IsDenial() = true", err)
 				}
 				refusal, err := client.ReassignmentDenial(t.Context())
 				if lacksOnlyTheRight := name == "authorization"; (refusal == nil) != lacksOnlyTheRight || err != nil {
@@ -85,7 +85,7 @@ func TestWithoutLogDirsASilentBrokerIsStillNoticed(t *testing.T) {
 			}
 			silent := slices.DeleteFunc(snap.Hosted().Unread, func(u state.Unread) bool { return u.What != "log_dirs" })
 			if len(silent) != 1 || silent[0].Name != "3" {
-				t.Errorf("%s: %v", behavior, silent)
+				t.Errorf("%s: got %v, want length = 1 and silent[0].Name = %q", behavior, silent, "3")
 			}
 		})
 	}
@@ -102,7 +102,7 @@ func TestPrincipalsAreReadAsTheyWereGranted(t *testing.T) {
 				t.Fatal(err)
 			}
 			if shown, err := client.ACLsFrom(t.Context(), 1); err != nil || !slices.Equal(shown, acls) {
-				t.Errorf("%v: %#v, %v", behaviors, shown, err)
+				t.Errorf("%v: got %#v, %v, want no error and shown = %v", behaviors, shown, err, acls)
 			}
 		})
 	}
@@ -122,7 +122,7 @@ func TestReassignmentsAreDeniedToEverybodyOnlyIfTheRightDoesNotHelp(t *testing.T
 	} {
 		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
 			if denial, err := client.ReassignmentDenial(t.Context()); (denial != nil) != c.denied || (err != nil) != c.unknown {
-				t.Errorf("%s: %v, %v", name, denial, err)
+				t.Errorf("%s: got %v, %v, want a denial: %t, an error: %t", name, denial, err, c.denied, c.unknown)
 			}
 		})
 	}
@@ -144,7 +144,8 @@ func TestAnOverrideIsFixedIfItsRemovalIsRefusedUnlessKafkaMayRefuseItToo(t *test
 				snap.Topics[0].Config[key] = state.ConfigValue{Value: "2000000", Source: state.SourceTopic}
 			}
 			if found := client.AddFixedOverrides(t.Context(), snap); found != (c.want != nil) || !slices.Equal(snap.NotOffered.ConfigResets, c.want) {
-				t.Errorf("%s: %t, %v", name, found, snap.NotOffered.ConfigResets)
+				t.Errorf("%s: got %t, %v, want found = %v and snap.NotOffered.ConfigResets = %v",
+					name, found, snap.NotOffered.ConfigResets, (c.want != nil), c.want)
 			}
 			if snap.IsUnread(state.PartValidation) != c.unread {
 				t.Errorf("%s: unread: %v", name, snap.Unread)
@@ -201,7 +202,7 @@ func TestAMoveIsInferredIfTheClusterDoesNotListIt(t *testing.T) {
 		snap, err := client.Metadata(t.Context(), nil)
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{2}) || !slices.Equal(p.Removing, []state.BrokerID{3}) {
-			t.Errorf("%+v", p)
+			t.Errorf("got %+v, want Adding = [2] and Removing = [3]", p)
 		}
 	})
 }

@@ -366,7 +366,7 @@ func TestMessagesGetSmallerUntilTheTopicTakesThem(t *testing.T) {
 		lab.want(lab.open(), "[b "+large[:5000]+"]")
 		setLimit("1000")
 		if err := l.Append(lab.Context(), []byte(large)); !errors.Is(err, kerr.MessageTooLarge) || !strings.Contains(err.Error(), "Raise max.message.bytes") {
-			lab.Error(err)
+			lab.Errorf("got %v, want the error %v and %q in the error", err, kerr.MessageTooLarge, "Raise max.message.bytes")
 		}
 	})
 }
@@ -401,7 +401,7 @@ func TestTheTopicOfAnotherProgramIsNotAJournal(t *testing.T) {
 		l.Close()
 		for range 2 {
 			if err := l.Lock(lab.Context(), nil); err == nil || !strings.Contains(err.Error(), "not a journal") {
-				lab.Error(err)
+				lab.Errorf("got %v, want an error and %q in the error", err, "not a journal")
 			}
 		}
 	})
@@ -421,7 +421,7 @@ func TestAMessageHasArrivedOnlyIfTheTopicHasItsValue(t *testing.T) {
 		{message{key: "1/a/2/0/1"}, true},
 	} {
 		if got := contents.has(c.message); got != c.want {
-			t.Errorf("%s=%q: %t", c.key, c.value, got)
+			t.Errorf("%s=%q: got %t, want %v", c.key, c.value, got, c.want)
 		}
 	}
 }
@@ -483,7 +483,7 @@ func TestAWriteFailsIfAnotherEpochHasTheSameNumber(t *testing.T) {
 		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
 		lab.deliver(l.split(recordID{epochID{l.epoch.number, "other"}, 1}, epochID{}, []byte("other")))
 		if err := l.Append(lab.Context(), []byte("b")); err == nil || !strings.Contains(err.Error(), "another run has written") {
-			lab.Error(err)
+			lab.Errorf("got %v, want an error and %q in the error", err, "another run has written")
 		}
 	})
 }

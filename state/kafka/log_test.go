@@ -89,7 +89,7 @@ func TestALogNeedsATopicOfOnePartition(t *testing.T) {
 func TestALogNeedsATopicThatKeepsItsRecords(t *testing.T) {
 	c := connect(t, start(t, topics([]string{"journal"}, 1)))
 	if err := openLog(t, c).Lock(t.Context(), nil); err == nil || !strings.Contains(err.Error(), "cleanup.policy=delete") {
-		t.Fatal(err)
+		t.Fatalf("got %v, want an error and %q in the error", err, "cleanup.policy=delete")
 	}
 }
 
@@ -103,7 +103,7 @@ func TestALockIsHeldWhileOthersTryForIt(t *testing.T) {
 	s.InjectFault(sandbox.Fault{Key: kmsg.DescribeGroups.Int16(), Code: kerr.NotCoordinator.Code})
 	for range 3 {
 		if err := openLog(t, c).Lock(t.Context(), []byte("other")); !errors.As(err, new(*kafka.LogHeldError)) {
-			t.Fatal(err)
+			t.Fatalf("got %v, want a *kafka.LogHeldError", err)
 		}
 		must(t, holder.Held(t.Context()))
 	}
@@ -217,7 +217,7 @@ func TestAJournalThatIsHiddenIsNotEmpty(t *testing.T) {
 		}
 	}})
 	if _, err := openLog(t, connect(t, s)).Records(t.Context()); err == nil || !strings.Contains(err.Error(), "--operation Read --topic journal") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q in the error", err, "--operation Read --topic journal")
 	}
 }
 
@@ -349,7 +349,7 @@ func TestAMemberWithoutThePartitionDoesNotHoldTheLock(t *testing.T) {
 			r.Groups[0].Members = slices.Insert(r.Groups[0].Members, 0, waiting)
 		}))
 		if who, held, err := l.Holder(t.Context()); string(who) != "us" || !held || err != nil {
-			t.Errorf("%q, %t, %v", who, held, err)
+			t.Errorf("got %q, %t, %v, want who = %q, held = true and no error", who, held, err, "us")
 		}
 		s.InjectFault(refuse(kmsg.DescribeGroups, kerr.GroupIDNotFound))
 		if who, held, err := l.Holder(t.Context()); held || err != nil {
@@ -480,7 +480,7 @@ func TestADeadlineDuringTheWaitForTheQuotaNamesTheQuota(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 2500*time.Millisecond)
 		defer cancel()
 		if err := l.Lock(ctx, nil); !errors.Is(err, kerr.ThrottlingQuotaExceeded) {
-			t.Error(err)
+			t.Errorf("got %v, want the error %v", err, kerr.ThrottlingQuotaExceeded)
 		}
 	})
 }
@@ -493,7 +493,7 @@ func TestAnAssignmentThatIsCutOffLeavesTheHolderUnknown(t *testing.T) {
 			m.MemberAssignment = m.MemberAssignment[:len(m.MemberAssignment)-1]
 		}))
 		if who, held, err := l.Holder(t.Context()); held || err == nil {
-			t.Errorf("%q, %t, %v", who, held, err)
+			t.Errorf("got %q, %t, %v, want held = false and an error", who, held, err)
 		}
 	})
 }

@@ -30,7 +30,7 @@ func TestTheOffsetsOfATopicAreCompleteOrAnError(t *testing.T) {
 	} {
 		withFaults(t, c.faults, func(t *testing.T, _ networked, client *kafka.Client) {
 			if offsets, err := client.Offsets(t.Context(), "a"); !errors.Is(err, c.want) || (len(offsets) == 6) != (err == nil) {
-				t.Errorf("%s: %v, %v", name, offsets, err)
+				t.Errorf("%s: got %v, %v, want the error %v, and 6 offsets only without one", name, offsets, err, c.want)
 			}
 		})
 	}
@@ -70,7 +70,7 @@ func TestTheSizeOfALogIsNotThatOfItsCopyToAnotherDisk(t *testing.T) {
 		snap := n.Snapshot()
 		logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
 		if len(logs) != 1 || logs[state.TopicPartition{Topic: "a"}].Size != state.KnownSize(1000) {
-			t.Errorf("%+v", logs)
+			t.Errorf("got %+v, want length = 1 and logs[state.TopicPartition{Topic: a}].Size = %v", logs, state.KnownSize(1000))
 		}
 	})
 }
@@ -173,7 +173,7 @@ func TestANegativeOffsetIsUnknown(t *testing.T) {
 	negative := rewrite(func(r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions[0].Offset = -1 })
 	withFaults(t, faults{negative}, func(t *testing.T, _ networked, c *kafka.Client) {
 		if ends, err := c.HighWatermarks(t.Context(), 1, []state.TopicPartition{{Topic: "a"}}); err == nil {
-			t.Errorf("got %v", ends)
+			t.Errorf("got %v, want an error", ends)
 		}
 	})
 }
@@ -197,7 +197,7 @@ func TestTheOffsetsOfATopicWithAnOfflinePartitionAreAnError(t *testing.T) {
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}, {6}}}})
 		must(t, errors.Join(err, errs[0], n.StopBroker(6)))
 		if _, err := c.Offsets(t.Context(), "b"); err == nil || !strings.HasSuffix(err.Error(), "a partition has no leader") {
-			t.Error(err)
+			t.Errorf("got %v, want an error and %q at the end of the error", err, "a partition has no leader")
 		}
 	})
 }

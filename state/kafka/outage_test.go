@@ -131,7 +131,7 @@ func TestADeadlineDoesNotReplaceTheCause(t *testing.T) {
 			cancel()
 		}
 		if state.CauseOf(last) != state.CauseUnreachable {
-			t.Error(last)
+			t.Errorf("got %+v, want state.CauseOf(last) = %v", last, state.CauseUnreachable)
 		}
 	})
 }
@@ -183,7 +183,7 @@ func TestASlowBrokerIsNotCutOff(t *testing.T) {
 		onNetwork(t, func(t *testing.T, n networked) {
 			n.InjectFault(slow)
 			if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
-				t.Errorf("%s: %v, %v", name, snap, err)
+				t.Errorf("%s: got %v, %v, want no error and snap.Unread empty", name, snap, err)
 			}
 		})
 	}
@@ -219,7 +219,7 @@ func TestAddressesThatLeadToAnotherBrokerAreAnError(t *testing.T) {
 				t.Fatalf("the error does not say %q: %v", says, err)
 			}
 			if !strings.HasPrefix(err.Error(), "advertised addresses lead to the wrong broker:") {
-				t.Error(err)
+				t.Errorf("got %v, want %q at the start of the error", err, "advertised addresses lead to the wrong broker:")
 			}
 		})
 	}
@@ -252,7 +252,7 @@ func TestAConnectionThatBreaksIsNotARefusal(t *testing.T) {
 			c.fault.Brokers = []state.BrokerID{3}
 			n.InjectFault(c.fault)
 			if _, errs, _ := dial(t, n.options).LogDirs(t.Context(), c.fault.Brokers); state.CauseOf(errs[0]) != c.want {
-				t.Errorf("%s: %v", name, errs[0])
+				t.Errorf("%s: got %v, want state.CauseOf(errs[0]) = %v", name, errs[0], c.want)
 			}
 		})
 	}
@@ -284,7 +284,7 @@ func TestAControllerThatCannotBeReachedIsNamed(t *testing.T) {
 			n.InjectFault(sandbox.Fault{Key: key, Brokers: []state.BrokerID{1, 2, 4, 5, 6}, Code: kerr.NotController.Code})
 		}
 		if snap, err := dial(t, n.options).Snapshot(t.Context()); err != nil || len(snap.Unread) > 0 {
-			t.Fatal(snap, err)
+			t.Fatalf("got %+v, %v, want no error and snap.Unread empty", snap, err)
 		}
 
 		n.network.Fail(n.address(3), sandbox.Dropped)
@@ -329,7 +329,7 @@ func TestBrokersMayShareAnAddressOnlyWithoutLocalDisks(t *testing.T) {
 				n.InjectFault(f)
 			}
 			if _, err := dial(t, n.options).Snapshot(t.Context()); (err != nil) != c.fails {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got %v, want an error: %v", name, err, c.fails)
 			}
 		})
 	}
@@ -384,7 +384,7 @@ func TestASnapshotThatIsCancelledIsAnError(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(time.Second, cancel)
 		if _, err := c.Snapshot(ctx); !errors.Is(err, context.Canceled) {
-			t.Error(err)
+			t.Errorf("got %v, want the error %v", err, context.Canceled)
 		}
 	})
 }
@@ -417,7 +417,7 @@ func TestOnlyTheBrokerThatDoesNotAnswerAtASharedAddressIsMisrouted(t *testing.T)
 		n.InjectFault(shared)
 		_, err := dial(t, n.options).Snapshot(t.Context())
 		if failure, ok := errors.AsType[*kafka.AddressError](err); !ok || len(failure.Failures) != 1 || failure.Failures[0].Name != "6" {
-			t.Error(err)
+			t.Errorf("got %v, want ok = true, len(failure.Failures) = 1 and failure.Failures[0].Name = %q", err, "6")
 		}
 	})
 }
@@ -451,7 +451,7 @@ func TestARefusalIsReportedIfNoOtherBrokerAnswers(t *testing.T) {
 			others.Only = func(kmsg.Request) bool { return reads > 3 }
 			n.InjectFault(others)
 			if _, err := c.Voters(t.Context()); state.CauseOf(err) != state.CauseRejected {
-				t.Errorf("%s: %v", name, err)
+				t.Errorf("%s: got %v, want state.CauseOf(err) = %v", name, err, state.CauseRejected)
 			}
 		})
 	}

@@ -59,6 +59,6 @@ func TestEveryBrokerIsReachedThroughTheProxy(t *testing.T) {
 
 	t.Setenv("ALL_PROXY", "socks5://me:s3cret@a b")
 	if _, err := connection.ProxyFromEnvironment(); err == nil || strings.Contains(err.Error(), "s3cret") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and no %q in the error", err, "s3cret")
 	}
 }

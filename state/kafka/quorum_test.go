@@ -18,7 +18,7 @@ func TestAVoterThatLagsIsNotCaughtUp(t *testing.T) {
 	} {
 		got := votersOf(&kmsg.DescribeQuorumResponseTopicPartition{HighWatermark: 7, CurrentVoters: list})
 		if !slices.Equal(got, []state.Voter{{ID: 1, CaughtUp: true}, {ID: 2}}) {
-			t.Errorf("%s: %v", name, got)
+			t.Errorf("%s: got %v, want %+v", name, got, []state.Voter{{ID: 1, CaughtUp: true}, {ID: 2}})
 		}
 	}
 }

@@ -61,7 +61,8 @@ func TestUnauthorizedLogDirsAndMovesAreListedAsUnread(t *testing.T) {
 		}
 	}
 	if reasons["log_dirs"] != 6 || reasons["reassignments"] != 1 || snap.Brokers[0].LogDirs != nil || snap.Topics[0].Partitions[0].Size.Known {
-		t.Errorf("%v; %+v", snap.Unread, snap.Brokers[0])
+		t.Errorf("got %v; %+v, want reasons[log_dirs] = 6, reasons[reassignments] = 1, snap.Brokers[0].LogDirs = nil and snap.Topics[0].Partitions[0].Size.Known = false",
+			snap.Unread, snap.Brokers[0])
 	}
 }
 
@@ -139,7 +140,7 @@ func TestReadsFailOverToAnotherBroker(t *testing.T) {
 	}
 	snap, err := c.Snapshot(t.Context())
 	if err != nil || snap.Broker(1) == nil {
-		t.Fatal(snap, err)
+		t.Fatalf("got %+v, %v, want no error and snap.Broker(1) other than nil", snap, err)
 	}
 }
 
@@ -170,7 +171,7 @@ func BenchmarkSnapshot(b *testing.B) {
 	for b.Loop() {
 		snap, err := c.Snapshot(b.Context())
 		if err != nil || len(snap.Topics) != 2000 || len(snap.Unread) > 0 {
-			b.Fatal(err)
+			b.Fatalf("got %v, want no error, len(snap.Topics) = 2000 and snap.Unread empty", err)
 		}
 	}
 }
@@ -272,7 +273,7 @@ func TestAMoveThatBeginsWhileTheTopicsAreReadIsListed(t *testing.T) {
 		snap, err := c.Metadata(t.Context(), nil)
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{6}) || !slices.Equal(p.Removing, []state.BrokerID{5}) {
-			t.Errorf("%+v", p)
+			t.Errorf("got %+v, want Adding = [6] and Removing = [5]", p)
 		}
 	})
 }
@@ -311,7 +312,7 @@ func TestMetadataThatIsCancelledDuringItsLastRequestIsAnError(t *testing.T) {
 		defer cancel()
 		time.AfterFunc(time.Second, cancel)
 		if _, err := c.Metadata(ctx, nil); !errors.Is(err, context.Canceled) {
-			t.Error(err)
+			t.Errorf("got %v, want the error %v", err, context.Canceled)
 		}
 	})
 }
@@ -320,7 +321,7 @@ func TestMetadataThatContradictsItselfIsAnError(t *testing.T) {
 	twice := rewrite(func(r *kmsg.MetadataResponse) { r.Topics = slices.Concat(r.Topics, r.Topics) })
 	withFaults(t, faults{twice}, func(t *testing.T, _ networked, c *kafka.Client) {
 		if _, err := c.Metadata(t.Context(), nil); err == nil || !strings.Contains(err.Error(), `contradict each other: topic "a" is listed twice`) {
-			t.Error(err)
+			t.Errorf("got %v, want an error and %q in the error", err, `contradict each other: topic "a" is listed twice`)
 		}
 	})
 }
@@ -337,7 +338,7 @@ func TestNoMoveIsInferredIfTheClusterListsItsMoves(t *testing.T) {
 		snap, err := c.Metadata(t.Context(), nil)
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; len(p.Removing) > 0 || !slices.Equal(p.Replicas, []state.BrokerID{1, 3, 5}) {
-			t.Errorf("%+v", p)
+			t.Errorf("got %+v, want Removing empty and Replicas = [1 3 5]", p)
 		}
 	})
 }

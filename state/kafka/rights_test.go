@@ -65,7 +65,7 @@ func TestWithoutLogDirsTheListOfTopicsIsCompleteOnlyIfAnyTopicCanBeDescribed(t *
 			snap, err := c.Snapshot(t.Context())
 			must(t, err)
 			if snap.IsUnread(state.PartTopicList) != want {
-				t.Errorf("%s: %v", code.Message, snap.Unread)
+				t.Errorf("%s: got %v, want snap.IsUnread(state.PartTopicList) = %v", code.Message, snap.Unread, want)
 			}
 		})
 	}
@@ -88,7 +88,7 @@ func TestAClusterThatLeavesOutAnUnknownTopicHidesNothing(t *testing.T) {
 	leftOut.Only = func(r kmsg.Request) bool { return !asksForAllTopics(r) }
 	withFaults(t, faults{lack(kmsg.DescribeLogDirs), leftOut}, func(t *testing.T, _ networked, c *kafka.Client) {
 		if snap, err := c.Snapshot(t.Context()); err != nil || snap.IsUnread(state.PartTopicList) {
-			t.Error(snap, err)
+			t.Errorf("got %+v, %v, want no error and snap.IsUnread(state.PartTopicList) = false", snap, err)
 		}
 	})
 }
@@ -96,7 +96,7 @@ func TestAClusterThatLeavesOutAnUnknownTopicHidesNothing(t *testing.T) {
 func TestTheACLsComeWithThePrincipalThatHasReadThem(t *testing.T) {
 	simulate(t, nil, func(t *testing.T, _ *sandbox.Sandbox, c *kafka.Client) {
 		if access, err := c.Access(t.Context()); err != nil || !slices.Equal(access.Reader, []string{"User:ANONYMOUS"}) {
-			t.Errorf("%+v, %v", access, err)
+			t.Errorf("got %+v, %v, want no error and access.Reader = %+v", access, err, []string{"User:ANONYMOUS"})
 		}
 	})
 }

@@ -48,7 +48,7 @@ func TestQuotasAreNotOfferedIfTheyCannotBeWritten(t *testing.T) {
 		var snap state.Snapshot
 		must(t, c.AddValues(t.Context(), &snap, state.ValueKinds))
 		if quotas := snap.Values[state.Quotas.Block]; !quotas.NotOffered || !snap.Values[state.BrokerDefaults.Block].IsKnown() {
-			t.Errorf("%+v", quotas)
+			t.Errorf("got %+v, want no quotas on offer, but known broker defaults", quotas)
 		}
 	})
 }
@@ -73,7 +73,7 @@ func TestValidationTellsARefusalFromNoAnswerAndWritesNothing(t *testing.T) {
 				t.Errorf("%s: a default: %v, %v", name, ofValues, err)
 			}
 			if writes := n.Writes(); len(writes) > 0 {
-				t.Errorf("%s: %+v", name, writes)
+				t.Errorf("%s: got %+v, want none", name, writes)
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func TestAValueThatTheAnswerLeavesOutMayHaveBeenChanged(t *testing.T) {
 		errs, err := c.AlterValues(t.Context(), []state.AlterValues{setValue(state.Quotas, "User:app", "producer_byte_rate", "1000")})
 		want := "the answer to the change of " + state.Quotas.Noun + " does not mention User:app: it may have been carried out"
 		if err != nil || errs[0] == nil || errs[0].Error() != want {
-			t.Error(errs, err)
+			t.Errorf("got %v, %v, want no error, errs[0] other than nil and errs[0] = %v", errs, err, want)
 		}
 	})
 }

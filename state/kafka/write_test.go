@@ -34,7 +34,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")})
 		var uncertain *kafka.UncertainError
 		if !errors.As(err, &uncertain) || uncertain.Request != "CreateTopics" || errs[0] == nil {
-			t.Errorf("%s: %v %v", name, errs, err)
+			t.Errorf("%s: got %v %v, want an uncertain CreateTopics, also for its item", name, errs, err)
 		}
 		if n := len(s.Requests(createTopicsKey)); n != 1 {
 			t.Errorf("%s: it was sent %d times", name, n)
@@ -47,7 +47,7 @@ func TestAWriteGoesToTheController(t *testing.T) {
 	c := connect(t, s)
 	s.InjectFault(sandbox.Fault{Key: createTopicsKey, Code: kerr.NotController.Code, Times: 2})
 	if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("a")}); err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	if n := len(s.Requests(createTopicsKey)); n != 3 {
 		t.Errorf("it was sent %d times", n)
@@ -64,7 +64,7 @@ func TestAWriteGoesToABrokerThatCanBeReached(t *testing.T) {
 	}
 	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "a", Assignments: [][]state.BrokerID{{6}}}})
 	if err != nil || errs[0] != nil {
-		t.Fatal(errs, err)
+		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 }
 
@@ -75,7 +75,7 @@ func TestAQuotaIsWaitedFor(t *testing.T) {
 	began := time.Now()
 	for _, name := range []string{"a", "b"} {
 		if errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)}); err != nil || errs[0] != nil {
-			t.Fatal(errs, err)
+			t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 		}
 	}
 	if took := time.Since(began); took < 300*time.Millisecond {
@@ -92,7 +92,8 @@ func TestItemsHaveTheirOwnErrors(t *testing.T) {
 		{TopicPartition: tp(0), Replicas: []state.BrokerID{1, 3, 5}}, {TopicPartition: tp(1)},
 	})
 	if err != nil || errs[0] != nil || !errors.Is(errs[1], kerr.UnknownTopicOrPartition) || !errors.Is(errs[2], kerr.InvalidRequest) || !errors.Is(errs[3], kerr.NoReassignmentInProgress) {
-		t.Errorf("%v %v", errs, err)
+		t.Errorf("got %v %v, want no error, errs[0] = nil, the error %v, the error %v and the error %v",
+			errs, err, kerr.UnknownTopicOrPartition, kerr.InvalidRequest, kerr.NoReassignmentInProgress)
 	}
 }
 
@@ -108,7 +109,7 @@ func TestValuesThatKafkaWouldLoseAreNotSent(t *testing.T) {
 	}
 	errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Assignments: [][]state.BrokerID{{1}}, Config: map[string]string{"cleanup.policy": strings.Repeat("x", 70000)}}})
 	if err != nil || errs[0] == nil {
-		t.Errorf("%v %v", errs, err)
+		t.Errorf("got %v %v, want no error and errs[0] other than nil", errs, err)
 	}
 	if n := len(s.Requests(createTopicsKey, alterConfigsKey)); n != 0 {
 		t.Errorf("%d requests were sent", n)
@@ -125,7 +126,7 @@ func TestManyItemsGoInSeveralRequests(t *testing.T) {
 	moves[2499].Partition = 9999
 	errs, err := c.Reassign(t.Context(), moves)
 	if err != nil || !errors.Is(errs[2499], kerr.UnknownTopicOrPartition) {
-		t.Fatal(err, errs[2499])
+		t.Fatalf("got %v, %v, want no error and the error %v", err, errs[2499], kerr.UnknownTopicOrPartition)
 	}
 	for i, err := range errs[:2499] {
 		if err != nil {
@@ -149,7 +150,8 @@ func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
 	errs, err := c.CreateTopics(t.Context(), many)
 	var uncertain *kafka.UncertainError
 	if !errors.As(err, &uncertain) || errs[999] != nil || !errors.As(errs[1000], &uncertain) || errs[2499] == nil {
-		t.Errorf("%v; %v; %v; %v", err, errs[999], errs[1000], errs[2499])
+		t.Errorf("got %v; %v; %v; %v, want 1,000 items done, and the rest failed after an uncertain request",
+			err, errs[999], errs[1000], errs[2499])
 	}
 	if n := len(s.Requests(createTopicsKey)); n != 2 {
 		t.Errorf("%d requests were sent", n)
@@ -227,7 +229,7 @@ func TestADeadlineBetweenTwoAttemptsKeepsTheRefusal(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		if errs, _ := c.CreateTopics(ctx, []state.NewTopic{newTopic("b")}); !errors.Is(errs[0], kerr.NotController) {
-			t.Error(errs[0])
+			t.Errorf("got %v, want the error %v", errs[0], kerr.NotController)
 		}
 	})
 }
@@ -240,7 +242,7 @@ func TestAWriteThatReachesNoBrokerNamesTheFailureOfTheController(t *testing.T) {
 		}
 		_, err := dial(t, n.options).CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
 		if err == nil || !strings.HasPrefix(err.Error(), "CreateTopics was not sent: broker 4 at "+n.address(4)) {
-			t.Error(err)
+			t.Errorf("got %v, want an error and %q at the start of the error", err, "CreateTopics was not sent: broker 4 at "+n.address(4))
 		}
 	})
 }

@@ -35,7 +35,7 @@ func (l *lab) produce(topic string, p int32, n, bytes int) {
 func TestProducedRecordsCanBeReadAndUseDiskSpace(t *testing.T) {
 	l := newLab(t)
 	if code, text := l.tryCreate("t", ids(1, 2), ids(3, 4)); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	l.produce("t", 0, 100, 1000)
 	l.produce("t", 1, 50, 1000)
@@ -69,7 +69,7 @@ func (l *lab) offsets(topic string, p int32) (earliest, latest int64) {
 		req.Topics = append(req.Topics, t)
 		out := ask[*kmsg.ListOffsetsResponse](l, int(l.metadata(topic, p).Leader), req).Topics[0].Partitions[0]
 		if out.ErrorCode != 0 {
-			l.Fatal(kerr.ErrorForCode(out.ErrorCode))
+			l.Fatalf("got %v, want out.ErrorCode = 0", kerr.ErrorForCode(out.ErrorCode))
 		}
 		*to = out.Offset
 	}
@@ -114,14 +114,14 @@ func TestAPartitionUnderMinISRRefusesAcksAll(t *testing.T) {
 	client := l.connect(kgo.RecordRetries(0), kgo.DisableIdempotentWrite(), kgo.RetryTimeout(time.Millisecond), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("x")}).FirstErr()
 	if !errors.Is(err, kerr.NotEnoughReplicas) {
-		t.Error(err)
+		t.Errorf("got %v, want the error %v", err, kerr.NotEnoughReplicas)
 	}
 }
 
 func TestAConsumerFollowsItsPartitionThroughAMove(t *testing.T) {
 	l := newLab(t)
 	if code, text := l.tryCreate("t", ids(1, 2)); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	consumer := l.connect(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for i, to := range [][]int32{{1, 2}, {3, 4}, {5}} {
@@ -172,7 +172,7 @@ func (l *lab) assigned() (members int, partitions []int32) {
 func TestTheMembersOfAGroupShareItsPartitions(t *testing.T) {
 	l := newLab(t)
 	if code, text := l.tryCreate("t", ids(1), ids(2), ids(3), ids(4)); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	ctx, stop := context.WithCancel(t.Context())
 	var polling sync.WaitGroup
@@ -233,7 +233,7 @@ func TestAMemberThatFallsSilentIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLab(t, inMemory)
 		if code, text := l.tryCreate("t", ids(1)); code != 0 {
-			t.Fatal(code, text)
+			t.Fatalf("got %v, %v, want code = 0", code, text)
 		}
 		join := kmsg.NewPtrJoinGroupRequest()
 		join.Group, join.SessionTimeoutMillis, join.RebalanceTimeoutMillis, join.ProtocolType = "g", 50, 50, "consumer"

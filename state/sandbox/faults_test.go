@@ -40,21 +40,22 @@ func TestEveryRequestCanBeMadeToFail(t *testing.T) {
 	l.InjectFault(sandbox.Fault{Key: keyDelete, Code: kerr.NotController.Code, Times: 1})
 	out := ask[*kmsg.DeleteTopicsResponse](l, 1, del).Topics
 	if len(out) != 1 || out[0].ErrorCode != kerr.NotController.Code || *out[0].Topic != "t" {
-		t.Errorf("%+v", out)
+		t.Errorf("got %+v, want length = 1, out[0].ErrorCode = %v and out[0].Topic = %q", out, kerr.NotController.Code, "t")
 	}
 	elect := kmsg.NewPtrElectLeadersRequest()
 	elect.Topics = []kmsg.ElectLeadersRequestTopic{{Topic: "t", Partitions: ids(3, 4)}}
 	l.InjectFault(sandbox.Fault{Key: kmsg.ElectLeaders.Int16(), Code: kerr.ClusterAuthorizationFailed.Code, Times: 1})
 	e := ask[*kmsg.ElectLeadersResponse](l, 1, elect)
 	if e.ErrorCode != kerr.ClusterAuthorizationFailed.Code || len(e.Topics[0].Partitions) != 2 || e.Topics[0].Partitions[1].Partition != 4 || e.Topics[0].Partitions[1].ErrorCode != kerr.ClusterAuthorizationFailed.Code {
-		t.Errorf("%+v", e)
+		t.Errorf("got %+v, want ErrorCode = %v, len(Topics[0].Partitions) = 2, Topics[0].Partitions[1].Partition = 4 and Topics[0].Partitions[1].ErrorCode = %v",
+			e, kerr.ClusterAuthorizationFailed.Code, kerr.ClusterAuthorizationFailed.Code)
 	}
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKeys = []string{"g"}
 	l.InjectFault(sandbox.Fault{Key: kmsg.FindCoordinator.Int16(), Code: kerr.CoordinatorNotAvailable.Code, Times: 1})
 	f := ask[*kmsg.FindCoordinatorResponse](l, 1, find).Coordinators
 	if len(f) != 1 || f[0].Key != "g" || f[0].ErrorCode != kerr.CoordinatorNotAvailable.Code {
-		t.Errorf("%+v", f)
+		t.Errorf("got %+v, want length = 1, f[0].Key = %q and f[0].ErrorCode = %v", f, "g", kerr.CoordinatorNotAvailable.Code)
 	}
 }
 
@@ -162,15 +163,16 @@ func TestTheRequestLogListsWrites(t *testing.T) {
 	ask[*kmsg.CreatePartitionsResponse](l, 1, dry)
 	ask[*kmsg.AlterClientQuotasResponse](l, 1, &kmsg.AlterClientQuotasRequest{ValidateOnly: true})
 	if w := l.Writes(); len(w) != 0 {
-		t.Fatalf("%+v", w)
+		t.Fatalf("got %+v, want none", w)
 	}
 	l.move("a", 0, 1, 3)
 	if code, text := l.grow("b", 2); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	w := l.Writes()
 	if len(w) != 2 || w[0].Key != keyReassign || w[0].Broker != 2 || len(w[0].InFlight) != 0 || w[1].Key != keyGrow {
-		t.Fatalf("%+v", w)
+		t.Fatalf("got %+v, want length = 2, w[0].Key = %v, w[0].Broker = 2, w[0].InFlight empty and w[1].Key = %v",
+			w, keyReassign, keyGrow)
 	}
 	same(t, "topics in flight at the second", w[1].InFlight, []string{"a"})
 	same(t, "what was asked", w[0].Message.(*kmsg.AlterPartitionAssignmentsRequest).Topics[0].Partitions[0].Replicas, ids(1, 3))

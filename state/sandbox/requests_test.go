@@ -35,7 +35,7 @@ func TestTopicsThatAreRefused(t *testing.T) {
 		l.refused(c.what, code, text, c.code, c.text)
 	}
 	if code, text := l.tryCreate("dead-first", ids(6, 1)); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	l.is("dead-first", 0, ids(6, 1), ids(1))
 	l.leads("dead-first", 0, 1)
@@ -48,7 +48,8 @@ func TestATopicIsSpreadOverRacks(t *testing.T) {
 	x.Topic, x.NumPartitions, x.ReplicationFactor = "t", 6, 3
 	req.Topics = append(req.Topics, x)
 	if out := ask[*kmsg.CreateTopicsResponse](l, 1, req).Topics[0]; out.ErrorCode != 0 || len(out.Configs) != len(state.TopicConfigs) || out.NumPartitions != 6 || out.ReplicationFactor != 3 {
-		t.Fatalf("%+v", out)
+		t.Fatalf("got %+v, want out.ErrorCode = 0, len(out.Configs) = %v, out.NumPartitions = 6 and out.ReplicationFactor = 3",
+			out, len(state.TopicConfigs))
 	}
 	leaders := map[int32]int{}
 	for _, p := range l.Snapshot().Topic("t").Partitions {
@@ -91,12 +92,12 @@ func TestPartitionsAddedInFlightTakeTheRawListsLength(t *testing.T) {
 	code, text := l.grow("p", 2, ids(1, 2))
 	l.refused("an explicit RF of 2", code, text, kerr.InvalidReplicaAssignment.Code, "The manual partition assignment includes a partition with 2 replica(s), but this is not consistent with previous partitions, which have 4 replica(s).")
 	if code, text := l.grow("p", 3); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	l.cancel("p", 0)
 	l.is("p", 0, ids(1, 2), ids(1, 2))
 	if code, text := l.grow("p", 4); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	var rf []int
 	for _, p := range l.Snapshot().Topic("p").Partitions {
@@ -128,7 +129,7 @@ func TestGrowthThatIsRefused(t *testing.T) {
 		l.refused(c.what, code, text, c.code, c.text)
 	}
 	if code, text := l.grow("p", 2, ids(1, 5)); code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	l.is("p", 1, ids(1, 5), ids(1))
 }
@@ -179,7 +180,7 @@ func TestListsAreAppendedAndSubtracted(t *testing.T) {
 	step := func(op kmsg.IncrementalAlterConfigOp, value, want string, source kmsg.ConfigSource) {
 		t.Helper()
 		if code, text := l.alter(1, topicRes, "t", op, state.LeaderList, value); code != 0 {
-			t.Fatal(code, text)
+			t.Fatalf("got %v, %v, want code = 0", code, text)
 		}
 		got, from := l.config(2, topicRes, "t", state.LeaderList)
 		same(t, "value and source", []any{got, from}, []any{want, source})
@@ -192,14 +193,14 @@ func TestListsAreAppendedAndSubtracted(t *testing.T) {
 	step(set, "*", "*", 1)
 	code, text := l.alter(1, topicRes, "t", add, state.LeaderList, "0:1")
 	if code != kerr.InvalidConfig.Code || !strings.Contains(text, "must be the literal '*'") {
-		t.Error(code, text)
+		t.Errorf("got %v, %v, want code = %v and %q in text", code, text, kerr.InvalidConfig.Code, "must be the literal '*'")
 	}
 	code, text = l.alter(1, topicRes, "t", add, "retention.ms", "1")
 	l.refused("append to a number", code, text, kerr.InvalidConfig.Code, "Can't APPEND to key retention.ms because its type is not LIST.")
 	long := strings.Repeat("100000:100000,", 2340)
 	code, text = l.alter(1, topicRes, "t", set, state.FollowerList, long[:len(long)-1])
 	if code != 0 {
-		t.Fatal(code, text)
+		t.Fatalf("got %v, %v, want code = 0", code, text)
 	}
 	code, text = l.alter(1, topicRes, "t", add, state.FollowerList, "1:1,2:2,3:3")
 	l.refused("too long", code, text, kerr.InvalidConfig.Code, "The configuration value cannot be added because it exceeds the maximum value size of 32767 bytes.")
@@ -214,7 +215,7 @@ func TestAnUnknownBrokerConfigIsKeptAndNotShown(t *testing.T) {
 	req.Resources = append(req.Resources, r)
 	c := ask[*kmsg.DescribeConfigsResponse](l, 2, req).Resources[0].Configs
 	if len(c) != 1 || c[0].Value != nil || !c[0].IsSensitive || !c[0].ReadOnly {
-		t.Errorf("%+v", c)
+		t.Errorf("got %+v, want length = 1, c[0].Value = nil, c[0].IsSensitive = true and c[0].ReadOnly = true", c)
 	}
 	out := ask[*kmsg.DescribeConfigsResponse](l, 1, req).Resources[0]
 	l.refused("of another broker", out.ErrorCode, text(out.ErrorMessage), kerr.InvalidRequest.Code, "Unexpected broker id, expected 1 or empty string, but received 2")

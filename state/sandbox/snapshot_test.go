@@ -167,7 +167,7 @@ func BenchmarkMetadata(b *testing.B) {
 	for b.Loop() {
 		resp, err := client.Broker(1).Request(context.Background(), kmsg.NewPtrMetadataRequest())
 		if err != nil || len(resp.(*kmsg.MetadataResponse).Topics) != 2000 {
-			b.Fatal(err)
+			b.Fatalf("got %v, want no error and len(resp.(*kmsg.MetadataResponse).Topics) = 2000", err)
 		}
 	}
 }

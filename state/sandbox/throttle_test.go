@@ -135,7 +135,7 @@ func TestARateOfZeroStopsEverything(t *testing.T) {
 	l.pass(time.Hour)
 	l.copied("t", 0, 3, 0)
 	if code, _ := l.alter(3, brokerRes, "3", 1, state.FollowerRate, ""); code != 0 {
-		t.Fatal(code)
+		t.Fatalf("got %v, want 0", code)
 	}
 	l.pass(time.Second)
 	l.is("t", 0, ids(1, 3), ids(1, 3))

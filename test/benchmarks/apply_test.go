@@ -102,7 +102,7 @@ func BenchmarkWideDrain(b *testing.B) {
 		options.Foresee = box.UntilNextEvent
 		result, err := apply.Run(b.Context(), options)
 		if err != nil || result.Exit != apply.ExitDone {
-			b.Fatal(result.Reason, err)
+			b.Fatalf("got %+v, %v, want no error and result.Exit = %v", result.Reason, err, apply.ExitDone)
 		}
 		estimate := float64(options.Plan.Estimate.Seconds)
 		b.ReportMetric(result.Elapsed, "rehearsed-s")
@@ -155,7 +155,7 @@ func BenchmarkTwelveHours(b *testing.B) {
 		}
 		result, err := apply.Run(b.Context(), options)
 		if err != nil || result.Exit != apply.ExitDone {
-			b.Fatal(result.Reason, err)
+			b.Fatalf("got %+v, %v, want no error and result.Exit = %v", result.Reason, err, apply.ExitDone)
 		}
 		hours, megabytes := result.Elapsed/3600, float64(written)/1e6
 		b.Logf("%d moves. %s", result.Moves.All, result.WriteDelay)

@@ -46,7 +46,7 @@ func BenchmarkPromised(b *testing.B) {
 			b.ReportMetric(m.CPU.Seconds(), "CPU-s/plan")
 			b.ReportMetric(float64(m.MiB), "MiB")
 			if over := m.BrokenPromises(); over != "" {
-				b.Error(over)
+				b.Errorf("got %+v, want an empty text", over)
 			}
 			if len(runs) == 0 || runs[len(runs)-1].Scenario.Name != s.Name {
 				runs = append(runs, m)
@@ -79,15 +79,16 @@ func TestASmallRunIsMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m.MiB < 1 || m.Wall <= 0 || m.CPU <= 0 || m.Copies < 1 || m.Copies < m.Bound || m.Takeover < 1 {
-		t.Errorf("%+v", m)
+		t.Errorf("got %+v, want MiB at least 1, Wall above 0, CPU above 0, Copies at least 1, Copies at least %v and Takeover at least 1",
+			m, m.Bound)
 	}
 	if m.ShortReplicas != 0 || m.ShortLeaders > 25 || m.SecondPlanChanges != 0 || m.Busiest < 1 {
-		t.Errorf("%+v", m)
+		t.Errorf("got %+v, want ShortReplicas = 0, ShortLeaders at most 25, SecondPlanChanges = 0 and Busiest at least 1", m)
 	}
 	if over := m.BrokenPromises(); !strings.Contains(over, "promised are 1e-09; ") || !strings.Contains(over, "MiB, promised are 1") {
-		t.Error(over)
+		t.Errorf("got %+v, want %q in it and %q in it", over, "promised are 1e-09; ", "MiB, promised are 1")
 	}
 	if table := Table([]Measured{m}); !strings.Contains(table, "| small | ") {
-		t.Error(table)
+		t.Errorf("got %+v, want %q in it", table, "| small | ")
 	}
 }

@@ -100,6 +100,6 @@ func TestMemoryIsThatOfThePlanAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	if m.MiB < 5 || m.MiB > 200 || m.CPU <= 0 || large[0] != 1 {
-		t.Errorf("%+v", m)
+		t.Errorf("got %+v, want MiB at least 5, MiB at most 200, CPU above 0 and large[0] = 1", m)
 	}
 }

@@ -257,7 +257,7 @@ func (s scenario) apply(c *cluster, clients *clients) {
 		defer s.during(c, clients, kill)()
 	}
 	if err := apply.wait(); err != nil && !errors.Is(ctx.Err(), context.Canceled) {
-		c.Error(err)
+		c.Errorf("got %v, want no error before the run is cancelled", err)
 	}
 	if *verbose {
 		fmt.Printf("%s\n", apply.output)

@@ -363,7 +363,7 @@ principal "User:app" { reads = ["a"] }
 	dev := cluster(liveTopic("a", nil, []state.BrokerID{1}), liveTopic("b", nil, []state.BrokerID{1}))
 	dir.importAs("dev", dev, Options{Topics: []string{"a"}})
 	if d := dir.checkPlanIsEmpty("dev", dev); len(d.Topics) != 1 || len(d.Principals) > 0 {
-		t.Error(dir.text())
+		t.Errorf("got %v, want len(Topics) = 1 and Principals empty", dir.text())
 	}
 }
 

@@ -34,7 +34,7 @@ func imported(t fataler, existing string, s *state.Snapshot, o Options) []File {
 	}
 	r, err := Import(dir, config.Options{}, s, o)
 	if err != nil || diag.HasErrors(r.Diagnostics) {
-		t.Fatal(err, r.Diagnostics)
+		t.Fatalf("got %v, %+v, want no error and no errors", err, r.Diagnostics)
 	}
 	return r.Files
 }
@@ -269,7 +269,8 @@ topic "declared" {
 `
 	files := imported(t, existing, s, Options{})
 	if len(files) != 1 || strings.Count(string(files[0].Text), "topic ") != 1 || strings.Contains(string(files[0].Text), "defaults") {
-		t.Fatalf("%s", files[0].Text)
+		t.Fatalf("got %s, want len(files) = 1, strings.Count(string(files[0].Text), topic ) = 1 and no %q in files[0].Text",
+			files[0].Text, "defaults")
 	}
 	checkImported(t, s, files, "main.hcl", existing)
 }
@@ -295,7 +296,7 @@ func TestImportIsSplitAndChosenByName(t *testing.T) {
 		names = append(names, fmt.Sprint(f.Name, " ", strings.Count(string(f.Text), `topic "`)))
 	}
 	if want := []string{"defaults.hcl 0", "topics-shop.hcl 2", "topics.hcl 1"}; !cmp.Equal(names, want) {
-		t.Error(names)
+		t.Errorf("got %+v, want %v", names, want)
 	}
 	if r := imported(t, "", s, Options{Topics: []string{"none*"}}); len(r) > 0 {
 		t.Error("files, although there is nothing to import")

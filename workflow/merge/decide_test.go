@@ -17,7 +17,7 @@ func load(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
 	loaded := versionOf(t, hcl, config.Part{})
 	if diag.HasErrors(loaded.Diagnostics) {
-		t.Fatalf("%s: %+v", hcl, loaded.Diagnostics)
+		t.Fatalf("%s: got %+v, want no errors", hcl, loaded.Diagnostics)
 	}
 	return loaded.Desired
 }
@@ -196,7 +196,7 @@ func TestARevocationWaitsForTheGrantThatReplacesIt(t *testing.T) {
 		return &plans.Plan{Scope: scope}
 	})
 	if err != nil || len(d.Plan.Scope.Keys) > 0 || len(d.Waiting) != 2 {
-		t.Errorf("got %+v, %v", d, err)
+		t.Errorf("got %+v, %v, want no error, Plan.Scope.Keys empty and len(Waiting) = 2", d, err)
 	}
 }
 
@@ -249,7 +249,7 @@ func TestAGrantThatFailsStopsNoOtherTeamOfItsPrincipal(t *testing.T) {
 		return &plans.Plan{Scope: scope}
 	})
 	if err != nil || !d.Plan.Scope.HasKey(plans.ACLKey(grants[1])) || len(d.Waiting) != 1 {
-		t.Errorf("got %+v, %v", d, err)
+		t.Errorf("got %+v, %v, want no error, Plan.Scope.HasKey(plans.ACLKey(grants[1])) = true and len(Waiting) = 1", d, err)
 	}
 }
 
@@ -261,8 +261,8 @@ func TestARetentionWaitsForTheCleanupPolicyOfItsMerge(t *testing.T) {
 		}
 		return acceptAll(d, scope)
 	})
-	if got := formatKeys(d.Plan.Scope.Keys); got != "topic.a config segment.ms" {
-		t.Error(got)
+	if got, want := formatKeys(d.Plan.Scope.Keys), "topic.a config segment.ms"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 
@@ -312,7 +312,7 @@ func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
 	live.Topics[0].Partitions = append(live.Topics[0].Partitions, state.Partition{ID: 1, Replicas: []state.BrokerID{1}})
 	earlier := journal.PendingChange{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
 	if d := decide(t, withFactor(2), withFactor(3), live, acceptAll, earlier); len(d.Conflicts) > 0 || !d.Plan.Scope.HasKey(factorKey) {
-		t.Errorf("got %+v", d)
+		t.Errorf("got %+v, want Conflicts empty and Plan.Scope.HasKey(factorKey) = true", d)
 	}
 }
 

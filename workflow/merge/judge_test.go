@@ -116,7 +116,7 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, acceptAll)
 	if got := d.Cursor.Pending[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []string{plans.Absent, `"2"`}) {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want Key = %v and Expected = %+v", got, segmentKey, []string{plans.Absent, `"2"`})
 	}
 	if got := d.Cursor.Pending[2]; got.Field != plans.FieldLeaders || got.Expected != nil {
 		t.Errorf("a rule has no live value, but got %+v", got)
@@ -201,11 +201,11 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 func TestANewFactorExpectsEachLiveOne(t *testing.T) {
 	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), acceptAll)
 	if got := d.Cursor.Pending[0].Expected; !slices.Equal(got, []string{"1", "2", "3"}) {
-		t.Fatalf("got %q", got)
+		t.Fatalf("got %q, want %+v", got, []string{"1", "2", "3"})
 	}
 	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), acceptAll, d.Cursor.Pending...)
 	if got := outcome(d); !strings.HasSuffix(got, "not 1 or 2 or 3 as expected.") {
-		t.Error(got)
+		t.Errorf("got %+v, want %q at the end of it", got, "not 1 or 2 or 3 as expected.")
 	}
 }
 
@@ -233,7 +233,7 @@ func TestTheVerdictOfAnACL(t *testing.T) {
 func TestTheRevertOfAGrantThatWasNeverSentRevokesNothing(t *testing.T) {
 	open := decide(t, "", allows("Read"), cluster(""), plannerRefusing("", "acl")).Cursor.Pending
 	if got := outcome(decide(t, allows("Read"), "", clusterAllowing(t, "Describe"), acceptAll, open...)); got != "" {
-		t.Error(got)
+		t.Errorf("got %+v, want an empty text", got)
 	}
 }
 
@@ -252,7 +252,7 @@ func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *tes
 	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
 	key := journal.PendingChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Sent: longAgo}
 	got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2, 4), acceptAll, key))
-	if !strings.Contains(got, "partitions 0, 2 have 4 replicas and partition 1 has 2 replicas") {
-		t.Error(got)
+	if want := "partitions 0, 2 have 4 replicas and partition 1 has 2 replicas"; !strings.Contains(got, want) {
+		t.Errorf("got %+v, want %q in it", got, want)
 	}
 }

@@ -173,7 +173,7 @@ func TestAReviewFindsALossInTheBase(t *testing.T) {
 func TestAReviewFindsTheLossOfAReset(t *testing.T) {
 	p := review(t, `topic "a" { config = { "cleanup.policy" = "compact" } }`, `topic "a" {}`, cluster(""))
 	if k := p.Review.Keys[0]; k.After != "unset" || k.Loss == "" {
-		t.Errorf("got %+v", k)
+		t.Errorf("got %+v, want After = %q and Loss other than %q", k, "unset", "")
 	}
 }
 
@@ -186,17 +186,17 @@ func TestAResetGetsTheDefaultOfTheBaseNotOfAnOlderSnapshot(t *testing.T) {
 		"retention.ms": {Value: "604800000", Source: state.SourceCluster},
 	}})
 	if k := review(t, defaults+withRetention(7), defaults+`topic "a" {}`, live).Review.Keys[0]; !strings.Contains(k.Loss, "1 day") {
-		t.Errorf("got %+v", k)
+		t.Errorf("got %+v, want %q in Loss", k, "1 day")
 	}
 }
 
 func TestOnlyTheReviewThatAddsAGrantForAnAbsentPrincipalWarnsOfIt(t *testing.T) {
 	const absent, grant = "absent_principal \"User:old\" {}\n---\n", "principal \"User:old\" { reads = [\"t1\"] }\n"
 	if p := review(t, absent, absent+grant, cluster("")); len(p.Diagnostics) != 1 || p.Diagnostics[0].Code != "principal_absent" {
-		t.Errorf("got %+v", p.Diagnostics)
+		t.Errorf("got %+v, want length = 1 and Diagnostics[0].Code = %q", p.Diagnostics, "principal_absent")
 	}
 	if p := review(t, absent+grant, absent+"\n"+grant, cluster("")); len(p.Diagnostics) != 0 {
-		t.Errorf("got %+v", p.Diagnostics)
+		t.Errorf("got %+v, want none", p.Diagnostics)
 	}
 }
 
@@ -226,7 +226,8 @@ func TestAReviewPrefersTheLossThatTheSnapshotShows(t *testing.T) {
 			return &plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: state.RetentionMs, Loss: loss, DataLoss: "what is there"}}}}}
 		})
 		if d := p.Diagnostics[0]; d.Summary != `Topic "a" would lose `+want || d.Address != "topic.a" || d.File != "main.hcl" || d.Line != 2 {
-			t.Errorf("got %+v", d)
+			t.Errorf("got %+v, want Summary = %q, Address = %q, File = %q and Line = 2",
+				d, `Topic "a" would lose `+want, "topic.a", "main.hcl")
 		}
 	}
 }
@@ -313,7 +314,7 @@ func TestALongerRetentionLosesNothingOfATopicThatWasRaisedByHand(t *testing.T) {
 	live := cluster("")
 	live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "-1", Source: state.SourceTopic}
 	if p := review(t, withRetention(7), withRetention(14), live); p.Errored || len(p.Scope.Keys) > 0 || p.Review.Keys[0].Conflict == "" {
-		t.Errorf("got %+v", p)
+		t.Errorf("got %+v, want no errors, Scope.Keys empty and Review.Keys[0].Conflict other than %q", p, "")
 	}
 	live.Topics[0].Config[state.RetentionMs] = state.ConfigValue{Value: "604800000", Source: state.SourceTopic}
 	expectEqual(t, "without that", formatKeys(review(t, withRetention(7), withRetention(14), live).Scope.Keys), "topic.a config retention.ms")

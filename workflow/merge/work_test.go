@@ -60,7 +60,7 @@ func TestAnUnfinishedKeyStartsOnlyIfThePlanWorksOnIt(t *testing.T) {
 			LogDirMoves: []plans.LogDirMove{{Cause: "broker.1"}},
 		})
 		if got.Started != want || !got.Partial || got.Reason != "no room" {
-			t.Errorf("got %+v", got)
+			t.Errorf("got %+v, want Started = %v, Partial = true and Reason = %q", got, want, "no room")
 		}
 	}
 }

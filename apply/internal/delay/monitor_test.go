@@ -153,7 +153,7 @@ func TestEachOfSeveralSlowBrokersIsFound(t *testing.T) {
 		f.slowBrokers(t, m)
 	}
 	if got := f.slowBrokers(t, m); !strings.Contains(got, "0") || !strings.Contains(got, "4") || strings.Contains(got, "3") {
-		t.Error(got)
+		t.Errorf("got %+v, want %q in it, %q in it and no %q in it", got, "0", "4", "3")
 	}
 }
 
@@ -261,7 +261,7 @@ func TestABrokerWithoutABaselineGetsTheUsualOne(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := f.slowBrokers(t, m); got != "[]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[]")
 	}
 }
 
@@ -274,7 +274,7 @@ func TestPartitionsAreMeasuredWhileTheyAreCopied(t *testing.T) {
 	}
 	f.delays[3] = 200 * ms
 	if got := f.slowBrokers(t, m); got != "[3]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[3]")
 	}
 }
 
@@ -297,7 +297,7 @@ func TestOnePauseIsNotADelay(t *testing.T) {
 	f.delays[3] = time.Hour
 	m.clock = recoveringClock{f, f.now.Add(300 * ms)}
 	if got := f.slowBrokers(t, m); got != "[]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[]")
 	}
 }
 
@@ -393,7 +393,7 @@ func TestADelayCanExceedAVeryHighLimit(t *testing.T) {
 	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
 	if got := f.slowBrokers(t, NewMonitor(f, f, false, 5*time.Second)); got != "[3]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[3]")
 	}
 }
 
@@ -401,7 +401,7 @@ func TestTheDelayOfAStalledBrokerIsASecondUnderALowLimit(t *testing.T) {
 	f := newFakeCluster(12)
 	f.delays[3] = time.Hour
 	if readings, err := NewMonitor(f, f, false, ms).Measure(t.Context(), f.Snapshot, allBrokers); readings[3].Delay != time.Second {
-		t.Errorf("%v, %v", readings, err)
+		t.Errorf("got %v, %v, want readings[3].Delay = %v", readings, err, time.Second)
 	}
 }
 
@@ -455,7 +455,7 @@ func TestWhenAMeasurementIsDue(t *testing.T) {
 		now := time.Unix(1e9, 0)
 		m := Monitor{clock: frozenClock{now: now}, probedAt: now.Add(-c.probed), sampler: sampler{lastWrite: now.Add(-c.written)}}
 		if m.Due() != c.due {
-			t.Error(name)
+			t.Errorf("got %+v, want Due() = %v", name, c.due)
 		}
 	}
 }
@@ -478,7 +478,7 @@ func TestAReadingHasTheLatestDelayAboveTheLimit(t *testing.T) {
 		}
 		began = time.Now()
 		if readings, err := m.Measure(t.Context(), w.Snapshot, allBrokers); err != nil || readings[3].Delay != 300*ms {
-			t.Errorf("%v, %v", readings[3], err)
+			t.Errorf("got %v, %v, want no error and readings[3].Delay = %v", readings[3], err, 300*ms)
 		}
 	})
 }
@@ -521,6 +521,6 @@ func TestAHighDelayCountsIfItCannotBeMeasuredAgain(t *testing.T) {
 	f.delays[3] = 200 * ms
 	m := NewMonitor(leavingCluster{f, f.now.Add(100 * ms)}, f, false, 100*ms)
 	if got := f.slowBrokers(t, m); got != "[3 4 5]" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "[3 4 5]")
 	}
 }

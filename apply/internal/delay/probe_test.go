@@ -83,7 +83,7 @@ func TestALeaderThatHangsHasTheLongestDelay(t *testing.T) {
 		c.cluster.fakeCluster = newFakeCluster(6)
 		m, err := probe{c.cluster, c.cluster, false, time.Second}.run(t.Context(), firstOnly)
 		if m.delays[orders(0)] != c.want || !errors.Is(err, c.err) {
-			t.Errorf("%s: %v, %v", name, m.delays, err)
+			t.Errorf("%s: got %v, %v, want m.delays[orders(0)] = %v and the error %v", name, m.delays, err, c.want, c.err)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestAProbeLeavesOutALeaderThatRefuses(t *testing.T) {
 	f := newFakeCluster(6)
 	m, err := probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}.run(t.Context(), twoLeaders)
 	if _, measured := m.delays[orders(3)]; err != nil || !measured || len(m.delays) != 1 {
-		t.Errorf("%v, %v", m.delays, err)
+		t.Errorf("got %v, %v, want no error, measured = true and len(m.delays) = 1", m.delays, err)
 	}
 }
 
@@ -100,7 +100,7 @@ func TestAnEmptyPartitionWithoutAWatermarkIsNotMeasured(t *testing.T) {
 	f := newFakeCluster(6)
 	l := &leaderProbe{began: f.now, waiting: map[state.TopicPartition]int64{orders(0): 0}, delays: map[state.TopicPartition]time.Duration{}}
 	if (probe{failingCluster{fakeCluster: f, marks: errDenied}, f, false, time.Second}).compare(t.Context(), l, 0); len(l.delays) > 0 {
-		t.Error(l.delays)
+		t.Errorf("got %+v, want none", l.delays)
 	}
 }
 
@@ -123,6 +123,6 @@ func TestAProbeEndsAtOnceIfItsWaitIsInterrupted(t *testing.T) {
 	f.delays[0] = time.Hour
 	m, err := probe{f, cancelledClock{f}, false, time.Millisecond}.run(t.Context(), twoLeaders)
 	if _, isMeasured := m.delays[orders(0)]; isMeasured || err != nil {
-		t.Errorf("%v, %v", m, err)
+		t.Errorf("got %v, %v, want isMeasured = false and no error", m, err)
 	}
 }

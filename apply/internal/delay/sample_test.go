@@ -21,7 +21,7 @@ func TestOnlyAPartitionWithAllOfItsFollowersShowsADelay(t *testing.T) {
 		"no leader":    {state.Partition{Replicas: allBrokers[:2], ISR: allBrokers[:2], Leader: state.NoLeader}, false},
 	} {
 		if showsDelay(&c.Partition) != c.want {
-			t.Error(name)
+			t.Errorf("got %+v, want showsDelay(&Partition) = %v", name, c.want)
 		}
 	}
 }
@@ -31,7 +31,7 @@ func TestASampleHasThePartitionsThatABrokerLeadsOrFollows(t *testing.T) {
 	f.Partition(orders(1)).Leader = state.NoLeader
 	chosen := (&sampler{}).choose(f.now, f.Snapshot, []state.BrokerID{3})
 	if len(chosen) != 2 || chosen[orders(2)] == nil || chosen[orders(3)] == nil {
-		t.Error(chosen)
+		t.Errorf("got %+v, want length = 2, chosen[orders(2)] other than nil and chosen[orders(3)] other than nil", chosen)
 	}
 }
 
@@ -87,7 +87,7 @@ func TestAHigherLogEndOrADelayShowsAWrite(t *testing.T) {
 			s.note(f.now, measurement{ends: map[state.TopicPartition]int64{orders(0): end}, delays: map[state.TopicPartition]time.Duration{orders(0): c.delay}})
 		}
 		if s.written[orders(0)].Equal(f.now) != c.written || s.lastWrite.Equal(f.now) != c.written {
-			t.Error(name)
+			t.Errorf("got %+v, want s.written[orders(0)].Equal(f.now) = %v and s.lastWrite.Equal(f.now) = %v", name, c.written, c.written)
 		}
 	}
 }
@@ -101,7 +101,7 @@ func TestOnlyADelayAboveTheHarmlessOneBlamesABroker(t *testing.T) {
 	// Partition 0 is on brokers 0 to 2, and partition 2 on brokers 2 to 4.
 	got := attribution{}.byBroker(map[state.TopicPartition]time.Duration{orders(0): 150 * ms, orders(2): 100 * ms}, partitions, 100*ms)
 	if want := (map[state.BrokerID]time.Duration{0: 150 * ms, 1: 150 * ms, 2: 150 * ms, 3: 100 * ms, 4: 100 * ms}); !maps.Equal(got, want) {
-		t.Error(got)
+		t.Errorf("got %+v, want %v", got, want)
 	}
 }
 
@@ -114,6 +114,6 @@ func TestABrokerKeepsItsLongestDelayBesideOnesThatAnotherBrokerCauses(t *testing
 	}
 	got := attribution{2: 5 * time.Second, 3: time.Minute}.byBroker(delays, partitions, 100*ms)
 	if got[1] != time.Second || got[3] != 200*ms {
-		t.Error(got)
+		t.Errorf("got %+v, want got[1] = %v and got[3] = %v", got, time.Second, 200*ms)
 	}
 }

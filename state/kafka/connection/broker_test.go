@@ -171,7 +171,7 @@ func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 			}
 			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: closesToRefuse})
 			if err := l.read(); !errors.Is(err, state.ErrClosedOnRequest) {
-				l.Fatal(err)
+				l.Fatalf("got %v, want the error %v", err, state.ErrClosedOnRequest)
 			}
 			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Times: times, Rewrite: func(kmsg.Response) { cuts.Store(1) }})
 			if err := l.read(); !errors.Is(err, want) {
@@ -321,7 +321,7 @@ func TestABrokerThatRefusesEveryVersionIsGivenUpOn(t *testing.T) {
 			r.(*kmsg.ApiVersionsResponse).ErrorCode = kerr.UnsupportedVersion.Code
 		}})
 		if err := l.read(); state.CauseOf(err) != state.CauseHandshake || !errors.Is(err, kerr.UnsupportedVersion) {
-			l.Error(err)
+			l.Errorf("got %v, want state.CauseOf(err) = %v and the error %v", err, state.CauseHandshake, kerr.UnsupportedVersion)
 		}
 	})
 }
@@ -331,7 +331,7 @@ func TestABrokerThatClosesAtMetadataIsFailingAndRefusesNothing(t *testing.T) {
 		l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true})
 		l.box.InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), NoRequest: true, Times: closesToRefuse})
 		if err := l.read(); state.CauseOf(err) != state.CauseSilent {
-			l.Error(err)
+			l.Errorf("got %v, want state.CauseOf(err) = %v", err, state.CauseSilent)
 		}
 	})
 }
@@ -369,7 +369,7 @@ func TestAnAnswerMustBeCompleteAndBelongToItsRequest(t *testing.T) {
 			server.Write([]byte(answer))
 		}()
 		if _, err := (&conn{stream: client}).roundTrip(kmsg.NewPtrApiVersionsRequest()); !errors.Is(err, want) {
-			t.Errorf("%q: %v", answer, err)
+			t.Errorf("%q: got %v, want the error %v", answer, err, want)
 		}
 	}
 }
@@ -542,7 +542,7 @@ func TestRequestsToTheNewestBrokersStillNameTheirTopicOrGroup(t *testing.T) {
 	} {
 		sent, err := Versions{req.Key(): {MaxVersion: req.MaxVersion()}}.negotiate(req)
 		if err != nil || !bytes.Contains(sent.AppendTo(nil), []byte(name)) {
-			t.Errorf("%s: %+v, %v", kmsg.NameForKey(req.Key()), sent, err)
+			t.Errorf("%s: got %+v, %v, want no error and %v in sent.AppendTo(nil)", kmsg.NameForKey(req.Key()), sent, err, []byte(name))
 		}
 	}
 }
@@ -621,7 +621,7 @@ func TestAFailureNamesItsBroker(t *testing.T) {
 	inLab(t, func(l *lab) {
 		l.network.Fail(l.Address, sandbox.Refused)
 		if failure, ok := errors.AsType[*state.NoAnswerError](l.read()); !ok || failure.Broker != 1 || failure.Address != l.Address {
-			l.Errorf("%+v", failure)
+			l.Errorf("got %+v, want ok = true, failure.Broker = 1 and failure.Address = %v", failure, l.Address)
 		}
 	})
 }
@@ -629,7 +629,7 @@ func TestAFailureNamesItsBroker(t *testing.T) {
 func TestAnUnsupportedRequestIsNamed(t *testing.T) {
 	_, err := Versions{}.negotiate(kmsg.NewPtrDescribeLogDirsRequest())
 	if err == nil || err.Error() != "UNSUPPORTED_VERSION (35): this cluster does not support DescribeLogDirs" {
-		t.Error(err)
+		t.Errorf("got %v, want UNSUPPORTED_VERSION for DescribeLogDirs", err)
 	}
 }
 

@@ -80,6 +80,6 @@ func TestAnAnswerInAnotherProtocolIsNamed(t *testing.T) {
 func TestAnAnswerThatStallsIsATimeoutAndNotCutOff(t *testing.T) {
 	stalled := iotest.ErrReader(&net.OpError{Op: "read", Err: os.ErrDeadlineExceeded})
 	if _, err := readFrame(io.MultiReader(strings.NewReader("\x00\x00\x00\x02\a"), stalled)); !errors.Is(err, os.ErrDeadlineExceeded) {
-		t.Error(err)
+		t.Errorf("got %v, want the error %v", err, os.ErrDeadlineExceeded)
 	}
 }

@@ -18,7 +18,7 @@ func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
 	t.Setenv("AWS_SESSION_TOKEN", "")
 	m, err := (&SASL{Mechanism: AWSMSKIAM, Region: "eu-west-1"}).mechanism()
 	if err != nil || m.Name() != "OAUTHBEARER" {
-		t.Fatal(m, err)
+		t.Fatalf("got %+v, %v, want no error and Name() = %q", m, err, "OAUTHBEARER")
 	}
 	_, first, err := m.Start(t.Context())
 	if err != nil {
@@ -27,7 +27,7 @@ func TestATokenOfIAMIsASignedRequestToConnect(t *testing.T) {
 	token := strings.TrimSuffix(strings.TrimPrefix(string(first), "n,,\x01auth=Bearer "), "\x01\x01")
 	text, err := base64.RawURLEncoding.DecodeString(token)
 	if err != nil || strings.Contains(string(text), "sesame-open") {
-		t.Fatalf("%q: %v", text, err)
+		t.Fatalf("%q: got %v, want no error and no %q in text", text, err, "sesame-open")
 	}
 	request, err := url.Parse(string(text))
 	if err != nil {
@@ -77,7 +77,7 @@ func TestMissingAWSCredentialsAreExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := m.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "AWS_PROFILE") {
-		t.Error(err)
+		t.Errorf("got %v, want an error and %q in the error", err, "AWS_PROFILE")
 	}
 }
 
@@ -94,7 +94,7 @@ func TestTheRegionIsReadFromMSKAddresses(t *testing.T) {
 		}
 	}
 	if got := MSKRegion([]string{"x:1", "b-1.p.a.c2.kafka.sa-east-1.amazonaws.com:9098"}); got != "sa-east-1" {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, "sa-east-1")
 	}
 	if _, err := (&SASL{Mechanism: AWSMSKIAM}).mechanism(); err == nil {
 		t.Error("no error without a region")

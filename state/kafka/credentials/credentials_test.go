@@ -164,7 +164,7 @@ func TestPasswordsArriveUnchanged(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := fmt.Sprint(o.Bootstrap, o.SASL.Username, o.SASL.Password); got != `[a:1 b:2]me${a} =;"\ä` {
-		t.Error(got)
+		t.Errorf("got %+v, want %q", got, `[a:1 b:2]me${a} =;"\ä`)
 	}
 }
 
@@ -234,16 +234,16 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 	right := login("hunter+/")
 	for range 2 {
 		if token, err := right.Token(t.Context()); token != "token-1" || right.Extensions["pool"] != "p" {
-			t.Error(token, right.Extensions, err)
+			t.Errorf("got %+v, %+v, %v, want token = %q and right.Extensions[pool] = %q", token, right.Extensions, err, "token-1", "p")
 		}
 	}
 	strimzi := must(s.read(loginHandler+"="+strimziHandler, oauth+`oauth.token.endpoint.uri="`+server.URL+`" oauth.client.id=me `+
 		`oauth.client.secret="hunter+/" oauth.scope=kafka oauth.sasl.extension.pool=q oauth.ssl.truststore.location="endpoint.pem";`)).SASL
 	if token, err := strimzi.Token(t.Context()); token != "token-2" || strimzi.Extensions["pool"] != "q" {
-		t.Error(token, strimzi.Extensions, err)
+		t.Errorf("got %+v, %+v, %v, want token = %q and strimzi.Extensions[pool] = %q", token, strimzi.Extensions, err, "token-2", "q")
 	}
 	if _, err := login("hunter").Token(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hunter") {
-		t.Error(err)
+		t.Errorf("got %v, want an error, %q in the error and no %q in the error", err, "401", "hunter")
 	}
 }
 
@@ -252,10 +252,10 @@ func TestAnAWSRoleOrProfileIsRead(t *testing.T) {
 	s := newStores(t)
 	got := must(s.read(iam + `awsRoleArn="arn:aws:iam::1:role/a" awsRoleSessionName="ci" awsStsRegion="eu-west-1";`)).SASL.AWS
 	if got != (connection.AWSIdentity{RoleARN: "arn:aws:iam::1:role/a", SessionName: "ci"}) {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want role a and session ci", got)
 	}
 	if got := must(s.read(iam + `awsProfileName="prod";`)).SASL.AWS; got.Profile != "prod" {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want Profile = %q", got, "prod")
 	}
 	if _, err := s.read(iam + `awsProfileName="prod" awsRoleArn="a";`); err == nil {
 		t.Error("both are accepted")

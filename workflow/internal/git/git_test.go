@@ -125,7 +125,7 @@ func TestOpenFindsTheRepositoryAbove(t *testing.T) {
 	r.must(os.Symlink("a/b", r.path("link")))
 	for dir, want := range map[string]string{".": ".", "a/b": "a/b", "link": "a/b"} {
 		if c, err := Open(t.Context(), r.path(dir)); err != nil || c.Dir != want || c.Head != head {
-			t.Errorf("%s: got %+v, %v", dir, c, err)
+			t.Errorf("%s: got %+v, %v, want no error, Dir = %v and Head = %v", dir, c, err, want, head)
 		}
 	}
 	_, err = Open(t.Context(), r.path("missing"))
@@ -138,7 +138,7 @@ func TestOnlyAncestorsOfTheHeadCanBeUsed(t *testing.T) {
 	c := r.open()
 	for name, want := range map[string]string{"HEAD": head, "HEAD~1": first} {
 		if got, err := c.Resolve(t.Context(), name); err != nil || got != want {
-			t.Errorf("%s: got %s, %v", name, got, err)
+			t.Errorf("%s: got %s, %v, want no error and got = %v", name, got, err, want)
 		}
 	}
 	resolve := func(name string) error {
@@ -187,7 +187,7 @@ func TestWhichFilesAreUncommitted(t *testing.T) {
 	changed, err := r.open().Uncommitted(t.Context())
 	r.must(err)
 	if slices.Sort(changed); strings.ReplaceAll(strings.Join(changed, " "), "kafka/", "") != "edited.txt ignored.hcl new/a.hcl removed.txt" {
-		t.Errorf("got %q", changed)
+		t.Errorf("got %q, want edited.txt, ignored.hcl, new/a.hcl and removed.txt", changed)
 	}
 }
 
@@ -219,7 +219,7 @@ func TestOnlyTheClusterBlockReadsTheDisk(t *testing.T) {
 		t.Errorf("the user is %q", got)
 	}
 	if v, err := h.Read(t.Context(), first, h.Dir, config.Part{}); err != nil || len(merge.SharedErrors(v.Loaded)) > 0 {
-		t.Errorf("got %+v, %v", v, err)
+		t.Errorf("got %+v, %v, want no error and len(merge.SharedErrors(Loaded)) at most 0", v, err)
 	}
 }
 
@@ -263,7 +263,7 @@ func TestWhereAConfigurationWas(t *testing.T) {
 			r.commit(files{"kafka/main.hcl": prod})
 			h := r.history()
 			if got, err := h.Find(t.Context(), base, test.lastApplied); got != test.want || errors.Is(err, merge.ErrUnusableCommit) != (got == "") {
-				t.Errorf("got %q, %v", got, err)
+				t.Errorf("got %q, %v, want %q, or ErrUnusableCommit if that is empty", got, err, test.want)
 			}
 			if test.lastApplied != test.want && test.lastApplied != "" && test.lastApplied != h.Dir {
 				_, err := h.Read(t.Context(), base, test.lastApplied, config.Part{})
@@ -280,7 +280,7 @@ func TestADirectoryThatWasALinkWasNotEmpty(t *testing.T) {
 	r.must(os.Remove(r.path("kafka")))
 	r.commit(files{"kafka/main.hcl": topic("a", 1)})
 	if v, err := r.history().Read(t.Context(), base, "kafka", config.Part{}); err != nil || len(merge.SharedErrors(v.Loaded)) == 0 {
-		t.Errorf("got %+v, %v", v, err)
+		t.Errorf("got %+v, %v, want no error and len(merge.SharedErrors(Loaded)) other than 0", v, err)
 	}
 }
 
@@ -293,10 +293,10 @@ func TestTheFolderOfASubmoduleIsUnknown(t *testing.T) {
 	withSubmodule := r.commit(nil)
 	r.commit(nil)
 	if loaded, err := r.history().Read(t.Context(), withSubmodule, "kafka", config.Part{}); err != nil || !loaded.Desired.IsBrokenTeam("t") {
-		t.Errorf("got %+v, %v", loaded, err)
+		t.Errorf("got %+v, %v, want no error and loaded.Desired.IsBrokenTeam(t) = true", loaded, err)
 	}
 	if got := Submodules(t.Context(), r.path("kafka")); !slices.Equal(got, []string{"teams/t/"}) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want %+v", got, []string{"teams/t/"})
 	}
 	r.write(files{".git/index": "damaged"})
 	if got := Submodules(t.Context(), r.path("kafka")); !slices.Equal(got, []string{"teams/t/", "teams/u/"}) {
@@ -374,7 +374,7 @@ func TestAConfigurationWithoutALabelIsFollowedOnlyOnTheWordOfTheJournal(t *testi
 	_, err := h.Find(t.Context(), base, "")
 	r.expectError(err, `It can be one in "old"`, true)
 	if got, err := h.Find(t.Context(), base, "old"); err != nil || got != "old" {
-		t.Errorf("got %q, %v", got, err)
+		t.Errorf("got %q, %v, want no error and got = %q", got, err, "old")
 	}
 	_, err = h.Read(t.Context(), base, "old/", config.Part{})
 	r.expectError(err, "is not an earlier directory", true)
@@ -400,7 +400,7 @@ func TestAFolderIsListedByName(t *testing.T) {
 	dir, err := c.tree(t.Context(), c.Head, c.Dir)
 	r.must(err)
 	if got, err := dir.List("."); err != nil || len(got) != 2 || got[0].Name != "a" || got[1].Name != "a.hcl" {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("got %+v, %v, want no error, len(got) = 2, got[0].Name = %q and got[1].Name = %q", got, err, "a", "a.hcl")
 	}
 }
 
@@ -450,7 +450,7 @@ func TestTheTopOfARepositoryIsAFolderLikeAnyOther(t *testing.T) {
 		dir, err := r.open().tree(t.Context(), head, name)
 		r.must(err)
 		if got, err := dir.Stat("."); err != nil || !got.Type.IsDir() {
-			t.Errorf("%s: got %+v, %v", name, got, err)
+			t.Errorf("%s: got %+v, %v, want no error and Type.IsDir() = true", name, got, err)
 		}
 	}
 }
@@ -461,7 +461,7 @@ func TestAFolderThatACommitLacksDoesNotExist(t *testing.T) {
 	dir, err := r.open().tree(t.Context(), head, "missing")
 	r.must(err)
 	if got, err := dir.Stat("."); err == nil {
-		t.Errorf("got %+v, %v", got, err)
+		t.Errorf("got %+v, %v, want an error", got, err)
 	}
 }
 
@@ -476,6 +476,6 @@ func TestOnlyTheSelectedTeamsOfAnEarlierCommitAreRead(t *testing.T) {
 	v, err := r.history().Read(t.Context(), first, "kafka", config.Part{Team: func(team *config.Team) bool { return team.Name == "t" }})
 	r.must(err)
 	if v.Desired.Topic("t1") == nil || v.Desired.Topic("u1") != nil {
-		t.Errorf("got %+v", v.Desired.Topics)
+		t.Errorf("got %+v, want Desired.Topic(t1) other than nil and Desired.Topic(u1) = nil", v.Desired.Topics)
 	}
 }

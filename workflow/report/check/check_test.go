@@ -155,7 +155,7 @@ func TestTheNextReplicaInSyncTakesOver(t *testing.T) {
 	s.partition.ISR = ids{3, 1}
 	r, err := check.Make(s.Observation, check.Options{WithoutBrokers: ids{1}})
 	if want := []check.LeaderChange{{Broker: 3, Rack: "b", After: 1}}; err != nil || !slices.Equal(r.Leaders, want) {
-		t.Errorf("%+v, %v", r, err)
+		t.Errorf("got %+v, %v, want no error and Leaders = %v", r, err, want)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestWaitingCannotAddReplicas(t *testing.T) {
 	on(1)(s)
 	isr(1)(s)
 	if r, _ := check.Make(s.Observation, s.Options); !r.FailsPermanently() || !strings.Contains(r.Reasons[0].Detail, "-accept") {
-		t.Errorf("%+v", r.Reasons)
+		t.Errorf("got %+v, want FailsPermanently() = true and %q in Reasons[0].Detail", r.Reasons, "-accept")
 	}
 	accept("orders")(s)
 	if r, _ := check.Make(s.Observation, s.Options); !r.OK {
@@ -218,7 +218,7 @@ func TestAStoppedEmptyBrokerCanBeUnregistered(t *testing.T) {
 	s := newScenario()
 	down(4)(s)
 	if r, _ := check.Make(s.Observation, s.Options); !strings.Contains(r.Warnings[0].Detail, "kafka-cluster unregister") {
-		t.Errorf("%+v", r.Warnings)
+		t.Errorf("got %+v, want %q in Warnings[0].Detail", r.Warnings, "kafka-cluster unregister")
 	}
 	ignoring := &config.Desired{IgnoredWarnings: config.IgnoredWarnings{string(check.BrokerEmpty): nil}}
 	for _, o := range []check.Options{{Config: ignoring}, {WithoutBrokers: ids{4}}} {

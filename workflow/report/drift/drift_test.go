@@ -91,7 +91,7 @@ func TestReportWithoutSnapshotHasTheErrors(t *testing.T) {
 	p := &plans.Plan{Errored: true, Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: "w"}, {Severity: diag.SeverityError, Code: "e"}}}
 	r := Make("ballast test", p, nil, &config.Desired{})
 	if !r.Errored || r.Brokers == nil || len(r.Diagnostics) != 1 || r.Diagnostics[0].Code != "e" {
-		t.Errorf("%+v", r)
+		t.Errorf("got %+v, want errors, Brokers other than nil, len(Diagnostics) = 1 and Diagnostics[0].Code = %q", r, "e")
 	}
 }
 
@@ -171,7 +171,7 @@ func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
 	p := &plans.Plan{Changes: []plans.Change{{Topic: "orders", Action: plans.Update, Assignments: []plans.Assignment{short}}}}
 	r := Make("ballast test", p, unhealthyCluster(), &config.Desired{})
 	if !r.Drifted || !strings.Contains(r.Durable[0].Detail, "partition 7") {
-		t.Errorf("got %+v", r.Durable)
+		t.Errorf("got %+v, want Drifted = true and %q in Durable[0].Detail", r.Durable, "partition 7")
 	}
 
 	// The same state occurs near the end of a run that raises the replication factor.
@@ -205,12 +205,12 @@ func TestAStoppedDrainIsOneDifferenceThatCanBeResumed(t *testing.T) {
 	}
 	r := Make("", p, &state.Snapshot{}, &config.Desired{})
 	if len(r.Durable) != 1 || r.Durable[0].Count != 2 || r.Durable[0].Fix != "ballast apply -target broker.4" {
-		t.Errorf("%+v", r.Durable)
+		t.Errorf("got %+v, want length = 1, Durable[0].Count = 2 and Durable[0].Fix = %q", r.Durable, "ballast apply -target broker.4")
 	}
 	r.SuggestResume(p)
 	const want = "broker 4 is not drained: 2 partitions (2.0 kB) of 2 topics must still change"
 	if len(r.Durable) != 1 || r.Durable[0].Detail != want || r.Durable[0].Fix != "ballast apply -resume" {
-		t.Errorf("%+v", r.Durable)
+		t.Errorf("got %+v, want length = 1, Durable[0].Detail = %v and Durable[0].Fix = %q", r.Durable, want, "ballast apply -resume")
 	}
 }
 
@@ -279,7 +279,7 @@ func TestAReportHasTheLoadAfterAFailure(t *testing.T) {
 		Topics:  []state.Topic{{Name: "orders", Partitions: []state.Partition{p}}},
 	}
 	if f := Make("", &plans.Plan{}, s, &config.Desired{}).Failover; f == nil || f.Broker.NetworkOut < 100 {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want other than nil and Broker.NetworkOut at least 100", f)
 	}
 }
 
@@ -289,7 +289,7 @@ func TestOnlyTopicsThatNobodyAccountsForAreUndeclared(t *testing.T) {
 	for target, want := range map[string][]UndeclaredTopic{"topic.*": {{Topic: "old"}, {Topic: "stray"}}, "topic.s*": {{Topic: "stray"}}} {
 		r := &Report{}
 		if r.AddOwners(d, s, []string{target}); !slices.Equal(r.Undeclared, want) {
-			t.Errorf("%s: got %+v", target, r.Undeclared)
+			t.Errorf("%s: got %+v, want %v", target, r.Undeclared, want)
 		}
 	}
 }
@@ -302,7 +302,7 @@ func TestAMisplacedPartitionIsPendingOnlyIfAllOfItsCausesAre(t *testing.T) {
 			t.Errorf("a move for %s and its topic is no drift", cause)
 		}
 		if r.MarkPending([]journal.PendingChange{{Key: plans.TopicKey("a", plans.FieldReplicas, "")}}, time.Time{}); r.Drifted != drifted {
-			t.Errorf("%s: got %+v", cause, r.Durable)
+			t.Errorf("%s: got %+v, want Drifted = %v", cause, r.Durable, drifted)
 		}
 	}
 }
@@ -320,7 +320,8 @@ func TestWorkForTheBalanceIsAnImbalance(t *testing.T) {
 	move := plans.Assignment{Before: list(1), After: list(2), Bytes: new(int64(1000)), Causes: []plans.Address{plans.BalanceAddress}}
 	items := imbalance(&plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Update, Assignments: []plans.Assignment{move}}}})
 	if len(items) != 1 || items[0].Kind != Unbalanced || !strings.HasSuffix(items[0].Detail, "would copy 1.0 kB") {
-		t.Errorf("%+v", items)
+		t.Errorf("got %+v, want length = 1, items[0].Kind = %v and %q at the end of items[0].Detail",
+			items, Unbalanced, "would copy 1.0 kB")
 	}
 }
 
@@ -330,6 +331,6 @@ func TestMetricsCountEachPartitionOfADifferenceAndNameAClusterByItsID(t *testing
 	var b strings.Builder
 	err := r.WriteMetrics(&b, time.Time{})
 	if want := `ballast_drift_changes{cluster="abc",kind="placement",team="",topic="a"} 3`; err != nil || !strings.Contains(b.String(), want) {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and %q in it, got %v\n%s", want, err, &b)
 	}
 }

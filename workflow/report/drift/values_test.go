@@ -86,7 +86,7 @@ func TestDeclaredValuesThatAreRefusedAreUnreadOnce(t *testing.T) {
 		{Unreadable: "no", NotOffered: true}: {{What: "quota", Reason: "no", Cause: state.CauseRejected}},
 	} {
 		if r := Make("", &plans.Plan{}, &state.Snapshot{Values: map[string]*state.ValueSet{"quota": set}}, d); !slices.Equal(r.Unread, want) {
-			t.Errorf("%+v: got %+v", set, r.Unread)
+			t.Errorf("%+v: got %+v, want %v", set, r.Unread, want)
 		}
 	}
 }

@@ -50,6 +50,6 @@ func TestAPlanThatCannotBeDecodedIsUnread(t *testing.T) {
 	rep := Report{Unfinished: true}
 	rep.addProgress(&state.Snapshot{}, &journal.State{Begin: &journal.Begin{Plan: []byte("{}")}}, nil)
 	if rep.Progress != nil || len(rep.Unread) != 1 || rep.Unread[0].What != state.PartPlan {
-		t.Errorf("got %+v", rep)
+		t.Errorf("got %+v, want Progress = nil, len(Unread) = 1 and Unread[0].What = %v", rep, state.PartPlan)
 	}
 }

@@ -93,6 +93,6 @@ func TestABrokerThatIsDownIsExpectedToBeUnread(t *testing.T) {
 		Unread:  []Unread{{What: state.PartLogDirs, Name: "1"}, {What: state.PartLogDirs, Name: "2"}},
 	}
 	if got := rep.UnexpectedUnread(); len(got) != 1 || got[0].Name != "1" {
-		t.Errorf("got %+v", got)
+		t.Errorf("got %+v, want length = 1 and got[0].Name = %q", got, "1")
 	}
 }

@@ -35,7 +35,7 @@ func TestATopicIsIdleOnlyIfItWasMeasuredForTheWholePeriod(t *testing.T) {
 		"a short period": {state.Partition{WriteRate: none, ReadRate: none, TrafficPeriod: time.Minute}, 0, 1},
 	} {
 		if r := list(t, topics.Options{Idle: true}, test.partition); len(r.Topics) != test.idle || r.Unmeasured != test.unmeasured {
-			t.Errorf("%s: got %+v", name, r)
+			t.Errorf("%s: got %+v, want len(Topics) = %v and Unmeasured = %v", name, r, test.idle, test.unmeasured)
 		}
 		if r := list(t, topics.Options{}, test.partition); len(r.Topics) != 1 {
 			t.Errorf("%s is missing from the list of all topics", name)
@@ -57,7 +57,7 @@ func TestOnlyKnownRatesHaveAPeriodAndAPrecision(t *testing.T) {
 		"no partitions":  {nil, 0, false},
 	} {
 		if got := list(t, topics.Options{}, test.partitions...).Topics[0]; got.TrafficSeconds != test.seconds || got.Approximate != test.approximate {
-			t.Errorf("%s: got %+v", name, got)
+			t.Errorf("%s: got %+v, want TrafficSeconds = %v and Approximate = %v", name, got, test.seconds, test.approximate)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func TestATopicNamesTheApplicationThatManagesIt(t *testing.T) {
 	for name, want := range map[string]string{"app-sums-changelog": "Kafka Streams", "orders": ""} {
 		r, err := topics.Make(&config.Desired{}, &state.Snapshot{Topics: []state.Topic{{Name: name}}}, topics.Options{})
 		if err != nil || r.Topics[0].ManagedBy != want {
-			t.Errorf("%s: got %+v, %v", name, r, err)
+			t.Errorf("%s: got %+v, %v, want no error and Topics[0].ManagedBy = %v", name, r, err, want)
 		}
 	}
 }
@@ -77,6 +77,6 @@ func TestUnknownWritesAreNotIdleInASnapshotWithoutAPeriod(t *testing.T) {
 		{Name: "busy", Partitions: []state.Partition{{WriteRate: state.KnownRate(1)}}},
 	}}
 	if r, err := topics.Make(&config.Desired{}, s, topics.Options{Idle: true}); err != nil || len(r.Topics) > 0 || r.Unmeasured != 1 {
-		t.Errorf("got %+v, %v", r, err)
+		t.Errorf("got %+v, %v, want no error, Topics empty and Unmeasured = 1", r, err)
 	}
 }

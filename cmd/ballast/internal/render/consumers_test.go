@@ -64,7 +64,8 @@ func TestNamesOfGroupsAndMembersAreInert(t *testing.T) {
 		t.Fatal(err)
 	}
 	if strings.Contains(out.String(), "\x1b") || strings.Contains(comment.String(), "\x1b") || strings.Contains(comment.String(), "\n```\n") {
-		t.Errorf("%q\n%q", out.String(), comment.String())
+		t.Errorf("want no %q in out, no %q in comment and no %q in comment, got %q\n%q",
+			"\x1b", "\x1b", "\n```\n", out.String(), comment.String())
 	}
 }
 

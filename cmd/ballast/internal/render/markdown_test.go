@@ -125,7 +125,7 @@ func TestACommentShowsANewACLOnce(t *testing.T) {
 	key := plans.Key{Address: plans.AccessAddress(grant.Grantee), Field: plans.FieldACL, Item: read.String()}
 	p := &plans.Plan{Access: []plans.AccessChange{grant}, Review: &plans.Review{Keys: []plans.KeyChange{{Key: key, After: plans.Present}}}}
 	if got := comment(t, p); strings.Count(got, "fares") != 1 {
-		t.Error(got)
+		t.Errorf("got %+v, want strings.Count(got, fares) = 1", got)
 	}
 	p.Review.Keys = nil
 	inOrder(t, comment(t, p), "**Grants to**", "fares")
@@ -134,7 +134,7 @@ func TestACommentShowsANewACLOnce(t *testing.T) {
 func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {
 	for after, isShown := range map[int]bool{461: false, 463: false, 400: true, 500: true} {
 		if words := failoverWords(&plans.Takeover{MostLeadersBefore: 462, MostLeadersAfter: after}); (words != "") != isShown {
-			t.Errorf("%d: %q", after, words)
+			t.Errorf("%d: got %q, want a text: %t", after, words, isShown)
 		}
 	}
 }

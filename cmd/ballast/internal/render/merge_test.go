@@ -17,7 +17,8 @@ func TestAJobFoldsThePendingChangesOfEarlierMerges(t *testing.T) {
 	var out strings.Builder
 	err := MergeNotes(&out, merge.Notes{Waiting: append(slices.Repeat([]merge.Note{note}, layout.FoldTopics+5), own)}, layout.Options{})
 	if text := out.String(); err != nil || !strings.HasPrefix(text, `Pending: topic "b"`) || !strings.Contains(text, "5 more pending changes") {
-		t.Error(err, text)
+		t.Errorf("got %v, %v, want no error, %q at the start of text and %q in text",
+			err, text, `Pending: topic "b"`, "5 more pending changes")
 	}
 }
 

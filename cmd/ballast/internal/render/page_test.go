@@ -178,7 +178,7 @@ func TestFlowsSayWhereReplicasComeFrom(t *testing.T) {
 	got, err := json.Marshal(d.Flows)
 	want := `[{"from":2,"to":3,"copy":false,"n":[10,1,0]},{"from":1,"to":4,"copy":true,"n":[10,1,0]},{"from":1,"to":3,"copy":false,"n":[5,1,1]}]`
 	if err != nil || string(got) != want {
-		t.Errorf("got %s, %v", got, err)
+		t.Errorf("got %s, %v, want no error and got = %v", got, err, want)
 	}
 	if d.Brokers[3].Created != (figures{0, 1, 1}) || d.Brokers[0].Created != (figures{0, 1, 0}) {
 		t.Errorf("new replicas are %v", d.Brokers)
@@ -229,7 +229,7 @@ func TestAPlanWithoutMovesShowsNoBrokers(t *testing.T) {
 	p.Summary = plans.Summary{TopicsCreate: 1}
 	var b strings.Builder
 	if err := Text(&b, p, layout.Options{}); err != nil || strings.Contains(b.String(), "Brokers:") {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and no %q in it, got %v\n%s", "Brokers:", err, &b)
 	}
 	if strings.Contains(pageOf(t, p), `id="picture"`) {
 		t.Error("the page has a picture")
@@ -273,8 +273,8 @@ func TestTheStatusOfALargeClusterFitsAPhone(t *testing.T) {
 		const ids = [...document.querySelectorAll("#map text")].filter((e) => e.textContent.startsWith("#"));
 		const apart = ids.filter((e) => e.nextSibling.getBBox().x - e.getBBox().x - e.getBBox().width > 5);
 		document.querySelector("h1").textContent = apart.length + " readable ids, short: " + (document.body.scrollHeight < 8000);`)
-	if !strings.Contains(dom, "90 readable ids, short: true") {
-		t.Error(regexp.MustCompile(`<h1.*`).FindString(dom))
+	if want := "90 readable ids, short: true"; !strings.Contains(dom, want) {
+		t.Errorf("got %+v, want %q in dom", regexp.MustCompile(`<h1.*`).FindString(dom), want)
 	}
 }
 

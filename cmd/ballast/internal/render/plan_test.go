@@ -161,7 +161,8 @@ func TestColourAddsNothingElse(t *testing.T) {
 func TestQuietShowsWarningsAndSummary(t *testing.T) {
 	got := draw(t, sample(), layout.Options{Quiet: true})
 	if !strings.Contains(got, "No way back.") || !strings.Contains(got, "Warning: Broker 4") || strings.Contains(got, "audit") || strings.Contains(got, "Brokers:") {
-		t.Errorf("got:\n%s", got)
+		t.Errorf("got: got %s, want %q in it, %q in it, no %q in it and no %q in it",
+			got, "No way back.", "Warning: Broker 4", "audit", "Brokers:")
 	}
 }
 
@@ -251,7 +252,7 @@ func TestNewTopicsAreFoldedAndRisksNever(t *testing.T) {
 	}
 	got := draw(t, p, layout.Options{})
 	if !strings.Contains(got, "+ 30 topics will be created\n      partitions 6\n      new-00 … new-29 (30)\n") || !strings.Contains(got, "cleanup.policy  compact") {
-		t.Errorf("got:\n%s", got)
+		t.Errorf("got: got %s, want one entry for the 30 equal topics, and another for the compacted one", got)
 	}
 }
 
@@ -265,7 +266,8 @@ func TestTheSameDiagnosticOfManyTopicsIsShownOnce(t *testing.T) {
 	all = append(all, diag.Diagnostic{Severity: diag.SeverityError, Code: "racks", Topic: "u", Summary: "u needs 3 racks", Detail: "Add brokers."})
 	got := MergeSimilar(all)
 	if len(got) != 2 || got[0].Detail != "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)" || all[0].Detail != "Add racks." {
-		t.Errorf("got %v", got)
+		t.Errorf("got %v, want length = 2, got[0].Detail = %q and all[0].Detail = %q",
+			got, "Add racks.\nThe same applies to 13 more topics: t01 … t13 (13)", "Add racks.")
 	}
 }
 
@@ -281,7 +283,7 @@ func TestLongValuesShowWhatDiffers(t *testing.T) {
 func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 	got := draw(t, sample(), layout.Options{Width: 60})
 	if !strings.Contains(got, "hidden columns: peak, sends") || strings.Contains(got, "hidden columns: data") {
-		t.Errorf("got:\n%s", got)
+		t.Errorf("got: got %s, want %q in it and no %q in it", got, "hidden columns: peak, sends", "hidden columns: data")
 	}
 }
 
@@ -350,7 +352,7 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.AwaitsSync}}}
 	if line := Summary(p); !strings.HasPrefix(line, "No changes for now") {
-		t.Error(line)
+		t.Errorf("got %+v, want %q at the start of it", line, "No changes for now")
 	}
 }
 

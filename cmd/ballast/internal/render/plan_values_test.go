@@ -60,8 +60,8 @@ func TestManyQuotasAreCountedAndFolded(t *testing.T) {
 
 func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {
 	steps := []plans.Step{{Kind: plans.SetValues, Address: "broker_defaults"}, {Kind: plans.SetValues, Address: "quota.User:app"}}
-	if got := stepsWords(steps); got != "change broker_defaults, change 1 quota" {
-		t.Error(got)
+	if got, want := stepsWords(steps), "change broker_defaults, change 1 quota"; got != want {
+		t.Errorf("got %+v, want %q", got, want)
 	}
 }
 

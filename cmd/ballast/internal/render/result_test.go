@@ -25,7 +25,7 @@ func TestCommandsToCopyAreNotWrapped(t *testing.T) {
 	r := apply.Result{Exit: apply.ExitStopped, HeldMinISR: []apply.HeldMinISR{{Topic: "orders", Undo: undo}}}
 	var b strings.Builder
 	if err := Result(&b, r, layout.Options{Width: 60}); err != nil || !strings.Contains(b.String(), undo) {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and %q in it, got %v\n%s", undo, err, &b)
 	}
 }
 
@@ -34,7 +34,7 @@ func TestTheReasonOfAStopNamesTheCluster(t *testing.T) {
 	o := layout.Options{Width: 200, CompleteCommand: func(command string) string { return command + " -cluster prod" }}
 	var b strings.Builder
 	if err := Result(&b, r, o); err != nil || !strings.Contains(b.String(), "ballast status -full -cluster prod") {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and %q in it, got %v\n%s", "ballast status -full -cluster prod", err, &b)
 	}
 }
 

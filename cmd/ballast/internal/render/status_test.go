@@ -29,7 +29,7 @@ func TestCommandsInWarningsAreCompletedAndNotWrapped(t *testing.T) {
 	var b strings.Builder
 	err := Status(&b, &status.Report{Unfinished: true}, layout.Options{Width: 40, CompleteCommand: complete})
 	if err != nil || strings.Count(b.String(), command) != 1 {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and strings.Count(b, command) = 1, got %v\n%s", err, &b)
 	}
 }
 
@@ -53,7 +53,7 @@ func TestProgressComesFirstUnlessTheScreenIsRedrawn(t *testing.T) {
 	for text, want := range map[string]bool{once.String(): true, redrawn.String(): false} {
 		before, _, found := strings.Cut(text, "Progress:")
 		if isFirst := !strings.Contains(before, "An apply stopped"); !found || isFirst != want || strings.Count(text, "Progress:") != 1 {
-			t.Error(text)
+			t.Errorf("got %v, want found = true, isFirst = %v and strings.Count(text, Progress:) = 1", text, want)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func TestStatusNamesABrokerAtTheLowestRate(t *testing.T) {
 	var b strings.Builder
 	r := &status.Report{Progress: &status.Progress{Pace: &throttle.Pace{AtLowestRate: []state.BrokerID{4}}}}
 	if err := Status(&b, r, layout.Options{}); err != nil || !strings.Contains(b.String(), "broker 4 keeps copies at the lowest rate") {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and %q in it, got %v\n%s", "broker 4 keeps copies at the lowest rate", err, &b)
 	}
 }
 
@@ -121,7 +121,7 @@ func TestACommandStaysWithTheWordBeforeItsColon(t *testing.T) {
 	warning := diag.Diagnostic{Severity: diag.SeverityWarning, Detail: "To undo this, run: ballast cancel -bootstrap kafka-1:9092"}
 	r := &status.Report{Findings: []diag.Diagnostic{warning}}
 	if err := Status(&b, r, layout.Options{Width: 40}); err != nil || !strings.Contains(b.String(), "run: ballast cancel -bootstrap kafka-1:9092") {
-		t.Errorf("%v\n%s", err, &b)
+		t.Errorf("want no error and %q in it, got %v\n%s", "run: ballast cancel -bootstrap kafka-1:9092", err, &b)
 	}
 }
 
