@@ -69,7 +69,7 @@ func TestEveryFlagHasItsEnvironmentVariable(t *testing.T) {
 
 func TestEveryCommandIsDocumented(t *testing.T) {
 	for _, command := range newApp().Commands {
-		code, out, _ := ballast("help", command.Name)
+		code, out, _ := ballast("help", "-full", command.Name)
 		if code != exitDone {
 			t.Errorf("help %s: exit %d", command.Name, code)
 		}
