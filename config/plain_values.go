@@ -252,15 +252,15 @@ func withoutUnit(unit state.Unit, text string) (string, error) {
 // CanDeclareValue reports whether a block can be written that gives this value to this key of an entity.
 func CanDeclareValue(e state.Entity, key, value string) bool {
 	kind := e.Kind()
-	if kind == nil || kind.Key(key) == nil || !isRepresentable(value) || !CanDeclareEntity(e) {
+	if kind == nil || kind.Key(key) == nil || !isRepresentable(value) || !canDeclareEntity(e) {
 		return false
 	}
 	_, err := asValue(kind, kind.Key(key), cty.StringVal(value))
 	return err == nil
 }
 
-// CanDeclareEntity reports whether a block can be written that names exactly this entity.
-func CanDeclareEntity(e state.Entity) bool {
+// canDeclareEntity reports whether a block can be written that names exactly this entity.
+func canDeclareEntity(e state.Entity) bool {
 	kind := e.Kind()
 	if kind != state.Quotas {
 		return kind != nil && kind.IsSingle == (e.Name == "") && isRepresentable(e.Name)

@@ -203,7 +203,7 @@ func TestWhichLiveValuesABlockCanDeclare(t *testing.T) {
 		{"new_kind", "a", rate, "5000", false, false},
 	} {
 		e := state.Entity{Block: c.block, Name: c.name}
-		if entity, all := CanDeclareEntity(e), CanDeclareValue(e, c.key, c.value); entity != c.entity || all != c.all {
+		if entity, all := canDeclareEntity(e), CanDeclareValue(e, c.key, c.value); entity != c.entity || all != c.all {
 			t.Errorf("%+v: got %t for the entity, and %t for the value", c, entity, all)
 		}
 	}

@@ -111,7 +111,7 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 	if p.usesEdits && in.Plan.Edits != nil {
 		// Raise the limits in proportion to the length of plan.edits. A large drain can have more
 		// edits than the usual limits allow.
-		l.budget.Slack = in.Plan.Edits.AddTo(ctx.Variables)
+		l.budget.Slack = in.Plan.Edits.addTo(ctx.Variables)
 		l.budget.Left += l.budget.Slack
 	}
 	evaluation := *l // The copy collects only the diagnostics of this evaluation.

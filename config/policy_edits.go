@@ -26,9 +26,9 @@ var editType = cty.Object(map[string]cty.Type{
 	"address": cty.String, "field": cty.String, "item": cty.String, "before": cty.String, "after": cty.String,
 })
 
-// AddTo sets plan.edits in the variables of a policy. It returns the extra budget that the policy gets for
+// addTo sets plan.edits in the variables of a policy. It returns the extra budget that the policy gets for
 // reading the list.
-func (e *PolicyEdits) AddTo(variables map[string]cty.Value) (allowance int) {
+func (e *PolicyEdits) addTo(variables map[string]cty.Value) (allowance int) {
 	if e.list == nil {
 		var elements []cty.Value
 		for edit := range e.All {

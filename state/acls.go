@@ -199,8 +199,8 @@ func (a ACL) Allows(op Operation, r Resource) bool {
 	return !a.Deny && a.Covers(r) && includesOperation
 }
 
-// Admins returns the principals that have the right to change ACLs.
-func (a *Access) Admins() []string {
+// admins returns the principals that have the right to change ACLs.
+func (a *Access) admins() []string {
 	var admins []string
 	for _, acl := range a.ACLs {
 		if acl.Allows(OpAlter, WholeCluster) {
@@ -218,7 +218,7 @@ func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil
 	}
-	admins := slices.DeleteFunc(a.Admins(), func(p string) bool { return p == AnyUser })
+	admins := slices.DeleteFunc(a.admins(), func(p string) bool { return p == AnyUser })
 	if slices.ContainsFunc(a.Reader, func(p string) bool { return slices.Contains(admins, p) }) {
 		return a.Reader
 	}

@@ -28,8 +28,8 @@ const (
 )
 
 // Encode normalizes a snapshot and writes it as a JSON document. The same snapshot always gives the
-// same bytes, and each broker and partition is on a line of its own. Normalize refuses the snapshot, or if w
-// fails.
+// same bytes, and each broker and partition is on a line of its own. It fails if Normalize refuses the
+// snapshot, or if w fails.
 func Encode(w io.Writer, s *Snapshot) error {
 	if err := s.Normalize(); err != nil {
 		return fmt.Errorf("cannot write the snapshot: %w", err)
@@ -73,7 +73,7 @@ func writeLines(w io.Writer, text []byte) error {
 }
 
 // WriteFile writes a snapshot document to a file. It replaces the file only
-// when the whole document is on disk. Encode does, or if the file cannot be written.
+// when the whole document is on disk. It fails if Encode does, or if the file cannot be written.
 func WriteFile(path string, s *Snapshot) error {
 	return ReplaceFile(path, 0o644, func(w io.Writer) error { return Encode(w, s) })
 }

@@ -67,7 +67,7 @@ type applyRun struct {
 }
 
 func (r *applyRun) close() {
-	r.ws.Close()
+	r.ws.close()
 	if r.rehearsal != nil {
 		r.rehearsal.close()
 	}
@@ -80,7 +80,7 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 	if r.request.Changed {
 		return r.applyMerge(ctx)
 	}
-	if err := r.StartRehearsal(); err != nil {
+	if err := r.startRehearsal(); err != nil {
 		return Applied{}, err
 	}
 	if err := r.choosePlan(ctx); err != nil {
@@ -91,16 +91,16 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 	}
 	commit := r.request.Commit
 	if commit == "" {
-		commit = r.ws.Commit(ctx)
+		commit = r.ws.commit(ctx)
 	}
 	result, err := r.run(ctx, apply.Options{Env: r.env(commit)})
 	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
-		refusal.Next = "Plan again, review the new plan, and apply it: " + r.PlanAgain(r.request.PlanFile)
+		refusal.Next = "Plan again, review the new plan, and apply it: " + r.planAgain(r.request.PlanFile)
 	}
 	if err != nil {
 		return Applied{}, err
 	}
-	return Applied{Result: result, Unapplied: r.LeftOutError()}, nil
+	return Applied{Result: result, Unapplied: r.leftOutError()}, nil
 }
 
 // choosePlan connects to the cluster, and gets the plan from a file or by planning. Only a new plan needs
@@ -121,7 +121,7 @@ func (r *applyRun) choosePlan(ctx context.Context) error {
 	if r.Plan.Empty() || r.rehearsal != nil || r.request.AutoApprove {
 		return nil
 	}
-	return r.request.Confirm("Apply this plan to " + r.ws.DescribeCluster() + "?")
+	return r.request.Confirm("Apply this plan to " + r.ws.describeCluster() + "?")
 }
 
 // useNewPlan shows a plan that was just made. It returns an error if the plan cannot be applied.
@@ -134,7 +134,7 @@ func (r *applyRun) useNewPlan(planned Planned, notes merge.Notes) error {
 	if err := r.request.Show(planned, notes); err != nil {
 		return err
 	}
-	return r.CheckPlan()
+	return r.checkPlan()
 }
 
 // useSavedPlan reads and checks the plan file, and connects to the cluster. It also selects the journal that
@@ -143,7 +143,7 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 	if r.Plan, err = files.ReadPlan(r.request.PlanFile); err != nil {
 		return err
 	}
-	if err := r.CheckPlan(); err != nil {
+	if err := r.checkPlan(); err != nil {
 		return err
 	}
 	if err := r.connectForOlderPlan(ctx); err != nil {
@@ -156,7 +156,7 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 // only if they concern that plan, which approve checks later.
 func (r *applyRun) connectForOlderPlan(ctx context.Context) error {
 	r.ws.scope = plans.Only()
-	return r.ws.Connect(ctx)
+	return r.ws.connect(ctx)
 }
 
 // openJournal opens the journal that the run writes to. A rehearsal gets a temporary one.
@@ -164,7 +164,7 @@ func (r *applyRun) openJournal(ctx context.Context) error {
 	if r.rehearsal != nil {
 		return r.ws.openLocalJournal(r.rehearsal.dir)
 	}
-	return r.ws.OpenJournal(ctx, r.Plan)
+	return r.ws.openJournal(ctx, r.Plan)
 }
 
 // env returns the environment of a run that applies the given commit.

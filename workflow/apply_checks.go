@@ -29,15 +29,15 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 		// waited for confirmation or for the lock.
 		return r.checkCheckout(ctx, false)
 	}
-	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.CheckPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
+	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
 		return err
 	}
 	return r.checkPolicies(live)
 }
 
-// CheckPlan refuses a plan that does not have the expected digest, has errors, or deletes records without
+// checkPlan refuses a plan that does not have the expected digest, has errors, or deletes records without
 // consent.
-func (r *applyRun) CheckPlan() error {
+func (r *applyRun) checkPlan() error {
 	p := r.Plan
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return diag.Fail("This is not the expected plan",
@@ -104,7 +104,7 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	r.ws.Options.View.GroupedDiagnostics(r.ws.Loaded, diags)
 	if diag.HasErrors(diags) {
 		return diag.Fail("This plan fails policies and cannot be applied",
-			"Nothing was written. Correct the configuration and plan again: %s", r.PlanAgain("FILE"))
+			"Nothing was written. Correct the configuration and plan again: %s", r.planAgain("FILE"))
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func (r *applyRun) useJournalOfPlan() error {
 	if len(r.ws.Loaded.Desired.Files) > 0 && differs {
 		return diag.Fail("The journal has moved since the plan was made",
 			"The plan uses %s, the configuration %s. Nothing was written. Plan again: %s",
-			describeJournal(ofPlan), describeJournal(*declared), r.PlanAgain("FILE"))
+			describeJournal(ofPlan), describeJournal(*declared), r.planAgain("FILE"))
 	}
 	declared.Backend = ofPlan.Backend
 	declared.Topic = ofPlan.Topic
@@ -132,9 +132,9 @@ func describeJournal(j config.Journal) string {
 	return "a local file"
 }
 
-// PlanAgain returns the command line that makes a new plan with the same scope and saves it to the given
+// planAgain returns the command line that makes a new plan with the same scope and saves it to the given
 // file.
-func (r *applyRun) PlanAgain(file string) string {
+func (r *applyRun) planAgain(file string) string {
 	var flags []string
 	if r.Plan.Review != nil {
 		flags = append(flags, "-base", "COMMIT")

@@ -71,7 +71,7 @@ topic "a" {
 	} {
 		ws := workspaceOf(t, prodBlock+devBlock+test.declared)
 		ws.Options.Config.Cluster = "prod"
-		must(t, ws.LoadValid())
+		must(t, ws.loadValid())
 		r := &applyRun{ws: ws, request: test.request}
 		expectError(t, name, r.approve(t.Context(), planOf(t, prodBlock+devBlock+test.planned, test.label, snap), snap), test.want)
 	}
@@ -83,6 +83,6 @@ func TestTheCommandThatPlansAgainKeepsTheScope(t *testing.T) {
 		"ballast plan -base COMMIT -out FILE":    {Review: &plans.Review{}},
 		"ballast plan -target topic.a -out FILE": {Targets: []string{"topic.a"}},
 	} {
-		expectText(t, "the command", (&applyRun{ws: workspaceIn(t, "."), Plan: p}).PlanAgain("FILE"), want)
+		expectText(t, "the command", (&applyRun{ws: workspaceIn(t, "."), Plan: p}).planAgain("FILE"), want)
 	}
 }

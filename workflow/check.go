@@ -15,11 +15,11 @@ import (
 // given time for a live cluster to pass. It fails if there is no verdict, such as for an unreachable cluster.
 func Check(ctx context.Context, o Options, asked check.Options, wait time.Duration) (*check.Report, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	if len(asked.WithoutSites) > 0 {
-		ws.NeedOnly("broker", "site")
+		ws.needOnly("broker", "site")
 	} else {
-		ws.NeedOnly("broker")
+		ws.needOnly("broker")
 	}
 	if o.Snapshot == "" {
 		return ws.checkLive(ctx, asked, wait)
@@ -27,11 +27,11 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 	if wait > 0 {
 		return nil, diag.Fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of them.")
 	}
-	snap, err := ws.ReadWithUsers(ctx)
+	snap, err := ws.readWithUsers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	asked.Config = ws.Declarations()
+	asked.Config = ws.declarations()
 	return check.Make(check.Observation{Snapshot: snap, FromFile: true}, asked)
 }
 
@@ -39,10 +39,10 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 // twice in a row, for at most the duration in the argument wait. One pass is not enough: brokers learn of a
 // change one after another, and the next command could ask a slower broker.
 func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.Duration) (*check.Report, error) {
-	if err := ws.LoadForCluster(); err != nil {
+	if err := ws.loadForCluster(); err != nil {
 		return nil, err
 	}
-	o.Config = ws.Declarations()
+	o.Config = ws.declarations()
 	traffic, err := ws.trafficMeter(false)
 	if err != nil {
 		return nil, err
@@ -81,7 +81,7 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 	switch {
 	case err != nil:
 		d := diag.FromError(err, "")
-		return d.Summary, d.Code == CodeUnreachable
+		return d.Summary, d.Code == codeUnreachable
 	case r.OK:
 		return "", true
 	}

@@ -30,27 +30,27 @@ type Cluster struct {
 // caller must close the result.
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
-	ws.NeedOnly(kinds...)
+	ws.needOnly(kinds...)
 	traffic, err := ws.trafficMeter(true)
 	if err != nil {
 		return nil, err
 	}
-	if err := ws.Open(ctx); err != nil {
-		ws.Close()
+	if err := ws.open(ctx); err != nil {
+		ws.close()
 		return nil, err
 	}
 	return &Cluster{Config: ws.Loaded.Desired, Client: ws.Client, Journal: ws.Journal, ws: ws, traffic: traffic}, nil
 }
 
 // Close releases the lock, if it is held, and closes the connections.
-func (c *Cluster) Close() { c.ws.Close() }
+func (c *Cluster) Close() { c.ws.close() }
 
 // String names the cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
-func (c *Cluster) String() string { return c.ws.DescribeCluster() }
+func (c *Cluster) String() string { return c.ws.describeCluster() }
 
 // StatusSource returns what status.Read needs to report on the cluster.
 func (c *Cluster) StatusSource() status.Source {
-	return status.Source{Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic}, Journal: c.Journal, Config: c.ws.Declarations()}
+	return status.Source{Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic}, Journal: c.Journal, Config: c.ws.declarations()}
 }
 
 // DropCancelledChanges removes the pending changes whose copies `ballast cancel` has stopped, and returns

@@ -108,14 +108,14 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	return c
 }
 
-// AddLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
+// addLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the
 // snapshot needs them if its base commit has errors.
-func (ws *workspace) AddLastApplied(ctx context.Context, snap *state.Snapshot) error {
+func (ws *workspace) addLastApplied(ctx context.Context, snap *state.Snapshot) error {
 	if len(ws.Loaded.Desired.Files) == 0 {
 		// Without a configuration, the location of the journal is unknown.
 		return nil
 	}
-	if err := ws.OpenJournal(ctx, nil); err != nil {
+	if err := ws.openJournal(ctx, nil); err != nil {
 		return err
 	}
 	c, err := ws.readCursor(ctx)

@@ -145,11 +145,11 @@ func TestASnapshotNamesTheCommitThatAnEarlierVersionHasApplied(t *testing.T) {
 	head := r.commit(configs{"kafka": prodBlock})
 	ws := r.workspace()
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.Open(t.Context()))
+	must(t, ws.open(t.Context()))
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.Journal.SaveCursor(t.Context(), "kafka", journal.Cursor{Commit: head}, time.Now()))
 	var snap state.Snapshot
-	must(t, ws.AddLastApplied(t.Context(), &snap))
+	must(t, ws.addLastApplied(t.Context(), &snap))
 	if len(snap.LastApplied) != 1 || snap.LastApplied[0].Commit != head || snap.LastApplied[0].Dir != "kafka" {
 		t.Errorf("got %+v, want length = 1, snap.LastApplied[0].Commit = %v and snap.LastApplied[0].Dir = %q",
 			snap.LastApplied, head, "kafka")
@@ -175,9 +175,9 @@ func TestARunRecordsThatItsFilesWereNotCommitted(t *testing.T) {
 	r := newRepository(t)
 	head := r.commit(configs{"kafka": prodBlock})
 	ws := r.workspace()
-	clean := ws.Commit(t.Context())
+	clean := ws.commit(t.Context())
 	writeConfig(t, ws.Options.Dir, devBlock)
-	if edited := ws.Commit(t.Context()); clean != head || edited != head+"-dirty" {
+	if edited := ws.commit(t.Context()); clean != head || edited != head+"-dirty" {
 		t.Errorf("got %q, and %q after an edit", clean, edited)
 	}
 }
@@ -214,7 +214,7 @@ func TestAfterAForcePushAMergeSuggestsTheLastAppliedCommitThatIsLeft(t *testing.
 func TestOutsideOfGitTheCursorOfAnotherLabelIsIgnored(t *testing.T) {
 	ws := workspaceOf(t, prodBlock)
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.Open(t.Context()))
+	must(t, ws.open(t.Context()))
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.saveCursor(t.Context(), "dev", journal.Cursor{Cluster: "dev", Dir: ".", Commit: "applied"}))
 	if c, err := ws.readCursor(t.Context()); err != nil || c.Commit != "" {

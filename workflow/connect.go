@@ -14,9 +14,9 @@ import (
 	"ballast/state/kafka"
 )
 
-// Dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap. It
+// dial connects to the cluster that a configuration declares, or to the brokers given with -bootstrap. It
 // fails if no broker can be reached, if the login is refused, or if the cluster is not the declared one.
-func Dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client, error) {
+func dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client, error) {
 	o, err := connectionOptions(f, d.Cluster)
 	if err != nil {
 		return nil, err
@@ -53,8 +53,8 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 		diag.Remedy{Purpose: "If they are", In: "its block", Declare: fmt.Sprintf("cluster_id = %q", found)})
 }
 
-// CodeUnreachable is the diagnostic code for a cluster that cannot be reached.
-const CodeUnreachable = "cluster_unreachable"
+// codeUnreachable is the diagnostic code for a cluster that cannot be reached.
+const codeUnreachable = "cluster_unreachable"
 
 // connectError turns a failed connection into an error that says what to check.
 func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootstrap []string, err error) error {
@@ -71,11 +71,11 @@ func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootst
 	case errors.As(err, &unreachable) && unreachable.Denied:
 		return diag.Fail("The cluster rejected the credentials", "%v", err)
 	case unreachable != nil && cmp.Or(f.CommandConfig, d.Cluster.PropertiesFile) != "":
-		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the cluster",
+		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
 			"%v\nCheck the addresses and the properties file. "+
 				"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks.", unreachable)
 	case unreachable != nil:
-		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the cluster",
+		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
 			"%v\nCheck the addresses, and that this machine can reach them.\nTo plan without a cluster: ballast plan -snapshot FILE",
 			unreachable)
 	}

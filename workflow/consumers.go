@@ -18,7 +18,7 @@ func Consumers(ctx context.Context, o Options, file string, globs []string) (r *
 		return nil, false, diag.Fail("A snapshot does not have the members of groups", "Read a live cluster instead.")
 	}
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	p, snap, err := planForConsumers(ctx, ws, file)
 	if err != nil {
 		return nil, false, err
@@ -53,7 +53,7 @@ func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans
 			return nil, nil, err
 		}
 	}
-	if err := ws.Connect(ctx); err != nil {
+	if err := ws.connect(ctx); err != nil {
 		return nil, nil, err
 	}
 	if p != nil && p.Cluster.ID != ws.Client.ClusterID() {

@@ -18,7 +18,7 @@ import (
 // false.
 func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	p, seen := planTargets(ctx, ws, extraReads{acls: true, onlyEdits: true})
 	declared := ws.Loaded.Desired
 	if seen.snapshot != nil {

@@ -17,7 +17,7 @@ func TestAPendingChangeIsNoDrift(t *testing.T) {
 	if r, _ := Drift(t.Context(), ws.Options); !r.Drifted || len(r.Pending) > 0 {
 		t.Fatalf("before the merge: got %+v", r)
 	}
-	must(t, ws.Open(t.Context()))
+	must(t, ws.open(t.Context()))
 	must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 	must(t, ws.saveCursor(t.Context(), "prod", journal.Cursor{Cluster: "prod", Dir: ".", Pending: pending}))
 	if r, _ := Drift(t.Context(), ws.Options); r.Drifted || len(r.Pending) != 1 {

@@ -37,10 +37,10 @@ func jobURL() string {
 	return cmp.Or(os.Getenv("CI_JOB_URL"), os.Getenv("BUILD_URL"))
 }
 
-// Commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's
+// commit returns the commit that the configuration comes from, or "" if it is unknown. It prefers git's
 // answer to the variables of GitHub Actions and GitLab CI, because a job can check out a later commit than
 // the one that started it.
-func (ws *workspace) Commit(ctx context.Context) string {
+func (ws *workspace) commit(ctx context.Context) string {
 	return cmp.Or(gitCommit(ctx, ws.Options.Dir), os.Getenv("GITHUB_SHA"), os.Getenv("CI_COMMIT_SHA"))
 }
 

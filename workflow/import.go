@@ -38,7 +38,7 @@ type Imported struct {
 // the files have errors, or if the cluster cannot be read completely enough.
 func Import(ctx context.Context, from Options, o importer.Options, written func(path string)) (*Imported, error) {
 	ws := newWorkspace(from)
-	defer ws.Close()
+	defer ws.close()
 	// An import from a snapshot does not connect, so it needs no secrets.
 	ws.Options.Config.Offline = ws.Options.Snapshot != ""
 	isNew, err := ws.loadForImport(o.Update)
@@ -139,14 +139,14 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	labels := config.ClusterNames(dir)
 	switch {
 	case update || slices.Contains(labels, name) || (name == "" && len(labels) > 0):
-		return false, ws.LoadValid()
+		return false, ws.loadValid()
 	case len(labels) > 0 && !hasSource:
 		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add it, say where it is: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && exists:
 		// Load without the label from -cluster. No block has that label yet, so loading would fail.
 		ws.Options.Config.Cluster = ""
-		err := ws.LoadValid()
+		err := ws.loadValid()
 		ws.Options.Config.Cluster = name
 		switch {
 		case err != nil:
@@ -217,7 +217,7 @@ func (ws *workspace) readLiveForImport(ctx context.Context, isNew bool) (*state.
 		// A new cluster has no journal yet.
 		return snap, nil
 	}
-	if err := ws.OpenJournal(ctx, nil); err != nil {
+	if err := ws.openJournal(ctx, nil); err != nil {
 		return nil, err
 	}
 	recorded, err := ws.Journal.Read(ctx)

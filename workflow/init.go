@@ -23,10 +23,11 @@ type Initialized struct {
 }
 
 // Init writes the first file of a configuration. If the options name a cluster, the file fits that cluster.
-// It changes no existing file, and nothing in the cluster.
+// It changes no existing file, and nothing in the cluster. It fails if the file already exists, or if the
+// cluster cannot be read.
 func Init(ctx context.Context, o Options) (Initialized, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	ws.setLoaded(config.Empty())
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
 	block, live := &config.Cluster{Name: o.Config.Cluster}, &state.Snapshot{}

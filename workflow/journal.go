@@ -21,10 +21,10 @@ import (
 
 // This file opens the journal of a workspace, which is a local file or a topic in the cluster.
 
-// OpenJournal opens the journal that the configuration declares, or the one given with -local-journal. It
+// openJournal opens the journal that the configuration declares, or the one given with -local-journal. It
 // writes nothing. p is the plan to apply, or nil. If the journal's topic must be created later, the plan
 // helps to choose its brokers.
-func (ws *workspace) OpenJournal(ctx context.Context, p *plans.Plan) error {
+func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 	declared := ws.Loaded.Desired.Journal
 	switch {
 	case ws.Options.LocalJournal != "":
@@ -141,7 +141,7 @@ func (ws *workspace) localJournalAdvice(ctx context.Context) string {
 	var blocks []string
 	for _, id := range down {
 		flags = append(flags, "-target", string(plans.BrokerAddress(id)))
-		if !ws.Declarations().DeclaredBroker(id).Dead {
+		if !ws.declarations().DeclaredBroker(id).Dead {
 			blocks = append(blocks, plans.ReplaceBroker(id).Declare)
 		}
 	}

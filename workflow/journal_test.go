@@ -29,9 +29,9 @@ func TestWhereTheTopicOfAJournalIsCreated(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ws := workspaceOf(t, "journal { backend = \"kafka\" }\n"+test.hcl)
 			box := useCluster(t, ws, sandbox.Empty(4, 2))
-			must(t, ws.Connect(t.Context()))
-			defer ws.Close()
-			must(t, ws.OpenJournal(t.Context(), test.plan))
+			must(t, ws.connect(t.Context()))
+			defer ws.close()
+			must(t, ws.openJournal(t.Context(), test.plan))
 			must(t, ws.Journal.Lock(t.Context(), Holder("apply")))
 			got := box.Snapshot().Topic(ws.Loaded.Desired.Journal.Topic).Partitions[0].Replicas
 			if !slices.Equal(slices.Sorted(slices.Values(got)), test.want) {
@@ -48,8 +48,8 @@ func TestAJournalWhoseBrokersAreDownSuggestsALocalOne(t *testing.T) {
 		snap.Brokers = append(snap.Brokers, state.Broker{ID: 2})
 		snap.Topics[0].Partitions[0] = state.Partition{Replicas: down, ISR: down, Offline: down, Leader: state.NoLeader}
 		useCluster(t, ws, snap)
-		err := ws.Open(t.Context())
-		defer ws.Close()
+		err := ws.open(t.Context())
+		defer ws.close()
 		if err == nil {
 			_, err = ws.Journal.Read(t.Context())
 		}
@@ -60,9 +60,9 @@ func TestAJournalWhoseBrokersAreDownSuggestsALocalOne(t *testing.T) {
 func TestAJournalInKafkaIsOpenedOnce(t *testing.T) {
 	ws := workspaceOf(t, `journal { backend = "kafka" }`)
 	useCluster(t, ws, snapshotOf())
-	must(t, ws.Open(t.Context()))
+	must(t, ws.open(t.Context()))
 	first := ws.Journal
-	must(t, ws.OpenJournal(t.Context(), &plans.Plan{}))
+	must(t, ws.openJournal(t.Context(), &plans.Plan{}))
 	if ws.Journal != first {
 		t.Error("the journal was opened again")
 	}

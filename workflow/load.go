@@ -21,8 +21,8 @@ import (
 // This file has the ways to load a configuration. Commands differ in which blocks they need, and in whether
 // they work without a configuration.
 
-// Load reads the configuration into ws.Loaded. It does not show the diagnostics.
-func (ws *workspace) Load() {
+// load reads the configuration into ws.Loaded. It does not show the diagnostics.
+func (ws *workspace) load() {
 	o := ws.Options.Config
 	// Warnings about the cluster depend on broker and ignore_warning blocks, so try to load those as well. If
 	// that gives errors, load again without them.
@@ -47,25 +47,25 @@ func load(dir string, o config.Options) *config.Loaded {
 	return config.Load(dir, o)
 }
 
-// NeedOnly limits loading to the cluster and journal blocks, and to blocks of the given kinds. Errors in other
+// needOnly limits loading to the cluster and journal blocks, and to blocks of the given kinds. Errors in other
 // blocks then do not stop the command.
-func (ws *workspace) NeedOnly(kinds ...string) {
+func (ws *workspace) needOnly(kinds ...string) {
 	ws.Options.Config.Blocks = append([]string{"cluster", "journal"}, kinds...)
 }
 
-// Declarations returns as much of the configuration as can be read. A command that has called NeedOnly uses
+// declarations returns as much of the configuration as can be read. A command that has called needOnly uses
 // it to diagnose the cluster. That is the whole configuration if it can be evaluated, and otherwise the
 // blocks that are already loaded. It shows no errors.
-func (ws *workspace) Declarations() *config.Desired {
+func (ws *workspace) declarations() *config.Desired {
 	whole := ws.Options.Config
 	whole.Blocks = nil
 	return cmp.Or(load(ws.Options.Dir, whole).Desired, ws.Loaded.Desired)
 }
 
-// LoadValid is Load for commands that need a valid configuration. It shows all
+// loadValid is Load for commands that need a valid configuration. It shows all
 // diagnostics, and returns diag.ErrShown if there are errors.
-func (ws *workspace) LoadValid() error {
-	ws.Load()
+func (ws *workspace) loadValid() error {
+	ws.load()
 	return ws.checkLoaded(ws.scope)
 }
 
@@ -100,12 +100,12 @@ func (ws *workspace) checkLabel(what, label string) error {
 		"Nothing was written. Use a %s of cluster %q, or -cluster %s.", what, d.Cluster.Name, phrase.ShellWord(label))
 }
 
-// LoadOptional is like LoadValid, but accepts a directory without a configuration. The directory must exist,
+// loadOptional is like loadValid, but accepts a directory without a configuration. The directory must exist,
 // so that a typo cannot skip the policies and the check of cluster_id.
-func (ws *workspace) LoadOptional() error {
+func (ws *workspace) loadOptional() error {
 	dir := ws.Options.Dir
 	if files.HasConfiguration(dir) {
-		return ws.LoadValid()
+		return ws.loadValid()
 	}
 	if _, err := os.ReadDir(dir); err != nil {
 		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
@@ -115,10 +115,10 @@ func (ws *workspace) LoadOptional() error {
 	return nil
 }
 
-// LoadForCluster is like LoadValid, but needs no configuration if the flags specify the cluster.
-func (ws *workspace) LoadForCluster() error {
+// loadForCluster is like loadValid, but needs no configuration if the flags specify the cluster.
+func (ws *workspace) loadForCluster() error {
 	if ws.Options.Connect.SpecifiesCluster() {
-		return ws.LoadOptional()
+		return ws.loadOptional()
 	}
-	return ws.LoadValid()
+	return ws.loadValid()
 }

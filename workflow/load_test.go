@@ -14,15 +14,15 @@ import (
 func declaredBy(t *testing.T, hcl string) *config.Desired {
 	t.Helper()
 	ws := workspaceOf(t, hcl)
-	must(t, ws.LoadValid())
+	must(t, ws.loadValid())
 	return ws.Loaded.Desired
 }
 
 func TestACommandThatNeedsOnlyTheClusterAlsoGetsTheBrokersIfTheyAreValid(t *testing.T) {
 	for hcl, want := range map[string]int{`broker "1" { drain = true }`: 1, `broker "1" { drain = 5 }`: 0} {
 		ws := workspaceOf(t, prodBlock+hcl)
-		ws.NeedOnly()
-		must(t, ws.LoadValid())
+		ws.needOnly()
+		must(t, ws.loadValid())
 		if got := ws.Loaded.Desired.Brokers; len(got) != want {
 			t.Errorf("%s: got %+v, want length = %v", hcl, got, want)
 		}
@@ -32,7 +32,7 @@ func TestACommandThatNeedsOnlyTheClusterAlsoGetsTheBrokersIfTheyAreValid(t *test
 func TestWithoutAConfigurationTheClusterHasTheLabelOfTheFlag(t *testing.T) {
 	ws := workspaceIn(t, t.TempDir())
 	ws.Options.Config.Cluster = "prod"
-	must(t, ws.LoadOptional())
+	must(t, ws.loadOptional())
 	if got := ws.Loaded.Desired.Cluster.Name; got != "prod" {
 		t.Errorf("got %q, want %q", got, "prod")
 	}

@@ -35,11 +35,11 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if err := r.useNewPlan(planned, notes); err != nil {
 		return Applied{}, err
 	}
-	if err := m.SaveCursor(ctx); err != nil {
+	if err := m.saveCursor(ctx); err != nil {
 		return Applied{}, err
 	}
 	result, refused := r.run(ctx, apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, LeftOut: notes.Addresses(), Throttle: m.decision.Throttle})
-	unrecorded := m.RecordResult(context.WithoutCancel(ctx), result, refused)
+	unrecorded := m.recordResult(context.WithoutCancel(ctx), result, refused)
 	if refused != nil {
 		// The cluster is unchanged, but the journal now has pending changes.
 		return Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: refused, Unrecorded: unrecorded}, nil
@@ -49,7 +49,7 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 	if m.leavesOnlyKnown {
 		result.Reason += ". An earlier job has reported that, so it does not fail this one"
 	}
-	return Applied{Result: result, Unapplied: m.UnappliedError(result), Unrecorded: unrecorded}, nil
+	return Applied{Result: result, Unapplied: m.unappliedError(result), Unrecorded: unrecorded}, nil
 }
 
 // lock takes the journal's lock for the run that applies the given commit, and returns the contents of the
@@ -243,9 +243,9 @@ func driftPlan(loaded *config.Loaded, snap *state.Snapshot) *plans.Plan {
 	return planner.Make(&rulesOnly, snap, planner.Options{OnlyEdits: true, ConfigDiagnostics: loaded.Diagnostics})
 }
 
-// SaveCursor records the head commit and the pending changes together in the journal. Call it before any write
+// saveCursor records the head commit and the pending changes together in the journal. Call it before any write
 // to the cluster.
-func (m *mergeRun) SaveCursor(ctx context.Context) error {
+func (m *mergeRun) saveCursor(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return diag.Interrupted()
 	}
@@ -259,9 +259,9 @@ func (ws *workspace) saveCursor(ctx context.Context, name string, c journal.Curs
 	return nil
 }
 
-// RecordResult updates the pending changes in the journal after the run: it removes those that are applied,
+// recordResult updates the pending changes in the journal after the run: it removes those that are applied,
 // and records why the others remain. Its arguments are the results of applyRun.run.
-func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refused error) error {
+func (m *mergeRun) recordResult(ctx context.Context, result apply.Result, refused error) error {
 	if result.JournalLost {
 		// This run can no longer write to the journal. The next run checks the pending changes again.
 		return nil
@@ -284,9 +284,9 @@ func (m *mergeRun) RecordResult(ctx context.Context, result apply.Result, refuse
 	return m.ws.saveCursor(ctx, m.name, cursor)
 }
 
-// UnappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
+// unappliedError returns an error that lists the changes of this merge that were not applied, or nil if the
 // run is complete.
-func (m *mergeRun) UnappliedError(result apply.Result) error {
+func (m *mergeRun) unappliedError(result apply.Result) error {
 	own := m.Notes.Own()
 	lines := own.Lines()
 	if len(lines) == 0 && (result.Exit == apply.ExitDone || m.leavesOnlyKnown) {

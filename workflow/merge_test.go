@@ -39,7 +39,7 @@ func TestAMergeRecordsTheFirstCommitOfItsRepositoryOnce(t *testing.T) {
 	first, head := r.commit(nil), r.commit(configs{"kafka": prodBlock})
 	for recorded, want := range map[string]string{"": first, head: head} {
 		_, m := r.planMerge(snapshotOf(), journal.Cursor{Commit: head, FirstCommit: recorded})
-		must(t, m.SaveCursor(t.Context()))
+		must(t, m.saveCursor(t.Context()))
 		if c, err := m.ws.readCursor(t.Context()); err != nil || c.FirstCommit != want {
 			t.Errorf("after %q: got %+v, %v", recorded, c, err)
 		}
@@ -126,7 +126,7 @@ func TestAMergeDoesNotRepeatARequestThatWasSentLongAgo(t *testing.T) {
 
 func TestDriftThatWouldFailAPolicyIsNoErrorOutsideOfAMerge(t *testing.T) {
 	ws := workspaceOf(t, teamsWithPolicy+`topic "a" { partitions = 9 }`)
-	must(t, ws.LoadValid())
+	must(t, ws.loadValid())
 	if p := driftPlan(ws.Loaded, snapshotOf("a")); p.Errored || len(p.Changes) != 1 {
 		t.Errorf("got %+v, %+v, want no errors and len(Changes) = 1", p.Changes, p.Diagnostics)
 	}
@@ -147,7 +147,7 @@ func TestWhatAMergeAdvisesForItsUnappliedChanges(t *testing.T) {
 		"its own conflicts":    {merge.Notes{Conflicts: own}, apply.Result{Exit: apply.ExitDone}, "overwrite it: ballast apply -target topic.a"},
 		"the run has stopped":  {result: apply.Result{Exit: apply.ExitStopped}, want: continues},
 	} {
-		err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).UnappliedError(test.result)
+		err := (&mergeRun{Notes: test.notes, ws: workspaceIn(t, ".")}).unappliedError(test.result)
 		expectError(t, name, err, test.want)
 		if err != nil && strings.Contains(err.Error(), continues) != (test.want == continues) {
 			t.Errorf("%s: got %v, want only the advice %q", name, err, test.want)

@@ -51,7 +51,7 @@ type savedSnapshot struct {
 
 // loadForPlan loads the configuration and the snapshot file, and returns the planner's options. It reads them
 // concurrently, because each takes about as long as the other for thousands of topics.
-func (ws *workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.Load) }
+func (ws *workspace) loadForPlan() planner.Options { return ws.loadWithSnapshot(ws.load) }
 
 // loadWithSnapshot is like loadForPlan, but leaves it to the given function to set ws.Loaded.
 func (ws *workspace) loadWithSnapshot(load func()) planner.Options {
@@ -75,9 +75,9 @@ func (ws *workspace) openForPlan(ctx context.Context) error {
 		return nil
 	}
 	if err := ws.dial(ctx); err != nil {
-		return diag.WithCode(CodeUnreachable, err)
+		return diag.WithCode(codeUnreachable, err)
 	}
-	return diag.WithCode("journal_unusable", ws.OpenJournal(ctx, nil))
+	return diag.WithCode("journal_unusable", ws.openJournal(ctx, nil))
 }
 
 // observe reads the snapshot file, or else the cluster and its journal. The configuration must be loaded.

@@ -16,5 +16,5 @@ func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration
 		c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Unread([]state.Unread{state.NewUnread(state.PartLogDirs, "", err)}))
 		return
 	}
-	c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.UnguardedDisks(c.ws.Declarations(), snap, length)))
+	c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.UnguardedDisks(c.ws.declarations(), snap, length)))
 }

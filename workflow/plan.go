@@ -35,7 +35,7 @@ func Plan(ctx context.Context, o Options) Planned {
 	// A plan from a snapshot can be for an unreviewed pull request, so it must not read secrets.
 	o.Config.Offline = o.Config.Offline || o.Snapshot != ""
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
 }

@@ -18,14 +18,14 @@ import (
 // snapshot.
 func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
-	ws.NeedOnly()
-	snap, err := ws.TakeSnapshot(ctx)
+	defer ws.close()
+	ws.needOnly()
+	snap, err := ws.takeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ws.WarnOfUnread(snap)
-	if err := ws.AddLastApplied(ctx, snap); err != nil {
+	ws.warnOfUnread(snap)
+	if err := ws.addLastApplied(ctx, snap); err != nil {
 		reason := strings.Join(strings.Fields(err.Error()), " ")
 		ws.Options.View.Notice("Warning: could not read the last applied commit: " + phrase.Safe(reason))
 	}
@@ -36,8 +36,8 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 // fails if one of them cannot be read. The configuration is optional if the options name the source.
 func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
-	snap, err := ws.ReadState(ctx)
+	defer ws.close()
+	snap, err := ws.readState(ctx)
 	return ws.Loaded, snap, err
 }
 
@@ -45,13 +45,13 @@ func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot,
 // or if the filter names something that does not exist.
 func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Report, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	ws.wantsTopic = func(t *state.Topic) bool { return filter.Needs(ws.Loaded.Desired, t) }
-	snap, err := ws.ReadWithUsers(ctx)
+	snap, err := ws.readWithUsers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	ws.WarnOfUnread(snap)
+	ws.warnOfUnread(snap)
 	return topics.Make(ws.Loaded.Desired, snap, filter)
 }
 
@@ -59,11 +59,11 @@ func Topics(ctx context.Context, o Options, filter topics.Options) (*topics.Repo
 // cannot be read. For a live cluster, see Cluster.StatusSource.
 func SavedStatus(ctx context.Context, o Options) (*status.Report, error) {
 	ws := newWorkspace(o)
-	defer ws.Close()
-	ws.NeedOnly()
-	snap, err := ws.ReadWithUsers(ctx)
+	defer ws.close()
+	ws.needOnly()
+	snap, err := ws.readWithUsers(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return status.OfSnapshot(snap, ws.Declarations()), nil
+	return status.OfSnapshot(snap, ws.declarations()), nil
 }

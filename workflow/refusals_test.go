@@ -50,7 +50,7 @@ func TestWhichRefusalsOfNewPartitionsFailAPlan(t *testing.T) {
 	} {
 		ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 		useCluster(t, ws, snap).InjectFault(sandbox.Fault{Key: kmsg.CreatePartitions.Int16(), Code: test.refusal.Code})
-		must(t, ws.Connect(t.Context()))
+		must(t, ws.connect(t.Context()))
 		p := &plans.Plan{Changes: []plans.Change{{
 			Topic: "a", Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 1, After: 2},
 			Assignments: []plans.Assignment{{Partition: 1, After: []state.BrokerID{test.broker}}},
@@ -106,7 +106,7 @@ func TestAPlanWarnsOfAValidationWithoutAnAnswer(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			ws := workspaceOf(t, "quota \"User:app\" { request_percentage = 5 }\ntopic \"a\" { partitions = 2 }")
 			useCluster(t, ws, snapshotOf("a")).InjectFault(sandbox.Fault{Key: key.Int16(), Delay: time.Hour})
-			defer ws.Close()
+			defer ws.close()
 			p := Plan(t.Context(), ws.Options).Plan
 			isUnanswered := func(d diag.Diagnostic) bool { return strings.Contains(d.Summary, "which changes the brokers accept") }
 			if p.Errored || slices.ContainsFunc(p.Diagnostics, isUnanswered) != want {

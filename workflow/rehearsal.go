@@ -33,9 +33,9 @@ func (r *rehearsal) close() {
 	os.RemoveAll(r.dir)
 }
 
-// StartRehearsal starts the embedded cluster if Options.Sandbox is set. It replaces the connection flags, so
+// startRehearsal starts the embedded cluster if Options.Sandbox is set. It replaces the connection flags, so
 // that the rest of the command uses that cluster.
-func (r *applyRun) StartRehearsal() error {
+func (r *applyRun) startRehearsal() error {
 	file := r.ws.Options.Sandbox
 	speed := r.request.Speed
 	if file == "" {

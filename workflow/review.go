@@ -23,7 +23,7 @@ import (
 // should not be merged.
 func Review(ctx context.Context, o Options, base string) Planned {
 	ws := newWorkspace(o)
-	defer ws.Close()
+	defer ws.close()
 	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
 	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
@@ -159,7 +159,7 @@ func (r *review) replacedClusterID() string {
 // changes nothing on this cluster, the review passes. So an outage of one cluster stops no work on another.
 func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
 	code := diag.FromError(failure, "").Code
-	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == CodeUnreachable {
+	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == codeUnreachable {
 		if planned, err := r.planWithoutCluster(ctx); err != nil || r.changesNothing(planned.Plan) {
 			return planned, err
 		}

@@ -54,8 +54,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 	}
 }
 
-// LeftOutError returns an error that names the teams which the plan leaves out, or nil if there are none.
-func (r *applyRun) LeftOutError() error {
+// leftOutError returns an error that names the teams which the plan leaves out, or nil if there are none.
+func (r *applyRun) leftOutError() error {
 	if r.Plan == nil || len(r.Plan.LeftOut) == 0 {
 		return nil
 	}

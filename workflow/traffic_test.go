@@ -40,7 +40,7 @@ func TestRepeatedReadingsFollowTheTraffic(t *testing.T) {
 			ws.Options.Traffic = traffic
 			snap.Topics[0].Partitions[0].Size, snap.Topics[0].Partitions[0].WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
 			box := useCluster(t, ws, snap)
-			must(t, ws.Connect(t.Context()))
+			must(t, ws.connect(t.Context()))
 			meter, err := ws.trafficMeter(false)
 			must(t, err)
 			expectRate := func(want int64) {
@@ -67,7 +67,7 @@ func meterOf(t *testing.T, traffic string, sampleInterval time.Duration) (measur
 	snap.Topics[0].Config[state.CleanupPolicy] = state.ConfigValue{Value: "compact", Source: state.SourceTopic}
 	snap.Topics[0].Partitions[0].Size, snap.Topics[0].Partitions[0].WriteRate = state.KnownSize(100e9), state.KnownRate(1e6)
 	box := useCluster(t, ws, snap)
-	must(t, ws.Connect(t.Context()))
+	must(t, ws.connect(t.Context()))
 	meter, err := ws.trafficMeter(false)
 	must(t, err)
 	return measuredCluster{ws.Client, meter}, box

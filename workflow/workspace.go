@@ -25,10 +25,10 @@ type workspace struct {
 
 	// topicLog is the log behind Journal if the journal is a Kafka topic, and nil otherwise.
 	topicLog *kafka.Log
-	// scope decides which errors in the configuration stop LoadValid. Errors at addresses outside of it are
+	// scope decides which errors in the configuration stop loadValid. Errors at addresses outside of it are
 	// ignored.
 	scope plans.Scope
-	// wantsTopic selects the topics that TakeSnapshot reads. If it is nil, all are read.
+	// wantsTopic selects the topics that takeSnapshot reads. If it is nil, all are read.
 	wantsTopic func(*state.Topic) bool
 	// saved is the snapshot file as loadForPlan has read it.
 	saved savedSnapshot
@@ -56,8 +56,8 @@ func (ws *workspace) setLoaded(loaded *config.Loaded) {
 	ws.Options.View.Loaded(ws.Invocation)
 }
 
-// Close closes the journal and the connection, if they are open.
-func (ws *workspace) Close() {
+// close closes the journal and the connection, if they are open.
+func (ws *workspace) close() {
 	if ws.Journal != nil {
 		ws.Journal.Close()
 	}
@@ -66,18 +66,18 @@ func (ws *workspace) Close() {
 	}
 }
 
-// Open loads the configuration, and opens its cluster and its journal.
-func (ws *workspace) Open(ctx context.Context) error {
-	if err := ws.Connect(ctx); err != nil {
+// open loads the configuration, and opens its cluster and its journal.
+func (ws *workspace) open(ctx context.Context) error {
+	if err := ws.connect(ctx); err != nil {
 		return err
 	}
-	return ws.OpenJournal(ctx, nil)
+	return ws.openJournal(ctx, nil)
 }
 
-// Connect loads the configuration and connects to its cluster. If the flags specify the cluster, it needs no
+// connect loads the configuration and connects to its cluster. If the flags specify the cluster, it needs no
 // configuration.
-func (ws *workspace) Connect(ctx context.Context) error {
-	if err := ws.LoadForCluster(); err != nil {
+func (ws *workspace) connect(ctx context.Context) error {
+	if err := ws.loadForCluster(); err != nil {
 		return err
 	}
 	return ws.dial(ctx)
@@ -91,15 +91,15 @@ func (ws *workspace) dial(ctx context.Context) (err error) {
 	if err := ws.checkLabel("snapshot", ws.rehearsedCluster); err != nil {
 		return err
 	}
-	ws.Client, err = Dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
+	ws.Client, err = dial(ctx, ws.Options.Connect, ws.Loaded.Desired)
 	return err
 }
 
-// ReadState loads the configuration, and reads the snapshot file or else the live cluster. With a snapshot
+// readState loads the configuration, and reads the snapshot file or else the live cluster. With a snapshot
 // file, the configuration is optional.
-func (ws *workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
+func (ws *workspace) readState(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
-		if err := ws.Connect(ctx); err != nil {
+		if err := ws.connect(ctx); err != nil {
 			return nil, err
 		}
 		snap, err := ws.Client.Snapshot(ctx)
@@ -108,7 +108,7 @@ func (ws *workspace) ReadState(ctx context.Context) (*state.Snapshot, error) {
 		}
 		return snap, nil
 	}
-	if err := ws.LoadOptional(); err != nil {
+	if err := ws.loadOptional(); err != nil {
 		return nil, err
 	}
 	return ws.readSnapshotFile()
@@ -125,25 +125,25 @@ func (ws *workspace) readSnapshotFile() (*state.Snapshot, error) {
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
-// ReadWithUsers is like ReadState, but also reads the consumer groups, ACLs and traffic of a live cluster.
-func (ws *workspace) ReadWithUsers(ctx context.Context) (*state.Snapshot, error) {
+// readWithUsers is like ReadState, but also reads the consumer groups, ACLs and traffic of a live cluster.
+func (ws *workspace) readWithUsers(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
-		return ws.TakeSnapshot(ctx)
+		return ws.takeSnapshot(ctx)
 	}
 	// This call only refuses -traffic, which cannot be used with a snapshot file.
 	if _, err := ws.trafficMeter(false); err != nil {
 		return nil, err
 	}
-	return ws.ReadState(ctx)
+	return ws.readState(ctx)
 }
 
-// TakeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
-func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) {
+// takeSnapshot connects, and reads the cluster with its ACLs, its offsets and its traffic.
+func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) {
 	traffic, err := ws.trafficMeter(true)
 	if err != nil {
 		return nil, err
 	}
-	if err := ws.Connect(ctx); err != nil {
+	if err := ws.connect(ctx); err != nil {
 		return nil, err
 	}
 	traffic.isWanted = ws.wantsTopic
@@ -169,8 +169,8 @@ func (ws *workspace) TakeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	return ws.Loaded.Desired.Cluster.View(snap), nil
 }
 
-// DescribeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
-func (ws *workspace) DescribeCluster() string {
+// describeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.
+func (ws *workspace) describeCluster() string {
 	name, id := ws.Loaded.Desired.Cluster.Name, ws.Client.ClusterID()
 	if name == "" {
 		return fmt.Sprintf("cluster %q", id)
@@ -178,9 +178,9 @@ func (ws *workspace) DescribeCluster() string {
 	return fmt.Sprintf("cluster %q (id %q)", name, id)
 }
 
-// WarnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
+// warnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
 // result does not list them.
-func (ws *workspace) WarnOfUnread(snap *state.Snapshot) {
+func (ws *workspace) warnOfUnread(snap *state.Snapshot) {
 	ws.Options.View.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
 }
 
@@ -193,7 +193,7 @@ func ReadError(ctx context.Context, err error) error {
 	case errors.As(err, new(*diag.Failure)):
 		return err
 	case isConnectionFailure(err):
-		return diag.FailAt(diag.Source{}, CodeUnreachable, "Cannot connect to the brokers", "%s", withAdvice(err))
+		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the brokers", "%s", withAdvice(err))
 	}
 	return diag.Fail("Cannot read the cluster", "%s", withAdvice(err))
 }

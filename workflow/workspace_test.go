@@ -71,7 +71,7 @@ func expectError(t *testing.T, name string, err error, want string) {
 // workspaceIn returns a workspace for a directory. It is closed at the end of the test.
 func workspaceIn(t *testing.T, dir string) *workspace {
 	ws := newWorkspace(Options{Dir: dir, HasFlag: func(string, string) bool { return false }})
-	t.Cleanup(ws.Close)
+	t.Cleanup(ws.close)
 	return ws
 }
 
@@ -139,7 +139,7 @@ func TestASnapshotHasTheLabelOfItsClusterAndItsOffsets(t *testing.T) {
 		ws := workspaceOf(t, prodBlock)
 		ws.Options.Traffic = traffic
 		box := useCluster(t, ws, snapshotOf("a"))
-		snap, err := ws.TakeSnapshot(t.Context())
+		snap, err := ws.takeSnapshot(t.Context())
 		must(t, err)
 		if snap.ClusterName != "prod" || snap.Topics[0].Partitions[0].Offsets == nil {
 			t.Errorf("with -traffic %s: got %+v", traffic, snap)
@@ -157,5 +157,5 @@ func TestAClusterWithoutAnIDIsNotTakenForAnotherLabel(t *testing.T) {
 	useCluster(t, ws, snapshotOf()).InjectFault(sandbox.Fault{Key: kmsg.Metadata.Int16(), Rewrite: func(r kmsg.Response) {
 		r.(*kmsg.MetadataResponse).ClusterID = nil
 	}})
-	must(t, ws.Connect(t.Context()))
+	must(t, ws.connect(t.Context()))
 }

@@ -126,7 +126,7 @@ type compressedPlan struct {
 }
 
 // EncodePlan encodes a plan for the field Begin.Plan. It compresses the plan, since every command that reads
-// the journal must fetch it.
+// the journal must fetch it. It fails if plans.Encode does.
 func EncodePlan(p *plans.Plan) (json.RawMessage, error) {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// MaxHistory is how many runs a journal remembers.
-const MaxHistory = 100
+// maxHistory is how many runs a journal remembers.
+const maxHistory = 100
 
 // These limits keep a run's entry small, because every checkpoint repeats the whole history.
 const (
@@ -146,7 +146,7 @@ func (h *history) start(r Record) {
 		run.Command += " -resume"
 	}
 	h.runs = append(h.runs, historyEntry{Run: run})
-	h.runs = h.runs[max(0, len(h.runs)-MaxHistory):]
+	h.runs = h.runs[max(0, len(h.runs)-maxHistory):]
 }
 
 func (h *history) end(r Record) {
@@ -172,7 +172,7 @@ func (h Holder) isSame(other Holder) bool {
 	return h.Host == other.Host && h.PID == other.PID && h.Command == other.Command && h.Since.Equal(other.Since)
 }
 
-// History reads the last MaxHistory runs, newest first. It does not take the lock. Its errors
+// History reads the last maxHistory runs, newest first. It does not take the lock. Its errors
 // are those of Read and HeldBy.
 func (j *Journal) History(ctx context.Context) ([]Run, error) {
 	s, err := j.Read(ctx)

@@ -96,7 +96,8 @@ func (j *Journal) Name() string { return j.log.Name() }
 func (j *Journal) Lock(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Lock) }
 
 // Preempt is like Lock, but also asks the run that holds the lock to stop. Call it again until it succeeds.
-// The request stands until then or until Close, and no run that waits in Lock gets the lock first.
+// The request stands until then or until Close, and no run that waits in Lock gets the lock first. It fails
+// as Lock does, also while the holder has not let go yet.
 func (j *Journal) Preempt(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Preempt) }
 
 // OnPreempt calls stop once, from any goroutine, if somebody waits in Preempt before ctx ends. The caller
@@ -174,7 +175,7 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 }
 
 // Latest is like Read, but sends no request if j holds the lock and has read the log since. Only the holder
-// writes, and each of its writes finds out whether the lock was lost.
+// writes, and each of its writes finds out whether the lock was lost. It fails as Read does.
 func (j *Journal) Latest(ctx context.Context) (*State, error) {
 	if j.locked && j.current {
 		return j.state, nil

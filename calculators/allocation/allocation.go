@@ -53,8 +53,8 @@ func replicasOf(t *state.Topic) replicas {
 // document says why.
 func Make(r Request) *Document {
 	d := &Document{
-		Format:      Format,
-		Version:     Version,
+		Format:      format,
+		Version:     version,
 		Tool:        r.Tool,
 		ClusterID:   r.Snapshot.ClusterID,
 		Topic:       r.Topic.Name,

@@ -7,8 +7,8 @@ import (
 
 // Format and Version identify the JSON document.
 const (
-	Format  = "ballast-allocation"
-	Version = 1
+	format  = "ballast-allocation"
+	version = 1
 )
 
 // Allocator is one of Kafka's two allocators.

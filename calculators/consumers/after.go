@@ -41,9 +41,9 @@ func withChange(t state.Topic, c plans.Change) state.Topic {
 	return t
 }
 
-// Resized returns the topics whose number of partitions differs between two snapshots, sorted by name. That
+// resized returns the topics whose number of partitions differs between two snapshots, sorted by name. That
 // includes created and deleted topics.
-func Resized(before, after *state.Snapshot) (out []Topic) {
+func resized(before, after *state.Snapshot) (out []Topic) {
 	names := map[string]bool{}
 	for _, s := range []*state.Snapshot{before, after} {
 		for i := range s.Topics {

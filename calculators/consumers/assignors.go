@@ -89,13 +89,13 @@ func (g *indexedGroup) memberOrder() []int {
 	for m := range order {
 		order[m] = m
 	}
-	slices.SortFunc(order, func(a, b int) int { return CompareMembers(g.members[a].GroupMember, g.members[b].GroupMember) })
+	slices.SortFunc(order, func(a, b int) int { return compareMembers(g.members[a].GroupMember, g.members[b].GroupMember) })
 	return order
 }
 
-// CompareMembers orders static members (KIP-345) by instance id, then all others by id,
+// compareMembers orders static members (KIP-345) by instance id, then all others by id,
 // like Kafka's class AbstractPartitionAssignor.MemberInfo.
-func CompareMembers(a, b state.GroupMember) int {
+func compareMembers(a, b state.GroupMember) int {
 	switch {
 	case a.InstanceID != "" && b.InstanceID == "":
 		return -1

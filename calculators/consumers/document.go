@@ -6,8 +6,8 @@ import (
 
 // Format and Version identify the JSON document.
 const (
-	Format  = "ballast-consumers"
-	Version = 1
+	format  = "ballast-consumers"
+	version = 1
 )
 
 // Document is the result of `ballast consumers`. In JSON, its lists are never null, and unknown values are

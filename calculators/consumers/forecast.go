@@ -55,7 +55,7 @@ func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 		members[i].GroupMember = m
 	}
 	after, rebalances := assign(a, members, s)
-	f := &Forecast{Assignor: a, Rebalances: rebalances, After: SpreadOf(after), Moved: []state.TopicPartition{}, Members: Compare(g, after)}
+	f := &Forecast{Assignor: a, Rebalances: rebalances, After: spreadOf(after), Moved: []state.TopicPartition{}, Members: Compare(g, after)}
 	ownedBefore := union(Present(g))
 	ownedAfter := union(after)
 	f.Added = without(ownedAfter, ownedBefore)
@@ -76,8 +76,8 @@ func Present(g *state.Group) Assignment {
 	return out
 }
 
-// SpreadOf returns how even an assignment is.
-func SpreadOf(a Assignment) Spread {
+// spreadOf returns how even an assignment is.
+func spreadOf(a Assignment) Spread {
 	var s Spread
 	first := true
 	for _, list := range a {

@@ -94,7 +94,7 @@ func TestRacksCountOnlyIfTheyMakeADifference(t *testing.T) {
 	} {
 		g := twoMembers("t", "gone")
 		g.Members[0].Rack = c.rack
-		if got := LooksAtRacks(c.assignor, g, c.cluster); got != c.want {
+		if got := looksAtRacks(c.assignor, g, c.cluster); got != c.want {
 			t.Errorf("%s, %s: got %v, want %v", c.what, c.assignor, got, c.want)
 		}
 	}

@@ -29,7 +29,7 @@ type Cluster interface {
 // The result missed is true if a group that was asked for by its exact name could not be read. It fails if
 // the groups cannot be listed or described at all.
 func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string) (missed bool, err error) {
-	resized := Resized(r.Before, r.After)
+	resized := resized(r.Before, r.After)
 	listed, unread, err := client.ListGroups(ctx)
 	if err != nil {
 		return false, diag.Fail("Cannot read the consumer groups", "%v", err)
@@ -46,8 +46,8 @@ func (r *Reading) ReadGroups(ctx context.Context, client Cluster, globs []string
 	for i := range groups {
 		g := &groups[i]
 		unread := errs[i]
-		mayReadResized := len(resized) > 0 && (unread != nil || IsAffected(g, resized))
-		affected := mayReadResized || (unread == nil && HasUnassigned(g, r.Before))
+		mayReadResized := len(resized) > 0 && (unread != nil || isAffected(g, resized))
+		affected := mayReadResized || (unread == nil && hasUnassigned(g, r.Before))
 		if len(globs) == 0 && r.Plan != "" && !affected {
 			continue
 		}

@@ -27,12 +27,12 @@ type Reading struct {
 // Make predicts the next rebalance of each group in a Reading, and returns the document.
 func Make(r *Reading) *Document {
 	d := &Document{
-		Format:    Format,
-		Version:   Version,
+		Format:    format,
+		Version:   version,
 		Tool:      r.Tool,
 		ClusterID: r.Before.ClusterID,
 		Plan:      r.Plan,
-		Topics:    state.NotNil(Resized(r.Before, r.After)),
+		Topics:    state.NotNil(resized(r.Before, r.After)),
 		Groups:    []Group{},
 		Unread:    state.NotNil(r.Unread),
 	}
@@ -64,7 +64,7 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 	out.State = g.State
 	out.Assignor = g.Assignor
 	// This order keeps a static member in the same place when it restarts and gets a new member id.
-	g.Members = slices.SortedStableFunc(slices.Values(g.Members), CompareMembers)
+	g.Members = slices.SortedStableFunc(slices.Values(g.Members), compareMembers)
 	for _, m := range g.Members {
 		m.Topics = state.NotNil(m.Topics)
 		// The members of a Streams group have tasks instead of partitions. A topic can lack a
@@ -79,7 +79,7 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 		out.Notes = append(out.Notes, why)
 		return
 	}
-	now := SpreadOf(Present(&g))
+	now := spreadOf(Present(&g))
 	out.Now = &now
 	out.Unassigned, out.Missing = unassigned(&g, r.Before)
 	r.predict(out, &g, resized)
@@ -135,9 +135,9 @@ func reads(g *state.Group, topic string) bool {
 	})
 }
 
-// IsAffected reports whether a change of topics can affect a group: a member reads
+// isAffected reports whether a change of topics can affect a group: a member reads
 // one of them, or its topics are unknown.
-func IsAffected(g *state.Group, topics []Topic) bool {
+func isAffected(g *state.Group, topics []Topic) bool {
 	unknown := slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" })
 	if unknown && g.ProtocolType == state.ConsumerProtocol {
 		return true
@@ -145,9 +145,9 @@ func IsAffected(g *state.Group, topics []Topic) bool {
 	return slices.ContainsFunc(topics, func(t Topic) bool { return reads(g, t.Topic) })
 }
 
-// HasUnassigned reports whether some partition of a subscribed topic has no member. That happens after
+// hasUnassigned reports whether some partition of a subscribed topic has no member. That happens after
 // partitions are added, until the members notice them.
-func HasUnassigned(g *state.Group, s *state.Snapshot) bool {
+func hasUnassigned(g *state.Group, s *state.Snapshot) bool {
 	if whyGroupIsUnpredictable(g) != "" {
 		return false
 	}

@@ -73,7 +73,7 @@ func TestNewPartitionsAreUnassignedUntilARebalance(t *testing.T) {
 		{"a topic that nobody reads", cluster("u", 1, 2, 1), same, false},
 		{"while it rebalances", cluster("t", 1, 2, 1), func(g *state.Group) { g.State = "PreparingRebalance" }, false},
 	} {
-		if g := group(c.change); HasUnassigned(&g, c.s) != c.want {
+		if g := group(c.change); hasUnassigned(&g, c.s) != c.want {
 			t.Errorf("%s: it is said not to be %t", c.name, c.want)
 		}
 	}
@@ -104,7 +104,7 @@ func TestAPlanCreatesGrowsAndDeletes(t *testing.T) {
 		{Topic: "grows", Action: plans.Update, Partitions: &plans.BeforeAfter{Before: 1, After: 3},
 			Assignments: []plans.Assignment{{Partition: 0, After: []state.BrokerID{2}}, {Partition: 2, After: one}, {Partition: 1, After: one}}},
 	}})
-	got, _ := json.Marshal(Resized(before, after))
+	got, _ := json.Marshal(resized(before, after))
 	if want := `[{"topic":"comes","before":0,"after":2},{"topic":"goes","before":2,"after":0},{"topic":"grows","before":1,"after":3}]`; string(got) != want {
 		t.Errorf("got %s, want got = %v", got, want)
 	}

@@ -7,11 +7,11 @@ import (
 	"ballast/state"
 )
 
-// LooksAtRacks reports whether an assignor would consider the racks of members and replicas
+// looksAtRacks reports whether an assignor would consider the racks of members and replicas
 // (KIP-881, AbstractPartitionAssignor.useRackAwareAssignment). Predict does not simulate that, so
 // its result would be wrong. The roundrobin assignor never considers racks. The range assignor
 // decides for each topic, and the sticky assignors decide for all topics together.
-func LooksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
+func looksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 	reportsRack := func(m state.GroupMember) bool { return m.Rack != "" }
 	if a == RoundRobin || !slices.ContainsFunc(g.Members, reportsRack) {
 		return false

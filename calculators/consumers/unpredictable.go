@@ -39,7 +39,7 @@ func whyAssignorIsUnpredictable(a Assignor, g *state.Group, after *state.Snapsho
 	if slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return m.Pattern != "" }) {
 		return "Members subscribe with a pattern that the coordinator resolves, so their topics are unknown."
 	}
-	if !LooksAtRacks(a, g, after) {
+	if !looksAtRacks(a, g, after) {
 		return ""
 	}
 	return fmt.Sprintf("Members report their racks, and %s considers them (KIP-881). ballast cannot predict that.", a)

@@ -10,8 +10,8 @@ import (
 
 // Format and Version identify the JSON document.
 const (
-	Format  = "ballast-size"
-	Version = 1
+	format  = "ballast-size"
+	version = 1
 )
 
 // Broker is a broker that can hold replicas of the topic.
@@ -193,8 +193,8 @@ func Make(in Input) (*Report, error) {
 		return nil, errors.New("a rate must be at most 1PB/s")
 	}
 	r := &Report{
-		Format:   Format,
-		Version:  Version,
+		Format:   format,
+		Version:  version,
 		Tool:     in.Tool,
 		Topic:    in.Topic,
 		Demand:   int64(math.Ceil(float64(in.Throughput) * in.Growth)),

@@ -83,7 +83,7 @@ func ReadWithin(dir Dir, folder, name string) ([]byte, error) {
 }
 
 // ReadConfiguration reads an *.hcl file with ReadWithin. A team's file must not link to a file outside of the
-// team's folder. ReadWithin does.
+// team's folder. It fails if ReadWithin does.
 func ReadConfiguration(dir Dir, name string) ([]byte, error) {
 	return ReadWithin(dir, teamFolderOf(name), name)
 }

@@ -55,11 +55,11 @@ func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 // IsClean reports whether Check accepts a config with neither an error nor a warning.
 func IsClean(key, value string) bool { return Check(key, value, hcl.Range{}).Code == "" }
 
-// MinBareMs and MinBareBytes are the lowest duration and size that can be written without a unit in
+// minBareMs and minBareBytes are the lowest duration and size that can be written without a unit in
 // any config, and get no warning from CheckBareNumber.
 const (
-	MinBareMs    = 10_000
-	MinBareBytes = 1 << 20
+	minBareMs    = 10_000
+	minBareBytes = 1 << 20
 )
 
 // smallValues has the lowest usual value of some configs, and the hint for a lower one. A lower number was
@@ -68,11 +68,11 @@ var smallValues = map[string]struct {
 	usual int64
 	hint  string
 }{
-	"retention.ms":          {MinBareMs, millisecondsHint},
-	"segment.ms":            {MinBareMs, millisecondsHint},
-	"local.retention.ms":    {MinBareMs, millisecondsHint},
-	"retention.bytes":       {MinBareBytes, bytesHint},
-	"local.retention.bytes": {MinBareBytes, bytesHint},
+	"retention.ms":          {minBareMs, millisecondsHint},
+	"segment.ms":            {minBareMs, millisecondsHint},
+	"local.retention.ms":    {minBareMs, millisecondsHint},
+	"retention.bytes":       {minBareBytes, bytesHint},
+	"local.retention.bytes": {minBareBytes, bytesHint},
 	"segment.bytes":         {4096, "Most batches of records do not fit into a segment of %d bytes. A megabyte is \"1MiB\"."},
 	"max.message.bytes":     {1024, "Most batches of records have more than %d bytes. A megabyte is \"1MB\"."},
 }
@@ -138,9 +138,9 @@ func WithUnit(key, value string) string {
 	switch t := kafkaKeys[key].Type; {
 	case err != nil, t != state.TypeInt && t != state.TypeLong:
 	case strings.HasSuffix(key, ".bytes"):
-		return units.FormatBytes(n, MinBareBytes)
+		return units.FormatBytes(n, minBareBytes)
 	case strings.HasSuffix(key, ".ms"):
-		return units.FormatMilliseconds(n, MinBareMs)
+		return units.FormatMilliseconds(n, minBareMs)
 	}
 	return value
 }

@@ -60,7 +60,7 @@ var applyOfTargets = regexp.MustCompile(`^ballast apply( -target [\w.-]+)+$`)
 // given function returns for it. Other commands stay as they are, because they are examples or
 // already have their arguments.
 func CompleteCommands(advice string, complete func(command string) string) string {
-	return ReplaceCommands(advice, func(command string) string {
+	return replaceCommands(advice, func(command string) string {
 		if slices.Contains(adviceCommands, command) || applyOfTargets.MatchString(command) {
 			return complete(command)
 		}
@@ -68,9 +68,9 @@ func CompleteCommands(advice string, complete func(command string) string) strin
 	})
 }
 
-// ReplaceCommands replaces each ballast command in a text of advice with what the given function
+// replaceCommands replaces each ballast command in a text of advice with what the given function
 // returns for it. A command is in backticks, or reaches from a colon to the end of its line.
-func ReplaceCommands(advice string, replace func(command string) string) string {
+func replaceCommands(advice string, replace func(command string) string) string {
 	lines := strings.Split(advice, "\n")
 	for i, line := range lines {
 		parts := strings.Split(line, "`") // The parts with odd indexes are in backticks.

@@ -23,7 +23,7 @@ func TestACommandIsInBackticksOrEndsItsLine(t *testing.T) {
 		"Run `git pull`.":                       "Run `git pull`.",
 		"Note: ballast needs `git` for that.":   "Note: ballast needs `git` for that.",
 	} {
-		if got := ReplaceCommands(advice, func(command string) string { return "<" + command + ">" }); got != want {
+		if got := replaceCommands(advice, func(command string) string { return "<" + command + ">" }); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -15,7 +15,7 @@ var declaration = regexp.MustCompile(`\S*: [a-z_]+( "[^"]*")? (= .*[^.\n]|\{.*\}
 func Wrap(text string, width int) []string {
 	// Escaped text has no control characters, so NUL can stand in for the spaces that must not break.
 	const keptSpace = "\x00"
-	text = ReplaceCommands(text, func(command string) string {
+	text = replaceCommands(text, func(command string) string {
 		return strings.ReplaceAll(command, " ", keptSpace)
 	})
 	// A command also stays on the same line as the word before its colon.

@@ -21,8 +21,8 @@ import (
 	"ballast/internal/lists"
 )
 
-// MaxDocument is the largest plan document that Decode reads, in bytes.
-const MaxDocument = 4 << 30
+// maxDocument is the largest plan document that Decode reads, in bytes.
+const maxDocument = 4 << 30
 
 // Encode writes the plan as one line of JSON that ends with a checksum of everything before it. The
 // same plan always gives the same bytes. It fails if w fails, or if the plan has a number that JSON cannot
@@ -47,12 +47,12 @@ func Decode(r io.Reader, name string) (*Plan, error) {
 }
 
 func decode(r io.Reader) (*Plan, error) {
-	src, err := io.ReadAll(io.LimitReader(r, MaxDocument+1))
+	src, err := io.ReadAll(io.LimitReader(r, maxDocument+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(src) > MaxDocument {
-		return nil, fmt.Errorf("the document is larger than %d bytes", int64(MaxDocument))
+	if len(src) > maxDocument {
+		return nil, fmt.Errorf("the document is larger than %d bytes", int64(maxDocument))
 	}
 	dec := json.NewDecoder(bytes.NewReader(src))
 	dec.DisallowUnknownFields()

@@ -74,11 +74,11 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 	for i := range pending {
 		shown := &pending[i]
 		now := transition.Describe(shown.Name)
-		if !now.LosesData() || (c.AllowDataLoss && shown.Loss.Covers(now.Loss)) {
+		if !now.LosesData() || (c.AllowDataLoss && shown.Loss.covers(now.Loss)) {
 			continue
 		}
 		sentence := fmt.Sprintf("topic %q loses %s: %s", c.Topic, now.DataLoss, now.Words())
-		if !shown.Loss.Covers(now.Loss) {
+		if !shown.Loss.covers(now.Loss) {
 			sentence += ", which the plan does not show"
 		}
 		out = append(out, sentence)

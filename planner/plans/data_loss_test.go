@@ -90,7 +90,7 @@ func TestWhichLossAConsentCovers(t *testing.T) {
 		"agreed to an unknown one": {RecordLoss{{Rule: LossUnknown}}, size(4, 2), true},
 		"it is unknown now":        {size(4, 2), RecordLoss{{Rule: LossUnknown}}, false},
 	} {
-		if got := c.agreed.Covers(c.now); got != c.want {
+		if got := c.agreed.covers(c.now); got != c.want {
 			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 	}

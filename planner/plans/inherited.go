@@ -180,7 +180,7 @@ func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Cha
 func (v *ValueEdit) showsLoss(topic string, loss RecordLoss) bool {
 	return slices.ContainsFunc(v.Losses, func(shown InheritedLoss) bool {
 		_, isListed := slices.BinarySearch(shown.Topics, topic)
-		return isListed && shown.Loss.Covers(loss)
+		return isListed && shown.Loss.covers(loss)
 	})
 }
 

@@ -46,9 +46,9 @@ const (
 	LossByElection      LossRule = "unclean_election"
 )
 
-// Covers reports whether l includes every record of the other loss. Consent to l is then consent to both. A
+// covers reports whether l includes every record of the other loss. Consent to l is then consent to both. A
 // loss with the rule LossUnknown covers any loss.
-func (l RecordLoss) Covers(other RecordLoss) bool {
+func (l RecordLoss) covers(other RecordLoss) bool {
 	for _, lost := range other {
 		if !slices.ContainsFunc(l, lost.isPartOf) {
 			return false

@@ -75,15 +75,15 @@ type Log struct {
 // LogOptions configure a Log.
 type LogOptions struct {
 	Topic string
-	// Session is the time after which a dead holder loses the lock. If it is 0, DefaultSession
+	// Session is the time after which a dead holder loses the lock. If it is 0, defaultSession
 	// applies.
 	Session time.Duration
 	// Advice returns the end of an error that says that the topic or its lock is unavailable. It can be nil.
 	Advice func() string
 }
 
-// DefaultSession is the default of LogOptions.Session.
-const DefaultSession = 15 * time.Second
+// defaultSession is the default of LogOptions.Session.
+const defaultSession = 15 * time.Second
 
 // failoverSessions is how many session timeouts it can take to confirm the lock if the group's
 // coordinator hangs. Kafka needs one to fail over, and one more until the old membership expires.
@@ -122,7 +122,7 @@ func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 		return nil, errors.New("a journal in the cluster needs the name of a topic")
 	}
 	if o.Session <= 0 {
-		o.Session = DefaultSession
+		o.Session = defaultSession
 	}
 	transport := &kafka.Transport{
 		ClientID:       connection.ClientID,

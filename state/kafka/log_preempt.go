@@ -9,7 +9,8 @@ import (
 // so. That needs no right beyond those of the lock, and the request ends with its process.
 
 // Preempt is like Lock. If another run holds the lock, it also asks that run to stop. The request
-// stands until a later call gets the lock, or until Close. No caller of Lock gets the lock before.
+// stands until a later call gets the lock, or until Close. No caller of Lock gets the lock before. It fails
+// as Lock does, also while the holder has not let go yet.
 func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 	return l.lockWith(ctx, claim{Holder: holder, Preempts: true})
 }

@@ -268,7 +268,7 @@ func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	}
 }
 
-// AddOffsets is like AddLogOffsets, but also adds the offsets of all groups.
+// AddOffsets is like AddLogOffsets, but also adds the offsets of all groups. It fails only if ctx ends.
 func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 	if err := c.AddLogOffsets(ctx, s); err != nil {
 		return err

@@ -53,7 +53,7 @@ func Start(t testing.TB, o Options) *Cluster {
 	if c != nil {
 		t.Cleanup(func() {
 			if t.Failed() {
-				t.Log(c.Logs())
+				t.Log(c.logs())
 			}
 			c.stop()
 		})
@@ -256,8 +256,8 @@ func (c *Cluster) Pause(id state.BrokerID) error { return c.nodes[id].signal(sys
 // Resume continues a paused node.
 func (c *Cluster) Resume(id state.BrokerID) error { return c.nodes[id].signal(syscall.SIGCONT) }
 
-// Logs returns the ends of all nodes' logs.
-func (c *Cluster) Logs() string {
+// logs returns the ends of all nodes' logs.
+func (c *Cluster) logs() string {
 	var b strings.Builder
 	for _, id := range append(c.Brokers(), ControllerID) {
 		if n := c.nodes[id]; n != nil {

@@ -11,8 +11,8 @@ import (
 	"ballast/test/wait"
 )
 
-// Realm is the Kerberos realm of every KDC.
-const Realm = "BALLAST.TEST"
+// realm is the Kerberos realm of every KDC.
+const realm = "BALLAST.TEST"
 
 // KDC is a running MIT Kerberos server. It knows the brokers as kafka/localhost.
 type KDC struct {
@@ -49,7 +49,7 @@ func StartKDC(t testing.TB) *KDC {
 		t.Fatal(err)
 	}
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	if err := os.WriteFile(k.Path("krb5.conf"), fmt.Appendf(nil, krb5Conf, Realm, address, k.dir), 0o644); err != nil {
+	if err := os.WriteFile(k.Path("krb5.conf"), fmt.Appendf(nil, krb5Conf, realm, address, k.dir), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	k.Run("kdb5_util", "create", "-s", "-P", "only for tests")
@@ -112,6 +112,6 @@ func (k *KDC) properties(n *node) map[string]string {
 		"sasl.kerberos.service.name":     "kafka",
 		"listener.name.secure.gssapi.sasl.jaas.config": fmt.Sprintf(
 			`com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab=%q principal="kafka/localhost@%s";`,
-			k.Path("broker.keytab"), Realm),
+			k.Path("broker.keytab"), realm),
 	}
 }

@@ -29,13 +29,13 @@ func Shared(t testing.TB) *Cluster {
 	})
 	if shared.err != nil {
 		if shared.cluster != nil {
-			t.Log(shared.cluster.Logs())
+			t.Log(shared.cluster.logs())
 		}
 		t.Fatalf("no real cluster: %v", shared.err)
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Log(shared.cluster.Logs())
+			t.Log(shared.cluster.logs())
 		}
 	})
 	return shared.cluster

@@ -80,7 +80,7 @@ func (o Output) Check(file string) error {
 	case exists && !info.Mode().IsRegular():
 		return nil
 	case exists && info.Size() > 0:
-		if same, err := o.MatchesFile(file); err != nil {
+		if same, err := o.matchesFile(file); err != nil {
 			return o.cannotWrite(file, err)
 		} else if !same {
 			return diag.Fail(name+" already exists and is not "+o.kind, "It was not changed. Use another name, or remove it first.")
@@ -93,8 +93,8 @@ func (o Output) Check(file string) error {
 	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
-// MatchesFile reports whether a file has a document of this kind. It fails if the file cannot be opened.
-func (o Output) MatchesFile(file string) (bool, error) {
+// matchesFile reports whether a file has a document of this kind. It fails if the file cannot be opened.
+func (o Output) matchesFile(file string) (bool, error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return false, err

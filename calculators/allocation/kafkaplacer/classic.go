@@ -28,10 +28,10 @@ type Classic struct {
 	First int
 }
 
-// Errors for requests that Kafka refuses. Only Classic returns ErrSomeRacks.
+// Errors for requests that Kafka refuses. Only Classic returns errSomeRacks.
 var (
-	ErrNoPartitions = errors.New("the number of partitions must be above 0")
-	ErrSomeRacks    = errors.New("some brokers have a rack and some have none")
+	errNoPartitions = errors.New("the number of partitions must be above 0")
+	errSomeRacks    = errors.New("some brokers have a rack and some have none")
 )
 
 // Place returns the replica lists of partitions First, First+1, and so on,
@@ -65,7 +65,7 @@ func (c Classic) Place() ([][]state.BrokerID, error) {
 func (c Classic) check() error {
 	switch {
 	case c.Partitions < 1:
-		return ErrNoPartitions
+		return errNoPartitions
 	case c.RF < 1 || c.RF > len(c.Brokers):
 		return fmt.Errorf("replication factor %d is not between 1 and the number of brokers, %d", c.RF, len(c.Brokers))
 	case c.Start < 0 || c.Shift < 0 || c.First < 0:
@@ -74,7 +74,7 @@ func (c Classic) check() error {
 	without := slices.IndexFunc(c.Brokers, func(b state.Broker) bool { return b.Rack == "" })
 	with := slices.IndexFunc(c.Brokers, func(b state.Broker) bool { return b.Rack != "" })
 	if without >= 0 && with >= 0 {
-		return ErrSomeRacks
+		return errSomeRacks
 	}
 	return nil
 }

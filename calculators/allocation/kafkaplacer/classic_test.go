@@ -57,7 +57,7 @@ func TestClassicPlacesAsKafkaDoes(t *testing.T) {
 		t.Run(c.Kind+"/"+c.Description, func(t *testing.T) {
 			lists, err := c.problem().Place()
 			if c.Error != "" {
-				if err == nil || c.Error == "AdminOperationException" && !errors.Is(err, ErrSomeRacks) || c.Error == "InvalidPartitionsException" && !errors.Is(err, ErrNoPartitions) {
+				if err == nil || c.Error == "AdminOperationException" && !errors.Is(err, errSomeRacks) || c.Error == "InvalidPartitionsException" && !errors.Is(err, errNoPartitions) {
 					t.Errorf("%v, Kafka has %s", err, c.Error)
 				}
 				return

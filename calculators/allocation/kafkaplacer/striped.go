@@ -31,7 +31,7 @@ func (s Striped) Place() ([][]state.BrokerID, error) {
 	}
 	switch {
 	case s.Partitions < 1:
-		return nil, ErrNoPartitions
+		return nil, errNoPartitions
 	case s.RF < 1 || s.RF > len(s.Brokers):
 		return nil, fmt.Errorf("replication factor %d is not between 1 and the number of registered brokers, %d", s.RF, len(s.Brokers))
 	case alive == 0:

@@ -42,7 +42,8 @@ type Kerberos struct {
 // Name is Kafka's name of the mechanism.
 func (*Kerberos) Name() string { return GSSAPI }
 
-// Start gets a ticket for the broker, and returns the message that presents it.
+// Start gets a ticket for the broker, and returns the message that presents it. It fails if the KDC refuses
+// the login, or does not answer.
 func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error) {
 	// gokrb5 takes no context, and waits up to 10 seconds for each KDC.
 	session := &kerberosSession{}

@@ -20,7 +20,7 @@ var direct = &net.Dialer{KeepAlive: 30 * time.Second}
 
 // ProxyFromEnvironment returns a function that connects through the SOCKS5 proxy in
 // ALL_PROXY, except to the hosts in NO_PROXY. The proxy resolves the names. It returns nil
-// if there is no proxy, or only an HTTP proxy. ALL_PROXY is invalid.
+// if there is no proxy, or only an HTTP proxy. It fails if ALL_PROXY is invalid.
 func ProxyFromEnvironment() (DialFunc, error) {
 	address := cmp.Or(os.Getenv("ALL_PROXY"), os.Getenv("all_proxy"))
 	exceptions := cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy"))

@@ -94,8 +94,8 @@ func Unreadable(clusterID string, at time.Time, o Options, why error) *Report {
 
 func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Report {
 	return &Report{
-		Format:    Format,
-		Version:   Version,
+		Format:    format,
+		Version:   version,
 		Tool:      o.Tool,
 		ClusterID: clusterID,
 		TakenAt:   at,

@@ -15,8 +15,8 @@ import (
 
 // Format and Version are in the header of each check document.
 const (
-	Format  = "ballast-check"
-	Version = 1
+	format  = "ballast-check"
+	version = 1
 )
 
 // Report is the result of a check, as docs/schemas/check.schema.json describes it. Only the lists Findings and Unread can

@@ -129,8 +129,8 @@ func (m metrics) addPending(r *Report) {
 	for _, key := range r.Pending {
 		oldest = max(oldest, key.AgeSeconds)
 	}
-	m.count("ballast_pending_keys", "Merged changes that are not applied yet.", float64(len(r.Pending)), r.IsUnread(state.PartJournal))
-	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), r.IsUnread(state.PartJournal))
+	m.count("ballast_pending_keys", "Merged changes that are not applied yet.", float64(len(r.Pending)), r.isUnread(state.PartJournal))
+	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), r.isUnread(state.PartJournal))
 }
 
 func (m metrics) addHealth(r *Report) {
@@ -140,11 +140,11 @@ func (m metrics) addHealth(r *Report) {
 	}
 	m.gauge("ballast_partitions_offline", "Partitions without a leader.", count[Offline])
 	m.count("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
-		count[UnderMinISR], r.IsUnread(state.PartTopicConfig))
+		count[UnderMinISR], r.isUnread(state.PartTopicConfig))
 	m.gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
-	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight], r.IsUnread(state.PartReassignments))
+	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight], r.isUnread(state.PartReassignments))
 	m.gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
-	m.count("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker], r.IsUnread(state.PartFencedBrokers))
+	m.count("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker], r.isUnread(state.PartFencedBrokers))
 }
 
 func (m metrics) addLeftovers(r *Report) {
@@ -154,7 +154,7 @@ func (m metrics) addLeftovers(r *Report) {
 		Throttle:  {state.PartBrokerConfig, state.PartTopicConfig, state.PartReassignments},
 		LowMinISR: {state.PartTopicConfig},
 	} {
-		if !r.IsUnread(shownBy...) {
+		if !r.isUnread(shownBy...) {
 			byKind.WithLabelValues(string(kind)).Set(0)
 		}
 	}

@@ -11,8 +11,8 @@ import (
 
 // Format and Version are in the header of each drift document.
 const (
-	Format  = "ballast-drift"
-	Version = 1
+	format  = "ballast-drift"
+	version = 1
 )
 
 // Report is the result of `ballast drift`. docs/schemas/drift.schema.json describes its JSON form.
@@ -151,8 +151,8 @@ type Broker struct {
 // snapshot s. If nothing could be read, s is nil, and the report has only the errors.
 func Make(tool string, p *plans.Plan, s *state.Snapshot, d *config.Desired) *Report {
 	r := &Report{
-		Format:    Format,
-		Version:   Version,
+		Format:    format,
+		Version:   version,
 		Tool:      tool,
 		Cluster:   p.Cluster,
 		Durable:   []Item{},

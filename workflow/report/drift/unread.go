@@ -36,7 +36,7 @@ func (r *Report) addUnread(s *state.Snapshot) {
 func (r *Report) addDeniedValues(d *config.Desired, s *state.Snapshot) {
 	for _, b := range d.Values {
 		set, part := s.Values[b.Block], b.Kind().Part()
-		if set == nil || set.Unreadable == "" || r.IsUnread(part) {
+		if set == nil || set.Unreadable == "" || r.isUnread(part) {
 			continue
 		}
 		cause := state.CauseUnauthorized
@@ -78,11 +78,11 @@ func mayHideDrift(s *state.Snapshot, u state.Unread) bool {
 
 // MayHideTransient reports whether an unread part can hide a temporary difference, a leftover or a pending change.
 func (r *Report) MayHideTransient() bool {
-	return r.IsUnread(state.PartTopic, state.PartTopicConfig, state.PartBrokerConfig, state.PartLogDirs,
+	return r.isUnread(state.PartTopic, state.PartTopicConfig, state.PartBrokerConfig, state.PartLogDirs,
 		state.PartReassignments, state.PartFencedBrokers, state.PartJournal)
 }
 
-// IsUnread reports whether any of the parts could not be read.
-func (r *Report) IsUnread(parts ...state.Part) bool {
+// isUnread reports whether any of the parts could not be read.
+func (r *Report) isUnread(parts ...state.Part) bool {
 	return slices.ContainsFunc(r.Unread, func(u state.Unread) bool { return slices.Contains(parts, u.What) })
 }

@@ -77,7 +77,7 @@ func writeAllocatedBrokers(t *layout.Writer, d *allocation.Document) {
 		layout.Right("Kafka: replicas"), layout.Right("leaders"), layout.Right("ballast: replicas"), layout.Right("leaders"),
 	)
 	for _, b := range d.Brokers[:n] {
-		rows.Add(int32(b.ID), QuoteIfNeeded(b.Rack), stateWord(b),
+		rows.Add(int32(b.ID), quoteIfNeeded(b.Rack), stateWord(b),
 			b.Kafka.Replicas, b.Kafka.Leaders, b.Ballast.Replicas, b.Ballast.Leaders)
 	}
 	t.Table("  ", rows)

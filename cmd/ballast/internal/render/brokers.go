@@ -59,7 +59,7 @@ func relativeChange(b plans.Broker) float64 {
 // smaller changes".
 func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
-		t.Line("  … %s %s; -full shows all", More(n, "broker"), which)
+		t.Line("  … %s %s; -full shows all", more(n, "broker"), which)
 	}
 }
 
@@ -89,7 +89,7 @@ func writeHighestUsage(t *layout.Writer, all []plans.Broker) {
 		before := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.Before.Usage, b.Before.Usage) }).Before
 		after := slices.MaxFunc(all, func(a, b plans.Broker) int { return m.compare(a.After.Usage, b.After.Usage) }).After
 		if m.value(before.Usage) != nil {
-			parts = append(parts, m.head+" "+Arrow(m.text(before.Usage), m.text(after.Usage)))
+			parts = append(parts, m.head+" "+arrow(m.text(before.Usage), m.text(after.Usage)))
 		}
 	}
 	if len(parts) > 0 {
@@ -164,23 +164,23 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
 	if anyRow(func(b row) bool { return b.Site != "" }) {
-		add(layout.Left("site").Optional(1), func(b row) any { return QuoteIfNeeded(b.Site) })
+		add(layout.Left("site").Optional(1), func(b row) any { return quoteIfNeeded(b.Site) })
 	}
-	add(layout.Left("rack").Optional(1), func(b row) any { return QuoteIfNeeded(b.Rack) })
-	add(layout.Left("replicas"), func(b row) any { return ArrowInt(b.Before.Replicas, b.After.Replicas) })
+	add(layout.Left("rack").Optional(1), func(b row) any { return quoteIfNeeded(b.Rack) })
+	add(layout.Left("replicas"), func(b row) any { return arrowInt(b.Before.Replicas, b.After.Replicas) })
 	if anyRow(func(b row) bool { return b.Peak.Replicas > max(b.Before.Replicas, b.After.Replicas) }) {
 		add(layout.Right("peak").Optional(5), func(b row) any { return b.Peak.Replicas })
 	}
-	add(layout.Left("leaders"), func(b row) any { return ArrowInt(b.Before.Leaders, b.After.Leaders) })
+	add(layout.Left("leaders"), func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
 	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(layout.Left("data").Optional(2), func(b row) any { return Arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
+		add(layout.Left("data").Optional(2), func(b row) any { return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
 	}
 	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
 		add(layout.Right("peak").Optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
 	}
 	for _, m := range measures {
 		if anyRow(func(b row) bool { return m.value(b.Before.Usage) != nil }) {
-			add(layout.Left(m.head), func(b row) any { return Arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
+			add(layout.Left(m.head), func(b row) any { return arrow(m.text(b.Before.Usage), m.text(b.After.Usage)) })
 		}
 	}
 	if anyRow(func(b row) bool { return b.BytesIn+b.BytesOut > 0 }) {
@@ -262,7 +262,7 @@ func trafficNote(seconds int64, hasApproximate bool) string {
 	if seconds == 0 {
 		return ""
 	}
-	note := "Traffic is the mean of the last " + Seconds(seconds) + "."
+	note := "Traffic is the mean of the last " + formatSeconds(seconds) + "."
 	if hasApproximate {
 		note += " ~ marks an estimate, which can cover less time."
 	}
@@ -287,9 +287,9 @@ func statusBrokerTable(list []status.Broker) (t layout.Table) {
 
 	add(layout.Right("broker"), func(b row) any { return int32(b.ID) })
 	if slices.ContainsFunc(list, func(b row) bool { return b.Site != "" }) {
-		add(layout.Left("site"), func(b row) any { return QuoteIfNeeded(b.Site) })
+		add(layout.Left("site"), func(b row) any { return quoteIfNeeded(b.Site) })
 	}
-	add(layout.Left("rack"), func(b row) any { return QuoteIfNeeded(b.Rack) })
+	add(layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
 	add(layout.Left("state"), func(b row) any {
 		if b.Alive {
 			return "alive"

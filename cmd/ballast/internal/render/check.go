@@ -25,7 +25,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		reasons := phrase.Count(len(r.Reasons), "reason")
 		writeLeaderChanges(t, r.Leaders)
 		if p := r.Busiest; p != nil {
-			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, PerSecond(p.NetworkOut)))
+			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
 			t.Blank()
 		}
 		switch stops := len(r.Without) > 0; {
@@ -46,7 +46,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 func writeFinding(t *layout.Writer, colour layout.Style, prefix string, f check.Finding) {
 	t.Painted(colour, "", "  ", prefix+f.Summary)
 	if len(f.Partitions) > 0 {
-		t.Wrapped("  ", t.List(PartitionNames(f.Partitions)))
+		t.Wrapped("  ", t.List(partitionNames(f.Partitions)))
 	}
 	if f.Detail != "" {
 		t.Wrapped("  ", t.CompleteAdvice(f.Detail))
@@ -64,11 +64,11 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	type row = check.LeaderChange
 	var rows layout.Table
 	layout.AddColumn(&rows, busiest[:n], layout.Right("broker"), func(b row) any { return int32(b.Broker) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return QuoteIfNeeded(b.Rack) })
-	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return ArrowInt(b.Before, b.After) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("rack"), func(b row) any { return quoteIfNeeded(b.Rack) })
+	layout.AddColumn(&rows, busiest[:n], layout.Left("leaders"), func(b row) any { return arrowInt(b.Before, b.After) })
 	if busiest[0].OutAfter != nil {
 		layout.AddColumn(&rows, busiest[:n],
-			layout.Left("sends"), func(b row) any { return Arrow(PerSecond(*b.OutBefore), PerSecond(*b.OutAfter)) })
+			layout.Left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
 	}
 	t.Line("These brokers would take over:")
 	t.Table("  ", rows)

@@ -29,7 +29,7 @@ const (
 // and after a plan.
 func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s", QuoteIfNeeded(d.ClusterID))
+		t.Line("Cluster %s", quoteIfNeeded(d.ClusterID))
 		writeResized(t, d)
 		for _, n := range findings.Unread(d.Unread) {
 			writeNotice(t, n)
@@ -73,11 +73,11 @@ func writeResized(t *layout.Writer, d *consumers.Document) {
 	for _, x := range d.Topics {
 		switch {
 		case x.Before == 0:
-			t.Line("  %s: %d, new topic", QuoteIfNeeded(x.Topic), x.After)
+			t.Line("  %s: %d, new topic", quoteIfNeeded(x.Topic), x.After)
 		case x.After == 0:
-			t.Line("  %s: %d, deleted", QuoteIfNeeded(x.Topic), x.Before)
+			t.Line("  %s: %d, deleted", quoteIfNeeded(x.Topic), x.Before)
 		default:
-			t.Line("  %s: %d -> %d", QuoteIfNeeded(x.Topic), x.Before, x.After)
+			t.Line("  %s: %d -> %d", quoteIfNeeded(x.Topic), x.Before, x.After)
 		}
 	}
 }
@@ -86,7 +86,7 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 	var parts []string
 	for _, p := range []string{string(g.Type), g.State, g.Assignor} {
 		if p != "" {
-			parts = append(parts, QuoteIfNeeded(p))
+			parts = append(parts, quoteIfNeeded(p))
 		}
 	}
 	if g.Error == "" {
@@ -124,7 +124,7 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 // writeForecast writes the predicted result of a group's next rebalance with one assignor.
 func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) {
 	if !f.Own {
-		t.Line("  With assignor %s:", QuoteIfNeeded(string(f.Assignor)))
+		t.Line("  With assignor %s:", quoteIfNeeded(string(f.Assignor)))
 	}
 	writeForecastMembers(t, g, f.Members)
 	t.Line("  Now:   %s.", spreadWords(*g.Now))
@@ -192,11 +192,11 @@ func memberNames(g *consumers.Group, full bool) map[string]string {
 	for _, m := range g.Members {
 		switch {
 		case m.InstanceID != "":
-			names[m.ID] = QuoteIfNeeded(m.InstanceID) + " (static)"
+			names[m.ID] = quoteIfNeeded(m.InstanceID) + " (static)"
 		case full:
-			names[m.ID] = QuoteIfNeeded(m.ID)
+			names[m.ID] = quoteIfNeeded(m.ID)
 		default:
-			names[m.ID] = QuoteIfNeeded(uuidEnd.ReplaceAllString(m.ID, "…"))
+			names[m.ID] = quoteIfNeeded(uuidEnd.ReplaceAllString(m.ID, "…"))
 		}
 	}
 	return names
@@ -219,11 +219,11 @@ func partitionRanges(t *layout.Writer, list []state.TopicPartition) string {
 		}
 		switch {
 		case i == 0:
-			run = QuoteIfNeeded(list[i].Topic) + " " + run
+			run = quoteIfNeeded(list[i].Topic) + " " + run
 		case list[i-1].Topic == list[i].Topic:
 			run = "," + run
 		default:
-			run = "; " + QuoteIfNeeded(list[i].Topic) + " " + run
+			run = "; " + quoteIfNeeded(list[i].Topic) + " " + run
 		}
 		parts = append(parts, run)
 		i = end

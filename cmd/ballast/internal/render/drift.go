@@ -19,7 +19,7 @@ import (
 // drift, and then the temporary ones.
 func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), Timestamp(r.Cluster.TakenAt))
+		t.Line("Cluster %s as of %s", clusterWords(r.Cluster), timestamp(r.Cluster.TakenAt))
 		t.Blank()
 		writePause(t, r.Pause)
 		for _, n := range r.UnreadWarnings {
@@ -154,7 +154,7 @@ func writePending(t *layout.Writer, keys []drift.Pending) {
 	t.Line("Merged, but pending:")
 	n := t.ShownCount(len(keys), layout.FoldTopics)
 	for _, key := range keys[:n] {
-		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), Seconds(max(1, key.AgeSeconds)), phrase.JoinLines(key.Reason))
+		t.Line("  %s, pending for %s: %s", t.Paint(layout.Yellow, key.Words()), formatSeconds(max(1, key.AgeSeconds)), phrase.JoinLines(key.Reason))
 	}
 	t.Folded("  ", len(keys)-n, "change")
 	t.Command("  To continue: ", phrase.ApplyChangedCommand)

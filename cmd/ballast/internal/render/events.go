@@ -178,7 +178,7 @@ func (v *Events) waiting(e event.Event) (message, blockers string) {
 	} else {
 		v.lastBlockers = blockers
 	}
-	return fmt.Sprintf("%s, %s of at most %s", message, Seconds(int64(e.Waited)), Seconds(int64(e.Timeout))), blockers
+	return fmt.Sprintf("%s, %s of at most %s", message, formatSeconds(int64(e.Waited)), formatSeconds(int64(e.Timeout))), blockers
 }
 
 // writeBlockers writes each reason to wait once, with the partitions that it affects and the advice for it.
@@ -189,7 +189,7 @@ func writeBlockers(t *layout.Writer, indent string, list []event.Blocker) {
 		var names []string
 		for _, h := range blockers {
 			if h.Topic != "" {
-				names = append(names, PartitionName(h.Topic, h.Partition))
+				names = append(names, partitionName(h.Topic, h.Partition))
 			}
 		}
 		line := blockers[0].Why
@@ -259,7 +259,7 @@ func (v *Events) isProgressDue(e event.Event) bool {
 // progressWords adds the time that is left to the message of a progress event.
 func progressWords(e event.Event) string {
 	if p := e.Progress; p.Left >= 1 && p.MovesDone < p.Moves {
-		return e.Message + ", about " + Seconds(int64(p.Left)) + " left"
+		return e.Message + ", about " + formatSeconds(int64(p.Left)) + " left"
 	}
 	return e.Message
 }
@@ -269,7 +269,7 @@ func progressWords(e event.Event) string {
 func barWords(p *event.Progress) string {
 	var parts []string
 	if p.Left >= 0 && p.MovesDone < p.Moves {
-		parts = append(parts, Seconds(max(int64(p.Left), 1))+" left")
+		parts = append(parts, formatSeconds(max(int64(p.Left), 1))+" left")
 	}
 	parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s", p.Reason(), fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move")))
 	if p.Bytes > 0 {

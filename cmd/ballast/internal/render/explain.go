@@ -22,7 +22,7 @@ func Explanation(w io.Writer, e *planner.Explanation, o layout.Options) error {
 			why = "  (" + strings.Join(reasons, ", ") + ")"
 		}
 		t.Line("%s: %s -> %s%s",
-			PartitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, "-", layout.Red),
+			partitionName(e.Topic, e.Partition), replicaList(t, e.Before, e.After, "-", layout.Red),
 			replicaList(t, e.After, e.Before, "+", layout.Green), why)
 		t.Blank()
 		if e.Serves != "" {
@@ -65,5 +65,5 @@ func inRack(rack string) string {
 	if rack == "" {
 		return ""
 	}
-	return " in " + QuoteIfNeeded(rack)
+	return " in " + quoteIfNeeded(rack)
 }

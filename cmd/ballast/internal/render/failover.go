@@ -30,9 +30,9 @@ func failoverWords(t *plans.Takeover) string {
 	}
 	changes := false
 	change := func(before, after *state.Peak) string {
-		was, is := PerSecond(before.NetworkOut), PerSecond(after.NetworkOut)
+		was, is := perSecond(before.NetworkOut), perSecond(after.NetworkOut)
 		changes = changes || was != is
-		return Arrow(was, is)
+		return arrow(was, is)
 	}
 	cases := []string{change(before.Broker, after.Broker) + " if a broker fails"}
 	if before.Rack != nil && after.Rack != nil {
@@ -57,12 +57,12 @@ func failoverTable(f *state.Failover) []layout.TitledTable {
 		return nil
 	}
 	rows := layout.NewTable(layout.Left("fails"), layout.Right("busiest broker"), layout.Right("sends"))
-	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), PerSecond(f.Broker.NetworkOut))
+	rows.Add(phrase.Brokers(f.Broker.Failed), int32(f.Broker.Broker), perSecond(f.Broker.NetworkOut))
 	if p := f.Rack; p != nil {
-		rows.Add("rack "+QuoteIfNeeded(p.FailedRack), int32(p.Broker), PerSecond(p.NetworkOut))
+		rows.Add("rack "+quoteIfNeeded(p.FailedRack), int32(p.Broker), perSecond(p.NetworkOut))
 	}
 	if p := f.Site; p != nil {
-		rows.Add("site "+QuoteIfNeeded(p.FailedSite), int32(p.Broker), PerSecond(p.NetworkOut))
+		rows.Add("site "+quoteIfNeeded(p.FailedSite), int32(p.Broker), perSecond(p.NetworkOut))
 	}
 	return []layout.TitledTable{{Title: "After the worst failure", Table: rows}}
 }
@@ -89,7 +89,7 @@ func siteTable(title string, losses ...plans.FailureImpact) []layout.TitledTable
 	}
 	rows := layout.NewTable(layout.Left("site"), layout.Right("partitions offline"), layout.Right("refusing acks=all"))
 	for _, l := range losses {
-		rows.Add(QuoteIfNeeded(l.Site), l.Offline, l.BelowMinISR)
+		rows.Add(quoteIfNeeded(l.Site), l.Offline, l.BelowMinISR)
 	}
 	return []layout.TitledTable{{Title: title, Table: rows}}
 }

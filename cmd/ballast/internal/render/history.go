@@ -37,9 +37,9 @@ var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
 func writeRun(t *layout.Writer, r journal.Run) {
 	result := string(r.Result)
 	if r.Ended.After(r.Started) {
-		result += " after " + Elapsed(r.Ended.Sub(r.Started).Seconds())
+		result += " after " + elapsed(r.Ended.Sub(r.Started).Seconds())
 	}
-	who := QuoteIfNeeded(r.User) + " on " + QuoteIfNeeded(r.Host)
+	who := quoteIfNeeded(r.User) + " on " + quoteIfNeeded(r.Host)
 	t.Line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.Paint(resultColours[r.Result], result))
 	if r.Reason != "" {
 		t.Wrapped("  reason:  ", r.Reason)
@@ -59,7 +59,7 @@ func writeRun(t *layout.Writer, r journal.Run) {
 		shown := r.Plan.Addresses[:t.ShownCount(n, layout.FoldNames)]
 		t.Wrapped("  changes: ", phrase.Fold(shown, n, func(a plans.Address) string { return string(a) }))
 		if rest := r.Plan.AddressCount - len(shown); rest > 0 {
-			t.Line("           … %s", More(rest, "address"))
+			t.Line("           … %s", more(rest, "address"))
 		}
 	}
 	if planned := countWords(r.Plan.Summary); planned != "" {

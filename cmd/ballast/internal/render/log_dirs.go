@@ -30,7 +30,7 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 		} else if m.Cause == plans.BalanceAddress {
 			reason = "balance"
 		}
-		moves.Add(int32(m.Broker), PartitionName(m.Topic, m.Partition), Arrow(m.From, m.To), sizeWords(m.Bytes), reason)
+		moves.Add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), sizeWords(m.Bytes), reason)
 	}
 	dirs := layout.NewTable(layout.Right("broker"), layout.Left("log dir"), layout.Left("used"), layout.Left("disk"))
 	for _, b := range brokersWithChangedLogDirs(p) {
@@ -39,8 +39,8 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 				dirs.Add(int32(b.ID), d.Path, "failed", "")
 				continue
 			}
-			used := Arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
-			dirs.Add(int32(b.ID), d.Path, used, Arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
+			used := arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
+			dirs.Add(int32(b.ID), d.Path, used, arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
 		}
 	}
 	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: "Log dirs", Table: dirs})
@@ -136,7 +136,7 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 	moves := layout.Table{Columns: logDirMoveColumns(layout.Left("copied"), layout.Left("started by").Optional(1))}
 	for _, m := range r.LogDirMoves {
 		progress := phrase.Bytes(m.Bytes) + " of " + sizeWords(m.Of)
-		moves.Add(int32(m.Broker), PartitionName(m.Topic, m.Partition), Arrow(m.From, m.To), progress, Initiator(m.Ours))
+		moves.Add(int32(m.Broker), partitionName(m.Topic, m.Partition), arrow(m.From, m.To), progress, Initiator(m.Ours))
 	}
 	title := "Log dirs"
 	list := severalLogDirs(r)
@@ -158,5 +158,5 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 
 // LogDirMoveWords describes a move between log dirs.
 func LogDirMoveWords(m plans.LogDirMove) string {
-	return fmt.Sprintf("%s on broker %d to %q", PartitionName(m.Topic, m.Partition), m.Broker, m.To)
+	return fmt.Sprintf("%s on broker %d to %q", partitionName(m.Topic, m.Partition), m.Broker, m.To)
 }

@@ -106,7 +106,7 @@ func TestOnlyOneLineOfACommentDependsOnTheTime(t *testing.T) {
 		if err := Markdown(&b, sample(), taken.Add(after)); err != nil {
 			t.Fatal(err)
 		}
-		body, age, _ := strings.Cut(b.String(), AgeLine)
+		body, age, _ := strings.Cut(b.String(), agePrefix)
 		if !strings.HasPrefix(age, want) {
 			t.Errorf("after %s the age is %q, want %q", after, age, want)
 		}
@@ -153,7 +153,7 @@ func TestACommentHasATimeOnlyIfTheClusterWasRead(t *testing.T) {
 	for _, takenAt := range []string{"", "2026-01-01T00:00:00Z"} {
 		p := &plans.Plan{Cluster: plans.Cluster{TakenAt: takenAt}}
 		checkShown(t, comment(t, p), takenAt != "", " as of ")
-		inOrder(t, comment(t, p), "\n\n"+Summary(p))
+		inOrder(t, comment(t, p), "\n\n"+summary(p))
 	}
 }
 

@@ -56,7 +56,7 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
 	for i, k := range keys {
 		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= layout.FoldTopics && !o.Full {
-			return append(lines, "  … and "+More(len(keys)-i, "change"))
+			return append(lines, "  … and "+more(len(keys)-i, "change"))
 		}
 		line := keyLine(&k)
 		if k.Loss != "" && k.Field == plans.FieldConsent {

@@ -74,7 +74,7 @@ func MergeSimilar(all []diag.Diagnostic) []diag.Diagnostic {
 
 // othersSentence names the other topics of a group, and says what is true for them. It is "" if there are none.
 func othersSentence(g diag.Similar) string {
-	count, names := More(len(g.Others), "topic"), otherTopicNames(g.Diagnostic, g.Others)
+	count, names := more(len(g.Others), "topic"), otherTopicNames(g.Diagnostic, g.Others)
 	switch {
 	case len(g.Others) == 0:
 		return ""
@@ -87,7 +87,7 @@ func othersSentence(g diag.Similar) string {
 // otherTopicNames lists the other topics of a merged notice. It shortens a long list, unless the topics lose
 // data.
 func otherTopicNames(d diag.Diagnostic, topics []string) string {
-	return layout.Options{Full: severityClass(d) == "loss"}.List(CollapseSequences(topics))
+	return layout.Options{Full: severityClass(d) == "loss"}.List(collapseSequences(topics))
 }
 
 // writeNotice writes an error or a warning, with its source line and its advice.

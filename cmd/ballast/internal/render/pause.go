@@ -20,7 +20,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 		}
 		writeMoves := func(what string, moves []state.TopicPartition) {
 			if len(moves) > 0 {
-				t.Wrapped("  ", phrase.Count(len(moves), "move")+" "+what+": "+t.List(PartitionNames(moves)))
+				t.Wrapped("  ", phrase.Count(len(moves), "move")+" "+what+": "+t.List(partitionNames(moves)))
 			}
 		}
 		writeMoves("slowed, but not stopped", r.Slowed)

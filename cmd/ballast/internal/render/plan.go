@@ -149,14 +149,14 @@ func namesWithSizes(alike []plans.Change, mark func(name string) string) []strin
 		names[i] = c.Topic
 	}
 	if len(alike) == 1 || copiedBytes(alike[0].Assignments) == 0 {
-		names = CollapseSequences(names)
+		names = collapseSequences(names)
 		for i := range names {
 			names[i] = mark(names[i])
 		}
 		return names
 	}
 	for i, c := range alike {
-		names[i] = mark(QuoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
+		names[i] = mark(quoteIfNeeded(c.Topic)) + sizeSuffix(copiedBytes(c.Assignments))
 	}
 	return names
 }
@@ -167,7 +167,7 @@ func moreTopics(changes []plans.Change) string {
 	for i := range changes {
 		bytes += copiedBytes(changes[i].Assignments)
 	}
-	return More(len(changes), "topic") + sizeSuffix(bytes)
+	return more(len(changes), "topic") + sizeSuffix(bytes)
 }
 
 // changeWords describes a change, or several similar ones, in one line without the names of the topics.
@@ -206,7 +206,7 @@ func changedSettings(c plans.Change) (out [][2]string) {
 		add("replication factor", numberChange(c.Action, c.ReplicationFactor))
 	}
 	for _, k := range c.Config {
-		add(QuoteIfNeeded(k.Name), configWords(k))
+		add(quoteIfNeeded(k.Name), configWords(k))
 	}
 	return out
 }
@@ -219,7 +219,7 @@ func numberChange(action plans.Action, n *plans.BeforeAfter) string {
 	case plans.Delete:
 		return strconv.Itoa(n.Before)
 	default:
-		return ArrowInt(n.Before, n.After)
+		return arrowInt(n.Before, n.After)
 	}
 }
 
@@ -240,7 +240,7 @@ var reasonWords = map[plans.Reason]string{
 }
 
 func reasonWord(r plans.Reason) string {
-	return cmp.Or(reasonWords[r], QuoteIfNeeded(string(r)))
+	return cmp.Or(reasonWords[r], quoteIfNeeded(string(r)))
 }
 
 // assignmentWords describes the change of a partition: the size of its copies, its new leader, and the reasons
@@ -251,7 +251,7 @@ func assignmentWords(c plans.Change, a plans.Assignment) string {
 		parts = append(parts, "copies "+phrase.Bytes(*a.Bytes))
 	}
 	if len(a.Before) > 0 && a.LeaderBefore != a.LeaderAfter {
-		parts = append(parts, "leader "+Arrow(LeaderName(a.LeaderBefore), LeaderName(a.LeaderAfter)))
+		parts = append(parts, "leader "+arrow(leaderName(a.LeaderBefore), leaderName(a.LeaderAfter)))
 	}
 	for _, r := range a.Reasons {
 		shownByTopic := r == plans.ReasonReplicationFactor && c.ReplicationFactor != nil

@@ -95,7 +95,7 @@ func (b *markdown) access(verb string, lists []accessList) {
 	}
 	for i, list := range lists {
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** %s in the details", verb, More(len(lists)-i, "principal"))
+			b.line("- **%s** %s in the details", verb, more(len(lists)-i, "principal"))
 			break
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))

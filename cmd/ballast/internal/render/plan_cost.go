@@ -125,7 +125,7 @@ func takeoverWords(p *plans.Plan) string {
 	for _, c := range p.Changes {
 		for i := range c.Assignments {
 			if a := &c.Assignments[i]; a.Origin != nil {
-				replaced = append(replaced, PartitionName(c.Topic, a.Partition))
+				replaced = append(replaced, partitionName(c.Topic, a.Partition))
 			}
 		}
 	}
@@ -204,28 +204,28 @@ func copySizeWords(p *plans.Plan) string {
 
 // timeWords describes how long a plan will take, and what the estimate assumes.
 func timeWords(e plans.Estimate, a config.Apply) string {
-	s := "about " + Seconds(e.Seconds)
+	s := "about " + formatSeconds(e.Seconds)
 	switch {
 	case e.UnknownSizes > 0 && e.Bytes == 0:
 		return "unknown, since the sizes of partitions are not known"
 	case e.UnknownSizes > 0:
-		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", Seconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
+		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", formatSeconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
 	case e.Bytes == 0:
 	case a.BytesPerSecond > 0:
-		s += " at " + PerSecond(a.BytesPerSecond) + " per broker"
+		s += " at " + perSecond(a.BytesPerSecond) + " per broker"
 	default:
-		s += " without a throttle, if each broker copies " + PerSecond(schedule.Unthrottled)
+		s += " without a throttle, if each broker copies " + perSecond(schedule.Unthrottled)
 	}
 	if e.BottleneckBroker != nil {
 		s += fmt.Sprintf("; broker %d is the busiest", *e.BottleneckBroker)
 	}
 	if e.WriteRate > 0 {
-		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", PerSecond(e.WriteRate))
+		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", perSecond(e.WriteRate))
 	}
 	if e.RestoredSeconds > 0 {
-		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", Seconds(e.RestoredSeconds))
+		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", formatSeconds(e.RestoredSeconds))
 	}
 	return s
 }
@@ -273,7 +273,7 @@ func writableWords(e plans.Estimate) string {
 		about = "at least"
 	}
 	return fmt.Sprintf("Apply first repairs %s writes with acks=all. Writes work again after %s %s",
-		english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse"), about, Seconds(e.WritableSeconds))
+		english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse"), about, formatSeconds(e.WritableSeconds))
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
@@ -294,7 +294,7 @@ func copiesWords(p *plans.Plan) string {
 func balanceWords(b *plans.Balance) string {
 	var parts []string
 	for _, m := range b.Measures {
-		change := Arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
+		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
 	words := fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
@@ -318,8 +318,8 @@ func negligibleMeasures(b *plans.Balance) (names []string) {
 	return names
 }
 
-// StepVerb says what a kind of step does, such as "create".
-func StepVerb(kind plans.Kind) string { return stepVerbs[kind] }
+// stepVerb says what a kind of step does, such as "create".
+func stepVerb(kind plans.Kind) string { return stepVerbs[kind] }
 
 var stepVerbs = map[plans.Kind]string{
 	plans.Cordon:        "change the cordon of",

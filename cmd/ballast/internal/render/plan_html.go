@@ -16,10 +16,10 @@ func HTML(w io.Writer, p *plans.Plan) error {
 	v := page{
 		Heading: "The cluster, before and after",
 		Verdict: heading(p),
-		Summary: Summary(p),
+		Summary: summary(p),
 		Cluster: cmp.Or(p.Cluster.Name, p.Cluster.ID, "no cluster"),
-		Taken:   Timestamp(p.Cluster.TakenAt),
-		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + QuoteIfNeeded(p.Cluster.ID),
+		Taken:   timestamp(p.Cluster.TakenAt),
+		Footer:  p.Tool + ", plan " + p.Digest + ", cluster " + quoteIfNeeded(p.Cluster.ID),
 		Facts:   costFacts(p),
 		Notices: notices(p),
 		Access:  accessTable(p),
@@ -51,7 +51,7 @@ func planTiles(p *plans.Plan) (tiles []layout.Fact) {
 	add(s.TopicsUpdate > 0, "to change", phrase.Count(s.TopicsUpdate, "topic"))
 	add(s.TopicsDelete > 0, "to delete", phrase.Count(s.TopicsDelete, "topic"))
 	add(s.BytesToCopy > 0 || p.Estimate.UnknownSizes > 0, "to copy", copySizeWords(p))
-	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+Seconds(p.Estimate.Seconds))
+	add(p.Estimate.Seconds > 0, "at the planned rate", "≈ "+formatSeconds(p.Estimate.Seconds))
 	return tiles
 }
 

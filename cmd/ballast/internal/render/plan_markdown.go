@@ -41,10 +41,10 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	b.review(p)
 	// A plan has no time if the cluster was not read.
 	if p.Cluster.TakenAt == "" {
-		b.line("%s.\n", truncateMessage(Summary(p)))
+		b.line("%s.\n", truncateMessage(summary(p)))
 	} else {
 		b.line("%s. Cluster %s as of %s.\n",
-			truncateMessage(Summary(p)), truncateMessage(clusterWords(p.Cluster)), Timestamp(p.Cluster.TakenAt))
+			truncateMessage(summary(p)), truncateMessage(clusterWords(p.Cluster)), timestamp(p.Cluster.TakenAt))
 	}
 	revocations, grants := accessLists(p)
 	grants = b.withoutShownGrants(grants)
@@ -104,7 +104,7 @@ func (b *markdown) review(p *plans.Plan) {
 func (b *markdown) notices(list []diag.Similar) {
 	for i, d := range list {
 		if i == markdownNotices || b.Len() > markdownHeadBytes {
-			b.line("- **%s**", More(len(list)-i, "warning")+" in the details")
+			b.line("- **%s**", more(len(list)-i, "warning")+" in the details")
 			b.folded = true
 			break
 		}
@@ -138,7 +138,7 @@ func (b *markdown) overview(p *plans.Plan) {
 		b.line("| %s | %s | %s |", verbs[g[0].Action], layout.Raw(layout.Options{}.List(names)), truncateMessage(changeWords(g...)))
 	}
 	if n := onlyReordered(p); n > 0 {
-		b.line("| change | %s | only the order of followers |", More(n, "topic"))
+		b.line("| change | %s | only the order of followers |", more(n, "topic"))
 	}
 	b.line("")
 }
@@ -155,14 +155,14 @@ func truncateTo(length int, message string) string {
 	return string(text)
 }
 
-// AgeLine is the prefix of the line that shows the age of the cluster's state. Leave out this line to compare
+// agePrefix is the prefix of the line that shows the age of the cluster's state. Leave out this line to compare
 // two comments.
-const AgeLine = "<sub>Age of the state: "
+const agePrefix = "<sub>Age of the state: "
 
 func ageLine(takenAt string, now time.Time) string {
 	taken, err := time.Parse(time.RFC3339Nano, takenAt)
 	if err != nil || taken.IsZero() {
 		return ""
 	}
-	return AgeLine + strings.TrimSpace(humanize.RelTime(taken, now, "", "ahead of this machine's clock")) + "</sub>\n"
+	return agePrefix + strings.TrimSpace(humanize.RelTime(taken, now, "", "ahead of this machine's clock")) + "</sub>\n"
 }

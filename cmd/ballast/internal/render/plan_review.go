@@ -117,7 +117,7 @@ func planTitle(p *plans.Plan) string {
 	}
 	parts = append(parts, causeWords(p)...)
 	if p.Estimate.Bytes > 0 {
-		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+Seconds(p.Estimate.Seconds))
+		parts = append(parts, phrase.Bytes(p.Estimate.Bytes), "about "+formatSeconds(p.Estimate.Seconds))
 	}
 	if len(parts) > 0 {
 		return strings.Join(parts, ", ")

@@ -21,9 +21,9 @@ import (
 // clusterWords returns "NAME (ID)" for a cluster, or only the id if it has no name.
 func clusterWords(c plans.Cluster) string {
 	if c.Name == "" {
-		return QuoteIfNeeded(c.ID)
+		return quoteIfNeeded(c.ID)
 	}
-	return QuoteIfNeeded(c.Name) + " (" + QuoteIfNeeded(c.ID) + ")"
+	return quoteIfNeeded(c.Name) + " (" + quoteIfNeeded(c.ID) + ")"
 }
 
 // heading returns the title of a plan with a capital first letter.
@@ -33,8 +33,8 @@ func heading(p *plans.Plan) string {
 	return strings.ToUpper(words[:1]) + words[1:]
 }
 
-// Summary returns the last line of a plan: its changes, and how many warnings and errors it has.
-func Summary(p *plans.Plan) string {
+// summary returns the last line of a plan: its changes, and how many warnings and errors it has.
+func summary(p *plans.Plan) string {
 	line := "No changes. " + unchangedWords(p.Summary)
 	if p.HasUnread() {
 		line = "No changes in what could be read."

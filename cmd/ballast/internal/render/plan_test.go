@@ -289,8 +289,8 @@ func TestNarrowTerminalsLoseTheLeastImportantColumns(t *testing.T) {
 
 func TestDurationsHaveTwoUnits(t *testing.T) {
 	for n, want := range map[int64]string{0: "0s", 59: "59s", 60: "1m", 90: "1m30s", 3600: "1h", 19200: "5h20m", 360000: "4d4h"} {
-		if got := Seconds(n); got != want {
-			t.Errorf("Seconds(%d) = %q, want %q", n, got, want)
+		if got := formatSeconds(n); got != want {
+			t.Errorf("formatSeconds(%d) = %q, want %q", n, got, want)
 		}
 	}
 }
@@ -351,7 +351,7 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 
 func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Diagnostics: []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.AwaitsSync}}}
-	if line := Summary(p); !strings.HasPrefix(line, "No changes for now") {
+	if line := summary(p); !strings.HasPrefix(line, "No changes for now") {
 		t.Errorf("got %+v, want %q at the start of it", line, "No changes for now")
 	}
 }
@@ -368,7 +368,7 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 		"Plan: change 1 setting.":                      {Review: review},
 		"Plan: change 1 setting. The cluster needs no write, unless it has changed since it was read.": {Review: review, Cluster: read},
 	} {
-		if got := Summary(p); got != want {
+		if got := summary(p); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -36,7 +36,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			destructive++
 		}
 		if !o.Quiet && !p.Empty() {
-			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), Timestamp(p.Cluster.TakenAt))
+			t.Line("Plan for cluster %s as of %s", clusterWords(p.Cluster), timestamp(p.Cluster.TakenAt))
 			t.Blank()
 		}
 		writeRevocations(t, p)
@@ -55,7 +55,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 			writeValues(t, p, false)
 			writeChanges(t, list[destructive:])
 			if n := onlyReordered(p); n > 0 && len(list) > 0 && !o.Full {
-				t.Line("  … %s with only a new order of followers", More(n, "topic"))
+				t.Line("  … %s with only a new order of followers", more(n, "topic"))
 				t.Blank()
 			}
 			writeInFlight(t, p.InFlight)
@@ -70,7 +70,7 @@ func textWithGrants(w io.Writer, p *plans.Plan, grants []accessList, o layout.Op
 		if p.Errored {
 			style = layout.Red
 		}
-		t.Line("%s", t.Paint(style, Summary(p)))
+		t.Line("%s", t.Paint(style, summary(p)))
 	})
 }
 
@@ -133,7 +133,7 @@ func writeHeading(t *layout.Writer, place string, alike ...plans.Change) {
 	if len(alike) > 1 {
 		topics = phrase.Count(len(alike), "topic")
 		if alike[0].Action == plans.Update {
-			topics = More(len(alike), "topic") // Some updates are always shown in detail before.
+			topics = more(len(alike), "topic") // Some updates are always shown in detail before.
 		}
 	}
 	t.Line("  %s %s %s%s", t.Paint(s.colour, s.sign), t.Paint(layout.Bold, topics), s.verb, t.Paint(layout.Dim, place))
@@ -192,7 +192,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
-		t.Line("      … %s%s; -full shows all", More(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+		t.Line("      … %s%s; -full shows all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
 	}
 }
 
@@ -216,7 +216,7 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	t.Line("Moves already in progress:")
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		t.Line("  %s: %s (started by %s)", PartitionName(m.Topic, m.Partition), MoveChange(m.Adding, m.Removing), Initiator(m.Ours))
+		t.Line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), moveChange(m.Adding, m.Removing), Initiator(m.Ours))
 	}
 	t.Folded("  ", len(moves)-n, "move")
 	t.Blank()

@@ -80,7 +80,7 @@ func (b *markdown) values(p *plans.Plan) {
 	for i := range p.Values {
 		c := &p.Values[i]
 		if i == markdownGroups || b.Len() > markdownHeadBytes {
-			b.line("- **%s** in the details", More(len(p.Values)-i, "block"))
+			b.line("- **%s** in the details", more(len(p.Values)-i, "block"))
 			break
 		}
 		for j := range c.Values {

@@ -55,7 +55,7 @@ func TestManyQuotasAreCountedAndFolded(t *testing.T) {
 	p := &plans.Plan{Values: slices.Repeat([]plans.ValueChange{quota}, layout.FoldTopics+2)}
 	checkShown(t, draw(t, p, layout.Options{}), true, "2 more blocks", "quotas.")
 	checkShown(t, comment(t, p), false, "inherited by")
-	checkShown(t, comment(t, p), true, "**"+More(len(p.Values)-markdownGroups, "block")+"** in the details")
+	checkShown(t, comment(t, p), true, "**"+more(len(p.Values)-markdownGroups, "block")+"** in the details")
 }
 
 func TestStepsCountQuotasButNotTheBrokerDefaults(t *testing.T) {

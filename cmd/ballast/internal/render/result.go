@@ -49,9 +49,9 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 // runTime says how long a plan has taken, including the runs before it was resumed.
 func runTime(r apply.Result) string {
 	if r.Earlier < 1 {
-		return Elapsed(r.Elapsed)
+		return elapsed(r.Elapsed)
 	}
-	return Elapsed(r.Elapsed) + " (" + Elapsed(r.Earlier) + " of it in earlier runs)"
+	return elapsed(r.Elapsed) + " (" + elapsed(r.Earlier) + " of it in earlier runs)"
 }
 
 // countWords describes the work that s counts, or returns "" if there is none.
@@ -91,7 +91,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		shown[h.Why] = true
 	}
 	if longest >= 1 {
-		t.Line("  Blocked for %s by:", Seconds(int64(longest)))
+		t.Line("  Blocked for %s by:", formatSeconds(int64(longest)))
 	} else if len(r.Blockers) > 0 {
 		t.Line("  Blocked by:")
 	}
@@ -211,7 +211,7 @@ func writeNotDone(t *layout.Writer, title string, items []apply.Left, shown map[
 func notDoneWords(t *layout.Writer, l apply.Left) string {
 	names := make([]string, len(l.Partitions))
 	for i, p := range l.Partitions {
-		names[i] = PartitionName(l.Topic, p)
+		names[i] = partitionName(l.Topic, p)
 	}
 	what := t.List(names)
 	if len(names) == 0 {
@@ -220,7 +220,7 @@ func notDoneWords(t *layout.Writer, l apply.Left) string {
 	if l.Topic == "" {
 		what = l.Address.Words()
 	}
-	return strings.TrimSpace(StepVerb(l.Kind) + " " + what)
+	return strings.TrimSpace(stepVerb(l.Kind) + " " + what)
 }
 
 // CancelResult writes which moves were cancelled, and which were not.
@@ -228,7 +228,7 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		names := ""
 		if len(r.Canceled) > 0 {
-			names = " (" + t.List(PartitionNames(r.Canceled)) + ")"
+			names = " (" + t.List(partitionNames(r.Canceled)) + ")"
 		}
 		t.Wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.",
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
@@ -311,7 +311,7 @@ func RehearsalSummary(result apply.Result) string {
 		what = "stop like this after"
 	}
 	if n := int64(result.Elapsed + 0.5); n > 0 {
-		length = "about " + Seconds(n)
+		length = "about " + formatSeconds(n)
 	}
 	return fmt.Sprintf("This was a rehearsal. On your cluster, apply would %s %s.", what, length)
 }

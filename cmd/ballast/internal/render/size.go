@@ -169,7 +169,7 @@ func inUnit(n int64, unit sizing.Unit) string {
 	case sizing.Bytes:
 		return phrase.Bytes(n)
 	case sizing.BytesPerSecond:
-		return PerSecond(n)
+		return perSecond(n)
 	default:
 		return humanize.Comma(n)
 	}

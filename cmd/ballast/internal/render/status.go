@@ -29,7 +29,7 @@ func StatusScreen(w io.Writer, d *status.Report, o layout.Options) error {
 
 func writeStatus(w io.Writer, d *status.Report, o layout.Options, progressLast bool) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s at %s", QuoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
+		t.Line("Cluster %s at %s", quoteIfNeeded(d.ClusterID), d.TakenAt.UTC().Format(time.RFC3339))
 		t.Blank()
 		for _, n := range d.Findings[:d.Causes] {
 			writeNotice(t, n)
@@ -88,7 +88,7 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 	}
 	if behind := p.Pace.Behind; len(behind) > 0 {
 		summary := phrase.Count(len(behind), "move") + " not catching up with the leader"
-		out = append(out, newNotice(diag.SeverityWarning, summary, o.List(PartitionNames(behind))))
+		out = append(out, newNotice(diag.SeverityWarning, summary, o.List(partitionNames(behind))))
 	}
 	if brokers := p.Pace.AtLowestRate; len(brokers) > 0 {
 		out = append(out, newNotice(diag.SeverityWarning, "The write delay of "+phrase.Brokers(brokers)+" keeps copies at the lowest rate",
@@ -113,7 +113,7 @@ func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	out := slices.Clone(d.Findings[d.Causes:])
 	for i, f := range out {
 		if list := partitions[f.Code]; len(list) > layout.FoldNames {
-			out[i].Detail += "\nAll of them: " + o.List(PartitionNames(list))
+			out[i].Detail += "\nAll of them: " + o.List(partitionNames(list))
 		}
 	}
 	return out
@@ -177,13 +177,13 @@ func heavyPartitions(d *status.Report) (out []layout.TitledTable) {
 
 func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	type row = status.PartitionLoad
-	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return PartitionName(p.Topic, p.Partition) })
+	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return partitionName(p.Topic, p.Partition) })
 	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
 		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateOrUnknown(p.WriteRate, p.Approximate) })
 		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateOrUnknown(p.ReadRate, p.Approximate) })
 	}
-	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return LeaderName(p.Leader) })
+	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return leaderName(p.Leader) })
 	return t
 }
 
@@ -230,8 +230,8 @@ func writeMoves(t *layout.Writer, moves []status.Move) {
 	)
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		name := PartitionName(m.Topic, m.Partition)
-		change := MoveChange(m.Adding, m.Removing)
+		name := partitionName(m.Topic, m.Partition)
+		change := moveChange(m.Adding, m.Removing)
 		for _, c := range m.Copies {
 			rows.Add(name, change, int32(c.Broker), copiedWords(c), measuredRate(c.Rate), secondsLeft(c.Left), Initiator(m.Ours))
 			name = ""
@@ -272,12 +272,12 @@ func measuredRate(bytes *float64) string {
 	if bytes == nil {
 		return ""
 	}
-	return PerSecond(int64(*bytes))
+	return perSecond(int64(*bytes))
 }
 
 func secondsLeft(seconds *float64) string {
 	if seconds == nil {
 		return ""
 	}
-	return Seconds(int64(*seconds))
+	return formatSeconds(int64(*seconds))
 }

@@ -29,7 +29,7 @@ func StatusHTML(w io.Writer, tool string, d *status.Report) error {
 		Heading:  "The cluster now",
 		Brokers:  statusBrokerTable(d.Brokers),
 		Tables:   slices.Concat(statusLogDirs(d, layout.Options{Full: true}), statusSiteTable(d), failoverTable(d.Failover), heavyPartitions(d)),
-		Footer:   tool + ", cluster " + QuoteIfNeeded(d.ClusterID),
+		Footer:   tool + ", cluster " + quoteIfNeeded(d.ClusterID),
 	}
 	if d.Pause != nil {
 		v.Summary = strings.TrimSpace(pauseWords(d.Pause) + "\n" + v.Summary)
@@ -128,7 +128,7 @@ func copyWords(first string, copies []status.Copy) string {
 		first += ", " + phrase.Bytes(done) + " of " + phrase.Bytes(size)
 	}
 	if left > 0 {
-		first += ", " + Seconds(left) + " left"
+		first += ", " + formatSeconds(left) + " left"
 	}
 	return first
 }

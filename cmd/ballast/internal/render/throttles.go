@@ -32,7 +32,7 @@ func writeThrottles(t *layout.Writer, list []temporary.Throttle) {
 func throttleTable(o layout.Options, list []temporary.Throttle) layout.Table {
 	out := layout.NewTable(layout.Left("throttle"), layout.Left("value"), layout.Left("set by"), layout.Left("on"))
 	describe := func(value string, same []temporary.Throttle) {
-		out.Add(QuoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), throttledResources(o, same))
+		out.Add(quoteIfNeeded(same[0].Name), value, Initiator(same[0].Ours), throttledResources(o, same))
 	}
 	for _, kind := range lists.GroupBy(list, func(t temporary.Throttle) string { return t.Name + Initiator(t.Ours) }) {
 		values := lists.GroupBy(kind, func(t temporary.Throttle) string { return t.Value })
@@ -69,14 +69,14 @@ func valueRange(kind []temporary.Throttle) string {
 		}
 		rates = append(rates, rate)
 	}
-	return PerSecond(slices.Min(rates)) + " to " + PerSecond(slices.Max(rates))
+	return perSecond(slices.Min(rates)) + " to " + perSecond(slices.Max(rates))
 }
 
 // ThrottleValue returns the value of a throttle, with rates in readable units.
 func ThrottleValue(name, text string) string {
 	if n, err := strconv.ParseInt(text, 10, 64); err == nil && !strings.HasSuffix(name, ".replicas") {
 		// A rate of 0 is shown as a rate, too: it stops all copies and does not mean "unlimited".
-		return PerSecond(n)
+		return perSecond(n)
 	}
 	return configValue(&text)
 }
@@ -89,5 +89,5 @@ func Resource(r state.ConfigResource) string {
 	case r.Name == "":
 		return "all brokers"
 	}
-	return "broker " + QuoteIfNeeded(r.Name)
+	return "broker " + quoteIfNeeded(r.Name)
 }

@@ -52,8 +52,8 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 			layout.AddColumn(&t, list, c, cell)
 		}
 	}
-	add(layout.Left("topic"), nil, func(r row) any { return QuoteIfNeeded(r.Name) })
-	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return QuoteIfNeeded(r.Team) })
+	add(layout.Left("topic"), nil, func(r row) any { return quoteIfNeeded(r.Name) })
+	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return quoteIfNeeded(r.Team) })
 	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
@@ -113,12 +113,12 @@ func rateOrUnknown(bytes *int64, isApproximate bool) string {
 	if bytes == nil {
 		return "unknown"
 	}
-	return approximately(isApproximate) + PerSecond(*bytes)
+	return approximately(isApproximate) + perSecond(*bytes)
 }
 
 func teamTable(list []topics.Team) (t layout.Table) {
 	type row = topics.Team
-	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return QuoteIfNeeded(r.Name) })
+	layout.AddColumn(&t, list, layout.Left("team"), func(r row) any { return quoteIfNeeded(r.Name) })
 	layout.AddColumn(&t, list, layout.Right("topics"), func(r row) any { return r.Topics })
 	layout.AddColumn(&t, list, layout.Right("partitions").Optional(1), func(r row) any { return r.Partitions })
 	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })

@@ -42,7 +42,7 @@ func valueWithSource(name string, v *string, source state.ConfigSource) string {
 		}
 	}
 	if source != state.SourceTopic && source != "" {
-		notes = append(notes, QuoteIfNeeded(string(source)))
+		notes = append(notes, quoteIfNeeded(string(source)))
 	}
 	if len(notes) == 0 {
 		return configValue(v)
@@ -59,7 +59,7 @@ func configValue(v *string) string {
 	case runewidth.StringWidth(*v) > 3*longValue:
 		return fmt.Sprintf("%s… (%d characters)", strconv.Quote(runewidth.Truncate(*v, 3*longValue, "")), len([]rune(*v)))
 	}
-	return QuoteIfNeeded(*v)
+	return quoteIfNeeded(*v)
 }
 
 // inlineDiff shows the difference between two long values in one line, as [-removed-] and {+added+}. It

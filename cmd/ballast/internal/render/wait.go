@@ -15,7 +15,7 @@ import (
 // It writes nothing to a JSON log. It returns the error of ctx if ctx ends first.
 func Wait(ctx context.Context, w io.Writer, what string, length time.Duration, o EventOptions) error {
 	const frame = 200 * time.Millisecond
-	text := fmt.Sprintf("%s for %s", what, Seconds(int64(length.Seconds())))
+	text := fmt.Sprintf("%s for %s", what, formatSeconds(int64(length.Seconds())))
 	if !o.Bar {
 		if !o.JSON && !o.Quiet {
 			fmt.Fprintln(w, text+".")

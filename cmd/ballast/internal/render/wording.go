@@ -15,11 +15,11 @@ import (
 
 // This file formats durations, rates, changes and names, so that they read the same in all views.
 
-// PerSecond returns a rate, such as "50 MB/s".
-func PerSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
+// perSecond returns a rate, such as "50 MB/s".
+func perSecond(bytes int64) string { return phrase.Bytes(bytes) + "/s" }
 
-// Seconds returns a duration in its two largest units, such as "5h20m".
-func Seconds(n int64) string {
+// formatSeconds returns a duration in its two largest units, such as "5h20m".
+func formatSeconds(n int64) string {
 	d := time.Duration(n) * time.Second
 	words := d.String()
 	switch {
@@ -34,25 +34,25 @@ func Seconds(n int64) string {
 // withoutZeros removes the smaller units of a duration if they are 0.
 var withoutZeros = strings.NewReplacer("d0h", "d", "h0m0s", "h", "m0s", "m")
 
-// Elapsed formats how long a run took.
-func Elapsed(seconds float64) string {
+// elapsed formats how long a run took.
+func elapsed(seconds float64) string {
 	if seconds < 1 {
 		return "under a second"
 	}
-	return Seconds(int64(seconds))
+	return formatSeconds(int64(seconds))
 }
 
-// Timestamp formats an RFC 3339 time in UTC, without fractions of a second.
-func Timestamp(rfc3339 string) string {
+// timestamp formats an RFC 3339 time in UTC, without fractions of a second.
+func timestamp(rfc3339 string) string {
 	t, err := time.Parse(time.RFC3339Nano, rfc3339)
 	if err != nil {
-		return QuoteIfNeeded(rfc3339)
+		return quoteIfNeeded(rfc3339)
 	}
 	return t.UTC().Format(time.RFC3339)
 }
 
-// More returns a number of things that are not shown: "28 more partitions".
-func More(n int, noun string) string { return phrase.Count(n, "more "+noun) }
+// more returns a number of things that are not shown: "28 more partitions".
+func more(n int, noun string) string { return phrase.Count(n, "more "+noun) }
 
 // CountIfAny puts a counted noun into a format: "copies %s" gives "copies 3 replicas". It
 // returns "" if n is 0.
@@ -68,19 +68,19 @@ func NonEmpty(texts ...string) []string {
 	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
 }
 
-// CollapseSequences shortens each run of three or more consecutively numbered names, as in "topic-001 …
+// collapseSequences shortens each run of three or more consecutively numbered names, as in "topic-001 …
 // topic-300 (300)".
-func CollapseSequences(names []string) (out []string) {
+func collapseSequences(names []string) (out []string) {
 	for i := 0; i < len(names); {
 		end := i + 1
 		for end < len(names) && names[end] == nextName(names[end-1]) {
 			end++
 		}
 		if end-i > 2 {
-			out = append(out, fmt.Sprintf("%s … %s (%d)", QuoteIfNeeded(names[i]), QuoteIfNeeded(names[end-1]), end-i))
+			out = append(out, fmt.Sprintf("%s … %s (%d)", quoteIfNeeded(names[i]), quoteIfNeeded(names[end-1]), end-i))
 		} else {
 			for _, name := range names[i:end] {
-				out = append(out, QuoteIfNeeded(name))
+				out = append(out, quoteIfNeeded(name))
 			}
 		}
 		i = end
@@ -98,46 +98,46 @@ func nextName(name string) string {
 	return fmt.Sprintf("%s%0*d", prefix, len(name)-len(prefix), n+1)
 }
 
-// Arrow returns "BEFORE -> AFTER", or the value once if both are equal.
-func Arrow(before, after string) string {
+// arrow returns "BEFORE -> AFTER", or the value once if both are equal.
+func arrow(before, after string) string {
 	if before == after {
 		return after
 	}
 	return before + " -> " + after
 }
 
-// ArrowInt is like Arrow, but for numbers.
-func ArrowInt(before, after int) string { return Arrow(strconv.Itoa(before), strconv.Itoa(after)) }
+// arrowInt is like Arrow, but for numbers.
+func arrowInt(before, after int) string { return arrow(strconv.Itoa(before), strconv.Itoa(after)) }
 
-// LeaderName returns the id of a leader, or "none".
-func LeaderName(id state.BrokerID) string {
+// leaderName returns the id of a leader, or "none".
+func leaderName(id state.BrokerID) string {
 	if id == state.NoLeader {
 		return "none"
 	}
 	return strconv.Itoa(int(id))
 }
 
-// PartitionName names a partition as Kafka does: orders-0.
-func PartitionName(topic string, partition int32) string {
-	return QuoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
+// partitionName names a partition as Kafka does: orders-0.
+func partitionName(topic string, partition int32) string {
+	return quoteIfNeeded(fmt.Sprintf("%s-%d", topic, partition))
 }
 
-// PartitionNames returns the name of each partition in a list.
-func PartitionNames(list []state.TopicPartition) []string {
+// partitionNames returns the name of each partition in a list.
+func partitionNames(list []state.TopicPartition) []string {
 	names := make([]string, len(list))
 	for i, tp := range list {
-		names[i] = QuoteIfNeeded(tp.String())
+		names[i] = quoteIfNeeded(tp.String())
 	}
 	return names
 }
 
 // MoveWords describes a move in progress: "orders-0: adds broker 3, removes broker 1".
 func MoveWords(m state.OngoingReassignment) string {
-	return PartitionName(m.Topic, m.Partition) + ": " + MoveChange(m.Adding, m.Removing)
+	return partitionName(m.Topic, m.Partition) + ": " + moveChange(m.Adding, m.Removing)
 }
 
-// MoveChange is like MoveWords, but leaves out the partition's name.
-func MoveChange(adding, removing []state.BrokerID) string {
+// moveChange is like MoveWords, but leaves out the partition's name.
+func moveChange(adding, removing []state.BrokerID) string {
 	var parts []string
 	if len(adding) > 0 {
 		parts = append(parts, "adds "+phrase.Brokers(adding))
@@ -156,8 +156,8 @@ func Initiator(ours bool) string {
 	return "another tool"
 }
 
-// QuoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
-func QuoteIfNeeded(name string) string {
+// quoteIfNeeded quotes a name only if it could be misread without quotes. It returns "-" for an empty name.
+func quoteIfNeeded(name string) string {
 	switch {
 	case name == "":
 		return "-"
