@@ -8,6 +8,9 @@
 //	planned := workflow.Plan(ctx, o)
 //	applied, err := workflow.Apply(ctx, o, workflow.ApplyRequest{ExpectDigest: planned.Plan.Digest, AutoApprove: true})
 //
+// Plan returns no error: check planned.Plan.Errored. To use an embedded cluster, start one with
+// [ballast/state/sandbox.Start], and put its addresses into Options.Connect.Bootstrap.
+//
 // Read apply.go first. The stages follow each other:
 //
 //	load.go     reads the configuration

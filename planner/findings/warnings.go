@@ -11,7 +11,8 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file makes one warning of the findings that one edit causes.
+// This file joins the findings that one edit causes into one warning. The rules that decide whether to warn
+// are listed in findings.go and changes.go.
 
 // redundancy is the edit of a topic's replication factor or min.insync.replicas, which take effect together.
 const redundancy = "redundancy"
