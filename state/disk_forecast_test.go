@@ -37,7 +37,7 @@ func TestWhenADiskIsFull(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		topics  []Topic
-		seconds time.Duration
+		seconds int
 	}{
 		"steady growth":                  {[]Topic{writtenTopic("a", "", nil)}, 600},
 		"a limit and a segment fit":      {[]Topic{writtenTopic("a", capped, nil)}, never},
@@ -57,7 +57,7 @@ func TestWhenADiskIsFull(t *testing.T) {
 	} {
 		s := withFree600(test.topics...)
 		got, fills := NewDiskForecast(s, s, nil).Broker(1).FullIn()
-		if fills != (test.seconds != never) || (fills && got != test.seconds*time.Second) {
+		if fills != (test.seconds != never) || (fills && got != time.Duration(test.seconds)*time.Second) {
 			t.Errorf("%s: FullIn() = %s, %t; want %d seconds", name, got, fills, test.seconds)
 		}
 	}

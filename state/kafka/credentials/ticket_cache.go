@@ -85,7 +85,8 @@ func isCompleteCache(content []byte) bool {
 	const timesAndFlagsBytes = 21
 	ok := r.skipPrincipal()
 	for ok && !r.Empty() {
-		ok = r.skipPrincipal() && r.skipPrincipal() && // client and server
+		hasClient, hasServer := r.skipPrincipal(), r.skipPrincipal()
+		ok = hasClient && hasServer &&
 			r.skipFields(1, keyTypeBytes) && r.Skip(timesAndFlagsBytes) &&
 			r.skipList() && r.skipList() && // addresses and authorization data
 			r.skipFields(2, 0) // tickets

@@ -88,7 +88,7 @@ func (s *session) serve(conn net.Conn) {
 	}
 }
 
-func (s *session) begin(o checker.RunOptions, _ *struct{}) error {
+func (s *session) Begin(o checker.RunOptions, _ *struct{}) error {
 	s.run = s.checker.Begin(o)
 	return nil
 }
