@@ -111,7 +111,11 @@ func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	}
 	file := c.String("snapshot")
 	if file == "" {
-		snap, err := emptyCluster(c.Int("brokers"), c.Int("racks"))
+		racks := c.Int("racks")
+		if !c.IsSet("racks") {
+			racks = min(racks, c.Int("brokers"))
+		}
+		snap, err := emptyCluster(c.Int("brokers"), racks)
 		if err == nil {
 			snap.ClusterID = sandboxID(c.String("listen"))
 		}

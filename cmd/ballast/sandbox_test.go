@@ -28,3 +28,14 @@ func TestAnEmptySandboxGetsTheIDOfItsPort(t *testing.T) {
 		t.Errorf("got %+v, %v, want no error and snap.ClusterID = %q", snap, err, "ballast-sandbox-19092")
 	}
 }
+
+func TestASmallSandboxHasFewerRacksByDefault(t *testing.T) {
+	flags := flag.NewFlagSet("sandbox", flag.ContinueOnError)
+	flags.Float64("speed", 1, "")
+	flags.Int("brokers", 1, "")
+	flags.Int("racks", 3, "")
+	snap, err := sandboxSnapshot(cli.NewContext(newApp(), flags, nil))
+	if err != nil || len(snap.Brokers) != 1 {
+		t.Errorf("got %+v, %v, want one broker", snap, err)
+	}
+}
