@@ -15,7 +15,7 @@
 //	verify.go       checks the result of the steps, which replay.go runs in memory
 //	summary.go      totals, and what the plan assumes; broker_table.go compares the brokers
 //	estimate.go     how long the moves take; space_checks.go fails a plan that does not fit on the disks
-//	urgency.go      which moves are urgent, and which repairs do not fit
+//	move_needs.go   which moves are urgent, and which repairs do not fit
 //	findings.go     the warnings; package findings decides, with input from placement_facts.go
 //	policy_input.go the policies that the configuration declares
 //

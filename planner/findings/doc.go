@@ -5,7 +5,7 @@
 // status, check and drift show what Diagnose returns for the live cluster. A plan shows what
 // Compare returns for the cluster before and after the plan. So a rule is written once, as a function in
 // the list in findings.go. Read that file first. The rules about the change of a topic are listed in
-// changes.go, and Usage in applications.go knows who uses a topic.
+// change_warnings.go, and Usage in applications.go knows who uses a topic.
 //
 // The planner also reports facts about what it could not achieve, such as a broker that stays
 // uneven. placement.go and balance.go turn these facts into findings.

@@ -12,7 +12,7 @@ import (
 )
 
 // This file joins the findings that one edit causes into one warning. The rules that decide whether to warn
-// are listed in findings.go and changes.go.
+// are listed in findings.go and change_warnings.go.
 
 // redundancy is the edit of a topic's replication factor or min.insync.replicas, which take effect together.
 const redundancy = "redundancy"
