@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"ballast/apply/journal"
 	"ballast/config"
@@ -20,6 +21,10 @@ import (
 // This file handles a checkout that is not at the last applied commit. It can be ahead, because jobs were
 // skipped or have not run yet. It can also be behind, like a laptop that has not pulled.
 
+// skippedTimeout limits how long a job reads skipped commits. It holds the lock meanwhile, so a repair or a pause
+// has to wait.
+const skippedTimeout = 30 * time.Second
+
 // readSkipped evaluates the commits between the base and the head that change the configuration.
 func readSkipped(ctx context.Context, h *git.History, base merge.Versions) (merge.Skipped, error) {
 	merged, err := h.MergedSince(ctx, base[0].Commit, base[0].Dir, h.Dir)
@@ -30,14 +35,16 @@ func readSkipped(ctx context.Context, h *git.History, base merge.Versions) (merg
 	commits := lists.Map(merged[:len(merged)-1], func(m git.Merged) state.AppliedCommit {
 		return state.AppliedCommit{Commit: m.Commit, Dir: base[0].Dir}
 	})
-	return merge.ReadSkipped(base, commits, h.Latest, func(commit, dir string, only config.Part) (v *merge.Version, err error) {
+	read := func(commit, dir string, only config.Part) (v *merge.Version, err error) {
 		if dir != h.Dir {
 			if dir, err = h.Find(ctx, commit, dir); err != nil {
 				return nil, err
 			}
 		}
 		return h.Read(ctx, commit, dir, only)
-	})
+	}
+	began := time.Now()
+	return merge.ReadSkipped(base, commits, h.Latest, read, func() bool { return time.Since(began) < skippedTimeout })
 }
 
 // unappliedChanges returns the cursor's pending changes, and those of the commits that the checkout has after the

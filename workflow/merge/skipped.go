@@ -28,7 +28,7 @@ type Skipped struct {
 	steps map[plans.Key][]step
 	// last is the head. Its parts with errors come from the latest commit that can read them.
 	last *declarations
-	// unread counts the oldest commits, which were beyond maxSkipped.
+	// unread counts the commits that were beyond maxSkipped, or for which there was no time.
 	unread int
 }
 
@@ -40,16 +40,23 @@ type step struct {
 
 // ReadSkipped evaluates the commits between the base and the head, which are given with the oldest first. It
 // leaves out those that cannot be used, and returns an error only if read fails.
-func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, read Reader) (Skipped, error) {
+//
+// It reads no more once hasTime returns false, not even the next team of a commit. The budgets of package config do
+// not limit a draft, because it can declare any number of teams.
+func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, read Reader, hasTime func() bool) (Skipped, error) {
 	if len(commits) == 0 {
 		return Skipped{}, nil
 	}
-	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: max(0, len(commits)-maxSkipped)}
-	for _, c := range commits[s.unread:] {
-		v, err := read.usable(c.Commit, c.Dir, config.Part{})
+	s := Skipped{steps: map[plans.Key][]step{}, last: declare(base), unread: len(commits)}
+	for _, c := range commits[max(0, len(commits)-maxSkipped):] {
+		v, err := read.usable(c.Commit, c.Dir, config.Part{Team: func(*config.Team) bool { return hasTime() }})
 		if err != nil {
 			return Skipped{}, err
 		}
+		if !hasTime() {
+			break
+		}
+		s.unread--
 		if v != nil && !v.IsEmpty() {
 			s.advanceTo(v)
 		}
@@ -89,7 +96,7 @@ func (s *Skipped) notes(changes []*change, head *declarations, live *state.Snaps
 	}
 	if s.unread > 0 {
 		notes = append(notes, Note{Key: plans.Key{Address: "history"}, Own: true, Reason: fmt.Sprintf(
-			"only the last %d of %d skipped commits were read. To find what the others have left, run `%s`", maxSkipped, maxSkipped+s.unread, phrase.DriftCommand)})
+			"reading %s would take too long. To find what is left to do, run `%s`", phrase.Count(s.unread, "more skipped commit"), phrase.DriftCommand)})
 	}
 	return notes
 }
