@@ -35,9 +35,10 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 			if len(p.Steps) == 0 {
 				return
 			}
+			refusedWrites := map[state.TopicPartition]bool{}
 			l.onEvent = func(e event.Event) {
 				if e.Kind == event.Submitted || e.Kind == event.Progressed {
-					l.expectWithinLimits(d)
+					l.expectWithinLimits(d, refusedWrites)
 				}
 			}
 			switch r.IntN(4) {
@@ -130,15 +131,26 @@ func randomDesired(r *rand.Rand, topics []state.Topic) *config.Desired {
 
 // expectWithinLimits checks that the moves in flight respect max_moves_per_broker and
 // max_batch_partitions. Copies that take less than a second do not count against a broker's limit.
-func (l *lab) expectWithinLimits(d *config.Desired) {
+//
+// Each broker has one extra slot for a partition that refuses writes. The map collects those over a run.
+func (l *lab) expectWithinLimits(d *config.Desired, refusedWrites map[state.TopicPartition]bool) {
 	l.Helper()
 	small := d.Apply.Throttle.BytesPerSecond
 	if small == 0 {
 		small = 50 * mb
 	}
 	inFlight, copies := 0, map[state.BrokerID]int{}
-	for _, t := range l.Sandbox.Snapshot().Topics {
+	var extraSlots []state.BrokerID
+	snap := l.Sandbox.Snapshot()
+	for _, t := range snap.Topics {
+		minISR, _ := t.MinISR()
 		for _, p := range t.Partitions {
+			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
+			refusedWrites[tp] = refusedWrites[tp] || !snap.Writable(&p, minISR)
+			if refusedWrites[tp] && state.CountWithout(p.Adding, extraSlots) > 0 {
+				extraSlots = state.Union(extraSlots, p.Adding...)
+				continue
+			}
 			if len(p.Adding)+len(p.Removing) > 0 {
 				inFlight++
 			}
