@@ -93,6 +93,32 @@ func TestADefaultWaitsForTheTopicsOfABrokenFolder(t *testing.T) {
 	b.job(exitDone, "1 value changed")
 }
 
+func TestAReviewShowsThePendingLossThatItReleases(t *testing.T) {
+	const (
+		released = "lets a pending change delete records older than 1 hour"
+		frozen   = "policy \"frozen\" {\n condition = change.action == \"none\"\n error_message = \"frozen\"\n}\n"
+		deleted  = "absent_topic \"a\" { max_bytes = \"1GB\" }\n"
+	)
+	shorter := topicWith("a", retentionOf("1h"), consentTo("1h"))
+	for name, c := range map[string]struct{ blocked, corrected, says, done string }{
+		"another loss without consent": {
+			topicWith("a", `config = { "retention.ms" = "1h", "retention.bytes" = "1GB" }`, consentTo("1h")), shorter, released, "1 config changed",
+		},
+		"a policy against the change":   {frozen + shorter, shorter, released, "1 config changed"},
+		"a policy against the deletion": {frozen + deleted, deleted, "deletes all of its records", "1 topic deleted"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, topicA)
+			b.merge(exitPartWay, "Pending", c.blocked)
+			if out := b.propose(exitDone, "", c.blocked+"# a comment\n"); strings.Contains(out, c.says) {
+				t.Errorf("a review that releases nothing says %q:\n%s", c.says, out)
+			}
+			b.propose(exitDone, c.says, c.corrected)
+			b.job(exitDone, c.done)
+		})
+	}
+}
+
 func TestAReviewShowsTheLossesOfTopicsThatItsSnapshotLacks(t *testing.T) {
 	b := newBranch(t, "")
 	b.setByHand("a", "retention.ms", anHour)

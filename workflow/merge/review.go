@@ -55,7 +55,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
 	r.plan.Diagnostics = append(r.plan.Diagnostics, config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded)...)
 	deferUnreadableLosses(changes, pr.Head, live)
-	r.listKeys(slices.Concat(changes, r.standingConsent(pr)))
+	r.listKeys(slices.Concat(changes, r.releasedLosses(pr, changes, makePlan)))
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 
-	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
@@ -202,18 +201,6 @@ func (r *reviewer) recordsFixByHand(c *change) bool {
 	}
 	applied := r.applied()
 	return applied != nil && !differs(c.Key, applied, r.base)
-}
-
-// standingConsent returns the unchanged consent of the broker defaults as a change, if the pull request repairs
-// a team or a topic. A default that deletes records can have waited for that repair.
-func (r *reviewer) standingConsent(pr *PullRequest) []*change {
-	key := consentKey(plans.Address(state.BrokerDefaults.Block))
-	c := &change{PendingChange: journal.PendingChange{Key: key}, target: r.head.value(key), oldVersion: pr.Target}
-	isRepaired := func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) }
-	if differs(key, r.base, r.head) || !slices.ContainsFunc(r.live.Topics, isRepaired) || r.inheritedLoss(c) == "" {
-		return nil
-	}
-	return []*change{c}
 }
 
 // checkConsent adds an error to the plan for each config or default that deletes records without consent. It

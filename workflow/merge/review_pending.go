@@ -1,0 +1,84 @@
+package merge
+
+import (
+	"slices"
+
+	"ballast/apply/journal"
+	"ballast/config/diag"
+	"ballast/internal/lists"
+	"ballast/planner/plans"
+	"ballast/state"
+)
+
+// An earlier merge can have left a loss pending that already has its consent. It waits for some error to be
+// corrected, such as a failed policy or a broken folder. The pull request that corrects the error then deletes the
+// records, although its diff does not show that. This file finds such losses.
+
+// releasedLosses returns a change for each unchanged consent or deletion that the pull request can put into effect.
+func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan Planner) []*change {
+	isShown := map[plans.Address]bool{} // A change of consent already shows what it releases.
+	for _, c := range changes {
+		isShown[c.Address] = isShown[c.Address] || (c.Field == plans.FieldConsent && r.lossOf(c) != "")
+	}
+	outstanding := slices.DeleteFunc(r.outstandingLosses(pr), func(c *change) bool { return isShown[c.Address] })
+	if len(outstanding) == 0 || len(pr.Base) == 0 {
+		return nil
+	}
+	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
+	corrected := obstaclesOf(makePlan(&r.base.Desired, scope))
+	if len(corrected) > 0 {
+		remains := lists.Set(obstaclesOf(makePlan(&r.head.Desired, scope)))
+		corrected = slices.DeleteFunc(corrected, func(o obstacle) bool { return remains[o] })
+	}
+	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) })
+	return lists.Filter(outstanding, func(c *change) bool {
+		name := topicOf(c.Key) // It is "" for the broker defaults, which any topic can inherit.
+		return slices.ContainsFunc(repaired, func(t state.Topic) bool { return name == "" || name == t.Name }) ||
+			slices.ContainsFunc(corrected, func(o obstacle) bool { return o.address == "" || o.address == c.Address })
+	})
+}
+
+// obstacle is a reason why a merge leaves changes pending. Its address is "" if it concerns the whole plan.
+type obstacle struct {
+	address plans.Address
+	why     string
+}
+
+func obstaclesOf(p *plans.Plan) (found []obstacle) {
+	const noConsent = "a loss without consent"
+	for _, c := range plans.ChangesWithoutConsent(p) {
+		found = append(found, obstacle{plans.TopicAddress(c.Topic), noConsent})
+	}
+	for _, c := range plans.ValueChangesWithoutConsent(p) {
+		found = append(found, obstacle{plans.EntityAddress(c.Entity), noConsent})
+	}
+	for _, d := range p.Diagnostics {
+		if d.Severity == diag.SeverityError {
+			found = append(found, obstacle{plans.Address(d.Address), d.Summary})
+		}
+	}
+	return found
+}
+
+// outstandingLosses returns a change for each consent or deletion that the base already has, and whose records the
+// snapshot still shows.
+func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
+	keys := []plans.Key{consentKey(plans.Address(state.BrokerDefaults.Block))}
+	for i := range r.head.Topics {
+		if t := &r.head.Topics[i]; t.AllowDataLoss.Any || len(t.AllowDataLoss.Values) > 0 {
+			keys = append(keys, consentKey(plans.TopicAddress(t.Name)))
+		}
+	}
+	for _, t := range r.head.Absent {
+		if r.live.Topic(t.Name) != nil {
+			keys = append(keys, plans.TopicKey(t.Name, plans.FieldExists, ""))
+		}
+	}
+	for _, key := range keys {
+		c := &change{PendingChange: journal.PendingChange{Key: key}, target: r.head.value(key), oldVersion: pr.Target}
+		if !differs(key, r.base, r.head) && r.lossOf(c) != "" {
+			outstanding = append(outstanding, c)
+		}
+	}
+	return outstanding
+}
