@@ -4,15 +4,29 @@ import (
 	"slices"
 
 	"ballast/apply/internal/step"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 )
 
 // dependencies works out which tasks must wait for other tasks. A plan orders its steps in two ways. With
 // Step.WaitsFor, a task waits as long as the earlier task is active, even if it then fails. With
 // Step.Needs, a task starts only if the earlier task has succeeded.
-type dependencies struct {
-	steps  []plans.Step
-	byStep map[int][]*step.Task
+type dependencies []stepTasks
+
+// stepTasks has the tasks of one step, and what they wait for.
+type stepTasks struct {
+	tasks []*step.Task
+	waits []prerequisite
+	state stepState
+}
+
+// prerequisite links a step to an earlier one.
+type prerequisite struct {
+	earlier  *stepTasks
+	isNeeded bool
+	// counterparts is set if both steps have one task per partition. Each task then waits only for the task of the
+	// same partition, which this list has at its index, if there is one.
+	counterparts []*step.Task
 }
 
 // stepState sums up the tasks of a step.
@@ -23,19 +37,38 @@ type stepState struct {
 }
 
 func newDependencies(steps []plans.Step, tasks []*step.Task) dependencies {
-	d := dependencies{steps: steps, byStep: map[int][]*step.Task{}}
-	for _, t := range tasks {
-		if t.Step == nil {
-			continue
-		}
-		d.byStep[t.Step.ID] = append(d.byStep[t.Step.ID], t)
+	d := make(dependencies, len(steps))
+	byID := map[int]*stepTasks{}
+	for i := range steps {
+		byID[steps[i].ID] = &d[i]
 	}
-	for _, tasks := range d.byStep {
-		if tasks[0].Move != nil {
-			slices.SortFunc(tasks, comparePartitions)
+	for _, t := range tasks {
+		if t.Step != nil {
+			byID[t.Step.ID].tasks = append(byID[t.Step.ID].tasks, t)
+		}
+	}
+	for i := range d {
+		s := &d[i]
+		if s.isPerPartition() {
+			slices.SortFunc(s.tasks, comparePartitions)
+		}
+		for _, id := range steps[i].WaitsFor {
+			if earlier := byID[id]; earlier != nil {
+				s.waitFor(earlier, slices.Contains(steps[i].Needs, id))
+			}
 		}
 	}
 	return d
+}
+
+func (s *stepTasks) isPerPartition() bool { return len(s.tasks) > 0 && s.tasks[0].Move != nil }
+
+func (s *stepTasks) waitFor(earlier *stepTasks, isNeeded bool) {
+	w := prerequisite{earlier: earlier, isNeeded: isNeeded}
+	if s.isPerPartition() && earlier.isPerPartition() {
+		w.counterparts = lists.Map(s.tasks, func(t *step.Task) *step.Task { return ofSamePartition(earlier.tasks, t) })
+	}
+	s.waits = append(s.waits, w)
 }
 
 func comparePartitions(a, b *step.Task) int { return a.Partition().Compare(b.Partition()) }
@@ -51,30 +84,28 @@ func ofSamePartition(sorted []*step.Task, t *step.Task) *step.Task {
 // update sets Blocked and UnmetNeed of all tasks. A step waits only for earlier steps, so one pass in the
 // plan's order is enough.
 func (d dependencies) update() {
-	states := map[int]stepState{}
-	for i := range d.steps {
-		id := d.steps[i].ID
-		for _, t := range d.byStep[id] {
-			d.updateTask(t, states)
+	for i := range d {
+		s := &d[i]
+		for j := range s.tasks {
+			s.updateTask(j)
 		}
-		states[id] = stateOf(d.byStep[id]...)
+		s.state = stateOf(s.tasks...)
 	}
 }
 
-func (d dependencies) updateTask(t *step.Task, states map[int]stepState) {
+func (s *stepTasks) updateTask(i int) {
+	t := s.tasks[i]
 	t.Blocked = false
 	t.UnmetNeed = nil
 	if t.Status != step.Pending {
 		return
 	}
-	for _, id := range t.Step.WaitsFor {
-		before := states[id]
-		if others := d.byStep[id]; t.Move != nil && len(others) > 0 && others[0].Move != nil {
-			// If both steps have one task per partition, a task waits only for the task of the same
-			// partition.
-			before = stateOf(ofSamePartition(others, t))
+	for _, w := range s.waits {
+		before := w.earlier.state
+		if w.counterparts != nil {
+			before = stateOf(w.counterparts[i])
 		}
-		if before.unmetNeed != nil && slices.Contains(t.Step.Needs, id) {
+		if before.unmetNeed != nil && w.isNeeded {
 			t.UnmetNeed = before.unmetNeed
 		}
 		t.Blocked = t.Blocked || before.active || t.UnmetNeed != nil

@@ -23,9 +23,32 @@ const anyBroker state.BrokerID = -1
 // out. A part that the brokers refuse is listed in Unread. If a part gets no answer, Metadata
 // returns an error instead, so that a caller who polls tries again.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot, error) {
-	s, errs, err := c.withMoves(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
+	return c.poll(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
 		return c.topicsFrom(ctx, anyBroker, topics)
 	})
+}
+
+// RefreshMetadata is like Metadata for all topics, and fails in the same way. Pass its previous result, or nil. The
+// two snapshots share the partitions of each topic that has not changed, so copy those before you modify them.
+func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error) {
+	return c.poll(ctx, func(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
+		m, err := c.metadata(ctx, anyBroker, nil)
+		if err != nil {
+			return nil, err
+		}
+		known := map[string][]state.Partition{}
+		for _, t := range cmp.Or(previous, &state.Snapshot{}).Topics {
+			known[t.Name] = t.Partitions
+		}
+		for _, move := range moves {
+			delete(known, move.Topic) // Its partitions are about to be modified.
+		}
+		return c.snapshotOf(m, known)
+	})
+}
+
+func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, error) {
+	s, errs, err := c.withMoves(ctx, read, c.rereadEnded)
 	if err = cmp.Or(err, cmp.Or(lists.Filter(errs, isUnanswered)...), ctx.Err()); err != nil {
 		return nil, err
 	}
@@ -40,7 +63,11 @@ type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snap
 // snapshot. If the topics contradict the moves, it reads again, for up to about three seconds. If
 // the moves or the dead brokers cannot be read, the errors are both in the snapshot's Unread and in
 // partErrs.
-func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snapshot, partErrs []error, _ error) {
+//
+// If catchUp is not nil, it can first update the partitions whose moves have ended during the read.
+func (c *Client) withMoves(
+	ctx context.Context, read topicReader, catchUp func(context.Context, *state.Snapshot, []state.OngoingReassignment),
+) (_ *state.Snapshot, partErrs []error, _ error) {
 	before, movesErr := c.movesIfOffered(ctx)
 	for backoff := 50 * time.Millisecond; ; backoff *= 2 {
 		taken := time.Now().UTC().Truncate(time.Second) // The read takes time, so more precision would mean nothing.
@@ -59,6 +86,9 @@ func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snap
 		if s.MovesUnknown() {
 			inferMoves(s)
 		}
+		if ended := endedUnseen(s, before, after); len(ended) > 0 && catchUp != nil && movesErr == nil {
+			catchUp(ctx, s, ended)
+		}
 		consistent := addMoves(s, before, after)
 		lastAttempt := backoff > 2*time.Second
 		if consistent || lastAttempt {
@@ -75,6 +105,23 @@ func (c *Client) withMoves(ctx context.Context, read topicReader) (_ *state.Snap
 	}
 }
 
+// rereadEnded reads only the topics of the given moves again, and updates the partitions that have reached their
+// targets. In a large run, some move ends during almost every read of all topics, so repeating that read would
+// double the load on the cluster. After an error, the snapshot stays as it is.
+func (c *Client) rereadEnded(ctx context.Context, s *state.Snapshot, ended []state.OngoingReassignment) {
+	topics := lists.SortedUnique(lists.Map(ended, func(m state.OngoingReassignment) string { return m.Topic }))
+	newer, err := c.topicsFrom(ctx, anyBroker, topics)
+	if err != nil {
+		return
+	}
+	for _, m := range ended {
+		p := newer.Partition(m.TopicPartition)
+		if p.IsOn(state.Without(m.Replicas, m.Removing)) && !s.Topic(m.Topic).HasDifferentID(newer.Topic(m.Topic)) {
+			*s.Partition(m.TopicPartition) = *p
+		}
+	}
+}
+
 // topicsFrom returns the live brokers and the named topics as one broker shows them. If topics is
 // nil, it returns all topics.
 func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []string) (*state.Snapshot, error) {
@@ -82,6 +129,11 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	if err != nil {
 		return nil, err
 	}
+	return c.snapshotOf(m, nil)
+}
+
+// snapshotOf converts an answer. It reuses the known partitions of a topic if the answer shows the same.
+func (c *Client) snapshotOf(m *kmsg.MetadataResponse, known map[string][]state.Partition) (*state.Snapshot, error) {
 	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR())}
 	s.NotOffered.Requests = c.missingRequests()
 	for i := range m.Brokers {
@@ -95,7 +147,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 		})
 	}
 	for i := range m.Topics {
-		if err := addTopic(s, &m.Topics[i]); err != nil {
+		if err := addTopic(s, &m.Topics[i], known); err != nil {
 			return nil, err
 		}
 		m.Topics[i].Partitions = nil // A large cluster is then not in memory twice.
@@ -164,7 +216,7 @@ func (c *Client) liveBrokers(ctx context.Context) (live []state.BrokerID, contro
 
 // addTopic adds one topic of a metadata answer to a snapshot. It leaves out a topic that does not
 // exist. A topic that the client has no right to describe is listed as unread.
-func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
+func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string][]state.Partition) (err error) {
 	name := orEmpty(t.Topic)
 	switch t.ErrorCode {
 	case 0:
@@ -176,12 +228,49 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 	default:
 		return fmt.Errorf("reading topic %q: %w", name, kafkaError(t.ErrorCode, nil))
 	}
+	partitions := known[name]
+	if partitions == nil || !showsSame(t, partitions) {
+		if partitions, err = decodePartitions(t); err != nil {
+			return err
+		}
+	}
+	s.Topics = append(s.Topics, state.Topic{Name: name, ID: state.TopicID(t.TopicID), Internal: t.IsInternal, Partitions: partitions})
+	return nil
+}
+
+// showsSame reports whether an answer has exactly the known partitions, and none of them was moving.
+func showsSame(t *kmsg.MetadataResponseTopic, known []state.Partition) bool {
+	same := func(shown []int32, ids []state.BrokerID) bool {
+		return slices.EqualFunc(shown, ids, func(a int32, b state.BrokerID) bool { return state.BrokerID(a) == b })
+	}
+	if len(t.Partitions) != len(known) {
+		return false
+	}
+	seen := make([]bool, len(known))
+	for i := range t.Partitions {
+		p := &t.Partitions[i]
+		if p.Partition < 0 || int(p.Partition) >= len(known) || seen[p.Partition] {
+			return false
+		}
+		seen[p.Partition] = true
+		slices.Sort(p.ISR) // A snapshot has these two sets sorted.
+		slices.Sort(p.OfflineReplicas)
+		was := &known[p.Partition]
+		sameBrokers := same(p.Replicas, was.Replicas) && same(p.ISR, was.ISR) && same(p.OfflineReplicas, was.Offline)
+		if !sameBrokers || state.BrokerID(p.Leader) != was.Leader || was.InFlight() {
+			return false
+		}
+	}
+	return true
+}
+
+func decodePartitions(t *kmsg.MetadataResponseTopic) ([]state.Partition, error) {
 	partitions := make([]state.Partition, len(t.Partitions))
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
 		inRange := p.Partition >= 0 && int(p.Partition) < len(partitions)
 		if !inRange || partitions[p.Partition].Replicas != nil {
-			return fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d", name, len(partitions), p.Partition)
+			return nil, fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d", orEmpty(t.Topic), len(partitions), p.Partition)
 		}
 		partitions[p.Partition] = state.Partition{
 			ID:       p.Partition,
@@ -191,8 +280,7 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic) error {
 			Offline:  state.BrokerIDs(p.OfflineReplicas),
 		}
 	}
-	s.Topics = append(s.Topics, state.Topic{Name: name, ID: state.TopicID(t.TopicID), Internal: t.IsInternal, Partitions: partitions})
-	return nil
+	return partitions, nil
 }
 
 // addDeadBrokers adds the brokers that are not alive to a snapshot. Since Kafka 4.0, the cluster

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -58,9 +59,12 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
-	listed := make(map[state.TopicPartition]bool, len(after))
+	// RefreshMetadata can share the partitions of any topic that had no move before.
+	isOwn := lists.Set(lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic }))
 	for _, m := range after {
-		listed[m.TopicPartition] = true
+		if t := s.Topic(m.Topic); t != nil && !isOwn[m.Topic] {
+			t.Partitions, isOwn[m.Topic] = slices.Clone(t.Partitions), true
+		}
 		p := s.Partition(m.TopicPartition)
 		if p == nil {
 			continue
@@ -75,16 +79,17 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 			consistent = false
 		}
 	}
-	// If a move has just ended, metadata can still show its old and new replicas together.
-	// That would look like a higher replication factor.
-	for _, m := range before {
+	return consistent && len(endedUnseen(s, before, after)) == 0
+}
+
+// endedUnseen returns the moves that have ended between two lists, but whose old and new replicas the snapshot
+// still shows together. That would look like a higher replication factor.
+func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
+	listed := lists.Set(lists.Map(after, func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }))
+	return lists.Filter(before, func(m state.OngoingReassignment) bool {
 		p := s.Partition(m.TopicPartition)
-		ended := p != nil && !listed[m.TopicPartition]
-		if ended && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas) {
-			return false
-		}
-	}
-	return consistent
+		return p != nil && !listed[m.TopicPartition] && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
+	})
 }
 
 // dropNonReplicas removes the brokers that are not replicas from a partition's ISR, and clears its
@@ -92,7 +97,9 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 func dropNonReplicas(p *state.Partition) bool {
 	notReplica := func(id state.BrokerID) bool { return !slices.Contains(p.Replicas, id) }
 	inSync := len(p.ISR)
-	p.ISR = slices.DeleteFunc(p.ISR, notReplica)
+	if slices.ContainsFunc(p.ISR, notReplica) {
+		p.ISR = slices.DeleteFunc(slices.Clone(p.ISR), notReplica)
+	}
 	if p.Leader != state.NoLeader && notReplica(p.Leader) {
 		p.Leader = state.NoLeader
 		return true

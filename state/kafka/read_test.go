@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -274,6 +275,69 @@ func TestAMoveThatBeginsWhileTheTopicsAreReadIsListed(t *testing.T) {
 		must(t, err)
 		if p := snap.Topics[0].Partitions[0]; !slices.Equal(p.Adding, []state.BrokerID{6}) || !slices.Equal(p.Removing, []state.BrokerID{5}) {
 			t.Errorf("got %+v, want Adding = [6] and Removing = [5]", p)
+		}
+	})
+}
+
+func TestRefreshedMetadataEqualsAFreshReadAndLeavesThePreviousOneAlone(t *testing.T) {
+	withFaults(t, nil, func(t *testing.T, n networked, c *kafka.Client) {
+		n.StallMove("a", 0)
+		previous, err := c.RefreshMetadata(t.Context(), nil)
+		must(t, err)
+		for i, change := range []func() error{
+			func() error { return nil },
+			func() error { return n.StopBroker(3) },
+			func() error { return n.RestartBroker(3) },
+			func() error { return n.ForeignReassignment("a", 0, 1, 3, 6) },
+			func() error { return n.ForeignReassignment("a", 0, 5, 3, 1) },
+		} {
+			was := fmt.Sprint(previous.Topics)
+			must(t, change())
+			got, err := c.RefreshMetadata(t.Context(), previous)
+			must(t, err)
+			want, err := c.Metadata(t.Context(), nil)
+			must(t, err)
+			if !reflect.DeepEqual(got.Topics, want.Topics) {
+				t.Errorf("after change %d: got %v, want %v", i, got.Topics, want.Topics)
+			}
+			if now := fmt.Sprint(previous.Topics); now != was {
+				t.Errorf("after change %d, the previous result is %s, want %s", i, now, was)
+			}
+			if i == 0 && &got.Topics[0].Partitions[0] != &previous.Topics[0].Partitions[0] {
+				t.Error("an unchanged topic has new partitions, want those of the previous result")
+			}
+			previous = got
+		}
+	})
+}
+
+func TestOnlyTheTopicOfAMoveThatHasJustEndedIsReadAgain(t *testing.T) {
+	during := []int32{1, 3, 5, 6}
+	listed := rewrite(func(r *kmsg.ListPartitionReassignmentsResponse) {
+		moving := kmsg.ListPartitionReassignmentsResponseTopicPartition{Replicas: during, AddingReplicas: []int32{5}, RemovingReplicas: []int32{6}}
+		r.Topics = append(r.Topics, kmsg.ListPartitionReassignmentsResponseTopic{Topic: "a"})
+		r.Topics[0].Partitions = append(r.Topics[0].Partitions, moving)
+	})
+	listed.Times = 1
+	var topicsRead []int
+	lagging := rewrite(func(r *kmsg.MetadataResponse) {
+		if len(r.Topics) > 0 {
+			topicsRead = append(topicsRead, len(r.Topics))
+		}
+		if len(r.Topics) > 0 && len(topicsRead) == 1 {
+			r.Topics[0].Partitions[0].Replicas = during
+		}
+	})
+	withFaults(t, faults{listed, lagging}, func(t *testing.T, _ networked, c *kafka.Client) {
+		errs, err := c.CreateTopics(t.Context(), []state.NewTopic{{Name: "b", Partitions: 1, ReplicationFactor: 1}})
+		must(t, errors.Join(append(errs, err)...))
+		snap, err := c.Metadata(t.Context(), nil)
+		must(t, err)
+		if p := snap.Topics[0].Partitions[0]; !p.IsOn([]state.BrokerID{1, 3, 5}) {
+			t.Errorf("got %+v, want the replicas [1 3 5] without a move", p)
+		}
+		if len(topicsRead) != 2 || topicsRead[0] == 1 || topicsRead[1] != 1 {
+			t.Errorf("the answers have %v topics, want all topics and then one", topicsRead)
 		}
 	})
 }

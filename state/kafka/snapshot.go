@@ -26,7 +26,7 @@ func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 // The function sees a topic's name and replicas, and nil wants all. Do not plan from the result: the
 // other topics seem absent. It fails as Snapshot does.
 func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) bool) (*state.Snapshot, error) {
-	s, _, err := c.withMoves(ctx, c.agreedTopics)
+	s, _, err := c.withMoves(ctx, c.agreedTopics, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -34,28 +34,51 @@ func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state
 		s.turn++
 		s.turnedAt = now
 	}
-	candidates := map[state.BrokerID][]state.TopicPartition{}
-	for _, id := range brokers {
-		candidates[id] = nil
-	}
-	for tp, p := range cluster.Partitions {
-		if !showsDelay(p) {
-			continue
-		}
-		for _, id := range p.ISR {
-			if list, wanted := candidates[id]; wanted {
-				candidates[id] = append(list, tp)
-			}
-		}
-	}
 	chosen := map[state.TopicPartition]*state.Partition{}
-	for _, all := range candidates {
-		busy := slices.DeleteFunc(slices.Clone(all), func(tp state.TopicPartition) bool { return now.Sub(s.written[tp]) > idleAfter })
-		for _, tp := range slices.Concat(spread(busy, 0), spread(all, s.turn)) {
-			chosen[tp] = cluster.Partition(tp)
+	for _, c := range s.candidatesOf(now, cluster, brokers) {
+		for _, at := range slices.Concat(spread(c.busy, 0), spread(c.all, s.turn)) {
+			t := &cluster.Topics[at.topic]
+			p := &t.Partitions[at.partition]
+			chosen[state.TopicPartition{Topic: t.Name, Partition: p.ID}] = p
 		}
 	}
 	return chosen
+}
+
+// candidates has the partitions of one broker that can show a delay, and those of them that have producers.
+type candidates struct{ all, busy []position }
+
+// position has the indexes of a partition in a snapshot. It is much smaller than its name.
+type position struct{ topic, partition int32 }
+
+func (s *sampler) candidatesOf(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.BrokerID]*candidates {
+	byBroker := map[state.BrokerID]*candidates{}
+	for _, id := range brokers {
+		byBroker[id] = &candidates{}
+	}
+	for i := range cluster.Topics {
+		t := &cluster.Topics[i]
+		for j := range t.Partitions {
+			p, at := &t.Partitions[j], position{topic: int32(i), partition: int32(j)}
+			if !showsDelay(p) {
+				continue
+			}
+			written, wasWritten := s.written[state.TopicPartition{Topic: t.Name, Partition: p.ID}]
+			for _, id := range p.ISR {
+				if c := byBroker[id]; c != nil {
+					c.add(at, wasWritten && now.Sub(written) <= idleAfter)
+				}
+			}
+		}
+	}
+	return byBroker
+}
+
+func (c *candidates) add(at position, isBusy bool) {
+	c.all = append(c.all, at)
+	if isBusy {
+		c.busy = append(c.busy, at)
+	}
 }
 
 // showsDelay reports whether a partition has followers, and all of them are in sync. Other partitions
@@ -65,7 +88,7 @@ func showsDelay(p *state.Partition) bool {
 }
 
 // spread returns at most sampleSize partitions, evenly spaced over a list. Each turn selects different ones.
-func spread(list []state.TopicPartition, turn int) (out []state.TopicPartition) {
+func spread[T any](list []T, turn int) (out []T) {
 	stride := max(1, (len(list)+sampleSize-1)/sampleSize)
 	for i := turn % stride; i < len(list); i += stride {
 		out = append(out, list[i])

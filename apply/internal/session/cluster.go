@@ -22,6 +22,9 @@ type Cluster interface {
 	// no configs and no sizes. If topics is nil, it reads all topics. Topics that do not exist are left
 	// out.
 	Metadata(ctx context.Context, topics []string) (*state.Snapshot, error)
+	// RefreshMetadata is like Metadata for all topics. The result can share partitions with its previous result,
+	// which is nil at first.
+	RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error)
 	// MetadataFromTwo reads the named topics from two of the given brokers, without the moves in progress.
 	// It returns one snapshot per broker, or none if too few brokers answer.
 	MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot

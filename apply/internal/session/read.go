@@ -30,13 +30,14 @@ func (s *Session) Observe(timeout time.Duration) error {
 	var meta *state.Snapshot
 	err := s.RetryRead("the cluster's metadata", timeout, func(ctx context.Context) (err error) {
 		defer s.reportIfSlow("the cluster's metadata")()
-		meta, err = s.Cluster.Metadata(ctx, nil)
+		meta, err = s.Cluster.RefreshMetadata(ctx, s.metadata)
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	previous := s.View
+	s.metadata = meta
 	s.View = NewView(meta, s.Clock.Now())
 	if previous == nil {
 		return nil

@@ -36,6 +36,8 @@ type Session struct {
 	JournalLost bool
 	// Wrote is true once a write was sent to the cluster.
 	Wrote bool
+	// metadata is what Observe has read last. Unlike View, it never has sizes or configs.
+	metadata *state.Snapshot
 	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
 	configReads uint64
 

@@ -76,6 +76,9 @@ func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]pla
 		}
 		v.endingSince[tp] = cmp.Or(previous.endingSince[tp], v.At)
 		if v.At.Sub(v.endingSince[tp]) < MetadataGracePeriod {
+			t := v.Topic(tp.Topic)
+			t.Partitions = slices.Clone(t.Partitions) // The previous view can share them.
+			p = v.Partition(tp)
 			p.Adding = added
 			p.Removing = removed
 		}
