@@ -3,6 +3,7 @@ package schedule
 import (
 	"math"
 	"slices"
+	"time"
 
 	"ballast/internal/lists"
 	"ballast/state"
@@ -279,7 +280,7 @@ func (w *Window) fits(m *Move) bool {
 	if !w.isSmall(m) && !w.fitsBrokerLimits(m) {
 		return false
 	}
-	return w.endsInTime(m)
+	return w.endsInTime(m) && !w.awaitsMeasurement(m)
 }
 
 // isSmall reports whether the brokers of a move can finish it within one round, together with their
@@ -363,6 +364,29 @@ func (w *Window) endsInTime(m *Move) bool {
 		return false
 	}
 	return !slices.ContainsFunc(m.To, func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) })
+}
+
+// MeasuredAfter is how long a broker must have copied before its rate counts. A throttle lets bytes through in
+// bursts, and a run starts slowly.
+const MeasuredAfter = 30 * time.Second
+
+// UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for
+// any other move. Such a copy would end too late at a tenth of the throttle, and takes longer than the measurement.
+// Start these last and the smallest first, so that little is left running if the links are slow.
+func (w *Window) UncertainBytes(m *Move) int64 {
+	const slowdown = 10
+	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency().isEmergency() || (w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0) {
+		return 0
+	}
+	if float64(m.size())/w.rate(m.To[0]) <= max(w.Seconds/slowdown, MeasuredAfter.Seconds()) {
+		return 0
+	}
+	return m.size()
+}
+
+// awaitsMeasurement reports whether a move has UncertainBytes, and a large copy in flight will soon show the rate.
+func (w *Window) awaitsMeasurement(m *Move) bool {
+	return w.UncertainBytes(m) > 0 && slices.ContainsFunc(w.in, func(t transfers) bool { return t.largeCopies > 0 })
 }
 
 // expectedRate returns the lower of the throttle and a broker's measured rate, in bytes per second. It is

@@ -47,3 +47,14 @@ func TestEachReceiverKeepsMovesThatCanStartInAnyRound(t *testing.T) {
 		Expect(t, fmt.Sprintf("move %d is far back", i), moves[i].FarBack, want)
 	}
 }
+
+func TestMovesThatWereSetAsideComeBackWhenOneIsChecked(t *testing.T) {
+	k := manyMoves(t, 5000)
+	markFarBack(k.moves, nil)
+	setAside(k.moves)
+	near := front(k.moves)
+	Expect(t, "some are set aside", len(near) < 5000, true)
+	Expect(t, "moves in front that are far back", len(lists.Filter(near, func(m *move) bool { return m.FarBack })), 0)
+	k.Check(k.moves[len(near)].Task)
+	Expect(t, "different moves in front", len(lists.Set(front(k.moves))), 5000)
+}

@@ -196,7 +196,7 @@ func (m *meter) measure(often bool) bool {
 	}
 	m.measured = now
 	withLeaders := now.Sub(m.sized) >= m.session.Poll.Every(least, 8)
-	due := lists.Filter(m.moves, func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
+	due := lists.Filter(front(m.moves), func(mv *move) bool { return mv.Status == step.Submitted && len(mv.receivers) > 0 })
 	ask := m.receiverQueries()
 	if withLeaders {
 		due = append(due, m.pendingToMeasure()...)
@@ -223,10 +223,7 @@ type sizeQueries map[state.BrokerID][]state.TopicPartition
 // them, since any answer has its free space.
 func (m *meter) receiverQueries() sizeQueries {
 	ask := sizeQueries{}
-	for _, mv := range m.moves {
-		if mv.FarBack {
-			continue
-		}
+	for _, mv := range front(m.moves) {
 		for _, id := range mv.receivers {
 			if mv.Status == step.Submitted || (mv.Status == step.Pending && ask[id] == nil) {
 				ask[id] = append(ask[id], mv.Partition())
@@ -287,7 +284,7 @@ func (m *meter) measureBeforeStart(moves []*move) {
 // -1, for unknown.
 func (m *meter) copied() map[temporary.Key]int64 {
 	var unknown []state.BrokerID
-	for _, mv := range m.moves {
+	for _, mv := range front(m.moves) {
 		if mv.Status == step.Pending || mv.isCounted {
 			continue
 		}
@@ -402,14 +399,14 @@ func (m *meter) updateMoves(moves []*move) {
 }
 
 func (m *meter) sortMoves() {
-	slices.SortStableFunc(m.moves, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
+	slices.SortStableFunc(front(m.moves), func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
 // followMetadata updates the pending moves whose partitions have another leader or other replicas in sync
 // than before. That can change their sender and their urgency.
 func (m *meter) followMetadata() {
 	hasChanged := false
-	for _, mv := range m.moves {
+	for _, mv := range front(m.moves) {
 		if mv.Status != step.Pending || !mv.AsAssumed {
 			continue
 		}
@@ -569,7 +566,7 @@ func (c *copyProgress) fallsBehind() bool { return !c.behindSince.IsZero() }
 
 // warnOfBacklogs warns of the moves that fall behind their producers, once per move.
 func (m *meter) warnOfBacklogs() {
-	behind := lists.Filter(m.moves, func(mv *move) bool {
+	behind := lists.Filter(front(m.moves), func(mv *move) bool {
 		return mv.Status == step.Submitted && mv.fallsBehind() && mv.writeRate > 0 && !mv.warned
 	})
 	if len(behind) == 0 {

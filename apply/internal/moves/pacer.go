@@ -102,7 +102,7 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 
 func (p *pacer) steer(rates *throttle.Rates) {
 	copying := p.brokersOf(
-		lists.Filter(p.moves, func(m *move) bool { return p.throttles.listed[m] != nil }),
+		lists.Filter(front(p.moves), func(m *move) bool { return p.throttles.listed[m] != nil }),
 		lists.Filter(p.dirMoves, func(m *dirMove) bool { return m.Status == step.Submitted }))
 	if len(copying) == 0 {
 		p.atLowest = nil
@@ -178,7 +178,7 @@ func (p *pacer) pace() throttle.Pace {
 	pace := throttle.Pace{WriteDelay: p.delay, AtLowestRate: p.atLowest}
 	var blocker *event.Blocker
 	anyReady := false
-	for _, m := range p.moves {
+	for _, m := range front(p.moves) {
 		if m.Status == step.Pending {
 			blocker = cmp.Or(blocker, m.Blocker)
 			anyReady = anyReady || (m.Blocker == nil && !m.Blocked)

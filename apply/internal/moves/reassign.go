@@ -40,7 +40,8 @@ type Reassign struct {
 	leaderChanges *step.LeaderBudget
 	rateFactors   <-chan float64
 
-	// moves is sorted in the order in which the moves should start. The meter keeps it that way.
+	// moves is sorted in the order in which the moves should start, apart from those that queue.go sets
+	// aside. The meter keeps it that way.
 	moves  []*move
 	byTask map[*step.Task]*move
 	// adopted lists the tasks whose moves were found already in progress, until Ended has reported them.
@@ -74,6 +75,8 @@ type move struct {
 	sources []state.BrokerID
 	// planned has the facts about the move's urgency that only the plan knows.
 	planned schedule.Need
+	// isSetAside is true while the move is left out of the rounds. See queue.go.
+	isSetAside bool
 	// lacksSpace is true if the move did not fit when its gate was last checked.
 	lacksSpace bool
 	// targetFailed is true once the run has reported that a receiver's log dir has failed.
@@ -188,6 +191,9 @@ func (k *Reassign) Read([]*step.Task) error {
 }
 
 func (k *Reassign) Check(t *step.Task) step.Observation {
+	if t.FarBack && k.byTask[t].isSetAside {
+		k.meter.bringBack()
+	}
 	p := k.session.View.Partition(t.Partition())
 	switch {
 	case p == nil:
@@ -293,7 +299,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	k.meter.followMetadata()
 	k.throttles.followSignal()
 	isReady := lists.Set(ready)
-	candidates := lists.Filter(k.moves, func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && !m.lacksSpace })
+	candidates := lists.Filter(front(k.moves), func(m *move) bool { return isReady[m.Task] && !m.awaitsEarlier && !m.lacksSpace })
 	// Moves that were chosen in an earlier round, and are waiting for their throttle, go before others of
 	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
@@ -301,6 +307,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	slices.SortStableFunc(candidates, func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) })
 	chosen := k.window.choose(candidates)
 	markFarBack(candidates, chosen)
+	setAside(k.moves)
 	k.meter.measureBeforeStart(chosen)
 
 	// The loop writes these settings at the end of the round.
@@ -378,7 +385,7 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 func (k *Reassign) cancelStuck() (bool, error) {
 	var stuck []*move
 	reasons := map[*move]string{}
-	for _, m := range lists.Filter(k.moves, func(m *move) bool { return !m.FarBack && startedByBallast(k.session, m.Task) }) {
+	for _, m := range lists.Filter(front(k.moves), func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
 		switch dir := k.space.failedTarget(m); {
 		case dir != nil && !m.targetFailed:
 			m.targetFailed = true

@@ -59,7 +59,7 @@ func (g *spaceGuard) refresh() {
 			inFlight[disks.ReplicaOf(tp, id)] = nil
 		}
 	}
-	for _, m := range lists.Filter(g.meter.moves, func(m *move) bool { return m.inFlight(g.session.View) }) {
+	for _, m := range lists.Filter(front(g.meter.moves), func(m *move) bool { return m.inFlight(g.session.View) }) {
 		for _, id := range m.receivers {
 			inFlight[disks.ReplicaOf(m.Partition(), id)] = m
 		}

@@ -12,13 +12,8 @@ import (
 // This file measures how fast brokers really copy. Slow links and the gate on the write delay can keep them
 // far below the throttle. With -max-duration, a copy starts only if it ends in time at the measured rate.
 
-const (
-	// speedKnownAfter is how long a broker must have copied before its rate counts. A throttle lets bytes
-	// through in bursts, and a run starts slowly.
-	speedKnownAfter = 30 * time.Second
-	// speedMemory is about how far back a broker's rate looks.
-	speedMemory = 2 * time.Minute
-)
+// speedMemory is about how far back a broker's rate looks.
+const speedMemory = 2 * time.Minute
 
 // speeds has the rates at which brokers reduce the backlog of their copies. Brokers are the indexes of
 // package schedule. The zero value has measured nothing.
@@ -39,7 +34,7 @@ type runningCopy struct {
 // backlogs returns the copies that are under way in the last reading.
 func (m *meter) backlogs() map[disks.Replica]runningCopy {
 	copies := map[disks.Replica]runningCopy{}
-	for _, mv := range m.moves {
+	for _, mv := range front(m.moves) {
 		if mv.Status != step.Submitted || mv.stalled() || mv.remaining.Source == schedule.None {
 			continue
 		}
@@ -97,7 +92,7 @@ func (s speedByBroker) rates(brokers int) []int64 {
 	}
 	rates := make([]int64, brokers)
 	for b, sum := range s {
-		if sum.took >= speedKnownAfter && sum.bytes > 0 {
+		if sum.took >= schedule.MeasuredAfter && sum.bytes > 0 {
 			rates[b] = int64(float64(sum.bytes) / sum.took.Seconds())
 		}
 	}

@@ -210,10 +210,8 @@ func (t *throttles) gate(m *move) (blocker *event.Blocker) {
 // its rate until its last copy has ended.
 func (t *throttles) temporary(wanted temporary.Wanted) {
 	values := t.choose()
-	for _, m := range t.moves {
-		if m.FarBack {
-			continue
-		}
+	var keepingRates []state.BrokerID
+	for _, m := range front(t.moves) {
 		brokers := slices.Concat(m.sources, m.receivers)
 		isInherited := m.Step == nil && m.inFlight(t.session.View) && t.rates == nil && !t.job.ThrottleGiven &&
 			t.session.Pause == nil && !t.wasSlowed(m)
@@ -221,7 +219,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 		case isInherited, applies && m.Status != step.Pending && t.listed[m] == nil && t.copyOf(m) != nil:
 			wanted.Keep(ThrottleKeys(m.Topic, brokers)...) // Keep the throttles that the earlier run has set.
 		case applies:
-			wanted.Keep(rateKeys(brokers)...)
+			keepingRates = state.Union(keepingRates, brokers...)
 		}
 		for key, brokers := range t.settingsOf(m) {
 			isAwaited := m.Status == step.Pending
@@ -232,6 +230,7 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
 		}
 	}
+	wanted.Keep(rateKeys(keepingRates)...)
 	for key, value := range values {
 		w := wanted[key]
 		w.Value = value
@@ -261,7 +260,7 @@ func (t *throttles) choose() map[temporary.Key]string {
 	if t.rates == nil {
 		return nil
 	}
-	near := lists.Filter(t.moves, func(m *move) bool { return !m.FarBack })
+	near := front(t.moves)
 	inFlight := lists.Filter(near, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
 	next := lists.Filter(near, func(m *move) bool {
 		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)

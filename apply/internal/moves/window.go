@@ -1,6 +1,7 @@
 package moves
 
 import (
+	"cmp"
 	"slices"
 
 	"ballast/apply/internal/session"
@@ -47,7 +48,7 @@ func (w *window) refresh() {
 		w.schedule.Rates = lists.Map(w.meter.brokers, w.rates.Of)
 		w.schedule.SingleCopyRates = lists.Map(w.meter.brokers, w.rates.SingleCopyRate)
 	}
-	for _, m := range w.meter.moves {
+	for _, m := range front(w.meter.moves) {
 		if !m.inFlight(w.session.View) || m.stalled() || m.givesWay() || isSlowed(w.session, w.job, m.Partition()) {
 			continue
 		}
@@ -75,6 +76,12 @@ func (w *window) choose(candidates []*move) []*move {
 	s := w.schedule
 	s.LeaderChanges = w.leaderChanges.Left(w.session.View.At)
 	s.Seconds = w.session.TimeLeft().Seconds()
+	if s.Seconds > 0 {
+		candidates = slices.SortedStableFunc(slices.Values(candidates), func(a, b *move) int {
+			return cmp.Or(cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()),
+				cmp.Compare(s.UncertainBytes(&a.remaining), s.UncertainBytes(&b.remaining)))
+		})
+	}
 	chosen := s.Start(lists.Map(candidates, func(m *move) *schedule.Move { return &m.remaining }))
 
 	// If no move is running and leaders can still change, then only -max-duration can be the reason why no
@@ -86,21 +93,4 @@ func (w *window) choose(candidates []*move) []*move {
 	}
 	slices.Sort(chosen)
 	return lists.Map(chosen, func(i int) *move { return candidates[i] })
-}
-
-// markFarBack marks the candidates that are unlikely to start in the next rounds. It spares the first ones of
-// the plan and of each receiver, and the smallest, which can start out of turn.
-func markFarBack(candidates, chosen []*move) {
-	const first, firstOfReceiver, smallest = 3000, 20, 1000
-	queued := map[state.BrokerID]int{}
-	for i, m := range candidates {
-		m.FarBack = i >= first && i < len(candidates)-smallest && !m.Ours
-		for _, id := range m.receivers {
-			queued[id]++
-			m.FarBack = m.FarBack && queued[id] > firstOfReceiver
-		}
-	}
-	for _, m := range chosen {
-		m.FarBack = false
-	}
 }

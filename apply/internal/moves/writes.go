@@ -128,10 +128,10 @@ func (g *writeGuard) heldValue(topic string) string {
 // temporary requests a topic's hold while a move that needs it has not started yet. While a move of the
 // topic is in progress, it keeps any existing hold, including one from an earlier run.
 func (g *writeGuard) temporary(wanted temporary.Wanted, moves []*move) {
+	if len(g.job.MinISRHolds) == 0 {
+		moves = front(moves)
+	}
 	for _, m := range moves {
-		if m.FarBack && len(g.job.MinISRHolds) == 0 {
-			continue
-		}
 		key := temporary.MinISRKey(m.Topic)
 		held := g.session.Recorded.Setting(key) != nil
 		switch {
