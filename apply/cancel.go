@@ -58,7 +58,7 @@ func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 		return CancelResult{}, &Refusal{
 			Code:    "unsupported",
 			Summary: "The cluster does not list its moves",
-			Next:    "Nothing was written. ballast needs Describe on the cluster for that. Without -all, it cancels only its own moves.",
+			Next:    "ballast needs Describe on the cluster for that. Without -all, it cancels only its own moves.",
 		}
 	}
 	var res CancelResult

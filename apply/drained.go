@@ -69,7 +69,11 @@ const removalTimeout = 10 * time.Second
 // describeDrained describes a drained broker, and reports whether nothing is left on it.
 func describeDrained(s *session.Session, b state.BrokerID) (message string, empty bool) {
 	if left := s.View.PartitionsOn(b); len(left) > 0 {
-		return fmt.Sprintf("Broker %d is not safe to stop: it still has replicas of %s", b, phrase.List("%s", left)), false
+		verdict := "is not safe to stop"
+		if !s.View.Alive[b] {
+			verdict = "is down, and not fully replaced"
+		}
+		return fmt.Sprintf("Broker %d %s: it still has replicas of %s", b, verdict, phrase.List("%s", left)), false
 	}
 	if !s.View.Alive[b] {
 		return fmt.Sprintf("Broker %d is down, and no partition needs it", b), true

@@ -40,7 +40,7 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 		return ElectResult{}, &Refusal{
 			Code:    "unsupported",
 			Summary: "This cluster does not offer elections",
-			Next:    "Nothing was written. It chooses its leaders itself.",
+			Next:    "It chooses its leaders itself.",
 		}
 	}
 

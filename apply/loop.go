@@ -468,7 +468,7 @@ func (l *loop) postpone() {
 		}
 		t.Postponed = overdue
 	}
-	reportPostponed(l.session, postponed)
+	reportPostponed(l.session, lists.Filter(postponed, func(t *step.Task) bool { return !t.Unrelated }))
 	l.dependencies.update()
 }
 

@@ -85,7 +85,7 @@ func (p preflight) knownKinds() error {
 	known := lists.Set(lists.Map(p.kinds, func(k step.Kind) plans.Kind { return k.Info().Kind }))
 	unknown := lists.Filter(p.job.Plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
 	return session.RefuseIfAny(lists.Map(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
-		"unknown_step", "This version of ballast cannot apply all steps of this plan. Nothing was written", session.PlanAgain)
+		"unknown_step", "This version of ballast cannot apply all steps of this plan", session.PlanAgain)
 }
 
 // CheckPlan returns a *Refusal if a plan deletes records without consent, or if it has errors. Errors of
@@ -93,9 +93,9 @@ func (p preflight) knownKinds() error {
 // cluster. Call CheckPlan before asking anybody to confirm a plan.
 func CheckPlan(p *plans.Plan) error {
 	if p.Errored && len(p.LeftOut) == 0 {
-		next := "Nothing was written. Correct the errors first."
+		next := "Correct the errors first."
 		if len(p.Changes) > 0 {
-			next = "Nothing was written. Correct the errors, or select only other topics with -target 'topic.NAME'."
+			next = "Correct the errors, or select only other topics with -target 'topic.NAME'."
 		}
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
@@ -125,7 +125,7 @@ func CheckPlan(p *plans.Plan) error {
 		return diag.Remedy{Purpose: "If you agree to the loss", In: phrase.List("%s", blocks[line]), Declare: line}.String()
 	})
 	return session.RefuseIfAny(losses, "data_loss", "This plan deletes records, and the configuration does not allow it",
-		"Nothing was written. "+phrase.Lines(advice, 10))
+		phrase.Lines(advice, 10))
 }
 
 // approved runs Options.Approve, the checks that need the configuration and its policies.
@@ -178,7 +178,7 @@ func (p preflight) supported() error {
 		}
 	}
 	return session.RefuseIfAny(missing, "unsupported", "This plan needs requests that the brokers do not know",
-		"Nothing was written. "+plans.HostedAdvice)
+		plans.HostedAdvice)
 }
 
 // movesReadable refuses a plan with moves if ballast is not allowed to list the reassignments in progress.
@@ -191,7 +191,7 @@ func (p preflight) movesReadable() error {
 		}
 	}
 	return session.RefuseIfAny(denials, "unsupported", "This plan moves replicas, but the cluster denies the list of its moves",
-		"Nothing was written. "+plans.HostedAdvice)
+		plans.HostedAdvice)
 }
 
 // warnOfSkippedGates warns of the safety checks that are skipped for moves, because the cluster does not
@@ -242,7 +242,7 @@ func (p preflight) authorized() error {
 	if err != nil || len(missing) == 0 {
 		return err
 	}
-	next := "Nothing was written. Grant them:"
+	next := "Grant them:"
 	for _, right := range missing {
 		next += fmt.Sprintf("\n%s:\n  %s", right, right.GrantCommand(p.options.Principal))
 	}

@@ -46,6 +46,8 @@ func finishRun(l *loop, stop error) Result {
 	if stop == nil && l.onlyUnrelatedRemain() {
 		l.session.Warn("%s of an earlier run still in progress, with temporary settings. See `"+phrase.StatusCommand+"`",
 			phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move"))
+		res.Pause = nil
+		res.Blockers = nil
 		res.InFlight = nil
 		res.LogDirMoves = nil
 		res.Throttles = nil

@@ -22,8 +22,8 @@ type Applied struct {
 	Plan *plans.Plan
 	// Result describes the run of the plan. Its Exit is apply.ExitRefused if the run did not start.
 	Result apply.Result
-	// Unapplied names what is left to do besides the plan: teams with errors, or merged changes that conflict
-	// or must wait. It is nil if there is nothing.
+	// Unapplied names what is left to do besides the plan: teams with errors, repairs that do not fit, or merged
+	// changes that conflict or must wait. It is nil if there is nothing.
 	Unapplied error
 	// Unrecorded is set if the result of a merge could not be written to the journal. The next merge checks
 	// those changes again.
@@ -100,7 +100,15 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 	if err != nil {
 		return Applied{}, err
 	}
-	return Applied{Result: result, Unapplied: r.leftOutError()}, nil
+	return Applied{Result: result, Unapplied: cmp.Or(r.leftOutError(), r.unrepairedError())}, nil
+}
+
+// unrepairedError returns an error if the plan repairs only what fits, and otherwise nil.
+func (r *applyRun) unrepairedError() error {
+	if r.Plan == nil || !r.Plan.LeavesLostReplicas() {
+		return nil
+	}
+	return diag.Fail("Some lost replicas are not repaired", "They fit on no disk that their rules allow. The plan's warning names them, and says what helps.")
 }
 
 // choosePlan connects to the cluster, and gets the plan from a file or by planning. Only a new plan needs

@@ -143,16 +143,15 @@ func refusalByCluster(ctx context.Context, ws *workspace, snap *state.Snapshot, 
 	return asDiagnostics(apply.CheckCluster(ctx, o, snap))
 }
 
-// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. It
-// removes "Nothing was written.", because other parts of the plan can still be applied.
+// asDiagnostics converts an apply.Refusal into a plan's diagnostic, and returns nil for any other error. Unlike
+// the error, it does not say that nothing was written, because other parts of the plan can still be applied.
 func asDiagnostics(err error) []diag.Diagnostic {
 	refusal, ok := errors.AsType[*apply.Refusal](err)
 	if !ok {
 		return nil
 	}
-	d := diag.FromError(refusal, refusal.Code)
-	d.Detail = strings.Join(strings.Fields(strings.ReplaceAll(d.Detail, "Nothing was written.", "")), " ")
-	return []diag.Diagnostic{d}
+	detail := strings.Fields(strings.Join(refusal.Items, " ") + " " + refusal.Next)
+	return []diag.Diagnostic{{Severity: diag.SeverityError, Code: refusal.Code, Summary: refusal.Summary, Detail: strings.Join(detail, " ")}}
 }
 
 func creationOf(change *plans.Change) state.NewTopic {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -53,4 +54,19 @@ func TestASecondTerminalCancelsARunningApply(t *testing.T) {
 	if s.moving() > 0 || s.throttles() > 0 {
 		t.Errorf("%d moves and %d throttles are left, want none", s.moving(), s.throttles())
 	}
+}
+
+func TestADemotionSucceedsBesidePausedCopies(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		stoppedApply(r)
+		r.succeed("pause")
+		r.declareIn("", `broker "1" { leaders = false }`)
+		if o := r.succeed(applyAll + " -target broker.1"); strings.Contains(o.String(), "unpause") {
+			r.Errorf("want no advice to end the pause, got %s", o)
+		}
+		if p := r.Snapshot().Topic("orders").Partitions[0]; p.Leader == 1 || !p.InFlight() {
+			r.Errorf("got %+v, want a move in flight and another leader than 1", p)
+		}
+	})
 }

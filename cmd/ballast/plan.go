@@ -93,7 +93,7 @@ func runPlan(c *cli.Context) error {
 	switch {
 	case planned.Plan.Errored:
 		return exit(exitError)
-	case c.Bool("detailed-exitcode") && (!planned.Plan.Empty() || len(planned.Plan.ReviewedKeys()) > 0):
+	case c.Bool("detailed-exitcode") && (!planned.Plan.Empty() || len(planned.Plan.ReviewedKeys()) > 0 || planned.Plan.LeavesLostReplicas()):
 		return exit(exitChanges)
 	case c.Bool("detailed-exitcode") && slices.ContainsFunc(planned.Plan.Diagnostics, plans.HidesDifferences):
 		return fail("It is unknown whether there are changes", "Some declarations could not be compared with the cluster. See the warnings.")

@@ -21,6 +21,15 @@ func Wrap(text string, width int) []string {
 	// A command also stays on the same line as the word before its colon.
 	text = strings.ReplaceAll(text, ": ballast"+keptSpace, ":"+keptSpace+"ballast"+keptSpace)
 	text = declaration.ReplaceAllStringFunc(text, func(line string) string { return strings.ReplaceAll(line, " ", keptSpace) })
-	text = wordwrap.WrapString(strings.TrimRight(text, "\n"), uint(max(width, 1)))
-	return strings.Split(strings.ReplaceAll(text, keptSpace, " "), "\n")
+	var lines []string
+	for line := range strings.SplitSeq(strings.TrimRight(text, "\n"), "\n") {
+		// If the end of a line is too long for any line, a break before it would only tear its sentence apart.
+		var overflow string
+		if last := line[strings.LastIndex(line, " ")+1:]; len(last) > width && strings.Contains(last, ":"+keptSpace) {
+			overflow = last[strings.Index(last, keptSpace):]
+		}
+		line = wordwrap.WrapString(strings.TrimSuffix(line, overflow), uint(max(width, 1))) + overflow
+		lines = append(lines, strings.Split(strings.ReplaceAll(line, keptSpace, " "), "\n")...)
+	}
+	return lines
 }

@@ -51,8 +51,7 @@ var healthRules = []struct {
 		},
 	}, {
 		code: NotPreferred, one: "is not led by its preferred leader", many: "are not led by their preferred leaders",
-		advice: diag.Advise(".", diag.Remedy{Purpose: "To elect those that are in sync", Command: phrase.ElectCommand}),
-		holds:  func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
+		holds: func(_ *state.Snapshot, p *state.Partition, _ int) bool { return p.NeedsElection() },
 	},
 }
 
@@ -72,6 +71,9 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	}
 	for r, rule := range healthRules {
 		if n := len(lists[r]); n > 0 && (rule.code != NotPreferred || !c.config.Cluster.Hosted) {
+			if rule.code == NotPreferred {
+				rule.advice = electionAdvice(c.snapshot, lists[r])
+			}
 			found = append(found, Finding{
 				Code:       rule.code,
 				Summary:    phrase.Count(n, "partition") + " " + english.PluralWord(n, rule.one, rule.many),
@@ -82,6 +84,16 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// electionAdvice suggests an election if one of the partitions has a preferred leader that can take over.
+func electionAdvice(s *state.Snapshot, partitions []state.TopicPartition) string {
+	for _, tp := range partitions {
+		if p := s.Partition(tp); slices.Contains(p.ISR, p.Replicas[0]) {
+			return diag.Advise(".", diag.Remedy{Purpose: "To elect those that are in sync", Command: phrase.ElectCommand})
+		}
+	}
+	return ". The preferred leaders are out of sync, so no election helps yet."
 }
 
 // countFigure returns the figure of a finding that counts partitions.

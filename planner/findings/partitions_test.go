@@ -76,7 +76,9 @@ func TestTheWordsForUnhealthyPartitions(t *testing.T) {
 	degraded := state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{2, 3}, Leader: 2}
 	const two = "min.insync.replicas 2"
 	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, offline))), "1 partition has no leader", "1 partition is under-replicated")
-	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, degraded))), "is not led by its preferred leader", "One more failure stops", ": ballast elect")
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, degraded))), "is not led by its preferred leader", "One more failure stops", "no election helps")
+	caughtUp := state.Partition{Replicas: ids{1, 2, 3}, ISR: ids{1, 2, 3}, Leader: 2}
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, degraded, caughtUp))), ": ballast elect")
 	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topicWith(two, offline, offline, degraded, degraded))),
 		"2 partitions have no leader", "2 partitions are at min", "4 partitions are under-replicated", "2 partitions are not led by their")
 }

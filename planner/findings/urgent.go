@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"ballast/internal/phrase"
+	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -51,7 +52,7 @@ func incompleteRepair(p *placedPlan) []Finding {
 	if len(rest.Partitions) == 0 {
 		return nil
 	}
-	return []Finding{aboutPlan("repair_incomplete", "Too little disk space to repair "+phrase.Count(len(rest.Partitions), "partition"), joinSentences(
+	return []Finding{aboutPlan(plans.RepairIncomplete, "Too little disk space to repair "+phrase.Count(len(rest.Partitions), "partition"), joinSentences(
 		fmt.Sprintf("The most urgent repairs get the space. These stay without their lost replicas (%s): %s.",
 			phrase.Bytes(rest.Bytes), phrase.List("%s", rest.Partitions)),
 		sentenceIf(len(rest.Unwritable) > 0, "These still refuse writes with acks=all: %s.", phrase.List("%s", rest.Unwritable)),

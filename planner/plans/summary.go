@@ -2,7 +2,9 @@ package plans
 
 import (
 	"iter"
+	"slices"
 
+	"ballast/config/diag"
 	"ballast/state"
 )
 
@@ -10,6 +12,15 @@ import (
 // change until its replicas have caught up. A Summary counts such a topic neither as updated nor as
 // unchanged.
 const AwaitsSync = "awaits_sync"
+
+// RepairIncomplete is the code of the warning about lost replicas that fit on no other disk.
+const RepairIncomplete = "repair_incomplete"
+
+// LeavesLostReplicas reports whether the plan should repair more replicas than fit. The cluster then differs from
+// the files even if the plan is empty, or has been applied.
+func (p *Plan) LeavesLostReplicas() bool {
+	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == RepairIncomplete })
+}
 
 // Summary counts the changes of a plan. A new topic counts only in TopicsCreate, and a deleted
 // topic only in TopicsDelete. Their partitions, replicas and configs are not counted.

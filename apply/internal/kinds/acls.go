@@ -71,12 +71,12 @@ func (k *ChangeACLs) Precondition() (err error) {
 		return cmp.Or(k.session.StopReason(), err)
 	}
 	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
-		return &session.Refusal{Code: code, Summary: summary, Next: "Nothing was written. " + advice}
+		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
 	// A plan does not say which folder asks for a change, so only the planner holds teams to their stricter rule.
 	for _, d := range plans.Lockouts(k.job.Plan, &live, func(config.Grantee) bool { return false }) {
 		if d.Severity == diag.SeverityError {
-			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: "Nothing was written. " + d.Detail}
+			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: d.Detail}
 		}
 	}
 	return nil

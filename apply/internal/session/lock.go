@@ -39,7 +39,7 @@ func (s *Session) Preempt() error {
 	err := s.waitForLock(s.Journal.Preempt, "Asking the run that holds the lock of %s to stop: %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {
 		return s.lockRefusal(held, "The run that holds the lock has not stopped yet",
-			"Nothing was written. Repeat this command. If that fails, first end that job or process")
+			"Repeat this command. If that fails, first end that job or process")
 	}
 	return err
 }

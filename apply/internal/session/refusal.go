@@ -22,10 +22,7 @@ func (r *Refusal) Error() string {
 	for _, item := range r.Items {
 		fmt.Fprintf(&b, "\n  %s", item)
 	}
-	if r.Next != "" {
-		fmt.Fprintf(&b, "\n%s", r.Next)
-	}
-	return b.String()
+	return strings.TrimSpace(b.String() + "\nNothing was written. " + r.Next)
 }
 
 // PlanAgain is the advice for a plan that no longer fits the cluster.
@@ -34,13 +31,13 @@ const PlanAgain = "Plan again, review the new plan, and apply it: " + phrase.Pla
 // RefuseIfStale returns a *Refusal that lists how the cluster has changed since the plan was made, or
 // nil if the list is empty.
 func RefuseIfStale(changes []string) error {
-	return RefuseIfAny(changes, "stale_plan", "The cluster has changed since the plan was made. Nothing was written", PlanAgain)
+	return RefuseIfAny(changes, "stale_plan", "The cluster has changed since the plan was made", PlanAgain)
 }
 
 // RefuseIfLosses returns a *Refusal that lists the records which the plan would now delete without
 // consent, or nil if the list is empty.
 func RefuseIfLosses(losses []string) error {
-	return RefuseIfAny(losses, "data_loss", "This plan would now delete records without consent. Nothing was written", PlanAgain)
+	return RefuseIfAny(losses, "data_loss", "This plan would now delete records without consent", PlanAgain)
 }
 
 // RefuseIfAny returns a *Refusal that lists the items, or nil if there are no items.

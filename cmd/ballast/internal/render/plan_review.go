@@ -112,6 +112,9 @@ func planTitle(p *plans.Plan) string {
 	if conflicts := lists.Filter(keys, func(k plans.KeyChange) bool { return k.Conflict != "" }); len(conflicts) > 0 {
 		parts = append(parts, "has "+phrase.Count(len(conflicts), "likely conflict"))
 	}
+	if p.LeavesLostReplicas() {
+		parts = append(parts, "leaves replicas unrepaired")
+	}
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		parts = append(parts, blockWords(blocks))
 	}

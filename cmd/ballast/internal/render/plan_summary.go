@@ -47,6 +47,10 @@ func summary(p *plans.Plan) string {
 		line = "Plan: " + Changes(p)
 	case p.Errored:
 		line = "Plan: nothing could be planned."
+	case p.LeavesLostReplicas():
+		line = "Plan: no lost replica can be repaired now. Read the warning about disk space."
+	case slices.ContainsFunc(p.ReviewedKeys(), func(k plans.KeyChange) bool { return k.Loss != "" }):
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The merge can delete data."
 	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
 		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + "."
 	case len(shownKeys(p)) > 0:
