@@ -54,3 +54,19 @@ func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 		t.Error("the plan accepts a disk that the replica will outgrow")
 	}
 }
+
+func TestAReplicaThatSkippedUploadsStaysSmallAndCanLead(t *testing.T) {
+	t.Parallel()
+	topic := pinnedTopic("orders", list(2, 1))
+	topic.Config[state.RemoteStorage] = "true"
+	d := desiredState(2*mb, topic)
+	l := newTieredLab(t, 6, 5000*mb)
+	l.expectDone(l.plan(d))
+	live, err := l.client.Snapshot(t.Context())
+	l.must(err)
+	size, free := live.Topic("orders").Size().Bytes, live.Broker(2).LogDirs[0].Usable.Bytes
+	if (size+mb/2)/mb != 100 || size+free != 5000*mb {
+		t.Errorf("the new leader has %d bytes and %d free, want 100 MB and the rest of 5 GB", size, free)
+	}
+	l.expectConverged(d, "")
+}

@@ -34,6 +34,8 @@ type logDir struct {
 	offline  bool
 	// deleted has the files of deleted topics that still count as used, oldest first.
 	deleted []deletedFiles
+	// startsAt has the first offset of each replica that has skipped tiered records. See tiered.go.
+	startsAt map[*partition]int64
 }
 
 // deleteDelay is how long the files of a deleted topic stay: the default of log.segment.delete.delay.ms.
@@ -143,6 +145,7 @@ func (c *cluster) dropLog(p *partition, id int32) {
 	c.dropFuture(b.future(p))
 	d := b.dir(p)
 	d.used -= float64(p.bytesAt(id))
+	delete(d.startsAt, p)
 	d.replicas = slices.DeleteFunc(d.replicas, func(other *partition) bool { return other == p })
 	p.dirs = slices.DeleteFunc(p.dirs, func(other *logDir) bool { return other == d })
 	c.ratesStale = true

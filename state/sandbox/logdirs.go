@@ -16,7 +16,7 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 		out := kmsg.NewDescribeLogDirsResponseDir()
 		out.Dir = d.path
 		out.TotalBytes = d.total
-		out.UsableBytes, _ = d.free()
+		out.UsableBytes = d.reportedFree(c.now)
 		out.IsCordoned = d.cordoned()
 		if d.offline {
 			out.ErrorCode = kerr.KafkaStorageError.Code
@@ -85,7 +85,7 @@ func (c *call) describeReplica(p *partition, d *logDir) (out kmsg.DescribeLogDir
 	if !slices.Contains(p.dirs, d) {
 		return out, false
 	}
-	out.Size = p.bytesAt(d.broker.id)
+	out.Size = max(0, p.bytesAt(d.broker.id)-d.lacks(p))
 	f := p.follower(d.broker.id)
 	if f != nil && !f.caughtUp {
 		out.Size -= out.Size % c.SizeStep

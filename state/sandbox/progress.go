@@ -128,8 +128,7 @@ func (c *cluster) copyFor(d time.Duration) {
 		f.bytes += copied
 		c.useDisk(f.p, f.broker, copied)
 		if f.bytes >= float64(f.p.size)-0.5 && c.canCopy(f) {
-			c.useDisk(f.p, f.broker, f.skipped)
-			f.skipped = 0
+			c.reserveSkipped(f)
 			f.caughtUp = true
 			f.joinAt = c.now.Add(d + joinDelay)
 			c.ratesStale = true

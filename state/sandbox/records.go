@@ -180,6 +180,8 @@ func listOffsets(c *call, req *kmsg.ListOffsetsRequest, resp *kmsg.ListOffsetsRe
 				item.Offset = part.firstUntiered()
 			case p.Timestamp == lastUploadedOffset:
 				item.Offset = part.lastUploaded()
+			case p.Timestamp == localStartOffset:
+				item.Offset = max(part.log.start, c.broker.dir(part).startsAt[part])
 			case p.Timestamp != latestOffset:
 				item.Offset, item.Timestamp = part.log.offsetAt(p.Timestamp, c.now)
 			case req.ReplicaID == debuggingReplica:
@@ -309,12 +311,10 @@ func (l *log) findDuplicate(records []byte) (int64, bool) {
 // offsetAt returns the offset and time of the first record at or after a timestamp in milliseconds,
 // or -1 if there is none. It also knows Kafka's special timestamps for both ends of the log.
 func (l *log) offsetAt(timestamp int64, now time.Time) (offset, recordTime int64) {
-	const earliest, newest, earliestLocal = -2, -3, -4
+	const earliest, newest = -2, -3
 	switch timestamp {
 	case earliest:
 		return l.start - l.remote, -1
-	case earliestLocal:
-		return l.start, -1
 	case newest:
 		return l.newestRecord(now)
 	}

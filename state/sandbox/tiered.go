@@ -3,13 +3,18 @@ package sandbox
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"ballast/state"
 )
 
 // The sandbox uploads nothing, but it has the remote offsets of its snapshot. A new replica does not
-// copy the bytes of Partition.Skipped. They are added to its disk as soon as it has caught up. In
-// Kafka, the replica takes as long as the local retention to reach its full size.
+// copy the bytes of Partition.Skipped. As in Kafka, it then reports a smaller size than the other replicas,
+// until retention has deleted those records from them, too. Sandbox.Snapshot, and the check whether a disk
+// overflows, count its full size at once, so a test notices a disk that would fill later.
+
+// localStartOffset is the timestamp with which ListOffsets asks for the first offset on the leader's disk.
+const localStartOffset = -4
 
 // pendingUploadOffset is the timestamp with which ListOffsets asks for the first offset that is
 // not in tiered storage (KIP-1023).
@@ -32,6 +37,41 @@ func (p *partition) skipTiered() {
 			f.bytes += f.skipped
 		}
 	}
+}
+
+// reserveSkipped counts the full size of a replica that has caught up, and notes at which offset it starts.
+func (c *cluster) reserveSkipped(f *follower) {
+	if f.skipped == 0 {
+		return
+	}
+	d := c.byID[f.broker].dir(f.p)
+	if d.startsAt == nil {
+		d.startsAt = map[*partition]int64{}
+	}
+	f.p.applyTurnover(c.now)
+	d.startsAt[f.p] = f.p.firstUntiered()
+	d.used += f.skipped
+	f.skipped = 0
+}
+
+// lacks returns the bytes that a replica has skipped, and that the other replicas still have.
+func (d *logDir) lacks(p *partition) int64 {
+	records := min(d.startsAt[p], p.log.end) - p.log.start
+	if records <= 0 {
+		return 0
+	}
+	return int64(float64(p.size) * float64(records) / float64(p.log.end-p.log.start))
+}
+
+// reportedFree returns the free bytes that DescribeLogDirs shows, or -1 if they are unknown.
+func (d *logDir) reportedFree(now time.Time) int64 {
+	free, known := d.free()
+	for p := range d.startsAt {
+		if p.applyTurnover(now); known {
+			free += d.lacks(p)
+		}
+	}
+	return free
 }
 
 // lastUploadedOffset is the timestamp with which ListOffsets asks for the last offset in tiered storage.
