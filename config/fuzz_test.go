@@ -18,7 +18,7 @@ func seeds(f *testing.F) {
 	f.Add([]byte(plain))
 	f.Add([]byte(policies))
 	f.Add([]byte(variables))
-	f.Add(Starter(Cluster{}, 0))
+	f.Add(Starter(Cluster{}, 0, true))
 	paths, _ := filepath.Glob("testdata/diagnostics/*.txtar")
 	for _, path := range paths {
 		archive, err := txtar.ParseFile(path)

@@ -205,7 +205,7 @@ func TestDigestFollowsDeclarationsOnly(t *testing.T) {
 
 func TestStarterFitsTheNumberOfBrokers(t *testing.T) {
 	for brokers, want := range map[int]string{1: "1 map[]", 2: "2 map[]", 6: "3 map[min.insync.replicas:2]"} {
-		d := loadValid(t, string(Starter(Cluster{}, brokers))).Defaults
+		d := loadValid(t, string(Starter(Cluster{}, brokers, brokers != 1))).Defaults
 		if got := fmt.Sprint(d.ReplicationFactor, d.Config); got != want {
 			t.Errorf("defaults for %d brokers = %s, want %s", brokers, got, want)
 		}
@@ -214,7 +214,7 @@ func TestStarterFitsTheNumberOfBrokers(t *testing.T) {
 
 func TestStarterDeclaresNoTopics(t *testing.T) {
 	for _, o := range []Cluster{{}, {Hosted: true}, {Name: "prod", Bootstrap: []string{"a:9092", "b:9092"}, ClusterID: "4L6g3nShT-eMCtK--X86sw"}} {
-		text := Starter(o, 0)
+		text := Starter(o, 0, true)
 		d := loadValid(t, string(text))
 		if len(d.Topics) != 0 || len(d.Absent) != 0 {
 			t.Errorf("it declares topics: %v %v", d.Topics, d.Absent)

@@ -12,8 +12,9 @@ import (
 
 // Starter returns the text of the first configuration, which `ballast init` writes. The configuration is valid
 // and declares no topic, so its plan changes nothing. It uses the name, addresses, id and properties file of
-// c, and has examples in place of those that are empty. The number of brokers is 0 if it is unknown.
-func Starter(c Cluster, brokers int) []byte {
+// c, and has examples in place of those that are empty. The number of brokers is 0 if it is unknown. A cluster without
+// consumer groups gets a local journal.
+func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	text := func(s string) string { return hclfile.ValueText(cty.StringVal(s)) }
 	var addresses []string
 	for _, address := range c.Bootstrap {
@@ -33,10 +34,15 @@ func Starter(c Cluster, brokers int) []byte {
 	if c.ClusterID != "" {
 		id = "cluster_id = " + text(c.ClusterID) + " # refuse any other cluster"
 	}
+	journal := starterJournal
+	if !hasGroups {
+		journal = "# The backend \"kafka\" lets all machines share one lock, but needs consumer groups.\njournal {\nbackend = \"local\"\n}"
+	}
 	out, _ := hclfile.Format("cluster.hcl", []byte(strings.NewReplacer(
 		"NAME", text(cmp.Or(c.Name, "main")),
 		"CONNECTION", strings.Join(connection, "\n"),
 		"CLUSTER_ID", id,
+		"JOURNAL", journal,
 		"DEFAULTS", starterDefaults(c, brokers),
 	).Replace(starter)))
 	return out
@@ -55,6 +61,11 @@ func starterDefaults(c Cluster, brokers int) string {
 		"defaults {\nreplication_factor = %d\n}", brokers)
 }
 
+const starterJournal = `# Each apply records its work in the topic "ballast-journal", so any machine can continue it.
+journal {
+  backend = "kafka"
+}`
+
 const starter = `# ballast reads all *.hcl files in this directory as one configuration.
 #
 #   ballast help topic  explain a block
@@ -69,10 +80,7 @@ cluster NAME {
   CLUSTER_ID
 }
 
-# Each apply records its work in the topic "ballast-journal", so any machine can continue it.
-journal {
-  backend = "kafka"
-}
+JOURNAL
 
 DEFAULTS
 

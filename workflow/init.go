@@ -31,14 +31,21 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	ws.setLoaded(config.Empty())
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
 	block, live := &config.Cluster{Name: o.Config.Cluster}, &state.Snapshot{}
+	var whyNoGroups string
 	if o.Connect.SpecifiesCluster() {
 		var err error
 		if block, live, err = ws.readForInit(ctx); err != nil {
 			return result, err
 		}
+		if !block.Hosted {
+			whyNoGroups = ws.Client.WhyNoGroups(ctx)
+		}
+	}
+	if whyNoGroups != "" {
+		ws.Options.View.Notice(whyNoGroups + " Until then, the journal is a local file.")
 	}
 	result.Topics = len(lists.Filter(live.Topics, func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }))
-	text := config.Starter(*block, len(live.Brokers))
+	text := config.Starter(*block, len(live.Brokers), whyNoGroups == "")
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
 	}

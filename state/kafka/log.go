@@ -155,10 +155,11 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 }
 
 func (l *Log) lockWith(ctx context.Context, c claim) error {
-	if err := l.prepareTopic(ctx); err != nil {
+	seen, err := l.prepareLock(ctx)
+	if err != nil {
 		return err
 	}
-	lock, member, err := l.takeLock(ctx, c)
+	lock, member, err := l.takeLock(ctx, c, seen)
 	if err != nil {
 		return err
 	}

@@ -84,7 +84,9 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 		if err != nil {
 			return nil, err
 		}
-		offset = ends[tp]
+		if offset = ends[tp]; offset > 0 && offset == l.contents.end {
+			return &kafka.FetchResponse{HighWatermark: offset}, nil // All is read, so the first offset does not matter.
+		}
 	}
 	partition := kmsg.NewFetchRequestTopicPartition()
 	partition.FetchOffset, partition.PartitionMaxBytes = offset, maxBatchBytes

@@ -12,6 +12,7 @@ import (
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"golang.org/x/sync/errgroup"
 
 	"ballast/state"
 	"ballast/state/kafka/connection"
@@ -104,32 +105,66 @@ func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	return nil, false, nil
 }
 
+// holderReading has the results of Log.Holder.
+type holderReading struct {
+	who  []byte
+	held bool
+	err  error
+}
+
+// prepareLock prepares the topic, and meanwhile reads who holds the lock, unless this Log already waits for it.
+// The error is that of the topic.
+func (l *Log) prepareLock(ctx context.Context) (holderReading, error) {
+	var seen holderReading
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.Go(func() error { return l.prepareTopic(ctx) })
+	if l.queued == nil {
+		seen.who, seen.held, seen.err = l.Holder(ctx)
+	}
+	return seen, reads.Wait()
+}
+
 // takeLock joins the group, and returns the lock and its member id. It returns a *LogHeldError if
-// another member has the partition. It checks for a holder before it joins, because joining causes
+// another member has the partition. It does not join if a holder was seen, because joining causes
 // a rebalance that would disturb the holder. A member that preempts joins anyway, and stays in
 // l.queued.
-func (l *Log) takeLock(ctx context.Context, c claim) (*groupLock, string, error) {
+func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*groupLock, string, error) {
 	if lock := l.queued; lock != nil {
 		l.queued = nil
 		return l.awaitAssignment(ctx, lock)
 	}
-	who, held, err := l.Holder(ctx)
 	// If the holder is unknown, joining the group shows whether there is one.
-	if err != nil && !errors.Is(err, errHolderUnknown) {
-		return nil, "", err
+	if seen.err != nil && !errors.Is(seen.err, errHolderUnknown) {
+		return nil, "", seen.err
 	}
-	if held && !c.Preempts {
-		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
+	if seen.held && !c.Preempts {
+		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: seen.who}
 	}
 	lock, err := l.joinLockGroup(c)
 	if err != nil {
 		return nil, "", err
 	}
-	if held {
+	if seen.held {
 		l.queued = lock
-		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: who}
+		return nil, "", &LogHeldError{Topic: l.opts.Topic, Holder: seen.who}
 	}
+	defer l.connectProducer(ctx)()
 	return l.awaitAssignment(ctx, lock)
+}
+
+// connectProducer lets kafka-go connect to the topic's leader in the background, until stop is called. That takes
+// seven round trips, which would otherwise delay the first write. If it fails, that write connects again.
+func (l *Log) connectProducer(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var connecting sync.WaitGroup
+	if l.knownLeader != nil {
+		request := &kafka.ListOffsetsRequest{Topics: map[string][]kafka.OffsetRequest{l.opts.Topic: {kafka.LastOffsetOf(0)}}}
+		connecting.Go(func() { _, _ = l.topicClient.ListOffsets(ctx, request) })
+	}
+	return func() {
+		cancel()
+		connecting.Wait()
+	}
 }
 
 // joinLockGroup starts to join the group, and returns at once.

@@ -219,7 +219,7 @@ func TestAHolderThatGetsTheLockBackOutranksLateWrites(t *testing.T) {
 		second.Close()
 		var err error
 		// After an outage, kafka-go joins the group again by itself in the same way.
-		first.lock, _, err = first.takeLock(ctx, claim{})
+		first.lock, _, err = first.takeLock(ctx, claim{}, holderReading{})
 		lab.must(errors.Join(err, first.Append(ctx, []byte("b"))))
 		lab.deliver(late)
 		lab.want(lab.open(), "[a b]")
@@ -458,6 +458,7 @@ func TestAfterAnErrorNothingIsAppendedUntilTheRecordsAreRead(t *testing.T) {
 	for key, fail := range map[kmsg.Key]func(context.Context, *Log) error{
 		kmsg.Produce: func(ctx context.Context, l *Log) error { return l.Append(ctx, []byte("failed")) },
 		kmsg.Fetch: func(ctx context.Context, l *Log) error {
+			l.contents = logContents{} // A log that has read everything sends no Fetch.
 			_, err := l.Records(ctx)
 			return err
 		},

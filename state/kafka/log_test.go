@@ -325,8 +325,9 @@ func TestAReadOfTheJournalIsRepeatedOnlyWhileAFailoverCanHelp(t *testing.T) {
 			s, options := startInMemory(t, sandbox.Empty(2, 2))
 			options.Timeout = timeout
 			l := openLog(t, dial(t, options))
-			take(t, l)
-			must(t, l.Checkpoint(t.Context(), []byte("a")))
+			take(t, l) // The log stays empty, so that every read sends a Fetch.
+			_, err := l.Records(t.Context())
+			must(t, err)
 			if !c.isLocked {
 				l.Close()
 			}
@@ -512,6 +513,21 @@ func TestTheLockSaysWhichRightItLacks(t *testing.T) {
 		err := l.Lock(t.Context(), nil)
 		if missing, ok := errors.AsType[*state.MissingRightError](err); !ok || missing.Right != (state.Right{Operation: state.OpRead, Topic: "journal"}) {
 			t.Errorf("confirming the lock: %v", err)
+		}
+	})
+}
+
+func TestALockIsRefusedAtOnceIfNoGroupCanExist(t *testing.T) {
+	const key = "offsets.topic.replication.factor"
+	synctest.Test(t, func(t *testing.T) {
+		s, options := startInMemory(t, sandbox.Empty(1, 1))
+		s.InjectFault(refuse(kmsg.FindCoordinator, kerr.CoordinatorNotAvailable))
+		s.InjectFault(rewrite(func(r *kmsg.DescribeConfigsResponse) {
+			r.Resources[0].Configs = []kmsg.DescribeConfigsResponseResourceConfig{{Name: key, Value: new("3"), Source: kmsg.ConfigSourceDefaultConfig}}
+		}))
+		err := openLog(t, dial(t, options)).Lock(t.Context(), nil)
+		if topics := len(s.Snapshot().Topics); !strings.Contains(fmt.Sprint(err), key+" is 3") || topics > 0 {
+			t.Errorf("got %v and %d topics, want an error that names %s, and no topic", err, topics, key)
 		}
 	})
 }

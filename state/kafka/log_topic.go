@@ -41,12 +41,46 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	t := s.Topic(l.opts.Topic)
 	if t == nil {
 		l.contents = logContents{}
+		if err := l.checkGroupsWork(ctx); err != nil {
+			return err
+		}
 		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
 	if err := l.readTopic(ctx, t); err != nil {
 		return err
 	}
 	return l.checkConfigs(ctx, t)
+}
+
+// checkGroupsWork returns an error if the cluster cannot have the group of the lock.
+func (l *Log) checkGroupsWork(ctx context.Context) error {
+	why := l.client.WhyNoGroups(ctx)
+	if why == "" {
+		return nil
+	}
+	// A hosted cluster can have groups, whatever its configs say.
+	if _, err := l.client.findCoordinator(ctx, l.opts.Topic); errors.Is(err, kerr.CoordinatorNotAvailable) {
+		return fmt.Errorf("the journal's lock needs a consumer group\n%s To work without groups, remove the journal block", why)
+	}
+	return nil
+}
+
+// WhyNoGroups returns sentences with the cause and its cure if the cluster has too few brokers to create
+// __consumer_offsets, like a single broker with Kafka's defaults. In any other case, and in doubt, it returns "".
+func (c *Client) WhyNoGroups(ctx context.Context) string {
+	const key = "offsets.topic.replication.factor"
+	s, err := c.topicsFrom(ctx, anyBroker, []string{"__consumer_offsets"})
+	if err != nil || len(s.Topics)+len(s.Unread) > 0 || len(s.Brokers) == 0 || len(s.Brokers) >= logReplicas {
+		return ""
+	}
+	id := s.Brokers[0].ID
+	configs, _ := c.ConfigsFrom(ctx, id, []state.ConfigResource{{Type: state.BrokerResource, Name: fmt.Sprint(id)}}, []string{key})
+	factor, _ := strconv.Atoi(configs[0][key].Value) // It is 0 after any error.
+	if factor <= len(s.Brokers) {
+		return ""
+	}
+	return fmt.Sprintf("No consumer group works, because %s is %d, and the cluster has only %s. Lower that setting, and restart Kafka.",
+		key, factor, phrase.Count(len(s.Brokers), "live broker"))
 }
 
 // chooseBrokers returns the replicas of a new topic. It spreads them over sites and racks, and

@@ -51,6 +51,8 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	// (KIP-1242).
 	if b.clusterID != "" {
 		req.ClusterID, req.NodeID = &b.clusterID, int32(b.ID)
+	} else {
+		req.Version = min(req.Version, 3) // Later versions add nothing else, and cost a round trip on older brokers.
 	}
 	c, err := b.openWith(ctx, req, timeout)
 	// Some hosted services close the connection if the version of ApiVersions is too new for them.
