@@ -132,7 +132,10 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 	if len(kept) > 0 {
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
-	if closed := c.brokersWhere(func(b *brokerModel) bool { return b.noNewReplicas }); len(closed) > 0 {
+	isLeft := func(b *brokerModel) bool {
+		return b.noNewReplicas && slices.ContainsFunc(topics, func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) })
+	}
+	if closed := c.brokersWhere(isLeft); len(closed) > 0 {
 		detail += fmt.Sprintf("\nNot drained: broker %s.", phrase.List("%d", c.ids(closed)))
 	}
 	if len(c.config.Policies) > 0 {

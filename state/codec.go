@@ -21,10 +21,10 @@ import (
 
 // This file reads and writes snapshots as JSON files. document.go has the types of the JSON format.
 
-// Format and Version are in the header of each snapshot document.
+// These are in the header of each snapshot document.
 const (
-	Format  = "ballast-snapshot"
-	Version = 1
+	snapshotFormat  = "ballast-snapshot"
+	snapshotVersion = 1
 )
 
 // Encode normalizes a snapshot and writes it as a JSON document. The same snapshot always gives the
@@ -178,11 +178,11 @@ func unmarshalTopic(text []byte, at span, options jsonv2.Options) (Topic, error)
 }
 
 func checkHeader(format string, version int) error {
-	if format != Format {
-		return fmt.Errorf("this is not a snapshot: its format is %q, not %q", format, Format)
+	if format != snapshotFormat {
+		return fmt.Errorf("this is not a snapshot: its format is %q, not %q", format, snapshotFormat)
 	}
-	if version != Version {
-		return fmt.Errorf("the snapshot has version %d, but this ballast reads only version %d", version, Version)
+	if version != snapshotVersion {
+		return fmt.Errorf("the snapshot has version %d, but this ballast reads only version %d", version, snapshotVersion)
 	}
 	return nil
 }

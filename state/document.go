@@ -89,8 +89,8 @@ type partitionDocument struct {
 
 func newDocument(s *Snapshot) *snapshotDocument[topicDocument] {
 	return &snapshotDocument[topicDocument]{
-		Format:          Format,
-		Version:         Version,
+		Format:          snapshotFormat,
+		Version:         snapshotVersion,
 		ClusterID:       s.ClusterID,
 		ClusterName:     s.ClusterName,
 		TakenAt:         s.TakenAt.UTC(),

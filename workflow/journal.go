@@ -133,7 +133,7 @@ func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 // would also reset the fixes that were made by hand during the incident.
 func (ws *workspace) localJournalAdvice(ctx context.Context) string {
 	const caution = "A local journal locks nobody out, and knows of no pause. First make sure that no other run is active."
-	down := ws.downJournalBrokers(ctx)
+	down, isLost := ws.downJournalBrokers(ctx)
 	if len(down) == 0 {
 		return "Check its brokers, and those of __consumer_offsets.\nAn urgent change can use -local-journal DIR, with a -target. " + caution
 	}
@@ -145,7 +145,12 @@ func (ws *workspace) localJournalAdvice(ctx context.Context) string {
 			blocks = append(blocks, plans.ReplaceBroker(id).Declare)
 		}
 	}
-	return diag.Advise("Start "+phrase.Brokers(down)+".", diag.Remedy{
+	advice := "Start " + phrase.Brokers(down) + "."
+	if isLost {
+		advice += " No live broker has the journal, so a rebuild repairs only other topics. " +
+			"If the journal is lost for good, name a new topic in the journal block. The next merge then needs -since."
+	}
+	return diag.Advise(advice, diag.Remedy{
 		Purpose: "To rebuild their replicas instead",
 		Declare: strings.Join(blocks, "\n"),
 		Command: ws.Suggest("apply", append(flags, ws.repairFlags...)...),
@@ -153,19 +158,20 @@ func (ws *workspace) localJournalAdvice(ctx context.Context) string {
 }
 
 // downJournalBrokers returns the brokers that are down, and have a replica of the journal or of its lock. It returns
-// none if the cluster does not answer at once.
-func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID) {
+// none if the cluster does not answer at once. isLost means that all replicas of the journal are down.
+func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.BrokerID, isLost bool) {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	snap, err := ws.Client.Metadata(ctx, []string{ws.Loaded.Desired.Journal.Topic, "__consumer_offsets"})
 	if err != nil {
-		return nil
+		return nil, false
 	}
-	for _, p := range snap.Partitions {
+	for tp, p := range snap.Partitions {
+		isLost = isLost || (tp.Topic == ws.Loaded.Desired.Journal.Topic && state.CountWithout(p.Replicas, snap.LiveBrokers()) == len(p.Replicas))
 		down = state.Union(down, state.Without(p.Replicas, snap.LiveBrokers())...)
 	}
 	slices.Sort(down)
-	return down
+	return down, isLost
 }
 
 // unfinishedPlan returns the plan of an apply that has not finished, or nil, and reports whether that apply is

@@ -302,6 +302,12 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 			Command: m.ws.Suggest("apply", "-target", string(own.Conflicts[0].Address)),
 		}.String())
 	}
+	if len(own.Waiting) > 0 {
+		lines = append(lines, "A change stays pending until its cause is gone.")
+	}
+	if result.StoppedBy == "cancel" {
+		lines = append(lines, "No later job starts the cancelled copies again.")
+	}
 	if len(own.Waiting) > 0 || result.Exit != apply.ExitDone {
 		lines = append(lines, diag.Remedy{
 			Purpose: "The next run continues with the pending changes",

@@ -50,7 +50,7 @@ type Input struct {
 	Retention int64
 	// Existing is the present number of partitions.
 	Existing int
-	// Multiple is the number that the partitions are rounded up to a multiple of. With 0, Make chooses it from
+	// Multiple is the number that the partitions are rounded up to a multiple of. With 0, makeReport chooses it from
 	// the brokers or racks.
 	Multiple int
 
@@ -181,9 +181,9 @@ const (
 // maxRate is a petabyte per second.
 const maxRate = 1e15
 
-// Make sizes a topic. It expects values within the limits above. It returns an error if there is
+// makeReport sizes a topic. It expects values within the limits above. It returns an error if there is
 // no broker, if a rate is out of range, or if the topic would need more than MaxPartitions.
-func Make(in Input) (*Report, error) {
+func makeReport(in Input) (*Report, error) {
 	switch {
 	case len(in.Brokers) == 0:
 		return nil, errors.New("no broker can hold the topic")

@@ -37,7 +37,7 @@ func exampleInput(change func(*Input)) Input {
 
 func mustMake(t rapid.TB, in Input) *Report {
 	t.Helper()
-	r, err := Make(in)
+	r, err := makeReport(in)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -250,7 +250,7 @@ func TestInvalidInputIsRefused(t *testing.T) {
 		"no producers": func(in *Input) { in.ProducerRate = 0 },
 		"no consumers": func(in *Input) { in.ConsumerRate = 0 },
 	} {
-		if r, err := Make(exampleInput(change)); err == nil {
+		if r, err := makeReport(exampleInput(change)); err == nil {
 			t.Errorf("%s: got %+v, want an error", what, r)
 		}
 	}

@@ -84,7 +84,7 @@ func runApply(c *cli.Context) error {
 		return endRefused(c, a.Plan, err)
 	}
 	reportErr := writeReport(c, a.Plan, a.Result, a.Unapplied)
-	return exitAfterWrites(c, a.Exit, printResult(c, a.Result), a.Unrecorded, a.Unapplied, reportErr)
+	return exitAfterWrites(c, a.Exit, printResult(c, a), a.Unrecorded, a.Unapplied, reportErr)
 }
 
 // applyRequest turns the flags into a request. The argument file is the PLAN_FILE, or "".
@@ -160,8 +160,11 @@ func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 }
 
 // printResult prints how the run ended, if it has started.
-func printResult(c *cli.Context, result apply.Result) error {
-	if result.Exit == apply.ExitRefused {
+func printResult(c *cli.Context, a workflow.Applied) error {
+	result := a.Result
+	// "Nothing to do" would be false if the plan is only empty because its changes cannot be applied.
+	isBlocked := a.Unapplied != nil && result.Exit == apply.ExitDone && len(a.Plan.Steps) == 0
+	if result.Exit == apply.ExitRefused || isBlocked {
 		return nil
 	}
 	if err := render.Result(c.App.Writer, result, textOptions(c)); err != nil {

@@ -18,8 +18,8 @@ func importCommand() *cli.Command {
 		Name:  "import",
 		Usage: "write existing topics and ACLs into configuration files",
 		Description: "The result matches the cluster: the next plan has no changes. Topics that are already declared are\n" +
-			"left out, and so are those of Kafka Streams, Kafka Connect and the like. Only -update changes\n" +
-			"existing files.\n\n" +
+			"left out, and so are those of Kafka Streams, Kafka Connect and the like. With one cluster, only\n" +
+			"-update changes existing files.\n\n" +
 			"With -cluster and a new name, it adds a cluster to the files. With several clusters, it always\n" +
 			"writes the differences into the existing blocks, as `on` and `clusters`.\n\n" +
 			"Examples:\n" +
@@ -69,6 +69,9 @@ func runImport(c *cli.Context) error {
 		} else if n > 0 {
 			counts = append(counts, phrase.Count(n, kind.Block))
 		}
+	}
+	if r.Topics == 0 && len(counts) > 1 {
+		counts = counts[1:]
 	}
 	blocks, files := english.WordSeries(counts, "and"), phrase.Count(len(r.Files), "file")
 	done := fmt.Sprintf("Imported %s into %s.", blocks, files)

@@ -44,7 +44,7 @@ func TestWhatOnlySkippedCommitsDeclareIsReported(t *testing.T) {
 			}
 			b.commit(test.head)
 			out := b.job(test.code, "")
-			if isReported := strings.Contains(out, "Skipped: "+test.note); isReported != (test.note != "") || (isReported && !strings.Contains(out, "Nothing to do")) {
+			if isReported := strings.Contains(out, "Skipped: "+test.note); isReported != (test.note != "") || (isReported && !strings.Contains(out, "No changes")) {
 				t.Errorf("want the note %q, and no write for it:\n%s", test.note, out)
 			}
 			b.job(exitDone, "Nothing to do")

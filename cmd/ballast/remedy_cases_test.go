@@ -37,6 +37,17 @@ var remedyCases = []remedyCase{
 	{purpose: "If it never comes back", command: "plan", setup: steps(stopping(4))},
 	{purpose: "If no run is rebuilding them", command: "status", hcl: `broker "4" { dead = true }`, setup: steps(stopping(4))},
 	{
+		purpose: "For those brokers that never come back", command: "status",
+		cluster: edits(inRacks("", "", "", "", "")),
+		setup:   steps(stopping(3, 4)),
+	},
+	{
+		purpose: "If no run is rebuilding them", command: "status",
+		cluster: edits(inRacks("", "", "", "", "")),
+		hcl:     "broker \"3\" { dead = true }\nbroker \"4\" { dead = true }",
+		setup:   steps(stopping(3, 4)),
+	},
+	{
 		purpose: "To rebuild them on other brokers instead", command: "status",
 		cluster: edits(twoLogDirs),
 		setup:   steps(func(r *remote) { r.must(r.FailLogDir(4, "/a")) }),

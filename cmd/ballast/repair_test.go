@@ -25,3 +25,13 @@ func TestARepairThatDoesNotFitIsNeverGreen(t *testing.T) {
 		r.succeed(applyAll + " -target broker.4")
 	})
 }
+
+func TestTheLastLineOfDriftNamesAnOutage(t *testing.T) {
+	t.Parallel()
+	onRemote(t, scene{}, func(r *remote) {
+		r.perform(steps(stopping(3, 4)))
+		if o := r.run("drift"); !strings.Contains(o.out, "Clients are failing") {
+			r.Errorf("want the outage in the summary, got %s", o)
+		}
+	})
+}

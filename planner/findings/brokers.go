@@ -69,9 +69,9 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 		has = "It gets no new replicas."
 	case len(latest) > 0:
 		has += fmt.Sprintf(" Start it first: no live broker has all records of %s. Only the others can be rebuilt.", phrase.List("%s", latest))
-		return diag.Advise(has, plans.ReplaceBroker(id))
+		return diag.Advise(has, plans.ReplaceLostBrokers(id, c.snapshot))
 	}
-	return diag.Advise(has+" Start it.", plans.ReplaceBroker(id))
+	return diag.Advise(has+" Start it.", plans.ReplaceLostBrokers(id, c.snapshot))
 }
 
 // withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once

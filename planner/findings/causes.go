@@ -97,6 +97,7 @@ func (h harm) weight(c *cluster, f *Finding) []int {
 
 // brokersNotRebuilt names the brokers that are declared dead, and still have replicas that can be rebuilt.
 func brokersNotRebuilt(c *cluster) (found []Finding) {
+	var dead []state.BrokerID
 	for _, b := range c.config.Brokers {
 		if !b.Dead || c.alive.Get(b.ID) {
 			continue
@@ -108,10 +109,13 @@ func brokersNotRebuilt(c *cluster) (found []Finding) {
 				Address:    plans.BrokerAddress(b.ID),
 				Source:     b.Source,
 				Summary:    fmt.Sprintf("Broker %d is dead, and still has replicas of %s", b.ID, phrase.Count(len(left), "partition")),
-				Detail:     diag.Remedy{Purpose: "If no run is rebuilding them", Command: phrase.ApplyBrokersCommand(b.ID)}.String(),
 				Partitions: left,
 			})
+			dead = append(dead, b.ID)
 		}
+	}
+	for i := range found { // Only one run for all of them repairs the most urgent partitions first.
+		found[i].Detail = diag.Remedy{Purpose: "If no run is rebuilding them", Command: phrase.ApplyBrokersCommand(dead...)}.String()
 	}
 	return found
 }

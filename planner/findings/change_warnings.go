@@ -274,7 +274,7 @@ func deletion(t *topicChange) {
 		return
 	}
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
-	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", phrase.Bytes(size.Bytes)+remoteWords(t.before)),
+	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", SizeWords(t.before)),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
 		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s%s.", phrase.Bytes(*t.MaxBytes), sentenceIf(t.before.HasRemoteData(), " on the brokers")))
 }

@@ -38,7 +38,7 @@ func fillingDisks(c *cluster) []Finding {
 	f.figure = figure{value: bytes, words: phrase.Bytes(bytes), none: "nothing"}
 	when := ""
 	if left > 0 && !slices.ContainsFunc(first.Growing(left), func(t state.TopicGrowth) bool { return t.SpeedUnknown }) {
-		when = " in " + phrase.Roughly(left)
+		when = sentenceIf(brokers > 1, ", the first") + " in " + phrase.Roughly(left)
 	}
 	f.figure.timeLeft = left
 	f.Summary = fmt.Sprintf("The disks of %s fill up%s, and lack %s", who, when, f.figure.words)
@@ -90,7 +90,7 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	if left < state.Day && !cause.Changed && len(untilFull) > 0 {
 		cause = untilFull[0]
 		why = fmt.Sprintf("%s has %s of %s free%s. %s", name, phrase.Bytes(d.Capacity-d.Planned), phrase.Bytes(d.Capacity),
-			sentenceIf(d.Planned != d.Used, " after its moves"), FastestGrowing(d, left))
+			sentenceIf(d.Planned != d.Used, " once its moves are counted, but not its growth"), FastestGrowing(d, left))
 	}
 	isNew := c.live.Topic(cause.Topic) == nil
 	f := Finding{Code: "disk_will_fill", isImminent: left < 30*state.Day}

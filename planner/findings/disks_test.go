@@ -40,7 +40,7 @@ func TestWhenDisksFillAndWhatTheyLack(t *testing.T) {
 		"just too much":      {s: cluster(growingTopic("a", 501, ids{2})), want: "broker 2 fill up in 5 days, and lack 1.0 GB"},
 		"replicas add up":    {s: cluster(growingTopic("a", 400, ids{1}, ids{1})), want: "broker 1 fill up in 2 days, and lack 200 GB"},
 		"one stops early":    {s: cluster(growingTopic("a", 150, ids{1}), growingTopic("b", 600, ids{1})), want: "broker 1 fill up in 4 days, and lack 150 GB"},
-		"the soonest counts": {s: cluster(growingTopic("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up in 2 days, and lack 800 GB"},
+		"the soonest counts": {s: cluster(growingTopic("a", 600, ids{1, 2}, ids{2, 3})), want: "3 brokers fill up, the first in 2 days, and lack 800 GB"},
 		"a broker is down":   {s: down(cluster(growingTopic("a", 600, ids{1, 2})), 1), want: "broker 2 fill up in 5 days, and lack 100 GB"},
 		"a replica leaves":   {s: cluster(leaving), want: "broker 2 fill up in 5 days, and lack 100 GB"},
 		"one unknown rate":   {s: cluster(partlyMeasured), want: "broker 2 fill up in 5 days, and lack 100 GB"},

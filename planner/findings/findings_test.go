@@ -174,7 +174,7 @@ func TestDisksThatWillFill(t *testing.T) {
 		rate int64
 		want []string
 	}{
-		"measured":              {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
+		"measured":              {"retention.ms " + day, "retention.ms 2592000000", rate, []string{"3 brokers fill up, the first in 4 days, and lack 7.5 TB (nothing without", `"clicks" adds 2.9 TB`, "measured"}},
 		"guessed":               {"retention.ms " + day, "retention.ms 2592000000", 0, []string{"in 4 days", "guess"}},
 		"unlimited":             {"retention.ms " + day, "retention.ms -1", 0, []string{"in 4 days", "within a year"}},
 		"worse":                 {"retention.ms 864000000", "retention.ms 2592000000", rate, []string{"lack 7.5 TB (1.5 TB without this plan)"}},

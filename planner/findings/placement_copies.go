@@ -8,6 +8,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/planner/schedule"
@@ -74,13 +75,15 @@ func existingThrottles(p *placedPlan) []Finding {
 			diag.Remedy{Purpose: "To remove what is left over", Command: phrase.ClearThrottlesCommand}.String())}
 }
 
-// lowDiskSpace returns a finding for each topic that copies to a broker with little space left at its peak.
+// lowDiskSpace returns a finding for each topic that copies to a broker with little space left at its peak. It
+// has the figures of the worst such broker.
 func lowDiskSpace(p *placedPlan) (found []Finding) {
-	summaries := map[state.BrokerID]string{}
+	summaries, left := map[state.BrokerID]string{}, map[state.BrokerID]int64{}
 	for i, row := range p.plan.Brokers {
 		written := p.Disks.Broker(row.ID).WrittenIn(p.plan.Estimate.Duration())
 		b, growth := &p.Brokers[i], row.Peak.Bytes-row.Before.Bytes+written
 		if row.BytesIn > 0 && b.Free >= 0 && (b.WaitsForSpace || b.Free-growth < state.DiskReserve(b.Capacity)) {
+			left[row.ID] = b.Free - growth
 			summaries[row.ID] = fmt.Sprintf("Low disk space: broker %d has %s free and gets up to %s more", row.ID, phrase.Bytes(b.Free), phrase.Bytes(growth)) +
 				sentenceIf(written > 0, ", of which producers write %s during the run", phrase.Bytes(written))
 		}
@@ -89,11 +92,14 @@ func lowDiskSpace(p *placedPlan) (found []Finding) {
 		return nil
 	}
 	for _, change := range p.plan.Changes {
-		for _, id := range receivers(change.Assignments) {
-			if summary, isLow := summaries[id]; isLow {
-				found = append(found, aboutChange(&change, "disk_headroom", summary, ""))
-			}
+		low := lists.Filter(receivers(change.Assignments), func(id state.BrokerID) bool { return summaries[id] != "" })
+		if len(low) == 0 {
+			continue
 		}
+		worst := slices.MinFunc(low, func(a, b state.BrokerID) int { return cmp.Compare(left[a], left[b]) })
+		others := state.Without(low, []state.BrokerID{worst})
+		found = append(found, aboutChange(&change, "disk_headroom", summaries[worst],
+			sentenceIf(len(others) > 0, "Space is also low on %s.", phrase.Brokers(others))))
 	}
 	return found
 }

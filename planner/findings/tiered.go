@@ -11,6 +11,9 @@ import (
 
 // This file has what is special about topics with tiered storage. Each claim was seen on Kafka 4.4.
 
+// SizeWords describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
+func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + remoteWords(t) }
+
 // remoteWords continues the local size of a topic with what it has only in tiered storage. It returns "" if there
 // is nothing.
 func remoteWords(t *state.Topic) string {

@@ -14,7 +14,8 @@ func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 	switch {
 	case !live.Authorizer:
 		return "no_authorizer", "The cluster has no authorizer, so it cannot have ACLs",
-			"Set authorizer.class.name on all brokers and controllers, or remove the principal blocks."
+			"Set authorizer.class.name on all brokers and controllers, or remove the principal blocks. " +
+				"With several clusters, their `clusters` attribute can leave this one out."
 	case live.Unreadable != "":
 		return "acls_unreadable", "The ACLs could not be read: " + live.Unreadable,
 			"Check the rights of ballast's principal, or remove the principal blocks."

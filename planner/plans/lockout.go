@@ -7,6 +7,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/state"
 )
 
@@ -36,11 +37,17 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 // ofBrokers protects every principal that has ClusterAction, because Kafka does not say which one the brokers use.
 func (t *AccessTransition) ofBrokers() (found []diag.Diagnostic) {
 	acls := slices.Concat(t.Before.On(state.WholeCluster), t.After.On(state.WholeCluster))
+	var all []lostRight
 	for _, principal := range lists.SortedUnique(lists.Map(acls, func(acl state.ACL) string { return acl.Principal })) {
-		for _, lost := range t.lostRights(principal, state.WholeCluster, false, state.OpClusterAction) {
-			why := lost.sentence(fmt.Sprintf("%q", principal)) + ". Brokers that log in as it need this right, unless they are super users."
-			found = append(found, clusterLockout(t.changeOf[lost.cause], why))
+		all = append(all, t.lostRights(principal, state.WholeCluster, false, state.OpClusterAction)...)
+	}
+	for _, same := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
+		names := slices.Compact(lists.Map(same, func(l lostRight) string { return l.Principal }))
+		why := same[0].sentence(fmt.Sprintf("%q", names[0])) + ". Brokers that log in as it need this right, unless they are super users."
+		if len(names) > 1 {
+			why += " The same goes for " + phrase.List("%q", names[1:]) + "."
 		}
+		found = append(found, clusterLockout(t.changeOf[same[0].cause], why))
 	}
 	return found
 }

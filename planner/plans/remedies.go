@@ -2,8 +2,11 @@ package plans
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -16,6 +19,29 @@ func ReplaceBroker(id state.BrokerID) diag.Remedy {
 		Purpose: "If it never comes back",
 		Declare: fmt.Sprintf(`broker "%d" { dead = true }`, id),
 		Command: phrase.ApplyBrokersCommand(id),
+	}
+}
+
+// ReplaceLostBrokers is like ReplaceBroker, but also covers the other brokers that are down and have replicas. One
+// run must repair them all. Otherwise the first run could spend the time and space that more urgent partitions need.
+func ReplaceLostBrokers(id state.BrokerID, s *state.Snapshot) diag.Remedy {
+	lost := state.Union(nil, id)
+	live := lists.Set(s.LiveBrokers())
+	for _, p := range s.Partitions {
+		for _, replica := range p.Replicas {
+			if !live[replica] && replica >= 0 {
+				lost = state.Union(lost, replica)
+			}
+		}
+	}
+	if len(lost) == 1 {
+		return ReplaceBroker(id)
+	}
+	slices.Sort(lost)
+	return diag.Remedy{
+		Purpose: "For those brokers that never come back",
+		Declare: strings.Join(lists.Map(lost, func(id state.BrokerID) string { return ReplaceBroker(id).Declare }), "\n"),
+		Command: phrase.ApplyBrokersCommand(lost...),
 	}
 }
 

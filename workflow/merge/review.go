@@ -56,6 +56,7 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	r.plan.Diagnostics = append(r.plan.Diagnostics, config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded)...)
 	deferUnreadableLosses(changes, pr.Head, live)
 	r.listKeys(slices.Concat(changes, r.releasedLosses(pr, changes, makePlan)))
+	r.warnOfClients(makePlan)
 	r.warnOfChanges(changes)
 	r.warnOfBase(pr, changes)
 	r.checkConsent()

@@ -12,7 +12,7 @@ import (
 	"ballast/config/diag"
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
-	"ballast/internal/phrase"
+	"ballast/planner/findings"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -83,7 +83,7 @@ func (r *reviewer) allowedLoss(c *change) string {
 	case !c.target.isDeclared(), after < before:
 		return ""
 	case want == nil && live != nil && live.Size().Known:
-		return "all of its records (" + phrase.Bytes(live.Size().Bytes) + ")"
+		return "all of its records (" + findings.SizeWords(live) + ")"
 	case want == nil:
 		return "all of its records"
 	case live == nil, r.base.Topic(name) == nil && c.oldVersion != nil: // A new block has no pending changes.

@@ -1,6 +1,7 @@
 package merge
 
 import (
+	"maps"
 	"slices"
 
 	"ballast/apply/journal"
@@ -81,4 +82,30 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 		}
 	}
 	return outstanding
+}
+
+// warnOfClients names the clients that a released loss affects. The review's own plan does not have that change.
+func (r *reviewer) warnOfClients(makePlan Planner) {
+	var keys []plans.Key
+	var addresses []plans.Address
+	for _, k := range r.plan.Review.Keys {
+		name := topicOf(k.Key)
+		if k.Loss == "" || k.Field == plans.FieldConfig || r.live.Topic(name) == nil {
+			continue
+		}
+		released := []plans.Key{plans.TopicKey(name, plans.FieldExists, "")}
+		if r.head.Topic(name) != nil {
+			limits := lists.Filter(slices.Sorted(maps.Keys(r.live.Topic(name).Config)), plans.CanDeleteRecords)
+			released = lists.Map(limits, func(limit string) plans.Key { return plans.TopicKey(name, plans.FieldConfig, limit) })
+		}
+		keys = append(keys, slices.DeleteFunc(released, r.plan.Scope.HasKey)...)
+		addresses = append(addresses, k.Address)
+	}
+	if len(keys) == 0 {
+		return
+	}
+	found := makePlan(&r.head.Desired, plans.OnlyKeys(keys, addresses...)).Diagnostics
+	r.plan.Diagnostics = append(r.plan.Diagnostics, lists.Filter(found, func(d diag.Diagnostic) bool {
+		return d.Kind() == diag.Clients && d.Severity == diag.SeverityWarning
+	})...)
 }

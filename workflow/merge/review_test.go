@@ -397,3 +397,21 @@ func TestConsentToAnUncleanElectionLosesRecordsOnlyOfOfflinePartitions(t *testin
 		expectEqual(t, fmt.Sprint("with leader ", leader), p.Review.Keys[0].Loss != "", loses)
 	}
 }
+
+func TestAReviewThatReleasesADeletionNamesRemoteDataAndClients(t *testing.T) {
+	live := cluster("")
+	topic := &live.Topics[0]
+	topic.Config[state.RemoteStorage] = state.ConfigValue{Value: "true", Source: state.SourceTopic}
+	for i := range topic.Partitions {
+		topic.Partitions[i].Size = state.KnownSize(0)
+	}
+	inUse := diag.Diagnostic{Severity: diag.SeverityWarning, Code: "deleted_topic_in_use", Topic: "a"}
+	p := pullRequest(t, `absent_topic "a" {}`, `absent_topic "a" { allow_remote = true }`, live).Review(func(_ *config.Desired, scope plans.Scope) *plans.Plan {
+		if scope.HasKey(plans.TopicKey("a", plans.FieldExists, "")) {
+			return &plans.Plan{Scope: scope, Diagnostics: []diag.Diagnostic{inUse}}
+		}
+		return &plans.Plan{Scope: scope}
+	})
+	expectEqual(t, "loss", p.Review.Keys[0].Loss, "all of its records (0 B on the brokers, and an unknown amount in tiered storage)")
+	expectEqual(t, "warnings", p.Diagnostics, []diag.Diagnostic{inUse})
+}

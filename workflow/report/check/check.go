@@ -221,7 +221,7 @@ func (c checker) missingBrokers() (found []Finding) {
 			found = append(found, Finding{
 				Code:    BrokerDown,
 				Summary: fmt.Sprintf("Broker %d is down", id),
-				Detail:  diag.Advise("Start it.", plans.ReplaceBroker(id)),
+				Detail:  diag.Advise("Start it.", plans.ReplaceLostBrokers(id, c.Snapshot)),
 				Brokers: []state.BrokerID{id},
 			})
 		case b.noAnswer != nil:

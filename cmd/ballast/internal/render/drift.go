@@ -184,7 +184,13 @@ func driftSummary(r *drift.Report) string {
 	if n := len(r.Leftovers); n > 0 {
 		line += ", " + phrase.Count(n, "leftover")
 	}
-	line += ". " + english.Plural(r.Unmanaged, "topic is", "topics are") + " not declared."
+	line += "."
+	if slices.ContainsFunc(r.Transient, drift.Item.IsOutage) {
+		line += " Clients are failing: see the outages above."
+	}
+	if n := len(r.Undeclared); n > 0 {
+		line += " " + english.Plural(n, "topic is", "topics are") + " not declared."
+	}
 	names := lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) string { return p.Principal })
 	if len(names) > 0 {
 		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."

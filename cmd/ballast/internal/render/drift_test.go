@@ -15,7 +15,7 @@ import (
 
 func TestDriftSaysWhatDiffersAndWhatIsUnknown(t *testing.T) {
 	for want, r := range map[string]drift.Report{
-		"No drift. ":                      {},
+		"No drift.":                       {},
 		"No drift in what could be read.": {Unread: []state.Unread{{What: state.PartTopicConfig}}},
 		"Drift is unknown.":               {Errored: true},
 		`quota "User:app": differs`:       {Drifted: true, Durable: []drift.Item{{Address: "quota.User:app", Detail: "differs"}}},

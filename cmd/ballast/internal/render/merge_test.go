@@ -65,3 +65,13 @@ func TestAReviewFoldsManySettingsExceptOnAPage(t *testing.T) {
 		t.Errorf("the page shows %d settings", n)
 	}
 }
+
+func TestTheTitleSaysThatCopiesFillADisk(t *testing.T) {
+	for percent, want := range map[float64]bool{99: false, 121: true} {
+		p := &plans.Plan{Brokers: []plans.Broker{{ID: 1, BytesIn: 1}}}
+		p.Brokers[0].Peak.DiskPercent = &percent
+		if text := comment(t, p); strings.Contains(text, "fills a disk") != want {
+			t.Errorf("at %g %%, the title names the full disk: %t, want %t\n%s", percent, !want, want, text)
+		}
+	}
+}

@@ -32,14 +32,11 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 // notices is like allNotices, but merges the notices that differ only in their topic.
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
-// noticeRank returns the position of a notice in the sort order. Among notices with the same label, those that
-// describe a change come first.
+// noticeRank returns the position of a notice in the sort order. Among notices with the same label, an incomplete
+// repair comes first, and then those that describe a change.
 func noticeRank(d diag.Diagnostic) int {
-	rank := 2 * slices.Index(noticeWords, noticeWord(d))
-	if d.Effect == "" {
-		rank++
-	}
-	return rank
+	isFirst := []bool{d.Code == plans.RepairIncomplete, d.Effect != "", true}
+	return len(isFirst)*slices.Index(noticeWords, noticeWord(d)) + slices.Index(isFirst, true)
 }
 
 // severityClass returns "error", "loss" or "warning" for a notice. The HTML page uses the result as a CSS

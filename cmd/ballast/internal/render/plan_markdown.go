@@ -62,6 +62,9 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 		layout.Code(p.Config.Digest),
 		truncateMessage(layout.Options{}.List(p.Config.Files)),
 	})
+	if p.Config.Digest == "" { // The configuration could not be read.
+		foot = layout.FormatEscaped(layout.EscapeMarkdown, "<sub>%s</sub>\n", []any{p.Tool})
+	}
 	foot += ageLine(p.Cluster.TakenAt, now)
 	if !p.Empty() || b.folded {
 		// The details leave out the parts that the comment already has in full.

@@ -112,6 +112,9 @@ func planTitle(p *plans.Plan) string {
 	if conflicts := lists.Filter(keys, func(k plans.KeyChange) bool { return k.Conflict != "" }); len(conflicts) > 0 {
 		parts = append(parts, "has "+phrase.Count(len(conflicts), "likely conflict"))
 	}
+	if slices.ContainsFunc(p.Brokers, func(b plans.Broker) bool { return b.BytesIn > 0 && valueOr(b.Peak.DiskPercent, 0) >= 100 }) {
+		parts = append(parts, "fills a disk")
+	}
 	if p.LeavesLostReplicas() {
 		parts = append(parts, "leaves replicas unrepaired")
 	}

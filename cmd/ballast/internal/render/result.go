@@ -31,7 +31,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 			t.Paragraph(layout.Green, "Done in "+runTime(r)+": "+done+".")
 		case len(r.Applied) > 0:
 			t.Paragraph(layout.Green, "Done.")
-		case r.Plan == nil || !r.Plan.LeavesLostReplicas():
+		default:
 			t.Paragraph(layout.Green, "Nothing to do.")
 		}
 		if r.WriteDelay != nil && r.Exit == apply.ExitDone {
