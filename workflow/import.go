@@ -58,6 +58,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 			return nil, err
 		}
 		o.NewCluster = ws.newClusterBlock(snap.ClusterID, whyHosted != "")
+		o.LocalJournal = !ws.canKeepJournal(ctx, o.NewCluster)
 		inputs.Cluster = o.NewCluster.Name
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID

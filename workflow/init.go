@@ -31,25 +31,31 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	ws.setLoaded(config.Empty())
 	result := Initialized{File: filepath.Join(o.Dir, "cluster.hcl")}
 	block, live := &config.Cluster{Name: o.Config.Cluster}, &state.Snapshot{}
-	var whyNoGroups string
 	if o.Connect.SpecifiesCluster() {
 		var err error
 		if block, live, err = ws.readForInit(ctx); err != nil {
 			return result, err
 		}
-		if !block.Hosted {
-			whyNoGroups = ws.Client.WhyNoGroups(ctx)
-		}
-	}
-	if whyNoGroups != "" {
-		ws.Options.View.Notice(whyNoGroups + " Until then, the journal is a local file.")
 	}
 	result.Topics = len(lists.Filter(live.Topics, func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }))
-	text := config.Starter(*block, len(live.Brokers), whyNoGroups == "")
+	text := config.Starter(*block, len(live.Brokers), ws.canKeepJournal(ctx, block))
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
 	}
 	return result, files.Create(result.File, text)
+}
+
+// canKeepJournal reports whether a new cluster can have the journal's lock, as far as that is known. If not, it
+// shows the reason.
+func (ws *workspace) canKeepJournal(ctx context.Context, block *config.Cluster) bool {
+	if ws.Client == nil || block.Hosted {
+		return true
+	}
+	why := ws.Client.WhyNoGroups(ctx)
+	if why != "" {
+		ws.Options.View.Notice(why + " Until then, only a local journal works on this cluster.")
+	}
+	return why == ""
 }
 
 // readForInit returns the cluster's block and its state.

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"golang.org/x/sync/errgroup"
 
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -46,10 +47,11 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 		}
 		return l.createTopic(ctx, l.chooseBrokers(ctx, s.Brokers))
 	}
-	if err := l.readTopic(ctx, t); err != nil {
-		return err
+	var configs errgroup.Group
+	if len(t.Partitions) == 1 { // Otherwise readTopic fails.
+		configs.Go(func() error { return l.checkConfigs(ctx, *t) })
 	}
-	return l.checkConfigs(ctx, t)
+	return cmp.Or(l.readTopic(ctx, t), configs.Wait())
 }
 
 // checkGroupsWork returns an error if the cluster cannot have the group of the lock.
@@ -156,7 +158,7 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 }
 
 // checkConfigs returns an error unless the topic keeps its records and accepts new ones.
-func (l *Log) checkConfigs(ctx context.Context, t *state.Topic) error {
+func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 	resource := state.ConfigResource{Type: state.TopicResource, Name: t.Name}
 	values, errs, err := l.client.Configs(ctx, []state.ConfigResource{resource}, []string{state.CleanupPolicy, state.MinISRConfig})
 	if err == nil {

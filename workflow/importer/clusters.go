@@ -52,7 +52,7 @@ func (im *importer) addCluster(c config.Cluster) {
 	added := []newBlock{clusterBlock(c, im.snapshot)}
 	if len(existing) == 0 {
 		im.loaded = im.load("", true)
-		if im.desired().Journal.Source.File == "" {
+		if im.desired().Journal.Source.File == "" && !im.options.LocalJournal {
 			added = append(added, journalBlock())
 		}
 	} else {

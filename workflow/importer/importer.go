@@ -36,6 +36,8 @@ type Options struct {
 	// NewCluster is a cluster block to add. Addresses of live brokers are added to it until it has
 	// three. It is nil if the configuration already has the block, or needs none.
 	NewCluster *config.Cluster
+	// LocalJournal leaves out the journal block that a first cluster would otherwise get.
+	LocalJournal bool
 	// ClusterID is added to the existing block of the imported cluster, unless that has one. It can be "".
 	ClusterID string
 	// Separator splits topics into files by the part of their names before it. With "",
