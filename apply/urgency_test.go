@@ -127,11 +127,18 @@ func TestCopiesStartByTheMeasuredRateBeforeADeadline(t *testing.T) {
 
 func TestOnlyTheSmallestLongCopyStartsBeforeTheRateIsKnown(t *testing.T) {
 	t.Parallel()
-	l := newLab(t, liveTopic("large", 20_000*mb, list(1), list(3)), liveTopic("small", 2000*mb, list(5)))
+	l := newLab(t, liveTopic("large", 20_000*mb, list(1), list(3)), liveTopic("small", 2000*mb, list(1)))
 	l.SetLink(10 * mb)
 	l.configureRun = func(o *apply.Options) { o.MaxDuration = 10 * time.Minute }
-	res := l.expectStopped(l.plan(desiredState(200*mb, pinnedTopic("large", list(2), list(4)), pinnedTopic("small", list(6)))))
+	res := l.expectStopped(l.plan(desiredState(200*mb, pinnedTopic("large", list(2), list(6)), pinnedTopic("small", list(6)))))
 	if res.Moves.Done != 1 || len(res.InFlight) != 0 {
 		t.Errorf("%d moves are done and %d in flight, want 1 and 0\n%s", res.Moves.Done, len(res.InFlight), l.eventLog())
 	}
+}
+
+func TestIdleBrokersDoNotWaitForTheRateOfOthers(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, liveTopic("a", 400*mb, list(1)), liveTopic("b", 800*mb, list(4)))
+	l.configureRun = func(o *apply.Options) { o.MaxDuration = 105 * time.Second }
+	l.expectDone(l.plan(desiredState(10*mb, pinnedTopic("a", list(2)), pinnedTopic("b", list(5)))))
 }

@@ -163,7 +163,7 @@ func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 func printResult(c *cli.Context, a workflow.Applied) error {
 	result := a.Result
 	// "Nothing to do" would be false if the plan is only empty because its changes cannot be applied.
-	isBlocked := a.Unapplied != nil && result.Exit == apply.ExitDone && len(a.Plan.Steps) == 0
+	isBlocked := result.Exit == apply.ExitDone && len(a.Plan.Steps) == 0 && (a.Unapplied != nil || a.Plan.LeavesLostReplicas())
 	if result.Exit == apply.ExitRefused || isBlocked {
 		return nil
 	}

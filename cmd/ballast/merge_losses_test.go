@@ -119,6 +119,16 @@ func TestAReviewShowsThePendingLossThatItReleases(t *testing.T) {
 	}
 }
 
+func TestAnOldSnapshotHidesNoReleasedLoss(t *testing.T) {
+	const compacts, shorter = `"cleanup.policy" = "compact,delete"`, `, "retention.ms" = "1h"`
+	b := newBranch(t, topicA)
+	b.takeSnapshot()
+	b.merge(exitDone, "1 config changed", topicWith("a", "config = {"+compacts+"}", "allow_data_loss = {"+compacts+"}"))
+	b.merge(exitPartWay, "Pending", topicWith("a", "config = {"+compacts+shorter+`, "retention.bytes" = "1GB" }`, consentTo("1h")))
+	b.commit(topicWith("a", "config = {"+compacts+shorter+"}", consentTo("1h")))
+	b.review(exitDone, "lets a pending change delete records older than 1 hour")
+}
+
 func TestAReviewShowsTheLossesOfTopicsThatItsSnapshotLacks(t *testing.T) {
 	b := newBranch(t, "")
 	b.setByHand("a", "retention.ms", anHour)

@@ -372,10 +372,10 @@ const MeasuredAfter = 30 * time.Second
 
 // UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for
 // any other move. Such a copy would end too late at a tenth of the throttle, and takes longer than the measurement.
-// Start these last and the smallest first, so that little is left running if the links are slow.
+// Start these last and the smallest first, so that little is left running if the links are slow. Repairs keep their order.
 func (w *Window) UncertainBytes(m *Move) int64 {
 	const slowdown = 10
-	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency().isEmergency() || (w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0) {
+	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency() >= LacksRedundancy || (w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0) {
 		return 0
 	}
 	if float64(m.size())/w.rate(m.To[0]) <= max(w.Seconds/slowdown, MeasuredAfter.Seconds()) {
@@ -384,9 +384,14 @@ func (w *Window) UncertainBytes(m *Move) int64 {
 	return m.size()
 }
 
-// awaitsMeasurement reports whether a move has UncertainBytes, and a large copy in flight will soon show the rate.
+// awaitsMeasurement reports whether a move has UncertainBytes, and one of its brokers already has a large copy that
+// will soon show its rate. Idle brokers do not wait, since another broker's rate may not be theirs.
 func (w *Window) awaitsMeasurement(m *Move) bool {
-	return w.UncertainBytes(m) > 0 && slices.ContainsFunc(w.in, func(t transfers) bool { return t.largeCopies > 0 })
+	if w.UncertainBytes(m) == 0 {
+		return false
+	}
+	isReceiving := func(b int32) bool { return w.in[b].largeCopies > 0 }
+	return slices.ContainsFunc(m.To, isReceiving) || (m.Source != None && w.out[m.Source].largeCopies > 0)
 }
 
 // expectedRate returns the lower of the throttle and a broker's measured rate, in bytes per second. It is

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
+	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner/plans"
@@ -26,9 +27,9 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		return nil
 	}
 	scope := plans.Only(lists.Map(outstanding, func(c *change) plans.Address { return c.Address })...)
-	corrected := obstaclesOf(makePlan(&r.base.Desired, scope))
+	corrected := r.base.obstacles(makePlan, scope)
 	if len(corrected) > 0 {
-		remains := lists.Set(obstaclesOf(makePlan(&r.head.Desired, scope)))
+		remains := lists.Set(r.head.obstacles(makePlan, scope))
 		corrected = slices.DeleteFunc(corrected, func(o obstacle) bool { return remains[o] })
 	}
 	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) })
@@ -45,17 +46,25 @@ type obstacle struct {
 	why     string
 }
 
-func obstaclesOf(p *plans.Plan) (found []obstacle) {
-	const noConsent = "a loss without consent"
+// obstacles returns what keeps the declarations in a scope from being applied, in any order.
+func (d *declarations) obstacles(makePlan Planner, scope plans.Scope) (found []obstacle) {
+	p := makePlan(&d.Desired, scope)
+	needsConsent := func(address plans.Address, needed config.Consent) {
+		for key, value := range needed.Values {
+			if !d.consentAt(address).Allows(key, value) {
+				found = append(found, obstacle{address, key + " lacks consent"})
+			}
+		}
+	}
 	for _, c := range plans.ChangesWithoutConsent(p) {
-		found = append(found, obstacle{plans.TopicAddress(c.Topic), noConsent})
+		needsConsent(plans.TopicAddress(c.Topic), c.NeededConsent())
 	}
 	for _, c := range plans.ValueChangesWithoutConsent(p) {
-		found = append(found, obstacle{plans.EntityAddress(c.Entity), noConsent})
+		needsConsent(plans.EntityAddress(c.Entity), c.NeededConsent())
 	}
-	for _, d := range p.Diagnostics {
-		if d.Severity == diag.SeverityError {
-			found = append(found, obstacle{plans.Address(d.Address), d.Summary})
+	for _, problem := range p.Diagnostics {
+		if problem.Severity == diag.SeverityError {
+			found = append(found, obstacle{plans.Address(problem.Address), problem.Summary})
 		}
 	}
 	return found
