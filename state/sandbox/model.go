@@ -48,6 +48,8 @@ type broker struct {
 	outdated *outdatedMetadata
 
 	listener net.Listener
+	// reservation is the result of reservePort.
+	reservation []net.Conn
 	// The context connected lasts as long as the broker's connections. Calling disconnect cuts them
 	// all.
 	connected  context.Context

@@ -152,6 +152,9 @@ func (s *Sandbox) listen(first string) error {
 		}
 		b.port = int32(l.Addr().(*net.TCPAddr).Port)
 		b.static["listeners"] = "PLAINTEXT://" + b.address()
+		if port == 0 && s.cluster.Network == nil {
+			b.reservation = reservePort(l)
+		}
 		if !b.running {
 			l.Close()
 			continue
@@ -159,6 +162,20 @@ func (s *Sandbox) listen(first string) error {
 		s.serve(b, l)
 	}
 	return nil
+}
+
+// reservePort returns both ends of a connection to a listener, or fewer after an error. While they are open, the
+// system gives the port to no program that asks for a free one, so a stopped broker can get it back.
+func reservePort(l net.Listener) []net.Conn {
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		return nil
+	}
+	server, err := l.Accept()
+	if err != nil {
+		return []net.Conn{client}
+	}
+	return []net.Conn{client, server}
 }
 
 // Bootstrap returns the addresses of the brokers that run, in the order of
@@ -182,6 +199,11 @@ func (s *Sandbox) ClusterID() string { return s.cluster.id }
 func (s *Sandbox) Close() error {
 	s.stop()
 	s.serving.Wait()
+	for _, b := range s.cluster.brokers {
+		for _, conn := range b.reservation {
+			conn.Close()
+		}
+	}
 	return nil
 }
 
