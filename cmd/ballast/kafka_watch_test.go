@@ -80,7 +80,7 @@ func (s *story) repairedWithKafkasTool() {
 	wait.Until(s, "Kafka's tool has moved what the plan moves", func() bool {
 		cmd, text := s.command("drift", "-include", "transient")
 		cmd.Run()
-		return cmd.ProcessState.ExitCode() == exitDone && strings.Contains(text.String(), "No drift. ")
+		return cmd.ProcessState.ExitCode() == exitDone && strings.Contains(text.String(), "No drift.")
 	})
 }
 
