@@ -132,8 +132,8 @@ func (s *story) importsASmallSegment() {
 		s.Errorf("import wrote:\n%s", topics)
 	}
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
-	for _, command := range []string{"status", "check", "drift"} {
-		cmd, out := s.command(command)
+	for _, command := range []string{"status", "check", "drift -full"} {
+		cmd, out := s.command(strings.Fields(command)...)
 		// The exit code is ignored, because the other topics are placed badly on purpose.
 		_ = cmd.Run()
 		if !strings.Contains(strings.Join(strings.Fields(out.String()), " "), "segment.bytes = 100000, which Kafka 4 does not accept") {
