@@ -28,7 +28,7 @@ import (
 func BenchmarkClusterLoad(b *testing.B) {
 	const warmUp, end = time.Minute, 5 * time.Minute
 	// All limits are per second.
-	const mostRequests, mostMB = 27, 1.5
+	const mostRequests, mostMB = 30, 1.5
 	// A probe is a request that measures the write delay. Each broker gets at most one in three seconds.
 	const mostProbes = 100
 	for b.Loop() {

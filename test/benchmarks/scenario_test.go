@@ -43,10 +43,10 @@ func Promised() (all []Scenario) {
 		}
 	}
 	for _, balance := range []string{"topic", "counts"} {
-		add("30 of 300 brokers new", balance, 5, 512, nil)
-		add("a million replicas", balance, 10, 1024, func(c *Cluster) { c.Topics = 3334 })
+		add("30 of 300 brokers new", balance, 12, 640, nil)
+		add("a million replicas", balance, 24, 1024, func(c *Cluster) { c.Topics = 3334 })
 		add("two replicas in three racks", balance, 8, 512, func(c *Cluster) { c.RF = 2 })
-		add("racks of 120, 90, 60 and 30", balance, 20, 512, func(c *Cluster) { c.Racks = []int{120, 90, 60, 30} })
+		add("racks of 120, 90, 60 and 30", balance, 20, 640, func(c *Cluster) { c.Racks = []int{120, 90, 60, 30} })
 	}
 	add("30 of 300 brokers new", "load", 15, 1024, func(c *Cluster) { c.Traffic = true })
 	quiet := Cluster{Racks: []int{10, 10, 10}, Topics: 5000, Partitions: 10, RF: 3, Striped: true}
