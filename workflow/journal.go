@@ -167,8 +167,9 @@ func (ws *workspace) downJournalBrokers(ctx context.Context) (down []state.Broke
 		return nil, false
 	}
 	for tp, p := range snap.Partitions {
-		isLost = isLost || (tp.Topic == ws.Loaded.Desired.Journal.Topic && state.CountWithout(p.Replicas, snap.LiveBrokers()) == len(p.Replicas))
-		down = state.Union(down, state.Without(p.Replicas, snap.LiveBrokers())...)
+		missing := state.Without(p.Replicas, snap.LiveBrokers())
+		isLost = isLost || (tp.Topic == ws.Loaded.Desired.Journal.Topic && len(missing) == len(p.Replicas))
+		down = state.Union(down, missing...)
 	}
 	slices.Sort(down)
 	return down, isLost

@@ -63,6 +63,7 @@ func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]pla
 			moves[tp] = plans.Move{Before: state.Without(p.Replicas, p.Adding), After: p.Target()}
 		}
 	}
+	isCopied := map[string]bool{} // The previous view can share the partitions of all other topics.
 	for tp, m := range moves {
 		p := v.Partition(tp)
 		added := state.Without(m.After, m.Before)
@@ -76,9 +77,10 @@ func (v *View) markEndingMoves(previous *View, ours map[state.TopicPartition]pla
 		}
 		v.endingSince[tp] = cmp.Or(previous.endingSince[tp], v.At)
 		if v.At.Sub(v.endingSince[tp]) < MetadataGracePeriod {
-			t := v.Topic(tp.Topic)
-			t.Partitions = slices.Clone(t.Partitions) // The previous view can share them.
-			p = v.Partition(tp)
+			if t := v.Topic(tp.Topic); !isCopied[tp.Topic] {
+				t.Partitions, isCopied[tp.Topic] = slices.Clone(t.Partitions), true
+				p = v.Partition(tp)
+			}
 			p.Adding = added
 			p.Removing = removed
 		}
