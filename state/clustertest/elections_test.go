@@ -35,7 +35,7 @@ func elections(s *suite) {
 func electionInFlight(s *suite) {
 	name := s.create(ids(1, 2))
 	partitions := []state.TopicPartition{{Topic: name}}
-	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
+	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
 	s.stallCopies(name)
 	s.move(name, 0, ids(2, 3))
 	s.mustAll(s.Cluster.ElectPreferred(s.ctx, partitions))

@@ -19,8 +19,7 @@ func minISR(s *suite) {
 		s.Fatalf("the snapshot does not say that MinISRCapped is %t", capped)
 	}
 	name := s.create(ids(1))
-	// The first fetch passes any throttle, so the partition must be larger than one fetch.
-	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
+	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
 	s.stallCopies(name)
 	s.set(topicRes(name), state.MinISRConfig, "2")
 	s.acceptsWrites("one replica, min ISR 2", name, capped)
@@ -34,8 +33,7 @@ func minISR(s *suite) {
 	s.set(topicRes(name), state.MinISRConfig, "3")
 	s.acceptsWrites("min ISR 3 during the copy", name, false)
 
-	s.set(topicRes(name), state.LeaderList, "")
-	s.set(topicRes(name), state.FollowerList, "")
+	s.releaseCopies(name)
 	s.awaitReplicas(name, 0, 1, 3)
 	s.acceptsWrites("two replicas in sync, min ISR 3", name, capped)
 }

@@ -59,15 +59,32 @@ func instantMoves(s *suite) {
 	}
 }
 
+// stalledBytes is a partition's size if its copy must not end during a test. Even at a rate of 0, each leader
+// lets one fetch of 1 MB pass every 11 seconds.
+const stalledBytes = 12_000_000
+
 // stallCopies throttles a topic's copies to almost nothing, for leaders and followers on all
-// brokers, until the test ends.
+// brokers, until the test ends or calls releaseCopies.
+//
+// The lists are set before the rates. With ZooKeeper, a broker shows a topic's config at once, but can
+// apply it seconds later. It applies changes in order, and shows its own rate only after it has applied it.
 func (s *suite) stallCopies(topic string) {
 	s.Helper()
 	for id := state.BrokerID(1); id <= 6; id++ {
-		s.setRate(id, "0")
+		s.awaitConfig(brokerRes(id), state.LeaderRate, "") // An earlier test's rate must not pass for this one's.
 	}
 	s.set(topicRes(topic), state.LeaderList, "*")
 	s.set(topicRes(topic), state.FollowerList, "*")
+	for id := state.BrokerID(1); id <= 6; id++ {
+		s.setRate(id, "0")
+	}
+}
+
+// releaseCopies lets the copies that stallCopies has throttled run at full speed.
+func (s *suite) releaseCopies(topic string) {
+	s.Helper()
+	s.set(topicRes(topic), state.LeaderList, "")
+	s.set(topicRes(topic), state.FollowerList, "")
 }
 
 // setRate sets the leader and follower throttle of a broker until the test ends.
@@ -82,8 +99,8 @@ func (s *suite) setRate(id state.BrokerID, bytesPerSecond string) {
 // cancelling it restores the old set of replicas.
 func cancel(s *suite) {
 	name := s.create(ids(1, 2), ids(1, 2))
-	s.must(s.Fill(s.ctx, name, 0, 1_000_000))
-	s.must(s.Fill(s.ctx, name, 1, 1_000_000))
+	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
+	s.must(s.Fill(s.ctx, name, 1, stalledBytes))
 	s.stallCopies(name)
 	s.move(name, 0, ids(3, 4))
 	// Kafka accepts the same move again, and changes nothing.

@@ -187,6 +187,12 @@ func (s *suite) set(res state.ConfigResource, key, value string) {
 	if res.Type == state.TopicResource {
 		s.Cluster.AwaitAgreement(s.ctx, []string{res.Name})
 	}
+	s.awaitConfig(res, key, value)
+}
+
+// awaitConfig waits until a config has this dynamic value, or none if value is "".
+func (s *suite) awaitConfig(res state.ConfigResource, key, value string) {
+	s.Helper()
 	s.await(fmt.Sprintf("%s of %q becomes %q", key, res.Name, value), func() error {
 		got, ok := s.config(res, key)
 		if overridden(got, ok) != (value != "") || (value != "" && got.Value != value) {

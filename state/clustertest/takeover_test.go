@@ -32,18 +32,9 @@ func (s *suite) awaitMove(topic string, target []state.BrokerID, leader, adding,
 func (s *suite) stalledTopic() string {
 	s.Helper()
 	name := s.create(ids(1, 2, 3))
-	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
-	for _, id := range ids(1, 2, 3) {
-		s.resetAtEnd(brokerRes(id), state.LeaderRate)
-		s.set(brokerRes(id), state.LeaderRate, "0")
-	}
-	s.set(topicRes(name), state.LeaderList, "*")
+	s.must(s.Fill(s.ctx, name, 0, stalledBytes))
+	s.stallCopies(name)
 	return name
-}
-
-func (s *suite) releaseCopies(topic string) {
-	s.Helper()
-	s.set(topicRes(topic), state.LeaderList, "")
 }
 
 // reorderInFlight checks that a demotion works before and during a move, and that the move then ends in the new
@@ -78,11 +69,7 @@ func replaceInFlight(s *suite) {
 // moveToDyingBroker starts a move to broker 6. Call the returned function once that broker is dead. It checks
 // that the move can be cancelled, and that its replacement ends without the dead broker.
 func (s *suite) moveToDyingBroker() (replace func()) {
-	const name = "dying-target"
-	s.createAs(name, nil, ids(1, 2, 3))
-	s.must(s.Fill(s.ctx, name, 0, 3_000_000))
-	s.setRate(1, "0")
-	s.set(topicRes(name), state.LeaderList, "*")
+	name := s.stalledTopic()
 	s.move(name, 0, ids(6, 2, 3))
 	s.awaitMove(name, ids(6, 2, 3), 1, 6, 1)
 	return func() {
