@@ -32,7 +32,7 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 			topics = append(topics, &topicModel{name: want.Name, live: s.Topic(want.Name), want: want})
 		}
 	}
-	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), snapshotAfter(c, p))
+	return evaluatePolicies(c, topics, p, p.FindingsForPolicies(), newReplay(c.snapshot, c.topology).snapshotAfter(p))
 }
 
 // PolicyCheck names a policy and a declared topic.
@@ -48,7 +48,7 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 	p := Make(d, s, Options{OnlyEdits: true, Scope: plans.Only(append(addresses, plans.Address(state.BrokerDefaults.Block))...)})
 	p.Steps = plans.Order(p)
 	c := newClusterModel(d, s)
-	after := snapshotAfter(c, p)
+	after := newReplay(c.snapshot, c.topology).snapshotAfter(p)
 	failures := map[PolicyCheck][]diag.Diagnostic{}
 	for _, check := range checks {
 		t := &topicModel{name: check.Topic, live: after.Topic(check.Topic), want: d.Topic(check.Topic)}
@@ -57,13 +57,4 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 		}
 	}
 	return failures
-}
-
-// snapshotAfter returns the cluster after the steps of a plan.
-func snapshotAfter(c *clusterModel, p *plans.Plan) *state.Snapshot {
-	replayed := newReplay(c.snapshot, c.topology)
-	for i := range p.Steps {
-		replayed.apply(&p.Steps[i]) // A problem only means that the step is already done.
-	}
-	return withValues(replayed.snapshot(), p.Values)
 }

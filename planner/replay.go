@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"ballast/config"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -21,10 +22,22 @@ type replay struct {
 	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 
+// After returns the cluster once a plan for the configuration d is applied, without modifying s. Moves in flight
+// keep running, unless the plan changes them.
+func After(d *config.Desired, s *state.Snapshot, p *plans.Plan) *state.Snapshot {
+	return withAccess(replayFrom(s, newClusterModel(d, s).topology).snapshotAfter(p), p.Access)
+}
+
+func replayFrom(s *state.Snapshot, topo *topology) *replay {
+	return &replay{
+		start: s, topology: topo, configs: newConfigResolver(s),
+		changed: map[string]*state.Topic{}, beforeDemotion: map[state.TopicPartition][]state.BrokerID{},
+	}
+}
+
 // newReplay returns a replay that begins with the state after all moves in flight.
 func newReplay(s *state.Snapshot, topo *topology) *replay {
-	r := &replay{start: s, topology: topo, configs: newConfigResolver(s), changed: map[string]*state.Topic{}}
-	r.beforeDemotion = map[state.TopicPartition][]state.BrokerID{}
+	r := replayFrom(s, topo)
 	for i := range s.Topics {
 		t := &s.Topics[i]
 		for j := range t.Partitions {
@@ -161,6 +174,14 @@ func (r *replay) setReplicas(p *state.Partition, on []state.BrokerID) {
 	} else if !slices.Contains(p.ISR, p.Leader) {
 		p.Leader = p.ISR[0]
 	}
+}
+
+// snapshotAfter returns the cluster after the steps of a plan, with its plain values.
+func (r *replay) snapshotAfter(p *plans.Plan) *state.Snapshot {
+	for i := range p.Steps {
+		r.apply(&p.Steps[i]) // A problem only means that the step is already done.
+	}
+	return withValues(r.snapshot(), p.Values)
 }
 
 // snapshot returns the cluster after all steps so far.

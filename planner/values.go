@@ -201,6 +201,7 @@ func withValues(s *state.Snapshot, changes []plans.ValueChange) *state.Snapshot 
 		}
 		if c.Kind().IsInherited() {
 			out.Topics = lists.Map(out.Topics, func(t state.Topic) state.Topic { return withDefaults(t, c) })
+			out.Brokers = lists.Map(out.Brokers, func(b state.Broker) state.Broker { return withClusterConfigs(b, c) })
 		}
 	}
 	return &out
@@ -229,6 +230,20 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 		}
 	}
 	return t
+}
+
+// withClusterConfigs returns a broker after a change of the defaults. Its own values hide them.
+func withClusterConfigs(b state.Broker, c *plans.ValueChange) state.Broker {
+	b.Config = maps.Clone(b.Config)
+	for _, v := range c.Values {
+		if len(b.Config) == 0 || b.Config[v.Name].Source == state.SourceBroker {
+			continue
+		}
+		if delete(b.Config, v.Name); v.After != nil {
+			b.Config[v.Name] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
+		}
+	}
+	return b
 }
 
 // checkDefaultMinISR refuses a default min.insync.replicas that is higher than the number of replicas of a topic

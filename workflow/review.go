@@ -98,6 +98,15 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return r.planAfterFailedRead(ctx, err)
 	}
 	r.request.Live = seen.snapshot
+	if len(lastApplied) > 0 && r.history.Precedes(ctx, lastApplied[0].Commit, commit) {
+		r.request.Live = r.request.CatchUp(func(d *config.Desired, scope plans.Scope) *plans.Plan {
+			return planner.Make(d, seen.snapshot, planner.Options{Scope: scope})
+		})
+	}
+	if r.request.Live != seen.snapshot {
+		// The brokers cannot validate requests that build on changes which they do not have yet.
+		seen.snapshot, seen.client = r.request.Live, nil
+	}
 	p := r.request.Review(func(d *config.Desired, scope plans.Scope) *plans.Plan { return seen.plan(ctx, d, scope) })
 	// The base configuration can be large, so its memory is released before the next plan.
 	r.request = merge.PullRequest{}

@@ -133,6 +133,58 @@ func TestAReviewShowsTheLossesOfTopicsThatItsSnapshotLacks(t *testing.T) {
 	b := newBranch(t, "")
 	b.setByHand("a", "retention.ms", anHour)
 	b.setByHand("b", "retention.ms", anHour)
-	b.propose(exitDone, "created since the snapshot", defaultRetention("1h"))
+	b.propose(exitDone, "any topic that is newer than the snapshot", defaultRetention("1h"))
 	b.propose(exitDone, "deletes all of its records", `absent_topic "later" { max_bytes = "1GB" }`)
+}
+
+func TestAReviewCountsTheMergesThatItsSnapshotLacks(t *testing.T) {
+	const anyLoss, compacted = "allow_data_loss = true", `config = { "cleanup.policy" = %q, "retention.ms" = %q }`
+	const noLoss = "policy \"keep\" {\n condition = !change.deletes_records\n error_message = \"no loss\"\n}\n"
+	reads := func(names string) string { return `principal "User:app" { reads = [` + names + "] }\n" }
+	for name, c := range map[string]struct {
+		// The snapshot shows first. The review is of the change from second to third.
+		first, second, third string
+		exit                 int
+		says                 string
+	}{
+		"a removed override": {
+			defaultRetention("90d") + topicWith("a", retentionOf("90d")), defaultRetention("90d") + topicA, defaultRetention("1d") + topicA,
+			exitDone, `older than 1 day in topics "a", "b"`,
+		},
+		"a retention without an effect": {
+			topicWith("a", fmt.Sprintf(compacted, "compact", "365d"), anyLoss), topicWith("a", fmt.Sprintf(compacted, "compact", "1h"), anyLoss),
+			topicWith("a", fmt.Sprintf(compacted, "compact,delete", "1h"), anyLoss), exitDone, "older than 1 hour",
+		},
+		"a longer default": {
+			defaultRetention("7d") + topicA, defaultRetention("90d") + topicA, defaultRetention("90d") + topicWith("a", retentionOf("7d")),
+			exitError, consentTo("7d"),
+		},
+		"a policy": {
+			noLoss + topicA, noLoss + topicWith("a", retentionOf("14d")), noLoss + topicWith("a", retentionOf("1h"), consentTo("1h")),
+			exitError, "no loss",
+		},
+		"a new topic":   {"", topicC, strings.Replace(topicC, "= 1", "= 2", 1), exitDone, "1 -> 2"},
+		"a wider grant": {reads(`"a"`), reads(`"a", "a*"`), reads(`"a*"`), exitDone, "through another ACL"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, "")
+			b.merge(exitDone, "", topicA)
+			b.merge(exitDone, "", c.first)
+			b.takeSnapshot()
+			b.merge(exitDone, "", c.second)
+			b.commit(c.third)
+			if out := b.review(c.exit, c.says); strings.Contains(out, "conflict") {
+				t.Errorf("the review predicts a conflict with an earlier merge:\n%s", out)
+			}
+		})
+	}
+}
+
+func TestAResetToADefaultThatWasSetByHandDeletesNoRecords(t *testing.T) {
+	b := newBranch(t, topicA)
+	b.merge(exitDone, "1 config changed", topicWith("a", retentionOf("30d")))
+	b.propose(exitDone, "older than 7 days", topicWith("a", `allow_data_loss = { "retention.ms" = null }`))
+	b.setValueByHand(defaultKey, anHour)
+	b.job(exitPartWay, "a default that broker_defaults does not declare")
+	b.checkConfig("a", "retention.ms", thirtyDays)
 }

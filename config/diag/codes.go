@@ -32,6 +32,7 @@ const (
 	Risky                       // Everything works now, but perhaps not after a failure or in the future.
 	Unknown                     // A fact could not be read.
 	Limitation                  // A plan cannot achieve all that is declared.
+	OfMerge                     // A review or a merge covers less than it seems to. It is added after policies have run.
 )
 
 // Switch says how an ignore_warning block can turn a finding off.
@@ -176,6 +177,17 @@ var codes = []Code{
 	{Name: "pin_outside_scope", Kind: Limitation, Off: Everywhere},
 	{Name: "small_rack", Kind: Limitation, Off: Everywhere},
 	{Name: "throttles_present", Kind: Limitation, Off: Everywhere},
+
+	{Name: "awaits_repair", Kind: OfMerge},
+	{Name: "base_replaced", Kind: OfMerge},
+	{Name: "base_unreadable", Kind: OfMerge},
+	{Name: "branch_behind", Kind: OfMerge},
+	{Name: "consent_reused", Kind: OfMerge},
+	{Name: "no_longer_declared", Kind: OfMerge},
+	{Name: "no_snapshot", Kind: OfMerge},
+	{Name: "racks_added", Kind: OfMerge},
+	{Name: "racks_not_reviewed", Kind: OfMerge},
+	{Name: "topic_cannot_move", Kind: OfMerge},
 }
 
 var codesByName = func() map[string]Code {
@@ -190,8 +202,10 @@ var codesByName = func() map[string]Code {
 // file.
 func Lookup(name string) Code { return codesByName[name] }
 
-// WarningCodes returns the names of all codes, sorted.
-func WarningCodes() []string { return slices.Sorted(maps.Keys(codesByName)) }
+// WarningCodes returns the names of the codes that policies and ignore_warning blocks can name, sorted.
+func WarningCodes() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), func(name string) bool { return Lookup(name).Kind == OfMerge })
+}
 
 // Needs returns the facts that any of the named findings needs.
 func Needs(names ...string) (facts Facts) {

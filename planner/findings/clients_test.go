@@ -535,13 +535,15 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 			t.Errorf("docs/monitoring.md does not list %s", code)
 		}
 	}
-	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*)"([a-z_]+)",`)
+	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*|\b(?:r\.warn|topicWarning)\((?:""|\w+), )"([a-z_]+)",`)
 	ofFindings, _ := filepath.Glob("*.go")
 	ofPlanner, _ := filepath.Glob("../*.go")
-	for _, path := range slices.Concat(ofFindings, ofPlanner) {
+	ofMerges, _ := filepath.Glob("../../workflow/merge/*.go")
+	for _, path := range slices.Concat(ofFindings, ofPlanner, ofMerges) {
 		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
-			if !strings.HasSuffix(path, "_test.go") && !slices.Contains(diag.WarningCodes(), m[1]) {
-				t.Errorf("%s: config/diag/codes.go does not list %s", path, m[1])
+			isListed := diag.Lookup(m[1]).Kind != 0 && strings.Contains(manual, "`"+m[1]+"`")
+			if !strings.HasSuffix(path, "_test.go") && !isListed && m[1] != "data_loss" { // That one is an error.
+				t.Errorf("%s: config/diag/codes.go or docs/monitoring.md does not list %s", path, m[1])
 			}
 		}
 	}

@@ -26,8 +26,14 @@ type InheritedLoss struct {
 // right to list.
 const HiddenTopics = "(hidden topics)"
 
+// LaterTopics is an entry in a list of topic names. It stands for the topics that are newer than a review's snapshot.
+const LaterTopics = "(later topics)"
+
 // String returns the loss as the object of a sentence: `records older than 1 day in topic "orders"`.
 func (l InheritedLoss) String() string {
+	if slices.Equal(l.Topics, []string{LaterTopics}) {
+		return l.Loss.String() + " in any topic that is newer than the snapshot"
+	}
 	return l.Loss.String() + " in " + phrase.NounAndList("topic", "%q", l.Topics)
 }
 

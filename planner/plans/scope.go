@@ -120,11 +120,13 @@ type KeyChange struct {
 	Loss string `json:"loss,omitempty"`
 	// Conflict says how the cluster differs from what the base commit declares, if it does.
 	Conflict string `json:"conflict,omitempty"`
+	// Deny is true if the key is a DENY rule.
+	Deny bool `json:"deny,omitempty"`
 }
 
-// Revokes reports whether the key is an ACL that is no longer declared, or a principal that is now declared absent.
+// Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.
 func (k *KeyChange) Revokes() bool {
-	return (k.Field == FieldACL && k.After == "") || (k.Field == FieldAbsent && k.After != "")
+	return (k.Field == FieldACL && (k.After == "") != k.Deny) || (k.Field == FieldAbsent && k.After != "")
 }
 
 // ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.

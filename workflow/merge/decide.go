@@ -53,19 +53,9 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	if err != nil {
 		return nil, err
 	}
-	judge(changes, head, m.Live)
-	closeWithoutOldValue(changes, m.Live)
-	refuseUnexpectedLosses(changes, base, head, m.Live)
-	deferUnreadable(changes, head)
-	deferUnreadableLosses(changes, m.Head, m.Live)
-	var p *plans.Plan
-	// If the plan leaves out the change of an ACL, other changes may have to wait for it. Plan again until no
-	// more changes are deferred.
-	for deferACLs(changes) || p == nil {
-		a := &admission{makePlan: skippingStuckTopics(makePlan, m.Live), desired: desiredFor(changes, &head.Desired), live: m.Live}
-		if p = a.admitAll(unitsOf(changes, head, m.Live)); p.Errored {
-			return &Decision{Plan: p}, nil
-		}
+	p := planChanges(changes, base, head, m.Live, makePlan)
+	if p.Errored {
+		return &Decision{Plan: p}, nil
 	}
 	d := &Decision{Plan: p, Cursor: m.nextCursor(head)}
 	d.addErrors(m.Base[0], m.Head)
@@ -86,6 +76,25 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		d.add(c, m.Live)
 	}
 	return d, nil
+}
+
+// planChanges sets the verdict of each change, and returns the plan for those that can be written. The plan has only
+// errors that no single change causes.
+func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) (p *plans.Plan) {
+	judge(changes, head, live)
+	closeWithoutOldValue(changes, live)
+	refuseUnexpectedLosses(changes, base, head, live)
+	deferUnreadable(changes, head)
+	deferUnreadableLosses(changes, head.versions.latest(), live)
+	// If the plan leaves out the change of an ACL, other changes may have to wait for it. Plan again until no
+	// more changes are deferred.
+	for deferACLs(changes) || p == nil {
+		a := &admission{makePlan: skippingStuckTopics(makePlan, live), desired: desiredFor(changes, &head.Desired), live: live}
+		if p = a.admitAll(unitsOf(changes, head, live)); p.Errored {
+			break
+		}
+	}
+	return p
 }
 
 // declarations returns the two sides of the diff. For the parts of the head that have errors, both sides

@@ -24,8 +24,8 @@
 //	skipped.go       reports what only the commits between the base and the head declare
 //	notes.go         reports what is not applied
 //
-// review.go uses the same parts for a pull request. review_losses.go and review_pending.go find the records that
-// its merge can delete.
+// review.go uses the same parts for a pull request. review_snapshot.go first adds the merges that its snapshot
+// lacks. review_losses.go and review_pending.go find the records that its merge can delete.
 //
 // A new kind of key needs a row in plans.Fields,
 // its declared value in declarations.go, its live value in judge.go, and its request in work.go.

@@ -53,6 +53,8 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 				c.refuseLoss("the topic already exists, and the config is "+formatValue(c.Key, override), loss)
 			case inherits && isDefaultUnexpected(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)
+			case c.target.text == plans.Absent && isDefaultUndeclared(c.Item, head, inheritance):
+				c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 			}
 		}
 	}
@@ -88,6 +90,15 @@ func isDefaultUnexpected(name string, base, head *declarations, live *state.Snap
 		found = strconv.Quote(text)
 	}
 	return !sameValue(key, found, base.value(key).text) && !sameValue(key, found, head.value(key).text)
+}
+
+// isDefaultUndeclared reports whether somebody has set the cluster's default of a topic config by hand. It can have
+// changed since the review, which named the records that a reset to this default deletes.
+func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inheritance) bool {
+	info, _ := topicconfig.KnownKey(name)
+	inherited, _ := inheritance.Inherited(name)
+	key := plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
+	return inherited.Source == state.SourceCluster && !head.Cluster.Hosted && !head.value(key).isDeclared()
 }
 
 const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"

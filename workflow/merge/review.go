@@ -119,6 +119,7 @@ func (r *reviewer) listKeys(changes []*change) {
 	r.losses = map[plans.Address][]string{}
 	for _, c := range changes {
 		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.before), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
+		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
 		if c.isRemovedWithBlock() {
 			k.After = formatValue(c.Key, plans.Absent)
 		}
@@ -144,6 +145,8 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 		return !isImplicit || (loses && (c.oldVersion == nil || c.Item == allowDataLoss))
 	case c.isUnexpectedLoss:
 		return true
+	case c.Field == plans.FieldACL && !c.target.isDeclared() && r.head.implies(c.acl()):
+		return false // Another ACL gives the same right, so the merge revokes nothing.
 	case c.oldVersion == nil && c.verdict == closes:
 		return false // The old value is unknown, and the snapshot needs no change.
 	case r.followsUnmanagedBlock(c):
@@ -158,7 +161,7 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 // the cause instead, which is the change of the unmanaged block.
 func (r *reviewer) followsUnmanagedBlock(c *change) bool {
 	name := topicOf(c.Key)
-	isUndeclared := name != "" && !r.base.Declares(name) && !r.head.Declares(name)
+	isUndeclared := name != "" && r.base.Topic(name) == nil && r.head.Topic(name) == nil
 	isPlacement := c.Field == plans.FieldReplicas || c.Field == plans.FieldLeaders
 	return isUndeclared && isPlacement && c.before.isDeclared() != c.target.isDeclared()
 }

@@ -181,7 +181,7 @@ func (r *reviewer) inheritedLoss(c *change) string {
 // withLaterTopics returns the snapshot, with a placeholder for the topics that it does not have yet.
 func (r *reviewer) withLaterTopics() *state.Snapshot {
 	s := *r.live
-	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: "(topics created since the snapshot)"})
+	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: plans.LaterTopics})
 	return &s
 }
 

@@ -219,7 +219,12 @@ func (c *Checkout) CheckAncestor(ctx context.Context, commit string) error {
 
 // IsOlderThan reports whether the head is an ancestor of a commit, and not that commit itself.
 func (c *Checkout) IsOlderThan(ctx context.Context, commit string) bool {
-	return commit != c.Head && commitID.MatchString(commit) && c.isAncestor(ctx, c.Head, commit)
+	return c.Precedes(ctx, c.Head, commit)
+}
+
+// Precedes reports whether a commit is an ancestor of another, and not that commit itself. Both can be untrusted input.
+func (c *Checkout) Precedes(ctx context.Context, older, newer string) bool {
+	return older != newer && commitID.MatchString(older) && commitID.MatchString(newer) && c.isAncestor(ctx, older, newer)
 }
 
 func (c *Checkout) isAncestor(ctx context.Context, older, newer string) bool {

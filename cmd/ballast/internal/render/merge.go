@@ -8,6 +8,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/workflow/merge"
 )
@@ -54,11 +55,17 @@ func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
 // cut off.
 func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	var lines []string
-	for i, k := range keys {
-		if isQuiet := !k.Revokes() && k.Loss == "" && k.Conflict == ""; isQuiet && i >= layout.FoldTopics && !o.Full {
-			return append(lines, "  … and "+more(len(keys)-i, "change"))
+	left := len(keys)
+	for i, alike := range groupAlike(o, keys) {
+		k := alike[0]
+		if isQuiet(&k) && i >= layout.FoldTopics && !o.Full {
+			return append(lines, "  … and "+more(left, "change"))
 		}
+		left -= len(alike)
 		line := keyLine(&k)
+		if len(alike) > 1 {
+			line += "; the same for " + phrase.NounAndList("topic", "%q", lists.Map(alike[1:], topicOfKey))
+		}
 		if k.Loss != "" && k.Field == plans.FieldConsent {
 			line = "-" + line[1:] + "; lets a pending change delete " + k.Loss
 		} else if k.Loss != "" {
@@ -72,12 +79,45 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 	return lines
 }
 
+func isQuiet(k *plans.KeyChange) bool { return !k.Revokes() && k.Loss == "" && k.Conflict == "" }
+
+func topicOfKey(k plans.KeyChange) string {
+	name, _ := k.Address.Topic()
+	return name
+}
+
+// groupAlike returns the keys for each line. Keys share a line if many topics have the same quiet change, as after an
+// edit of a defaults block.
+func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
+	const minShared = 6
+	withoutTopic := func(k plans.KeyChange) plans.KeyChange {
+		if _, isTopic := k.Address.Topic(); isTopic && isQuiet(&k) && k.Field != plans.FieldExists && !o.Full {
+			k.Address = ""
+		}
+		return k
+	}
+	count := map[plans.KeyChange]int{}
+	for _, k := range keys {
+		count[withoutTopic(k)]++
+	}
+	return lists.GroupBy(keys, func(k plans.KeyChange) plans.KeyChange {
+		if count[withoutTopic(k)] >= minShared {
+			return withoutTopic(k)
+		}
+		return k
+	})
+}
+
 func keyLine(k *plans.KeyChange) string {
 	switch {
 	case k.Field == plans.FieldAbsent && k.Revokes():
 		return "- " + k.Words() + " is declared absent: all its ALLOW rules and quotas go, but not its password"
 	case k.Field == plans.FieldAbsent:
 		return "~ " + k.Words() + " is no longer declared absent"
+	case k.Deny && k.Revokes():
+		return "- " + k.Words() + " is added"
+	case k.Deny:
+		return "+ " + k.Words() + " is removed, which widens access"
 	case k.Revokes():
 		return "- " + k.Words() + " is revoked"
 	case k.Field == plans.FieldACL:

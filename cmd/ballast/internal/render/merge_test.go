@@ -2,6 +2,7 @@ package render
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -58,8 +59,10 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 }
 
 func TestAReviewFoldsManySettingsExceptOnAPage(t *testing.T) {
-	key := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Before: "1", After: "2"}
-	p := &plans.Plan{Review: &plans.Review{Keys: slices.Repeat([]plans.KeyChange{key}, layout.FoldTopics+2)}}
+	p := &plans.Plan{Review: &plans.Review{}}
+	for i := range layout.FoldTopics + 2 {
+		p.Review.Keys = append(p.Review.Keys, plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Before: "1", After: strconv.Itoa(i + 2)})
+	}
 	checkShown(t, comment(t, p), true, "and 2 more changes")
 	if n := strings.Count(pageOf(t, p), "segment.ms: 1"); n != layout.FoldTopics+2 {
 		t.Errorf("the page shows %d settings", n)
