@@ -32,6 +32,11 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
 		return err
 	}
+	if !r.request.Resume {
+		if err := r.checkCheckout(ctx, !r.request.AutoApprove); err != nil {
+			return err
+		}
+	}
 	return r.checkPolicies(live)
 }
 

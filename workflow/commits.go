@@ -11,6 +11,7 @@ import (
 	"ballast/apply/journal"
 	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner"
 	"ballast/state"
@@ -102,10 +103,23 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 	if name != "" || len(cursors) == 0 {
 		return c
 	}
-	if checkout, notInGit := git.Open(ctx, ws.Options.Dir); notInGit == nil {
-		_, c = cursorOf(cursors, ws.Loaded.Desired.Cluster.Name, checkout.Dir)
+	checkout, notInGit := git.Open(ctx, ws.Options.Dir)
+	if notInGit != nil {
+		return c
 	}
-	return c
+	defer checkout.Close()
+	if name, c = cursorOf(cursors, ws.Loaded.Desired.Cluster.Name, checkout.Dir); name != "" {
+		return c
+	}
+	// A directory has one block per Kafka cluster. So its cursor under another label belongs to the same block,
+	// before or after a rename.
+	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
+		return c.Dir == checkout.Dir && checkout.CheckAncestor(ctx, c.FirstCommit) == nil
+	})
+	if len(ofDirectory) == 1 {
+		return ofDirectory[0]
+	}
+	return journal.Cursor{}
 }
 
 // addLastApplied copies the last applied commits from the journal into a snapshot. A review that only has the

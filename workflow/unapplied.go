@@ -110,7 +110,7 @@ func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
 	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
 	d := warning("checkout_behind", "This checkout lacks commit "+commit+", which was applied last",
 		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
-	targets := r.ws.Options.Targets
+	targets := r.Plan.Targets
 	onlyBrokers := len(targets) > 0 && !slices.ContainsFunc(targets, func(t string) bool { return !plans.Address(t).IsBroker() })
 	switch {
 	case checkout.IsShallow(ctx):

@@ -186,3 +186,69 @@ func TestOldFailuresOfAPolicyStopOnlyRelatedChanges(t *testing.T) {
 	b.commit(topicA)
 	b.propose(exitDone, "add", topicWith("a", "partitions = 3")+wide())
 }
+
+func TestANewLabelHidesNoMerge(t *testing.T) {
+	b := newBranch(t, appReadsA, readACL("User:app", "a"))
+	b.relabel("lab", "prod")
+	applied := b.commit("")[:12]
+	b.ballast(exitDone, "1 pending change", "drift")
+	b.job(exitDone, "Revoked")
+	b.git("checkout", "--quiet", "HEAD~1")
+	b.ballast(exitError, "lacks commit "+applied, "apply", "-auto-approve")
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+}
+
+func TestASavedPlanOfAnOldCheckoutIsNotAppliedUnnoticed(t *testing.T) {
+	b := newBranch(t, appReadsA, readACL("User:app", "a"))
+	applied := b.commit("")[:12]
+	b.job(exitDone, "Revoked")
+	b.git("checkout", "--quiet", "HEAD~1")
+	file := filepath.Join(t.TempDir(), "plan.json")
+	b.ballast(exitDone, "", "plan", "-out", file)
+	if code, _, out := ballast("apply", "-auto-approve", "-config", b.dir, file); code != exitError || !strings.Contains(out, "lacks commit "+applied) {
+		t.Errorf("exit = %d, want %d and an error that names commit %s:\n%s", code, exitError, applied, out)
+	}
+	b.checkText(b.box.Snapshot().ACLs(), "[]")
+}
+
+func TestAWideGrantByHandIsDriftOfTheTeamsThatItReaches(t *testing.T) {
+	b := newBranch(t, "", readACL("User:app", "*"))
+	b.write(folderTwo, topicB)
+	b.write(folderOne, appReadsA)
+	b.merge(exitDone, "Granted", twoTeams)
+	if out := b.ballast(exitChanges, "declare it in the top folder", "drift"); strings.Contains(out, "absent_principal") {
+		t.Errorf("drift advises retiring a principal that a team declares:\n%s", out)
+	}
+	b.ballast(exitChanges, "1 lasting difference", "drift", "-target", "team.two")
+	b.ballast(exitDone, "No drift", "drift", "-target", "team.one")
+}
+
+func TestAReviewSaysWhichWayAccessChanges(t *testing.T) {
+	rule := func(kind, operation string) string {
+		return fmt.Sprintf("principal \"User:app\" {\n reads = [\"a\"]\n %s {\n resources = [\"topic:a\"]\n operations = [%q]\n}\n}\n", kind, operation)
+	}
+	for name, c := range map[string]struct{ before, says string }{
+		"a removed DENY":          {rule("deny", "Write"), "is removed, which widens access"},
+		"a right that is implied": {rule("allow", "Describe"), "no changes"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newBranch(t, "")
+			b.merge(exitDone, "", c.before)
+			if out := b.propose(exitDone, c.says, appReadsA, "-format", "markdown"); strings.Contains(out, "revoke") {
+				t.Errorf("the review says that access is revoked:\n%s", out)
+			}
+		})
+	}
+}
+
+func TestOneEditOfManyTopicsIsOneLineOfAReview(t *testing.T) {
+	topics := func(value string) (hcl string) {
+		for i := range 8 {
+			hcl += topicWith(fmt.Sprint("t", i), "partitions = 1", "replication_factor = 2", segmentOf(value))
+		}
+		return hcl
+	}
+	b := newBranch(t, "")
+	b.merge(exitDone, "8 topics", topics("1h"))
+	b.propose(exitDone, `topic "t0": segment.ms: 1 hour -> 2 hours; the same for topics "t1", "t2"`, topics("2h"))
+}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
-	"ballast/internal/lists"
+	"ballast/internal/wildcard"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -38,7 +38,7 @@ func aclDifference(e *plans.Edit) Item {
 type UndeclaredPrincipal struct {
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
-	// Vital is true if the brokers or ballast may depend on the principal, so that it must not be retired.
+	// Vital is true if the brokers, ballast or a declared application may depend on the principal, so that it must not be retired.
 	Vital bool `json:"-"`
 }
 
@@ -46,24 +46,64 @@ type UndeclaredPrincipal struct {
 // declares a principal, its ACLs on the names of another team are drift of that other team. No plan revokes them,
 // because a team's folder must not affect the names of others. Call it before MarkPending.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
-	isDeclared := lists.Set(lists.Map(d.Principals, func(p config.Principal) string { return p.Name }))
-	crossesTeams := func(p UndeclaredPrincipal) bool { return p.Team != "" && isDeclared[p.Principal] }
-	all := undeclaredPrincipals(d, s.Access, matcherOf(d, targets))
-	for _, p := range lists.Filter(all, crossesTeams) {
-		for _, acl := range p.ACLs {
-			detail := fmt.Sprintf("%s is allowed, but not declared; apply leaves it, so declare it in %s, or revoke it with kafka-acls",
-				acl, (&config.Team{Name: p.Team}).Folder())
-			r.Durable = append(r.Durable, Item{Kind: ACLSurplus, Principal: p.Principal, Team: p.Team, Detail: detail, acl: acl})
-		}
+	folders := map[string][]string{}
+	for _, p := range d.Principals {
+		folders[p.Name] = append(folders[p.Name], p.Folder)
 	}
-	r.Principals = slices.DeleteFunc(all, crossesTeams)
+	isTargeted := matcherOf(d, targets)
+	r.Principals = undeclaredPrincipals(d, s.Access)
+	for i := range r.Principals {
+		p := &r.Principals[i]
+		own, isDeclared := folders[p.Principal]
+		p.Vital = p.Vital || isDeclared
+		p.ACLs = slices.DeleteFunc(p.ACLs, func(acl state.ACL) bool {
+			var others []string
+			if isDeclared {
+				others = teamsReachedBy(d, acl, p.Team, own)
+			}
+			isOfTargetedTeam := func(team string) bool {
+				return isTargeted(plans.AccessAddress(config.Grantee{Principal: p.Principal, Team: team}))
+			}
+			if at := slices.IndexFunc(others, isOfTargetedTeam); at >= 0 {
+				r.Durable = append(r.Durable, crossTeamGrant(acl, others[at], p.Team))
+			}
+			return len(others) > 0 || !isOfTargetedTeam(p.Team)
+		})
+	}
+	r.Principals = slices.DeleteFunc(r.Principals, func(p UndeclaredPrincipal) bool { return len(p.ACLs) == 0 })
 	r.Drifted = r.hasDrift()
 }
 
-// undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages, as far as
-// isTargeted selects them. It leaves out ballast's own principal, and teams with errors. It returns nil if
-// the ACLs are unknown.
-func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func(plans.Address) bool) []UndeclaredPrincipal {
+// teamsReachedBy returns the teams on whose names an undeclared ACL gives access. The argument owner is the team that
+// owns all names of the ACL, or "". A wider ACL, such as one on "*", does not count for the folders that declare its
+// principal.
+func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, folders []string) (teams []string) {
+	if owner != "" {
+		return []string{owner}
+	}
+	for _, t := range d.Teams {
+		overlaps := slices.ContainsFunc(t.Topics, func(glob string) bool { return wildcard.Overlap(glob, acl.Glob()) })
+		if overlaps && !acl.Deny && acl.Kind != state.OnCluster && !slices.Contains(folders, t.Name) {
+			teams = append(teams, t.Name)
+		}
+	}
+	return teams
+}
+
+// crossTeamGrant returns the drift of a team on whose names an ACL gives access. The argument owner is the team whose
+// folder can declare the ACL, or "" for the top folder.
+func crossTeamGrant(acl state.ACL, team, owner string) Item {
+	folder := "the top folder"
+	if owner != "" {
+		folder = (&config.Team{Name: owner}).Folder()
+	}
+	detail := fmt.Sprintf("%s is allowed, but not declared; apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folder)
+	return Item{Kind: ACLSurplus, Principal: acl.Principal, Team: team, Detail: detail, acl: acl}
+}
+
+// undeclaredPrincipals returns a sorted list of the principals whose ACLs no block manages. It leaves out
+// ballast's own principal, and teams with errors. It returns nil if the ACLs are unknown.
+func undeclaredPrincipals(d *config.Desired, live *state.Access) []UndeclaredPrincipal {
 	if live == nil || live.Unreadable != "" {
 		return nil
 	}
@@ -74,7 +114,7 @@ func undeclaredPrincipals(d *config.Desired, live *state.Access, isTargeted func
 	acls := map[config.Grantee][]state.ACL{}
 	for _, acl := range live.ACLs {
 		g := d.GranteeOf(acl)
-		if !managed[g] && !d.IsBrokenTeam(g.Team) && !slices.Contains(live.Reader, acl.Principal) && isTargeted(plans.AccessAddress(g)) {
+		if !managed[g] && !d.IsBrokenTeam(g.Team) && !slices.Contains(live.Reader, acl.Principal) {
 			acls[g] = append(acls[g], acl)
 		}
 	}

@@ -110,7 +110,7 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 // come first. The list must not be empty, and either all or none of them must be vital.
 func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
 	if list[0].Vital {
-		t.Line("Undeclared principals that the brokers, ballast or all clients may depend on (do not retire them):")
+		t.Line("Undeclared ACLs of principals that brokers, ballast or applications may depend on (do not retire them):")
 	} else {
 		t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	}
