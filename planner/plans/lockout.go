@@ -134,14 +134,17 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		// everybody can.
 		isAdmin := t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
 		isOpen := isAdmin && t.showsUnprotected && slices.Contains(t.live.Access.Reader, principal)
-		var own []lostRight
+		// On an open cluster without any ACL for the cluster itself, ballast needs neither an ACL nor to be a super user.
+		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
+		counts := func(l lostRight) bool {
+			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && (l.cause.Deny || !l.cause.Matches(l.Attempt)))
+		}
 		for _, r := range resources {
-			own = append(own, t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)...)
+			lost = append(lost, lists.Filter(t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...), counts)...)
 		}
 		for _, right := range journalRights(t.plan.Journal) {
-			own = append(own, t.lostRights(principal, right.Resource, isOpen, right.Operation)...)
+			lost = append(lost, lists.Filter(t.lostRights(principal, right.Resource, isOpen || mayRelyOnOpen, right.Operation), counts)...)
 		}
-		lost = append(lost, lists.Filter(own, func(l lostRight) bool { return isAdmin || l.cause.Principal == principal })...)
 	}
 	return lost
 }

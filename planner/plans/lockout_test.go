@@ -55,6 +55,8 @@ func TestLockouts(t *testing.T) {
 		{"another admin", admin + "other All cluster kafka-cluster", "other All topic *", "", ""},
 		{"the first ACL of an open topic", admin, "", "app Read topic orders", refused},
 		{"the first ACL, as a super user", "", "", "app Read topic orders", ""},
+		{"the journal's first ACL, without any ACL", "", "", "app Read topic journal", refused},
+		{"a DENY for everybody, without any ACL", "", "", "* All topic * deny", refused},
 		{"the first ACL of a new topic", admin, "", "app Read topic new", refused},
 		{"the first ACL of a later topic", admin, "", "app Read topic later", limited},
 		{"the same by a team", admin, "", "team Read topic later", refused},
