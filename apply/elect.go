@@ -23,10 +23,10 @@ type ElectResult struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// Elect elects the preferred leader of every partition that has another leader. It covers the topics for
-// which the function wanted returns true. The argument pace limits how many leaders change per interval.
+// Elect elects the preferred leader of every partition that has another leader. It skips a partition unless
+// the function wanted accepts its topic and its preferred leader. The argument pace limits how many leaders change per interval.
 // The elections are never unclean (KIP-460). An error means that nothing was written.
-func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace config.Elections) (ElectResult, error) {
+func Elect(ctx context.Context, e Env, wanted func(topic string, leader state.BrokerID) bool, pace config.Elections) (ElectResult, error) {
 	s, err := lockAndObserve(ctx, e)
 	defer s.End()
 	if err != nil {
@@ -77,10 +77,10 @@ func Elect(ctx context.Context, e Env, wanted func(topic string) bool, pace conf
 }
 
 // electionSteps returns a step for each wanted topic with partitions that need an election.
-func electionSteps(v *session.View, wanted func(topic string) bool) []plans.Step {
+func electionSteps(v *session.View, wanted func(topic string, leader state.BrokerID) bool) []plans.Step {
 	var out []plans.Step
 	for tp, p := range v.Partitions {
-		if !p.NeedsElection() || !wanted(tp.Topic) {
+		if !p.NeedsElection() || !wanted(tp.Topic, p.Replicas[0]) {
 			continue
 		}
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {

@@ -11,6 +11,7 @@ import (
 	"ballast/apply/event"
 	"ballast/apply/journal"
 	"ballast/config"
+	"ballast/planner/plans"
 	"ballast/state"
 	"ballast/test/checker/harness"
 )
@@ -99,6 +100,18 @@ func TestCopiesRegainTheirRateAfterAPause(t *testing.T) {
 			l.expectConverged(d, "")
 		})
 	}
+}
+
+func TestARunThatIgnoresAPauseLeavesOtherCopiesSlowed(t *testing.T) {
+	t.Parallel()
+	l, _ := newStoppedLab(t, liveTopic("logs", mb, list(2, 4)))
+	l.pause()
+	p := l.plan(desiredState(100*mb, pinnedTopic("logs", list(2, 6))))
+	p.Targets, p.Scope = []string{"topic.logs"}, plans.Only("topic.logs")
+	p.Digest = plans.Digest(p)
+	l.configureRun = func(o *apply.Options) { o.IgnorePause = true }
+	l.expectDone(p)
+	l.expectThrottles(slowedOrders)
 }
 
 func TestAPauseAllowsOnlyTheRepairOfRefusedWrites(t *testing.T) {

@@ -24,6 +24,8 @@ import (
 // run ended, and returns the result. The argument stop is the reason why the loop ended early, or nil.
 func finishRun(l *loop, stop error) Result {
 	l.session.Stopping = true
+	// -ignore-pause ends with its run, so the copies that continue are slowed again.
+	l.session.Pause = cmp.Or(l.session.Pause, l.session.Recorded.PauseAt(l.session.Clock.Now()))
 	writable := !l.session.JournalLost && l.session.Ctx.Err() == nil
 	if writable {
 		endCleanUp := l.session.AllowCleanUp()

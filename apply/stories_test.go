@@ -272,7 +272,7 @@ func TestElectMakesPreferredLeadersLead(t *testing.T) {
 	l.must(l.StopBroker(4))
 	start := l.clock.Now()
 	l.journal(func(j *journal.Journal) {
-		res, err := apply.Elect(t.Context(), l.env(j), func(topic string) bool { return topic == "orders" }, config.Elections{Count: 1, Every: 60})
+		res, err := apply.Elect(t.Context(), l.env(j), func(topic string, _ state.BrokerID) bool { return topic == "orders" }, config.Elections{Count: 1, Every: 60})
 		if err != nil || res.Exit != apply.ExitStopped || fmt.Sprint(res.Elected) != "[orders-0 orders-1]" || len(res.Left) != 1 || !strings.Contains(res.Left[0].Why, "broker 4") {
 			t.Errorf("want no error, Exit = %v, fmt.Sprint(Elected) = %q, len(Left) = 1 and %q in Left[0].Why, got %+v, %v\n%s",
 				apply.ExitStopped, "[orders-0 orders-1]", "broker 4", res, err, l.eventLog())

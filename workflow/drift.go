@@ -46,7 +46,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 	r.AddOwners(declared, seen.snapshot, ws.Options.Targets)
 	if runs {
 		r.MarkInProgress(unfinished)
-	} else if unfinished != nil {
+	} else if unfinished != nil && !plans.HasStaleReplicas(unfinished, seen.snapshot) {
 		r.SuggestResume(unfinished)
 	}
 	return r, true

@@ -1,11 +1,13 @@
 package workflow
 
 import (
+	"context"
 	"strconv"
 
 	"ballast/config/diag"
 	"ballast/internal/phrase"
 	"ballast/internal/wildcard"
+	"ballast/planner/findings"
 	"ballast/state"
 )
 
@@ -32,4 +34,25 @@ func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 		}
 	}
 	return chosen, nil
+}
+
+// Demoted returns the brokers that the configuration declares with leaders = false. No election must choose them.
+func (c *Cluster) Demoted() (ids []state.BrokerID) {
+	for _, b := range c.ws.declarations().Brokers {
+		if b.NoLeaders {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
+}
+
+// WarnOfReturningLeaders warns if a cancel has made a demoted broker the preferred leader of one of the partitions.
+// It does nothing if the metadata cannot be read.
+func (c *Cluster) WarnOfReturningLeaders(ctx context.Context, cancelled []state.TopicPartition) {
+	if len(cancelled) == 0 {
+		return
+	}
+	if snap, err := c.Client.Metadata(ctx, nil); err == nil {
+		c.ws.Options.View.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.ReturningLeaders(c.ws.declarations(), snap, cancelled)))
+	}
 }

@@ -49,7 +49,9 @@ func runCancel(c *cli.Context) error {
 	}
 	printed := render.CancelResult(c.App.Writer, result, textOptions(c))
 	dropped, err := cluster.DropCancelledChanges(context.WithoutCancel(c.Context))
-	return exitAfterWrites(c, result.Exit, printed, err, render.CancelledChanges(c.App.ErrWriter, dropped, textOptions(c)))
+	listed := render.CancelledChanges(c.App.ErrWriter, dropped, textOptions(c))
+	cluster.WarnOfReturningLeaders(c.Context, result.Canceled)
+	return exitAfterWrites(c, result.Exit, printed, err, listed)
 }
 
 // confirmCancel shows the moves in progress and asks for confirmation.

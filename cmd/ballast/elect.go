@@ -50,11 +50,15 @@ func runElect(c *cli.Context) error {
 	if err != nil {
 		return err
 	}
-	if n, err := confirmElections(c, cluster, snap, chosen); err != nil || n == 0 {
+	demoted := cluster.Demoted()
+	if n, err := confirmElections(c, cluster, snap, chosen, demoted); err != nil || n == 0 {
 		return err
 	}
+	isWanted := func(topic string, leader state.BrokerID) bool {
+		return chosen[topic] && !slices.Contains(demoted, leader)
+	}
 	result, err := runOn(c, cluster, eventOptions(c), func(ctx context.Context, env apply.Env) (apply.ElectResult, error) {
-		return apply.Elect(ctx, env, func(topic string) bool { return chosen[topic] }, cluster.Config.Apply.Elections)
+		return apply.Elect(ctx, env, isWanted, cluster.Config.Apply.Elections)
 	})
 	if err != nil {
 		return err
@@ -64,12 +68,15 @@ func runElect(c *cli.Context) error {
 
 // confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.
 // It returns how many preferred leaders can be elected.
-func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool) (int, error) {
-	electable, blocked := render.Elections(snap, chosen)
-	if lines := slices.Concat(electable, blocked); len(lines) > 0 {
+func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID) (int, error) {
+	electable, blocked, kept := render.Elections(snap, chosen, demoted)
+	if lines := slices.Concat(electable, blocked, kept); len(lines) > 0 {
 		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
 	}
 	switch {
+	case len(electable)+len(blocked) == 0 && len(kept) > 0:
+		_, err := fmt.Fprintln(c.App.Writer, "Every other partition is led by its preferred leader.")
+		return 0, err
 	case len(electable)+len(blocked) == 0:
 		_, err := fmt.Fprintln(c.App.Writer, "Every partition is led by its preferred leader.")
 		return 0, err

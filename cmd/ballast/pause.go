@@ -62,9 +62,7 @@ func runPause(c *cli.Context) error {
 		localJournal = cluster.Journal.Name()
 	}
 	printed := render.PauseResult(c.App.Writer, result, localJournal, textOptions(c))
-	if len(result.Slowed)+len(result.Repairs)+len(result.Shared) > 0 {
-		cluster.WarnOfUnguardedDisks(c.Context, length)
-	}
+	cluster.WarnOfUnguardedDisks(c.Context, length)
 	return exitAfterWrites(c, result.Exit, released, printed)
 }
 

@@ -70,3 +70,21 @@ func TestADemotionSucceedsBesidePausedCopies(t *testing.T) {
 		}
 	})
 }
+
+func TestNoLeaderReturnsToADemotedBrokerAfterACancel(t *testing.T) {
+	t.Parallel()
+	const block = "topic \"audit\" {\n replicas { pin = { \"0\" = [1, 2, 3] } }\n}\n"
+	onRemote(t, scene{before: withTopic("audit", on{4, 2, 3}), hcl: block + `broker "4" { drain = true }` + "\n"}, func(r *remote) {
+		r.StallMove("audit", 0)
+		r.exitsWith(exitPartWay, applyAll)
+		r.declareIn("", `broker "2" { leaders = false }`)
+		// The cordon of broker 4 keeps the cancel from restoring the order, so broker 2 comes first.
+		if out := r.succeed("cancel -auto-approve").String(); !strings.Contains(out, "To demote it again: ballast apply -target broker.2") {
+			r.Errorf("want the command that demotes broker 2, got:\n%s", out)
+		}
+		r.run("elect -auto-approve")
+		if p := r.Snapshot().Topic("audit").Partitions[0]; p.Replicas[0] != 2 || p.Leader == 2 {
+			r.Errorf("got %+v, want broker 2 to be preferred, but not elected", p)
+		}
+	})
+}

@@ -101,6 +101,7 @@ var remedyCases = []remedyCase{
 		byHand: steps(starting(4)),
 	},
 	{purpose: "To elect those that are in sync", command: "status", setup: steps(stopping(4), starting(4))},
+	{purpose: "To demote it again", command: "status", hcl: `broker "4" { leaders = false }`, setup: steps(stopping(4), starting(4))},
 	{purpose: "Then elect again", command: "elect -auto-approve", setup: steps(stopping(4)), byHand: steps(starting(4))},
 	{
 		purpose: "To move leaders there", command: "status", in: ordersBlock,

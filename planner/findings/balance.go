@@ -116,6 +116,10 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 	outOfReach := func(why string, advice ...string) obstacleWords {
 		return obstacleWords{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: joinSentences(advice...)}
 	}
+	addTo := "Add brokers to the small"
+	if m.Measure == plans.DiskUse {
+		addTo = "Add disk space or brokers to the fullest"
+	}
 	switch m.Obstacle {
 	case placement.CopyLimit:
 		return obstacleWords{
@@ -128,10 +132,10 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 			"No placement helps a hot partition. Add partitions to the topic, or spread its keys better.")
 	case placement.UnequalSites:
 		return outOfReach("an even spread over sites gives some sites more load per broker",
-			fmt.Sprintf("Brokers by site: %s. Add brokers to the small sites.", b.BrokersBySite))
+			fmt.Sprintf("Brokers by site: %s. %s sites.", b.BrokersBySite, addTo))
 	case placement.UnequalRacks:
 		return outOfReach("the rack rules give some racks more load per broker",
-			fmt.Sprintf("Brokers by rack: %s. Add brokers to the small racks, or relax rack_spread or per_rack.", b.BrokersByRack))
+			fmt.Sprintf("Brokers by rack: %s. %s racks, or relax rack_spread or per_rack.", b.BrokersByRack, addTo))
 	case placement.ImmovableLoad:
 		detail := "Balance does not move partitions that are pinned, out of sync or already moving."
 		if len(b.UndeclaredTopics) > 0 {

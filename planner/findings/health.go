@@ -2,12 +2,15 @@ package findings
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
+	"ballast/config"
 	"ballast/config/diag"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -72,7 +75,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	for r, rule := range healthRules {
 		if n := len(lists[r]); n > 0 && (rule.code != NotPreferred || !c.config.Cluster.Hosted) {
 			if rule.code == NotPreferred {
-				rule.advice = electionAdvice(c.snapshot, lists[r])
+				rule.advice = electionAdvice(c.config, c.snapshot, lists[r])
 			}
 			found = append(found, Finding{
 				Code:       rule.code,
@@ -86,14 +89,46 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 	return found
 }
 
-// electionAdvice suggests an election if one of the partitions has a preferred leader that can take over.
-func electionAdvice(s *state.Snapshot, partitions []state.TopicPartition) string {
+// electionAdvice suggests an election if one of the partitions has a preferred leader that can take over. If a
+// preferred leader must not lead, as after a cancel, it suggests the demotion instead.
+func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) string {
+	if demoted := demotedAmongPreferred(d, s, partitions); len(demoted) > 0 {
+		return diag.Advise(fmt.Sprintf(". Kafka can give them back to %s, in spite of leaders = false.", phrase.Brokers(demoted)),
+			diag.Remedy{Purpose: "To demote it again", Command: phrase.ApplyBrokersCommand(demoted...)})
+	}
 	for _, tp := range partitions {
 		if p := s.Partition(tp); slices.Contains(p.ISR, p.Replicas[0]) {
 			return diag.Advise(".", diag.Remedy{Purpose: "To elect those that are in sync", Command: phrase.ElectCommand})
 		}
 	}
 	return ". The preferred leaders are out of sync, so no election helps yet."
+}
+
+// demotedAmongPreferred returns the preferred leaders of the given partitions that have leaders = false, sorted.
+func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (demoted []state.BrokerID) {
+	for _, tp := range partitions {
+		if p := s.Partition(tp); d.DeclaredBroker(p.Replicas[0]).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders {
+			demoted = state.Union(demoted, p.Replicas[0])
+		}
+	}
+	slices.Sort(demoted)
+	return demoted
+}
+
+// ReturningLeaders returns a finding if one of the given partitions has a preferred leader with leaders = false. A
+// cancel can cause that, because it restores the replicas from before a demotion.
+func ReturningLeaders(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []Finding {
+	partitions = lists.Filter(partitions, func(tp state.TopicPartition) bool {
+		return s.Partition(tp) != nil && len(demotedAmongPreferred(d, s, []state.TopicPartition{tp})) > 0
+	})
+	if len(partitions) == 0 {
+		return nil
+	}
+	return []Finding{{
+		Code:    NotPreferred,
+		Summary: "A demoted broker is the preferred leader of " + phrase.Count(len(partitions), "partition") + " again",
+		Detail:  phrase.List("%s", partitions) + electionAdvice(d, s, partitions),
+	}}
 }
 
 // countFigure returns the figure of a finding that counts partitions.

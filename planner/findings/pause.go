@@ -26,7 +26,7 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 		found = append(found, Finding{
 			Code:    "disk_will_fill",
 			Summary: "These disks could fill during the pause: " + phrase.List("%s", filling),
-			Detail:  "No run guards them, and slowed moves free no space. Watch them, or cancel the copies to them.",
+			Detail:  "No run guards them, and a pause holds back the moves that would free space. Watch them, and cancel any copies to them.",
 		})
 	}
 	var unknown []state.BrokerID

@@ -52,13 +52,19 @@ func slowCopies(p *placedPlan) []Finding {
 }
 
 // existingThrottles names the replication throttles that are already set on the brokers that send or
-// receive copies. Another tool can have left them.
+// receive copies. Another tool can have left them. Those of ballast's running moves are expected.
 func existingThrottles(p *placedPlan) []Finding {
 	var rates []string
+	var copying []state.BrokerID
+	for _, m := range p.plan.InFlight {
+		if m.Ours {
+			copying = state.Union(copying, slices.Concat(m.Target, m.Removing)...)
+		}
+	}
 	for _, row := range p.plan.Brokers {
 		b := p.live.Broker(row.ID)
 		addIf := func(copies bool, key string) {
-			if copies && b != nil && b.Config[key].Value != "" {
+			if copies && b != nil && b.Config[key].Value != "" && !slices.Contains(copying, b.ID) {
 				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(topicconfig.IntValue(b.Config[key].Value))), b.ID, key))
 			}
 		}

@@ -252,6 +252,10 @@ func TestOnlyThrottlesThatLimitACopyAreNamed(t *testing.T) {
 	p.plan.Brokers = []plans.Broker{{ID: 1, BytesOut: gb}, {ID: 2, BytesIn: gb}, {ID: 3, BytesIn: gb}, {ID: 9, BytesOut: gb}}
 	equal(t, strings.Split(only(t, "throttles_present", p.diagnose()).Detail, ". ")[0],
 		"1.0 MB/s on broker 1 ("+state.LeaderRate+"), 2.0 MB/s on broker 2 ("+state.FollowerRate+")")
+
+	// The throttles of ballast's own moves are no news, and `throttle clear` would leave them.
+	p.plan.InFlight = []plans.InFlight{{Target: []state.BrokerID{2}, Removing: []state.BrokerID{1}, Ours: true}}
+	expect(t, each(withCode("throttles_present", p.diagnose()), summary))
 }
 
 func TestWhenTheSpaceForCopiesIsLowOrUnknown(t *testing.T) {

@@ -2,6 +2,7 @@ package moves
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"ballast/apply/event"
@@ -37,6 +38,10 @@ type progressReporter struct {
 	reportedDone int
 	rate         float64  // This is the last event's bytes per second, or 0 while nothing moves.
 	samples      []sample // These are the copied bytes over the last rateWindow.
+	// adopted has the moves that were running at the first report, until their bytes are measured. Those bytes
+	// must not count as a rate.
+	adopted       []*move
+	wasUnmeasured bool // This is true if the last sample lacks the bytes of such a move.
 }
 
 // report emits a progress event, at most once per second and only while moves run or finish. It computes
@@ -55,6 +60,10 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 	for _, m := range pr.dirMoves {
 		addProgress(&p, m.Status, m.size, m.arrived)
 	}
+	if pr.reported.IsZero() {
+		pr.adopted = slices.Clone(pr.moves)
+	}
+	pr.adopted = slices.DeleteFunc(pr.adopted, func(m *move) bool { return m.Status != step.Submitted || m.onDisk != nil })
 	pr.reported = now
 	pr.rate = 0
 	p.Left = -1
@@ -63,6 +72,10 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 		return
 	}
 	pr.reportedDone = p.MovesDone
+	if pr.wasUnmeasured {
+		pr.samples = nil
+	}
+	pr.wasUnmeasured = len(pr.adopted) > 0
 	pr.samples = append(pr.samples, sample{now, p.BytesDone})
 	for len(pr.samples) > 2 && now.Sub(pr.samples[1].at) >= rateWindow {
 		pr.samples = pr.samples[1:]

@@ -9,9 +9,9 @@ import (
 )
 
 // Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
-// The first list has the partitions whose preferred leader can be elected now. The second has the others,
-// each with the reason.
-func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked []string) {
+// The first list has the partitions whose preferred leader can be elected now. The second has those that
+// must wait, each with the reason. The third has those whose preferred leader is demoted, by leaders = false.
+func Elections(snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID) (electable, blocked, kept []string) {
 	for _, t := range snap.Topics {
 		if !chosen[t.Name] {
 			continue
@@ -23,6 +23,8 @@ func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked
 			name := fmt.Sprintf("  %s-%d: ", phrase.Safe(t.Name), p.ID)
 			preferred := p.Replicas[0]
 			switch b := snap.Broker(preferred); {
+			case slices.Contains(demoted, preferred):
+				kept = append(kept, name+fmt.Sprintf("keeps leader %d, because broker %d has leaders = false", p.Leader, preferred))
 			case b == nil || !b.Alive:
 				blocked = append(blocked, name+fmt.Sprintf("keeps leader %d, because broker %d is down", p.Leader, preferred))
 			case !slices.Contains(p.ISR, preferred):
@@ -33,5 +35,5 @@ func Elections(snap *state.Snapshot, chosen map[string]bool) (electable, blocked
 			}
 		}
 	}
-	return electable, blocked
+	return electable, blocked, kept
 }

@@ -60,6 +60,7 @@ func pauseWords(p *journal.Pause) string { return "Copies and balancing are " + 
 func writePause(t *layout.Writer, p *journal.Pause) {
 	if p != nil {
 		t.Line("%s", t.Paint(layout.Yellow, pauseWords(p)))
+		t.Line("  An apply with -ignore-pause copies anyway.")
 		t.Command("  To end the pause: ", phrase.UnpauseCommand)
 		t.Blank()
 	}
