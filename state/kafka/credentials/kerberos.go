@@ -75,7 +75,7 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 		return nil, invalid(setting, "is not a valid keytab. Check it with `klist -k`. If it is stored as base64, decode it first")
 	}
 	var name, realm string
-	var keyTypes []int32
+	var version uint32
 	for _, entry := range keys.Entries {
 		entryName := strings.Join(entry.Principal.Components, "/")
 		if !k.matches(entryName, entry.Principal.Realm) {
@@ -85,7 +85,17 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 			return nil, invalid(setting, "has keys of several principals. Set principal to one of them, as NAME@REALM")
 		}
 		name, realm = entryName, entry.Principal.Realm
-		keyTypes = append(keyTypes, entry.Key.KeyType)
+		version = max(version, entry.KVNO)
+	}
+	// Like kinit, use only the highest key version. gokrb5 would choose by timestamps, which can be equal.
+	var keyTypes []int32
+	all := keys.Entries
+	keys.Entries = nil
+	for _, entry := range all {
+		if entry.KVNO == version && k.matches(strings.Join(entry.Principal.Components, "/"), entry.Principal.Realm) {
+			keys.Entries = append(keys.Entries, entry)
+			keyTypes = append(keyTypes, entry.Key.KeyType)
+		}
 	}
 	usable := lists.Filter(aesKeyTypes, func(t int32) bool { return slices.Contains(keyTypes, t) })
 	if len(usable) == 0 {
@@ -128,6 +138,9 @@ func (p *settings) kerberos(login *settings) (*connection.SASL, error) {
 		Service:   cmp.Or(p.values[kerberosService], login.values["serviceName"]),
 		UseCache:  login.isTrue("useTicketCache"),
 		Cache:     Input{Setting: jaasConfig + " option ticketCache", File: login.values["ticketCache"]},
+	}
+	if !otherCacheType.MatchString(k.Cache.File) {
+		k.Cache.File = p.path(strings.TrimPrefix(k.Cache.File, "FILE:"))
 	}
 	if login.isTrue("useKeyTab") {
 		k.Keytab = Input{Setting: jaasConfig + " option keyTab", File: p.path(login.values["keyTab"])}

@@ -128,13 +128,50 @@ func TestKrb5ConfOfADistribution(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"include krb5.conf": "includes itself",
-		"include missing":   "no such file",
-		"[realms]\n}":       "line 2",
-		s.files["one"]:      "line 1",
+		"include missing":   `"missing" cannot be read`,
+		"[realms]\n}":       `"krb5.conf" is invalid in line 2`,
 	} {
 		s.put("krb5.conf", text)
 		if _, err := s.read(gssapi + "useTicketCache=true;"); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: error = %v, want %q", text, err, want)
+		}
+	}
+}
+
+func TestKrb5ConfIsReadAsKinitReadsIt(t *testing.T) {
+	s := newKerberosFiles(t)
+	s.put("krb5.conf", "Our realms\nkdc = none\n[realms]\nA.TEST = {\n kdc = one\n}\n")
+	t.Setenv("KRB5_CONFIG", "missing"+string(filepath.ListSeparator)+"krb5.conf")
+	if c, err := readKrb5Conf(); err != nil || len(c.Realms) != 1 {
+		t.Errorf("got %+v, %v, want one realm", c, err)
+	}
+	t.Setenv("KRB5_CONFIG", "missing")
+	if _, err := readKrb5Conf(); err == nil || !strings.Contains(err.Error(), `"missing" cannot be read`) {
+		t.Errorf("without any file: error = %v, want the file's name", err)
+	}
+}
+
+func TestTheHighestKeyVersionOfThePrincipalIsUsed(t *testing.T) {
+	s := newKerberosFiles(t)
+	keys, now := keytab.New(), time.Now()
+	for _, version := range []uint8{2, 3, 1} {
+		must(0, keys.AddEntry("me", "A.TEST", "x", now, version, etypeID.AES128_CTS_HMAC_SHA1_96))
+	}
+	must(0, keys.AddEntry("you", "A.TEST", "x", now, 9, etypeID.AES128_CTS_HMAC_SHA1_96))
+	s.put("rotated", string(must(keys.Marshal())))
+	login := must(Kerberos{Principal: "me", Keytab: Input{File: "rotated"}}.newClient()).Credentials
+	if _, got, err := login.Keytab().GetEncryptionKey(login.CName(), "A.TEST", 0, etypeID.AES128_CTS_HMAC_SHA1_96); got != 3 {
+		t.Errorf("key version = %d, %v, want 3", got, err)
+	}
+}
+
+func TestATicketCacheIsFoundNextToTheProperties(t *testing.T) {
+	s := newKerberosFiles(t)
+	t.Setenv("KRB5_CONFIG", filepath.Join(s.dir, "krb5.conf"))
+	t.Chdir(t.TempDir())
+	for _, name := range []string{"cache", "FILE:cache"} {
+		if _, err := s.read(gssapi + `useTicketCache=true ticketCache="` + name + `";`); err != nil {
+			t.Errorf("%s: %v", name, err)
 		}
 	}
 }

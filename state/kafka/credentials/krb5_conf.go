@@ -12,16 +12,15 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/config"
 	"github.com/jcmturner/gokrb5/v8/iana/etypeID"
+
+	"ballast/internal/lists"
 )
 
 // This file reads the few settings of krb5.conf that a login needs. gokrb5's own parser fails on
 // the files of common distributions: it ignores includedir, keeps only the last [realms] section,
 // and rejects values that it never uses, such as dns_canonicalize_hostname = fallback.
 
-const (
-	krb5ConfSetting = "krb5.conf (in /etc, or named by KRB5_CONFIG)"
-	maxIncludeDepth = 5
-)
+const maxIncludeDepth = 5
 
 // aesKeyTypes are the types of keys that ballast uses, the preferred one first. RFC 8429 deprecates
 // the older ones.
@@ -51,11 +50,18 @@ type krb5Conf struct {
 func readKrb5Conf() (*krb5Conf, error) {
 	c := &krb5Conf{Config: config.New(), defaults: map[string]string{}}
 	paths := filepath.SplitList(os.Getenv("KRB5_CONFIG"))
-	if _, err := os.Stat("/etc/krb5.conf"); err == nil && len(paths) == 0 {
+	exists := func(path string) bool {
+		_, err := os.Stat(path)
+		return err == nil
+	}
+	switch {
+	case slices.ContainsFunc(paths, exists): // Like kinit, skip missing files. If all are missing, that is an error.
+		paths = lists.Filter(paths, exists)
+	case len(paths) == 0 && exists("/etc/krb5.conf"):
 		paths = []string{"/etc/krb5.conf"}
 	}
 	for _, path := range paths {
-		if err := c.read(krb5ConfSetting, path, 0); err != nil {
+		if err := c.read(path, 0); err != nil {
 			return nil, err
 		}
 	}
@@ -68,7 +74,11 @@ func readKrb5Conf() (*krb5Conf, error) {
 }
 
 // read adds the settings of one file. depth is the number of includes that led to it.
-func (c *krb5Conf) read(setting, path string, depth int) error {
+func (c *krb5Conf) read(path string, depth int) error {
+	setting := "The Kerberos configuration " + strconv.Quote(path)
+	if depth > maxIncludeDepth {
+		return invalid(setting, "includes itself. Remove that line")
+	}
 	content, err := readFile(setting, path)
 	if err != nil {
 		return err
@@ -86,9 +96,10 @@ func (c *krb5Conf) read(setting, path string, depth int) error {
 			}
 		case sectionLine.MatchString(line):
 			open = sectionLine.FindStringSubmatch(line)[1:]
+		case len(open) == 0: // Like kinit, ignore the text before the first section.
 		case strings.HasPrefix(line, "}") && len(open) > 1:
 			open = open[:len(open)-1]
-		case !isRelation || len(open) == 0:
+		case !isRelation:
 			return invalid(setting, "is invalid in line %d. Write [SECTION], or NAME = VALUE below one", i+1)
 		case value == "{" || value == "":
 			open = append(open, name)
@@ -101,23 +112,19 @@ func (c *krb5Conf) read(setting, path string, depth int) error {
 
 // include reads the files of an include or includedir line.
 func (c *krb5Conf) include(directive, path string, depth int) error {
-	const setting = "A file that krb5.conf includes"
-	if depth > maxIncludeDepth {
-		return invalid(krb5ConfSetting, "includes itself. Remove that line")
-	}
 	if directive == "include" {
-		return c.read(setting, path, depth)
+		return c.read(path, depth)
 	}
 	// A container often gets its host's krb5.conf without the folder.
 	entries, err := os.ReadDir(path)
 	if err != nil && !os.IsNotExist(err) {
-		return invalid(krb5ConfSetting, "has an includedir that cannot be read. Check its permissions")
+		return invalid("The Kerberos includedir "+strconv.Quote(path), "cannot be read. Check its permissions")
 	}
 	for _, entry := range entries {
 		if entry.IsDir() || !includedName.MatchString(entry.Name()) {
 			continue
 		}
-		if err := c.read(setting, filepath.Join(path, entry.Name()), depth); err != nil {
+		if err := c.read(filepath.Join(path, entry.Name()), depth); err != nil {
 			return err
 		}
 	}
