@@ -125,23 +125,14 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 	if condition == nil {
 		return "" // checkNames has reported the missing attribute.
 	}
-	v, ok := l.evaluate(condition, in)
-	if !ok {
-		return ""
-	}
-	holds, err := convert.Convert(v, cty.Bool)
-	if err != nil || holds.IsNull() {
-		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
-		return ""
-	}
-	if holds.True() {
+	if !l.isFalse(condition, in) {
 		return ""
 	}
 	const otherwise = "The condition is false."
 	if message == nil {
 		return otherwise
 	}
-	v, ok = l.evaluate(message, in)
+	v, ok := l.evaluate(message, in)
 	if !ok || v.IsNull() {
 		return otherwise
 	}
@@ -150,6 +141,21 @@ func (l *loader) evaluateCondition(condition, message hclsyntax.Expression, in s
 		return otherwise
 	}
 	return text
+}
+
+// isFalse reports whether a condition is known to be false. It adds an error if the condition can be neither
+// true nor false. The type of an unknown value can already show that.
+func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
+	v, _ := l.evaluate(condition, in)
+	if v == cty.NilVal {
+		return false
+	}
+	holds, err := convert.Convert(v, cty.Bool)
+	if err != nil || holds.IsNull() {
+		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
+		return false
+	}
+	return holds.RawEquals(cty.False)
 }
 
 // inOrder returns attributes in the order of the file.

@@ -63,6 +63,7 @@ func (l *loader) readPolicies() []Policy {
 			continue
 		}
 		l.checkPolicyWords(condition)
+		l.checkPolicyWords(message)
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
@@ -76,13 +77,13 @@ func (l *loader) readPolicies() []Policy {
 
 // checkPolicy evaluates the expressions of a policy with unknown values. That
 // finds most mistakes without a plan.
-func (l *loader) checkPolicy(expressions ...hclsyntax.Expression) bool {
+func (l *loader) checkPolicy(condition, message hclsyntax.Expression) bool {
 	ctx := l.ctx.NewChild()
 	ctx.Variables = unknownPolicyValues()
 	before := len(l.All)
-	for _, e := range expressions {
-		l.evaluate(e, scope{ctx: ctx, allowsUnknown: true})
-	}
+	within := scope{ctx: ctx, allowsUnknown: true}
+	l.isFalse(condition, within)
+	l.evaluate(message, within)
 	return len(l.All) == before
 }
 

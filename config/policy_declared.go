@@ -79,14 +79,15 @@ func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value
 }
 
 // declaredConfig returns topic.config with the keys that the topic states or the condition reads. If the
-// condition reads the map as a whole, it is unknown, since the cluster adds the inherited keys.
+// condition reads the map as a whole, or asks whether it has an undeclared key, the map is unknown. The cluster
+// adds the inherited keys.
 func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	values := map[string]cty.Value{}
 	for _, r := range p.reads {
 		switch names := namesIn(r.path); {
 		case names[0] != "topic", len(names) > 1 && names[1] != "config":
-		case len(names) < 3:
+		case len(names) < 3, r.asksForKey && t.Config[names[2]] == "":
 			return unknown
 		default:
 			values[names[2]] = cty.UnknownVal(cty.String)

@@ -13,11 +13,12 @@ func policyWith(condition string) string {
 func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
 	const topic = "defaults { partitions = 500 }\ntopic \"a\" { config = { \"retention.ms\" = \"1d\" } }\n"
 	for condition, want := range map[string]int{
-		`topic.partitions <= 120`:                     1,
-		`topic.partitions <= 120 && change.bytes < 9`: 1,
-		`topic.team != ""`:                            1,
-		`regex("^b", topic.name) == "b"`:              1,
-		`topic.config["retention.ms"] < 1000`:         1,
+		`topic.partitions <= 120`:                       1,
+		`topic.partitions <= 120 && change.bytes < 9`:   1,
+		`!contains(keys(topic.config), "retention.ms")`: 1,
+		`topic.team != ""`:                              1,
+		`regex("^b", topic.name) == "b"`:                1,
+		`topic.config["retention.ms"] < 1000`:           1,
 		`lookup(topic.config, "segment.ms", 0) > 9 && lookup(topic.config, "retention.ms", 0) < 1000`: 1,
 
 		`topic.partitions <= 500`:                                         0,
@@ -30,6 +31,7 @@ func TestAPolicyFailsWithoutAClusterOnlyIfTheFilesDecide(t *testing.T) {
 		`contains(keys(topic.config), "cleanup.policy")`:                  0,
 		`[for k in ["segment.ms"] : lookup(topic.config, k, "")] != [""]`: 0,
 		`length(topic.replicas_per_rack) > 1`:                             0,
+		`!contains(keys(topic.config), "cleanup.policy")`:                 0,
 		`length(plan.edits) > 0`:                                          0,
 	} {
 		if got := loadValid(t, topic+policyWith(condition)).CheckDeclared(); len(got) != want {
@@ -43,6 +45,12 @@ func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
 		`change.action != WORD`:                                              "delete",
 		`(WORD) == change["action"]`:                                         "none",
 		`contains(["create", WORD], change.action)`:                          "update",
+		`[for e in plan.edits : e if e.field == WORD] == []`:                 "partitions",
+		`[for e in plan.edits : e if contains(local.words, e.field)] == []`:  "acl",
+		`[for e in [for e in plan.edits : e] : e if WORD == e.field] == []`:  "acl",
+		`!contains([for e in plan.edits : e.field], WORD)`:                   "config",
+		`!contains(plan.edits[*].field, WORD)`:                               "config",
+		`[for e in plan.edits : e if e[WORD] == "x"] == []`:                  "item",
 		`!contains(change.risks, WORD)`:                                      "retention_lowered",
 		`length(setintersection(toset(plan.risks), local.words)) == 0`:       "topic_deleted",
 		`length([for r in change.risks : r if r == WORD]) == 0`:              "topic_deleted",
@@ -53,6 +61,26 @@ func TestAPolicyNamesOnlyCodesAndActionsThatExist(t *testing.T) {
 			if got := Load(write(t, "main.hcl", text), Options{}).Diagnostics; len(got) != want {
 				t.Errorf("%s with %q: diagnostics = %v, want %d", condition, word, got, want)
 			}
+		}
+	}
+}
+
+func TestAConditionThatCanNeverBeEvaluatedIsAnError(t *testing.T) {
+	for condition, want := range map[string]int{
+		`"abc"`:        1,
+		`5`:            1,
+		`null`:         1,
+		`plan.seconds`: 1,
+		`change.risks`: 1,
+		`[for e in plan.edits : e.feld if e.item == "x"] == []`: 1,
+
+		`false`:                       0,
+		`topic.config["preallocate"]`: 0,
+		`[for e in [{ feld = 1, field = "x" }] : e.feld if e.field == "x"] == []`: 0,
+		`[for e in [for e in plan.edits : { a = e }] : e.a] == []`:                0,
+	} {
+		if got := Load(write(t, "main.hcl", policyWith(condition)), Options{}).Diagnostics; len(got) != want {
+			t.Errorf("%s: diagnostics = %v, want %d", condition, got, want)
 		}
 	}
 }

@@ -17,6 +17,8 @@ type policyRead struct {
 	path hcl.Traversal
 	// word is set if the condition only asks whether the value is this word, or contains it.
 	word *string
+	// asksForKey means that the condition asks whether the map has the last key of the path.
+	asksForKey bool
 }
 
 // ReadsTheSame reports whether all values that the condition reads are equal in two inputs. It is false for
@@ -42,8 +44,9 @@ func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 	return cty.BoolVal(slices.ContainsFunc(values, cty.StringVal(*r.word).RawEquals))
 }
 
-// readsOf returns the references in a condition. Three usual forms read only a part of their value:
-// lookup(MAP, KEY, …) or MAP[KEY], contains(LIST, WORD), and a comparison of change.action with a word.
+// readsOf returns the references in a condition. Some usual forms read only a part of their value:
+// lookup(MAP, KEY, …), MAP[KEY], contains(keys(MAP), KEY), contains(LIST, WORD), and a comparison of
+// change.action with a word.
 func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 	reads := map[hcl.Range]policyRead{}
 	for _, path := range condition.Variables() {
@@ -57,11 +60,17 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 		if whole == nil {
 			return nil
 		}
+		call, isCall := hcl.UnwrapExpression(whole).(*hclsyntax.FunctionCallExpr)
+		asksForKey := !isKey && isCall && call.Name == "keys" && len(call.Args) == 1
+		if asksForKey {
+			whole = call.Args[0]
+		}
 		r, isRead := reads[whole.Range()]
 		switch word, isConstant := l.plainText(part); {
 		case !isRead, !isConstant:
-		case isKey:
-			narrowed[whole.Range()] = policyRead{path: append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})}
+		case isKey, asksForKey:
+			path := append(slices.Clip(r.path), hcl.TraverseIndex{Key: cty.StringVal(word)})
+			narrowed[whole.Range()] = policyRead{path: path, asksForKey: asksForKey}
 		default:
 			narrowed[whole.Range()] = policyRead{path: r.path, word: &word}
 		}

@@ -13,16 +13,19 @@ import (
 	"ballast/internal/phrase"
 )
 
-// A policy that looks for a misspelt code or action never finds it, and so allows what it should forbid. This
-// file reports such words.
+// A policy that looks for a misspelt code, action or field never finds it, and so allows what it should forbid.
+// This file reports such words.
 
 // policyActions are the values of change.action.
 var policyActions = []string{"create", "update", "delete", "none"}
 
-// checkPolicyWords reports the codes and actions in a condition that do not exist.
-func (l *loader) checkPolicyWords(condition hclsyntax.Expression) {
+// editFields are the values that the attribute field has in plan.edits.
+var editFields = []string{"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value"}
+
+// checkPolicyWords reports the codes, actions and parts of an edit in an expression that do not exist.
+func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
 	var loops []*hclsyntax.ForExpr
-	_ = hclsyntax.VisitAll(condition, func(node hclsyntax.Node) hcl.Diagnostics {
+	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
 		if loop, isLoop := node.(*hclsyntax.ForExpr); isLoop {
 			loops = append(loops, loop)
 		}
@@ -30,6 +33,14 @@ func (l *loader) checkPolicyWords(condition hclsyntax.Expression) {
 			first, second := originOf(pair[0], loops), originOf(pair[1], loops)
 			l.checkWords(first, second)
 			l.checkWords(second, first)
+			l.checkFields(editAttribute(pair[0], loops), second)
+			l.checkFields(editAttribute(pair[1], loops), first)
+		}
+		if reference, isReference := node.(*hclsyntax.ScopeTraversalExpr); isReference && len(reference.Traversal) > 1 {
+			if name := editAttribute(reference, loops); name != "" && !editType.HasAttribute(name) {
+				l.add(diag.ErrorAt("invalid_expression", "An edit has no attribute "+phrase.Quote(name),
+					"Use address, field, item, before or after.", reference.SrcRange))
+			}
 		}
 		return nil
 	})
@@ -61,14 +72,67 @@ func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsynta
 			return originOf(e.Args[0], loops)
 		}
 	case *hclsyntax.ScopeTraversalExpr:
-		for i, loop := range slices.Backward(loops) {
-			if len(e.Traversal) == 1 && loop.ValVar == e.Traversal.RootName() && loop.SrcRange.Overlaps(e.SrcRange) {
-				return originOf(loop.CollExpr, loops[:i])
-			}
+		if i := loopOf(e, loops); i >= 0 && len(e.Traversal) == 1 {
+			return originOf(loops[i].CollExpr, loops[:i])
 		}
 		return e
 	}
 	return operand
+}
+
+// loopOf returns the index of the loop whose variable a reference starts with, or -1.
+func loopOf(reference *hclsyntax.ScopeTraversalExpr, loops []*hclsyntax.ForExpr) int {
+	for i, loop := range slices.Backward(loops) {
+		if loop.ValVar == reference.Traversal.RootName() && loop.SrcRange.Overlaps(reference.SrcRange) {
+			return i
+		}
+	}
+	return -1
+}
+
+// editAttribute returns the attribute that an expression takes from the elements of plan.edits, or "".
+func editAttribute(e hclsyntax.Expression, loops []*hclsyntax.ForExpr) string {
+	if path := pathOf(e, loops); len(path) > 3 && slices.Equal(path[:3], []string{"plan", "edits", ""}) {
+		return path[3]
+	}
+	return ""
+}
+
+// pathOf is like namesIn, but also follows loops and splats. The name "" stands for an element of a list. The
+// result is empty or starts with "" if the origin is unknown.
+func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []string {
+	elementOf := func(list []string) []string {
+		if len(list) > 2 { // A loop or a splat has already selected the elements.
+			return list
+		}
+		return append(list, "")
+	}
+	switch e := hcl.UnwrapExpression(expression).(type) {
+	case *hclsyntax.ScopeTraversalExpr:
+		names := namesIn(e.Traversal)
+		if i := loopOf(e, loops); i >= 0 {
+			return append(elementOf(pathOf(loops[i].CollExpr, loops[:i])), names[1:]...)
+		}
+		return names
+	case *hclsyntax.ForExpr:
+		return pathOf(e.ValExpr, append(slices.Clip(loops), e))
+	case *hclsyntax.SplatExpr:
+		if each, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
+			return append(elementOf(pathOf(e.Source, loops)), namesIn(append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...))[1:]...)
+		}
+	}
+	return nil
+}
+
+// checkFields reports the constant words that no edit has as its field, if that is the compared attribute.
+func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
+	if attribute != "field" {
+		return
+	}
+	for _, word := range l.wordsOutside(words, editFields) {
+		l.add(diag.ErrorAt("invalid_value", "Unknown field "+phrase.Quote(word),
+			"No edit has this field. `ballast help policy` lists the fields."+phrase.DidYouMean(word, editFields), words.Range()))
+	}
 }
 
 // checkWords reports the constant words that a subject, such as change.action, can never have.

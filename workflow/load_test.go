@@ -8,6 +8,7 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
+	"ballast/planner/plans"
 )
 
 // declaredBy returns the configuration that a main.hcl declares.
@@ -54,6 +55,17 @@ func TestValidationReturnsTheChosenClusterOrElseEachOne(t *testing.T) {
 		declared := Validate(ws.Options).Declared
 		if got := lists.Map(declared, func(d *config.Desired) string { return d.Cluster.Name }); !slices.Equal(got, want) {
 			t.Errorf("with the label %q: got %q", label, got)
+		}
+	}
+}
+
+// Package config has its own list of fields, because it cannot import package plans.
+func TestAPolicyCanNameEachFieldThatAnEditCanHave(t *testing.T) {
+	inNoEdit := []plans.Field{plans.FieldDrain, plans.FieldDead, plans.FieldBalance, plans.FieldThrottle, plans.FieldConsent, plans.FieldAbsent}
+	for field := range plans.Fields {
+		ws := workspaceOf(t, "policy \"p\" {\n condition = !contains(plan.edits[*].field, \""+string(field)+"\")\n error_message = \"no\"\n}")
+		if got := Validate(ws.Options).Diagnostics; diag.HasErrors(got) != slices.Contains(inNoEdit, field) {
+			t.Errorf("%s: diagnostics = %v", field, got)
 		}
 	}
 }
