@@ -31,13 +31,24 @@ type Planned struct {
 // Plan loads the configuration, reads the snapshot file or the cluster, and plans the addresses in
 // Options.Targets. If all errors belong to teams, it leaves those teams out, so that the others can still
 // apply their changes.
-func Plan(ctx context.Context, o Options) Planned {
+func Plan(ctx context.Context, o Options) (result Planned) {
 	// A plan from a snapshot can be for an unreviewed pull request, so it must not read secrets.
 	o.Config.Offline = o.Config.Offline || o.Snapshot != ""
 	ws := newWorkspace(o)
 	defer ws.close()
+	defer ws.nameCluster(&result)
 	p, seen := planTargets(ctx, ws, extraReads{})
 	return seen.result(leaveOutTeams(ctx, seen, ws.Loaded.Desired, p, errorsOf))
+}
+
+// nameCluster adds the cluster's label to a plan that failed early, so that its title still names the cluster.
+func (ws *workspace) nameCluster(planned *Planned) {
+	if p := planned.Plan; p != nil && p.Cluster.Name == "" {
+		p.Cluster.Name = ws.Options.Config.Cluster
+		if len(ws.Loaded.Clusters) == 1 {
+			p.Cluster.Name = ws.Loaded.Clusters[0]
+		}
+	}
 }
 
 // planToApply is like Plan, but also leaves out a team whose changes apply would refuse, such as a deletion

@@ -21,9 +21,10 @@ import (
 // Review makes the plan of a pull request (`plan -base`). It plans only the settings that the checked-out
 // commit has changed since it branched from the given base revision. If the plan has errors, the pull request
 // should not be merged.
-func Review(ctx context.Context, o Options, base string) Planned {
+func Review(ctx context.Context, o Options, base string) (result Planned) {
 	ws := newWorkspace(o)
 	defer ws.close()
+	defer ws.nameCluster(&result)
 	// Offline keeps the pull request's files from reading secrets. Without -snapshot, connectForReview still
 	// evaluates the cluster block with secrets. So an untrusted pull request needs -snapshot; see SECURITY.md.
 	ws.Options.Config.Offline = true
