@@ -44,7 +44,7 @@ func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans
 			ws.Options.View.GroupedDiagnostics(ws.Loaded, p.Diagnostics)
 		}
 		if seen.snapshot == nil {
-			return nil, nil, diag.ErrShown
+			return nil, nil, shownError(p.Diagnostics)
 		}
 		return p, seen.snapshot, nil
 	}

@@ -43,7 +43,8 @@ func TestConsumersNeedNoConfigurationOnlyIfTheFlagsNameTheCluster(t *testing.T) 
 	}
 	ws = workspaceIn(t, t.TempDir())
 	view := record(ws)
-	if _, _, err := planForConsumers(t.Context(), ws, ""); !errors.Is(err, diag.ErrShown) || view.shown == "" {
+	_, _, err := planForConsumers(t.Context(), ws, "")
+	if !errors.Is(err, diag.ErrShown) || !errors.As(err, new(*diag.Failure)) || view.shown == "" {
 		t.Errorf("without the flags: got %q, %v", view.shown, err)
 	}
 }

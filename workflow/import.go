@@ -34,8 +34,8 @@ type Imported struct {
 }
 
 // Import writes the cluster, or the snapshot file, into the configuration. It adds a cluster block if the
-// cluster has none yet. It passes the path of each file that it writes to the callback written. It fails if
-// the files have errors, or if the cluster cannot be read completely enough.
+// cluster has none yet. It passes the path of each file that it writes to the callback written, which can be
+// nil. It fails if the files have errors, or if the cluster cannot be read completely enough.
 func Import(ctx context.Context, from Options, o importer.Options, written func(path string)) (*Imported, error) {
 	ws := newWorkspace(from)
 	defer ws.close()
@@ -115,7 +115,9 @@ func writeFiles(dir string, changed []importer.File, written func(path string)) 
 		if err := write(path, f.Text); err != nil {
 			return err
 		}
-		written(path)
+		if written != nil {
+			written(path)
+		}
 	}
 	return nil
 }
@@ -333,8 +335,9 @@ func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	switch {
 	case diag.HasErrors(r.Diagnostics):
-		return diag.Fail("The configuration would have errors",
-			"No file was changed. Edit the blocks above by hand, or select other topics with -topic.")
+		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, isError)]
+		return diag.Fail("The configuration would have errors", "The first is: %s. %s\n"+
+			"No file was changed. Edit the blocks by hand, or select other topics with -topic.", first.Summary, first.Detail)
 	case o.Update || (len(r.Files) > 0 && !onlyConnects):
 		return nil
 	case len(snap.Topics) == 0 && o.NewCluster != nil:

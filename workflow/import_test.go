@@ -37,6 +37,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 		"an update changes nothing":       {hcl: `topic "a" {}`, options: importer.Options{Update: true}, snap: snapshotOf("a")},
 		"all topics are declared":         {hcl: `topic "a" {}`, snap: snapshotOf("a"), want: "No topics to import"},
 		"the cluster is empty":            {snap: snapshotOf(), want: "has no topics yet"},
+		"-topic selects nothing":          {hcl: prod, options: importer.Options{Topics: []string{"b"}}, snap: snapshotOf("a"), want: "No topics to import"},
 		"an empty cluster gets its label": {label: "prod", snap: snapshotOf()},
 
 		"the id is of another block":   {hcl: prod + devBlock, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
@@ -208,6 +209,26 @@ func TestANewClusterBlockGetsTheAddressesOnlyOfALiveImport(t *testing.T) {
 		must(t, err)
 		if got := r.Loaded.Desired.Cluster.Bootstrap; slices.Contains(got, "alias:9092") != isLive {
 			t.Errorf("live: %t: got %q", isLive, got)
+		}
+	}
+}
+
+func TestAnImportNeedsNoCallback(t *testing.T) {
+	ws := workspaceIn(t, t.TempDir())
+	useSnapshot(t, ws, snapshotOf("a"))
+	_, err := Import(t.Context(), ws.Options, importer.Options{}, nil)
+	must(t, err)
+}
+
+func TestWithoutAViewTheErrorHasTheFirstProblem(t *testing.T) {
+	ws := workspaceOf(t, prodBlock+`topik "a" {}`)
+	useSnapshot(t, ws, snapshotOf("a"))
+	_, ofImport := Import(t.Context(), ws.Options, importer.Options{}, nil)
+	ws.Options.Config.Cluster = "dev"
+	_, ofNewCluster := Import(t.Context(), ws.Options, importer.Options{}, nil)
+	for _, err := range []error{ofImport, ofNewCluster} {
+		if err == nil || !strings.Contains(err.Error(), "topik") || strings.Contains(err.Error(), "above") {
+			t.Errorf("error = %v, want only the misspelt block", err)
 		}
 	}
 }

@@ -3,7 +3,6 @@ package workflow
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -80,14 +79,19 @@ func (ws *workspace) checkLoaded(scope plans.Scope) error {
 	return nil
 }
 
-// shownError returns an error that matches diag.ErrShown. It also has the first error among the diagnostics, for
+// shownError returns an error that matches diag.ErrShown. Its text is the first error among the diagnostics, for
 // a caller without a view.
 func shownError(diags []diag.Diagnostic) error {
 	if i := slices.IndexFunc(diags, isError); i >= 0 {
-		return errors.Join(&diag.Failure{Diagnostic: diags[i]}, diag.ErrShown)
+		return shownFailure{&diag.Failure{Diagnostic: diags[i]}}
 	}
 	return diag.ErrShown
 }
+
+// shownFailure is a failure that the view has already received.
+type shownFailure struct{ *diag.Failure }
+
+func (e shownFailure) Unwrap() []error { return []error{e.Failure, diag.ErrShown} }
 
 // checkLabel refuses a snapshot or a plan that was made for another cluster of the configuration. It compares
 // labels, because cluster_id is optional. The argument what is "snapshot" or "plan".
