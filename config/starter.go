@@ -48,17 +48,29 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	return out
 }
 
-// starterDefaults returns a defaults block with which a cluster accepts new topics and writes to them.
-func starterDefaults(c Cluster, brokers int) string {
+// StarterReplication returns a replication factor and a min ISR with which a cluster accepts new topics and
+// writes to them. The min ISR is 0 if topics should not set one. The number of brokers is 0 if it is unknown.
+func StarterReplication(c Cluster, brokers int) (factor, minISR int) {
 	const usual = 3
 	switch {
 	case c.Hosted: // Some services list one broker in place of many, and refuse a min ISR.
-		return "# Settings for all topics.\ndefaults {\nreplication_factor = 3\n}"
+		return usual, 0
 	case brokers == 0 || brokers >= usual:
-		return "# Settings for all topics.\ndefaults {\nreplication_factor = 3\nmin_insync_replicas = 2\n}"
+		return usual, usual - 1
 	}
-	return fmt.Sprintf("# Settings for all topics. With three brokers, use 3 replicas and min_insync_replicas = 2.\n"+
-		"defaults {\nreplication_factor = %d\n}", brokers)
+	return brokers, 0
+}
+
+// starterDefaults returns a defaults block with the values of StarterReplication.
+func starterDefaults(c Cluster, brokers int) string {
+	factor, minISR := StarterReplication(c, brokers)
+	comment, values := "# Settings for all topics.", fmt.Sprintf("replication_factor = %d", factor)
+	if minISR > 0 {
+		values += fmt.Sprintf("\nmin_insync_replicas = %d", minISR)
+	} else if !c.Hosted {
+		comment += " With three brokers, use 3 replicas and min_insync_replicas = 2."
+	}
+	return comment + "\ndefaults {\n" + values + "\n}"
 }
 
 const starterJournal = `# Each apply records its work in the topic "ballast-journal", so any machine can continue it.

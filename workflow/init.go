@@ -78,8 +78,8 @@ func checkStarterFits(dir string, text []byte) error {
 		return err
 	}
 	with := config.Load(dir, config.Options{Offline: true, Edited: map[string][]byte{"cluster.hcl": text}})
-	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" || d.Code == "duplicate_cluster" }
-	if len(with.Clusters) > 1 || slices.ContainsFunc(with.Diagnostics, isRepeated) {
+	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" }
+	if len(config.ClusterNames(dir)) > 0 || slices.ContainsFunc(with.Diagnostics, isRepeated) {
 		return diag.Fail("Directory "+strconv.Quote(dir)+" already has a configuration",
 			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s", phrase.ShellWord(dir))
 	}

@@ -52,8 +52,9 @@ func (t tally) mostCommon() (value cty.Value, count int) {
 	return value, count
 }
 
-// usual returns the value that the default should have.
-func (t tally) usual(path string) cty.Value {
+// usual returns the value that the default should have. If too few topics agree, it returns the current value
+// and false.
+func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 	value, count := t.mostCommon()
 	needed := max(2, len(t.votes)/2+1)
 	if slices.Contains(usualPaths, path) {
@@ -63,9 +64,9 @@ func (t tally) usual(path string) cty.Value {
 		needed = max(needed, minForPartitions)
 	}
 	if count < needed {
-		return t.current
+		return t.current, false
 	}
-	return value
+	return value, true
 }
 
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
@@ -119,13 +120,22 @@ func (im *importer) tallyOf(path string, edits map[string][]edit, added []*impor
 func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	d := im.desired()
 	added, _ := im.undeclaredTopics()
-	values := map[string]cty.Value{}
+	values, isDecided := map[string]cty.Value{}, map[string]bool{}
 	for _, path := range lists.SortedUnique(slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))) {
-		values[path] = im.tallyOf(path, edits, added).usual(path)
+		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
 	// New topics must fit into the cluster, even if it has too few topics for a vote.
 	intOf := func(path string) int { return topicconfig.IntValue(hclfile.ValueText(values[path])) }
 	brokers := len(im.snapshot.Brokers)
+	// A single replica is rarely meant for a larger cluster that is added later.
+	needsFactor := d.Defaults.Source.File == "" || (im.isAddingCluster() && d.Defaults.ReplicationFactor == 1)
+	if needsFactor && !isDecided["replication_factor"] {
+		factor, minISR := config.StarterReplication(d.Cluster, brokers)
+		values["replication_factor"] = number(factor)
+		if minISR > 0 && !isDecided[minISRPath] {
+			values[minISRPath] = number(minISR)
+		}
+	}
 	isTooHigh := brokers > 0 && d.Defaults.ReplicationFactor > brokers && !d.Cluster.Hosted
 	if isTooHigh && intOf("replication_factor") > brokers {
 		values["replication_factor"], _ = im.tallyOf("replication_factor", edits, added).mostCommon()
@@ -145,7 +155,10 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 		return false
 	}
 	values := im.usualValues(nil)
-	if len(values) == 0 {
+	// Defaults alone must not hide that the options select nothing, or that the import names no cluster.
+	topics, _ := im.undeclaredTopics()
+	isPointless := len(topics) == 0 && (im.options.Topics != nil || im.desired().Cluster.Name == "")
+	if len(values) == 0 || isPointless {
 		return false
 	}
 	comments := []string{"The usual settings. An edit here changes every topic that does not state its own."}

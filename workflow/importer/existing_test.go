@@ -39,7 +39,8 @@ type importCase struct {
 
 	notOffered state.NotOffered
 
-	// want has the name and the text of each written file except clusters.hcl. White space does not count.
+	// want has the name and the text of each written file, except clusters.hcl and a new file with nothing but
+	// defaults. White space does not count.
 	want string
 	// warnings has a part of each warning, in the form "FILE:LINE SUMMARY: DETAIL".
 	warnings []string
@@ -59,7 +60,9 @@ func checkImports(t *testing.T, cases []importCase) {
 			r := dir.importAs("dev", s, c.options)
 			var got []string
 			for _, f := range r.Files {
-				if f.Name != "clusters.hcl" {
+				blocks := hclfile.Parse(f.Name, f.Text).Body.Blocks
+				hasOnlyDefaults := f.IsNew && len(blocks) == 1 && blocks[0].Type == "defaults" && len(blocks[0].Labels) == 0
+				if f.Name != "clusters.hcl" && !hasOnlyDefaults {
 					got = append(got, strings.Fields(f.Name+": "+string(f.Text))...)
 				}
 			}
@@ -424,11 +427,16 @@ func TestWhereNewTopicsGo(t *testing.T) {
 			access: readers("User:app shop.a"), want: `teams/shop/principals.hcl: principal "User:app" { reads = ["shop.a"] }`,
 			warnings: []string{"blocks in main.hcl, and"},
 		},
-		{name: "one topic makes no default", clusters: onlyDev, topics: smallTopics("a"), want: `topics.hcl: topic "a"` + settings},
 		{
-			name: "half of the topics make no default", clusters: onlyDev,
+			name: "one topic does not decide the defaults", clusters: onlyDev, topics: smallTopics("a"),
+			want: `topics.hcl: ` + comment + ` # With min_insync_replicas = null, a topic follows the brokers' setting.
+				defaults { replication_factor = 3 min_insync_replicas = 2 }
+				topic "a" { partitions = 1 replication_factor = 1 min_insync_replicas = null }`,
+		},
+		{
+			name: "half of the topics do not decide a default", clusters: onlyDev,
 			topics: append(smallTopics("a", "b"), topicsOn([]state.BrokerID{1, 3}, "c", "d")...),
-			want: `topics.hcl: ` + comment + ` defaults { partitions = 1 }
+			want: `topics.hcl: ` + comment + ` defaults { partitions = 1 replication_factor = 3 }
 				topic "a" { replication_factor = 1 } topic "b" { replication_factor = 1 }
 				topic "c" { replication_factor = 2 } topic "d" { replication_factor = 2 }`,
 		},
