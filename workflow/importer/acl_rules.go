@@ -10,6 +10,7 @@ import (
 	"github.com/zclconf/go-cty/cty"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/state"
 )
 
@@ -36,28 +37,70 @@ type aclRule struct {
 	lists   [3][]string
 }
 
-// writeRules adds allow and deny blocks that declare exactly these ACLs. It starts with one block per ACL, and
-// merges blocks as far as it can.
-func writeRules(body *hclwrite.Body, acls []state.ACL) {
+// rulesOf returns the blocks that declare exactly these ACLs. It starts with one block per ACL, and merges
+// blocks as far as it can.
+func rulesOf(acls []state.ACL) []aclRule {
 	var rules []aclRule
 	for _, acl := range state.SortedACLs(acls) {
 		resource, pattern := config.SpellResource(acl.Resource)
-		lists := [3][]string{hosts: {acl.Host}, operations: {string(acl.Operation)}, resources: {resource}}
-		rules = append(rules, aclRule{deny: acl.Deny, pattern: pattern, lists: lists})
+		entries := [3][]string{hosts: {acl.Host}, operations: {string(acl.Operation)}, resources: {resource}}
+		rules = append(rules, aclRule{deny: acl.Deny, pattern: pattern, lists: entries})
 	}
-	for _, r := range joinRules(joinRules(joinRules(rules, hosts), operations), resources) {
-		kind := "allow"
-		if r.deny {
-			kind = "deny"
+	return joinRules(joinRules(joinRules(rules, hosts), operations), resources)
+}
+
+func (r aclRule) blockType() string {
+	if r.deny {
+		return "deny"
+	}
+	return "allow"
+}
+
+// attributes returns an edit for each attribute of the block. The value is null if the default applies.
+func (r aclRule) attributes() []edit {
+	from, pattern := null, null
+	if !slices.Equal(r.lists[hosts], []string{state.Wildcard}) {
+		from = stringList(r.lists[hosts])
+	}
+	if r.pattern != "" {
+		pattern = cty.StringVal(string(r.pattern))
+	}
+	return []edit{
+		{path: "resources", value: stringList(r.lists[resources])},
+		{path: "operations", value: stringList(r.lists[operations])},
+		{path: "hosts", value: from},
+		{path: "pattern_type", value: pattern},
+	}
+}
+
+// similarity counts the entries of the lists that a block of literals shares with the rule. It is 0 for a
+// block of another type, or without a shared resource.
+func (r aclRule) similarity(b *hclsyntax.Block) int {
+	shared := func(name string, list int) (count int) {
+		if a := b.Body.Attributes[name]; a != nil {
+			value, _ := a.Expr.Value(nil)
+			for _, v := range cty.DeepValues(value) {
+				if slices.ContainsFunc(stringList(r.lists[list]).AsValueSlice(), v.RawEquals) {
+					count++
+				}
+			}
 		}
-		block := body.AppendNewBlock(kind, nil).Body()
-		block.SetAttributeValue("resources", stringList(r.lists[resources]))
-		block.SetAttributeValue("operations", stringList(r.lists[operations]))
-		if !slices.Equal(r.lists[hosts], []string{state.Wildcard}) {
-			block.SetAttributeValue("hosts", stringList(r.lists[hosts]))
-		}
-		if r.pattern != "" {
-			block.SetAttributeValue("pattern_type", cty.StringVal(string(r.pattern)))
+		return count
+	}
+	if b.Type != r.blockType() || shared("resources", resources) == 0 {
+		return 0
+	}
+	return shared("resources", resources) + shared("operations", operations) + shared("hosts", hosts)
+}
+
+// writeRules adds allow and deny blocks to a body.
+func writeRules(body *hclwrite.Body, rules []aclRule) {
+	for _, r := range rules {
+		block := body.AppendNewBlock(r.blockType(), nil).Body()
+		for _, e := range r.attributes() {
+			if !e.removes() {
+				block.SetAttributeValue(e.path, e.value)
+			}
 		}
 	}
 }
@@ -86,30 +129,39 @@ const (
 	replacedRules = "the allow and deny blocks"
 )
 
-// rulesText returns the blocks of an edit as HCL.
-func (e edit) rulesText() string {
-	file := hclwrite.NewEmptyFile()
-	writeRules(file.Body(), e.rules)
-	return strings.TrimSpace(string(file.Bytes()))
-}
-
-// applyRules carries out an edit of allow and deny blocks for applyTo. It refuses to replace blocks that have
-// comments or expressions, because these would be lost.
+// applyRules carries out an edit of allow and deny blocks for applyTo. To replace blocks, it turns each one into
+// the most similar new rule, so that its comments keep their places. It refuses to replace expressions.
 func (e edit) applyRules(text string, block *hclsyntax.Block) (edited string, obstacle *hclsyntax.Attribute) {
+	rules := rulesOf(e.rules)
 	for _, inner := range slices.Backward(block.Body.Blocks) {
 		if e.path == addedRules {
 			break
 		}
-		start, end := inner.Range().Start.Byte, inner.Range().End.Byte
 		for _, a := range inner.Body.Attributes {
-			if commentsIn(text[start:end]) != "" || !isLiteral(a.Expr, text) {
+			if !isLiteral(a.Expr) {
 				return "", inner.Body.Attributes["resources"]
 			}
 		}
-		text = strings.TrimRight(text[:start], " \t") + strings.TrimPrefix(text[end:], "\n")
+		similarities := lists.Map(rules, func(r aclRule) int { return r.similarity(inner) })
+		if len(rules) == 0 || slices.Max(similarities) == 0 {
+			text = remove(text, inner.TypeRange, inner.Range())
+			continue
+		}
+		best := slices.Index(similarities, slices.Max(similarities))
+		start, end := inner.Range().Start.Byte, inner.Range().End.Byte
+		own := text[start:end]
+		for _, change := range rules[best].attributes() {
+			if !change.removes() || inner.Body.Attributes[change.path] != nil {
+				own, _ = change.applyTo(own) // The block has only literals.
+			}
+		}
+		text = text[:start] + own + text[end:]
+		rules = slices.Delete(rules, best, best+1)
 	}
-	if len(e.rules) == 0 {
+	if len(rules) == 0 {
 		return text, nil
 	}
-	return insert(text, bracesOf(parseBlock(text)), e.rulesText()), nil
+	file := hclwrite.NewEmptyFile()
+	writeRules(file.Body(), rules)
+	return insert(text, bracesOf(parseBlock(text)), strings.TrimSpace(string(file.Bytes()))), nil
 }

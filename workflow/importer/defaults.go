@@ -238,7 +238,7 @@ func isPlainTopic(text string) bool {
 	b := parseBlock(text)
 	for _, values := range append(slices.Collect(maps.Values(hclfile.Overrides(b))), hclfile.StatedValues(b)) {
 		for path, e := range values {
-			if !isLiteral(e, text) || slices.Contains([]string{"name", "for_each", "config", "ignore_config"}, path) {
+			if !isLiteral(e) || slices.Contains([]string{"name", "for_each", "config", "ignore_config"}, path) {
 				return false
 			}
 		}

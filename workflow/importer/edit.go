@@ -11,6 +11,7 @@ import (
 
 	"ballast/config/diag"
 	"ballast/config/hclfile"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -102,14 +103,14 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 	for _, item := range object.Items {
 		name, diags := item.KeyExpr.Value(nil)
 		isKey := name.RawEquals(cty.StringVal(key))
-		if diags.HasErrors() || (isKey && !isLiteral(item.ValueExpr, text)) {
+		if diags.HasErrors() || (isKey && !isLiteral(item.ValueExpr)) {
 			return "", configs
 		}
 		if isKey && e.removes() && len(object.Items) == 1 {
-			return e.replace(text, configs.NameRange, object.Range()), nil
+			return remove(text, configs.NameRange, object.Range()), nil
 		}
 		if isKey {
-			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr.Range()), nil
+			return e.replace(text, item.KeyExpr.Range(), item.ValueExpr)
 		}
 	}
 	if isMinISR {
@@ -190,33 +191,27 @@ func (e edit) setAttribute(text string, block *hclsyntax.Block, name string) (ed
 	if a == nil {
 		return insertAttribute(text, block, name+" = "+hclfile.ValueText(e.value)), nil
 	}
-	if !isLiteral(a.Expr, text) {
+	if !isLiteral(a.Expr) {
 		return "", a
 	}
-	return e.replace(text, a.NameRange, a.Expr.Range()), nil
+	return e.replace(text, a.NameRange, a.Expr)
 }
 
 func bracesOf(b *hclsyntax.Block) hcl.Range {
 	return hcl.RangeBetween(b.OpenBraceRange, b.CloseBraceRange)
 }
 
-// isLiteral reports whether an expression is a plain value, or a list of them without
-// comments. Replacing it loses nothing.
-func isLiteral(e hclsyntax.Expression, text string) bool {
+// isLiteral reports whether an expression is a plain value, or a list of them.
+func isLiteral(e hclsyntax.Expression) bool {
 	switch e := e.(type) {
 	case *hclsyntax.LiteralValueExpr:
 		return true
 	case *hclsyntax.TemplateExpr:
 		return e.IsStringLiteral()
 	case *hclsyntax.UnaryOpExpr:
-		return isLiteral(e.Val, text) && commentsIn(text[e.SrcRange.Start.Byte:e.SrcRange.End.Byte]) == ""
+		return isLiteral(e.Val)
 	case *hclsyntax.TupleConsExpr:
-		for _, element := range e.Exprs {
-			if !isLiteral(element, text) {
-				return false
-			}
-		}
-		return commentsIn(text[e.SrcRange.Start.Byte:e.SrcRange.End.Byte]) == ""
+		return !slices.ContainsFunc(e.Exprs, func(element hclsyntax.Expression) bool { return !isLiteral(element) })
 	}
 	return false
 }
@@ -235,12 +230,73 @@ func commentsIn(text string) (comments string) {
 // removes reports whether the edit removes its assignment: the new value is null, and no default must be undone.
 func (e edit) removes() bool { return e.value.IsNull() && !e.inherited }
 
-// replace rewrites or removes the assignment NAME = VALUE, given the ranges of its two parts. Comments inside
-// it stay. The line is removed if nothing is left on it.
-func (e edit) replace(text string, name, value hcl.Range) string {
-	if !e.removes() {
-		return text[:value.Start.Byte] + hclfile.ValueText(e.value) + text[value.End.Byte:]
+// replace rewrites or removes the assignment NAME = VALUE. Comments inside it stay.
+func (e edit) replace(text string, name hcl.Range, value hclsyntax.Expression) (edited string, obstacle *hclsyntax.Attribute) {
+	start, end := value.Range().Start.Byte, value.Range().End.Byte
+	switch list, isList := value.(*hclsyntax.TupleConsExpr); {
+	case e.removes():
+		return remove(text, name, value.Range()), nil
+	case commentsIn(text[start:end]) == "":
+		return text[:start] + hclfile.ValueText(e.value) + text[end:], nil
+	case isList && e.value.Type().IsTupleType():
+		return text[:start] + editList(text, list, e.value.AsValueSlice()) + text[end:], nil
 	}
+	// The new value has no place for comments, so it gets a new line.
+	return e.applyTo(remove(text, name, value.Range()))
+}
+
+// editList returns the text of a literal list with the wanted elements. Elements that stay keep their places,
+// and new ones follow them. All comments stay.
+func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) string {
+	starts := lists.Map(list.Exprs, func(e hclsyntax.Expression) int { return e.Range().Start.Byte })
+	starts = append(starts, list.SrcRange.End.Byte-1)
+	endsLine := func(s string) bool { return strings.HasSuffix(strings.TrimRight(s, " \t"), "\n") }
+	isMultiline := endsLine(text[:list.SrcRange.End.Byte-1])
+	// comma returns what follows an element, once that is no longer in wanted.
+	comma := func() string {
+		if len(wanted) > 0 || isMultiline {
+			return ","
+		}
+		return ""
+	}
+	edited := text[list.SrcRange.Start.Byte:starts[0]]
+	for i, element := range list.Exprs {
+		own := text[starts[i]:element.Range().End.Byte]
+		before, after := cutComma(text[element.Range().End.Byte:starts[i+1]])
+		value, _ := element.Value(nil) // It is a literal.
+		if at := slices.IndexFunc(wanted, value.RawEquals); at >= 0 {
+			wanted = slices.Concat(wanted[:at], wanted[at+1:])
+			edited += own + before + comma() + after
+		} else if rest := commentsIn(own) + before + after; endsLine(edited) {
+			edited += strings.TrimPrefix(strings.TrimLeft(rest, " \t\r"), "\n")
+		} else {
+			edited += rest
+		}
+	}
+	for len(wanted) > 0 {
+		added := hclfile.ValueText(wanted[0])
+		wanted = wanted[1:]
+		if edited += added + comma(); isMultiline {
+			edited += "\n"
+		}
+	}
+	return edited + "]"
+}
+
+// cutComma splits the text after an element of a list at its comma. Without a comma, all text is in after.
+func cutComma(text string) (before, after string) {
+	tokens, _ := hclsyntax.LexConfig([]byte(text), "", hcl.InitialPos) // The text is part of a valid file.
+	for _, token := range tokens {
+		if token.Type == hclsyntax.TokenComma {
+			return text[:token.Range.Start.Byte], text[token.Range.End.Byte:]
+		}
+	}
+	return "", text
+}
+
+// remove removes the assignment NAME = VALUE, given the ranges of its two parts. Comments inside it stay. The
+// line is removed if nothing is left on it.
+func remove(text string, name, value hcl.Range) string {
 	end := value.End.Byte
 	if next := end + len(trailingComment.FindString(text[end:])); strings.HasPrefix(strings.TrimLeft(text[next:], " \t"), ",") {
 		end = next + strings.Index(text[next:], ",") + 1

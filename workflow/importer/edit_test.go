@@ -45,6 +45,16 @@ func TestEditsKeepTheLayoutOfABlock(t *testing.T) {
 			"a rule goes into the block of its kind", edit{path: "leaders.racks", value: stringList([]string{"r1"})}, "  replicas {}\n",
 			"  replicas {}\n  leaders { racks = [\"r1\"] }\n",
 		},
+		{
+			"a list keeps its lines and comments", clusters, "  clusters = [\n    \"a\",\n    \"b\" # why\n  ]\n",
+			"  clusters = [\n    # why\n    \"dev\",\n  ]\n",
+		},
+		{"a list stays on one line", clusters, "  clusters = [\"dev\" /* a, b */, \"a\"]\n", "  clusters = [\"dev\" /* a, b */]\n"},
+		{
+			"a rule keeps its comments", edit{path: replacedRules, rules: rule},
+			"  # why\n" + strings.Replace(oldRule, `"topic:a"`, `"topic:a", "topic:b" /* note */`, 1) + oldRule,
+			"  # why\n" + strings.Replace(newRule, `"topic:b"`, `"topic:b" /* note */`, 1),
+		},
 		{"added ACLs follow the others", edit{path: addedRules, rules: rule}, oldRule, oldRule + newRule},
 		{"replaced ACLs are removed", edit{path: replacedRules, rules: rule}, oldRule, newRule},
 	} {
@@ -78,23 +88,36 @@ func TestPlainValuesAreWrittenAsAPersonWould(t *testing.T) {
 
 // A comment is tried before each token of a block, with each edit.
 func TestNoEditLosesAComment(t *testing.T) {
-	words := strings.Split(`{ ; partitions = 2 ; config = { "a" = - 1 , "b" = [ "x" , "y" ] } ; `+
-		`on "dev" { config = { "a" = 2 } } ; leaders { racks = [ "r1" ] } ; }`, " ")
-	var edits []edit
+	edits := []edit{{path: "leaders.racks", value: null, inherited: true}}
 	for _, path := range []string{"partitions", "keyed", "config.a", "config.b", "config.c", "leaders.racks"} {
 		for _, on := range []string{"", "dev", "prod"} {
 			edits = append(edits, edit{on: on, path: path, value: null}, edit{on: on, path: path, value: number(7)})
 		}
 	}
+	for _, racks := range [][]string{nil, {"r1"}, {"r2"}, {"r2", "r3"}, {"r3", "r4"}} {
+		edits = append(edits, edit{path: "leaders.racks", value: stringList(racks)})
+	}
+	checkCommentsStay(t, `{ ; partitions = 2 ; config = { "a" = - 1 , "b" = [ "x" , "y" ] } ; `+
+		`on "dev" { config = { "a" = 2 } } ; leaders { racks = [ "r1" , "r2" ] } ; }`, edits)
+
+	rule := []state.ACL{{Resource: state.Resource{Kind: state.OnTopic, Name: "b"}, Operation: state.OpAlter, Host: state.Wildcard}}
+	checkCommentsStay(t, `{ ; allow { ; resources = [ ; "topic:a" ; , "topic:b" ; ] ; operations = [ "Alter" ] ; hosts = [ "::1" ] ; } ; }`,
+		[]edit{{path: replacedRules}, {path: replacedRules, rules: rule}})
+}
+
+// checkCommentsStay takes the body of a block as tokens between spaces, with ";" for a line break.
+func checkCommentsStay(t *testing.T, body string, edits []edit) {
+	t.Helper()
+	words := strings.Split(body, " ")
 	isValid := func(text string) bool { return hclfile.Parse("main.hcl", []byte(text)).Body != nil }
 	for _, comment := range []string{"/* note */", "# note\n", "/* note\n*/"} {
 		for i := range words {
-			text := "topic " + strings.ReplaceAll(strings.Join(slices.Insert(slices.Clone(words), i, comment), " "), ";", "\n")
+			text := "block " + strings.ReplaceAll(strings.Join(slices.Insert(slices.Clone(words), i, comment), " "), ";", "\n")
 			if !isValid(text) {
 				continue
 			}
 			for _, e := range edits {
-				if got, obstacle := e.applyTo(text); obstacle == nil && (!isValid(got) || !strings.Contains(got, strings.TrimSpace(comment))) {
+				if got, obstacle := e.applyTo(text); obstacle != nil || !isValid(got) || !strings.Contains(got, strings.TrimSpace(comment)) {
 					t.Fatalf("%s on %q turns\n%s\ninto\n%s\nwant a valid block with the comment", e.path, e.on, text, got)
 				}
 			}

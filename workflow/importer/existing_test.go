@@ -169,7 +169,7 @@ func TestWhichClustersShareABlock(t *testing.T) {
 		},
 		{
 			name: "a list of clusters keeps its comment", clusters: devAndProd, main: "topic \"a\" {\n clusters = [\"dev\", /* why */ \"prod\"]\n}",
-			warnings: []string{`main.hcl:2 Cannot update clusters of topic "a": It should be ["prod"].`},
+			want: `main.hcl: topic "a" { clusters = [/* why */ "prod"] }`,
 		},
 		{
 			name: "a new cluster inherits no drain and no balance", clusters: onlyProd, main: "broker \"1\" { drain = true }\nbalance {}\napply {}",
@@ -523,6 +523,11 @@ func TestWhichACLsAreImported(t *testing.T) {
 			name: "more ACLs on a team's names stay in its folder", clusters: devAndProd, access: readers("User:app shop.a", "User:app shop.b"),
 			main: shopTeam, shop: `principal "User:app" { reads = ["shop.a"] }`,
 			want: `teams/shop/main.hcl: principal "User:app" { reads = ["shop.a"] } principal "User:app" { clusters = ["dev"] reads = ["shop.b"] }`,
+		},
+		{
+			name: "a list with a comment is edited", clusters: onlyDev, access: readers("User:app a", "User:app c"), options: update,
+			main: "principal \"User:app\" {\n reads = [\n \"a\", # why\n \"b\",\n ]\n}",
+			want: `main.hcl: principal "User:app" { reads = [ "a", # why "c", ] }`,
 		},
 		{
 			name: "a computed list is left to a person", clusters: onlyDev, access: readers("User:app b"), options: update,

@@ -135,7 +135,7 @@ func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 			body.SetAttributeValue(activity.Attribute, stringList(names))
 		}
 	}
-	writeRules(body, withoutAttribute(acls))
+	writeRules(body, rulesOf(withoutAttribute(acls)))
 }
 
 func (im *importer) listACLs(lines []string, which string) {
