@@ -216,7 +216,7 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 	clusters := append(slices.Clone(others), im.desired())
 	edits := map[*block][]edit{}
 	for _, b := range im.blocks() {
-		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) {
+		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) || commentsIn(b.text) != "" {
 			continue
 		}
 		names, _ := im.clustersOf(b)
@@ -224,7 +224,7 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 		paths := slices.Sorted(maps.Keys(hclfile.StatedValues(b.Block)))
 		slices.SortStableFunc(paths, func(a, b string) int { return attributeRank(a) - attributeRank(b) })
 		for _, path := range paths {
-			if slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.") {
+			if isValuePath(path) {
 				edits[b] = append(edits[b], exceptionEdits(b, path, own)...)
 			}
 		}
@@ -232,8 +232,36 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// isPlainTopic reports whether the lines of a topic block can move. It must have only literal values, no
-// comments, and no attribute that changes the meaning of others.
+// removeNeedlessNulls removes each null in the on blocks of edited topics that has no value left to undo.
+func (im *importer) removeNeedlessNulls(others []*config.Desired) {
+	edits := map[*block][]edit{}
+	for _, b := range im.blocks() {
+		if b.Type != "topic" || !im.changed["topic"][b.label()] || !isPlainTopic(b.text) {
+			continue
+		}
+		stated, overrides := hclfile.StatedValues(b.Block), hclfile.Overrides(b.Block)
+		for _, d := range append(slices.Clone(others), im.desired()) {
+			defaults, ambiguous := d.DefaultsOf(b.label())
+			for path, e := range overrides[d.Cluster.Name] {
+				value, _ := e.Value(nil) // It is a literal.
+				_, isInherited := defaults.Lines[path]
+				hasValueBelow := stated[path] != nil || isInherited || slices.Contains(ambiguous, path)
+				if value.IsNull() && isValuePath(path) && !hasValueBelow {
+					edits[b] = append(edits[b], edit{on: d.Cluster.Name, path: path, value: null})
+				}
+			}
+		}
+	}
+	im.edit(edits)
+}
+
+// isValuePath reports whether a path names the partitions, the replication factor or a config.
+func isValuePath(path string) bool {
+	return slices.Contains(usualPaths, path) || strings.HasPrefix(path, "config.")
+}
+
+// isPlainTopic reports whether a topic block has only literal values, and no attribute that changes the meaning
+// of others.
 func isPlainTopic(text string) bool {
 	b := parseBlock(text)
 	for _, values := range append(slices.Collect(maps.Values(hclfile.Overrides(b))), hclfile.StatedValues(b)) {
@@ -243,7 +271,7 @@ func isPlainTopic(text string) bool {
 			}
 		}
 	}
-	return commentsIn(text) == ""
+	return true
 }
 
 // exceptionEdits moves a value of a topic into the on blocks of the clusters that use it, so that the others

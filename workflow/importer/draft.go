@@ -194,6 +194,9 @@ func (d *draft) hasGeneralErrorIn(b *block) bool {
 	})
 }
 
+// emptyBody matches a block with only white space between its braces.
+var emptyBody = regexp.MustCompile(`^([^{]*)\{\s+\}`)
+
 // editedText returns the text of a block after the edits that are possible.
 func (d *draft) editedText(b *block, edits []edit) string {
 	text := b.text
@@ -209,6 +212,9 @@ func (d *draft) editedText(b *block, edits []edit) string {
 		}
 		d.warn(at, "Cannot update "+strings.TrimPrefix(e.path, "config.")+" of "+e.subject,
 			e.describeValue()+" ballast does not change expressions, or blocks with for_each. Edit it by hand.")
+	}
+	if text != b.text {
+		text = emptyBody.ReplaceAllString(text, "$1{}")
 	}
 	return text
 }

@@ -905,3 +905,23 @@ func TestOnlyItsNameMakesAnImportSkipATopic(t *testing.T) {
 		t.Errorf("imported %d topics and skipped %q, want 1 and %q", r.Topics, got, want)
 	}
 }
+
+func TestAnEditLeavesNothingNeedless(t *testing.T) {
+	const (
+		oneWeek = `config = { "retention.ms" = "7d" }`
+		undo    = `on "prod" { config = { "retention.ms" = null } }`
+		topic   = "topic \"a\" {\n" + oneWeek + "\n" + undo + "\n}"
+		ofProd  = "defaults {\n clusters = [\"prod\"]\n" + oneWeek + "\n}\n"
+	)
+	checkImports(t, []importCase{
+		{name: "a null that undoes nothing", clusters: devAndProd, main: topic, topics: smallTopics("a"), options: update, want: `main.hcl: topic "a" {}`},
+		{
+			name: "a null that undoes a default stays", clusters: devAndProd + ofProd, main: topic, topics: smallTopics("a"), options: update,
+			want: `main.hcl: topic "a" { ` + undo + ` }`,
+		},
+		{
+			name: "the lines of an empty block", clusters: devAndProd, main: "topic \"a\" {\n clusters = [\"prod\"]\n}", topics: smallTopics("a"),
+			want: `main.hcl: topic "a" {}`,
+		},
+	})
+}

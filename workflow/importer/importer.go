@@ -167,6 +167,7 @@ func (im *importer) runSteps(others []*config.Desired) (changed bool) {
 	case im.options.Update:
 		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
 	}
+	steps = append(steps, func() { im.removeNeedlessNulls(others) })
 	im.warnings = diag.Set{}
 	before := im.loaded
 	for _, step := range steps {
