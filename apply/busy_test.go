@@ -77,10 +77,11 @@ func TestADrainRunsAtTheThrottleAlthoughProducersWriteMore(t *testing.T) {
 	res := l.mustApply(d)
 	const atTheThrottle = 12 * 100 / 5
 	if res.Elapsed < 0.9*atTheThrottle || res.Elapsed > 1.25*atTheThrottle || mostListed > 3 {
-		t.Errorf("took %.0f s, with up to %d copies listed\n%s", res.Elapsed, mostListed, l.eventLog())
+		t.Errorf("took %.0f s with up to %d copies listed, want about %d s and at most 3 copies\n%s",
+			res.Elapsed, mostListed, atTheThrottle, l.eventLog())
 	}
 	if ratio := float64(res.Plan.Estimate.Seconds) / res.Elapsed; ratio < 0.8 || ratio > 1.25 {
-		t.Errorf("took %.0f s, and the plan said %d", res.Elapsed, res.Plan.Estimate.Seconds)
+		t.Errorf("the plan estimated %d s, want 0.8 to 1.25 times the %.0f s that it took", res.Plan.Estimate.Seconds, res.Elapsed)
 	}
 }
 
@@ -108,10 +109,11 @@ func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 	res := l.mustApply(d)
 	const least = 150 + (12.0*size-150*(link-13*mb))/(link-26*mb)
 	if slow() > 0.05 || res.Elapsed > 2*least {
-		t.Errorf("took %.0f s, at least %.0f; writes were slow for %.0f %% of it\n%s", res.Elapsed, least, 100*slow(), l.eventLog())
+		t.Errorf("took %.0f s with slow writes for %.0f %% of it, want at most %.0f s and 5 %%\n%s",
+			res.Elapsed, 100*slow(), 2*least, l.eventLog())
 	}
 	if lists := strings.Count(l.eventLog(), "per broker, for orders"); lists > 3*12 {
-		t.Errorf("the lists of 12 moves were written %d times", lists)
+		t.Errorf("the lists of 12 moves were written %d times, want at most 3 times per move", lists)
 	}
 	l.expectMessage("slowed for the producers of")
 	if r := res.WriteDelay; r == nil || len(r.Slowed) == 0 || len(state.Without(r.Slowed, list(1, 2, 4))) > 0 || r.Highest < 0.1 {
@@ -133,7 +135,8 @@ func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
 		slow := l.watchDelay()
 		res := l.mustApply(d)
 		if warnings := strings.Join(l.messages(event.Warning), ""); !strings.Contains(warnings, warning) || slow() < 0.8 || res.WriteDelay != nil {
-			t.Errorf("%s: slow for %.0f %%, report %+v\n%s", name, 100*slow(), res.WriteDelay, l.eventLog())
+			t.Errorf("%s: writes were slow for %.0f %% of the time, with the report %+v; want at least 80 %%, no report and the warning %q\n%s",
+				name, 100*slow(), res.WriteDelay, warning, l.eventLog())
 		}
 	}
 }
@@ -149,7 +152,7 @@ func TestAStoppedRunLeavesTheRateThatTheGateHasFound(t *testing.T) {
 	l.passTime(time.Minute)
 	l.Inspect(func(v sandbox.View) {
 		if delay := v.WorstWriteDelay(); delay > 150*time.Millisecond || delay < 20*time.Millisecond {
-			t.Errorf("writes now wait %s", delay)
+			t.Errorf("writes now wait %s, want 20ms to 150ms", delay)
 		}
 	})
 }
@@ -246,7 +249,8 @@ func TestADrainingLeaderDoesNotSendEverything(t *testing.T) {
 	res := l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(2, 4), list(3, 5), list(2, 6), list(3, 4))))
 	// If broker 1 sent all copies itself, they would take 400 s.
 	if res.Elapsed > 230 || res.Plan.Estimate.Seconds > 250 {
-		t.Errorf("took %.0f s, and the plan said %d\n%s", res.Elapsed, res.Plan.Estimate.Seconds, l.eventLog())
+		t.Errorf("took %.0f s with an estimate of %d s, want at most 230 s and 250 s\n%s",
+			res.Elapsed, res.Plan.Estimate.Seconds, l.eventLog())
 	}
 }
 
@@ -271,13 +275,13 @@ func TestASteeredRateIsRecordedOnceAndALaterRunRestoresIt(t *testing.T) {
 		}
 	}
 	if live := l.Sandbox.Snapshot().Broker(4).Config[followerRate].Value; len(recorded) != 1 || recorded[0] == live {
-		t.Errorf("the journal has %v, and the broker %s", recorded, live)
+		t.Errorf("the journal has the rates %v, want one that differs from the broker's %s", recorded, live)
 	}
 
 	l.must(l.ForeignConfig(state.ConfigResource{Type: state.BrokerResource, Name: "1"}, leaderRate, new("9000000")))
 	l.cancel(false)
 	if want := "broker 1 " + leaderRate + "=9000000 (broker)\nbroker 4 " + followerRate + "=7000000 (broker)"; l.throttles() != want {
-		t.Errorf("left: %s\n%s", l.throttles(), l.eventLog())
+		t.Errorf("the throttles are\n%s\nwant\n%s\n%s", l.throttles(), want, l.eventLog())
 	}
 }
 
@@ -294,7 +298,7 @@ func TestABrokerThatStaysSlowIsNamedAndRestsAtTheLowestRate(t *testing.T) {
 	})
 	l.after(12*time.Minute, func() {
 		if writes := len(l.Requests(kmsg.IncrementalAlterConfigs.Int16())); writes > 16 {
-			t.Errorf("%d writes in eight minutes", writes)
+			t.Errorf("%d config writes in eight minutes, want at most 16", writes)
 		}
 		close(stop)
 	})
@@ -327,7 +331,8 @@ func TestAMoveBetweenLogDirsFollowsTheWriteDelay(t *testing.T) {
 	})
 	res := l.expectDone(l.plan(d))
 	if len(rates) != 2 || rates[0] < 2*mb || rates[1] > mb/2 || res.Elapsed > 120 || res.WriteDelay == nil {
-		t.Errorf("the rates were %v, and it took %.0f s\n%s", rates, res.Elapsed, l.eventLog())
+		t.Errorf("got the rates %v in %.0f s, with the report %+v; want at least 2 MB/s and then at most 0.5 MB/s, within 120 s, and a report\n%s",
+			rates, res.Elapsed, res.WriteDelay, l.eventLog())
 	}
 	l.expectMessage("slowed for the producers of broker 2")
 	l.expectLogDirs("orders", "/b")
@@ -341,7 +346,7 @@ func TestProgressBlamesTheThrottleOnlyAtTheCeiling(t *testing.T) {
 		blamed := false
 		l.onEvent = func(e event.Event) { blamed = blamed || strings.Contains(e.Message, "limited by the throttle") }
 		if l.mustApply(desiredState(5*mb, pinnedTopic("orders", list(2)))); blamed != want {
-			t.Errorf("with links of %d MB/s: %t", link/mb, blamed)
+			t.Errorf("with links of %d MB/s, progress blames the throttle: %t, want %t", link/mb, blamed, want)
 		}
 	}
 }

@@ -180,7 +180,7 @@ func TestANewDiskGetsItsShareAtTheThrottle(t *testing.T) {
 	l, d := newEmptyDiskLab(t, 2*mb)
 	estimate := float64(l.plan(d).Estimate.Seconds)
 	if res := l.mustApply(d); res.Elapsed < 100 || res.Elapsed > estimate {
-		t.Errorf("200 MB at 2 MB/s took %.0f s, estimated %.0f s", res.Elapsed, estimate)
+		t.Errorf("200 MB at 2 MB/s took %.0f s, want between 100 s and the estimate of %.0f s", res.Elapsed, estimate)
 	}
 	l.expectLogDirs("orders", "/a /a /b /b")
 }

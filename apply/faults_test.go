@@ -240,7 +240,7 @@ func TestMetadataLagsBehind(t *testing.T) {
 	l.expectConverged(d, "")
 	for what, times := range l.submitCounts() {
 		if times > 1 {
-			t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
+			t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
 		}
 	}
 }
@@ -300,7 +300,7 @@ func TestARunWaitsForTheQuotaOfNewPartitions(t *testing.T) {
 	l.mustApply(d)
 	l.expectMessage("Waiting for the quota controller_mutation_rate")
 	if took := l.clock.Now().Sub(began); took < 55*time.Second || took > 70*time.Second {
-		t.Errorf("144 partitions at 2 per second, of which 22 are saved up, took %s", took)
+		t.Errorf("144 partitions at 2 per second, of which 22 are saved up, took %s, want 55s to 70s", took)
 	}
 }
 

@@ -91,7 +91,7 @@ func TestAfterTroubleTheClusterSettlesFirst(t *testing.T) {
 	l.once(began, func() { l.must(l.StopBroker(4)) })
 	l.after(time.Minute, func() { l.must(l.RestartBroker(4)) })
 	if res := l.expectDone(l.plan(d)); res.Elapsed < 90 || res.Elapsed > 95 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, want 90 to 95 s: a minute of trouble and 30 s to settle\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
@@ -107,7 +107,7 @@ func TestOneLostPartitionStopsNothingElse(t *testing.T) {
 			"lost", "[1]", res, l.eventLog())
 	}
 	if again := l.plan(d); len(again.Changes) != 1 || len(again.Changes[0].Assignments) != 1 {
-		t.Errorf("left to do: %+v", again.Changes)
+		t.Errorf("left to do: %+v, want one partition of one topic", again.Changes)
 	}
 }
 
@@ -128,7 +128,8 @@ func TestAReplicaThatCatchesUpIsWaitedFor(t *testing.T) {
 	}
 	l.expectDone(p)
 	if submitted[0] < time.Minute || submitted[1] > 10*time.Second {
-		t.Errorf("submitted after %v\n%s", submitted, l.eventLog())
+		t.Errorf("submitted after %v, want partition 0 after at least a minute, and partition 1 within 10s\n%s",
+			submitted, l.eventLog())
 	}
 }
 
@@ -192,7 +193,8 @@ func TestADeletionIsGatedByWhatTheTopicHolds(t *testing.T) {
 			res := l.apply(p)
 			gone := l.Sandbox.Snapshot().Topic("old") == nil
 			if gone != (c.want == "") || (res.Exit == apply.ExitDone) != gone || len(l.partition("orders", 0).Replicas) != 2 {
-				t.Fatalf("exit %d, gone %t\n%s", res.Exit, gone, l.eventLog())
+				t.Fatalf("exit %d, topic deleted: %t; want success and the deletion: %t, and 2 replicas of orders-0 in any case\n%s",
+					res.Exit, gone, c.want == "", l.eventLog())
 			}
 			if c.want != "" && (len(res.Failed) != 1 || !strings.Contains(res.Failed[0].Why, c.want)) {
 				t.Errorf("want %q: %+v", c.want, res.Failed)
@@ -210,7 +212,7 @@ func TestADrainEndsWithALookAtTheLogDirs(t *testing.T) {
 	l.expectMessage("Broker 3 is safe to stop: its log dirs are empty")
 	l.expectMessage("Broker 3 votes in the metadata quorum, with [1 5]")
 	if n := len(l.messages(event.Drained)); n != 1 {
-		t.Errorf("%d brokers are called drained\n%s", n, l.eventLog())
+		t.Errorf("%d brokers are called drained, want 1\n%s", n, l.eventLog())
 	}
 }
 

@@ -180,7 +180,8 @@ func TestKafkaTopicsAreDeletedAndGrownByOthers(t *testing.T) {
 		failed[l.Topic] = true
 	}
 	if res.Exit != apply.ExitStopped || len(failed) != 2 || !failed["vanishing"] || !failed["outgrown"] {
-		t.Errorf("exit %d: %s, failed %v\n%s", res.Exit, res.Reason, res.Failed, r.eventLog())
+		t.Errorf("exit %d: %s, failed %v; want a stop in which only \"vanishing\" and \"outgrown\" fail\n%s",
+			res.Exit, res.Reason, res.Failed, r.eventLog())
 	}
 	r.await("the other topic to be raised", func(s *state.Snapshot) bool {
 		q := s.Topic("staying").Partitions[0]

@@ -34,7 +34,7 @@ func TestKafkaCopiesUnderAThrottle(t *testing.T) {
 		}
 	}
 	if res.Counts != p.Summary || res.Elapsed < 2 {
-		t.Errorf("counts %+v in %.1f s\nsummary %+v", res.Counts, res.Elapsed, p.Summary)
+		t.Errorf("counted %+v in %.1f s\nwant    %+v in at least 2 s", res.Counts, res.Elapsed, p.Summary)
 	}
 	r.expectConverged(d, "")
 	r.expectCompleteCopy("raised", 0, 3, size)
@@ -82,7 +82,7 @@ func TestKafkaCopiesThenPartitions(t *testing.T) {
 	s := r.await("ten partitions", func(s *state.Snapshot) bool { return len(s.Topic("deep").Partitions) == 10 })
 	for _, q := range s.Topic("deep").Partitions {
 		if len(q.Replicas) != 3 {
-			t.Errorf("partition %d: %+v", q.ID, q)
+			t.Errorf("partition %d is %+v, want 3 replicas", q.ID, q)
 		}
 	}
 	r.expectConverged(d, "")
@@ -134,7 +134,8 @@ func TestKafkaAStarComesBack(t *testing.T) {
 	}
 	r.expectDone(r.plan(d))
 	if len(between) != 2 || !strings.Contains(between[0], "follower.replication.throttled.rate=") {
-		t.Errorf("after each move:\n%s", strings.Join(between, "\n--\n"))
+		t.Errorf("the throttles after each move are\n%s\nwant 2 moves, and a follower rate after the first",
+			strings.Join(between, "\n--\n"))
 	}
 	r.expectConverged(d, before)
 }
@@ -181,7 +182,7 @@ func TestKafkaMinISRTogetherWithCopies(t *testing.T) {
 	topic.Config["min.insync.replicas"] = "2"
 	d := desiredState(10*mb, topic)
 	if res := r.expectDone(r.plan(d)); res.Elapsed > 60 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, r.eventLog())
+		t.Errorf("took %.0f s, want at most 60\n%s", res.Elapsed, r.eventLog())
 	}
 	r.expectConverged(d, "")
 }

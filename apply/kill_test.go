@@ -154,7 +154,7 @@ func TestKilledAnywhereAndRunAgain(t *testing.T) {
 				t.Run(fmt.Sprint(k.at), func(t *testing.T) { more = killedAndRunAgain(t, k) })
 			}
 			if k.at < 8 {
-				t.Errorf("only %d of them", k.at-1)
+				t.Errorf("only %d kill points were tried, want at least 7", k.at-1)
 			}
 		})
 	}
@@ -176,7 +176,7 @@ func killedAndRunAgain(t *testing.T, k killPoint) bool {
 	l.expectConverged(d, throttles)
 	for what, times := range l.submitCounts() {
 		if times > 1 {
-			t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
+			t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
 		}
 	}
 	return true

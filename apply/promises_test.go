@@ -124,7 +124,7 @@ func TestAPartitionThatFillsBeforeItsMoveIsThrottled(t *testing.T) {
 		l.must(l.RestartBroker(4))
 	})
 	if res := l.expectDone(l.plan(desiredState(10*mb, pinnedTopic("late", list(2))))); res.Elapsed < 250 {
-		t.Errorf("2 GB took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("2 GB took %.0f s, want at least 250 under the throttle\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
@@ -237,7 +237,7 @@ func TestMaxDurationAlsoLimitsElectionsGatesAndRetries(t *testing.T) {
 			}
 			l.once(began, func() { c.fault(l) })
 			if res := l.expectStopped(l.plan(c.desired)); res.Elapsed > 20 {
-				l.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
+				l.Errorf("it stopped after %.0f s, want at most 20\n%s", res.Elapsed, l.eventLog())
 			}
 		}, liveTopic("orders", mb, list(1, 3), list(1, 3), list(1, 3)))
 	}
@@ -330,7 +330,7 @@ func TestProducersDoNotHideAStall(t *testing.T) {
 		d := desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5)))
 		d.Apply.StallTimeout = 25
 		if res := l.expectStopped(l.plan(d)); res.Elapsed > 90 {
-			t.Errorf("with old metadata on %v, the run ended after %.0f s\n%s", stale, res.Elapsed, l.eventLog())
+			t.Errorf("with old metadata on %v, the run ended after %.0f s, want at most 90\n%s", stale, res.Elapsed, l.eventLog())
 		}
 	}
 }
@@ -345,7 +345,7 @@ func TestOldMetadataDoesNotHideAStall(t *testing.T) {
 		l.must(l.CutOff(4, 0))
 	})
 	if res := l.expectStopped(l.plan(desiredState(5*mb, pinnedTopic("orders", list(1, 3, 5))))); res.Elapsed > 200 {
-		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("it stopped after %.0f s, want at most 200\n%s", res.Elapsed, l.eventLog())
 	}
 }
 

@@ -68,7 +68,7 @@ func TestRandomPlansAreCarriedOut(t *testing.T) {
 			l.expectConverged(d, throttles)
 			for what, times := range l.submitCounts() {
 				if times > 1 {
-					t.Errorf("%s was submitted %d times\n%s", what, times, l.eventLog())
+					t.Errorf("%s was submitted %d times, want once\n%s", what, times, l.eventLog())
 				}
 			}
 		})

@@ -112,7 +112,7 @@ func TestMovesWithoutLogDirsSayOnceWhatIsNotChecked(t *testing.T) {
 	withBehavior(t, sandbox.LackLogDirs, func(l *lab) {
 		l.mustApply(desiredState(50*mb, pinnedTopic("orders", list(1, 3))))
 		if n := strings.Count(l.eventLog(), "does not offer DescribeLogDirs"); n != 1 {
-			l.Errorf("said %d times:\n%s", n, l.eventLog())
+			l.Errorf("the missing DescribeLogDirs is reported %d times, want once:\n%s", n, l.eventLog())
 		}
 	})
 }

@@ -36,7 +36,7 @@ func TestCopiesThenPartitionsThenTheRest(t *testing.T) {
 	}
 	for _, p := range l.Sandbox.Snapshot().Topic("orders").Partitions {
 		if len(p.Replicas) != 3 || len(p.ISR) != 3 {
-			t.Errorf("partition %d: %+v", p.ID, p)
+			t.Errorf("partition %d is %+v, want 3 replicas in sync", p.ID, p)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestCopiesAndMinISRAreRaisedTogether(t *testing.T) {
 	topic := declaredTopic("orders", 1, 3)
 	topic.Config["min.insync.replicas"] = "2"
 	if res := l.mustApply(desiredState(10*mb, topic)); res.Elapsed > 10 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, want at most 10\n%s", res.Elapsed, l.eventLog())
 	}
 }
 
@@ -70,7 +70,7 @@ func TestGrowthMeetsAMoveOfAnotherTool(t *testing.T) {
 	l.expectMessage("already moving as planned: orders-0")
 	for id := range 4 {
 		if q := l.partition("orders", id); len(q.Replicas) != 3 {
-			t.Errorf("partition %d: %+v", id, q)
+			t.Errorf("partition %d is %+v, want 3 replicas", id, q)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestLeadersByOrderAlone(t *testing.T) {
 		leaders[l.partition("orders", id).Leader] = true
 	}
 	if len(leaders) != 3 {
-		t.Errorf("leaders %v", leaders)
+		t.Errorf("the leaders are %v, want 3 different brokers", leaders)
 	}
 }
 
@@ -128,7 +128,8 @@ func TestLeaderChangesAreSpacedOut(t *testing.T) {
 	d.Apply.Elections = config.Elections{Count: 2, Every: 10}
 	p := l.plan(d)
 	if res := l.expectDone(p); res.Elapsed < 40 || res.Elapsed > 45 || float64(p.Estimate.Seconds) != 40 {
-		t.Errorf("nine leaders changed in %.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.eventLog())
+		t.Errorf("nine leaders changed in %.0f s with an estimate of %d s, want 40 to 45 s and an estimate of 40 s\n%s",
+			res.Elapsed, p.Estimate.Seconds, l.eventLog())
 	}
 }
 
@@ -137,7 +138,7 @@ func TestWithoutAThrottleAllSourcesAreBusyAsEstimated(t *testing.T) {
 	l := newLab(t, liveTopic("orders", 10_000*mb, list(1, 2), list(3, 4)))
 	p := l.plan(desiredState(0, pinnedTopic("orders", list(5, 6), list(6, 5))))
 	if res := l.expectDone(p); res.Elapsed > 1.1*float64(p.Estimate.Seconds) {
-		t.Errorf("%.0f s, estimated were %d\n%s", res.Elapsed, p.Estimate.Seconds, l.eventLog())
+		t.Errorf("took %.0f s, want at most 10 %% above the estimate of %d s\n%s", res.Elapsed, p.Estimate.Seconds, l.eventLog())
 	}
 }
 
@@ -212,7 +213,7 @@ func TestInterruptedAndCancelled(t *testing.T) {
 		t.Fatalf("want Exit = %v, len(Canceled) = 1 and Restored not empty, got %+v\n%s", apply.ExitDone, res, l.eventLog())
 	}
 	if q := l.partition("orders", 0); fmt.Sprint(q.Replicas) != "[1 3]" || q.Leader != 1 || q.InFlight() || l.throttles() != "" {
-		t.Errorf("%+v, throttles %s", q, l.throttles())
+		t.Errorf("orders-0 is %+v with the throttles %q, want it back on [1 3], led by 1, with no move or throttle", q, l.throttles())
 	}
 	for _, r := range l.Requests(int16(kmsg.AlterPartitionAssignments)) {
 		for _, x := range r.Message.(*kmsg.AlterPartitionAssignmentsRequest).Topics {
@@ -279,7 +280,7 @@ func TestElectMakesPreferredLeadersLead(t *testing.T) {
 		}
 	})
 	if took := l.clock.Now().Sub(start); took < time.Minute || l.partition("other", 0).Leader != 2 {
-		t.Errorf("took %s\n%s", took, l.eventLog())
+		t.Errorf("took %s, want at least a minute, and broker 2 to still lead other-0\n%s", took, l.eventLog())
 	}
 }
 
@@ -333,6 +334,6 @@ func TestARehearsalLooksRarelyWhileLongCopiesRun(t *testing.T) {
 	d.Apply.StallTimeout = 15 * 60
 	l.mustApply(d)
 	if took, looks := l.clock.Now().Sub(began), len(l.Requests(int16(kmsg.Metadata))); took < 5*time.Hour || looks > 200 {
-		t.Errorf("%d looks in %s", looks, took)
+		t.Errorf("%d metadata requests in %s, want at most 200 in at least 5h", looks, took)
 	}
 }

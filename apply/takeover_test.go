@@ -29,7 +29,7 @@ func TestAMoveBetweenDisksKeepsItsThrottleWhileOtherMovesComeFirst(t *testing.T)
 	l, d := interruptedDiskDrain(t)
 	d.Topics = append(d.Topics, pinnedTopic("users", list(2)))
 	if res := l.expectDone(l.plan(d)); res.Elapsed < 150 {
-		t.Errorf("400 MB at 2 MB/s took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("400 MB at 2 MB/s took %.0f s, want at least 150\n%s", res.Elapsed, l.eventLog())
 	}
 	l.expectLogDirs("orders", "/b")
 }
@@ -48,7 +48,7 @@ func TestAMoveBetweenTheDisksOfADeadBrokerFailsNoOtherPlan(t *testing.T) {
 	l, d := interruptedDiskDrain(t)
 	l.must(l.StopBroker(2))
 	if res := l.expectDone(l.plan(desiredState(2*mb, pinnedTopic("new", list(1))))); res.Elapsed > 30 {
-		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, want at most 30\n%s", res.Elapsed, l.eventLog())
 	}
 	l.must(l.RestartBroker(2))
 	l.passTime(5 * time.Second)
@@ -94,7 +94,7 @@ func TestMaxDurationLimitsTheWaitForTheLock(t *testing.T) {
 	start := l.clock.Now()
 	l.expectRefused(l.plan(desiredState(0, pinnedTopic("orders", list(2)))), "locked")
 	if waited := l.clock.Now().Sub(start); waited > 2*time.Second {
-		t.Errorf("it waited for %s", waited)
+		t.Errorf("it waited for %s, want at most 2s", waited)
 	}
 }
 

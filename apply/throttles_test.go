@@ -59,7 +59,7 @@ func TestWhatIsThrottled(t *testing.T) {
 		t.Errorf("during the copy:\n%s", during)
 	}
 	if took := l.events[len(l.events)-1].At.Sub(l.events[0].At); took < 10*time.Second {
-		t.Errorf("50 MB at 5 MB/s took %s", took)
+		t.Errorf("50 MB at 5 MB/s took %s, want at least 10s", took)
 	}
 }
 
@@ -83,7 +83,7 @@ func TestThrottlesOfOthersComeBack(t *testing.T) {
 			// The earlier leader throttle of 1,000 bytes per second must not slow down ballast's
 			// copies.
 			if res.Elapsed > 30 {
-				t.Errorf("took %.0f s", res.Elapsed)
+				t.Errorf("took %.0f s, want at most 30", res.Elapsed)
 			}
 		})
 	}
@@ -136,7 +136,7 @@ func TestATopicOfThousandsOfPartitionsGoesInParts(t *testing.T) {
 		}
 	}
 	if longest > 32767 || longest < 30000 || written > 8 {
-		t.Errorf("%d lists, the longest of %d bytes", written, longest)
+		t.Errorf("wrote %d lists, the longest of %d bytes; want at most 8, the longest of 30000 to 32767 bytes", written, longest)
 	}
 }
 
@@ -179,7 +179,7 @@ func TestTheRateOfARunAtWorkIsChanged(t *testing.T) {
 	l.configureRun = func(o *apply.Options) { o.Rate = rate }
 	l.once(copying, func() { rate <- 4 })
 	if res := l.expectDone(l.plan(d)); res.Elapsed > 15 || len(l.submitCounts()) != 1 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, want at most 15, and one submitted move\n%s", res.Elapsed, l.eventLog())
 	}
 	l.expectConverged(d, "")
 }
@@ -205,7 +205,7 @@ func TestProducersDoNotStarveACopy(t *testing.T) {
 	l, d := newSlowCopyLab(t)
 	l.must(l.Traffic("orders", 0, 6*mb))
 	if res := l.expectDone(l.plan(d)); res.Elapsed > 120 {
-		t.Errorf("took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, want at most 120\n%s", res.Elapsed, l.eventLog())
 	}
 }
 

@@ -31,7 +31,8 @@ func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 	l := newTieredLab(t, 6, 5000*mb)
 	p := l.plan(d)
 	if p.Summary.BytesToCopy != 100*mb || p.Estimate.Bytes != 100*mb || p.Estimate.Seconds > 80 || p.Brokers[1].Peak.Bytes != 1000*mb {
-		t.Errorf("summary %+v\nestimate %+v\nbroker 2 %+v", p.Summary, p.Estimate, p.Brokers[1])
+		t.Errorf("summary %+v\nestimate %+v\nbroker 2 %+v\nwant 100 MB to copy within 80 s, and a peak of 1000 MB on broker 2",
+			p.Summary, p.Estimate, p.Brokers[1])
 	}
 	halfway := false
 	l.onEvent = func(e event.Event) {
@@ -40,11 +41,12 @@ func TestACopyThatSkipsTieredStorageCountsOnlyTheRest(t *testing.T) {
 		}
 		halfway = halfway || (e.Progress.BytesDone > 25*mb && e.Progress.BytesDone < 75*mb)
 		if e.Progress.Bytes != 100*mb {
-			t.Errorf("progress %+v", *e.Progress)
+			t.Errorf("progress is %+v, want a total of 100 MB", *e.Progress)
 		}
 	}
 	if res := l.expectDone(p); res.Elapsed > 80 || !halfway {
-		t.Errorf("it took %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("took %.0f s, with progress near the half: %t; want at most 80 s and such progress\n%s",
+			res.Elapsed, halfway, l.eventLog())
 	}
 
 	if p := newTieredLab(t, 5, 5000*mb).plan(d); p.Estimate.Bytes != 1000*mb {

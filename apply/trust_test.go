@@ -70,7 +70,7 @@ func TestAForgedThrottleInTheJournalIsIgnored(t *testing.T) {
 	})
 	l.configureRun = func(o *apply.Options) { o.Settings = &d.Apply }
 	if res := l.expectDone(nil); res.Elapsed < 15 {
-		t.Errorf("100 MB were copied in %.0f s\n%s", res.Elapsed, l.eventLog())
+		t.Errorf("100 MB were copied in %.0f s, want at least 15 under the configured throttle\n%s", res.Elapsed, l.eventLog())
 	}
 }
 

@@ -56,7 +56,8 @@ func TestOnlyAClusterThatPlacesNoReplicasIsHosted(t *testing.T) {
 	for value, want := range map[string]bool{"true": false, "false": true} {
 		c := loadValid(t, `cluster "c" { place_replicas = `+value+` }`).Cluster
 		if c.Hosted != want || (c.HostedSource.Line == 1) != want {
-			t.Errorf("%s gives %t at %+v", value, c.Hosted, c.HostedSource)
+			t.Errorf("place_replicas = %s gives hosted %t at %+v, want %t, with line 1 only if hosted",
+				value, c.Hosted, c.HostedSource, want)
 		}
 	}
 }
@@ -168,7 +169,7 @@ func TestApplyBlock(t *testing.T) {
 	}
 	for text, want := range map[string]Throttle{`"none"`: {}, `"50MB/s"`: {BytesPerSecond: 50_000_000}, `"1.5MiB/s"`: {BytesPerSecond: 3 << 19}} {
 		if got := loadValid(t, "apply {\n throttle = "+text+"\n}").Apply.Throttle; got != want {
-			t.Errorf("throttle = %s is %+v", text, got)
+			t.Errorf("throttle = %s is %+v, want %+v", text, got, want)
 		}
 	}
 }
@@ -176,7 +177,7 @@ func TestApplyBlock(t *testing.T) {
 func TestOnlyAnExplicitFalseEndsADrain(t *testing.T) {
 	for line, want := range map[string]bool{"": false, "drain = null": false, "drain = true": false, "drain = false": true} {
 		if got := loadValid(t, `broker "1" { `+line+` }`).Brokers[0].Undrain; got != want {
-			t.Errorf("%q gives %t", line, got)
+			t.Errorf("%q ends a drain: %t, want %t", line, got, want)
 		}
 	}
 }
@@ -185,7 +186,7 @@ func TestARackBelongsToTheSiteThatListsIt(t *testing.T) {
 	sites := loadValid(t, "site \"west\" { racks = [\"w2\", \"w1\"] }\nsite \"east\" { racks = [\"e1\"] }").Sites
 	for rack, want := range map[string]string{"e1": "east", "w1": "west", "w2": "west", "n1": ""} {
 		if got := sites.Of(rack); got != want {
-			t.Errorf("%s is in %q", rack, got)
+			t.Errorf("rack %s is in site %q, want %q", rack, got, want)
 		}
 	}
 	if fmt.Sprint(sites.Names()) != "[east west]" || sites.Named("east") == nil || sites.Named("west") == nil || sites.Named("north") != nil {
@@ -207,7 +208,7 @@ func TestAPropertiesFileExcludesTLSAndSASLBlocks(t *testing.T) {
 		"": "", "tls {}": "unused_attribute main.hcl:2", `sasl { mechanism = "AWS_MSK_IAM" }`: "unused_attribute main.hcl:2",
 	} {
 		if got := codesAt(load(t, "cluster \"a\" {\n properties_file = \"client.properties\"\n"+block+"\n}")); got != want {
-			t.Errorf("%q gives %q", block, got)
+			t.Errorf("%q gives %q, want %q", block, got, want)
 		}
 	}
 }

@@ -155,7 +155,7 @@ defaults "b" {
 topic "ab" {}
 `)
 	if got := declaredFor(t, dir, "dev").Topic("ab"); got.Partitions != 1 {
-		t.Errorf("dev has %+v", got)
+		t.Errorf("dev has %+v, want 1 partition", got)
 	}
 	if got := printed(t, Load(dir, Options{Cluster: "prod"})); !strings.Contains(got, "disagree on partitions") {
 		t.Errorf("prod has:\n%s", got)
@@ -213,7 +213,7 @@ func TestNoClusterIsGuessed(t *testing.T) {
 	} {
 		l := Load(write(t, "main.hcl", c.text), Options{Cluster: c.flag})
 		if got := printed(t, l); l.Desired != nil || len(l.Diagnostics) != 1 || !strings.Contains(got, c.want) {
-			t.Errorf("-cluster %q with\n%s\ngives\n%s", c.flag, c.text, got)
+			t.Errorf("-cluster %q with\n%s\ngives\n%s\nwant no configuration, and one diagnostic with %q", c.flag, c.text, got, c.want)
 		}
 	}
 }
@@ -223,7 +223,7 @@ func TestAFileThatCannotBeParsedHidesNoCluster(t *testing.T) {
 	for _, cluster := range []string{"", "dev", "prod"} {
 		l := Load(dir, Options{Cluster: cluster})
 		if l.Desired != nil || len(l.Diagnostics) != 1 || l.Diagnostics[0].Code != "syntax_error" {
-			t.Errorf("-cluster %q gives\n%s", cluster, printed(t, l))
+			t.Errorf("-cluster %q gives\n%s\nwant no configuration, and one syntax error", cluster, printed(t, l))
 		}
 	}
 }
@@ -315,7 +315,7 @@ func TestAReviewShowsOnlyTheBlocksOfItsCluster(t *testing.T) {
 		o := Options{Cluster: cluster}
 		got := lists.Map(ChangedBlocks(Load(base, o), Load(head, o)), func(c BlockChange) string { return c.Block })
 		if !slices.Equal(got, want) {
-			t.Errorf("%s has %q", cluster, got)
+			t.Errorf("the changed blocks of %s are %q, want %q", cluster, got, want)
 		}
 	}
 }

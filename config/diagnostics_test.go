@@ -155,7 +155,7 @@ func TestAnUnknownNameGetsOnlyAdviceThatFitsItsBlock(t *testing.T) {
 	} {
 		text := c.blocks + "\n" + c.line + strings.Repeat("\n}", strings.Count(c.blocks, "{"))
 		if l := load(t, "cluster \"dev\" {}\n"+text); len(l.Diagnostics) != 1 || !strings.Contains(l.Diagnostics[0].Detail, c.want) {
-			t.Errorf("%s\ngives\n%s", text, printed(t, l))
+			t.Errorf("%s\ngives\n%s\nwant one diagnostic with %q", text, printed(t, l), c.want)
 		}
 	}
 }

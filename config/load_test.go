@@ -76,7 +76,7 @@ func TestUnusualDirectories(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l := Load(dir, Options{}); len(l.Diagnostics) != 1 || l.Diagnostics[0].File != "dangling.hcl" {
-		t.Errorf("a dangling link: %s", printed(t, l))
+		t.Errorf("got %s\nwant one diagnostic about dangling.hcl", printed(t, l))
 	}
 	for _, missing := range []string{filepath.Join(dir, "nowhere"), filepath.Join(dir, "main.hcl")} {
 		l := Load(missing, Options{})
@@ -119,7 +119,7 @@ func TestFilesThatCouldExhaustTheParserAreRefused(t *testing.T) {
 				t.Errorf("no place: %+v", d)
 			}
 			if out := printed(t, l); len(out) > 4000 {
-				t.Errorf("%d bytes printed", len(out))
+				t.Errorf("%d bytes printed, want at most 4000", len(out))
 			}
 			if _, diags := hclfile.Format("main.hcl", []byte(c.text)); !diag.HasErrors(diags) {
 				t.Error("Format takes it")

@@ -88,7 +88,8 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 	} {
 		l := load(t, c.text)
 		if got := printed(t, l); len(l.Diagnostics) != 1 || l.Diagnostics[0].Line != c.line || !strings.Contains(got, c.want) || len(l.Desired.Values) > 0 {
-			t.Errorf("%s\ndeclares %q, with\n%s", c.text, valuesOf(l.Desired), got)
+			t.Errorf("%s\ndeclares %q, with\n%s\nwant no values, and one diagnostic in line %d with %q",
+				c.text, valuesOf(l.Desired), got, c.line, c.want)
 		}
 	}
 }
@@ -100,7 +101,7 @@ func TestAValueThatProbablyLacksItsUnitIsDeclaredWithAWarning(t *testing.T) {
 		brokerDefaultsWith(`"log.retention.ms" = 7`): "suspicious_unit main.hcl:3",
 	} {
 		if l := load(t, text); codesAt(l) != want || len(l.Desired.Values) != 1 {
-			t.Errorf("%s\ngives %s", text, printed(t, l))
+			t.Errorf("%s\ngives %s\nwant one declared block, and the diagnostics %q", text, printed(t, l), want)
 		}
 	}
 	if got := printed(t, load(t, brokerDefaultsWith(`"log.retention.ms" = 7`))); !strings.Contains(got, `value for config "log.retention.ms"`) {
@@ -140,7 +141,7 @@ func TestOnlyOneBlockCanDeclareAQuota(t *testing.T) {
 		"quota \"b\" { ip = \"x\" }\nquota \"c\" { ip = \"y\" }": "invalid_name main.hcl:2, invalid_name main.hcl:3",
 	} {
 		if got := codesAt(load(t, "quota \"User:a\" {}\n"+text)); got != want {
-			t.Errorf("%s\ngives %q", text, got)
+			t.Errorf("%s\ngives %q, want %q", text, got, want)
 		}
 	}
 }
@@ -148,7 +149,7 @@ func TestOnlyOneBlockCanDeclareAQuota(t *testing.T) {
 func TestBrokerDefaultsAllowDataLossOnlyIfTheySaySo(t *testing.T) {
 	for text, want := range map[string]bool{"broker_defaults {}": false, "broker_defaults { allow_data_loss = true }": true} {
 		if got := loadValid(t, text).Values[0].AllowDataLoss.Any; got != want {
-			t.Errorf("%s gives %t", text, got)
+			t.Errorf("%s allows data loss: %t, want %t", text, got, want)
 		}
 	}
 }
@@ -161,7 +162,7 @@ func TestOnlyTheKindsOfValuesThatMatterAreRead(t *testing.T) {
 		`absent_principal "User:a" {}`: "[quota]",
 	} {
 		if got := fmt.Sprint(lists.Map(loadValid(t, text).ValueKinds(), func(k *state.ValueKind) string { return k.Block })); got != want {
-			t.Errorf("%s needs %s", text, got)
+			t.Errorf("%s needs %s, want %s", text, got, want)
 		}
 	}
 }

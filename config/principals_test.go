@@ -102,7 +102,7 @@ func TestOnlyTheTopFolderCanDeclareAnUnreadablePrincipal(t *testing.T) {
 	const team, block = `team "a" { topics = ["a*"] }`, "principal \"User:\\n\" {\nallow {\nresources = [\"group:a\"]\noperations = [\"Read\"]\n}\n}"
 	for file, want := range map[string]string{"top.hcl": "unusual_name", "teams/a/x.hcl": "invalid_value"} {
 		if got := codesAt(Load(write(t, "main.hcl", team, file, block), Options{})); got != want+" "+file+":2" {
-			t.Errorf("%s gives %q", file, got)
+			t.Errorf("%s gives %q, want %s in line 2", file, got, want)
 		}
 	}
 }
@@ -168,10 +168,10 @@ func TestAnAbsentPrincipalIsFoundWhereverItIsDeclared(t *testing.T) {
 func TestAnAbsentPrincipalIsTracedToItsBlock(t *testing.T) {
 	l := load(t, "quota \"User:old\" {}\nabsent_principal \"User:old\" {}")
 	if d := l.Diagnostics; len(d) != 1 || d[0].Address != "principal.User:old" || !strings.Contains(d[0].Detail, "block at main.hcl:2") {
-		t.Errorf("it warns of %+v", d)
+		t.Errorf("got %+v, want one warning about User:old that points to main.hcl:2", d)
 	}
 	if b := l.Desired.Access(nil)[0].Block; b.Name != "User:old" || b.Source.Line != 2 {
-		t.Errorf("its ACLs are managed by %+v", b)
+		t.Errorf("its ACLs are managed by %+v, want the block of User:old in line 2", b)
 	}
 }
 
@@ -194,7 +194,8 @@ func TestAnAbsentPrincipalLosesItsGrantsAndQuotasButNoDenial(t *testing.T) {
 	} {
 		l := Load(write(t, "main.hcl", twoTeams+"absent_principal \"User:old\" {}\nquota \"User:new\" {}", "top.hcl", c.top, "teams/a/x.hcl", c.team), Options{})
 		if codesAt(l) != c.want || valuesOf(l.Desired) != "quota.User:new map[]" {
-			t.Errorf("%s%s leaves %s, with\n%s", c.top, c.team, valuesOf(l.Desired), printed(t, l))
+			t.Errorf("%s%s leaves %s, with\n%s\nwant only the quota of User:new, with %q",
+				c.top, c.team, valuesOf(l.Desired), printed(t, l), c.want)
 		}
 		a := l.Desired.Access(live)[0]
 		if got := fmt.Sprintf("+%v -%v", a.Missing(), a.Surplus()); got != `+[] -[Read on topic "a.1" Read on topic "b.1"]` || a.Broken {

@@ -116,7 +116,7 @@ func TestAnInvalidPasswordIsReportedWithoutItsValue(t *testing.T) {
 	for password, want := range map[string]string{"[var.p]": "invalid_value main.hcl:6", "env()": "invalid_call main.hcl:6"} {
 		l := Load(write(t, "main.hcl", text+password+"\n }\n}"), Options{Vars: []string{"p=hunter2"}})
 		if got := printed(t, l); codesAt(l) != want || strings.Contains(got, "hunter2") || l.Diagnostics[0].Ctx != nil {
-			t.Errorf("%s gives %s\n%s", password, codesAt(l), got)
+			t.Errorf("%s gives %s, want %s without the password or an evaluation context\n%s", password, codesAt(l), want, got)
 		}
 	}
 }
@@ -164,7 +164,7 @@ cluster "prod" {
 		t.Errorf("got %+v, want Diagnostics empty", printed(t, l))
 	}
 	if l := Load(write(t, "main.hcl", "cluster \"a\" {\n  bootstrap = [\"kafka\"]\n  sasl { mechanism = \"SCRM\" }\n}\n"), o); len(l.Diagnostics) != 2 {
-		t.Errorf("what is written down is checked: %s", printed(t, l))
+		t.Errorf("got %s\nwant 2 diagnostics, because literal values are checked offline too", printed(t, l))
 	}
 }
 

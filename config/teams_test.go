@@ -97,7 +97,7 @@ func TestABrokenFolderStopsOnlyItsTeam(t *testing.T) {
 		}
 		d := l.Desired
 		if !d.Teams[0].Broken || d.Teams[1].Broken || len(d.Topics) != 1 || d.Topic("b.x").Partitions != 2 || !d.Mentions("a.any") {
-			t.Errorf("%.80s gives %+v", text, d)
+			t.Errorf("%.80s gives %+v, want only team a broken, its topics still mentioned, and b.x with 2 partitions", text, d)
 		}
 		granted := state.ACL{Principal: "User:x", Resource: state.Resource{Kind: state.OnTopic, Name: "a.x"}, Operation: state.OpRead, Host: "*"}
 		if access := d.Access([]state.ACL{granted}); access[0].Broken || !access[1].Broken {
@@ -159,7 +159,7 @@ func TestInvalidTeamsAndPatterns(t *testing.T) {
 func TestATeamHasAtMostAThousandGlobs(t *testing.T) {
 	for more, want := range map[string]string{`[]`: "", `["b"]`: "invalid_value main.hcl:1"} {
 		if got := codesAt(load(t, `team "a" { topics = concat([for i in range(1000) : "a${i}"], `+more+`) }`)); got != want {
-			t.Errorf("a thousand and %s give %q", more, got)
+			t.Errorf("a thousand and %s give %q, want %q", more, got, want)
 		}
 	}
 }
@@ -304,7 +304,7 @@ func TestUndeclaredTopicsTakeOnlyWhatTheirPatternStates(t *testing.T) {
 		}
 	}
 	if _, errs := d.UndeclaredRules("pay.dlq"); len(errs) != 1 {
-		t.Errorf("two patterns disagree: %v", errs)
+		t.Errorf("got %v, want one error for two patterns that disagree", errs)
 	}
 }
 

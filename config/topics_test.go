@@ -79,12 +79,12 @@ func TestConfigurationBecomesPlainData(t *testing.T) {
 		t.Error(cmp.Diff(DefaultApply(), d.Apply))
 	}
 	if len(d.Topics) != 2 || d.Topics[0].Name != "orders" || d.Topics[1].Name != "plain" {
-		t.Fatalf("topics: %+v", d.Topics)
+		t.Fatalf("the topics are %+v, want orders and plain", d.Topics)
 	}
 	checkOrders(t, d.Topics[0])
 	rest := d.Topics[1]
 	if rest.ReplicationFactor != 3 || rest.Replicas.Balance != BalanceTopic || rest.At("replication_factor").Line != 11 || rest.At("partitions").Line != 45 {
-		t.Errorf("what comes of the defaults: %+v", rest)
+		t.Errorf("got %+v, want a factor of 3 from line 11, balance by topic, and partitions from line 45", rest)
 	}
 }
 
@@ -192,7 +192,7 @@ topic "b" {
   config = null
 }`)
 	if want := map[string]string{"segment.ms": "3600000"}; !cmp.Equal(d.Topics[0].Config, want) {
-		t.Errorf("ignored: %v", d.Topics[0].Config)
+		t.Errorf("the config is %v, want %v", d.Topics[0].Config, want)
 	}
 	if len(d.Topics[1].Config) != 0 {
 		t.Errorf("taken away: %v", d.Topics[1].Config)
@@ -291,7 +291,7 @@ func TestAnInvalidConfigMapOfDefaultsBreaksItsTopics(t *testing.T) {
 	for _, value := range []string{`{ "retention.ms" = local.typo }`, `"7d"`} {
 		d := load(t, "defaults { config = "+value+" }\ntopic \"a\" {}").Desired
 		if len(d.Topics) != 0 || len(d.Broken) != 1 {
-			t.Errorf("config = %s gives %+v", value, d.Topics)
+			t.Errorf("config = %s gives the topics %+v, want none, and one that is broken", value, d.Topics)
 		}
 	}
 }

@@ -172,7 +172,7 @@ func TestTheErrorForAValueOutsideOfACommitNamesItsOrigin(t *testing.T) {
 	dir := write(t, "main.hcl", "variable \"n\" {}\ntopic \"a\" { partitions = var.n }")
 	for want, vars := range map[string][]string{"It has no default.": nil, "It comes from -var.": {"n=2"}} {
 		if got := printed(t, Load(dir, Options{Commit: hclfile.Disk(dir), Vars: vars})); !strings.Contains(got, want) {
-			t.Errorf("%q gives\n%s", vars, got)
+			t.Errorf("%q gives\n%s\nwant %q in it", vars, got, want)
 		}
 	}
 }
@@ -201,7 +201,7 @@ func TestAVariableIsShownOnlyIfItIsKnownToBeNoSecret(t *testing.T) {
 			t.Errorf("%s: got %t, want %v", name, got, c.want)
 		}
 		if got := Load(write(t, c.files...), Options{Blocks: []string{"cluster"}}).CanShowVariable("v"); got != c.want {
-			t.Errorf("%s: got %t when only the cluster block is read", name, got)
+			t.Errorf("%s: got %t when only the cluster block is read, want %t", name, got, c.want)
 		}
 	}
 }

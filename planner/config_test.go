@@ -41,11 +41,11 @@ func TestATopicOwnsItsOverrides(t *testing.T) {
 	wanted := "cleanup.policy delete(default) -> delete(topic) pins; min.insync.replicas 1(default) -> 1(topic) pins; " +
 		"retention.ms 1000(topic) -> 604800000(default); segment.ms 60000(topic) -> 604800000(static)"
 	if got != wanted {
-		t.Errorf("\n%s\n%s", got, wanted)
+		t.Errorf("the changed configs are\n%s\nwant\n%s", got, wanted)
 	}
 	over := p.Assumptions.Overrides["t"]
 	if len(over) != 3 || over["retention.ms"] != "1000" || over["flush.ms"] != "" {
-		t.Errorf("bound to %v", over)
+		t.Errorf("the plan assumes the overrides %v, want 3, with retention.ms at 1000 and without flush.ms", over)
 	}
 }
 
@@ -140,10 +140,10 @@ func TestAnUnknownConfigKeyIsReportedOnce(t *testing.T) {
 		return n
 	}
 	if n := count(append(topicconfig.KnownKeys(), "segment.hours")); n["config_key_unknown"] != 1 || n["unknown_config_key"] != 1 {
-		t.Errorf("live: %v", n)
+		t.Errorf("with the broker's keys, the codes are %v, want config_key_unknown and unknown_config_key once each", n)
 	}
 	if n := count(nil); n["config_key_unknown"] != 0 || n["unknown_config_key"] != 2 {
-		t.Errorf("offline: %v", n)
+		t.Errorf("offline, the codes are %v, want unknown_config_key twice and no config_key_unknown", n)
 	}
 }
 

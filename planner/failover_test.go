@@ -60,6 +60,6 @@ func TestAPlanComparesTheTrafficAfterAFailure(t *testing.T) {
 	}
 	takeover := planOf(desired(declaredTopic("t", 2, 2)), s).Takeover
 	if before, after := takeover.TrafficBefore.Broker.NetworkOut, takeover.TrafficAfter.Broker.NetworkOut; before != 1000 || after != 2000 {
-		t.Errorf("a broker sends %d bytes per second without the plan, and %d with it", before, after)
+		t.Errorf("a broker sends %d bytes per second without the plan, and %d with it, want 1000 and 2000", before, after)
 	}
 }

@@ -233,7 +233,7 @@ func TestTheEstimateCoversCopiesBetweenBrokersAndBetweenLogDirs(t *testing.T) {
 		d.Apply.BytesPerSecond = gigabyte / 10
 		p := planOf(d, withLogDirs(cluster(2, 0, storedOn("t", 1, 100)), 1, 900, 1000))
 		if p.Estimate.Bytes != 100*gigabyte || p.Estimate.Seconds < 1000 || p.Estimate.Seconds > 1200 {
-			t.Errorf("%s drains: %+v", name, p.Estimate)
+			t.Errorf("%s drains: the estimate is %+v, want 100 GB in 1000 to 1200 s", name, p.Estimate)
 		}
 	}
 }

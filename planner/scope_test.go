@@ -20,7 +20,7 @@ func TestEachCopyIsChargedToItsFirstCause(t *testing.T) {
 		requests := planner.Make(d, s, planner.Options{Scope: scope}).Work()
 		for _, address := range scope.Addresses {
 			if r := requests[address]; r == nil || r.Copies != 1 || r.Bytes != 100 {
-				t.Errorf("within %v, %s asks for %+v", scope.Addresses, address, r)
+				t.Errorf("within %v, %s asks for %+v, want 1 copy of 100 bytes", scope.Addresses, address, r)
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func TestLeadersStayOffABrokerOutsideOfTheScope(t *testing.T) {
 	s := cluster(3, 0, topic("a", slices.Repeat([][]state.BrokerID{on(1, 2, 3)}, 6)...))
 	p := planner.Make(d, s, planner.Options{Scope: plans.Only("broker.1")})
 	if a := change(t, p, "a").Assignments[0]; a.LeaderAfter != 3 || len(p.Diagnostics) > 0 {
-		t.Errorf("broker %d leads, with %v", a.LeaderAfter, codes(p))
+		t.Errorf("broker %d leads, with %v; want broker 3 and no diagnostics", a.LeaderAfter, codes(p))
 	}
 }
 
@@ -181,7 +181,8 @@ func TestADrainStaysPendingWhileAMergeCannotMoveAllReplicas(t *testing.T) {
 		scope.Unmoved = test.unmoved
 		p := planner.Make(drain(desired(w), 1), cluster(2, 0, topic("t", on(1), on(1))), planner.Options{Scope: scope})
 		if isPending := len(p.Scope.Unfinished) > 0; p.Errored || p.Summary.ReplicasAdded != test.moves || isPending != (test.moves < 2) {
-			t.Errorf("%s: %d moves, pending %v; %v", name, p.Summary.ReplicasAdded, p.Scope.Unfinished, codes(p))
+			t.Errorf("%s: %d moves, pending %v; %v; want %d moves without errors, and pending unless both replicas move",
+				name, p.Summary.ReplicasAdded, p.Scope.Unfinished, codes(p), test.moves)
 		}
 		if reports(p, "pin_outside_scope") != test.blamesPin {
 			t.Errorf("%s: got %v, want reports(p, pin_outside_scope) = %v", name, codes(p), test.blamesPin)
@@ -239,7 +240,7 @@ func TestTargetsMatchPlainValuesAndTeamsWithErrors(t *testing.T) {
 	} {
 		scope, errs := planner.ScopeOf(d, cluster(1, 0), planner.Options{Targets: []string{target}})
 		if got := fmt.Sprint(scope.Addresses); got != want || len(errs) > 0 {
-			t.Errorf("%s matches %s; %v", target, got, errs)
+			t.Errorf("%s matches %s with the errors %v, want %s and none", target, got, errs, want)
 		}
 	}
 }

@@ -89,7 +89,8 @@ func TestEveryChangeLeavesTwoReplicasInEachSite(t *testing.T) {
 			for _, a := range change(t, p, "t").Assignments {
 				blamesBoth := slices.Contains(a.Reasons, plans.ReasonSite) && slices.Contains(a.Reasons, plans.ReasonRack)
 				if len(a.After) != 4 || inEast(s, a.After) != 2 || !slices.Contains(a.Reasons, test.reason) || blamesBoth {
-					t.Errorf("%v -> %v, for %v", a.Before, a.After, a.Reasons)
+					t.Errorf("%v -> %v, for %v; want 2 replicas in each site, for the reason %v, and not for both site and rack",
+						a.Before, a.After, a.Reasons, test.reason)
 				}
 			}
 			if p.Summary.ReplicasAdded != test.copies {
@@ -159,7 +160,7 @@ func TestLeadersPreferRacksAndThenSitesInTheirOrder(t *testing.T) {
 		w.Leaders = leaders
 		a := change(t, planOf(withSites(desired(w)), clusterInRacks(twoSites, topic("t", on(1, 2, 5)))), "t").Assignments[0]
 		if a.LeaderAfter != want {
-			t.Errorf("%+v: broker %d leads", leaders, a.LeaderAfter)
+			t.Errorf("%+v: broker %d leads, want %d", leaders, a.LeaderAfter, want)
 		}
 	}
 }
@@ -484,6 +485,6 @@ func TestAPlanListsEachBrokerWithItsSiteAndItsDrain(t *testing.T) {
 		t.Errorf("got %+v, want east.Site = %q, east.Drains = true, west.Site = %q and west.Drains = false", p.Brokers, "east", "west")
 	}
 	if got := planner.Eligible(d, s, &config.Topic{Name: "t"}); len(got) != 1 || got[0].Site != "west" {
-		t.Errorf("eligible: %+v", got)
+		t.Errorf("the eligible brokers are %+v, want one, in the west", got)
 	}
 }

@@ -349,7 +349,8 @@ func TestUnevenBytesGetAHintOnlyIfReplicasAreEvenedOutOverAllBrokers(t *testing.
 		s := cluster(4, 0, topic("a", on(4)), storedOn("b", 1, 100), topic("theirs", on(2)))
 		p := planner.Make(drain(desired(a, b), 4), s, planner.Options{Scope: test.scope})
 		if p.Summary.ReplicasAdded != 1 || reports(p, "bytes_uneven") != test.hints {
-			t.Errorf("%s: %d copies; %v", name, p.Summary.ReplicasAdded, codes(p))
+			t.Errorf("%s: %d copies; %v; want 1 copy, and a hint about uneven bytes: %v",
+				name, p.Summary.ReplicasAdded, codes(p), test.hints)
 		}
 	}
 }
@@ -637,7 +638,7 @@ func TestKeptRacksLetAnEvenTopicChangeRacksUnlessOneIsDown(t *testing.T) {
 			inB += b.After.Replicas
 		}
 		if inB != wantInB {
-			t.Errorf("with a broker down in rack %s, rack b ends with %d of 18 replicas", rack, inB)
+			t.Errorf("with a broker down in rack %s, rack b ends with %d of 18 replicas, want %d", rack, inB, wantInB)
 		}
 	}
 }
@@ -659,7 +660,7 @@ func TestKeptRacksSpreadADrainBesideAReplicaOfUnknownRack(t *testing.T) {
 	w.Replicas.RackSpread = config.SpreadKeep
 	for _, b := range planOf(drain(desired(w), 1), s).Brokers[2:] {
 		if b.After.Replicas != 1 {
-			t.Errorf("broker %d gets %d of 3 copies", b.ID, b.After.Replicas)
+			t.Errorf("broker %d gets %d of 3 copies, want 1", b.ID, b.After.Replicas)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func TestAMoveInFlightLeavesNoLeaderWhereNoneMayBe(t *testing.T) {
 	plan := planOf(d, s)
 	noErrors(t, plan)
 	if after := change(t, plan, "t").Assignments[0].After; after[0] != 4 {
-		t.Errorf("t-0 ends on %v", after)
+		t.Errorf("t-0 ends on %v, want broker 4 first", after)
 	}
 }
 
@@ -321,7 +321,7 @@ func TestADeclaredLeaderThatLagsWaits(t *testing.T) {
 		}
 		merged := planner.Make(desired(w), s, planner.Options{Scope: plans.OnlyKeys([]plans.Key{key}, key.Address)})
 		if open := merged.Scope.Unfinished; len(open) != 1 || open[0].Key != key {
-			t.Errorf("a merge of %v leaves open: %v", key, open)
+			t.Errorf("a merge of %v leaves %v pending, want only that change", key, open)
 		}
 	}
 }

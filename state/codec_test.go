@@ -204,7 +204,7 @@ func TestWriteFileReplacesTheWholeFile(t *testing.T) {
 	}
 	left, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))
 	if len(left) != 1 {
-		t.Errorf("left behind: %v", left)
+		t.Errorf("the folder has %v, want only the written file", left)
 	}
 }
 

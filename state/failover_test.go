@@ -79,7 +79,7 @@ func TestAPlanDoesNotMakeALaggingFollowerAnHeir(t *testing.T) {
 		t.Errorf("got %+v, want Broker = 3 and NetworkOut = %v", p, 110+110)
 	}
 	if most, failed := measured.MostLeaders(layout); most != 2 || failed != 1 {
-		t.Errorf("%d leaders without broker %d", most, failed)
+		t.Errorf("%d leaders without broker %d, want 2 without broker 1", most, failed)
 	}
 }
 

@@ -8,7 +8,7 @@ func TestAFixedOverrideProvesNothingAboutRetention(t *testing.T) {
 	in := NewInheritance(&Snapshot{Topics: []Topic{topic}})
 	for key, want := range map[string]bool{RetentionMs: false, MinISRConfig: true, RetentionBytes: true} {
 		if _, known := in.Inherited(key); known != want {
-			t.Errorf("%s: known is %t", key, known)
+			t.Errorf("%s: known is %t, want %t", key, known, want)
 		}
 	}
 }

@@ -245,6 +245,6 @@ func TestLookupsAskForTheLastDayAndThenForTheLastQuarterOfWhatALogCovers(t *test
 	day := s.DayQueries(s.TakenAt)
 	recent := s.RecentQueries(FirstRecords{{Topic: "t"}: {At: s.TakenAt.Add(-8 * time.Hour)}})
 	if len(day) != 1 || s.TakenAt.Sub(day[0].Since) != Day || len(recent) != 1 || s.TakenAt.Sub(recent[0].Since) != 2*time.Hour {
-		t.Errorf("at %s, it asks for %v and %v", s.TakenAt, day, recent)
+		t.Errorf("at %s, it asks for %v and %v, want one query for the last day, and one for the last 2 hours", s.TakenAt, day, recent)
 	}
 }

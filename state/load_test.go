@@ -28,6 +28,6 @@ func TestNetworkUsageSaysHowLongItWasMeasured(t *testing.T) {
 	s := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Alive: true}}, TrafficPeriod: time.Minute}
 	s.Topics = []state.Topic{{Name: "t", Partitions: []state.Partition{{Replicas: []state.BrokerID{1}, Leader: 1, WriteRate: state.KnownRate(10)}}}}
 	if got := s.NetworkUsage(s)[1].Seconds; got != 60 {
-		t.Errorf("got %d seconds", got)
+		t.Errorf("measured for %d seconds, want 60", got)
 	}
 }

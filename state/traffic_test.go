@@ -113,7 +113,7 @@ func TestATruncatedLogHasNoWriteRate(t *testing.T) {
 func TestOnlyCompactedTopicsAreSampled(t *testing.T) {
 	s := logAt(0, 0, 1000, 100_000, nil)
 	if plain, sampled := len(s.CompactedQueries()), len(compacted(s).CompactedQueries()); plain != 0 || sampled != 1 {
-		t.Errorf("%d queries without compaction, and %d with it", plain, sampled)
+		t.Errorf("%d queries without compaction, and %d with it, want 0 and 1", plain, sampled)
 	}
 }
 
@@ -141,7 +141,7 @@ func TestAReadingThatIsMissingOrHasNoSizeDoesNotDistortASample(t *testing.T) {
 	now := compacted(logAt(60, 0, 1600, 50_000, nil))
 	now.MeasureTraffic(earlier, samples)
 	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 2000 {
-		t.Errorf("ten records of 200 bytes per second give %v", got)
+		t.Errorf("ten records of 200 bytes per second give %v, want 2000 bytes per second", got)
 	}
 }
 
@@ -211,7 +211,7 @@ func TestALogWhoseSizeBecomesUnknownHasNotShrunk(t *testing.T) {
 	earlier.Partition(tp).Size = Size{}
 	now.MeasureTraffic(earlier, samples)
 	if got := now.Partition(tp).WriteRate; got.BytesPerSecond != 1000 {
-		t.Errorf("ten records of 100 bytes per second give %v", got)
+		t.Errorf("ten records of 100 bytes per second give %v, want 1000 bytes per second", got)
 	}
 }
 

@@ -21,7 +21,8 @@ func TestTheNameOfAQuotaSaysWhomItLimits(t *testing.T) {
 	} {
 		principal, selectors := Entity{Block: Quotas.Block, Name: name}.Principal(), Quotas.SelectorsOf(name)
 		if again := ParseQuotaEntity(name).String(); again != name || principal != want.principal || !maps.Equal(selectors, want.selectors) {
-			t.Errorf("%s: it is read as %s, of %q, with %v", name, again, principal, selectors)
+			t.Errorf("%s: it is read as %s, of %q, with %v; want the same name, of %q, with %v",
+				name, again, principal, selectors, want.principal, want.selectors)
 		}
 	}
 }
@@ -60,7 +61,8 @@ func TestValuesAreKnownOnlyIfTheirKindWasRead(t *testing.T) {
 		s := &Snapshot{Values: map[string]*ValueSet{Quotas.Block: set}}
 		values, known := s.ValuesOf(Entity{Block: Quotas.Block, Name: "User:app"})
 		if want := set == read; known != want || (len(values) == 1) != want || (len(s.Entities(Quotas)) == 1) != want {
-			t.Errorf("%s: %v, known: %t, of %v", name, values, known, s.Entities(Quotas))
+			t.Errorf("%s: got %v, known: %t, of %v; want one known value of one entity: %t",
+				name, values, known, s.Entities(Quotas), want)
 		}
 	}
 }
@@ -77,7 +79,7 @@ func TestUnreadDefaultsAreTakenFromTheBrokersAndTopicsThatInheritThem(t *testing
 	}
 	want := map[string]string{MinISRConfig: "2", "log.retention.ms": "1000"}
 	if got, known := s.ValuesOf(Entity{Block: BrokerDefaults.Block}); known || !maps.Equal(got, want) {
-		t.Errorf("%v, known: %t", got, known)
+		t.Errorf("got %v, known: %t; want %v, not known", got, known, want)
 	}
 }
 

@@ -186,7 +186,7 @@ func TestACursorWithoutADirectoryIsFoundOnlyByItsName(t *testing.T) {
 	cursors := map[string]journal.Cursor{"kafka": {Commit: "old"}}
 	for dir, want := range map[string]string{"kafka": "kafka", "other": ""} {
 		if name, c := cursorOf(cursors, "", dir); name != want || c.Dir != want {
-			t.Errorf("in %s: got %q, %+v", dir, name, c)
+			t.Errorf("in %s: got %q, %+v, want %q as its name and directory", dir, name, c, want)
 		}
 	}
 }

@@ -137,7 +137,7 @@ func TestWhichClusterBlockAnImportAdds(t *testing.T) {
 		r, err := Import(t.Context(), ws.Options, importer.Options{}, func(path string) { written = append(written, path) })
 		must(t, err)
 		if got := strings.Join(lists.SortedUnique(config.ClusterNames(ws.Options.Dir)), " "); got != test.want || r.AddedCluster != test.added {
-			t.Errorf("%s: got the labels %q, added: %q", name, got, r.AddedCluster)
+			t.Errorf("%s: got the labels %q, added: %q; want %q, added: %q", name, got, r.AddedCluster, test.want, test.added)
 		}
 		if !slices.Equal(written, lists.Map(r.Files, func(f importer.File) string { return filepath.Join(ws.Options.Dir, f.Name) })) {
 			t.Errorf("%s: got the files %q", name, written)

@@ -54,7 +54,7 @@ func TestValidationReturnsTheChosenClusterOrElseEachOne(t *testing.T) {
 		ws.Options.Config.Cluster = label
 		declared := Validate(ws.Options).Declared
 		if got := lists.Map(declared, func(d *config.Desired) string { return d.Cluster.Name }); !slices.Equal(got, want) {
-			t.Errorf("with the label %q: got %q", label, got)
+			t.Errorf("with the label %q: got %q, want %q", label, got, want)
 		}
 	}
 }

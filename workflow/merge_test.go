@@ -41,7 +41,7 @@ func TestAMergeRecordsTheFirstCommitOfItsRepositoryOnce(t *testing.T) {
 		_, m := r.planMerge(snapshotOf(), journal.Cursor{Commit: head, FirstCommit: recorded})
 		must(t, m.saveCursor(t.Context()))
 		if c, err := m.ws.readCursor(t.Context()); err != nil || c.FirstCommit != want {
-			t.Errorf("after %q: got %+v, %v", recorded, c, err)
+			t.Errorf("after %q: got %+v, %v, want the first commit %q", recorded, c, err, want)
 		}
 	}
 }
@@ -55,7 +55,8 @@ func TestAMergeReadsWhatOnlyItsPendingChangesNeed(t *testing.T) {
 	for _, pending := range [][]journal.PendingChange{nil, {removal}} {
 		planned, _ := r.planMerge(snapshotOf(), journal.Cursor{Commit: head, Pending: pending})
 		if snap, want := planned.Snapshot, pending != nil; (snap.Access != nil) != want || (snap.Values[state.Quotas.Block] != nil) != want {
-			t.Errorf("with %d pending changes: got %+v, %+v", len(pending), snap.Access, snap.Values)
+			t.Errorf("with %d pending changes: got %+v, %+v; want ACLs and quotas to be read: %t",
+				len(pending), snap.Access, snap.Values, want)
 		}
 	}
 }

@@ -69,11 +69,12 @@ func TestAJournalThatCannotBeReadIsUnreadOnce(t *testing.T) {
 	planned := Plan(t.Context(), ws.Options)
 	warnings := lists.Filter(planned.Plan.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == plans.JournalUnreadable })
 	if !planned.Snapshot.IsUnread(state.PartJournal) || len(warnings) != 1 {
-		t.Errorf("for a plan: got %+v, %+v", planned.Snapshot.Unread, planned.Plan.Diagnostics)
+		t.Errorf("for a plan: got %+v, %+v, want an unread journal and one warning about it",
+			planned.Snapshot.Unread, planned.Plan.Diagnostics)
 	}
 	r, _ := Drift(t.Context(), ws.Options)
 	if len(lists.Filter(r.Unread, func(u state.Unread) bool { return u.What == state.PartJournal })) != 1 {
-		t.Errorf("for drift: got %+v", r.Unread)
+		t.Errorf("for drift, the unread parts are %+v, want the journal once", r.Unread)
 	}
 }
 

@@ -128,7 +128,7 @@ func TestOnlyAFailedConnectionCountsAsUnreachable(t *testing.T) {
 	} {
 		summary, isTemporary := checkObstacle(nil, ReadError(t.Context(), err))
 		if summary != want || isTemporary != strings.Contains(want, "connect") {
-			t.Errorf("%v: got %q, temporary: %t", err, summary, isTemporary)
+			t.Errorf("%v: got %q, temporary: %t; want %q, and temporary only for a failed connection", err, summary, isTemporary, want)
 		}
 	}
 }

@@ -173,7 +173,7 @@ func TestALargePlanIsKeptOnlyUntilItHasEnded(t *testing.T) {
 	}
 	must(t, j.Append(t.Context(), Record{Kind: KindEnd}))
 	if size := len(log.text()); size > 2000 || !read(t, log).Complete() {
-		t.Errorf("%d bytes are left", size)
+		t.Errorf("%d bytes are left, want a complete journal of at most 2000", size)
 	}
 }
 
@@ -192,7 +192,7 @@ func TestALongRunKeepsItsJournalShort(t *testing.T) {
 		}
 	}
 	if s, size := read(t, log), len(log.text()); size > 2*minSaving || !s.Unfinished() || s.Outstanding() {
-		t.Errorf("%d bytes add up to %+v", size, s)
+		t.Errorf("%d bytes add up to %+v; want at most %d bytes, and an unfinished plan with nothing outstanding", size, s, 2*minSaving)
 	}
 }
 
@@ -214,7 +214,8 @@ func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
 		must(t, j.SaveCursor(t.Context(), "prod", Cursor{Commit: commit, Pending: pending}, noon))
 	}
 	if c := read(t, log).Cursors()["prod"]; c.Commit != "fourth" || len(c.Pending) != 2000 || log.written > once+10_000 {
-		t.Errorf("commit %q has %d keys. They take %d bytes, and %d were written", c.Commit, len(c.Pending), once, log.written)
+		t.Errorf("commit %q has %d pending changes after %d bytes were written, want \"fourth\" with 2000 after at most %d",
+			c.Commit, len(c.Pending), log.written, once+10_000)
 	}
 }
 
@@ -227,13 +228,13 @@ func TestACursorIsSavedOnlyIfItDiffers(t *testing.T) {
 	}
 	s, err := j.Read(t.Context())
 	if err != nil || s.Last.Seq != 2 {
-		t.Fatalf("%d records: %v", s.Last.Seq, err)
+		t.Fatalf("got %d records and the error %v, want 2 records", s.Last.Seq, err)
 	}
 	changed := s.Cursors()["prod"]
 	changed.Pending[0].Closed[0] = 2
 	must(t, j.SaveCursor(t.Context(), "prod", changed, noon))
 	if got := read(t, log).Cursors()["prod"].Pending; len(got) != 1 || got[0].Closed[0] != 2 {
-		t.Errorf("after a change in place, the keys are %+v", got)
+		t.Errorf("after a change in place, the pending changes are %+v, want one in which partition 2 is done", got)
 	}
 	if j.SaveCursor(t.Context(), "prod", Cursor{Pending: []PendingChange{{Key: plans.Key{Field: "new"}}}}, noon) == nil {
 		t.Error("it has saved a key that it would never return")
@@ -277,10 +278,11 @@ func TestAReportSeesWhatHasFinishedWhileItWasRead(t *testing.T) {
 	)
 	seen := s.WithFinishedSince(noon)
 	if len(seen.Moves) != 1 || seen.SortedMoves()[0].Partition != 1 || seen.Setting(setting.Key) == nil || s.Outstanding() {
-		t.Errorf("%+v of %+v", seen, s)
+		t.Errorf("the report sees %+v of %+v; want it to see the move of partition 1 and the setting, although nothing is outstanding",
+			seen, s)
 	}
 	if s.add(Record{Kind: KindEnded, At: noon.Add(time.Hour)}); len(s.finished) != 1 {
-		t.Errorf("an hour later it remembers %+v", s.finished)
+		t.Errorf("an hour later it remembers %+v, want only the latest record", s.finished)
 	}
 }
 
@@ -301,7 +303,7 @@ func TestASettingCountsAsRestoredOnlyOnceKafkaHasAcceptedItsRestore(t *testing.T
 		s := stateAfter(set, c.write, Record{Kind: KindAnswer, Answer: &c.answer})
 		afterCheckpoint := read(t, logOf(t, s.checkpoint("c1")))
 		if before, after := s.Setting(settings[0].Key).Restored, afterCheckpoint.Setting(settings[0].Key).Restored; before != c.want || after != c.want {
-			t.Errorf("%s: got %t, and %t after a checkpoint", name, before, after)
+			t.Errorf("%s: restored is %t, and %t after a checkpoint, want %t both times", name, before, after, c.want)
 		}
 	}
 }
@@ -378,7 +380,8 @@ func TestAJournalShrinksAsSoonAsItsStateDoes(t *testing.T) {
 		must(t, write(j))
 		must(t, j.Append(t.Context(), Record{Kind: KindStop, Note: "interrupted"}))
 		if size := len(log.text()); size > 2000 || len(log.records) != 2 || read(t, log).Note != "interrupted" {
-			t.Errorf("%s: %d bytes are left in %d records", name, size, len(log.records))
+			t.Errorf("%s: %d bytes are left in %d records, want at most 2000 in 2 records, with the note \"interrupted\"",
+				name, size, len(log.records))
 		}
 	}
 }
@@ -426,7 +429,7 @@ func TestAMinISRIsRestoredToNoMoreThanTheDeclaredValue(t *testing.T) {
 		s, err := j.Read(t.Context())
 		must(t, err)
 		if got := s.Setting(hold.Key).Prior; !state.SameOverride(got, c.want) {
-			t.Errorf("%s: it restores %s", name, state.QuoteValue(got))
+			t.Errorf("%s: it restores %s, want %s", name, state.QuoteValue(got), state.QuoteValue(c.want))
 		}
 	}
 }
@@ -486,7 +489,7 @@ func TestACheckpointIsWrittenOnlyIfItSavesEnough(t *testing.T) {
 		log := logOf(t, Empty().checkpoint("c1"), planOf(c.dropped))
 		must(t, Open(log, "c1").Append(t.Context(), planOf(c.kept)))
 		if (len(log.records) == 1) != c.want {
-			t.Errorf("%s: %d records are left", name, len(log.records))
+			t.Errorf("%s: %d records are left, want a single checkpoint: %t", name, len(log.records), c.want)
 		}
 	}
 }

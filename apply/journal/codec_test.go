@@ -45,7 +45,7 @@ func TestAFinishedJournalOfAnyVersionIsReadAndKept(t *testing.T) {
 		log := logOfLines(finishedJournal(version))
 		known := plans.TopicKey("a", plans.FieldExists, "")
 		if c := read(t, log).Cursors()["prod"]; c.Commit != "a" || len(c.Pending) != 1 || c.Pending[0].Key != known {
-			t.Fatalf("version %d: the cursor is %+v", version, c)
+			t.Fatalf("version %d: the cursor is %+v, want commit \"a\" with only %v pending", version, c, known)
 		}
 		for _, commit := range []string{"b", "c"} { // each run ends with a checkpoint
 			j := Open(log, "c1")
@@ -64,7 +64,8 @@ func TestAFinishedJournalOfAnyVersionIsReadAndKept(t *testing.T) {
 		runs, err := Open(log, "c1").History(t.Context())
 		must(t, err)
 		if report, _ := json.Marshal(runs); len(runs) != 4 || runs[3].Plan.Digest != "old" || strings.Contains(string(report), "new_") {
-			t.Errorf("version %d: the history is %s", version, report)
+			t.Errorf("version %d: the history is %s, want 4 runs that end with the plan \"old\", and no unknown fields",
+				version, report)
 		}
 	}
 }

@@ -101,7 +101,7 @@ func TestPlansDoNotSeeAHold(t *testing.T) {
 		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{minISR.Name: ownValue(live).Effective}}}}
 		got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name]
 		if got != want || s.Topics[0].Config[minISR.Name].Value != live {
-			t.Errorf("at %s, a plan sees %+v, and the snapshot has %+v", live, got, s.Topics[0].Config)
+			t.Errorf("at %s, a plan sees %+v, want %+v; the snapshot has %+v, and must not change", live, got, want, s.Topics[0].Config)
 		}
 	}
 	if undo := record.UndoCommand(); !strings.HasSuffix(undo, "--topic orders --delete-config min.insync.replicas") {
@@ -210,7 +210,7 @@ func TestOneRecordCoversAllValuesOfASteeredRate(t *testing.T) {
 	}
 	for seen, want := range map[string]Action{"123137": Restore, "123000": Yield, "123861": Yield} {
 		if action := Release(first, ownValue(seen), 0); action != want {
-			t.Errorf("at %s: action %d", seen, action)
+			t.Errorf("at %s, the action is %d, want %d", seen, action, want)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func TestAHoldOfADeletedTopicHidesNothingOfItsSuccessor(t *testing.T) {
 	for id, want := range map[string]string{"first": "3", "second": "1"} {
 		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", ID: id, Config: map[string]state.ConfigValue{minISR.Name: ownValue("1").Effective}}}}
 		if got := WithoutHolds(s, []Setting{record}).Topics[0].Config[minISR.Name].Value; got != want {
-			t.Errorf("in the %s topic, a plan sees %s", id, got)
+			t.Errorf("in the %s topic, a plan sees %s, want %s", id, got, want)
 		}
 	}
 	if record.IsOfDeletedTopic(nil) {
@@ -279,7 +279,8 @@ func TestAPlanSeesThroughOnlyAMinISRThatBallastHasLowered(t *testing.T) {
 		s := &state.Snapshot{Topics: []state.Topic{{Name: "orders", Config: map[string]state.ConfigValue{c.key.Name: ownValue("2").Effective}}}}
 		got := WithoutHolds(s, []Setting{{Key: c.key, Prior: &c.prior, Ours: []string{"2"}}}).Topics[0]
 		if got.Config[c.key.Name].Value != c.want || got.TemporaryMinISR != c.temporary || s.Topics[0].Config[c.key.Name].Value != "2" {
-			t.Errorf("%s: a plan sees %+v of %+v", name, got, s.Topics[0])
+			t.Errorf("%s: a plan sees %+v of %+v; want the value %s and a temporary min ISR of %d, while the snapshot keeps 2",
+				name, got, s.Topics[0], c.want, c.temporary)
 		}
 	}
 }

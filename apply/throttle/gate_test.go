@@ -141,7 +141,8 @@ func TestTheGateFindsWhatALinkCanSpareAndComesToRest(t *testing.T) {
 				}
 			}
 			if count > 5 || used < 0.6 || l.limit() != "producers[2]" {
-				t.Errorf("with %.0f MB/s, between log dirs: %t: %d restless minutes, %.2f used, limited by %s", spare/mb, logDir, count, used, l.limit())
+				t.Errorf("with %.0f MB/s, between log dirs: %t: %d restless minutes, %.2f used, limited by %s; want at most 5, at least 0.6, and producers[2]",
+					spare/mb, logDir, count, used, l.limit())
 			}
 		}
 	}
@@ -160,7 +161,7 @@ func TestTheRateFollowsALoadThatRisesAndFalls(t *testing.T) {
 		used += o.rate / l.spare / minutes
 	}
 	if writes > 3*minutes || used < 0.55 {
-		t.Errorf("%d writes, and %.2f of the spare bandwidth", writes, used)
+		t.Errorf("%d writes, and %.2f of the spare bandwidth used; want at most 3 writes per minute, and at least 0.55", writes, used)
 	}
 }
 
@@ -262,11 +263,11 @@ func TestRecoveryIsAsFastInTheTenthHourAsInTheFirst(t *testing.T) {
 func TestASlowStartReachesTheCeilingInSeconds(t *testing.T) {
 	l := newLink(5000 * mb)
 	if l.run(2); l.limit() != "slow_start[]" || l.value > 4*mb {
-		t.Errorf("at first: %d, limited by %s", l.value, l.limit())
+		t.Errorf("at first the throttle is %d, limited by %s; want at most 4 MB/s, limited by the slow start", l.value, l.limit())
 	}
 	l.run(14)
 	if o := l.run(10); o.rate < 450*mb || o.rate > 550*mb || l.limit() != "ceiling[]" {
-		t.Errorf("%+v, limited by %s", o, l.limit())
+		t.Errorf("got %+v, limited by %s; want 450 to 550 MB/s, limited by the ceiling", o, l.limit())
 	}
 }
 
@@ -327,7 +328,7 @@ func TestShortRecoveriesDoNotRestartTheTimeAtTheLowestRate(t *testing.T) {
 		l.run(50)
 	}
 	if lowest := l.AtLowestRate(at(l.second), 5*time.Minute); len(lowest) != 1 {
-		t.Errorf("at the lowest rate: %v", lowest)
+		t.Errorf("the brokers at the lowest rate are %v, want one", lowest)
 	}
 }
 
@@ -335,7 +336,7 @@ func TestASlowCopyDoesNotRaiseItsRateFarBeyondWhatItAchieves(t *testing.T) {
 	l := newLink(1000 * mb)
 	l.speed, l.added = 10*mb, 20*time.Millisecond
 	if l.run(600); l.value > 20*mb || l.SingleCopyRate(2) == 0 {
-		t.Errorf("the throttle is %d", l.value)
+		t.Errorf("the throttle is %d, want at most 20 MB/s and a rate for a single copy", l.value)
 	}
 }
 
@@ -345,7 +346,7 @@ func TestACutStartsFromWhatTheCopiesAchieve(t *testing.T) {
 	l.run(60)
 	l.added = time.Second
 	if l.run(2); l.value > 10*mb || l.value < 5*mb {
-		t.Errorf("the throttle is %d", l.value)
+		t.Errorf("the throttle is %d, want 5 to 10 MB/s", l.value)
 	}
 }
 
@@ -377,7 +378,8 @@ func TestASlowBrokerHoldsBackOnlyItsOwnCopies(t *testing.T) {
 		}
 		_, slowed := r.Limit(at(30))
 		if values[receiving(2)] != minRate+mb || sentBy2 != minRate || values[receiving(4)] < 48*mb || fmt.Sprint(slowed) != "[2]" {
-			t.Errorf("%v, slowed for %v", values, slowed)
+			t.Errorf("the throttles are %v, slowed for %v; want only broker 2 at the lowest rate, and at least 48 MB/s for broker 4",
+				values, slowed)
 		}
 	}
 }
@@ -398,7 +400,7 @@ func TestABrokerThatBeginsLateStartsAtTheRateOfTheOthers(t *testing.T) {
 	steer(r, 0, 300, nil, first)
 	late := steer(r, 300, 301, nil, copyOf(1, 3, 4))
 	if later := steer(r, 301, 360, nil, copyOf(1, 3, 4)); late[sending(3)] != 50*mb || late[receiving(4)] != 50*mb || !maps.Equal(late, later) {
-		t.Errorf("%v, and then %v", late, later)
+		t.Errorf("the throttles are %v, and then %v; want 50 MB/s for brokers 3 and 4, and no change", late, later)
 	}
 }
 
@@ -422,7 +424,8 @@ func TestABrokerThatWaitsForItsPeerGetsAnotherCopyButNoHigherRate(t *testing.T) 
 		t.Errorf("the sender: %d; the slow receiver: %d; an idle broker: %d", sender, receiver, idle)
 	}
 	if receiver, sender := r.Of(2), r.Of(1); receiver > 2*firstRate || sender > 4*receiver {
-		t.Errorf("the receiver has %d, and the sender %d", receiver, sender)
+		t.Errorf("the receiver has %d, and the sender %d; want at most %d, and at most 4 times the receiver's rate",
+			receiver, sender, 2*firstRate)
 	}
 }
 
@@ -468,7 +471,7 @@ func TestADelayCutsNothingBeforeABrokerCopies(t *testing.T) {
 	steer(r, 1, 2, nil)
 	steer(r, 2, 30, map[state.BrokerID]int{2: 900})
 	if got := r.Throttles(at(30), []*Copy{c})[receiving(2)]; got != 50*mb || r.Gated() || r.SingleCopyRate(2) != 0 {
-		t.Errorf("the throttle is %d; gated: %t; one copy at %d", got, r.Gated(), r.SingleCopyRate(2))
+		t.Errorf("the throttle is %d, gated: %t, one copy at %d; want 50 MB/s, not gated, and 0", got, r.Gated(), r.SingleCopyRate(2))
 	}
 }
 
@@ -476,7 +479,7 @@ func TestACutGetsTimeToTakeEffectBeforeTheNextOne(t *testing.T) {
 	r := NewRates(50*mb, true)
 	for second, want := range []int64{40 * mb, 40 * mb, 20 * mb} {
 		if steer(r, second, second+1, map[state.BrokerID]int{2: 900}, copyOf(0, 1, 2)); r.Of(2) != want {
-			t.Errorf("after %d s, the rate is %d", second+1, r.Of(2))
+			t.Errorf("after %d s, the rate is %d, want %d", second+1, r.Of(2), want)
 		}
 	}
 }
@@ -500,7 +503,7 @@ func TestACutStartsFromTheFastestKindOfCopyThatIsMeasured(t *testing.T) {
 			})
 		}
 		if r.Steer(at(20), map[state.BrokerID]delay.Reading{2: delayOf(900)}); math.Abs(float64(r.Of(2)-c.want)) > 1000 {
-			t.Errorf("%s: the rate is cut to %d", name, r.Of(2))
+			t.Errorf("%s: the rate is cut to %d, want about %d", name, r.Of(2), c.want)
 		}
 	}
 }
@@ -509,7 +512,7 @@ func TestADelayNearTheLimitLowersTheRateWithoutACut(t *testing.T) {
 	for milliseconds, falls := range map[int]bool{70: false, 100: true} {
 		r := NewRates(50*mb, true)
 		if steer(r, 0, 100, map[state.BrokerID]int{2: milliseconds}, copyOf(0, 1, 2)); (r.Of(2) < 50*mb) != falls {
-			t.Errorf("at %d ms, the rate is %d", milliseconds, r.Of(2))
+			t.Errorf("at %d ms, the rate is %d, want it below 50 MB/s: %t", milliseconds, r.Of(2), falls)
 		}
 	}
 }
@@ -553,7 +556,8 @@ func TestOnlyACalmBrokerFarBelowTheBestRateReturnsToSlowStart(t *testing.T) {
 		}
 		gaps := steerBusy(r, second, second+600, map[state.BrokerID]int{2: c.milliseconds}, &total)
 		if len(gaps) < 2 || slices.Min(gaps) != c.shortest || r.Of(2) != r.Ceiling() {
-			t.Errorf("%s: the rate rises to %d, in steps after %v", name, r.Of(2), gaps)
+			t.Errorf("%s: the rate rises to %d, in steps after %v; want the ceiling, in several steps with a shortest gap of %v",
+				name, r.Of(2), gaps, c.shortest)
 		}
 		if c.shortest == restInterval && slices.ContainsFunc(gaps, func(gap time.Duration) bool { return gap%restInterval != 0 }) {
 			t.Errorf("%s: it leaves its rest: %v", name, gaps)
@@ -592,7 +596,7 @@ func TestTheCeilingIsTheLimitOnlyWhileCopiesRunAtIt(t *testing.T) {
 	expect := func(when string, second int, want bool) {
 		t.Helper()
 		if got, _ := r.Limit(at(second)); (got == ByCeiling) != want {
-			t.Errorf("%s, the limit is %q", when, got)
+			t.Errorf("%s, the limit is %q, want the ceiling: %t", when, got, want)
 		}
 	}
 	steerBusy(r, 0, 60, map[state.BrokerID]int{2: 60}, &total)
@@ -621,7 +625,7 @@ func TestAMoveBetweenLogDirsIsGatedOnlyBelowTheCeiling(t *testing.T) {
 		r := NewRates(ceiling, true)
 		r.StartSlowly()
 		if r.LogDirThrottles(start, map[state.BrokerID]int64{2: 0}); r.Gated() != want {
-			t.Errorf("under a ceiling of %d, gated is %t", ceiling, r.Gated())
+			t.Errorf("under a ceiling of %d, gated is %t, want %t", ceiling, r.Gated(), want)
 		}
 	}
 }
@@ -658,12 +662,12 @@ func TestTheRateHalvesEveryTwoSecondsOfAPauseAndThenStartsSlowly(t *testing.T) {
 	steer(r, 3, 6, draining, c)
 	before := r.Of(2)
 	if steer(r, 6, 8, draining, c); math.Abs(float64(r.Of(2)-before/2)) > 1000 {
-		t.Errorf("the rate goes from %d to %d", before, r.Of(2))
+		t.Errorf("the rate goes from %d to %d, want it halved", before, r.Of(2))
 	}
 	steer(r, 8, 28, draining, c)
 	before = r.Of(2)
 	if steer(r, 28, 38, nil, c); r.Of(2) < 10*before {
-		t.Errorf("after the pause, the rate goes from %d to %d", before, r.Of(2))
+		t.Errorf("after the pause, the rate goes from %d to %d, want at least a tenfold rise", before, r.Of(2))
 	}
 }
 
@@ -791,7 +795,8 @@ func TestABrokerTakesLargerStepsIfAnotherOneWasMuchFasterWithoutADelay(t *testin
 	usual, calm, delayed := stepsAfter(false, 0), stepsAfter(true, 0), stepsAfter(true, 900)
 	for i := range usual {
 		if calm[i] <= 3*usual[i] || delayed[i] != usual[i] {
-			t.Errorf("step %d is usually %d, but %d after a calm peer, and %d after a delayed one", i, usual[i], calm[i], delayed[i])
+			t.Errorf("step %d is usually %d, but %d after a calm peer, and %d after a delayed one; want over 3 times the usual step, and the usual step",
+				i, usual[i], calm[i], delayed[i])
 		}
 	}
 }
@@ -847,7 +852,7 @@ func TestADelayNearTheLimitDoesNotEndASlowStart(t *testing.T) {
 	steer(r, 5, 10, map[state.BrokerID]int{2: 105}, c)
 	eased := r.Of(2)
 	if steer(r, 10, 20, nil, c); eased >= before || r.Of(2) < 10*eased {
-		t.Errorf("the rate goes from %d to %d, and then to %d", before, eased, r.Of(2))
+		t.Errorf("the rate goes from %d to %d, and then to %d; want a fall, and then at least a tenfold rise", before, eased, r.Of(2))
 	}
 }
 
@@ -874,7 +879,8 @@ func TestATinyRiseAfterACutIsNoSpeedingUp(t *testing.T) {
 		cut := r.Of(2)
 		steer(r, 5, 25, delays, c)
 		if got, _ := r.Limit(at(25)); got != want || r.Of(2) <= cut {
-			t.Errorf("at %d ms, the rate goes from %d to %d, limited by %q", milliseconds, cut, r.Of(2), got)
+			t.Errorf("at %d ms, the rate goes from %d to %d, limited by %q; want a rise, limited by %q",
+				milliseconds, cut, r.Of(2), got, want)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestShortCopiesOfDifferentPartitionsSeldomChangeAThrottle(t *testing.T) {
 	for id, seconds := range written {
 		for i := range len(seconds) - 4 {
 			if seconds[i+4]-seconds[i] < 60 {
-				t.Fatalf("broker %d was written to at %v", id, seconds[i:i+5])
+				t.Fatalf("broker %d was written to at the seconds %v, want at most 4 writes per minute", id, seconds[i:i+5])
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func TestListsHaveTheCopiesThatFit(t *testing.T) {
 		temporary.TopicKey("orders", state.LeaderList):   "5:4,7:1",
 	}
 	if !maps.Equal(lists, want) || len(listed) != 2 {
-		t.Errorf("%v, %d copies", lists, len(listed))
+		t.Errorf("the lists are %v with %d copies, want %v with 2", lists, len(listed), want)
 	}
 }
 

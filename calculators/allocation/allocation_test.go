@@ -110,7 +110,7 @@ func TestRowsAreWhatKafkasClassicAllocatorAnswered(t *testing.T) {
 		checked++
 	}
 	if checked < 15 {
-		t.Errorf("only %d answers were checked", checked)
+		t.Errorf("only %d answers were checked, want at least 15", checked)
 	}
 }
 
@@ -142,7 +142,8 @@ func TestFiguresShowThatTheStripedPlacerOverloadsASmallRack(t *testing.T) {
 		t.Fatalf("got %+v, want Diagnostics empty, Kafka other than nil and Ballast other than nil", d)
 	}
 	if small := d.Brokers[8].Kafka.Leaders + d.Brokers[9].Kafka.Leaders; small < 75 || small > 85 || d.Kafka.Leaders.Most < 40 || d.Draws.EvenLeaders != 0 {
-		t.Errorf("Kafka: the small rack leads %d; %+v, draws %+v", small, d.Kafka, d.Draws)
+		t.Errorf("Kafka: the small rack leads %d; %+v, draws %+v; want 75 to 85, at least 40 on one broker, and no draw with even leaders",
+			small, d.Kafka, d.Draws)
 	}
 	if d.Ballast.Leaders != (Span{24, 24}) || *d.Ballast.UnevenRacks != 0 {
 		t.Errorf("ballast: %+v", d.Ballast)
@@ -162,7 +163,7 @@ func TestOnePlacementIsShownIfTheOtherFails(t *testing.T) {
 		return Make(Request{Desired: d, Snapshot: s, Allocator: allocator, Draws: 3, Topic: config.Topic{Name: "t", Partitions: 4, ReplicationFactor: rf}})
 	}
 	if d := ask(Striped, 3); d.Kafka == nil || d.Kafka.Dead != 4 || d.Ballast != nil || len(d.Diagnostics) == 0 {
-		t.Errorf("striped takes fenced brokers last, ballast none: %+v", d)
+		t.Errorf("got %+v, want 4 replicas on fenced brokers from Kafka, and a diagnostic instead of ballast's placement", d)
 	}
 	if d := ask(Classic, 3); d.Refused == "" || d.Kafka != nil || d.Draws != nil {
 		t.Errorf("classic sees two brokers: %+v", d)
@@ -229,7 +230,7 @@ func TestFiguresCountThePartitionsThatMissARack(t *testing.T) {
 	r.Allocator, r.Topic.ReplicationFactor = Classic, 2
 	r.Desired.Brokers = []config.Broker{{ID: 0, Rack: "a", Weight: 1}, {ID: 1, Rack: "b", Weight: 1}, {ID: 2, Rack: "b", Weight: 1}}
 	if d := Make(r); *d.Kafka.UnevenRacks != 2 || *d.Ballast.UnevenRacks != 0 {
-		t.Errorf("Kafka has %d uneven partitions, and ballast %d", *d.Kafka.UnevenRacks, *d.Ballast.UnevenRacks)
+		t.Errorf("Kafka has %d uneven partitions, and ballast %d, want 2 and 0", *d.Kafka.UnevenRacks, *d.Ballast.UnevenRacks)
 	}
 }
 

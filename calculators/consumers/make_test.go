@@ -138,7 +138,7 @@ func TestATaskOfAStreamsGroupHasOnlyPartitionsThatExist(t *testing.T) {
 			g.Members[0].Assigned = []state.TopicPartition{{Topic: "t", Partition: 2}, {Topic: "t", Partition: 0}}
 		})
 		if got := describeGroup(g, nil).Members[0].Assigned; len(got) != want || got[want-1].Partition != 0 {
-			t.Errorf("a member of a %s group has %v", groupType, got)
+			t.Errorf("a member of a %s group has %v, want %d partitions that end with partition 0", groupType, got, want)
 		}
 		if g.Members[0].Assigned[0].Partition != 2 {
 			t.Errorf("the group was changed: %+v", g)

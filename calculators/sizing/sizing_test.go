@@ -151,7 +151,7 @@ func TestCountOnPaper(t *testing.T) {
 		{"12, by 5", func(in *Input) { in.Multiple = 5 }, 15, OfGiven},
 	} {
 		if r := mustMake(t, exampleInput(c.change)); r.Partitions != c.want || r.MultipleOf != c.of {
-			t.Errorf("%s: %d, a multiple of %s", c.what, r.Partitions, r.MultipleOf)
+			t.Errorf("%s: got %d, a multiple of %s; want %d, a multiple of %s", c.what, r.Partitions, r.MultipleOf, c.want, c.of)
 		}
 	}
 }
@@ -178,7 +178,7 @@ func TestLimitsOnPaper(t *testing.T) {
 		t.Errorf("nobody knows the log dirs: %+v", c)
 	}
 	if r.Broken != 0 || r.Consumers != 12 {
-		t.Errorf("broken: %d, members: %d", r.Broken, r.Consumers)
+		t.Errorf("got %d broken limits and %d members, want 0 and 12", r.Broken, r.Consumers)
 	}
 }
 

@@ -50,7 +50,7 @@ func (r *replacement) apply(wantExit int, topic string, flags ...string) string 
 	r.Helper()
 	code, out, errOut := ballast(append([]string{"apply", "-auto-approve", "-bootstrap", r.box.Bootstrap()[0], r.dir}, flags...)...)
 	if acls := fmt.Sprint(r.box.Snapshot().ACLs()); code != wantExit || acls != `[Read on topic "`+topic+`"]` {
-		r.Fatalf("exit %d with %s:\n%s%s", code, acls, out, errOut)
+		r.Fatalf("exit %d with the ACLs %s, want exit %d and only Read on topic %q:\n%s%s", code, acls, wantExit, topic, out, errOut)
 	}
 	return out + errOut
 }

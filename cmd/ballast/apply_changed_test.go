@@ -404,7 +404,7 @@ func TestAnErrorStopsOnlyItsKey(t *testing.T) {
 	b.merge(exitPartWay, `Pending: topic "a": partitions`,
 		topicWith("a", "partitions = 2", "replication_factor = 3", "min_insync_replicas = 3")+topicB+topicC+drain1)
 	if s := b.box.Snapshot(); s.Topic("c") == nil || s.Topic("a").HasReplicasOn(1) || s.Topic("a").ReplicationFactor() != 3 {
-		t.Errorf("the topics are %v", s.Topics)
+		t.Errorf("the topics are %v, want \"c\" to exist, and \"a\" to have 3 replicas, none on broker 1", s.Topics)
 	}
 	b.checkConfig("a", state.MinISRConfig, "3")
 }

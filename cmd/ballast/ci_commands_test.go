@@ -18,7 +18,7 @@ func TestOutputHasNoCommandsForCI(t *testing.T) {
 			f.Write([]byte(text[:cut]))
 			f.Write([]byte(text[cut:]))
 			if got.String() != want {
-				t.Fatalf("%q, cut at %d, is %q", text, cut, got.String())
+				t.Fatalf("%q, cut at %d, is %q, want %q", text, cut, got.String(), want)
 			}
 		}
 	}

@@ -66,7 +66,7 @@ var examples = map[string]struct {
 		holds: func(t *testing.T, s *state.Snapshot) {
 			for _, p := range s.Topic("orders").Partitions {
 				if n := racksOf(s, p.Replicas); n != 3 {
-					t.Errorf("orders-%d on %v spans %d racks", p.ID, p.Replicas, n)
+					t.Errorf("orders-%d on %v spans %d racks, want 3", p.ID, p.Replicas, n)
 				}
 			}
 		},
@@ -77,7 +77,7 @@ var examples = map[string]struct {
 			checkShape(t, s, "orders.eu.events", 24, 3)
 			checkShape(t, s, "support.us.traces", 2, 3)
 			if len(s.Topics) != 1000 {
-				t.Errorf("%d topics", len(s.Topics))
+				t.Errorf("got %d topics, want 1000", len(s.Topics))
 			}
 		},
 	},
@@ -88,7 +88,8 @@ var examples = map[string]struct {
 				for _, p := range topic.Partitions {
 					for _, b := range p.Replicas {
 						if (b >= 7) != (topic.Name == "payments") {
-							t.Errorf("%s-%d is on %v", topic.Name, p.ID, p.Replicas)
+							t.Errorf("%s-%d is on %v, want payments on brokers 7 and up, and other topics below",
+								topic.Name, p.ID, p.Replicas)
 						}
 					}
 				}

@@ -38,7 +38,7 @@ func TestHelpNamesDefaultsOnce(t *testing.T) {
 			emptyDefault := strings.Contains(line, "(default: 0s)") || strings.Contains(line, "(default: )")
 			rawPlaceholder := strings.HasPrefix(line, "  -") && strings.Contains(line, "`")
 			if strings.Count(line, "default:") > 1 || emptyDefault || rawPlaceholder {
-				t.Errorf("the help of %s says %q", command.Name, line)
+				t.Errorf("the help of %s says %q, want no repeated or empty default, and no backquotes", command.Name, line)
 			}
 		}
 		if out == "" {

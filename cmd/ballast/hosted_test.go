@@ -122,7 +122,7 @@ func TestEverydayTasksPassOnHostedClusters(t *testing.T) {
 			}
 			isSet := b.importCluster()
 			if want := has(sandbox.LackReassignments, sandbox.DenyReassignments, sandbox.HideReplicas); isSet != want {
-				t.Fatalf("import wrote:\n%s", b.read("cluster.hcl"))
+				t.Fatalf("import writes place_replicas = false: %t, want %t:\n%s", isSet, want, b.read("cluster.hcl"))
 			}
 			if !isSet && has(sandbox.RefuseAssignments, sandbox.IgnoreAssignments, sandbox.MoveReplicas, sandbox.DenyLogDirs) {
 				b.leavePlacementToCluster()

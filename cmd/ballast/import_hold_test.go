@@ -35,6 +35,6 @@ func TestImportDoesNotDeclareAHeldMinISR(t *testing.T) {
 	wait.Until(t, "the copy starts", func() bool { return box.Snapshot().Topic("orders").Partitions[0].InFlight() })
 	held, _ := box.Snapshot().Topic("orders").MinISR()
 	if _, _, out := ballast("import", "-update", "-bootstrap", box.Bootstrap()[0], dir); held != 1 || !strings.Contains(out, "Updated 0 topics") {
-		t.Errorf("with min ISR at %d: %s", held, out)
+		t.Errorf("with min ISR at %d, import says %q; want it held at 1, and no topic updated", held, out)
 	}
 }

@@ -166,7 +166,7 @@ func TestImportTakesTopicsOfApplicationsOnlyWithInternal(t *testing.T) {
 	file := snapshotOfSingleReplicas(t, "orders", "_schemas")
 	for internal, want := range map[string]string{"-internal=false": "Imported 1 topic", "-internal": "Imported 2 topics"} {
 		if code, _, errOut := ballast("import", "-snapshot", file, internal, t.TempDir()); code != exitDone || !strings.Contains(errOut, want) {
-			t.Errorf("%s: exit %d: %s", internal, code, errOut)
+			t.Errorf("%s: exit %d: %s\nwant success and %q", internal, code, errOut, want)
 		}
 	}
 }

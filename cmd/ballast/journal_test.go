@@ -101,7 +101,7 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 			dir,
 		}, flags...)...)
 		if code != wantExit {
-			t.Fatalf("with %s apply exits with %d:\n%s%s", blocks, code, out, errOut)
+			t.Fatalf("with %s apply exits with %d, want %d:\n%s%s", blocks, code, wantExit, out, errOut)
 		}
 		return out + errOut
 	}

@@ -59,7 +59,8 @@ func (g *groupTest) assignedByTheCoordinator() {
 		}
 		got := d.Groups[0]
 		if got.Type != state.ConsumerGroup || got.Assignor != serverSideAssignor || got.Now == nil || got.Now.Partitions != 5 || (len(got.Forecasts) == 1) != (assignor != "") {
-			g.Errorf("-assignor %q: %s", assignor, out)
+			g.Errorf("-assignor %q: got %s\nwant a consumer group with 5 partitions, assigned by %q, and a forecast only with -assignor",
+				assignor, out, serverSideAssignor)
 		}
 	}
 }

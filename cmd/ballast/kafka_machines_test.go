@@ -46,7 +46,7 @@ func anotherMachineFinishes(t *testing.T, s *story) {
 	s.checkNothingLeft()
 	for id, list := range s.describe("orders") {
 		if len(list) != 2 {
-			t.Errorf("orders-%d is on %v", id, list)
+			t.Errorf("orders-%d is on %v, want 2 replicas", id, list)
 		}
 	}
 	s.refusesCredentials()

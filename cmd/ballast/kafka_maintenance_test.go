@@ -71,7 +71,8 @@ func brokersAreMaintained(t *testing.T, s *story) {
 	for _, topic := range now.Topics {
 		for _, p := range topic.Partitions {
 			if slices.Contains(p.Replicas, 3) || len(p.ISR) < 3 {
-				t.Errorf("%s-%d has replicas %v, in sync %v", topic.Name, p.ID, p.Replicas, p.ISR)
+				t.Errorf("%s-%d has replicas %v, in sync %v; want at least 3 in sync, and none on broker 3",
+					topic.Name, p.ID, p.Replicas, p.ISR)
 			}
 		}
 	}

@@ -180,7 +180,7 @@ func (s *story) importAsUser(wantExit int) (dir, out string) {
 	dir = s.T.TempDir()
 	code, _, out := ballast("import", "-bootstrap", s.kafka.SecureBootstrap()[0], "-command-config", s.clientProperties(), dir)
 	if code != wantExit {
-		s.Fatalf("import exits with %d:\n%s", code, out)
+		s.Fatalf("import exits with %d, want %d:\n%s", code, wantExit, out)
 	}
 	return dir, out
 }

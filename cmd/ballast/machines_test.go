@@ -69,7 +69,7 @@ func (s *machine) checkSubmittedOnce() {
 	}
 	for tp, n := range times {
 		if n > 1 {
-			s.Errorf("the move of %s was submitted %d times", tp, n)
+			s.Errorf("the move of %s was submitted %d times, want once", tp, n)
 		}
 	}
 	if len(times) == 0 {
@@ -167,7 +167,8 @@ func TestElectionsAreRecordedInTheCluster(t *testing.T) {
 	s.ballast(exitDone, "elect", "-auto-approve")
 	snap := s.box.Snapshot()
 	if p := snap.Topic("orders").Partitions[0]; p.Leader != 1 || snap.Topic("runs") == nil {
-		t.Errorf("%d leads", p.Leader)
+		t.Errorf("broker %d leads, and the journal's topic exists: %t; want broker 1 and the topic",
+			p.Leader, snap.Topic("runs") != nil)
 	}
 	if _, err := os.Stat(filepath.Join(s.dir, ".ballast")); err == nil {
 		t.Error("there is a journal beside the configuration too")

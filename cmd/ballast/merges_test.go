@@ -129,7 +129,7 @@ func (d *day) comment(request int) string {
 	d.Helper()
 	comments := d.requests[request-1].comments
 	if len(comments) != 1 {
-		d.Fatalf("request %d has the comments %q", request, comments)
+		d.Fatalf("request %d has the comments %q, want one", request, comments)
 	}
 	return html.UnescapeString(comments[0])
 }
@@ -392,7 +392,7 @@ func (d *day) checkFinalState() {
 		d.Errorf("orders.events has min ISR %s", got)
 	}
 	if n := len(s.Topic("search.queries").Partitions); n != 6 {
-		d.Errorf("the topic with a conflict has %d partitions", n)
+		d.Errorf("the topic with a conflict has %d partitions, want 6", n)
 	}
 	for _, topic := range []string{"payments.events", "search.queries"} {
 		if got := s.Topic(topic).Config["retention.ms"].Value; got != thirtyDays {

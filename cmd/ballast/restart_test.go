@@ -104,7 +104,7 @@ func TestRollingRestart(t *testing.T) {
 		return box.RestartBroker(id)
 	})
 	if exit != exitDone || strings.Count(out, "Safe to stop") != 4 || !maps.Equal(before, leadersOf(t, bootstrap)) {
-		t.Fatalf("exit %d, or the leaders have changed:\n%s", exit, out)
+		t.Fatalf("exit %d; want success, \"Safe to stop\" 4 times, and the same leaders as before:\n%s", exit, out)
 	}
 
 	if err := box.KillBroker(6); err != nil {
@@ -119,7 +119,7 @@ func TestCheckAcceptsTheOutageOnlyOfTheNamedTopics(t *testing.T) {
 	file := snapshotOfSingleReplicas(t, "tmp-1")
 	for glob, want := range map[string]int{"tmp-*": exitDone, "orders": exitChanges} {
 		if code, out, errOut := ballast("check", "-snapshot", file, "-without-broker", "1", "-accept", glob); code != want {
-			t.Errorf("with %s: exit %d: %s%s", glob, code, out, errOut)
+			t.Errorf("with %s: exit %d, want %d: %s%s", glob, code, want, out, errOut)
 		}
 	}
 }

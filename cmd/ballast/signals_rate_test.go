@@ -33,7 +33,7 @@ func TestSignalsChangeTheThrottle(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if n := strings.Count(out.String(), "Moving "); n != 1 {
-		t.Errorf("submitted %d times\n%s", n, out)
+		t.Errorf("the move was submitted %d times, want once\n%s", n, out)
 	}
 	if n := s.throttles(); n != 0 {
 		t.Errorf("%d throttles are left", n)

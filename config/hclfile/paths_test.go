@@ -60,7 +60,7 @@ func TestNoPathOrLinkLeavesItsFolder(t *testing.T) {
 	} {
 		text, err := ReadWithin(dir, c.folder, c.name)
 		if (err == nil) != (c.want == "content") || !strings.Contains(fmt.Sprint(string(text), err), c.want) {
-			t.Errorf("%s within %q gives %.20q, %v", c.name, c.folder, text, err)
+			t.Errorf("%s within %q gives %.20q, %v, want %q", c.name, c.folder, text, err, c.want)
 		}
 	}
 }
@@ -91,6 +91,6 @@ func TestAListingSortsOutWhatIsNotAConfigurationFile(t *testing.T) {
 	}
 	const want = "{Files:[folder.hcl/a.hcl] Links:[sub/link.hcl] Attributes:[sub/.GitAttributes] Skipped:[locked/ module/]}"
 	if got := fmt.Sprintf("%+v", ListSubfolders(dir)); got != want {
-		t.Errorf("the subfolders have %s", got)
+		t.Errorf("the subfolders have %s, want %s", got, want)
 	}
 }

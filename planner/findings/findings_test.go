@@ -288,7 +288,7 @@ func TestABrokerThatIsDownIsNamedOnlyInItsScope(t *testing.T) {
 	for name, want := range map[string]int{"a": 0, "b": 1} {
 		change := findings.Change{Live: s, Without: s, With: s, InScope: plans.Only(plans.TopicAddress(name)).Has}
 		if got := findings.Compare(&config.Desired{}, change); len(got) != want {
-			t.Errorf("topic %s: %+v", name, got)
+			t.Errorf("topic %s has the findings %+v, want %d", name, got, want)
 		}
 	}
 }

@@ -93,7 +93,7 @@ func TestUnreadPartsWithDifferentCausesGetTheirOwnWarnings(t *testing.T) {
 		pair[0].What, pair[0].Name = state.PartLogDirs, "1"
 		pair[1].What, pair[1].Name = state.PartLogDirs, "2"
 		if warnings := findings.Unread(pair); len(warnings) != 2 {
-			t.Errorf("%s differs, but the warnings are %+v", name, warnings)
+			t.Errorf("%s differs, but the warnings are %+v, want 2", name, warnings)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestWhichQuotasHaveNoEffect(t *testing.T) {
 		codes := lists.Map(findings.Diagnose(&config.Desired{Values: []config.ValueBlock{block}}, s), func(f findings.Finding) string { return f.Code })
 		codes = slices.DeleteFunc(codes, func(code string) bool { return code != "quota_hidden" && code != "principal_misspelt" })
 		if got := strings.Join(codes, " "); got != test.want {
-			t.Errorf("%+v has %q", test, got)
+			t.Errorf("%+v has the findings %q, want %q", test, got, test.want)
 		}
 	}
 }

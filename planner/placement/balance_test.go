@@ -175,7 +175,7 @@ func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 	p := problemWithTraffic(expansion)
 	s := Solve(p)
 	if worst := worstDistance(p, s, upTo(12)); worst > 0.075 {
-		t.Errorf("a broker ends %.3f from its share", worst)
+		t.Errorf("a broker ends %.3f from its share, want at most 0.075", worst)
 	}
 	stored := int64(0)
 	for i, topic := range s.Topics {
@@ -187,7 +187,7 @@ func TestNewBrokersGetTheirShareOfEveryLoadFromManyTopics(t *testing.T) {
 			}
 		}
 		if onNewBroker > 5 {
-			t.Errorf("topic %d has %d replicas on a new broker, its share is 3", i, onNewBroker)
+			t.Errorf("topic %d has %d replicas on a new broker, want at most 5 for a share of 3", i, onNewBroker)
 		}
 	}
 	if copied := bytesCopied(p, s); copied > stored/4 {
@@ -214,7 +214,7 @@ func TestLimitedPlansUseTheirBudgetAndAddUp(t *testing.T) {
 		p = afterSolution(p, s)
 	}
 	if worst := worstDistance(p, Solve(p), upTo(12)); worst > 0.1 {
-		t.Errorf("after four plans, a broker is %.3f from its share", worst)
+		t.Errorf("after four plans, a broker is %.3f from its share, want at most 0.1", worst)
 	}
 }
 
@@ -260,7 +260,7 @@ func TestAnObstacleIsNamedAndTheRestIsStillBalanced(t *testing.T) {
 				t.Errorf("got %+v, want Obstacle = %v", got, c.obstacle)
 			}
 			if worst := worstDistance(p, s, c.peers); worst > 0.12 {
-				t.Errorf("the other brokers are up to %.3f from their mean", worst)
+				t.Errorf("the other brokers are up to %.3f from their mean, want at most 0.12", worst)
 			}
 			checkStableUnderNoise(t, p, s)
 		})
@@ -285,7 +285,7 @@ func TestFewPartitionsEndWithAGapToTheTolerance(t *testing.T) {
 		}
 		for _, m := range Solve(p).Balance.Measures {
 			if math.Abs(m.After.Fraction) > 0.075 {
-				t.Errorf("try %d: %+v", try, m)
+				t.Errorf("try %d: got %+v, want it to end within 0.075 of the share", try, m)
 			}
 		}
 	}
@@ -375,7 +375,7 @@ func TestBalanceKeepsTheLeadersOfATopicEvenIfItAsksForThat(t *testing.T) {
 		p.Topics[0].EvenLeaders = even
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: gigabytesOn(4, 0, 1)})
 		if got := leadersOn(2, Solve(p).Topics[0]); !slices.Equal(got, want) {
-			t.Errorf("with even leaders %t, the brokers lead %v", even, got)
+			t.Errorf("with even leaders %t, the brokers lead %v, want %v", even, got, want)
 		}
 	}
 }
@@ -385,7 +385,7 @@ func TestBalanceMovesAnEvenTopicIfItStaysAsEven(t *testing.T) {
 	p.Topics[0].EvenReplicas = true
 	p.Topics = slices.Repeat(p.Topics, 4)
 	if s := Solve(p); s.Copies != 2 {
-		t.Errorf("it ends on %v", listsOf(s))
+		t.Errorf("it ends on %v after %d copies, want 2 copies", listsOf(s), s.Copies)
 	}
 }
 
@@ -398,7 +398,7 @@ func TestBalanceAddsCopiesToADrainOnlyForMovablePartitions(t *testing.T) {
 			p.Topics[0].Partitions[i].Movable = movable
 		}
 		if got := replicasOn(4, Solve(p).Topics[0]); got[1] != want {
-			t.Errorf("with movable %t, the brokers end with %v replicas", movable, got)
+			t.Errorf("with movable %t, the brokers end with %v replicas, want %d on broker 1", movable, got, want)
 		}
 	}
 }
@@ -409,7 +409,8 @@ func TestADrainStartsNoBalanceWithinTheTolerance(t *testing.T) {
 		p := balancing(DiskUse, []int16{0, 0, 0}, slices.Concat(gigabytesOn(2, 0), gigabytesOn(onFuller, 1), gigabytesOn(98-onFuller, 2))...)
 		p.Brokers[0].Drains, p.Topics[0].Eligible = true, []int16{1, 2}
 		if s := Solve(p); (s.Copies > 2) != wantMore {
-			t.Errorf("with %d GB on broker 1, %d replicas are copied", onFuller, s.Copies)
+			t.Errorf("with %d GB on broker 1, %d replicas are copied, want more than the 2 of the drain: %t",
+				onFuller, s.Copies, wantMore)
 		}
 	}
 }
@@ -525,7 +526,8 @@ func TestANegligibleDifferenceInBytesIsLeftAlone(t *testing.T) {
 			p.Brokers[b].Disk = &Disk{Capacity: 1000e9, Free: 900e9}
 		}
 		if s := Solve(p); replicasOn(2, s.Topics[0])[0] != want || s.Balance.Measures[1].After.Matters {
-			t.Errorf("from %d GB, the brokers end with %v: %+v", onFuller, replicasOn(2, s.Topics[0]), s.Balance)
+			t.Errorf("from %d GB, the brokers end with %v: %+v; want %d on broker 0, and no difference that matters",
+				onFuller, replicasOn(2, s.Topics[0]), s.Balance, want)
 		}
 	}
 }
@@ -553,7 +555,7 @@ func TestOneCopyServesBothAnEvenTopicAndTheBalance(t *testing.T) {
 	p.Balance.Measures = []Measure{DiskUse, ReplicaCount}
 	p.Topics[0].EvenReplicas = true
 	if s := Solve(p); s.Copies != 1 || bytesCopied(p, s) != 8e9 {
-		t.Errorf("it ends on %v", listsOf(s))
+		t.Errorf("it ends on %v after %d copies, want one copy of 8 GB", listsOf(s), s.Copies)
 	}
 }
 
@@ -588,7 +590,7 @@ func TestABalanceCopiesOnlyWhatReachesTheBand(t *testing.T) {
 		p := balancing(DiskUse, []int16{0, 0, 0}, test.movable...)
 		p.Topics = append(p.Topics, Topic{Fixed: true, Partitions: test.fixed})
 		if s := Solve(p); s.Copies != 19 {
-			t.Errorf("%s: %d replicas are copied", name, s.Copies)
+			t.Errorf("%s: %d replicas are copied, want 19", name, s.Copies)
 		}
 	}
 }
@@ -608,7 +610,7 @@ func TestAChangeThatHelpsOnlyItsTargetNamesItsMeasure(t *testing.T) {
 func TestABalanceOfWritesAloneCanMakeATopicLessEven(t *testing.T) {
 	busy, idle := Partition{Replicas: []int16{0}, WriteRate: 1e7}, Partition{Replicas: []int16{1}}
 	if s := Solve(balancing(NetworkIn, []int16{0, 0}, busy, busy, idle, idle)); s.Copies != 1 {
-		t.Errorf("it ends on %v", listsOf(s))
+		t.Errorf("it ends on %v after %d copies, want 1 copy", listsOf(s), s.Copies)
 	}
 }
 
@@ -718,7 +720,7 @@ func TestOnlyLeadersChangeToRelieveOneBusyBroker(t *testing.T) {
 	}
 	p := balancing(NetworkOut, []int16{0, 0, 0, 0}, slices.Concat(led(23, 0, 1), led(19, 1, 2), led(19, 2, 3), led(19, 3, 1))...)
 	if s := Solve(p); s.Copies != 0 || s.LeaderMoves != 2 {
-		t.Errorf("it has %d copies and %d leader changes", s.Copies, s.LeaderMoves)
+		t.Errorf("it has %d copies and %d leader changes, want 0 and 2", s.Copies, s.LeaderMoves)
 	}
 }
 
@@ -733,7 +735,7 @@ func TestABalanceThatStaysUnevenNeedsALargeGainOnOneBroker(t *testing.T) {
 		p := balancing(NetworkIn, make([]int16, 5), partitions...)
 		p.Brokers[2].Disk, p.Brokers[3].Disk, p.Brokers[4].Disk = &Disk{Free: free}, &Disk{Free: free}, &Disk{}
 		if s := Solve(p); (s.Copies > 0) != wantCopies {
-			t.Errorf("with %d free bytes, %d replicas are copied", free, s.Copies)
+			t.Errorf("with %d free bytes, %d replicas are copied, want any copies: %t", free, s.Copies, wantCopies)
 		}
 	}
 }

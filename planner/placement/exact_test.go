@@ -252,7 +252,7 @@ func TestTwoMovesCanBreakARuleTogether(t *testing.T) {
 			s.move(int32(slot), to)
 		}
 		if got := s.isLegal(0); got != test.want {
-			t.Errorf("%s: legal is %t", name, got)
+			t.Errorf("%s: legal is %t, want %t", name, got, test.want)
 		}
 	}
 }

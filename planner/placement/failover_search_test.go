@@ -45,7 +45,7 @@ func TestACopyGoesToTheBrokerThatTakesOverLeast(t *testing.T) {
 		t.Errorf("it goes to the forbidden broker %d", to)
 	}
 	if to := f.redirect(p, []int16{2}, 0, func(int16) bool { return true }); to != 2 || p.list[1] != 2 || f.overloads(p, 1.1) {
-		t.Errorf("it goes to broker %d: %v", to, p.list)
+		t.Errorf("it goes to broker %d: %v, want broker 2 as the second replica, without an overload", to, p.list)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestAFailedRackLeavesOnlyTheTrafficToTheOtherFollowers(t *testing.T) {
 	}
 	for rack := range p.Racks {
 		if got := f.evenLoadAfter(len(p.Brokers) + rack); got != 550 {
-			t.Errorf("without rack %d, the share is %g", rack, got)
+			t.Errorf("without rack %d, the share is %g, want 550", rack, got)
 		}
 	}
 }

@@ -132,7 +132,7 @@ func worstAfterLoss(p *Problem, s *Solution, groups [][]int16) (worst float64) {
 func TestBalanceEvensOutTheTrafficAfterARackFails(t *testing.T) {
 	p := problemWithTraffic(expansion)
 	if worst := worstAfterRackLoss(p, Solve(p)); worst > 1.12 {
-		t.Errorf("a broker sends %.2f times an even share", worst)
+		t.Errorf("a broker sends %.2f times an even share, want at most 1.12", worst)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestAPlanWithoutRatesKeepsAnOrderByTraffic(t *testing.T) {
 	circle := ringProblem(3)
 	circle.Balance = p.Balance
 	if most := mostLeaders(circle, Solve(circle)); most != 6 {
-		t.Errorf("a bad order stays: a broker leads %d after a failure", most)
+		t.Errorf("a bad order stays: a broker leads %d after a failure, want 6", most)
 	}
 }
 
@@ -175,7 +175,8 @@ func TestReorderingCopiesNothingAndMovesNoLeader(t *testing.T) {
 		p.Balance.Measures = measures
 		s := Solve(p)
 		if most := mostLeaders(p, s); most != 6 || s.Copies+s.LeaderMoves > 0 || len(s.Topics[0].Balanced) != 6 {
-			t.Errorf("%s: a broker leads %d after a failure: %+v", name, most, s)
+			t.Errorf("%s: a broker leads %d after a failure: %+v; want 6, from 6 reordered partitions without copies or leader changes",
+				name, most, s)
 		}
 		for id, change := range s.Topics[0].Balanced {
 			if !change.Failover {
@@ -200,7 +201,7 @@ func TestTheThirdReplicaTakesOverIfTheSecondFailsWithTheLeader(t *testing.T) {
 		p.Topics[0].Partitions[i].Replicas = []int16{leader, leader ^ 1, otherRack, otherRack + 1}
 	}
 	if worst := worstAfterRackLoss(p, Solve(p)); worst != 1 {
-		t.Errorf("a broker sends %.2f times an even share", worst)
+		t.Errorf("a broker sends %.2f times an even share, want exactly its share", worst)
 	}
 }
 
@@ -215,7 +216,7 @@ func TestTheThirdReplicaIsChosenEvenIfTheSecondMustStay(t *testing.T) {
 		topic.LeaderRank, topic.LeaderRanks = []int16{leader, 1 - leader, 2, 2}, 2
 	}
 	if s := Solve(p); worstAfterRackLoss(p, s) != 1 {
-		t.Errorf("it ends on %v", listsOf(s))
+		t.Errorf("it ends on %v, want even traffic after a rack fails", listsOf(s))
 	}
 }
 
@@ -256,7 +257,7 @@ func TestTheOtherSiteSharesTheLeadersOfASiteThatFails(t *testing.T) {
 			clear(topic.LeaderRank[site*perSite:][:perSite])
 		}
 		if worst := worstAfterLoss(p, Solve(p), p.Sites); worst != 1 {
-			t.Errorf("%d brokers per site: one sends %.2f times an even share", perSite, worst)
+			t.Errorf("%d brokers per site: one sends %.2f times an even share, want exactly its share", perSite, worst)
 		}
 	}
 }
@@ -290,7 +291,8 @@ func TestCopiesOfBusyPartitionsGoToDifferentSuccessors(t *testing.T) {
 		p := draining(4, partitions...)
 		p.Balance = &Balance{Measures: []Measure{NetworkOut}, Tolerance: 0.1}
 		if s := Solve(p); s.Copies != 4 || s.Topics[0].Replicas[0][1] == s.Topics[other].Replicas[0][1] {
-			t.Errorf("with traffic in topics 0 and %d, it ends on %v", other, listsOf(s))
+			t.Errorf("with traffic in topics 0 and %d, it ends on %v, want 4 copies, and different followers for these two",
+				other, listsOf(s))
 		}
 	}
 }
@@ -305,7 +307,7 @@ func TestEachPairOfBrokersSharesEquallyManyPartitions(t *testing.T) {
 	}
 	for pair, n := range shared {
 		if n != 2 {
-			t.Errorf("brokers %v share %d partitions", pair, n)
+			t.Errorf("brokers %v share %d partitions, want 2", pair, n)
 		}
 	}
 }
@@ -321,6 +323,6 @@ func TestEachTopicOrdersItsFollowersByItsOwnPreference(t *testing.T) {
 
 func TestAClusterWithTooManyBrokersToCountPairsIsStillPlaced(t *testing.T) {
 	if got := replicasOn(2049, Solve(newTopicsProblem(2049, 3, 1, 10)).Topics[0]); slices.Max(got) != 1 {
-		t.Errorf("a broker gets %d of 30 replicas", slices.Max(got))
+		t.Errorf("a broker gets %d of 30 replicas, want 1", slices.Max(got))
 	}
 }

@@ -49,7 +49,7 @@ func checkShares(t *testing.T, l layout) {
 			}
 		}
 		if slices.Max(own) > 1.1*slices.Min(own) {
-			t.Errorf("new brokers of rack %d receive %.0f bytes", r, own)
+			t.Errorf("new brokers of rack %d receive %.0f bytes, want them within 10 %% of each other", r, own)
 		}
 	}
 	partitions := l.topics * l.partitions

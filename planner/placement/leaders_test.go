@@ -91,7 +91,7 @@ func TestEvenLeadersChangesAsFewLeadersAsItMust(t *testing.T) {
 	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 3, Replicas: upTo(3)}}, 6)
 	s := Solve(p)
 	if got := leadersOn(3, s.Topics...); !slices.Equal(got, []int{2, 2, 2}) || s.LeaderMoves != 4 {
-		t.Errorf("the brokers lead %v after %d changes", got, s.LeaderMoves)
+		t.Errorf("the brokers lead %v after %d changes, want [2 2 2] after 4", got, s.LeaderMoves)
 	}
 }
 
@@ -136,7 +136,7 @@ func TestAnEvenTopicMovesFollowersBeforeLeaders(t *testing.T) {
 	p.Topics[0].EvenReplicas = true
 	p.Topics[0].Partitions = slices.Repeat([]Partition{{RF: 2, Replicas: []int16{0, 1}}, {RF: 2, Replicas: []int16{1, 0}, Leader: 1}}, 3)
 	if s := Solve(p); s.Copies != 4 || s.LeaderMoves != 0 {
-		t.Errorf("it ends on %v", listsOf(s))
+		t.Errorf("it ends on %v after %d copies and %d leader changes, want 4 and 0", listsOf(s), s.Copies, s.LeaderMoves)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestADrainSharesBytesAndTraffic(t *testing.T) {
 			onEmpty += int(topic.Replicas[0][0]) - 1
 		}
 		if onEmpty != 2 {
-			t.Errorf("%s: the empty broker gets %d of 4", name, onEmpty)
+			t.Errorf("%s: the empty broker gets %d of 4, want 2", name, onEmpty)
 		}
 	}
 }
@@ -41,7 +41,7 @@ func TestADrainSharesTheTrafficOfLeaders(t *testing.T) {
 		ledByEmpty += int(topic.Replicas[0][0]) - 1
 	}
 	if ledByEmpty != 2 {
-		t.Errorf("the empty broker leads %d of 4", ledByEmpty)
+		t.Errorf("the empty broker leads %d of 4, want 2", ledByEmpty)
 	}
 }
 
@@ -50,7 +50,7 @@ func TestANewPartitionAvoidsTheBrokerWithMostBytes(t *testing.T) {
 	p := draining(3, idle, idle, idle, Partition{Replicas: []int16{2}, Size: 1e12})
 	p.Topics = append(p.Topics, Topic{Eligible: []int16{1, 2}, Partitions: []Partition{{RF: 1, Leader: none, Size: -1}}})
 	if list := Solve(p).Topics[4].Replicas[0]; list[0] != 1 {
-		t.Errorf("it is on %v", list)
+		t.Errorf("the new partition is on %v, want broker 1", list)
 	}
 }
 
@@ -70,7 +70,7 @@ func TestBrokersThatAreAboutAsFullReceiveEqualBytes(t *testing.T) {
 			onEmptier += int(topic.Replicas[0][0]) - 1
 		}
 		if onEmptier != c.want {
-			t.Errorf("of brokers that hold %v, the emptier gets %d of 4", c.held, onEmptier)
+			t.Errorf("of brokers that hold %v, the emptier gets %d of 4, want %d", c.held, onEmptier, c.want)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func TestADrainSharesBytesOnlyWithBrokersThatHaveTheSpace(t *testing.T) {
 		p := draining(3, drained, Partition{Replicas: []int16{1}, Size: 100e9})
 		p.Brokers[2].Disk = &Disk{Capacity: 1000e9, Free: free}
 		if got := Solve(p).Topics[0].Replicas[0]; got[0] != want {
-			t.Errorf("with %d free bytes, it ends on %v", free, got)
+			t.Errorf("with %d free bytes, it ends on %v, want broker %d", free, got, want)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func TestADrainSendsTheLargestCopyToTheEmptiestBroker(t *testing.T) {
 		p.Topics = []Topic{drained, held}
 		for i, list := range Solve(p).Topics[0].Replicas {
 			if int(list[0]) != 5-sizes[i] {
-				t.Errorf("of the sizes %v, partition %d ends on %v", sizes, i, list)
+				t.Errorf("of the sizes %v, partition %d ends on %v, want broker %d", sizes, i, list, 5-sizes[i])
 			}
 		}
 	}
@@ -114,7 +114,7 @@ func TestADrainSharesTheTrafficOnlyAmongPreferredLeaders(t *testing.T) {
 			p.Topics[i].LeaderRank, p.Topics[i].LeaderRanks = []int16{1, 0, 1, 1}, 1
 		}
 		if got := leadersOn(4, Solve(p).Topics...); got[1] != 4 {
-			t.Errorf("from %v, the brokers lead %v", before, got)
+			t.Errorf("from %v, the brokers lead %v, want broker 1 to lead all 4", before, got)
 		}
 	}
 }

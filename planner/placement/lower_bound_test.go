@@ -29,7 +29,7 @@ func TestNoPlanCopiesLessThanTheBound(t *testing.T) {
 
 func TestTheBoundCountsAReplicaThatCannotStay(t *testing.T) {
 	if s := Solve(draining(4, Partition{Replicas: []int16{0, 1}}, Partition{Replicas: []int16{1, 2}})); s.CopiesBound != 1 {
-		t.Errorf("the bound is %d", s.CopiesBound)
+		t.Errorf("the bound is %d, want 1", s.CopiesBound)
 	}
 }
 

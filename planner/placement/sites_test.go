@@ -23,7 +23,8 @@ func TestOneCopyMendsASiteWithTooFewOrTooMany(t *testing.T) {
 			inSite[b/3]++
 		}
 		if slices.Min(inSite) != 1 || slices.Max(inSite) != 2 || s.Copies != 1 || s.CopiesBound != 1 {
-			t.Errorf("%v -> %v: %d copies, and a bound of %d", before, s.Topics[0].Replicas[0], s.Copies, s.CopiesBound)
+			t.Errorf("%v -> %v: %d copies, and a bound of %d; want 1 for both, and 1 or 2 replicas in each site",
+				before, s.Topics[0].Replicas[0], s.Copies, s.CopiesBound)
 		}
 	}
 }
@@ -49,7 +50,7 @@ func TestTheRackOfALostReplicaStillCountsDuringABalance(t *testing.T) {
 func TestABoundAllowsBothOfItsEnds(t *testing.T) {
 	for replicas, want := range []bool{false, true, true, false} {
 		if got := (Bound{Min: 1, Max: 2}).Allows(int16(replicas)); got != want {
-			t.Errorf("%d replicas: %t", replicas, got)
+			t.Errorf("1 to 2 allows %d replicas: %t, want %t", replicas, got, want)
 		}
 	}
 }
@@ -119,7 +120,7 @@ func TestANewPartitionHasOneReplicaInEachSite(t *testing.T) {
 	p.Topics[0].LeaderRank, p.Topics[0].LeaderRanks = []int16{0, 0, 0, 1, 1, 1, 1, 1, 1}, 1
 	list := Solve(p).Topics[0].Replicas[0]
 	if sorted := slices.Sorted(slices.Values(list)); list[0] > 2 || sorted[1]/3 != 1 || sorted[2]/3 != 2 {
-		t.Errorf("it is on %v", list)
+		t.Errorf("it is on %v, want one replica in each site, and the leader in the first", list)
 	}
 }
 
@@ -147,7 +148,7 @@ func TestAnEvenTopicMovesWithinAndBetweenSites(t *testing.T) {
 func TestASmallRackKeepsItsReplicaOfEachPartition(t *testing.T) {
 	p := layout{racks: []int{1, 4, 4}, topics: 1, partitions: 9, rf: 4, even: true}.problem()
 	if got := replicasOn(9, Solve(p).Topics[0]); got[0] != 9 || slices.Max(got[1:]) != 4 {
-		t.Errorf("the brokers end with %v replicas", got)
+		t.Errorf("the brokers end with %v replicas, want 9 on the first, and up to 4 on the others", got)
 	}
 }
 

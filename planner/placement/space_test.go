@@ -51,7 +51,8 @@ func TestAnEvenTopicNeverMovesToAFullerDisk(t *testing.T) {
 func TestAnEvenTopicUsesTheSpaceThatALaterOneFrees(t *testing.T) {
 	s := Solve(withFreeBytes([]int64{500, 95, 500}, evenTopicOn(0, 0, 2), evenTopicOn(1, 1, 1)))
 	if first := s.Topics[0]; s.Copies != 3 || first.NoSpace != nil {
-		t.Errorf("it ends on %v, and brokers %v lack space", first.Replicas, first.NoSpace)
+		t.Errorf("it ends on %v after %d copies, and brokers %v lack space; want 3 copies and no lack of space",
+			first.Replicas, s.Copies, first.NoSpace)
 	}
 }
 
@@ -78,7 +79,7 @@ func TestABrokerLacksSpaceOnlyIfItWouldOtherwiseGetAReplica(t *testing.T) {
 		p.Topics[0].Eligible = upTo(4)
 		test.change(p, &p.Topics[0])
 		if got := Solve(p).Topics[0]; !slices.Equal(got.NoSpace, test.want) {
-			t.Errorf("%s: it ends on %v, and brokers %v lack space", name, got.Replicas, got.NoSpace)
+			t.Errorf("%s: it ends on %v, and brokers %v lack space, want %v", name, got.Replicas, got.NoSpace, test.want)
 		}
 	}
 }

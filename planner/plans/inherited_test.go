@@ -44,7 +44,7 @@ func TestWhichTopicsLoseRecordsToADefault(t *testing.T) {
 		edit := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "log.retention.ms", After: test.after}}
 		c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
 		if c.FindInheritingTopics(s, test.first); c.Values[0].LossWords() != test.want {
-			t.Errorf("%s deletes %s", name, c.Values[0].LossWords())
+			t.Errorf("%s deletes %q, want %q", name, c.Values[0].LossWords(), test.want)
 		}
 	}
 }
@@ -77,7 +77,7 @@ func TestTopicsThatCannotBeListedAreAssumedToInherit(t *testing.T) {
 	s.Unread = []state.Unread{{What: state.PartTopicList}}
 	c := shorterDefault(s)
 	if got := c.Values[0].Losses; len(got) != 1 || !slices.Equal(got[0].Topics, []string{plans.HiddenTopics, "a"}) {
-		t.Errorf("the losses are %v", got)
+		t.Errorf("the losses are %v, want one, of the hidden topics and \"a\"", got)
 	}
 	if got := c.Values[1].Topics; got != nil {
 		t.Errorf("%v inherit a number of threads", got)
@@ -155,6 +155,6 @@ func TestADefaultThatAllowsUncleanElectionsLosesRecordsOnlyOfOfflinePartitions(t
 	c := plans.ValueChange{Entity: state.Entity{Block: "broker_defaults"}, Values: []plans.ValueEdit{edit}}
 	c.FindInheritingTopics(&state.Snapshot{Topics: []state.Topic{topic("offline", state.NoLeader), topic("online", 1)}}, nil)
 	if losses := c.Values[0].Losses; len(losses) != 1 || !slices.Equal(losses[0].Topics, []string{"offline"}) {
-		t.Errorf("the losses are %+v", losses)
+		t.Errorf("the losses are %+v, want one, of the topic \"offline\"", losses)
 	}
 }

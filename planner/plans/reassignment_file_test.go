@@ -60,9 +60,9 @@ func TestAReassignmentFileHasOnlyExistingPartitionsThatMove(t *testing.T) {
 		}},
 	}})
 	if len(d.Partitions) != 1 {
-		t.Fatalf("the file has %+v", d.Partitions)
+		t.Fatalf("the file has %+v, want one partition", d.Partitions)
 	}
 	if p := d.Partitions[0]; p.Topic != "orders" || p.Partition != 2 || !slices.Equal(p.Replicas, brokers(1, 3)) {
-		t.Errorf("the file has %+v", p)
+		t.Errorf("the file has %+v, want orders-2 on [1 3]", p)
 	}
 }

@@ -120,7 +120,7 @@ func TestADefaultWaitsForTheStepsOfTopicsThatItDependsOn(t *testing.T) {
 func TestAPlanThatChangesOnlyValuesIsNotEmpty(t *testing.T) {
 	p := &Plan{Values: []ValueChange{valueChange(brokerDefaults, "num.io.threads"), valueChange(appQuota, consumeRate, produceRate)}}
 	if edits := slices.Collect(p.Edits()); p.Empty() || len(edits) != 3 {
-		t.Errorf("the edits are %+v", edits)
+		t.Errorf("the edits are %+v, want 3 in a plan that is not empty", edits)
 	}
 }
 

@@ -61,7 +61,8 @@ func TestThePlanTakesHardlyLongerThanItsBusiestBroker(t *testing.T) {
 			p := Simulate(moves, limits, unknownDisks(c.brokers))
 			least := max(trafficOf(moves, c.brokers).minSeconds(limits.Rate), longest)
 			if ratio := p.Seconds / least; ratio < 0.99 || ratio > 1.15 {
-				t.Errorf("%s, %s sizes: %.0f s, and the busiest broker needs %.0f: %.2f", name, kind, p.Seconds, least, ratio)
+				t.Errorf("%s, %s sizes: %.0f s, and the busiest broker needs %.0f: a ratio of %.2f, want 0.99 to 1.15",
+					name, kind, p.Seconds, least, ratio)
 			}
 		}
 	}
@@ -96,7 +97,7 @@ func TestEveryCopyNeedsDiskSpace(t *testing.T) {
 	}
 	ends := []*Move{copyOf(5*gb, 0, 1, 2), copyOf(5*gb, 0, 1)}
 	if p := Simulate(ends, limits, []Broker{{Free: -1}, {Free: 8 * gb}, {Free: -1, In: 1_000_000}}); len(p.Blocked) != 1 {
-		t.Errorf("a copy that has ended before the others of its move takes space, too: %+v", p)
+		t.Errorf("got %+v, want one blocked move: a copy that has ended before the others of its move takes space, too", p)
 	}
 	away := &Move{Bytes: 8 * gb, Source: 1, To: []int32{0}, From: []int32{1}}
 	if p := Simulate(append(moves, away), limits, []Broker{{Free: -1}, {Free: 13 * gb, ReusesSpace: true}}); len(p.Blocked) != 0 {

@@ -60,7 +60,7 @@ func TestABrokerThatHangsHoldsUpNothing(t *testing.T) {
 	s, took := snapshot(t, k)
 	// A few requests may each wait 5 s for the broker that does not answer.
 	if took > 40*time.Second {
-		t.Errorf("with a broker that hangs, a snapshot took %v", took)
+		t.Errorf("with a broker that hangs, a snapshot took %v, want at most 40s", took)
 	}
 	if b := s.Broker(4); (b == nil && c.Options.Major() >= 4) || (b != nil && b.LogDirs != nil) {
 		t.Errorf("the broker that hangs is %+v", b)

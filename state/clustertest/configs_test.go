@@ -48,7 +48,7 @@ func (s *suite) onlyTheKeysAskedFor(name string) {
 	values, errs, err := s.Cluster.Configs(s.ctx, []state.ConfigResource{topicRes(name), topicRes(name + "-not")}, []string{"cleanup.policy"})
 	s.expectErrors("reading configs", []error{nil, kerr.UnknownTopicOrPartition}, errs, err)
 	if len(values[0]) != 1 || values[0]["cleanup.policy"].Value != "delete" {
-		s.Errorf("asked for cleanup.policy, there is %v", values[0])
+		s.Errorf("got the configs %v, want only cleanup.policy, set to delete", values[0])
 	}
 }
 

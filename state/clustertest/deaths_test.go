@@ -43,7 +43,7 @@ func deaths(s *suite) {
 	}
 	s.awaitReplicas(name, 1, 1, 6)
 	if p := s.awaitReplicas(name, 0, 6, 1); p.Leader != 1 {
-		s.Errorf("the preferred leader that came back leads by itself: %d", p.Leader)
+		s.Errorf("broker %d leads after the preferred leader came back, want still broker 1", p.Leader)
 	}
 	s.mustAll(s.Cluster.ElectPreferred(s.ctx, []state.TopicPartition{{Topic: name}}))
 	s.await("the preferred leader leads", func() error {

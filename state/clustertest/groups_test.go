@@ -59,7 +59,7 @@ func groups(t *testing.T, bootstrap []string, awaitTopics func(context.Context, 
 			members := join(t, bootstrap, name, topic, 2, kgo.Balancers(balancers[a]))
 			now := awaitStable(t, c, name, 5)
 			if now.Type != state.ClassicGroup || now.ProtocolType != state.ConsumerProtocol || now.Assignor != string(a) || len(now.Members) != 2 {
-				t.Fatalf("the group is %+v", now)
+				t.Fatalf("the group is %+v, want a classic group of 2 consumers with the assignor %s", now, a)
 			}
 			for _, m := range now.Members {
 				if !slices.Equal(m.Topics, []string{topic}) || m.ClientID != "client" || m.Malformed != "" || m.Host == "" {
@@ -158,7 +158,8 @@ func rebalancing(t *testing.T, c *kafka.Client, bootstrap []string) {
 	})
 	g := awaitGroup(t, c, "half", func(g *state.Group) bool { return g.State != state.GroupEmpty })
 	if g.State != "CompletingRebalance" || g.Assignor != "" || len(g.Members) != 1 || g.Members[0].ID != req.MemberID || g.Members[0].Topics != nil || g.Members[0].Malformed != "" {
-		t.Errorf("the group is %+v", g)
+		t.Errorf("the group is %+v, want it to be completing a rebalance with no assignor, and one valid member %q without topics",
+			g, req.MemberID)
 	}
 }
 
@@ -172,7 +173,7 @@ func TestAGroupThatTheCoordinatorAssignsInApacheKafka(t *testing.T) {
 	members := join(t, k.Bootstrap(), "group-next", "gt-next", 2, kgo.Balancers(kgo.StickyBalancer()), kgo.ServerSideBalancer())
 	g := awaitStable(t, c, "group-next", 5)
 	if g.Type != state.ConsumerGroup || g.Assignor != "uniform" || len(g.Members) != 2 || g.Members[0].Topics[0] != "gt-next" {
-		t.Errorf("the group is %+v", g)
+		t.Errorf("the group is %+v, want a consumer group with the uniform assignor, and 2 members that read gt-next", g)
 	}
 	listed, _, err := c.ListGroups(t.Context())
 	if err != nil || !slices.ContainsFunc(listed, func(l state.GroupListing) bool { return l.Name == "group-next" && l.Type == state.ConsumerGroup }) {

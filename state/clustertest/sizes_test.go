@@ -17,7 +17,7 @@ func sizes(s *suite) {
 	offsets, err := s.Cluster.Offsets(s.ctx, name)
 	s.must(err)
 	if len(offsets) != 2 || offsets[0] != (state.Offsets{}) || offsets[1] != (state.Offsets{}) {
-		s.Errorf("an empty topic has the offsets %v", offsets)
+		s.Errorf("an empty topic has the offsets %v, want zeros for both partitions", offsets)
 	}
 	s.must(s.Fill(s.ctx, name, 0, bytes))
 	s.await("the size is known", func() error {
@@ -43,7 +43,7 @@ func sizes(s *suite) {
 	offsets, err = s.Cluster.Offsets(s.ctx, name)
 	s.must(err)
 	if offsets[0].Earliest != 0 || offsets[0].Latest < 1 || offsets[1] != (state.Offsets{}) {
-		s.Errorf("the filled topic has the offsets %v", offsets)
+		s.Errorf("the filled topic has the offsets %v, want records from offset 0 in partition 0, and none in partition 1", offsets)
 	}
 	if _, err := s.Cluster.Offsets(s.ctx, name+"-not"); !errors.Is(err, kerr.UnknownTopicOrPartition) {
 		s.Errorf("the offsets of a topic that is not there: %v", err)

@@ -53,7 +53,7 @@ func (s *suite) expectInEveryRead(name string) {
 	snap, err := s.Cluster.Snapshot(s.ctx)
 	s.must(err)
 	if t := snap.Topic(name); t == nil || t.Config == nil || len(t.Partitions) != 4 {
-		s.Errorf("in the snapshot, %s is %+v", name, t)
+		s.Errorf("in the snapshot, %s is %+v, want its config and 4 partitions", name, t)
 	}
 	mixed, err := s.Cluster.Metadata(s.ctx, []string{name, name + "-not"})
 	s.must(err)

@@ -144,7 +144,8 @@ func TestDialConnectsToEveryBrokerAndGivesUpTheOtherBootstrapAddresses(t *testin
 			greeted[r.Broker] = true
 		}
 		if len(greeted) != 6 || attempts.Load() != 1 {
-			t.Errorf("it has connected to %v, and tried the silent address %d times", greeted, attempts.Load())
+			t.Errorf("it has connected to %v, and tried the silent address %d times, want 6 brokers and 1 try",
+				greeted, attempts.Load())
 		}
 	})
 }

@@ -140,7 +140,7 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 	}}}
 	g, err := describeShareGroup(t.Context(), answerWith(share), state.GroupListing{})
 	if err != nil || g.Assignor != "simple" || !cmp.Equal(g.Members, want) {
-		t.Errorf("a share group: %+v, %v", g, err)
+		t.Errorf("the share group is %+v, %v; want the simple assignor and the members %+v", g, err, want)
 	}
 	consumer := &kmsg.ConsumerGroupDescribeResponse{Groups: []kmsg.ConsumerGroupDescribeResponseGroup{{
 		AssignorName: "uniform",
@@ -150,7 +150,7 @@ func TestAMemberOfAShareOrConsumerGroupHasItsClientAndItsTopics(t *testing.T) {
 	}}}
 	g, err = describeConsumerGroup(t.Context(), answerWith(consumer), "g")
 	if err != nil || g.Assignor != "uniform" || !cmp.Equal(g.Members, want) {
-		t.Errorf("a consumer group: %+v, %v", g, err)
+		t.Errorf("the consumer group is %+v, %v; want the uniform assignor and the members %+v", g, err, want)
 	}
 }
 

@@ -285,7 +285,7 @@ func TestReadersStartAtTheCheckpointAndThenFetchOnlyWhatIsNew(t *testing.T) {
 		}
 		lab.must(lab.lock().Append(ctx, []byte("b")))
 		if fetched := lab.want(reader, "["+checkpoint+" b]"); fetched > 1000 {
-			lab.Errorf("after a takeover it has fetched %d bytes", fetched)
+			lab.Errorf("after a takeover it has fetched %d bytes, want at most 1000", fetched)
 		}
 		if fetched := lab.want(lab.open(), "["+checkpoint+" b]"); fetched > 55_000 {
 			lab.Errorf("another reader has fetched %d bytes", fetched)
@@ -306,7 +306,7 @@ func TestReadersSkipTheTombstonesOfALongRun(t *testing.T) {
 		lab.deliver(long)
 		lab.must(l.Checkpoint(lab.Context(), []byte("a")))
 		if fetched := lab.want(lab.open(), "[a]"); fetched > 2000 {
-			lab.Errorf("it has fetched %d bytes", fetched)
+			lab.Errorf("it has fetched %d bytes, want at most 2000", fetched)
 		}
 	})
 }
@@ -341,7 +341,7 @@ func TestReadsAndWritesThatMakeProgressGoOn(t *testing.T) {
 		record := bytes.Repeat([]byte("x"), 16<<20)
 		lab.must(lab.lock().Checkpoint(lab.Context(), record))
 		if got := lab.records(lab.open()); len(got) != 1 || !bytes.Equal(got[0], record) {
-			lab.Errorf("it has read %d records", len(got))
+			lab.Errorf("it has read %d records, want only the checkpoint, unchanged", len(got))
 		}
 	})
 }
@@ -500,7 +500,7 @@ func TestAppendsReadNothingAndKeepReadersAtTheCheckpoint(t *testing.T) {
 			lab.Errorf("the holder has fetched %d times", fetches)
 		}
 		if fetched := lab.want(lab.open(), "[a b c]"); fetched > 5000 {
-			lab.Errorf("a reader has fetched %d bytes", fetched)
+			lab.Errorf("a reader has fetched %d bytes, want at most 5000", fetched)
 		}
 	})
 }
@@ -570,7 +570,7 @@ func TestACheckpointThatIsLargerThanItsTombstonesIsWrittenOnce(t *testing.T) {
 			return true
 		})
 		if err != nil || copies != 1 {
-			lab.Errorf("it was written %d times: %v", copies, err)
+			lab.Errorf("the checkpoint was written %d times, want once: %v", copies, err)
 		}
 	})
 }

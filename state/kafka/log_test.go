@@ -75,7 +75,7 @@ func TestALogsTopicIsSpreadOverRacks(t *testing.T) {
 	}
 	want := state.ConfigValue{Value: "compact", Source: state.SourceTopic}
 	if len(topic.Partitions) != 1 || len(racks) != 3 || topic.Config["cleanup.policy"] != want || topic.Config["min.insync.replicas"].Value != "2" {
-		t.Errorf("it is %+v", topic)
+		t.Errorf("the topic is %+v, want one compacted partition in 3 racks, with a min ISR of 2", topic)
 	}
 }
 
@@ -196,13 +196,13 @@ func TestALogContinuesWhileOneBrokerHangs(t *testing.T) {
 				start := time.Now()
 				must(t, l.Append(t.Context(), []byte("b")))
 				if took := time.Since(start); took > 3*failover {
-					t.Errorf("broker %d hangs: a record takes %s", i+1, took)
+					t.Errorf("broker %d hangs: a record takes %s, want at most %s", i+1, took, 3*failover)
 				}
 				time.Sleep(time.Second) // The clock is fake.
 			}
 			frozen.Store(false)
 			if records, err := l.Records(t.Context()); err != nil || len(records) != 1+appended {
-				t.Errorf("broker %d hangs: %d records after %d were appended: %v", i+1, len(records), appended, err)
+				t.Errorf("broker %d hangs: got %d records and the error %v, want %d records", i+1, len(records), err, 1+appended)
 			}
 		})
 	}
@@ -236,7 +236,7 @@ func TestAJournalInTwoSitesSurvivesTheLossOfEither(t *testing.T) {
 		replicas := topic.Partitions[0].Replicas
 		east := slices.DeleteFunc(slices.Clone(replicas), func(id state.BrokerID) bool { return !inEast(s.Broker(id).Rack) })
 		if minISR, _ := topic.MinISR(); len(replicas) != 4 || len(east) != 2 || minISR != 2 {
-			t.Errorf("it is on %v, with a min ISR of %d", replicas, minISR)
+			t.Errorf("it is on %v with a min ISR of %d, want 2 replicas in each site and a min ISR of 2", replicas, minISR)
 		}
 	})
 }
@@ -381,10 +381,10 @@ func TestTheJournalIsCreatedOnBrokersThatCanTakeIt(t *testing.T) {
 			err := l.Lock(t.Context(), nil)
 			sent := s.Requests(createTopicsKey)
 			if len(sent) != 1 || !errors.Is(err, kerr.UnknownServerError) {
-				t.Fatalf("%s: %v, after %d requests", name, err, len(sent))
+				t.Fatalf("%s: got %v after %d requests, want the injected error after 1", name, err, len(sent))
 			}
 			if got := sent[0].Message.(*kmsg.CreateTopicsRequest).Topics[0].ReplicaAssignment[0].Replicas; !slices.Equal(state.BrokerIDs(got), c.want) {
-				t.Errorf("%s: it asks for the brokers %v", name, got)
+				t.Errorf("%s: it asks for the brokers %v, want %v", name, got, c.want)
 			}
 		})
 	}
@@ -395,7 +395,7 @@ func TestAHostedJournalHasThreeReplicasInTwoSites(t *testing.T) {
 		l.PlaceTopic(nil, func(rack string) string { return rack }, true)
 		take(t, l)
 		if replicas := s.Snapshot().Topic("journal").Partitions[0].Replicas; len(replicas) != 3 {
-			t.Errorf("it is on %v", replicas)
+			t.Errorf("the journal is on %v, want 3 replicas", replicas)
 		}
 	})
 }
@@ -405,7 +405,7 @@ func TestTheJournalWaitsAMinuteForTheQuotaOfNewPartitions(t *testing.T) {
 		withJournal(t, sandbox.Empty(1, 1), func(t *testing.T, s *sandbox.Sandbox, l *kafka.Log) {
 			s.InjectFault(sandbox.Fault{Key: createTopicsKey, Code: kerr.ThrottlingQuotaExceeded.Code, Times: times})
 			if err := l.Lock(t.Context(), nil); !errors.Is(err, want) {
-				t.Errorf("after %d refusals: %v", times, err)
+				t.Errorf("after %d refusals: got %v, want %v", times, err, want)
 			}
 		})
 	}
@@ -429,7 +429,7 @@ func TestTheJournalAvoidsBrokersUnlessThereAreNoOthers(t *testing.T) {
 			l.PlaceTopic(c.avoid, nil, false)
 			take(t, l)
 			if replicas := s.Snapshot().Topic("journal").Partitions[0].Replicas; !slices.Equal(replicas, c.want) {
-				t.Errorf("it avoids %v, and is on %v", c.avoid, replicas)
+				t.Errorf("it avoids %v, and is on %v, want %v", c.avoid, replicas, c.want)
 			}
 		})
 	}

@@ -54,7 +54,8 @@ func TestAFirstRecordWithoutATimestampIsUnknown(t *testing.T) {
 			snap := n.Snapshot()
 			got, isKnown := client.FirstRecords(t.Context(), snap, snap.DayQueries(time.Now()))[state.TopicPartition{Topic: "a"}]
 			if got != c.want || isKnown != c.isKnown || snap.IsUnread(state.PartOffsets) == c.isKnown {
-				t.Errorf("%s: %v, known: %t, unread: %v", name, got, isKnown, snap.Unread)
+				t.Errorf("%s: got %v, known: %t, unread: %v; want %v, known: %t, and unread offsets only if unknown",
+					name, got, isKnown, snap.Unread, c.want, c.isKnown)
 			}
 		})
 	}
@@ -93,7 +94,7 @@ func TestCommittedOffsetsAreUnknownIfOneGroupFails(t *testing.T) {
 			must(t, client.AddOffsets(t.Context(), snap))
 			got := snap.Topics[0].Partitions[0].Offsets.Committed
 			if !reflect.DeepEqual(got, c.want) || snap.IsUnread(state.PartGroupOffsets) != (c.want == nil) {
-				t.Errorf("%s: %#v, unread: %v", name, got, snap.Unread)
+				t.Errorf("%s: got %#v, unread: %v; want %#v, and unread group offsets only if nil", name, got, snap.Unread, c.want)
 			}
 		})
 	}
@@ -106,7 +107,7 @@ func TestALeaderThatReturnsNoOffsetsIsListedAsUnread(t *testing.T) {
 		snap := n.Snapshot()
 		must(t, c.AddOffsets(t.Context(), snap))
 		if _, isUnread := snap.FindUnread(state.PartOffsets, "3"); !isUnread || len(snap.Unread) != 1 {
-			t.Errorf("unread: %v", snap.Unread)
+			t.Errorf("the unread parts are %v, want only the offsets of broker 3", snap.Unread)
 		}
 	})
 }
@@ -121,7 +122,8 @@ func TestTheSizeOfALogIsReadOnlyFromALeaderThatHasReportedLogDirs(t *testing.T) 
 			forget(snap)
 			logs := c.ReadLogs(t.Context(), snap, snap.OffsetQueries()[:1])
 			if len(logs) != 1 || len(n.Requests(logDirsKey)) > 0 {
-				t.Errorf("%s: %+v, after %d requests for log dirs", name, logs, len(n.Requests(logDirsKey)))
+				t.Errorf("%s: got %+v after %d requests for log dirs, want one log and no such request",
+					name, logs, len(n.Requests(logDirsKey)))
 			}
 		})
 	}
@@ -137,7 +139,7 @@ func TestTheGroupThatFailsIsNamedAndNotThoseThatAreGivenUp(t *testing.T) {
 		snap := n.Snapshot()
 		must(t, c.AddOffsets(t.Context(), snap))
 		if len(snap.Unread) != 1 || snap.Unread[0].Name != "hidden" || snap.Unread[0].Cause != state.CauseUnauthorized {
-			t.Errorf("unread: %v", snap.Unread)
+			t.Errorf("the unread parts are %v, want only the group \"hidden\", as unauthorized", snap.Unread)
 		}
 	})
 }

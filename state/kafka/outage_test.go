@@ -97,7 +97,8 @@ func TestASilentBrokerCostsItsTimeOnceAndKeepsItsCause(t *testing.T) {
 							return u.Name == "3" && u.Cause == outage.cause && u.Address == n.address(3) && strings.Contains(u.Reason, outage.says)
 						}
 						if len(snap.Unread) != 2 || !isOfOutage(snap.Unread[0]) || !isOfOutage(snap.Unread[1]) {
-							t.Fatalf("unread: %+v", snap.Unread)
+							t.Fatalf("the unread parts are %+v, want 2 of broker 3 at its address, with the cause %v and %q in the reason",
+								snap.Unread, outage.cause, outage.says)
 						}
 						name := fmt.Sprint("new-", i)
 						errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic(name)})
@@ -233,7 +234,8 @@ func TestAClosedConnectionRefusesOnlyItsOwnRequest(t *testing.T) {
 		must(t, err)
 		isOther := func(u state.Unread) bool { return u.What != state.PartLogDirs || u.Cause != state.CauseRejected }
 		if len(snap.Unread) != 6 || slices.ContainsFunc(snap.Unread, isOther) || time.Since(began) > time.Second {
-			t.Errorf("after %s: %+v", time.Since(began), snap.Unread)
+			t.Errorf("after %s, the unread parts are %+v; want the log dirs of 6 brokers, rejected within a second",
+				time.Since(began), snap.Unread)
 		}
 	})
 }
@@ -373,7 +375,7 @@ func TestOneBrokerAloneDoesNotRefuseAReadForTheCluster(t *testing.T) {
 			// A broker refuses by closing the connection three times.
 			n.InjectFault(sandbox.Fault{Key: state.DescribeQuorumAPI.Key, NoRequest: true, Times: 3 * refusals})
 			if _, err := c.Voters(t.Context()); state.CauseOf(err) != want {
-				t.Errorf("after %d refusals: %v", refusals, err)
+				t.Errorf("after %d refusals: got %v, want the cause %q", refusals, err, want)
 			}
 		})
 	}
@@ -402,7 +404,8 @@ func TestARequestThatHangsIsWaitedForOnce(t *testing.T) {
 			snap, err := c.Snapshot(t.Context())
 			must(t, err)
 			if !snap.IsUnread(part) || time.Since(began) > 3*kafka.DefaultTimeout+silenceCost {
-				t.Errorf("%s: after %s, unread: %v", part, time.Since(began), snap.Unread)
+				t.Errorf("%s: after %s, the unread parts are %v; want this part among them within %s",
+					part, time.Since(began), snap.Unread, 3*kafka.DefaultTimeout+silenceCost)
 			}
 		})
 	}

@@ -85,7 +85,7 @@ func TestASilentBrokerDelaysASnapshotOnlyUntilTheTimeout(t *testing.T) {
 		}
 		ps := snap.Topics[0].Partitions
 		if ps[2].Leader != 3 || ps[2].Size.Known || !ps[0].Size.Known {
-			t.Errorf("the sizes are %+v", ps)
+			t.Errorf("the partitions are %+v, want a size for partition 0, and none for partition 2, which broker 3 leads", ps)
 		}
 	})
 }
@@ -218,7 +218,7 @@ func TestTheMinISRIsCappedSinceKafka37(t *testing.T) {
 			snap, err := c.Metadata(t.Context(), nil)
 			must(t, err)
 			if snap.CapsMinISR() != want {
-				t.Errorf("with version %d of Produce: %t", produce, snap.CapsMinISR())
+				t.Errorf("with version %d of Produce, the min ISR is capped: %t, want %t", produce, snap.CapsMinISR(), want)
 			}
 		})
 	}

@@ -37,7 +37,7 @@ func TestAWriteWithoutAnAnswerIsNotRepeated(t *testing.T) {
 			t.Errorf("%s: got %v %v, want an uncertain CreateTopics, also for its item", name, errs, err)
 		}
 		if n := len(s.Requests(createTopicsKey)); n != 1 {
-			t.Errorf("%s: it was sent %d times", name, n)
+			t.Errorf("%s: it was sent %d times, want once", name, n)
 		}
 	}
 }
@@ -50,7 +50,7 @@ func TestAWriteGoesToTheController(t *testing.T) {
 		t.Fatalf("got %v, %v, want no error and errs[0] = nil", errs, err)
 	}
 	if n := len(s.Requests(createTopicsKey)); n != 3 {
-		t.Errorf("it was sent %d times", n)
+		t.Errorf("it was sent %d times, want 3", n)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestManyItemsGoInSeveralRequests(t *testing.T) {
 		}
 	}
 	if n := len(s.Requests(reassignKey)); n != 3 {
-		t.Errorf("it took %d requests", n)
+		t.Errorf("it took %d requests, want 3", n)
 	}
 }
 
@@ -154,7 +154,7 @@ func TestAfterARequestWithoutAnswerNothingMoreIsSent(t *testing.T) {
 			err, errs[999], errs[1000], errs[2499])
 	}
 	if n := len(s.Requests(createTopicsKey)); n != 2 {
-		t.Errorf("%d requests were sent", n)
+		t.Errorf("%d requests were sent, want 2", n)
 	}
 }
 
@@ -200,7 +200,7 @@ func TestAWriteGoesToTheNamedControllerUnlessItCannotBeReached(t *testing.T) {
 			errs, err := c.CreateTopics(t.Context(), []state.NewTopic{newTopic("b")})
 			must(t, errors.Join(err, errs[0]))
 			if writes := n.Writes(); len(writes) != 1 || (writes[0].Broker == 3) != toController {
-				t.Errorf("with outage %d: %+v", outage, writes)
+				t.Errorf("with outage %d, the writes are %+v; want one, sent to the controller: %t", outage, writes, toController)
 			}
 		})
 	}

@@ -224,7 +224,7 @@ func TestAShrinkThatKeepsADeadReplicaNeverEnds(t *testing.T) {
 	l.move("t", 0, 1, 6)
 	l.pass(time.Hour)
 	if replicas, _, removing := l.ongoing("t", 0); replicas == nil || len(removing) != 1 {
-		t.Errorf("in flight: %v, removing %v", replicas, removing)
+		t.Errorf("in flight: %v, removing %v; want a move that is still removing one replica", replicas, removing)
 	}
 	l.cancel("t", 0)
 	l.is("t", 0, ids(1, 6, 3), ids(1, 3))

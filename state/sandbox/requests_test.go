@@ -58,7 +58,7 @@ func TestATopicIsSpreadOverRacks(t *testing.T) {
 			racks[(int32(b)-1)/2] = true
 		}
 		if len(racks) != 3 {
-			t.Errorf("partition %d on %v", p.ID, p.Replicas)
+			t.Errorf("partition %d is on %v, want 3 racks", p.ID, p.Replicas)
 		}
 		leaders[int32(p.Leader)]++
 	}

@@ -300,7 +300,8 @@ func (y *year) compareWithFirstDay() {
 	for i, c := range aged {
 		table += fmt.Sprintf("| %s | %d | %.2f (%.2f) | %d (%d) |\n", names[i], c.journalBytes/1000, c.CPU.Seconds(), first[i].CPU.Seconds(), c.MiB, first[i].MiB)
 		if c.journalBytes == 0 || c.journalBytes > maxJournalBytes || c.CPU > 2*first[i].CPU || c.MiB > 2*first[i].MiB {
-			y.Errorf("%s takes %+v, and %+v on the first day", names[i], c, first[i])
+			y.Errorf("%s takes %+v, and %+v on the first day; want 1 to %d bytes of journal, and at most twice the CPU and memory",
+				names[i], c, first[i], maxJournalBytes)
 		}
 	}
 	fmt.Println(table)

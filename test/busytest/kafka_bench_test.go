@@ -177,7 +177,7 @@ func BenchmarkKafkaComesToRest(b *testing.B) {
 	o := s.run(b)
 	o.check(b, 2.3, time.Second)
 	if o.seconds < 60*leastMinutes {
-		b.Errorf("the drain took only %.0f s", o.seconds)
+		b.Errorf("the drain took only %.0f s, want at least %v minutes", o.seconds, leastMinutes)
 	}
 	most := 0
 	for _, id := range slices.Sorted(maps.Keys(changes)) {

@@ -98,7 +98,7 @@ func TestOneSharedTopicLowersADefaultThatTheClusterIsTooSmallFor(t *testing.T) {
 		d.importAs("dev", dev, Options{})
 		d.checkPlanIsEmpty("prod", prod)
 		if got := d.checkPlanIsEmpty("dev", dev).Defaults.ReplicationFactor; got != want {
-			t.Errorf("with %d brokers, dev's default is %d:\n%s", brokers, got, d.text())
+			t.Errorf("with %d brokers, dev's default is %d, want %d:\n%s", brokers, got, want, d.text())
 		}
 	}
 }
@@ -346,10 +346,10 @@ func TestOnlyTheRulesThatAClusterBreaksAreTurnedOff(t *testing.T) {
 	r := dir.importAs("dev", dev, Options{})
 	got := lists.Map(dir.checkPlanIsEmpty("dev", dev).Topics, func(t config.Topic) string { return fmt.Sprint(t.Replicas.Racks, t.Leaders.Brokers) })
 	if want := []string{"[] []", "[r1 r2] [1]", "[r1 r2] []"}; !slices.Equal(got, want) {
-		t.Errorf("the rules are %q\n%s", got, dir.text())
+		t.Errorf("the rules are %q, want %q\n%s", got, want, dir.text())
 	}
 	if len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Detail, `topics "elsewhere", "led"`) {
-		t.Errorf("it says %+v", r.Diagnostics)
+		t.Errorf("got %+v, want one diagnostic that names the topics \"elsewhere\" and \"led\"", r.Diagnostics)
 	}
 }
 

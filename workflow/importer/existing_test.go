@@ -767,7 +767,8 @@ func TestAFailedImportWritesNothing(t *testing.T) {
 		dir.write("main.hcl", c.main)
 		r, err := Import(dir.path, config.Options{Cluster: "dev"}, cluster(smallTopics("a", "b")...), Options{})
 		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || !strings.Contains(r.Diagnostics[0].Summary+r.Diagnostics[0].Detail, c.want) {
-			t.Errorf("%s gives %d files, %v and %+v", c.name, len(r.Files), err, r.Diagnostics)
+			t.Errorf("%s gives %d files, %v and %+v; want no files, no error, and one diagnostic with %q",
+				c.name, len(r.Files), err, r.Diagnostics, c.want)
 		}
 	}
 }
@@ -785,7 +786,8 @@ func TestErrorsInTheFilesStopAnImportBeforeItStarts(t *testing.T) {
 		dir.write("main.hcl", c.main)
 		r, err := Import(dir.path, config.Options{Cluster: "dev"}, cluster(smallTopics("a")...), c.options)
 		if err != nil || len(r.Files) > 0 || len(r.Diagnostics) != 1 || r.Diagnostics[0].Code != c.want {
-			t.Errorf("%s\ngives %d files, %v and %+v", c.main, len(r.Files), err, r.Diagnostics)
+			t.Errorf("%s\ngives %d files, %v and %+v; want no files, no error, and only the diagnostic %s",
+				c.main, len(r.Files), err, r.Diagnostics, c.want)
 		}
 	}
 }
@@ -817,7 +819,8 @@ func TestAnImportCountsTheBlocksThatItAddsOrChanges(t *testing.T) {
 	s := cluster(smallTopics("edited", "new", "newer", "same")...)
 	s.Access, s.Values = readers("User:a new", "User:a same", "User:b new"), oneValue("quota", "User:a", "request_percentage", "50")
 	if r := dir.importAs("dev", s, Options{}); r.Topics != 3 || r.Principals != 2 || r.Values["quota"] != 1 || r.Values["broker_defaults"] != 0 {
-		t.Errorf("it counts %d topics, %d principals and %v in\n%s", r.Topics, r.Principals, r.Values, dir.text())
+		t.Errorf("it counts %d topics, %d principals and %v, want 3, 2, and only one quota, in\n%s",
+			r.Topics, r.Principals, r.Values, dir.text())
 	}
 }
 
@@ -835,7 +838,8 @@ func TestAnEditThatReachesAnotherClusterIsRefused(t *testing.T) {
 		im.change(map[*block]string{im.blockAt(im.desired().Topic("a").Source): `topic "a" { partitions = ` + partitions + ` }`}, nil)
 		r, err := im.result(others)
 		if isRefused := err != nil || diag.HasErrors(r.Diagnostics); len(r.Files) != wantFiles || isRefused != (wantFiles == 0) {
-			t.Errorf("%s gives %d files, %v and %+v", partitions, len(r.Files), err, r.Diagnostics)
+			t.Errorf("%s gives %d files, %v and %+v; want %d files, and a refusal only if there are none",
+				partitions, len(r.Files), err, r.Diagnostics, wantFiles)
 		}
 	}
 }
@@ -852,7 +856,7 @@ func TestAnImportPromisesAnEmptyPlanOnlyIfItIsSure(t *testing.T) {
 		dir := directory{t: t, path: t.TempDir()}
 		dir.write("main.hcl", onlyDev+main)
 		if r := dir.importAs("dev", cluster(topics...), Options{}); r.Matches != want {
-			t.Errorf("Matches is %v for\n%s", r.Matches, dir.text())
+			t.Errorf("Matches is %v, want %v, for\n%s", r.Matches, want, dir.text())
 		}
 	}
 }

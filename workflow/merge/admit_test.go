@@ -147,7 +147,7 @@ func TestAnErrorOfNoKeyDecidesNothing(t *testing.T) {
 		made := 0
 		d := decide(t, "", head, cluster(""), countingPlanner(&made, plannerRefusing("", "")))
 		if expectEqual(t, head, d, &Decision{Plan: d.Plan}); !d.Plan.Errored || made != want {
-			t.Errorf("%s: after %d plans: %+v", head, made, d.Plan)
+			t.Errorf("%s: after %d plans: %+v; want a plan with errors after %d", head, made, d.Plan, want)
 		}
 	}
 }

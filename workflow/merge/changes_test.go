@@ -94,7 +94,7 @@ func TestTheLastMomentToRepeatARequest(t *testing.T) {
 	key := journal.PendingChange{Sent: []journal.Sent{{}}}
 	for after, want := range map[time.Duration]int{2 * time.Minute: 0, 2*time.Minute + time.Second: 1} {
 		if got := expiredRequestsOf(key, time.Time{}.Add(after)); len(got) != want {
-			t.Errorf("after %s: %+v", after, got)
+			t.Errorf("after %s, the expired requests are %+v, want %d", after, got, want)
 		}
 	}
 }

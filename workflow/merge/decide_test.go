@@ -217,7 +217,8 @@ func TestTheErrorsOfATeamUseUpOnlyItsShareOfTheSearch(t *testing.T) {
 		return &plans.Plan{Scope: scope}
 	})
 	if err != nil || !d.Plan.Scope.Has("topic.two") || len(d.Waiting) != 200 || made > maxPlans+3 {
-		t.Errorf("after %d plans, the scope is %v and %d keys wait: %v", made, d.Plan.Scope.Addresses, len(d.Waiting), err)
+		t.Errorf("after %d plans, the scope is %v and %d keys wait: %v; want at most %d plans, topic.two in the scope, and 200 waiting",
+			made, d.Plan.Scope.Addresses, len(d.Waiting), err, maxPlans+3)
 	}
 }
 
@@ -302,7 +303,7 @@ func TestAFactorStaysOpenUntilItsMovesHaveEnded(t *testing.T) {
 	for want, adding := range [][]state.BrokerID{nil, {2}} {
 		live.Topics[0].Partitions[0].Adding = adding
 		if got := Pending(open, load(t, withFactor(2)), live, time.Time{}); len(got) != want {
-			t.Errorf("while Kafka adds %v: %+v", adding, got)
+			t.Errorf("while Kafka adds %v, the pending changes are %+v, want %d", adding, got, want)
 		}
 	}
 }
@@ -324,7 +325,7 @@ func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
 			return &plans.Plan{Scope: scope, Steps: steps}
 		}, earlier)
 		if len(d.Own().Waiting) != own || len(Done(d.Cursor).Pending) != 1 {
-			t.Errorf("with %d steps: %+v", len(steps), d)
+			t.Errorf("with %d steps: got %+v, want one pending change, and %d that this run waits for", len(steps), d, own)
 		}
 	}
 }
@@ -371,7 +372,7 @@ func TestAConflictFailsOnlyTheRunThatOpensItsKey(t *testing.T) {
 	for base, own := range map[string]bool{withSegment(1): true, withSegment(2): false} {
 		d := decide(t, base, withSegment(2), cluster("3"), acceptAll, earlier)
 		if len(d.Conflicts) != 1 || d.Conflicts[0].Own != own || len(d.Cursor.Pending) > 0 {
-			t.Errorf("from %s: %+v", base, d)
+			t.Errorf("from %s: got %+v, want nothing pending, and one conflict that is this run's own: %t", base, d, own)
 		}
 	}
 }

@@ -311,7 +311,8 @@ func TestOneBusyPartitionIsFoundAmongManyIdleOnes(t *testing.T) {
 	}
 	f.delays[3] = 300 * ms
 	if got := f.slowBrokers(t, m); got != "[3 4 5]" || f.largestRequest > 4*sampleSize {
-		t.Errorf("brokers %s, with up to %d partitions per request", got, f.largestRequest)
+		t.Errorf("the slow brokers are %s, with up to %d partitions per request; want [3 4 5] and at most %d",
+			got, f.largestRequest, 4*sampleSize)
 	}
 }
 
@@ -380,11 +381,12 @@ func TestAReadingHasTheBaselineOfItsBroker(t *testing.T) {
 	m := f.monitor(t)
 	readings, err := m.Measure(t.Context(), f.Snapshot, []state.BrokerID{0, 3})
 	if usual := m.Baseline(); err != nil || len(readings) != 2 || usual < 20*ms || usual > 50*ms {
-		t.Fatalf("%v, usually %s, %v", readings, usual, err)
+		t.Fatalf("got the readings %v, a baseline of %s and the error %v; want 2 readings and 20ms to 50ms", readings, usual, err)
 	}
 	for id, r := range readings {
 		if r.Before < f.delays[id] || r.Before > 2*f.delays[id] || r.Limit != r.Before+100*ms {
-			t.Errorf("broker %d: %v", id, r)
+			t.Errorf("broker %d has the reading %v, want a baseline of one to two times %s, and a limit 100ms above it",
+				id, r, f.delays[id])
 		}
 	}
 }

@@ -64,7 +64,8 @@ func TestAProbeReportsADelayThatIsLittleTooHigh(t *testing.T) {
 		f.delays[0] = delay
 		m, err := probe{f, f, false, time.Second}.run(t.Context(), twoLeaders)
 		if got := m.delays[orders(0)]; err != nil || got < want.least || got > want.most || m.delays[orders(3)] != 0 || len(m.ends) != 2 {
-			t.Errorf("at %s: %v, %v", delay, m, err)
+			t.Errorf("at %s: got %v, %v; want a delay of %s to %s for orders-0, none for orders-3, and 2 log ends",
+				delay, m, err, want.least, want.most)
 		}
 	}
 }

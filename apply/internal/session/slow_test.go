@@ -48,7 +48,7 @@ func TestARunSaysThatItWaitsForItsJournal(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(said) != 2 || !strings.HasPrefix(said[0], "Waiting for the journal in the topic for 10s") {
-			t.Errorf("it says %q", said)
+			t.Errorf("it says %q, want 2 messages, the first about a wait of 10s for the journal", said)
 		}
 	})
 }

@@ -38,7 +38,7 @@ func TestANewDiskGetsItsShareWithTheFewestBytes(t *testing.T) {
 	b.add(1000, 300, 200, 100)
 	twiceAsLarge := b.add(2000)
 	if copied := b.balance(math.MaxInt64); copied != 600 || twiceAsLarge.Used != 600 {
-		t.Errorf("copied %d, and the new disk has %d", copied, twiceAsLarge.Used)
+		t.Errorf("copied %d, and the new disk has %d, want 600 for both", copied, twiceAsLarge.Used)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestOneUnevenLogDirIsEvenedOutWithThoseThatAreEven(t *testing.T) {
 		}
 		// The share is 500, and half of the tolerance is 25.
 		if copied := b.balance(math.MaxInt64); copied != 80 || !b.IsEven(0.05) {
-			t.Errorf("%s: copied %d, and it ends with %d", name, copied, uneven.Used)
+			t.Errorf("%s: copied %d, and the uneven log dir ends with %d, want 80 copied and even log dirs", name, copied, uneven.Used)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestAReplicaThatGetsAnotherTargetCountsOnceAtThePeak(t *testing.T) {
 	large, small := b.add(10_000, 5000), b.add(1000)
 	b.balance(math.MaxInt64)
 	if drains.Peak() != 200 || large.Peak() != 5000 || small.Peak() != 200 {
-		t.Errorf("the peaks are %d, %d and %d", drains.Peak(), large.Peak(), small.Peak())
+		t.Errorf("the peaks are %d, %d and %d, want 200, 5000 and 200", drains.Peak(), large.Peak(), small.Peak())
 	}
 }
 
@@ -165,7 +165,7 @@ func TestABalanceStartsOnlyBeyondTheToleranceAndANegligibleDifference(t *testing
 			b.add(1000, slices.Repeat([]int64{1}, n)...)
 		}
 		if copied := b.balance(math.MaxInt64); (copied > 0) != want {
-			t.Errorf("from %v, it copies %d", used, copied)
+			t.Errorf("from %v, it copies %d, want a balance: %t", used, copied, want)
 		}
 	}
 }
@@ -181,7 +181,8 @@ func TestAMoveTakesNeitherLogDirPastItsShare(t *testing.T) {
 			b.add(1000, sizes...)
 		}
 		if copied := b.balance(math.MaxInt64); copied != 200 || !b.IsEven(0) {
-			t.Errorf("%s: copied %d, and they end with %d, %d and %d", name, copied, b.Dirs[0].Used, b.Dirs[1].Used, b.Dirs[2].Used)
+			t.Errorf("%s: copied %d, and the log dirs end with %d, %d and %d, want 200 copied and even log dirs",
+				name, copied, b.Dirs[0].Used, b.Dirs[1].Used, b.Dirs[2].Used)
 		}
 	}
 }
@@ -191,7 +192,7 @@ func TestAReplicaThatLeavesTheBrokerCountsAtThePeak(t *testing.T) {
 	b := &Broker{Headroom: 1.2, Dirs: []*Dir{d}, Replicas: []*Replica{{Size: 100}}}
 	b.Place()
 	if d.Used != 400 || d.Peak() != 600 {
-		t.Errorf("it ends with %d, after a peak of %d", d.Used, d.Peak())
+		t.Errorf("it ends with %d after a peak of %d, want 400 after 600", d.Used, d.Peak())
 	}
 }
 
@@ -205,7 +206,8 @@ func TestACopyCannotUseTheSpaceThatAMoveBetweenLogDirsFrees(t *testing.T) {
 		second.Closed = true
 		b.Replicas = append(b.Replicas, &Replica{Size: size})
 		if unplaced := b.Place(); second.Used != 400 || len(unplaced) != wantUnplaced {
-			t.Errorf("with a copy of %d, %d are unplaced, and the second log dir has %d", size, len(unplaced), second.Used)
+			t.Errorf("with a copy of %d, %d are unplaced, and the second log dir has %d, want %d and 400",
+				size, len(unplaced), second.Used, wantUnplaced)
 		}
 	}
 }
@@ -230,7 +232,7 @@ func TestOnlyASmallReplicaIsExpectedToGrow(t *testing.T) {
 		b := &Broker{Headroom: 1.2, Dirs: []*Dir{{Total: 1e6}, {Total: 1e6, Used: size + 500}}, Replicas: []*Replica{first, second}}
 		b.Place()
 		if together := first.To == second.To; together != wantTogether {
-			t.Errorf("after a copy of %d, the next one goes to the same log dir: %t", size, together)
+			t.Errorf("after a copy of %d, the next one goes to the same log dir: %t, want %t", size, together, wantTogether)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func TestOnlyABrokerThatKeepsClosingRefusesARequest(t *testing.T) {
 				l.box.InjectFault(sandbox.Fault{Key: logDirsKey, NoRequest: true, Times: step.closes})
 			}
 			if err, sent := l.read(), len(l.box.Requests(logDirsKey)); !errors.Is(err, step.want) || sent != step.sent {
-				l.Errorf("step %d: %v after %d requests", i, err, sent)
+				l.Errorf("step %d: got %v after %d requests, want %v after %d", i, err, sent, step.want, step.sent)
 			}
 		}
 	})
@@ -175,7 +175,7 @@ func TestAnAnswerThatIsCutOffIsAskedForAgainAndIsNoRefusal(t *testing.T) {
 			}
 			l.box.InjectFault(sandbox.Fault{Key: logDirsKey, Times: times, Rewrite: func(kmsg.Response) { cuts.Store(1) }})
 			if err := l.read(); !errors.Is(err, want) {
-				l.Errorf("cut off %d times: %v", times, err)
+				l.Errorf("cut off %d times: got %v, want %v", times, err, want)
 			}
 		})
 	}
@@ -233,7 +233,8 @@ func TestAConnectionIsReusedUnlessItIsOldOrMuted(t *testing.T) {
 			began := time.Now()
 			l.mustRead()
 			if l.dials.Load() != c.dials || l.unclosed.Load() != 1 || time.Since(began) != c.wait {
-				l.Errorf("%s: %d connections, of which %d are open, and a wait of %s", name, l.dials.Load(), l.unclosed.Load(), time.Since(began))
+				l.Errorf("%s: %d connections, of which %d are open, and a wait of %s; want %d, 1 and %s",
+					name, l.dials.Load(), l.unclosed.Load(), time.Since(began), c.dials, c.wait)
 			}
 		})
 	}
@@ -250,7 +251,8 @@ func TestManyRequestsShareAFewConnections(t *testing.T) {
 		}
 		reading.Wait()
 		if err := errors.Join(errs...); err != nil || time.Since(began).Round(time.Second) != 3*time.Second || l.dials.Load() > 2*maxConnections {
-			l.Errorf("%d connections in %s: %v", l.dials.Load(), time.Since(began), err)
+			l.Errorf("%d connections in %s: %v; want at most %d in 3s, and no error",
+				l.dials.Load(), time.Since(began), err, 2*maxConnections)
 		}
 	})
 }
@@ -264,7 +266,7 @@ func TestARequestWaitsForABusyConnectionIfNoNewOneOpens(t *testing.T) {
 		other := make(chan error)
 		go func() { other <- l.read() }()
 		if err := errors.Join(l.read(), <-other); err != nil || l.dials.Load() > 3 {
-			l.Errorf("after %d attempts to connect: %v", l.dials.Load(), err)
+			l.Errorf("after %d attempts to connect: %v; want at most 3 attempts and no error", l.dials.Load(), err)
 		}
 	})
 }
@@ -275,7 +277,7 @@ func TestASilentBrokerIsWaitedForOnceUntilItAnswersAgain(t *testing.T) {
 		l.network.Fail(l.Address, sandbox.Dropped)
 		began := time.Now()
 		if err := l.read(); state.CauseOf(err) != state.CauseUnreachable || time.Since(began) > 2*SilenceTimeout {
-			l.Errorf("after %s: %v", time.Since(began), err)
+			l.Errorf("after %s: %v; want an unreachable broker within %s", time.Since(began), err, 2*SilenceTimeout)
 		}
 		began = time.Now()
 		_, dialErr := l.Dial(l.Context(), time.Minute)
@@ -305,10 +307,12 @@ func TestARequestIsSentOnlyInAVersionThatBothSidesKnow(t *testing.T) {
 				r.(*kmsg.ApiVersionsResponse).ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: logDirsKey, MinVersion: oldest, MaxVersion: oldest + 1}}
 			}})
 			if err, sent := l.read(), l.box.Requests(logDirsKey); !errors.Is(err, want) || (len(sent) == 1) != (want == nil) {
-				l.Errorf("from version %d on: %v after %d requests", oldest, err, len(sent))
+				l.Errorf("from version %d on: got %v after %d requests, want %v, and one request only on success",
+					oldest, err, len(sent), want)
 			}
 			if err := l.read(); !errors.Is(err, want) || l.dials.Load() != 1 {
-				l.Errorf("from version %d on, the second time: %v, with %d connections", oldest, err, l.dials.Load())
+				l.Errorf("from version %d on, the second time: got %v with %d connections, want %v with 1",
+					oldest, err, l.dials.Load(), want)
 			}
 		})
 	}
@@ -351,7 +355,8 @@ func TestNothingIsSentAfterADeadlineOrAfterClose(t *testing.T) {
 			l.Errorf("after Close: %v", err)
 		}
 		if l.dials.Load() != 1 || l.unclosed.Load() != 0 {
-			l.Errorf("after %d attempts to connect, %d connections are open", l.dials.Load(), l.unclosed.Load())
+			l.Errorf("after %d attempts to connect, %d connections are open, want 1 attempt and none open",
+				l.dials.Load(), l.unclosed.Load())
 		}
 	})
 }
@@ -412,7 +417,7 @@ func TestOneConnectionIsOpenedAtATime(t *testing.T) {
 		l.Probe()
 		l.Probe()
 		if err := l.read(); err == nil || l.dials.Load() != 1 {
-			l.Errorf("after %d attempts to connect: %v", l.dials.Load(), err)
+			l.Errorf("after %d attempts to connect: %v; want an error after 1", l.dials.Load(), err)
 		}
 	})
 }
@@ -450,7 +455,7 @@ func TestARequestSucceedsAfterAllIdleConnectionsHaveBroken(t *testing.T) {
 			l.box.DropConnections(1)
 			synctest.Wait()
 			if _, err := send(l.Broker, l.Context(), kmsg.NewPtrDescribeLogDirsRequest(), time.Minute); err != nil || l.unclosed.Load() != 1 {
-				l.Errorf("%s: %v, with %d open connections", name, err, l.unclosed.Load())
+				l.Errorf("%s: got %v with %d open connections, want no error and 1", name, err, l.unclosed.Load())
 			}
 		})
 	}
@@ -462,7 +467,7 @@ func TestTheCheckOfARefusalAsksForNoTopics(t *testing.T) {
 		err := l.read()
 		// A request without a list of topics asks for all of them.
 		if sent := l.box.Requests(kmsg.Metadata.Int16()); len(sent) != 1 || sent[0].Message.(*kmsg.MetadataRequest).Topics == nil {
-			l.Errorf("%v, after %+v", err, sent)
+			l.Errorf("got %v after %+v, want one metadata request with an empty list of topics", err, sent)
 		}
 	})
 }
@@ -514,7 +519,7 @@ func TestABrokerWhoseAnswerIsStillArrivingIsNotSilent(t *testing.T) {
 		l.failNewConnections(time.Hour)
 		began := time.Now()
 		if err := l.read(); err != nil || time.Since(began) < 2*SilenceTimeout {
-			l.Errorf("after %s: %v", time.Since(began), err)
+			l.Errorf("after %s: %v; want an answer after at least %s", time.Since(began), err, 2*SilenceTimeout)
 		}
 	})
 }
@@ -611,7 +616,8 @@ func TestAConnectionBeginsInTheNewestVersionThatItsBrokerTakes(t *testing.T) {
 			}
 			synctest.Wait()
 			if !slices.Equal(sent, c.want) || b.Health() != Answering {
-				t.Errorf("%s: it sends the versions %v, and the health is %d", name, sent, b.Health())
+				t.Errorf("%s: it sends the versions %v, and the health is %d; want %v and an answering broker",
+					name, sent, b.Health(), c.want)
 			}
 		})
 	}
@@ -641,7 +647,8 @@ func TestAnOldVersionIsReadWithoutTagsAndLeavesTheCallersRequestUnchanged(t *tes
 		req := kmsg.NewPtrDescribeLogDirsRequest()
 		resp, err := l.Read(l.Context(), req, time.Minute)
 		if err != nil || resp.GetVersion() != 1 || len(resp.(*kmsg.DescribeLogDirsResponse).Dirs) != 1 || req.Version != 0 {
-			l.Errorf("%+v, %v; the request has version %d", resp, err, req.Version)
+			l.Errorf("got %+v, %v, and the request has version %d; want one log dir in version 1, and the request still at 0",
+				resp, err, req.Version)
 		}
 	})
 }
@@ -690,7 +697,7 @@ func TestABrokerThatAnswersOtherRequestsIsNotProbedDuringASlowOne(t *testing.T) 
 			l.mustRead()
 		}
 		if err := <-slow; err != nil || l.dials.Load() != 2 {
-			l.Errorf("%v, with %d connections", err, l.dials.Load())
+			l.Errorf("got %v with %d connections, want no error and 2", err, l.dials.Load())
 		}
 	})
 }

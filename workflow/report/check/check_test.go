@@ -249,7 +249,8 @@ func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		if !r.OK || len(r.Warnings) != 1 || r.Warnings[0].Code != test.code || !strings.Contains(r.Warnings[0].Summary, test.summary) {
-			t.Errorf("%s: ok is %t, with the warnings %+v", name, r.OK, r.Warnings)
+			t.Errorf("%s: ok is %t, with the warnings %+v; want ok, and one warning %s with %q",
+				name, r.OK, r.Warnings, test.code, test.summary)
 		}
 	}
 }
@@ -264,7 +265,8 @@ func TestACheckSaysWhyItGotNoAnswer(t *testing.T) {
 	unreadable := check.Unreadable("abc", time.Time{}, s.Options, errors.New("no route"))
 	for code, r := range map[check.Code]*check.Report{check.BrokerSilent: silent, check.Unknown: unreadable} {
 		if r.OK || len(r.Reasons) != 1 || r.Reasons[0].Code != code || !strings.Contains(r.Reasons[0].Detail, "no route") {
-			t.Errorf("%s: ok is %t, with the reasons %+v", code, r.OK, r.Reasons)
+			t.Errorf("%s: ok is %t, with the reasons %+v; want a failure with only this code, and \"no route\" in its detail",
+				code, r.OK, r.Reasons)
 		}
 	}
 }

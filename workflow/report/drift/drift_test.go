@@ -74,7 +74,7 @@ func TestReport(t *testing.T) {
 		t.Error(diff)
 	}
 	if !r.Drifted || r.Unmanaged != 1 { // "orders" is undeclared, although the plan changes it
-		t.Errorf("drifted %v, unmanaged %d", r.Drifted, r.Unmanaged)
+		t.Errorf("drifted is %v with %d unmanaged topics, want true with 1", r.Drifted, r.Unmanaged)
 	}
 	if want := []Broker{{ID: 1, Rack: "r1", Alive: true, Replicas: 4, Leaders: 3, Bytes: 10}, {ID: 2, Replicas: 4, Bytes: 10}}; !cmp.Equal(want, r.Brokers) {
 		t.Error(cmp.Diff(want, r.Brokers))
@@ -161,7 +161,7 @@ func TestACopyUnderAHoldIsNotUnderMinISR(t *testing.T) {
 			Config: map[string]state.ConfigValue{state.MinISRConfig: {Value: "2"}},
 		}}}, &config.Desired{}).Transient
 		if slices.ContainsFunc(items, func(i Item) bool { return i.Kind == UnderMinISR }) != want {
-			t.Errorf("held at %d: %+v", held, items)
+			t.Errorf("held at %d: got %+v, want a partition under its min ISR: %t", held, items, want)
 		}
 	}
 }
@@ -231,7 +231,8 @@ func TestOnlyAnUnreadPartThatCanHideDriftIsAnError(t *testing.T) {
 	} {
 		r := Make("", &plans.Plan{}, &state.Snapshot{Unread: []state.Unread{unread}}, &config.Desired{})
 		if r.Errored != want || (len(r.UnreadWarnings) == 0) != want {
-			t.Errorf("%+v: errored %t, with the warnings %+v", unread, r.Errored, r.UnreadWarnings)
+			t.Errorf("%+v: errored %t, with the warnings %+v; want errored %t, and warnings only without an error",
+				unread, r.Errored, r.UnreadWarnings, want)
 		}
 	}
 }
@@ -311,7 +312,7 @@ func TestUnreadMovesHideDriftOnlyIfReplicasAreThrottled(t *testing.T) {
 	for key, want := range map[string]bool{state.LeaderList: true, state.FollowerList: true, "segment.ms": false} {
 		s := &state.Snapshot{Topics: []state.Topic{{Name: "a", Config: map[string]state.ConfigValue{key: {Value: "0:1"}}}}}
 		if got := mayHideDrift(s, state.Unread{What: state.PartReassignments}); got != want {
-			t.Errorf("with %s: got %t", key, got)
+			t.Errorf("with %s, unread moves may hide drift: %t, want %t", key, got, want)
 		}
 	}
 }

@@ -46,7 +46,8 @@ func TestWhatCouldNotBeComparedIsAnErrorAndNoDifference(t *testing.T) {
 		p := planWithoutTopics()
 		p.Diagnostics = []diag.Diagnostic{test.diagnostic}
 		if r := Make("", p, nil, &config.Desired{}); !slices.Equal(kinds(r.Durable), test.want) || r.Errored != test.errored {
-			t.Errorf("%s of %s: got %v, errored %t", test.diagnostic.Code, test.diagnostic.Address, kinds(r.Durable), r.Errored)
+			t.Errorf("%s of %s: got %v, errored %t; want %v, errored %t",
+				test.diagnostic.Code, test.diagnostic.Address, kinds(r.Durable), r.Errored, test.want, test.errored)
 		}
 	}
 }

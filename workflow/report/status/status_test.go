@@ -31,7 +31,7 @@ func TestAReportHasTheLoadNowAndAfterAFailure(t *testing.T) {
 		t.Errorf("the load is missing in %+v", rep)
 	}
 	if f := rep.Failover; f == nil || f.Broker.NetworkOut < 100 {
-		t.Errorf("the load after a failure is %+v", f)
+		t.Errorf("the load after a failure is %+v, want a broker that sends at least 100 bytes per second", f)
 	}
 }
 
@@ -41,7 +41,8 @@ func TestABrokerIsInTheSiteOfItsReportedOrDeclaredRack(t *testing.T) {
 		Sites:   config.Sites{{Name: "east", Racks: []string{"a"}}, {Name: "west", Racks: []string{"b"}}},
 	})
 	if rep.Brokers[0].Site != "east" || rep.Brokers[1].Site != "west" || len(rep.SiteLosses) != 2 {
-		t.Errorf("the brokers are %+v, and the losses %+v", rep.Brokers, rep.SiteLosses)
+		t.Errorf("the brokers are %+v, and the losses %+v; want the first in the east, the second in the west, and 2 losses",
+			rep.Brokers, rep.SiteLosses)
 	}
 }
 
@@ -72,7 +73,7 @@ func TestABrokerThatReturnsNoSizesIsUnread(t *testing.T) {
 	}
 	rep.describe(twoBrokers(), &config.Desired{}, journal.Empty(), stored)
 	if len(rep.Unread) != 1 || rep.Unread[0].What != state.PartLogDirs || rep.Unread[0].Name != "2" {
-		t.Errorf("unread are %+v", rep.Unread)
+		t.Errorf("the unread parts are %+v, want only the log dirs of broker 2", rep.Unread)
 	}
 	if rep.Brokers[0].Bytes == nil || rep.Brokers[1].Bytes != nil {
 		t.Errorf("the brokers are %+v", rep.Brokers)
@@ -83,7 +84,7 @@ func TestTheRateOfAPartitionComesWithItsPeriod(t *testing.T) {
 	s := twoBrokers()
 	s.Topics[0].Partitions[0].TrafficPeriod = time.Minute
 	if busiest := OfSnapshot(s, &config.Desired{}).Busiest; len(busiest) != 1 || busiest[0].Seconds != 60 {
-		t.Errorf("the busiest partitions are %+v", busiest)
+		t.Errorf("the busiest partitions are %+v, want one, measured for 60 s", busiest)
 	}
 }
 

@@ -81,7 +81,7 @@ func TestManyMembersAreFolded(t *testing.T) {
 		}
 		// The header line also begins with "m".
 		if n := strings.Count(out.String(), "\n  m"); n != want+1 {
-			t.Errorf("full %v: %d lines\n%s", full, n, out.String())
+			t.Errorf("full %v: got %d lines, want a header and %d members\n%s", full, n, want, out.String())
 		}
 	}
 }

@@ -52,7 +52,7 @@ func TestALaterReasonToWaitIsShown(t *testing.T) {
 	other.Blockers = other.Blockers[12:]
 	v.Event(other)
 	if got := strings.Count(b.String(), "broker 4 is down"); got != 2 {
-		t.Errorf("told %d times:\n%s", got, b.String())
+		t.Errorf("the broker that is down is shown %d times, want twice:\n%s", got, b.String())
 	}
 }
 
@@ -103,7 +103,7 @@ func TestTheBarShowsTheTimeLeftAtAnyWidth(t *testing.T) {
 			}
 		}
 		if !strings.Contains(b.String(), want) || strings.Contains(b.String(), " 0%") {
-			t.Errorf("at %d columns: %q", width, &b)
+			t.Errorf("at %d columns: got %q, want %q in it, and no 0%%", width, &b, want)
 		}
 	}
 }
@@ -125,7 +125,7 @@ func TestTheBarGrowsOnAWideTerminal(t *testing.T) {
 		progress := event.Event{Kind: event.Progressed, Progress: &event.Progress{Moves: 2}}
 		NewEvents(&b, EventOptions{Bar: true, Options: layout.Options{Width: width}}).Event(progress)
 		if !strings.Contains(b.String(), "|"+strings.Repeat(" ", want)+"|") {
-			t.Errorf("at %d columns: %q", width, &b)
+			t.Errorf("at %d columns: got %q, want a bar that is %d wide", width, &b, want)
 		}
 	}
 }

@@ -50,7 +50,7 @@ func TestNothingInACommentIsMarkup(t *testing.T) {
 	fence := regexp.MustCompile("(?m)^`{3,}")
 	marks := fence.FindAllString(got, -1)
 	if len(marks) != 2 || marks[0] != marks[1] || len(marks[0]) < 4 {
-		t.Fatalf("the fences are %q", marks)
+		t.Fatalf("the fences are %q, want two equal ones of at least 4 backquotes", marks)
 	}
 	parts := strings.Split(got, "\n"+marks[0])
 	outside := parts[0] + parts[2]
@@ -94,7 +94,7 @@ func TestACommentStaysShortWhateverThePlan(t *testing.T) {
 	}
 	inOrder(t, got, "**Error:** This is wrong", "**Deletes data:**", "**Warning:** Topic &#34;zebra&#34;", "more warnings in the details", "<details>", "… cut for length. The whole plan: ballast show PLAN_FILE", "</details>")
 	if n := strings.Count(got[:strings.Index(got, "<details>")], "\n"); n > 35 {
-		t.Errorf("%d lines before the details", n)
+		t.Errorf("%d lines before the details, want at most 35", n)
 	}
 }
 

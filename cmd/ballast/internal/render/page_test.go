@@ -161,7 +161,7 @@ func TestNothingInAPageIsMarkup(t *testing.T) {
 		t.Error("a value became markup in the browser")
 	}
 	if n := strings.Count(dom, "&lt;img"); n < 20 {
-		t.Errorf("the value is shown %d times", n)
+		t.Errorf("the value is shown %d times, want at least 20", n)
 	}
 }
 
@@ -209,7 +209,7 @@ func TestStatusShowsWhereMovesLead(t *testing.T) {
 		Copies: []status.Copy{{Broker: 3, Alive: true, Bytes: &done, Of: &size}}}}}
 	got := statusData(d)
 	if f := got.Flows[0]; len(got.Flows) != 1 || f.From != 2 || f.To != 3 || f.N != (figures{100, 1, 0}) {
-		t.Errorf("flows are %+v", *f)
+		t.Errorf("got %d flows, the first %+v; want only one replica of 100 bytes from broker 2 to 3", len(got.Flows), *f)
 	}
 	if b := got.Brokers[2]; b.Before != (figures{0, 0, 0}) || b.After != (figures{100, 1, 0}) {
 		t.Errorf("broker 3 is %+v", b)
@@ -258,7 +258,7 @@ func TestTheStatusOfALargeClusterFitsATerminal(t *testing.T) {
 	}
 	lines := strings.Split(b.String(), "\n")
 	if len(lines) > 60 || slices.ContainsFunc(lines, func(line string) bool { return layout.Width(line) > 100 }) {
-		t.Errorf("too long or too wide:\n%s", &b)
+		t.Errorf("the status has over 60 lines, or a line of over 100 columns:\n%s", &b)
 	}
 }
 
