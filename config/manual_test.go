@@ -107,7 +107,7 @@ func TestManualHasEveryName(t *testing.T) {
 	for name := range (&loader{}).functions("") {
 		names = append(names, name)
 	}
-	for object, value := range (PolicyInput{}).Values() {
+	for object, value := range (PolicyInput{}).variables() {
 		for name := range value.Type().AttributeTypes() {
 			names = append(names, object+"."+name)
 		}

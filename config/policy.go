@@ -94,7 +94,7 @@ func (l *loader) evaluatePolicy(p Policy, condition, message hclsyntax.Expressio
 		topic = ""
 	}
 	ctx := l.ctx.NewChild()
-	ctx.Variables = in.Values()
+	ctx.Variables = in.variables()
 	// Each team has its own budget, so that its topics cannot make the policies of others fail.
 	outer := *l.budget
 	left, known := l.policyBudgets[in.Topic.Team]

@@ -49,7 +49,7 @@ func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 
 // unknownPolicyValues returns the variables of a policy, with their types but without values.
 func unknownPolicyValues() map[string]cty.Value {
-	values := PolicyInput{}.Values()
+	values := PolicyInput{}.variables()
 	for name, v := range values {
 		values[name] = cty.UnknownVal(v.Type())
 	}

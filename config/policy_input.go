@@ -79,8 +79,8 @@ type PolicyPlan struct {
 	Edits *PolicyEdits
 }
 
-// Values returns the variables of a policy's expressions.
-func (in PolicyInput) Values() map[string]cty.Value {
+// variables returns the variables of a policy's expressions.
+func (in PolicyInput) variables() map[string]cty.Value {
 	if in.declared != nil {
 		return in.declared
 	}

@@ -27,7 +27,7 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 	if p.usesEdits || len(p.reads) == 0 {
 		return false
 	}
-	first, second := &hcl.EvalContext{Variables: a.Values()}, &hcl.EvalContext{Variables: b.Values()}
+	first, second := &hcl.EvalContext{Variables: a.variables()}, &hcl.EvalContext{Variables: b.variables()}
 	return !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 

@@ -39,9 +39,9 @@ func (f ConnectFlags) SpecifiesCluster() bool {
 	return len(f.Bootstrap) > 0 || f.CommandConfig != ""
 }
 
-// Block returns a cluster block with the same connection settings, for a new configuration in dir. The block
+// clusterBlock returns a cluster block with the same connection settings, for a new configuration in dir. The block
 // is named after the directory if possible, and id is its cluster_id.
-func (f ConnectFlags) Block(dir, id string) config.Cluster {
+func (f ConnectFlags) clusterBlock(dir, id string) config.Cluster {
 	block := config.Cluster{
 		Bootstrap:      f.Bootstrap,
 		ClusterID:      id,

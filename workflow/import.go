@@ -240,7 +240,7 @@ func (ws *workspace) newClusterBlock(id string, hosted bool) *config.Cluster {
 	if ws.Client != nil {
 		flags = ws.Options.Connect
 	}
-	block := flags.Block(ws.Options.Dir, id)
+	block := flags.clusterBlock(ws.Options.Dir, id)
 	block.Name = cmp.Or(ws.Options.Config.Cluster, block.Name, "main")
 	block.Hosted = hosted
 	return &block

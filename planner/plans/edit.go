@@ -105,8 +105,8 @@ type Edit struct {
 	Value  *ValueEdit
 }
 
-// Bytes returns how many bytes the edit copies, or 0 if the size is unknown.
-func (e *Edit) Bytes() int64 { return int64(e.Copies) * e.CopySize.Bytes }
+// copiedBytes returns how many bytes the edit copies, or 0 if the size is unknown.
+func (e *Edit) copiedBytes() int64 { return int64(e.Copies) * e.CopySize.Bytes }
 
 // Topic returns the topic that the edit changes or moves, or "".
 func (e *Edit) Topic() string {

@@ -22,9 +22,9 @@ type InheritedLoss struct {
 	Loss   RecordLoss `json:"loss"`
 }
 
-// HiddenTopics is an entry in a list of topic names. It stands for all topics that ballast has no
+// hiddenTopics is an entry in a list of topic names. It stands for all topics that ballast has no
 // right to list.
-const HiddenTopics = "(hidden topics)"
+const hiddenTopics = "(hidden topics)"
 
 // LaterTopics is an entry in a list of topic names. It stands for the topics that are newer than a review's snapshot.
 const LaterTopics = "(later topics)"
@@ -89,12 +89,12 @@ func (c *ValueChange) FindInheritingTopics(s *state.Snapshot, topicChanges []Cha
 }
 
 // withHiddenTopics returns the topics of a snapshot, sorted by name. It adds a placeholder without
-// configs for each topic that could not be read, and one named HiddenTopics if the list of topics
+// configs for each topic that could not be read, and one named hiddenTopics if the list of topics
 // is incomplete.
 func withHiddenTopics(s *state.Snapshot) (topics []*state.Topic) {
 	for _, u := range s.Unread {
 		if u.What == state.PartTopicList {
-			topics = append(topics, &state.Topic{Name: HiddenTopics})
+			topics = append(topics, &state.Topic{Name: hiddenTopics})
 		} else if u.What == state.PartTopic && s.Topic(u.Name) == nil {
 			topics = append(topics, &state.Topic{Name: u.Name})
 		}

@@ -76,7 +76,7 @@ func TestTopicsThatCannotBeListedAreAssumedToInherit(t *testing.T) {
 	s := inheriting("2000", "a")
 	s.Unread = []state.Unread{{What: state.PartTopicList}}
 	c := shorterDefault(s)
-	if got := c.Values[0].Losses; len(got) != 1 || !slices.Equal(got[0].Topics, []string{plans.HiddenTopics, "a"}) {
+	if got := c.Values[0].Losses; len(got) != 1 || !slices.Equal(got[0].Topics, []string{"(hidden topics)", "a"}) {
 		t.Errorf("the losses are %v, want one, of the hidden topics and \"a\"", got)
 	}
 	if got := c.Values[1].Topics; got != nil {

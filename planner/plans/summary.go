@@ -83,7 +83,7 @@ func (s *Summary) count(e *Edit) {
 		s.PartitionsAdded += oneIf(e.Before == Absent)
 		s.ReplicasAdded += e.Copies
 		s.ReplicasRemoved += state.CountWithout(e.Assignment.Before, e.Assignment.After)
-		s.BytesToCopy += e.Bytes()
+		s.BytesToCopy += e.copiedBytes()
 	case FieldLeaders:
 		s.LeadersMoved += oneIf(e.Before != e.After)
 	case FieldCordon:
