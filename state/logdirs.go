@@ -70,7 +70,8 @@ func (dirs ReplicaDirs) MarshalJSON() ([]byte, error) {
 	return json.Marshal(paths)
 }
 
-// UnmarshalJSON reads what MarshalJSON writes. Equal paths share their memory.
+// UnmarshalJSON reads what MarshalJSON writes. Equal paths share their memory. It fails unless
+// the text is a JSON object from broker ids to paths, or null.
 func (dirs *ReplicaDirs) UnmarshalJSON(text []byte) error {
 	var paths map[BrokerID]string
 	if err := json.Unmarshal(text, &paths); err != nil {

@@ -68,7 +68,8 @@ type Outline struct {
 type outlineFields Outline
 
 // UnmarshalJSON decodes an outline and keeps its text. The summary can count kinds of step that only a
-// newer version knows, and those counts must not get lost.
+// newer version knows, and those counts must not get lost. It fails on invalid JSON, or on a
+// malformed field.
 func (o *Outline) UnmarshalJSON(text []byte) error {
 	o.text = slices.Clone(text)
 	return unmarshal(text, (*outlineFields)(o))

@@ -104,13 +104,13 @@ func (s storedRequest) decode(text []byte, r *Request) error {
 // MarshalJSON encodes the stored form.
 func (r Request) MarshalJSON() ([]byte, error) { return storedRequest{}.encode(r) }
 
-// UnmarshalJSON decodes the stored form.
+// UnmarshalJSON decodes the stored form. It fails on invalid JSON, or on a malformed field.
 func (r *Request) UnmarshalJSON(text []byte) error { return storedRequest{}.decode(text, r) }
 
 // MarshalJSON encodes the stored form.
 func (s Sent) MarshalJSON() ([]byte, error) { return storedRequest{At: &s.At}.encode(s.Request) }
 
-// UnmarshalJSON decodes the stored form.
+// UnmarshalJSON decodes the stored form. It fails on invalid JSON, or on a malformed field.
 func (s *Sent) UnmarshalJSON(text []byte) error {
 	return storedRequest{At: &s.At}.decode(text, &s.Request)
 }
@@ -118,7 +118,7 @@ func (s *Sent) UnmarshalJSON(text []byte) error {
 // MarshalJSON encodes the stored form.
 func (c Copy) MarshalJSON() ([]byte, error) { return storedRequest{Bytes: &c.Bytes}.encode(c.Request) }
 
-// UnmarshalJSON decodes the stored form.
+// UnmarshalJSON decodes the stored form. It fails on invalid JSON, or on a malformed field.
 func (c *Copy) UnmarshalJSON(text []byte) error {
 	return storedRequest{Bytes: &c.Bytes}.decode(text, &c.Request)
 }
@@ -144,7 +144,7 @@ func (w Write) MarshalJSON() ([]byte, error) {
 	return marshal(storedWrite{writeFields(w), lists.Map(w.Items, Item.stored)})
 }
 
-// UnmarshalJSON decodes the stored form.
+// UnmarshalJSON decodes the stored form. It fails on invalid JSON, or on a malformed field.
 func (w *Write) UnmarshalJSON(text []byte) error {
 	var s storedWrite
 	err := unmarshal(text, &s)

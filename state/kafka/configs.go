@@ -173,7 +173,8 @@ func checkValueLength(name, value string) error {
 }
 
 // AlterConfigs sets and deletes configs (KIP-339). Values that are empty or too long are not
-// sent, and get kerr.InvalidRequest.
+// sent, and get kerr.InvalidRequest. It returns one error per resource. The last result is set if
+// a whole request has failed, unless that request was for the configs of one particular broker.
 func (c *Client) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
 	return configWriter(execute).writeByBroker(ctx, c, alters, func(a state.AlterConfigs) state.BrokerID { return brokerOf(a.Resource) })
 }

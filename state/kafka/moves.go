@@ -147,6 +147,9 @@ func (c *Client) sendReassignments(ctx context.Context, to requester, moves []st
 
 // ElectPreferred elects the preferred leaders (KIP-460). It never asks for an unclean
 // election. It succeeds for a partition whose preferred replica already leads.
+//
+// It returns one error per partition, such as kerr.PreferredLeaderNotAvailable if the preferred
+// replica is down or out of sync. The last result is set if a whole request has failed.
 func (c *Client) ElectPreferred(ctx context.Context, partitions []state.TopicPartition) ([]error, error) {
 	writer := batchWriter[state.TopicPartition, state.TopicPartition]{
 		name: state.ElectLeadersAPI.Name,

@@ -171,7 +171,8 @@ func (s *Sandbox) ForeignPartitions(topic string, count int32) error {
 }
 
 // ForeignConfig sets a config of a topic, a broker or all brokers; a nil value
-// deletes the override.
+// deletes the override. It fails if Kafka would refuse the change, such as for an unknown
+// topic or an invalid value.
 func (s *Sandbox) ForeignConfig(r state.ConfigResource, key string, value *string) error {
 	c, unlock := s.lock()
 	defer unlock()
