@@ -41,9 +41,12 @@ type CancelResult struct {
 // If the argument all is true, it also cancels the moves of other tools. An error means that nothing was
 // written. A later failure is reported in the result. If a run holds the lock, Cancel asks it to stop.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
-	s := session.New(ctx, e)
+	s, err := startSession(ctx, e)
+	if err != nil {
+		return CancelResult{}, err
+	}
 	defer s.End()
-	err := s.Preempt()
+	err = s.Preempt()
 	if err == nil {
 		err = s.Observe(moves.CancelTimeout)
 	}

@@ -24,9 +24,12 @@ import (
 // broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because
 // the copy would otherwise run at full speed.
 func ClearThrottles(ctx context.Context, e Env, choose func(temporary.Throttle) (bool, error)) ([]temporary.Throttle, error) {
-	s, err := lockAndObserve(ctx, e)
-	defer s.End()
+	s, err := startSession(ctx, e)
 	if err != nil {
+		return nil, err
+	}
+	defer s.End()
+	if err := lockAndObserve(s); err != nil {
 		return nil, err
 	}
 	snap, err := s.Cluster.Snapshot(ctx)

@@ -24,12 +24,15 @@ type ElectResult struct {
 }
 
 // Elect elects the preferred leader of every partition that has another leader. It skips a partition unless
-// the function wanted accepts its topic and its preferred leader. The argument pace limits how many leaders change per interval.
-// The elections are never unclean (KIP-460). An error means that nothing was written.
+// the function wanted accepts its topic and its preferred leader. The argument pace limits how many leaders
+// change per interval. The elections are never unclean (KIP-460). An error means that nothing was written.
 func Elect(ctx context.Context, e Env, wanted func(topic string, leader state.BrokerID) bool, pace config.Elections) (ElectResult, error) {
-	s, err := lockAndObserve(ctx, e)
-	defer s.End()
+	s, err := startSession(ctx, e)
 	if err != nil {
+		return ElectResult{}, err
+	}
+	defer s.End()
+	if err := lockAndObserve(s); err != nil {
 		return ElectResult{}, err
 	}
 	p := &plans.Plan{Steps: electionSteps(s.View, wanted), Apply: config.Apply{Elections: pace}}

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"time"
 
 	"ballast/apply/internal/moves"
@@ -10,23 +11,39 @@ import (
 	"ballast/apply/journal"
 )
 
-// lockAndObserve starts a session, takes the journal's lock and reads the cluster's metadata. The caller
-// must call End on the session, also after an error.
-func lockAndObserve(ctx context.Context, e Env) (*session.Session, error) {
-	s := session.New(ctx, e)
-	if err := s.Lock(); err != nil {
-		return s, err
+// startSession starts the session of a command. It fails if e lacks a required field. Otherwise the caller
+// must call End on the session.
+func startSession(ctx context.Context, e Env) (*session.Session, error) {
+	switch {
+	case e.Cluster == nil:
+		return nil, errors.New("apply.Env.Cluster is nil: set it to a client of the cluster")
+	case e.Journal == nil:
+		return nil, errors.New("apply.Env.Journal is nil: open one with journal.Open")
 	}
-	return s, s.Observe(moves.CancelTimeout)
+	return session.New(ctx, e), nil
+}
+
+// errNoPlan is the error of a command that needs Options.Plan and has none.
+var errNoPlan = errors.New("apply.Options.Plan is nil: set it to a plan")
+
+// lockAndObserve takes the journal's lock and reads the cluster's metadata.
+func lockAndObserve(s *session.Session) error {
+	if err := s.Lock(); err != nil {
+		return err
+	}
+	return s.Observe(moves.CancelTimeout)
 }
 
 // Lock takes the journal's lock, and returns what earlier runs have recorded. Call it to plan while
 // holding the lock, and then pass the same journal to Run. The error is a *Refusal if another run holds
 // the lock for longer than e.LockTimeout.
 func Lock(ctx context.Context, e Env) (*journal.State, error) {
-	s := session.New(ctx, e)
+	s, err := startSession(ctx, e)
+	if err != nil {
+		return nil, err
+	}
 	defer s.End()
-	err := s.Lock()
+	err = s.Lock()
 	return s.Recorded, err
 }
 

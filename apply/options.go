@@ -17,7 +17,7 @@ import (
 // Options are the inputs of Run.
 type Options struct {
 	Env
-	// Plan is the plan to apply. It is nil with Resume, which takes the plan from the journal.
+	// Plan is the plan to apply. It is required, except with Resume, which takes the plan from the journal.
 	Plan *plans.Plan
 	// Live is the cluster as the caller has read it while it held the lock, or nil. Run does not read the
 	// cluster again for its preflight if Live is only seconds old.
@@ -137,9 +137,20 @@ type MoveCounts struct {
 	Done int `json:"done"`
 }
 
+// Env has what every command of this package needs from its caller. A command fails before it does anything
+// if a required field is nil. The fields are:
+//
+//	Cluster      Cluster            required: the cluster to read and change, such as a *kafka.Client
+//	Journal      *journal.Journal   required: a command that writes locks it, and the caller releases the lock
+//	Clock        Clock              defaults to WallClock
+//	Stop         <-chan struct{}    optional: close it to ask the command to stop, as the first Ctrl-C does
+//	Events       func(event.Event)  optional: receives the command's events, and is never called concurrently
+//	Holder       journal.Holder     optional: identifies this run to others while it holds the lock
+//	LockTimeout  time.Duration      how long to wait if another run holds the lock; 0 does not wait
+type Env = session.Env
+
 // These types of the sub-packages appear in this package's API. The aliases save callers the imports.
 type (
-	Env        = session.Env
 	Cluster    = session.Cluster
 	Clock      = session.Clock
 	WallClock  = session.WallClock

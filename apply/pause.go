@@ -30,7 +30,10 @@ type PauseResult struct {
 //
 // The record comes first. So if Pause is killed, the next Pause or Run slows the copies.
 func Pause(ctx context.Context, e Env, length time.Duration, reason string) (PauseResult, error) {
-	s := session.New(ctx, e)
+	s, err := startSession(ctx, e)
+	if err != nil {
+		return PauseResult{}, err
+	}
 	defer s.End()
 	if err := s.Preempt(); err != nil {
 		return PauseResult{}, err
@@ -72,7 +75,10 @@ type UnpauseResult struct {
 // watches them. It does not ask a run to stop, because a run during a pause can be an urgent repair. An
 // error means that the pause may still be in effect.
 func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
-	s := session.New(ctx, e)
+	s, err := startSession(ctx, e)
+	if err != nil {
+		return UnpauseResult{}, err
+	}
 	defer s.End()
 	recorded, err := s.Journal.Read(s.ReadCtx)
 	if err != nil || recorded.PauseAt(s.Clock.Now()) == nil {

@@ -58,8 +58,14 @@ func (p preflight) check() error {
 // needs. These are the checks of Run's preflight that the planner cannot make. The argument live is the
 // snapshot that the plan was made from. CheckCluster needs no lock and writes nothing.
 func CheckCluster(ctx context.Context, o Options, live *state.Snapshot) error {
-	s := session.New(ctx, o.Env)
+	s, err := startSession(ctx, o.Env)
+	if err != nil {
+		return err
+	}
 	defer s.End()
+	if o.Plan == nil {
+		return errNoPlan
+	}
 	s.View = session.NewView(live, s.Clock.Now())
 	r := newParts(s, o)
 	p := preflight{session: s, job: r.job, options: o, kinds: newKinds(r, nil)}

@@ -25,8 +25,14 @@ import (
 //
 // A run can be killed at any moment. Running it again leads to the same final state.
 func Run(ctx context.Context, o Options) (Result, error) {
-	s := session.New(ctx, o.Env)
+	s, err := startSession(ctx, o.Env)
+	if err != nil {
+		return Result{Exit: ExitRefused}, err
+	}
 	defer s.End()
+	if o.Plan == nil && !o.Resume {
+		return Result{Exit: ExitRefused}, errNoPlan
+	}
 	s.Began = cmp.Or(o.Began, s.Began)
 	s.LockTimeout = LockTimeoutWithin(o.LockTimeout, o.MaxDuration)
 	l, err := prepare(s, o)
