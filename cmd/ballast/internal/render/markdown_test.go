@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -129,6 +130,31 @@ func TestACommentShowsANewACLOnce(t *testing.T) {
 	}
 	p.Review.Keys = nil
 	inOrder(t, comment(t, p), "**Grants to**", "fares")
+}
+
+func TestACommentListsAGrantUnlessTheMergedChangesShowItInFull(t *testing.T) {
+	for name, c := range map[string]struct {
+		topic string
+		// earlier is the number of changes before the grant, and width is the length of their values.
+		earlier, width int
+		want           bool
+	}{
+		"last before the fold": {"fares", layout.FoldTopics - 1, 1, false},
+		"folded":               {"fares", layout.FoldTopics, 1, true},
+		"last before the cut":  {"fares", 9, 1000, false},
+		"cut for length":       {"fares", 10, 1000, true},
+		"shortened":            {strings.Repeat("x", 3*maxDiffLine), 0, 0, true},
+		"many backticks":       {strings.Repeat("`", 30), 0, 0, true},
+	} {
+		read := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: c.topic}, Operation: state.OpRead, Host: "*"}
+		other := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "x"), After: strings.Repeat("1", c.width)}
+		keys := append(slices.Repeat([]plans.KeyChange{other}, c.earlier), plans.KeyChange{Key: plans.ACLKey(read), After: plans.Present})
+		grant := plans.AccessChange{Grantee: config.Grantee{Principal: read.Principal}, Grants: []state.ACL{read}}
+		p := &plans.Plan{Access: []plans.AccessChange{grant}, Review: &plans.Review{Keys: keys}}
+		if got := strings.Contains(comment(t, p), "**Grants to**"); got != c.want {
+			t.Errorf("%s: the grant is listed on its own: %t, want %t", name, got, c.want)
+		}
+	}
 }
 
 func TestASmallChangeOfTheLoadAfterAFailureIsNotShown(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
@@ -50,16 +49,23 @@ func CancelledChanges(w io.Writer, keys []plans.Key, o layout.Options) error {
 	})
 }
 
+// changeLine is a line in the list of the settings that a pull request changes.
+type changeLine struct {
+	text string
+	// grant is the key of the ACL that the line grants, if the line shows it in full.
+	grant *plans.Key
+}
+
 // keyLines returns a line for each setting that a pull request changes. Each line begins with "+", "-", "~"
 // or "!". A long list is cut. Changes that revoke access, delete data or conflict come first, and are never
 // cut off.
-func keyLines(o layout.Options, keys []plans.KeyChange) []string {
-	var lines []string
+func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
+	var lines []changeLine
 	left := len(keys)
 	for i, alike := range groupAlike(o, keys) {
 		k := alike[0]
 		if isQuiet(&k) && i >= layout.FoldTopics && !o.Full {
-			return append(lines, "  … and "+more(left, "change"))
+			return append(lines, changeLine{text: "  … and " + more(left, "change")})
 		}
 		left -= len(alike)
 		line := keyLine(&k)
@@ -71,9 +77,13 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []string {
 		} else if k.Loss != "" {
 			line = "-" + line[1:] + "; deletes " + k.Loss
 		}
-		lines = append(lines, shorten(layout.OneLine(line), maxDiffLine))
+		shown := changeLine{text: shorten(layout.OneLine(line), maxDiffLine)}
+		if isGrant := k.Field == plans.FieldACL && !k.Revokes() && k.Loss == ""; isGrant && shown.text == line {
+			shown.grant = &k.Key
+		}
+		lines = append(lines, shown)
 		if k.Conflict != "" {
-			lines = append(lines, shorten(layout.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine))
+			lines = append(lines, changeLine{text: shorten(layout.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine)})
 		}
 	}
 	return lines
@@ -153,16 +163,30 @@ func writeReviewedKeys(t *layout.Writer, p *plans.Plan) {
 	t.Blank()
 	for _, line := range keyLines(t.Options, keys) {
 		t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, '!': layout.Yellow, '~': layout.Plain,
-			' ': layout.Dim}[line[0]], line))
+			' ': layout.Dim}[line.text[0]], line.text))
 	}
 	t.Blank()
 }
 
-func (b *markdown) reviewedKeys(p *plans.Plan) {
-	if keys := shownKeys(p); len(keys) > 0 {
-		b.line("**This merge changes:**\n")
-		b.WriteString(layout.Fenced("diff", strings.Join(keyLines(layout.Options{}, keys), "\n"), markdownDiffBytes/2) + "\n")
+// reviewedKeys writes the settings that a pull request changes. It returns the keys of the granted ACLs that it
+// has shown in full.
+func (b *markdown) reviewedKeys(p *plans.Plan) (shownGrants map[plans.Key]bool) {
+	lines := keyLines(layout.Options{}, shownKeys(p))
+	if len(lines) == 0 {
+		return nil
 	}
+	texts := lists.Map(lines, func(line changeLine) string { return line.text })
+	block, isComplete := layout.FencedLines("diff", texts, markdownDiffBytes/2)
+	b.line("**This merge changes:**\n")
+	b.WriteString(block + "\n")
+
+	shownGrants = map[plans.Key]bool{}
+	for i, line := range lines {
+		if line.grant != nil && isComplete[i] {
+			shownGrants[*line.grant] = true
+		}
+	}
+	return shownGrants
 }
 
 // keyTable returns the settings that a pull request changes as a table for the HTML page, or no table if there
@@ -170,7 +194,7 @@ func (b *markdown) reviewedKeys(p *plans.Plan) {
 func keyTable(p *plans.Plan) []layout.TitledTable {
 	rows := layout.NewTable(layout.Left("change"))
 	for _, line := range keyLines(layout.Options{Full: true}, shownKeys(p)) {
-		rows.Add(line)
+		rows.Add(line.text)
 	}
 	if len(rows.Rows) == 0 {
 		return nil

@@ -2,7 +2,6 @@ package render
 
 import (
 	"slices"
-	"strings"
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
@@ -66,11 +65,10 @@ func writeRevocations(t *layout.Writer, p *plans.Plan) {
 
 // withoutShownGrants leaves out the grants that the pull request comment already lists under "This merge
 // changes".
-func (b *markdown) withoutShownGrants(grants []accessList) []accessList {
-	lines := lists.Set(strings.Split(b.String(), "\n"))
+func withoutShownGrants(grants []accessList, shown map[plans.Key]bool) []accessList {
 	return lists.Filter(grants, func(list accessList) bool {
 		return slices.ContainsFunc(list.acls, func(acl state.ACL) bool {
-			return acl.Deny || !lines[keyLine(&plans.KeyChange{Key: plans.ACLKey(acl), After: plans.Present})]
+			return acl.Deny || !shown[plans.ACLKey(acl)]
 		})
 	})
 }

@@ -38,7 +38,8 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 	// The marker includes the label, because two labels can share a cluster id.
 	b.line("<!-- ballast-plan %s -->", truncateMessage(p.Cluster.ID+" "+p.Cluster.Name))
 	b.line("### %s: %s\n", truncateMessage(cmp.Or(p.Cluster.Name, p.Cluster.ID, "ballast")), truncateMessage(planTitle(p)))
-	b.review(p)
+	b.reviewedBlocks(p)
+	shownGrants := b.reviewedKeys(p)
 	// A plan has no time if the cluster was not read.
 	if p.Cluster.TakenAt == "" {
 		b.line("%s.\n", truncateMessage(summary(p)))
@@ -47,7 +48,7 @@ func Markdown(w io.Writer, p *plans.Plan, now time.Time) error {
 			truncateMessage(summary(p)), truncateMessage(clusterWords(p.Cluster)), timestamp(p.Cluster.TakenAt))
 	}
 	revocations, grants := accessLists(p)
-	grants = b.withoutShownGrants(grants)
+	grants = withoutShownGrants(grants, shownGrants)
 	b.access("Revokes from", revocations)
 	b.notices(diag.Group(allNotices(p)))
 	b.access("Grants to", grants)
@@ -95,13 +96,12 @@ func (b *markdown) line(format string, args ...any) {
 	b.WriteString(layout.FormatEscaped(layout.EscapeMarkdown, format+"\n", args))
 }
 
-// review writes the blocks and the settings that a pull request changes.
-func (b *markdown) review(p *plans.Plan) {
+// reviewedBlocks writes the blocks that a pull request changes.
+func (b *markdown) reviewedBlocks(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
 		b.line("**This changes how ballast works:**\n")
 		b.WriteString(layout.Fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
 	}
-	b.reviewedKeys(p)
 }
 
 func (b *markdown) notices(list []diag.Similar) {

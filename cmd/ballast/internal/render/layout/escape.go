@@ -135,6 +135,22 @@ var manyBackticks = regexp.MustCompile("`{20,}")
 // Fenced returns text as a Markdown code block, cut to about maxBytes. The fence is longer than any run of
 // backticks in the text, so the text cannot end the block.
 func Fenced(language, text string, maxBytes int) string {
+	block, _ := fenced(language, text, maxBytes)
+	return block
+}
+
+// FencedLines is like Fenced, for lines without line feeds. It also reports for each line whether the block
+// has it in full.
+func FencedLines(language string, lines []string, maxBytes int) (block string, isComplete []bool) {
+	block, kept := fenced(language, strings.Join(lines, "\n"), maxBytes)
+	for i, line := range lines {
+		isComplete = append(isComplete, i < kept && !manyBackticks.MatchString(line))
+	}
+	return block, isComplete
+}
+
+// fenced returns the code block, and how many lines of the text are in it.
+func fenced(language, text string, maxBytes int) (block string, kept int) {
 	// Very long runs of backticks are shortened, or the fences alone could exceed maxBytes.
 	text = manyBackticks.ReplaceAllString(text, "``…")
 	fence := "```"
@@ -142,10 +158,11 @@ func Fenced(language, text string, maxBytes int) string {
 		fence += "`"
 	}
 	text = strings.TrimRight(text, "\n") + "\n"
+	cut := ""
 	if available := maxBytes - 2*len(fence); len(text) > available {
-		const cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
+		cut = "… cut for length. The whole plan: ballast show PLAN_FILE\n"
 		text = text[:max(0, available-len(cut))]
-		text = text[:strings.LastIndexByte(text, '\n')+1] + cut
+		text = text[:strings.LastIndexByte(text, '\n')+1]
 	}
-	return fence + language + "\n" + text + fence + "\n"
+	return fence + language + "\n" + text + cut + fence + "\n", strings.Count(text, "\n")
 }
