@@ -3,7 +3,6 @@ package render
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -147,8 +146,11 @@ func TestACommentListsAGrantUnlessTheMergedChangesShowItInFull(t *testing.T) {
 		"many backticks":       {strings.Repeat("`", 30), 0, 0, true},
 	} {
 		read := state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: c.topic}, Operation: state.OpRead, Host: "*"}
-		other := plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, "x"), After: strings.Repeat("1", c.width)}
-		keys := append(slices.Repeat([]plans.KeyChange{other}, c.earlier), plans.KeyChange{Key: plans.ACLKey(read), After: plans.Present})
+		var keys []plans.KeyChange
+		for i := range c.earlier {
+			keys = append(keys, plans.KeyChange{Key: plans.TopicKey("a", plans.FieldConfig, string(rune('a'+i))), After: strings.Repeat("1", c.width)})
+		}
+		keys = append(keys, plans.KeyChange{Key: plans.ACLKey(read), After: plans.Present})
 		grant := plans.AccessChange{Grantee: config.Grantee{Principal: read.Principal}, Grants: []state.ACL{read}}
 		p := &plans.Plan{Access: []plans.AccessChange{grant}, Review: &plans.Review{Keys: keys}}
 		if got := strings.Contains(comment(t, p), "**Grants to**"); got != c.want {
