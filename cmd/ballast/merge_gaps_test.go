@@ -52,6 +52,22 @@ func TestWhatOnlySkippedCommitsDeclareIsReported(t *testing.T) {
 	}
 }
 
+func TestSkippedCommitsAreFoundBehindAFastForwardedMerge(t *testing.T) {
+	b := newBranch(t, "", readACL("User:app", "a"))
+	fork := b.git("rev-parse", "HEAD")
+	b.merge(exitDone, "", topicA)
+	b.commit(topicA + `absent_principal "User:app" {}`)
+	main := b.commit(topicA)
+
+	b.git("checkout", "--quiet", "--detach", fork)
+	b.commit(`absent_topic "b" {}`)
+	b.commit("")
+	b.git("merge", "--quiet", "--no-edit", main)
+	if out := b.job(exitPartWay, `Skipped: principal "User:app": commit`); strings.Contains(out, `topic "b"`) {
+		t.Errorf("the job reports a draft of the older branch:\n%s", out)
+	}
+}
+
 func TestASkippedRevocationCanBeRepeatedAsAdvised(t *testing.T) {
 	b := newBranch(t, topicA, readACL("User:app", "a"))
 	b.setByHand("a", segment, "60000")

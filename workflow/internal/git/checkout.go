@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"sort"
 	"strconv"
 	"strings"
 	"time"
@@ -83,9 +83,14 @@ func (c *Checkout) command(ctx context.Context, args ...string) *exec.Cmd {
 
 // run runs git, and returns its output.
 func (c *Checkout) run(ctx context.Context, args ...string) ([]byte, error) {
+	return c.runWith(ctx, nil, args...)
+}
+
+// runWith is like run, with the given standard input.
+func (c *Checkout) runWith(ctx context.Context, stdin io.Reader, args ...string) ([]byte, error) {
 	cmd := c.command(ctx, args...)
 	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
+	cmd.Stdin, cmd.Stderr = stdin, &stderr
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return nil, errors.New("the program git is not installed\nInstall it, or use an image that has it")
@@ -173,8 +178,11 @@ type Merged struct {
 	At time.Time
 }
 
-// MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It follows only the
-// first parent of a merge commit, and leaves out the commits that change none of the given directories.
+// MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It leaves out those
+// that change none of the given directories. It fails as CheckAncestor does, and if git fails.
+//
+// At a merge commit, the branch is the first parent that contains the ancestor. That is the second one if the
+// branch was merged into an older one, and then fast-forwarded.
 func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...string) (merged []Merged, err error) {
 	if ancestor == c.Head {
 		return nil, nil
@@ -182,16 +190,32 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	if err := c.CheckAncestor(ctx, ancestor); err != nil {
 		return nil, err
 	}
-	args := []string{"rev-list", "--first-parent", "--reverse", "--timestamp", ancestor + ".." + c.Head, "--"}
-	out, err := c.text(ctx, append(args, dirs...)...)
-	for line := range strings.Lines(out) {
-		seconds, commit, _ := strings.Cut(strings.TrimSpace(line), " ")
-		at, _ := strconv.ParseInt(seconds, 10, 64) // git prints a number, also for a malformed date.
-		merged = append(merged, Merged{Commit: commit, At: time.Unix(at, 0)})
+	out, err := c.text(ctx, "rev-list", "--ancestry-path", "--timestamp", "--parents", ancestor+".."+c.Head)
+	if err != nil {
+		return nil, err
 	}
-	// If the ancestor came in as a second parent, the first commits are drafts that do not contain it.
-	first := sort.Search(len(merged)-1, func(i int) bool { return c.isAncestor(ctx, ancestor, merged[i].Commit) })
-	return merged[first:], err
+	times, parents := map[string]time.Time{ancestor: {}}, map[string][]string{}
+	for line := range strings.Lines(out) {
+		fields := strings.Fields(line)
+		seconds, _ := strconv.ParseInt(fields[0], 10, 64) // git prints a number, also for a malformed date.
+		times[fields[1]], parents[fields[1]] = time.Unix(seconds, 0), fields[2:]
+	}
+	var pairs strings.Builder
+	for commit := c.Head; commit != ancestor; {
+		i := slices.IndexFunc(parents[commit], func(parent string) bool { _, contains := times[parent]; return contains })
+		if i < 0 {
+			return nil, tooShallow(ancestor)
+		}
+		fmt.Fprintln(&pairs, commit, parents[commit][i])
+		commit = parents[commit][i]
+	}
+	// diff-tree prints the first commit of each pair that differs in the directories.
+	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
+	changing, err := c.runWith(ctx, strings.NewReader(pairs.String()), args...)
+	for _, commit := range slices.Backward(strings.Fields(string(changing))) {
+		merged = append(merged, Merged{Commit: commit, At: times[commit]})
+	}
+	return merged, err
 }
 
 var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
