@@ -62,8 +62,6 @@ func (l *loader) readPolicies() []Policy {
 		if *b.failed || condition == nil || message == nil || !l.checkPolicy(condition, message) {
 			continue
 		}
-		l.checkPolicyWords(condition)
-		l.checkPolicyWords(message)
 		p.Condition = l.text(condition.Range())
 		p.OfPlan = !usesVariable(condition, "topic", "change") && !usesVariable(message, "topic", "change")
 		p.usesEdits = usesEdits(condition) || usesEdits(message)
@@ -76,7 +74,8 @@ func (l *loader) readPolicies() []Policy {
 }
 
 // checkPolicy evaluates the expressions of a policy with unknown values. That
-// finds most mistakes without a plan.
+// finds most mistakes without a plan. It returns false after a mistake, so
+// that no plan reports it again.
 func (l *loader) checkPolicy(condition, message hclsyntax.Expression) bool {
 	ctx := l.ctx.NewChild()
 	ctx.Variables = unknownPolicyValues()
@@ -84,6 +83,8 @@ func (l *loader) checkPolicy(condition, message hclsyntax.Expression) bool {
 	within := scope{ctx: ctx, allowsUnknown: true}
 	l.isFalse(condition, within)
 	l.evaluate(message, within)
+	l.checkPolicyWords(condition)
+	l.checkPolicyWords(message)
 	return len(l.All) == before
 }
 

@@ -79,8 +79,12 @@ func TestAConditionThatCanNeverBeEvaluatedIsAnError(t *testing.T) {
 		`[for e in [{ feld = 1, field = "x" }] : e.feld if e.field == "x"] == []`: 0,
 		`[for e in [for e in plan.edits : { a = e }] : e.a] == []`:                0,
 	} {
-		if got := Load(write(t, "main.hcl", policyWith(condition)), Options{}).Diagnostics; len(got) != want {
-			t.Errorf("%s: diagnostics = %v, want %d", condition, got, want)
+		l := Load(write(t, "main.hcl", policyWith(condition)), Options{})
+		if len(l.Diagnostics) != want {
+			t.Errorf("%s: diagnostics = %v, want %d", condition, l.Diagnostics, want)
+		}
+		if want > 0 && len(l.Desired.Policies) > 0 {
+			t.Errorf("%s: the policy is kept, so a plan would report its mistake again", condition)
 		}
 	}
 }
