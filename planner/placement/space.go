@@ -157,9 +157,11 @@ func (m *model) brokersWithoutSpace(t *topic) []int16 {
 	t.countReplicas(counts)
 	var out []int16
 	for _, to := range t.Eligible {
-		blocked := func(p partition) bool { return !p.fixed && m.onlySpacePrevents(&p, to, counts) }
-		if slices.ContainsFunc(t.partitions, blocked) {
-			out = append(out, to)
+		for i := range t.partitions {
+			if p := &t.partitions[i]; !p.fixed && m.onlySpacePrevents(p, to, counts) {
+				out = append(out, to)
+				break
+			}
 		}
 	}
 	return out

@@ -50,7 +50,7 @@ func ShareBandwidth(flows []*Flow, in, out []float64) {
 // shareUnused is one pass of ShareBandwidth. It raises the rate of each flow that has unused
 // bandwidth at both ends.
 func shareUnused(flows []*Flow, ends func(*Flow) (sender, receiver *link)) {
-	var claimants []*Flow
+	claimants := make([]*Flow, 0, len(flows))
 	for _, f := range flows {
 		if sender, receiver := ends(f); sender.unused > 1 && receiver.unused > 1 {
 			claimants = append(claimants, f)

@@ -45,7 +45,7 @@ func Simulate(moves []*Move, l Limits, brokers []Broker) Simulation {
 	s := newSimulator(moves, l, brokers)
 	if len(moves) > maxExactMoves {
 		s.lookahead = max(minLookahead, candidatesPerRound/len(s.queues))
-		s.slack = coarseSlack
+		s.slack = min(max(minSlack, slackPerMove*float64(len(moves))), maxSlack)
 	}
 	return s.run()
 }
@@ -80,8 +80,9 @@ const (
 	// With more moves, the queues share candidatesPerRound, but each gets at least minLookahead.
 	candidatesPerRound = 100
 	minLookahead       = 5
-	// coarseSlack is the simulator's slack with more moves.
-	coarseSlack = 0.06
+	// These give the simulator's slack with more moves. It grows from 20,000 moves on, which adds about 2 % to the
+	// estimate and halves the time to compute it.
+	minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
 	// smallestConsidered is how many moves at the back of each queue are considered.
 	smallestConsidered = 2
 )
@@ -94,9 +95,10 @@ type simulator struct {
 	// queues has the indexes of the waiting moves. A move is in the queue of its first receiver. Moves
 	// without a receiver share one queue.
 	queues [][]int
-	// started says for each move whether it has started.
-	started []bool
-	active  []*activeMove
+	// These say for each move whether it has become a candidate, and whether it has started.
+	considered, started []bool
+
+	active []*activeMove
 	// lookahead is how many moves at the front of each queue are considered.
 	lookahead int
 	// seesNewMoves means that the last round started all moves at one end of a queue, so more may fit.
@@ -147,6 +149,7 @@ func newSimulator(moves []*Move, l Limits, brokers []Broker) *simulator {
 		Simulation:    Simulation{PeakBytes: make([]int64, n), PeakReplicas: make([]int, n), WaitedForSpace: make([]bool, n)},
 		moves:         make([]*Move, len(moves)),
 		queues:        make([][]int, n+1),
+		considered:    make([]bool, len(moves)),
 		started:       make([]bool, len(moves)),
 		lookahead:     len(moves),
 		brokers:       brokers,
@@ -235,15 +238,26 @@ func (s *simulator) ends(queue []int) (front, back []int) {
 
 // findCandidates collects the moves at the ends of all queues, in the order of [Compare].
 func (s *simulator) findCandidates() {
-	s.indexes = s.indexes[:0]
+	s.indexes = slices.DeleteFunc(s.indexes, func(i int) bool { return s.started[i] })
 	for _, queue := range s.queues {
 		front, back := s.ends(queue)
-		s.indexes = append(append(s.indexes, front...), back...)
+		s.consider(front)
+		s.consider(back)
 	}
-	slices.Sort(s.indexes)
 	s.candidates = s.candidates[:0]
 	for _, i := range s.indexes {
 		s.candidates = append(s.candidates, s.moves[i])
+	}
+}
+
+// consider adds moves to the candidates. They stay there until they start, so each round adds only a few.
+func (s *simulator) consider(moves []int) {
+	for _, i := range moves {
+		if !s.considered[i] {
+			s.considered[i] = true
+			at, _ := slices.BinarySearch(s.indexes, i)
+			s.indexes = slices.Insert(s.indexes, at, i)
+		}
 	}
 }
 
@@ -300,7 +314,7 @@ func (s *simulator) activeCopies(yield func(*activeCopy) bool) {
 
 // shareBandwidth sets the rate at which each copy in flight catches up.
 func (s *simulator) shareBandwidth() {
-	var flows []*Flow
+	flows := make([]*Flow, 0, 2*len(s.active))
 	for c := range s.activeCopies {
 		flows = append(flows, &c.Flow)
 	}

@@ -46,7 +46,7 @@ func BenchmarkPromised(b *testing.B) {
 			b.ReportMetric(m.CPU.Seconds(), "CPU-s/plan")
 			b.ReportMetric(float64(m.MiB), "MiB")
 			if over := m.BrokenPromises(); over != "" {
-				b.Errorf("got %+v, want an empty text", over)
+				b.Error(over)
 			}
 			if len(runs) == 0 || runs[len(runs)-1].Scenario.Name != s.Name {
 				runs = append(runs, m)
