@@ -37,11 +37,15 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	}
 	b.setLimits()
 	b.setBands(narrowWidths)
-	start = b.save()
+	tolerant := b.save()
 	if slices.Contains(b.triggered[:], true) {
-		b.search(start)
+		b.search(tolerant)
 	}
-	return start
+	// The wider limits depend on the placement. By them alone, each of two placements can be better than the other.
+	if !b.isCloserToLimits(start) {
+		b.restore(tolerant)
+	}
+	return tolerant
 }
 
 // hotPeak returns the real load of the busiest broker that has a hot partition, or 0 if there is none.

@@ -292,8 +292,8 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	return false
 }
 
-// isCloserToLimits reports whether the brokers exceed their limits by less in total than at the given
-// checkpoint.
+// isCloserToLimits reports whether the brokers exceed the limits of a checkpoint by less in total than they
+// did then.
 // Comparing the distances from the bands is not enough, since the bands depend on which measures
 // are triggered. Each of two placements could look better than the other, and successive plans
 // would move the same replicas back and forth.
@@ -301,9 +301,8 @@ func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {
 		for _, broker := range b.usable {
-			c := &b.constraints[broker][m]
-			before := c.limit.distanceOutside(start.constraints[broker][m].load)
-			gain += importance[m] * (before - c.limit.distanceOutside(c.load)) * c.perShare
+			c, now := &start.constraints[broker][m], b.constraints[broker][m].load
+			gain += importance[m] * (c.limit.distanceOutside(c.load) - c.limit.distanceOutside(now)) * c.perShare
 		}
 	}
 	return gain > roundingError
