@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -79,7 +78,7 @@ func (b *branch) followTheREADME(grants bool) {
 	b.ballast(exitChanges, "the topic does not exist", "drift")
 	applies("1 topic created")
 
-	b.write("topics.hcl", regexp.MustCompile(`partitions\s+= 2`).ReplaceAllString(b.read("topics.hcl"), "partitions = 4"))
+	b.write("topics.hcl", strings.Replace(b.read("topics.hcl"), "= 2", "= 4", 1))
 	b.write("main.hcl", topicWith("payments", "partitions = 2", "replication_factor = 3", segmentOf(anHour)))
 	applies("2 partitions added")
 

@@ -132,7 +132,8 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	if needsFactor && !isDecided["replication_factor"] {
 		factor, minISR := config.StarterReplication(d.Cluster, brokers)
 		values["replication_factor"] = number(factor)
-		if minISR > 0 && !isDecided[minISRPath] {
+		// If topics exist and set no min ISR, the cluster may not accept one.
+		if minISR > 0 && !isDecided[minISRPath] && len(added)+len(d.Topics) == 0 {
 			values[minISRPath] = number(minISR)
 		}
 	}

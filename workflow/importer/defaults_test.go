@@ -54,14 +54,14 @@ func TestDefaultsFitAnEmptyClusterOfOneBroker(t *testing.T) {
 }
 
 func TestClustersWithFewTopicsGetDefaultsThatFitTheirBrokers(t *testing.T) {
-	for _, topics := range [][]state.Topic{nil, smallTopics("a")} {
+	for wantInProd, topics := range map[string][]state.Topic{"3 map[min.insync.replicas:2]": nil, "3 map[]": smallTopics("a")} {
 		live := map[string]*state.Snapshot{"prod": cluster(topics...), "dev": {Brokers: []state.Broker{{ID: 1, Alive: true}}, Topics: topics}}
 		for _, order := range [][]string{{"prod", "dev"}, {"dev", "prod"}} {
 			dir := directory{t: t, path: t.TempDir()}
 			for _, label := range order {
 				dir.importAs(label, live[label], Options{})
 			}
-			for label, want := range map[string]string{"prod": "3 map[min.insync.replicas:2]", "dev": "1 map[]"} {
+			for label, want := range map[string]string{"prod": wantInProd, "dev": "1 map[]"} {
 				d := dir.checkPlanIsEmpty(label, live[label]).Defaults
 				if got := fmt.Sprint(d.ReplicationFactor, d.Config); got != want {
 					t.Errorf("%v: defaults of %s = %s, want %s\n%s", order, label, got, want, dir.text())

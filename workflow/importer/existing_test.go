@@ -429,9 +429,8 @@ func TestWhereNewTopicsGo(t *testing.T) {
 		},
 		{
 			name: "one topic does not decide the defaults", clusters: onlyDev, topics: smallTopics("a"),
-			want: `topics.hcl: ` + comment + ` # With min_insync_replicas = null, a topic follows the brokers' setting.
-				defaults { replication_factor = 3 min_insync_replicas = 2 }
-				topic "a" { partitions = 1 replication_factor = 1 min_insync_replicas = null }`,
+			want: `topics.hcl: ` + comment + ` defaults { replication_factor = 3 }
+				topic "a" { partitions = 1 replication_factor = 1 }`,
 		},
 		{
 			name: "half of the topics do not decide a default", clusters: onlyDev,
