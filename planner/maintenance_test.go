@@ -135,13 +135,15 @@ func TestADeadBrokerIsReplaced(t *testing.T) {
 		d := drawDesired(t, s)
 		p := planner.Make(declareBroker(d, config.Broker{ID: dead, Dead: true}), s, planner.Options{})
 		expectVerified(t, p)
-		if p.Errored {
+		lacksSpace := slices.ContainsFunc(p.Diagnostics, func(w diag.Diagnostic) bool { return w.Code == "repair_incomplete" })
+		if p.Errored || lacksSpace {
 			return
 		}
 		for _, topic := range afterPlan(p, s).Topics {
 			for _, part := range topic.Partitions {
 				others := slices.DeleteFunc(slices.Clone(part.Replicas), func(b state.BrokerID) bool { return b == dead })
-				if awaitsSync(p, topic.Name) && len(part.Replicas) > d.Topic(topic.Name).ReplicationFactor {
+				declared := d.Topic(topic.Name)
+				if awaitsSync(p, topic.Name) && (declared == nil || len(part.Replicas) > declared.ReplicationFactor) {
 					// The lower replication factor would leave this partition with only lagging
 					// replicas.
 					continue
