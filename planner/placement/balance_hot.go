@@ -48,7 +48,7 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	return tolerant
 }
 
-// hotPeak returns the real load of the busiest broker that has a hot partition, or 0 if there is none.
+// hotPeak returns the real load of the busiest broker that has a hot partition, or 0 without hot partitions.
 func (b *balancer) hotPeak(m Measure) (peak float64) {
 	if math.IsInf(b.loadCap[m], 1) {
 		return 0

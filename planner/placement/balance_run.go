@@ -59,7 +59,7 @@ type item struct {
 	// brokers is the same slice as partition.brokers. Having it here saves the search a cache miss.
 	brokers []int16
 	load    loads
-	// relativeLoad is the partition's size or its traffic, whichever is larger, as a fraction of an
+	// relativeLoad is the larger of the partition's size and its traffic, as a fraction of an
 	// average broker's.
 	relativeLoad float64
 	// copyCost is the cost of copying one replica, and electionCost that of changing the leader.

@@ -61,7 +61,7 @@ const (
 )
 
 // newDisks returns the disks as they would be without any replica of the problem. model.assign then
-// charges each replica to its disk as it is placed.
+// charges each replica to its disk when it places it.
 func newDisks(in *Problem) []disk {
 	disks := make([]disk, len(in.Brokers))
 	for b := range disks {
@@ -96,7 +96,7 @@ func (m *model) chargeDisk(p *partition, b int16, bytes int64) {
 	}
 }
 
-// pressureAtEnd grades the disk as it is after the plan, with the given number of extra bytes on it.
+// pressureAtEnd grades the disk after the plan, with the given number of extra bytes on it.
 func (d *disk) pressureAtEnd(added int64) pressure {
 	switch free := d.freeAtEnd - added; {
 	case d.Disk == nil || free >= state.DiskReserve(d.Capacity):

@@ -133,7 +133,7 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 		factor, minISR := config.StarterReplication(d.Cluster, brokers)
 		values["replication_factor"] = number(factor)
 		// If topics exist and set no min ISR, the cluster may not accept one.
-		if minISR > 0 && !isDecided[minISRPath] && len(added)+len(d.Topics) == 0 {
+		if minISR > 0 && len(added)+len(d.Topics) == 0 {
 			values[minISRPath] = number(minISR)
 		}
 	}

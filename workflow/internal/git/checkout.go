@@ -45,7 +45,7 @@ func Open(ctx context.Context, dir string) (*Checkout, error) {
 }
 
 // findRoot returns the nearest directory at or above dir that contains .git, and the path of dir relative
-// to it. root is "" if there is none.
+// to it. root is "" outside of a repository.
 //
 // Letting git search would be unsafe. A pull request can make dir look like a bare repository, and git would
 // then run commands from that repository's configuration.
@@ -190,9 +190,25 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	if err := c.CheckAncestor(ctx, ancestor); err != nil {
 		return nil, err
 	}
-	out, err := c.text(ctx, "rev-list", "--ancestry-path", "--timestamp", "--parents", ancestor+".."+c.Head)
+	pairs, times, err := c.branchSince(ctx, ancestor)
 	if err != nil {
 		return nil, err
+	}
+	// diff-tree prints the first commit of each pair that differs in the directories.
+	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
+	changing, err := c.runWith(ctx, strings.NewReader(pairs), args...)
+	for _, commit := range slices.Backward(strings.Fields(string(changing))) {
+		merged = append(merged, Merged{Commit: commit, At: times[commit]})
+	}
+	return merged, err
+}
+
+// branchSince returns one line for each commit of the head's branch after an ancestor, the newest first. A line
+// has the commit and its parent on the branch. The map has the committers' times.
+func (c *Checkout) branchSince(ctx context.Context, ancestor string) (string, map[string]time.Time, error) {
+	out, err := c.text(ctx, "rev-list", "--ancestry-path", "--timestamp", "--parents", ancestor+".."+c.Head)
+	if err != nil {
+		return "", nil, err
 	}
 	times, parents := map[string]time.Time{ancestor: {}}, map[string][]string{}
 	for line := range strings.Lines(out) {
@@ -204,18 +220,12 @@ func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...str
 	for commit := c.Head; commit != ancestor; {
 		i := slices.IndexFunc(parents[commit], func(parent string) bool { _, contains := times[parent]; return contains })
 		if i < 0 {
-			return nil, tooShallow(ancestor)
+			return "", nil, tooShallow(ancestor)
 		}
 		fmt.Fprintln(&pairs, commit, parents[commit][i])
 		commit = parents[commit][i]
 	}
-	// diff-tree prints the first commit of each pair that differs in the directories.
-	args := append([]string{"diff-tree", "--stdin", "-r", "--no-patch", "--ignore-submodules=none", "--"}, dirs...)
-	changing, err := c.runWith(ctx, strings.NewReader(pairs.String()), args...)
-	for _, commit := range slices.Backward(strings.Fields(string(changing))) {
-		merged = append(merged, Merged{Commit: commit, At: times[commit]})
-	}
-	return merged, err
+	return pairs.String(), times, nil
 }
 
 var commitID = regexp.MustCompile(`^([0-9a-f]{40}|[0-9a-f]{64})$`)
