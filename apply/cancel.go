@@ -39,10 +39,10 @@ type CancelResult struct {
 	Reason     string                 `json:"reason,omitempty"`
 }
 
-// Cancel cancels the moves that ballast has started according to the journal, and restores the throttles.
-// It spares those that restore writes. If the argument all is true, it cancels them too, and the moves of other
-// tools. An error means that nothing was written. A later failure is reported in the result. If a run holds the
-// lock, Cancel asks it to stop.
+// Cancel cancels the moves that ballast has started according to the journal, and restores the throttles. It skips the
+// repairs of partitions that refuse writes. If the argument all is true, it cancels them too, and the moves of other
+// tools. An error means that nothing was written. A later failure is reported in the result. If a run holds the lock,
+// Cancel asks it to stop.
 func Cancel(ctx context.Context, e Env, all bool) (CancelResult, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {

@@ -24,8 +24,8 @@ type stepTasks struct {
 type prerequisite struct {
 	earlier  *stepTasks
 	isNeeded bool
-	// counterparts is set if both steps have one task per partition. Each task then waits only for the task of the
-	// same partition, which this list has at its index, if there is one.
+	// counterparts is set if both steps have one task per partition. Task i then waits only for counterparts[i], which
+	// is the earlier step's task for the same partition, or nil.
 	counterparts []*step.Task
 }
 

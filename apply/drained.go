@@ -14,7 +14,7 @@ import (
 )
 
 // reportDrained reports each broker that the plan has emptied, and returns those sentences. It also warns if such a
-// broker votes in the metadata quorum. The remainder of the run names the brokers that are not empty.
+// broker votes in the metadata quorum. Brokers that are not empty are reported in plans.Remainder.
 func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (messages []string) {
 	loads := live.Loads()
 	var drained []plans.Broker

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// fullDisks describes the log dirs that got copies, and are now nearly full or fill soon. Nobody guards them once
-// the run has ended. It reads the cluster only if the run's last readings give a reason.
+// fullDisks returns warnings for the log dirs that received copies, and are nearly full or will be soon. ballast stops
+// watching them when the run ends. It reads the cluster only if the last readings suggest such a log dir.
 func fullDisks(l *loop) (warnings []string) {
 	suspects := l.disks.Filling(findings.FullSoon)
 	if len(suspects) == 0 {
@@ -51,7 +51,7 @@ func fullDisks(l *loop) (warnings []string) {
 	return warnings
 }
 
-// fullDisk is a log dir at the end of a run. If it fills, left is the time until then.
+// fullDisk is a log dir at the end of a run. If fills is true, left is the time until the log dir is full.
 type fullDisk struct {
 	*disks.LogDir
 	forecast *state.Disk
@@ -59,7 +59,7 @@ type fullDisk struct {
 	fills    bool
 }
 
-// newFullDisk takes the free space from the forecast. If that is nil, the run's last reading decides.
+// newFullDisk takes the free space from the forecast, or from the run's last reading if the forecast is nil.
 func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 	d := fullDisk{LogDir: new(*dir), forecast: forecast}
 	if forecast != nil {

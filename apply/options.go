@@ -91,7 +91,7 @@ type Result struct {
 	Waits map[string]float64 `json:"waits,omitempty"`
 	// WriteDelay describes how the copies affected producers. It is nil if nothing was measured.
 	WriteDelay *throttle.Report `json:"write_delay,omitempty"`
-	// FullDisks warns of the log dirs that got copies, and are now nearly full or fill within an hour.
+	// FullDisks warns of the log dirs that received copies, and are nearly full or will be full within an hour.
 	FullDisks []string `json:"full_disks,omitempty"`
 
 	// Applied counts the tasks that were carried out, by their kind of step.

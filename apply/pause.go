@@ -29,7 +29,7 @@ type PauseResult struct {
 // Pause asks the run that holds the lock to stop, records a pause of the given length, and slows ballast's
 // copies in progress. It never shortens an existing pause. An error means that no pause is known to be recorded.
 //
-// The record comes first. So if Pause is killed, the next Pause or Run slows the copies.
+// The pause is recorded first. So if Pause is killed, the next Pause or Run slows the copies.
 func Pause(ctx context.Context, e Env, length time.Duration, reason string) (PauseResult, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {
@@ -75,9 +75,9 @@ type UnpauseResult struct {
 	Next phrase.Command `json:"next,omitempty"`
 }
 
-// Unpause ends the pause. It writes nothing to the cluster, so slowed copies stay slow until the next run
-// watches them. It does not ask a run to stop, because a run during a pause can be an urgent repair. An
-// error means that the pause may still be in effect.
+// Unpause ends the pause. It writes nothing to the cluster, so slowed copies stay slow until the next run takes them
+// over. It does not ask a run to stop, because a run during a pause can be an urgent repair. An error means that the
+// pause may still be in effect.
 func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {
@@ -111,7 +111,7 @@ func obeyPause(s *session.Session, ignore bool) {
 	}
 }
 
-// notePause sets Pause and StoppedBy. It needs Blockers.
+// notePause sets Pause and StoppedBy. Blockers must be set first.
 func (res *Result) notePause(s *session.Session) {
 	if slices.ContainsFunc(res.Blockers, func(b event.Blocker) bool { return b.Gate == event.PauseGate }) {
 		res.Pause = s.Pause

@@ -105,7 +105,7 @@ func CheckPlan(p *plans.Plan) error {
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}
 	var losses []string
-	blocks := map[string][]string{} // by the line that they need
+	blocks := map[string][]string{} // indexed by the consent line that the blocks need
 	for _, c := range plans.ChangesWithoutConsent(p) {
 		for _, k := range c.Config {
 			if k.LosesData() {

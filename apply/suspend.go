@@ -76,8 +76,8 @@ func (l *loop) onlyUnrelatedRemain() bool {
 	return len(unfinished) > 0 && !ownRemain && len(l.settings.Unused(l.wantedSettings())) == 0
 }
 
-// recordEnd records that the plan is done. If there are suspended plans, the latest of them becomes the
-// plan that -resume continues. The argument unmet says what the request still lacks, or is "".
+// recordEnd records that the plan is done. If there are suspended plans, the latest of them becomes the plan that
+// -resume continues. The argument unmet describes the requested changes that are missing, or is "".
 func recordEnd(s *session.Session, unmet string) error {
 	if err := s.Record(journal.Record{Kind: journal.KindEnd, Holder: &s.Holder, Note: unmet}); err != nil {
 		return err

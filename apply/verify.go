@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// The loop sees each step succeed, and then no longer looks at it. A run can take hours, so this file reads the
-// results of all steps once more at its end.
+// The loop stops checking a step once it has succeeded. A run can take hours, so this file checks the results of all
+// steps again at the end of the run.
 
 // Verified says what the cluster has shown at the end of a run.
 type Verified struct {
@@ -60,8 +60,8 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 	}
 }
 
-// finalMetadata returns metadata from after the plan's last step, which the caller can modify. If nothing has moved,
-// there was nothing to clean up since the last round, so the metadata of that round serves for the first try.
+// finalMetadata returns metadata from after the plan's last step, which the caller can modify. For a plan without
+// moves, the first try reuses the last round's metadata, because no cleanup has happened since.
 func finalMetadata(s *session.Session, plan *plans.Plan, isRetry bool) (*state.Snapshot, error) {
 	moves := func(step plans.Step) bool { return step.Kind == plans.Reassign || step.Kind == plans.MoveLogDir }
 	if isRetry || len(s.View.Unconfirmed) > 0 || slices.ContainsFunc(plan.Steps, moves) {

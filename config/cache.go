@@ -9,22 +9,22 @@ import (
 	"ballast/config/internal/budget"
 )
 
-// Cache lets the loads of several commits share the folders of teams that have not changed. The zero value is
+// Cache lets Load reuse the evaluated team folders that are the same in several commits. The zero value is
 // empty. It is not safe for concurrent use.
 type Cache struct {
 	// folders has the last evaluation of each team's folder, by the team's name.
 	folders map[string]*teamFolder
-	// work is what all loads have spent, in the units of package budget.
+	// work is the total cost of all loads, in the units of package budget.
 	work int64
 }
 
-// Work returns how much the loads with this cache have parsed and evaluated. The unit is the most that one top
-// folder can cost, which is a few seconds. Unlike a time, it is the same on every machine.
+// Work returns how much the loads with this cache have parsed and evaluated. One unit is the budget of a top
+// folder, which takes a few seconds. Unlike elapsed time, the result is the same on every machine.
 func (c *Cache) Work() float64 { return float64(c.work) / budget.Total }
 
 // teamFolder is the result of evaluating a team's folder. Loads share it, so they must not change it.
 type teamFolder struct {
-	// inputs identifies all that the result depends on.
+	// inputs identifies everything that the result depends on.
 	inputs      string
 	files       []*hclfile.File
 	topics      []*declaration
@@ -51,14 +51,15 @@ func (l *loader) cachedFolder(d *Desired, team *Team, hidden map[string]bool) *t
 	return cache.folders[team.Name]
 }
 
-// noteInput records a file that the top folder has read. With file(), that can also be one of a team.
+// noteInput adds a file that the top folder has read to l.inputHash. Through file(), that can be a team's file.
 func (l *loader) noteInput(name string, src []byte) {
 	if l.options.Cache != nil && l.team == nil {
 		fmt.Fprintf(l.inputHash, "%q %x", name, sha256.Sum256(src))
 	}
 }
 
-// noteWork adds to Cache.Work. The loader has parsed the files, and has begun with the given budget.
+// noteWork adds the cost of parsing and evaluating the files to Cache.Work. The argument initial is the
+// budget that the loader started with.
 func (l *loader) noteWork(files []*hclfile.File, initial int) {
 	cache := l.options.Cache
 	if cache == nil {

@@ -25,8 +25,8 @@ import (
 // readCluster reads the block of the chosen cluster. With Options.Offline, values that come from secrets stay
 // unknown. That is not an error, because ballast does not connect then.
 func (l *loader) readCluster() Cluster {
-	// The block has a separate budget, so that the length of a password cannot decide whether other
-	// blocks exceed theirs.
+	// The block has a separate budget, so that the length of a password cannot decide whether other blocks
+	// exceed their budget.
 	defer l.budget.SetAside()()
 	l.readSensitiveVariables()
 	shown, private := l.clusterScopes()

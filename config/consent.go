@@ -26,10 +26,10 @@ type Consent struct {
 	Values map[string]*string
 }
 
-// IsGiven reports whether some change can delete records.
+// IsGiven reports whether the consent allows at least one change to delete records.
 func (c Consent) IsGiven() bool { return c.Any || len(c.Values) > 0 }
 
-// Allows reports whether a config can delete records by changing to a value, which is nil for a reset.
+// Allows reports whether the consent covers changing a config to the given value. A nil value means a reset.
 func (c Consent) Allows(name string, value *string) bool {
 	allowed, isNamed := c.Values[name]
 	switch {
@@ -41,7 +41,7 @@ func (c Consent) Allows(name string, value *string) bool {
 	return topicconfig.SameValue(asTopicConfig(name), *allowed, *value)
 }
 
-// Covers reports whether c allows all that the other consent allows.
+// Covers reports whether c allows every loss that the other consent allows.
 func (c Consent) Covers(other Consent) bool {
 	for name, value := range other.Values {
 		if !c.Allows(name, value) {

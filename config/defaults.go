@@ -229,7 +229,7 @@ func (d *Desired) keepJournalSafe(rules *Topic) bool {
 	}
 	if rules.ReplicationFactor == 0 {
 		rules.Config = nil
-		// Brokers that were chosen for topics with fewer replicas can be too few for the journal.
+		// The rules can limit the brokers with a lower replication factor in mind, and leave too few for the journal.
 		limitsBrokers := r.Brokers != nil || r.Racks != nil || r.Class != ""
 		return !limitsBrokers || max(len(r.Brokers), len(r.Racks), d.Defaults.ReplicationFactor) > minISR
 	}

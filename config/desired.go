@@ -22,7 +22,7 @@ type Desired struct {
 	Cluster Cluster
 	// Clusters has the labels of all cluster blocks, in the order of Files.
 	Clusters []string `json:"-"`
-	// Identities has their labels and ids. Without a cluster block, it has the zero Identity.
+	// Identities has the label and the id of each cluster block. Without a cluster block, it has the zero Identity.
 	Identities Identities `json:"-"`
 
 	Apply   Apply

@@ -5,7 +5,7 @@
 //
 // To add an attribute:
 //
-//  1. add a field to a type in desired.go, and its name to internal/schema,
+//  1. add a field to a type in desired.go, and its name to package schema,
 //  2. read it in layers.go (for topics and defaults), or in the function for its block,
 //     such as readApply in blocks.go,
 //  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.

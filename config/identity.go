@@ -20,8 +20,7 @@ import (
 // configuration without a cluster block.
 type Identity struct {
 	Label string
-	// ID is the cluster_id as the files alone state it, without -var and the environment. It is "" if they
-	// state none.
+	// ID is the cluster_id in the files, evaluated without -var and the environment. It is "" if the files have none.
 	ID string
 }
 
@@ -33,7 +32,7 @@ func (i Identity) CouldBe(other Identity) bool {
 // Identities are the cluster blocks of one version of a configuration, in the order of its files.
 type Identities []Identity
 
-// WithID returns the first block that states an id. No block has the id "".
+// WithID returns the first block with the given id. It finds no block for the id "".
 func (all Identities) WithID(id string) (Identity, bool) {
 	for _, block := range all {
 		if id != "" && block.ID == id {
@@ -43,8 +42,9 @@ func (all Identities) WithID(id string) (Identity, bool) {
 	return Identity{}, false
 }
 
-// Match returns the block in another version that stands for the same cluster as own, which is one of all.
-// Blocks match by id. If either has none, they match by label, or as the only block of each version.
+// Match finds the block in another version of the configuration that is for the same cluster as own. The
+// receiver must contain own. Blocks match by id. If either block has no id, they match if their labels are
+// equal, or if each version has only one block.
 func (all Identities) Match(own Identity, other Identities) (Identity, bool) {
 	if slices.Contains(other, own) {
 		return own, true
@@ -90,8 +90,8 @@ func (l *loader) readIdentities(blocks []*hcl.Block) Identities {
 	return lists.Map(blocks, func(b *hcl.Block) Identity { return Identity{Label: b.Labels[0], ID: l.statedID(b)} })
 }
 
-// statedID returns the cluster_id of a block as the files alone state it, or "". Every review and every job
-// gets the same answer, regardless of its flags and its environment.
+// statedID returns the cluster_id of a block as evaluated from the files alone, or "". Every review and every
+// job gets the same answer, regardless of its flags and its environment.
 func (l *loader) statedID(b *hcl.Block) string {
 	stated := idAttribute(b)
 	if stated == nil || l.options.skipsIDs {
@@ -130,7 +130,7 @@ func (l *loader) checkIdentity(d *Desired) {
 	}
 	own := d.Identity()
 	isOutsideOfFiles := own.ID != d.Cluster.ClusterID || !l.quietValue(stated.Expr).IsKnown()
-	// After another error, the id can be unknown for that reason.
+	// Another error can also make the id unknown, so report this error only if there is no other.
 	if isOutsideOfFiles && !diag.HasErrors(l.All) {
 		l.add(diag.ErrorAt("invalid_value", "The cluster_id of cluster "+phrase.Quote(own.Label)+" is not in the files",
 			"With several clusters, it cannot come from env() or -var: a wrong value would send a job to another cluster. "+

@@ -315,7 +315,7 @@ func (l *loader) addFile(f *hclfile.File) {
 // text returns the source text at a range.
 func (l *loader) text(at hcl.Range) string { return string(at.SliceBytes(l.files[at.Filename].Src)) }
 
-// AddFilesOf adds the files of a load for another cluster, so that Print can quote them. That load can have
+// AddFilesOf adds the files of a load for another cluster, so that Print can quote them. That load may have
 // read the folders of other teams.
 func (l *Loaded) AddFilesOf(other *Loaded) { maps.Copy(l.files, other.files) }
 

@@ -13,8 +13,8 @@ import (
 	"ballast/state"
 )
 
-// This file evaluates policies without a cluster. Each value that the files do not state is unknown, and so is
-// a condition that depends on one.
+// This file evaluates policies without a cluster. Each value that the files do not state is unknown, and so
+// is a condition that depends on such a value.
 
 // CheckDeclared returns the failures of policies that follow from the files alone.
 func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
@@ -36,8 +36,8 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 	return failures
 }
 
-// certainFailures evaluates a policy with unknown values. It drops the errors of an expression that reads one,
-// since the real value could avoid the failing branch.
+// certainFailures evaluates a policy whose input is partly unknown. It drops evaluation errors if the
+// condition reads an unknown value, since the real value could avoid the failing branch.
 func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 	ctx := &hcl.EvalContext{Variables: in.declared}
 	isUnknown := func(r policyRead) bool {
@@ -79,8 +79,8 @@ func (p *Policy) declaredTopic(t *Topic, team string, object cty.Type) cty.Value
 }
 
 // declaredConfig returns topic.config with the keys that the topic states or the condition reads. If the
-// condition reads the map as a whole, or asks whether it has an undeclared key, the map is unknown. The cluster
-// adds the inherited keys.
+// condition reads the map as a whole, or asks whether it has an undeclared key, the map is unknown, because
+// only the cluster knows the inherited keys.
 func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	values := map[string]cty.Value{}

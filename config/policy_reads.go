@@ -9,8 +9,8 @@ import (
 	"github.com/zclconf/go-cty/cty"
 )
 
-// This file finds the values that the condition of a policy reads. A topic that already fails the policy can
-// still change in all other values.
+// This file finds the values that the condition of a policy reads. If a topic already fails the policy, a
+// plan can still change the values that the condition does not read.
 
 // policyRead is one reference to the variables topic, change or plan.
 type policyRead struct {
@@ -21,8 +21,9 @@ type policyRead struct {
 	asksForKey bool
 }
 
-// ReadsTheSame reports whether all values that the condition reads are equal in two inputs. It is false for
-// a condition that reads none, such as that of a freeze, because its failure is not a property of a topic.
+// ReadsTheSame reports whether all values that the condition reads are equal in two inputs. It returns false
+// if the condition reads plan.edits. It also returns false if the condition reads no value, as in a change
+// freeze, because such a failure does not depend on the topic.
 func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 	if p.usesEdits || len(p.reads) == 0 {
 		return false
@@ -31,7 +32,7 @@ func (p *Policy) ReadsTheSame(a, b PolicyInput) bool {
 	return !slices.ContainsFunc(p.reads, func(r policyRead) bool { return !r.valueIn(first).RawEquals(r.valueIn(second)) })
 }
 
-// valueIn returns the value that is read. For a key that its map lacks, that is cty.DynamicVal.
+// valueIn returns the value that the reference reads. If the map lacks the key, it returns cty.DynamicVal.
 func (r policyRead) valueIn(ctx *hcl.EvalContext) cty.Value {
 	v, _ := r.path.TraverseAbs(ctx)
 	if r.word == nil {
@@ -79,7 +80,8 @@ func (l *loader) readsOf(condition hclsyntax.Expression) []policyRead {
 	return slices.Collect(maps.Values(narrowed))
 }
 
-// selectionIn returns the operands of a node that has one of the forms of readsOf. Otherwise whole is nil.
+// selectionIn returns the operands of a node that has one of the forms listed at readsOf. For any other node,
+// the result whole is nil.
 func (l *loader) selectionIn(node hclsyntax.Node) (whole, part hclsyntax.Expression, isKey bool) {
 	switch e := node.(type) {
 	case *hclsyntax.IndexExpr:

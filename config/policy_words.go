@@ -22,7 +22,7 @@ var policyActions = []string{"create", "update", "delete", "none"}
 // editFields are the values that the attribute field has in plan.edits.
 var editFields = []string{"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value"}
 
-// checkPolicyWords reports the codes, actions and parts of an edit in an expression that do not exist.
+// checkPolicyWords reports unknown warning codes, actions and parts of plan.edits in an expression.
 func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
 	var loops []*hclsyntax.ForExpr
 	_ = hclsyntax.VisitAll(e, func(node hclsyntax.Node) hcl.Diagnostics {
@@ -61,8 +61,8 @@ func comparedIn(node hclsyntax.Node) []hclsyntax.Expression {
 	return nil
 }
 
-// originOf returns the expression that an operand takes its words from. For the variable of a loop, that is
-// the loop's collection. Inner loops must follow outer ones.
+// originOf returns the expression that an operand's values come from. For a loop variable, that is the loop's
+// collection. The argument loops must list outer loops before inner ones.
 func originOf(operand hclsyntax.Expression, loops []*hclsyntax.ForExpr) hclsyntax.Expression {
 	switch e := hcl.UnwrapExpression(operand).(type) {
 	case *hclsyntax.ParenthesesExpr:
@@ -124,7 +124,8 @@ func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []strin
 	return nil
 }
 
-// checkFields reports the constant words that no edit has as its field, if that is the compared attribute.
+// checkFields reports unknown field names in a comparison with an edit's attribute "field". It ignores other
+// attributes.
 func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 	if attribute != "field" {
 		return
@@ -135,10 +136,10 @@ func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 	}
 }
 
-// checkWords reports the constant words that a subject, such as change.action, can never have.
+// checkWords reports constant strings that are compared with a subject, such as change.action, and can never match.
 func (l *loader) checkWords(subject, words hclsyntax.Expression) {
 	reference, isReference := subject.(*hclsyntax.ScopeTraversalExpr)
-	if !isReference || l.options.EarlierThan != nil { // An earlier ballast can have had other words.
+	if !isReference || l.options.EarlierThan != nil { // An older ballast may have had other words.
 		return
 	}
 	switch strings.Join(namesIn(reference.Traversal), ".") {

@@ -12,7 +12,8 @@ import (
 	"ballast/state"
 )
 
-// FitRemedy keeps a remedy from declaring a block a second time, or a broker for no particular cluster.
+// FitRemedy adapts a remedy to the files. If the remedy declares a block that already exists, it points to
+// that block instead. With several clusters, a new broker block gets a clusters attribute.
 func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	file, problems := hclsyntax.ParseConfig([]byte(r.Declare), "", hcl.InitialPos)
 	if r.In != "" || r.Declare == "" || problems.HasErrors() {

@@ -66,7 +66,7 @@ func (l *loader) evaluateFolder(d *Desired, team *Team, hidden map[string]bool) 
 	l.dropSyntax(names, topics)
 
 	found := own.Sorted()
-	if own.budget.Err != nil { // The exhausted budget can have caused the other errors, so they are dropped.
+	if own.budget.Err != nil { // The exhausted budget may have caused the other errors, so they are dropped.
 		own.reportBudget(team.Source.Range())
 		found = slices.DeleteFunc(own.Sorted(), func(d diag.Diagnostic) bool { return d.Code != "too_expensive" })
 	}
@@ -248,7 +248,7 @@ var ownBlock = regexp.MustCompile(`(?m)^(topic|absent_topic|principal|absent_pri
 
 // warnOfMisnamedFiles warns of files such as main.tf that have ballast's blocks.
 func (l *loader) warnOfMisnamedFiles() {
-	const maxReads = 50 // A team's folder can have any number of them.
+	const maxReads = 50 // A team's folder can have any number of such files.
 	names := lists.Filter(l.subfolders.Misnamed, func(name string) bool {
 		return !strings.Contains(name, "/") || strings.HasPrefix(name, hclfile.TeamsFolder)
 	})

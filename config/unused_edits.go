@@ -42,7 +42,7 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 	return warnings
 }
 
-// onBlockStart saves parsing the files that have no on block.
+// onBlockStart is a quick test that avoids parsing files without an on block.
 var onBlockStart = regexp.MustCompile(`\bon\b`)
 
 // overriddenEverywhere returns the values of a block that none of its clusters uses, by path. It returns none
@@ -56,14 +56,14 @@ func overriddenEverywhere(b *hclsyntax.Block, d *Desired) map[string]hclsyntax.E
 	if !slices.Contains(clusters, d.Cluster.Name) {
 		return nil
 	}
-	delete(values, "config") // Its keys are unknown.
+	delete(values, "config") // The keys of a computed config map are unknown.
 	maps.DeleteFunc(values, func(path string, _ hclsyntax.Expression) bool {
 		return slices.ContainsFunc(clusters, func(name string) bool { return overrides[name][path] == nil })
 	})
 	return values
 }
 
-// statedTexts returns the pairs of path and source text that a file's blocks state, by header.
+// statedTexts maps the header of each block in a file to the block's values, as pairs of path and source text.
 func statedTexts(file string, src []byte) map[string]map[[2]string]bool {
 	texts := map[string]map[[2]string]bool{}
 	for _, b := range blocksOf(file, src) {

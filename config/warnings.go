@@ -27,7 +27,7 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		var topics []string
 		read(b, "topics", &topics, asTopicGlobs)
 		switch {
-		case l.options.EarlierThan != nil: // An earlier ballast can have had other codes, and nobody can edit that commit.
+		case l.options.EarlierThan != nil: // An old commit can use the codes of an older ballast, and cannot be edited.
 		case !slices.Contains(diag.WarningCodes(), code):
 			b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
 				"docs/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])

@@ -10,10 +10,10 @@ import (
 	"ballast/planner/schedule"
 )
 
-// worthLifting is the factor by which a limit on concurrent moves must prolong a plan to count as binding.
+// worthLifting is the factor by which a limit on concurrent moves must slow a plan to count as its bottleneck.
 const worthLifting = 1.5
 
-// bindingLimit returns what decides most of the time of a plan's moves. Call addTransfers first.
+// bindingLimit returns the limit that slows a plan's moves the most. Call addTransfers first.
 func bindingLimit(p *plans.Plan, sim *simulation) plans.Limit {
 	limit, seconds := slowestLink(p, sim)
 	if elections := electionSeconds(p); elections > seconds {
@@ -49,7 +49,7 @@ func slowestLink(p *plans.Plan, sim *simulation) (limit plans.Limit, seconds flo
 	return limit, seconds
 }
 
-// rateLimit returns what sets the rate of apply's copies.
+// rateLimit returns the limit on the rate of apply's copies: the throttle, or else the network link.
 func rateLimit(a config.Apply) plans.Limit {
 	if a.BytesPerSecond > 0 {
 		return plans.LimitThrottle

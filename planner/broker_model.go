@@ -86,13 +86,13 @@ func (b *brokerModel) isEligibleOnceBack() bool {
 	return b.isDown() && !b.noNewReplicas && !b.Unregistered
 }
 
-// isRestarting reports whether a broker is down, and worth waiting for. An empty one has probably been retired.
+// isRestarting reports whether a broker is down, and worth waiting for. A broker without replicas is probably retired.
 func (b *brokerModel) isRestarting() bool {
 	return b.isEligibleOnceBack() && b.hasReplicas && !b.Cordoned
 }
 
-// staysUnregistered reports whether a broker keeps its replicas although it is not registered. Their partitions
-// cannot change.
+// staysUnregistered reports whether a broker keeps its replicas although it is not registered. Partitions with a
+// replica on that broker cannot change.
 func (b *brokerModel) staysUnregistered() bool { return b.Unregistered && !b.drains }
 
 // hasUnknownRack reports whether a broker does not run, and neither Kafka nor the configuration has its rack.

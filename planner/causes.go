@@ -73,7 +73,7 @@ func promotedBy(topo *topology, t *topicModel, p *state.Partition, after []state
 	return nil
 }
 
-// otherCause returns the cause of a further copy, for a topic whose own declaration starts no moves. The
+// otherCause returns the cause of a copy that has none yet, if the topic's own declaration starts no moves. The
 // argument known has the causes of the assignment's other copies.
 func otherCause(c *clusterModel, t *topicModel, known []plans.Address) plans.Address {
 	switch {
@@ -133,8 +133,8 @@ func reasonsFor(c *clusterModel, t *topicModel, p *state.Partition, before, afte
 	reordered := sameBrokers || (slices.Contains(after, before[0]) && after[0] != before[0])
 	forBalance := balanced.Copies > 0 || (byBalance && sameBrokers)
 
-	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas. Any other one is
-	// attributed to the first rule that applies: the spread over racks and sites, required leaders, or an even
+	// A pin, a drain, a disallowed broker or the balance block explains most replaced replicas. Any other replacement
+	// is attributed to the first rule that applies: the spread over racks and sites, required leaders, or balance by
 	// topic.
 	replaced := min(len(added), len(removed))
 	unexplained := !pinned && replaced > drained+disallowed+balanced.Copies

@@ -137,7 +137,7 @@ func newAssignment(c *clusterModel, t *topicModel, p *state.Partition, after []s
 		return a, (p.InFlight() && a.Interim != nil) || needsElection(c.topology, t, p)
 	}
 	if a.OnlyCancels() && a.Copies() > 0 {
-		a.Bytes = new(int64(0)) // The replicas that it seems to add have never left.
+		a.Bytes = new(int64(0)) // The move is only cancelled, so the old replicas still have the data.
 		return a, true
 	}
 	if added := state.CountWithout(after, before); p.Size.Known && added > 0 {

@@ -14,15 +14,15 @@ import (
 // describe them. Its methods say which brokers a topic can use.
 type clusterModel struct {
 	*topology
-	// config is the configuration as far as the plan can act on it. It lacks a drain, a leaders = false or
-	// a balance block if that is outside of the scope.
+	// config is the part of the configuration that the plan can act on. It leaves out any drain, leaders = false or
+	// balance block that is outside of the scope.
 	config *config.Desired
 	// declared is the whole configuration.
 	declared *config.Desired
 	snapshot *state.Snapshot
 	scope    plans.Scope
 	configs  configResolver
-	// forecast returns how the disks fill without a plan. It computes that only once.
+	// forecast returns how the disks fill without a plan. The result is cached.
 	forecast func() *state.DiskForecast
 	// ours is Options.Ours.
 	ours func(state.TopicPartition, []state.BrokerID) bool

@@ -176,7 +176,7 @@ func declaredRackBounds(c *clusterModel, want *config.Topic) []placement.Bound {
 	return bounds
 }
 
-// asksFor reports whether the topic's declaration leads to a change of an override.
+// asksFor reports whether the topic's declaration asks for the config change k.
 func asksFor(t *topicModel, k *plans.ConfigChange) bool {
 	value, isDeclared := t.want.Config[k.Name]
 	if override := k.Step().After; override != nil {

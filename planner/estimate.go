@@ -31,10 +31,10 @@ func (m *move) partition() state.TopicPartition {
 // simulation is how apply would schedule the moves of a plan if nothing went wrong.
 type simulation struct {
 	moves []*move
-	// brokers have their throttles before the first move.
+	// brokers has each broker's existing throttles, before the first move.
 	brokers []schedule.Broker
 	schedule.Simulation
-	// filling has the disks that the moves must relieve before the run ends.
+	// filling has the disks that would fill during the run, unless moves free space on them.
 	filling []*fillingDisk
 }
 

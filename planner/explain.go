@@ -24,7 +24,7 @@ type Explanation struct {
 	After  []state.BrokerID `json:"after"`
 	// Reasons is empty unless the partition changes.
 	Reasons []plans.Reason `json:"reasons"`
-	// Serves is set if the balance block changes the partition. It is the measure that gains most.
+	// Serves is set if the balance block changes the partition. It is the measure that improves most.
 	Serves plans.Measure `json:"serves,omitempty"`
 	// Rules describe the rules that the partition must follow.
 	Rules    []string           `json:"rules"`
@@ -68,8 +68,8 @@ func ParsePartition(arg string) (topic string, partition int32, err error) {
 	return name, int32(n), nil
 }
 
-// Explain makes a plan and explains the placement of one partition: which rules it follows,
-// and what every other broker would have cost. It returns an error if the plan does not place it.
+// Explain makes a plan and explains the placement of one partition: which rules it follows, and what every other broker
+// would have cost. It returns an error if the plan does not place the partition.
 func Explain(d *config.Desired, s *state.Snapshot, o Options, name string, partition int32) (*Explanation, error) {
 	if d.Cluster.Hosted {
 		return nil, fmt.Errorf("with %s, the cluster chooses the brokers, so there is nothing to explain", d.Cluster.HostedLine())

@@ -10,8 +10,8 @@ import (
 	"ballast/state"
 )
 
-// planHandovers lets leaders leave a broker before their partitions are copied, if that shortens the run.
-// It sets Interim and Handover of the assignments. The final replicas and leaders stay as planned.
+// planHandovers moves leaderships to other replicas before the copies start, if that shortens the run. It sets Interim
+// and Handover of the assignments. The final replicas and leaders stay as planned.
 func planHandovers(c *clusterModel, topics []*topicModel) {
 	var moves []*move
 	for _, t := range topics {
@@ -20,7 +20,7 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 			moves = append(moves, &ofTopic[i])
 		}
 	}
-	// Handovers take the first leader changes of a run, which an urgent move may need.
+	// Leader changes are rate-limited and handovers go first, so they could delay an urgent move.
 	if slices.ContainsFunc(moves, func(m *move) bool { return m.NewLeader && m.Urgency() >= schedule.DiskFills }) {
 		return
 	}
@@ -40,9 +40,9 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	}
 }
 
-// successorsOf returns the replicas that can lead a partition during its copy. The planned leader is the only
-// choice if it can, since that saves an election. Other replicas stand in only for a draining broker, and only
-// if the topic has no leader preference or pin.
+// successorsOf returns the replicas that can lead a partition during its copy. If the planned leader already has a
+// replica, it is the only choice, since that saves an election. Otherwise another replica can lead only if the present
+// leader drains, and the topic has no leader preference or pin.
 func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	a := m.assignment
 	p := &m.topic.live.Partitions[a.Partition]

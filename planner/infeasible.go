@@ -36,8 +36,8 @@ func checkPlacement(topo *topology, t *topicModel) bool {
 	return t.live == nil || checkNewPartitions(topo, t)
 }
 
-// checkNewPartitions rejects added partitions that have another number of replicas than partition 0.
-// It reports whether they are acceptable.
+// checkNewPartitions rejects added partitions that have a different number of replicas than partition 0. It reports
+// whether they are acceptable.
 func checkNewPartitions(topo *topology, t *topicModel) bool {
 	for i := len(t.live.Partitions); i < len(t.after); i++ {
 		if len(t.after[i]) == len(t.after[0]) {
@@ -183,8 +183,8 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice), rule.relax...)
 }
 
-// brokersThatHelp returns the ineligible candidates that would make a topic's placement possible, or nil if they
-// would not. It leaves out the candidates in racks that the topic can do without.
+// brokersThatHelp returns the ineligible candidates that would make a topic's placement possible, or nil if none help.
+// It leaves out the candidates in racks that the topic can do without.
 func brokersThatHelp(c *clusterModel, problem *placement.Problem, t *topicModel, candidates []int16) []state.BrokerID {
 	if !isFeasibleWith(c, problem, t, candidates) {
 		return nil

@@ -63,8 +63,8 @@ func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, li
 	return list
 }
 
-// orderOfSuccessors returns a replica list whose followers are sorted by the topic's leader preference, with
-// demoted brokers last. Kafka fails over in that order. Declarations outside of the scope cause no new order.
+// orderOfSuccessors returns a replica list whose followers are sorted by the topic's leader preference, with demoted
+// brokers last. Kafka fails over in that order. Declarations outside of the scope never cause a reorder.
 func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
 	isDemoted := func(id state.BrokerID) bool { return topo.broker(id).noLeaders }
 	hasUnknownRack := func(id state.BrokerID) bool { return topo.broker(id).hasUnknownRack() }
@@ -91,8 +91,8 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 	return list
 }
 
-// canReorderFollowers reports whether the followers of a list can get another order now. Apply elects the
-// first replica of a changed list, so that replica must be able to lead.
+// canReorderFollowers reports whether the followers of a list can be reordered now. Apply elects the first replica of a
+// changed list, so that replica must be able to lead.
 func canReorderFollowers(topo *topology, p *state.Partition, list []state.BrokerID) bool {
 	if first := topo.broker(list[0]); !first.canLead(p) && (first.ID != p.Leader || !first.Alive) {
 		return false

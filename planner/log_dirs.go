@@ -21,9 +21,10 @@ type layout struct {
 	logdirs.Broker
 	owner *brokerModel
 	use   diskUse
-	// choosesDirs is false if the broker has only one place for replicas. Replicas then has only the copies.
+	// choosesDirs is false if the broker has only one place for replicas. The field Replicas then lists only new
+	// replicas.
 	choosesDirs bool
-	// present has an entry for each of Dirs.
+	// present has the content of each log dir before the plan, indexed like Dirs.
 	present []dirContent
 	// stays lists the replicas in draining log dirs that cannot be moved.
 	stays []state.TopicPartition
@@ -199,7 +200,7 @@ func addArrivals(c *clusterModel, layouts []*layout, t *topicModel, a *plans.Ass
 		if !isNew {
 			p := &t.live.Partitions[a.Partition]
 			if slices.Contains(p.Replicas, id) && staysOnBroker(t, p, id) {
-				continue // The plan replaces the move that would have removed it.
+				continue // The replica stays: the plan replaces the move that would remove it.
 			}
 			replica.Size = p.Size.Bytes
 		}
@@ -224,9 +225,9 @@ func (l *layout) move(tp state.TopicPartition, from, to *logdirs.Dir, size state
 	return move
 }
 
-// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets the
-// log dirs and turns of the plan's assignments, and the plan's moves between log dirs. The function ours reports
-// whether ballast started such a move. It can be nil.
+// placeInLogDirs chooses the log dirs of copies, empties draining log dirs, and evens out the others. It sets LogDirs
+// and DiskTurn of the plan's assignments, and the plan's moves between log dirs. The function ours reports whether
+// ballast started such a move. That function can be nil.
 func placeInLogDirs(c *clusterModel, topics []*topicModel, p *plans.Plan, ours func(state.AlterLogDir) bool) *diskPlan {
 	layouts := newLayouts(c, topics, func(*brokerModel) bool { return true })
 	var balanced []*logdirs.Broker

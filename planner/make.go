@@ -71,7 +71,8 @@ func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 }
 
 // planTopics chooses brokers, leaders and log dirs, and adds the changes of the topics to the plan. Placement knows
-// only whether the copies fit in the end. It runs again if no order of the moves gets there.
+// only whether the copies fit in the end. It runs again if no order of the moves is found in which every copy has disk
+// space when it starts.
 func planTopics(c *clusterModel, topics []*topicModel, p *plans.Plan, o Options, r *diagnostics) (*placement.Solution, *diskPlan) {
 	const maxAttempts = 10
 	for attempt := 1; ; attempt++ {
@@ -185,14 +186,14 @@ type Options struct {
 	ConfigDiagnostics []diag.Diagnostic
 	// Ours reports whether ballast started the move of a partition to these brokers. If it is nil, ballast started none.
 	Ours func(tp state.TopicPartition, target []state.BrokerID) bool
-	// InheritedCopies has plans.RunningMove.Inherited for each such move that has any.
+	// InheritedCopies has plans.RunningMove.Inherited for each of ballast's running moves, unless that list is empty.
 	InheritedCopies map[state.TopicPartition][]state.BrokerID
 	// OursInLogDir is like Ours for a move between log dirs.
 	OursInLogDir func(state.AlterLogDir) bool
-	// Refused has an entry for each topic whose change the brokers refused in a trial. The error gives their reason
-	// and what to do.
+	// Refused has an entry for each topic whose change the brokers refused in a validate-only request. The error gives
+	// their reason and what to do.
 	Refused map[string]error
-	// RefusedValues has the brokers' reason for each change of plain values that they refused in a trial.
+	// RefusedValues has the brokers' reason for each change of plain values that failed a validate-only request.
 	RefusedValues map[state.Entity]string
 }
 

@@ -17,14 +17,15 @@ import (
 // This file finds the facts that make a move urgent: partitions that refuse writes, and disks that are about
 // to fill. schedule/urgency.go turns them into an order.
 
-// needOf returns how much a partition needs a move that takes its online replicas from one number to another.
+// needOf returns how urgently a partition needs a move. The arguments live and liveAfter count its online replicas
+// before and after the move.
 func needOf(c *clusterModel, t *topicModel, p *state.Partition, live, liveAfter int) schedule.Need {
 	n := schedule.Need{Live: live, LiveAfter: liveAfter}
 	n.Unwritable = n.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
 	return n
 }
 
-// repairOf returns the need of a partition that has a replica on a dead broker or log dir, and otherwise nil.
+// repairOf returns how urgent a partition's repair is, or nil if it has no replica on a dead broker or log dir.
 func repairOf(c *clusterModel, t *topicModel, p *state.Partition) *schedule.Need {
 	isGone := func(id state.BrokerID) bool {
 		b := c.broker(id)
@@ -48,8 +49,8 @@ func awaitSpace(t *topicModel, unrepaired []int32) (again bool) {
 	return len(unrepaired) > 0
 }
 
-// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. A disk that may fill before a
-// large copy has ended needs its reserve, and enough space for the time that such a copy takes.
+// spaceNeededSoon returns the free bytes that a broker needs at once, or 0. If a disk may fill before a large copy
+// ends, it needs space for the writes during that copy, and at least its reserve.
 func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	const largeCopy = 2 * time.Hour
 	d := c.forecast().Broker(id)
@@ -62,7 +63,7 @@ func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	return 0
 }
 
-// runMargin is by how much a run can exceed its estimate before a disk fills that was not relieved early.
+// runMargin is a safety factor for a run's estimated duration. A disk that fills within the longer time is urgent.
 const runMargin = 2
 
 // fillingDisk is a disk that would fill during the run, with the moves that take replicas off it.
@@ -72,8 +73,8 @@ type fillingDisk struct {
 	moves  []*move
 }
 
-// relieveDisksFirst makes the moves urgent that keep a disk from filling during the run, and simulates the
-// run again. It takes the smallest moves, and only as many as the disk needs.
+// relieveDisksFirst marks moves as urgent if they keep a disk from filling during the run, and simulates the run again.
+// It marks the smallest moves first, and only as many as the disk needs.
 func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	horizon := duration(runMargin * sim.Seconds)
 	sim.filling = fillingDisks(c, sim.moves, horizon)
@@ -94,13 +95,13 @@ func (sim *simulation) relieveDisksFirst(c *clusterModel) {
 	sim.Simulation = schedule.Simulate(scheduled, plans.LimitsOf(c.config.Apply), sim.brokers)
 }
 
-// duration converts seconds of a simulation. It caps them at the longest time that disks are forecast for.
+// duration converts simulated seconds to a time.Duration of at most state.ForecastPeriod.
 func duration(seconds float64) time.Duration {
 	return time.Duration(min(seconds, state.ForecastPeriod.Seconds())) * time.Second
 }
 
-// fillingDisks returns the disks that lose replicas, and would otherwise fill within some time. The soonest
-// comes first.
+// fillingDisks returns the disks that lose replicas, and would otherwise fill within the given time. They are sorted by
+// the time until they are full.
 func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling []*fillingDisk) {
 	known := map[*state.Disk]*fillingDisk{nil: nil}
 	for _, m := range moves {
@@ -123,7 +124,7 @@ func fillingDisks(c *clusterModel, moves []*move, within time.Duration) (filling
 	return filling
 }
 
-// markRelief copies to the plan's assignments which moves relieve a disk, so that apply starts them early.
+// markRelief marks the assignments that free space on a filling disk, so that apply starts them early.
 func (sim *simulation) markRelief() {
 	for _, d := range sim.filling {
 		for _, m := range d.moves {
@@ -132,7 +133,7 @@ func (sim *simulation) markRelief() {
 	}
 }
 
-// lateRelief returns the disks that fill while they wait for one of their moves.
+// lateRelief returns the disks that fill before the moves that free their space have ended.
 func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 	if len(sim.filling) == 0 {
 		return nil

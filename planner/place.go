@@ -47,7 +47,7 @@ func solve(c *clusterModel, problem *placement.Problem, topics []*topicModel, is
 	for {
 		placing := lists.Filter(topics, isChosen)
 		for _, t := range placing {
-			t.awaitsRestart = nil // These partitions take part, so that the others leave room for them.
+			t.awaitsRestart = nil // Place waiting partitions too, so that other partitions leave room for them.
 		}
 		problem.Topics = make([]placement.Topic, len(placing))
 		lists.InParallel(len(placing), func(i int) { problem.Topics[i] = placementTopic(c, placing[i], problem.Balance) })

@@ -66,7 +66,7 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	}
 	usesBroker := func(replicas []state.BrokerID) bool { return slices.Contains(replicas, b.ID) }
 	for _, t := range topics {
-		lacksSpace := !b.Alive && len(t.awaitsSpace) > 0 // That has a finding of its own.
+		lacksSpace := !b.Alive && len(t.awaitsSpace) > 0 // The lack of space has its own finding.
 		if t.isDeleted() || lacksSpace || !slices.ContainsFunc(t.after, usesBroker) {
 			continue
 		}
@@ -84,8 +84,8 @@ func remainingTopics(c *clusterModel, topics []*topicModel, b *brokerModel) (rem
 	return remaining
 }
 
-// isHeldByItsBlock reports whether only its own declaration keeps a partition of a topic on a broker. Otherwise a plan
-// that covers the topic moves no more.
+// isHeldByItsBlock reports whether only the topic's own declaration keeps one of its partitions on a broker. If the
+// cause is something else, adding the topic to the scope would not move that partition.
 func isHeldByItsBlock(c *clusterModel, t *topicModel, b *brokerModel) bool {
 	return slices.ContainsFunc(t.livePartitions(), func(p state.Partition) bool {
 		why := whyUnchanged(c, t, &p)

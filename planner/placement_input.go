@@ -70,8 +70,8 @@ func addStorage(c *clusterModel, t *topicModel, partitions []placement.Partition
 	useRegrownSizes(c, t, partitions)
 }
 
-// useRegrownSizes gives tiered partitions the size that they return to after a move that skipped their uploads.
-// Otherwise the brokers that a balance has just filled would look empty to the next one.
+// useRegrownSizes gives tiered partitions the local size that they grow back to after a move that skipped uploaded
+// segments. Otherwise the brokers that one balance has just filled would look empty to the next balance.
 func useRegrownSizes(c *clusterModel, t *topicModel, partitions []placement.Partition) {
 	if t.live == nil || !t.live.Tiered() || !c.snapshot.SkipsTiered() {
 		return
@@ -213,7 +213,7 @@ func frozenPartition(topo *topology, t *topicModel, live *state.Partition) place
 	return p
 }
 
-// onlyPromotes reports whether following a pin only gives the first place back to a broker with leaders = true.
+// onlyPromotes reports whether following a pin only makes a broker with leaders = true the preferred leader again.
 func (in *topicInput) onlyPromotes(live *state.Partition, pin []state.BrokerID) bool {
 	isUnfit := func(id state.BrokerID) bool {
 		b := in.cluster.broker(id)
@@ -303,8 +303,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	return p
 }
 
-// staysCordoned reports whether a broker is cordoned, and keeps its replicas. Their partitions must not change,
-// since Kafka refuses new lists that name such a broker.
+// staysCordoned reports whether a broker is cordoned, and keeps its replicas. Partitions with a replica there must not
+// change, since Kafka refuses new lists that name such a broker.
 func (in *topicInput) staysCordoned(at int16) bool {
 	b := &in.cluster.brokers[at]
 	// If the cordon is for a drain outside of the scope, the partition can still change: leaveCordons
@@ -321,9 +321,9 @@ func (in *topicInput) lacksRackOf(at int16) bool {
 	return needsRacks && b.hasUnknownRack() && !b.drains
 }
 
-// overrulesUnknownRack reports whether a partition must get a replica although the rack of another one is
-// unknown: to replace a lost replica, or to accept writes again. It then follows rack_spread = "keep", which
-// can stand in for an even spread, but not for a stricter rule.
+// overrulesUnknownRack reports whether a partition must get a new replica although an existing replica's rack is
+// unknown. It must if the new replica replaces a lost one, or restores writes. The partition then follows rack_spread =
+// "keep", which can replace an even spread, but not a stricter rule.
 func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.Partition) bool {
 	if in.rules.RackSpread != placement.SpreadEven && in.rules.RackSpread != placement.SpreadNone {
 		return false
@@ -350,9 +350,9 @@ func (in *topicInput) staysOn(b *brokerModel, partition int32) bool {
 	return !in.topic.choosesBrokers(partition) && !b.drains && !b.Cordoned && !in.cluster.allows(in.want, b)
 }
 
-// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present replicas.
-// With them, the spread over racks cannot get worse, and no replica is copied only to improve it. A replica that
-// must move anyway goes to the site that lacks one, if the racks allow that.
+// relaxedBounds returns the bounds of the topic's rack rule, widened to include a partition's present replicas. With
+// these bounds, the spread over racks cannot get worse, and no replica is copied only to improve it. A replica that
+// must move anyway goes to the site that has too few replicas, if the racks allow that.
 func (in *topicInput) relaxedBounds(p *placement.Partition) []placement.Bound {
 	topo := in.cluster.topology
 	eligible, eligibleIn := topo.eligibleFor(p, &in.rules), in.eligibleIn

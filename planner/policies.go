@@ -38,8 +38,8 @@ func CheckPolicies(d *config.Desired, p *plans.Plan, s *state.Snapshot) []diag.D
 // PolicyCheck names a policy and a declared topic.
 type PolicyCheck struct{ Policy, Topic string }
 
-// FailuresAsDeclared returns the diagnostics of the checks that fail once their topics are as declared, and
-// nothing changes. It skips a check if d lacks its policy, or if its topic is not declared or cannot be created.
+// FailuresAsDeclared returns the diagnostics of the checks that would fail if their topics already matched their
+// declarations. It skips a check if d lacks its policy, or if its topic is not declared or cannot be created.
 func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyCheck) map[PolicyCheck][]diag.Diagnostic {
 	if len(checks) == 0 {
 		return nil

@@ -147,7 +147,7 @@ func checkInternalTopic(t *topicModel) {
 	}
 }
 
-// checkHostedFactor refuses another replication factor for a topic whose replicas the cluster places.
+// checkHostedFactor refuses to change the replication factor of a topic whose replicas the cluster places.
 func checkHostedFactor(c *clusterModel, t *topicModel) {
 	if t.live == nil || t.want.ReplicationFactor == 0 {
 		return

@@ -18,7 +18,7 @@ type replay struct {
 	configs  configResolver
 	// changed has a copy of each topic that a step has changed, and nil for a deleted topic.
 	changed map[string]*state.Topic
-	// beforeDemotion has the replicas that demoted partitions had before. Their moves can name that order.
+	// beforeDemotion has each demoted partition's list before the demotion. A later move can have that list as Before.
 	beforeDemotion map[state.TopicPartition][]state.BrokerID
 }
 

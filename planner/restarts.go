@@ -9,9 +9,9 @@ import (
 	"ballast/state"
 )
 
-// A restart changes when an edit is done, not where its replicas end. Placement treats a restarting broker as
-// eligible for existing partitions. This file then holds back the partitions whose change needs that broker. If
-// such a change cannot wait, its partition is placed again on live brokers.
+// A broker's restart can delay a change, but should not affect where the replicas end up. Placement treats a restarting
+// broker as eligible for existing partitions. This file then holds back the partitions whose change needs that broker.
+// If such a change cannot wait, its partition is placed again on live brokers.
 
 // eligibleOnceBack returns the indexes of the brokers that are eligible for a topic, or that will be after their
 // restart. It leaves out a restarting broker whose rack is unknown, unless the topic ignores racks.
@@ -44,8 +44,8 @@ func findUrgent(c *clusterModel, t *topicModel) (again bool) {
 	return again
 }
 
-// cannotWait reports whether a partition's change restores writes, relieves a full disk with a copy, or is a
-// shrink that would keep only brokers that are down.
+// cannotWait reports whether a partition's change cannot wait for a restarting broker. Such a change restores writes,
+// moves data off a nearly full disk, or shrinks the list to brokers that are down.
 func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	before, after := p.Target(), t.after[p.ID]
 	added := state.Without(after, before)
@@ -91,8 +91,8 @@ func neededRestarts(c *clusterModel, t *topicModel) map[int32][]state.BrokerID {
 	return needed
 }
 
-// needsBroker reports whether a partition can get its new brokers only once a restarting broker is back. Kafka
-// completes neither a copy to that broker, nor a shrink that keeps it.
+// needsBroker reports whether a partition can get its new brokers only once a restarting broker is back. Until then,
+// Kafka cannot complete a copy to that broker, or a move to a shorter list that includes it.
 func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerModel) bool {
 	before, after := p.Target(), t.after[p.ID]
 	had, has := slices.Contains(before, b.ID), slices.Contains(after, b.ID)
@@ -113,8 +113,8 @@ func needsBroker(topo *topology, t *topicModel, p *state.Partition, b *brokerMod
 	return t.rules.RackSpread != placement.SpreadPerRack && costsRack(topo, before, after)
 }
 
-// costsRack reports whether a new list is on fewer racks than it could be: it loses one, or it grows without
-// gaining one.
+// costsRack reports whether a new list spans fewer racks than it could: it loses a rack, or adds a replica without
+// adding a rack.
 func costsRack(topo *topology, before, after []state.BrokerID) bool {
 	racksOf := func(list []state.BrokerID) int {
 		return len(lists.SortedUnique(lists.Map(list, func(id state.BrokerID) string { return topo.broker(id).Rack })))

@@ -26,7 +26,7 @@ func newScopedModel(d *config.Desired, s *state.Snapshot, scope plans.Scope) (*c
 	topics := selectTopics(c.config, s)
 	for _, t := range topics {
 		t.unmoved = scope.IsUnmoved(t.name)
-		// The other settings of an unmoved topic can depend on its moves. Only a merge judges them one by one.
+		// The other settings of an unmoved topic can depend on its moves. Only a merge checks each setting separately.
 		if !scope.Has(plans.TopicAddress(t.name)) || (t.unmoved && !scope.ByKeys) {
 			excludeFromScope(c, t)
 		}

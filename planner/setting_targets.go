@@ -36,8 +36,8 @@ func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting str
 	return lists.Filter(keys, func(k plans.Key) bool { return wildcard.Match(setting, k.Setting()) })
 }
 
-// settingsOf returns the keys of a topic's settings. They include the named config if Kafka knows it, so that a
-// target still matches after its override was reset.
+// settingsOf returns the keys of a topic's settings. They include the named config if Kafka has it, so that a target
+// still matches after its override was reset.
 func settingsOf(t *topicModel, named string) (keys []plans.Key) {
 	for _, field := range plans.TopicAttributes {
 		keys = append(keys, plans.TopicKey(t.name, field, ""))
@@ -56,7 +56,8 @@ func settingsOf(t *topicModel, named string) (keys []plans.Key) {
 }
 
 // missingTargetForMinISR returns the setting that a target has left out, and whose declared value would give the topic
-// enough replicas for its min ISR. It returns "" if there is none. Both numbers are those after the plan.
+// enough replicas for its min ISR. It returns "" if there is none. The arguments factor and minISR are the values after
+// the plan.
 func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) string {
 	block := c.declared.Topic(t.name)
 	if t.keys == nil || c.scope.ByKeys || block == nil {

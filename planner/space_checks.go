@@ -19,13 +19,13 @@ import (
 type diskPlan struct {
 	// layouts is indexed like the brokers.
 	layouts []*layout
-	// moves has the moves that take or free space on a tight broker.
+	// moves has the moves that take or free space on a broker that is short of disk space.
 	moves map[*plans.Assignment]*logdirs.Move
 	// blocked has the moves that never fit, the most urgent first.
 	blocked []*move
 }
 
-// orderForSpace sets the DiskTurn of the assignments that copy to tight brokers.
+// orderForSpace sets the DiskTurn of the assignments that copy to brokers that are short of disk space.
 func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *diskPlan {
 	disks := &diskPlan{layouts: layouts, moves: map[*plans.Assignment]*logdirs.Move{}}
 	copies := map[state.TopicPartition][]logdirs.Copy{}
@@ -62,8 +62,8 @@ func orderForSpace(c *clusterModel, topics []*topicModel, layouts []*layout) *di
 	return disks
 }
 
-// leaveOutBlocked leaves the blocked moves out of the plan, if they are repairs or serve the balance. Both do as
-// much as fits. It reports whether the topics must be placed again.
+// leaveOutBlocked leaves the blocked moves out of the plan, if they are repairs or serve the balance. Repairs and the
+// balance can be partial. It reports whether the topics must be placed again.
 func (d *diskPlan) leaveOutBlocked(c *clusterModel) (again bool) {
 	for _, m := range d.blocked {
 		switch t, id := m.topic, m.assignment.Partition; {
@@ -77,8 +77,8 @@ func (d *diskPlan) leaveOutBlocked(c *clusterModel) (again bool) {
 	return again
 }
 
-// failDiskFull reports the first broker that lacks the disk space for its copies, even after all other moves have
-// freed theirs.
+// failDiskFull reports the first broker that lacks the disk space for its copies, even after all other moves have freed
+// space.
 func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnostics) {
 	if len(disks.blocked) == 0 {
 		return
@@ -108,7 +108,7 @@ func failDiskFull(c *clusterModel, disks *diskPlan, sim *simulation, r *diagnost
 		strings.TrimSpace(detail+" Free some space, or allow other brokers. "+advice), remedies...)
 }
 
-// describeFree says how much space a broker has now, and what is already on its way there.
+// describeFree says how much space a broker has now, and how much data it must still fetch.
 func describeFree(space brokerSpace, use diskUse) string {
 	if !space.free.Known {
 		return fmt.Sprintf("Its replicas leave %s of its declared disk free", phrase.Bytes(space.capacity-use.total))
@@ -120,8 +120,8 @@ func describeFree(space brokerSpace, use diskUse) string {
 	return words
 }
 
-// fitsWithoutRackRule reports whether a partition has a rack rule, and enough other brokers would have the
-// space for a number of its copies after the plan.
+// fitsWithoutRackRule reports whether a partition has a rack rule, and enough other brokers would have the space for
+// the given number of copies after the plan.
 func fitsWithoutRackRule(c *clusterModel, layouts []*layout, t *topicModel, partition int32, copies int) bool {
 	p := &t.rules.Partitions[partition]
 	others := lists.Filter(c.eligible(t.want), func(at int16) bool {

@@ -7,11 +7,11 @@ import (
 	"ballast/state"
 )
 
-// This file decides what does not wait for a copy. A leader leaves a broker with leaders = false at once.
-// And a plan takes over ballast's own running moves and cordons if they are in its way. The moves of other
-// tools are always left to finish.
+// This file decides which changes do not wait for a copy to end. Leaders leave a broker with leaders = false at once. A
+// plan also takes over ballast's own running moves and cordons if they are in its way. The moves of other tools are
+// always left to finish.
 
-// ownsMove reports whether a partition is being reassigned, and ballast has started that.
+// ownsMove reports whether a partition has a running reassignment that ballast started.
 func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 	return p.InFlight() && c.ours != nil && c.ours(state.TopicPartition{Topic: t.name, Partition: p.ID}, p.Target())
 }
@@ -28,8 +28,8 @@ func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []stat
 	return interimOrder(c.topology, p, after)
 }
 
-// interimOrder returns a partition's present list, led by a replica that can be elected now, or nil if it has
-// none. It prefers the planned leader and then the present one, since both save a later election.
+// interimOrder returns a partition's present list, led by a replica that can be elected now, or nil if no replica can.
+// It prefers the planned leader and then the present leader, since both save a later election.
 func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	before := p.Target()
 	for _, id := range slices.Concat(after[:1], []state.BrokerID{p.Leader}, after, before) {
@@ -44,8 +44,8 @@ func interimOrder(topo *topology, p *state.Partition, after []state.BrokerID) []
 	return nil
 }
 
-// keepInterimLeaders lets the interim leader of a moving partition stay, if the plan has no other interest in
-// that partition. The plan then ends with the demotion, instead of waiting for the copy to elect once more.
+// keepInterimLeaders makes the interim leader of a moving partition final, if the plan only needs its demotion. The run
+// then ends after the demotion, instead of waiting for the copy and electing again.
 func keepInterimLeaders(c *clusterModel, t *topicModel) {
 	if !t.changeable() || t.startsMoves() || c.config.Balance != nil || (t.want != nil && t.want.Leaders.Required) {
 		return
@@ -82,7 +82,8 @@ func (c *clusterModel) runningMove(t *topicModel, p *state.Partition) plans.Runn
 	}
 }
 
-// withInheritedCopies shows the inherited copies that moves in flight keep as arriving, instead of lagging.
+// withInheritedCopies returns a snapshot in which inherited copies (see plans.RunningMove) count as being added,
+// instead of lagging. It considers only the copies that are in the target of a running move.
 func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][]state.BrokerID) *state.Snapshot {
 	kept := map[state.TopicPartition][]state.BrokerID{}
 	for tp, brokers := range inherited {
@@ -93,8 +94,8 @@ func withInheritedCopies(s *state.Snapshot, inherited map[state.TopicPartition][
 	return plans.WithCopies(s, kept)
 }
 
-// revertsDrain reports whether ballast is moving a partition only off brokers whose drain the plan ends, and that
-// move can be cancelled without a risk: all old replicas are in sync, and can stay.
+// revertsDrain reports whether the plan cancels ballast's running move because it ends a drain. The move must only take
+// replicas off brokers whose drain ends. All old replicas must be in sync, and able to stay.
 func revertsDrain(c *clusterModel, t *topicModel, p *state.Partition) bool {
 	if !c.ownsMove(t, p) || len(p.Adding) != len(p.Removing) || c.runningMove(t, p).Inherited != nil {
 		return false
@@ -130,7 +131,7 @@ func withoutRevertedDrain(c *clusterModel, t *topicModel, p *state.Partition) *s
 func markOwnCordons(c *clusterModel, p *plans.Plan) {
 	for i := range p.Brokers {
 		row, b := &p.Brokers[i], &c.brokers[i]
-		// The configs of a broker can be unknown, as while it is down.
+		// The configs of a broker can be unknown, for instance while it is down.
 		_, supportsCordon := b.Config[state.CordonConfig]
 		row.KeepsCordon = c.declared.DeclaredBroker(b.ID).Drain && (supportsCordon || b.Config == nil)
 		// If a run postpones demotions, it sets the cordon first. The run that resumes the plan must lift it.

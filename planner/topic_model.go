@@ -24,8 +24,8 @@ type topicModel struct {
 	want *config.Topic
 	// absent is nil unless the topic has an absent_topic block.
 	absent *config.AbsentTopic
-	// isJournal is set for ballast's journal. It follows the rules for undeclared topics, but also leaves
-	// draining brokers without them. The balance block neither counts it nor moves it.
+	// isJournal is set for ballast's journal. It follows the rules for undeclared topics, but also leaves draining
+	// brokers if there are no such rules. The balance block neither counts it nor moves it.
 	isJournal bool
 	// outOfScope is set if the topic's declaration is outside of the scope.
 	outOfScope bool
@@ -297,7 +297,7 @@ func (t *topicModel) ignoredKeys() []string {
 	return t.want.IgnoreConfig
 }
 
-// choosesLeaders reports whether the topic's leaders block asks for balance or a place.
+// choosesLeaders reports whether the topic's leaders block asks for balance, or prefers brokers, racks or sites.
 func (t *topicModel) choosesLeaders() bool {
 	if !t.choosesOrder() {
 		return false

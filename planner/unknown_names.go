@@ -99,7 +99,7 @@ func (n nameList) checkBroker(c *clusterModel, t *topicModel, id state.BrokerID,
 	}
 }
 
-// listRacks lists the cluster's racks and suggests one.
+// listRacks lists the cluster's racks, and suggests a rack whose name is close to the given name.
 func listRacks(topo *topology, given string) string {
 	racks := topo.usedRacks()
 	if len(racks) == 0 {

@@ -27,7 +27,7 @@ func unmetKeys(c *clusterModel, topics []*topicModel, p *plans.Plan) (unmet []pl
 	return append(unmet, unmetOfBalance(p.Balance)...)
 }
 
-// hindrance says why a partition does not follow a declaration. The zero value means that it does.
+// hindrance says why a partition does not follow a declaration. The zero value means that there is no problem.
 type hindrance struct {
 	state plans.UnmetState
 	// why follows the word "because".
@@ -176,7 +176,7 @@ func judgeLeader(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	return judgeSuccessors(c, t, p)
 }
 
-// judgeSuccessors keeps a merged change pending while the followers of a list cannot get their order yet.
+// judgeSuccessors keeps a merged change pending while the followers of a list cannot be reordered yet.
 func judgeSuccessors(c *clusterModel, t *topicModel, p *state.Partition) hindrance {
 	switch after := t.after[p.ID]; {
 	case !c.scope.ByKeys, !t.changeable(), slices.Equal(after, orderOfSuccessors(c.topology, t, p, after)):
@@ -255,7 +255,8 @@ func judgeLastPlace(c *clusterModel, b *brokerModel, t *topicModel, p *state.Par
 	return judgeSuccessors(c, t, p)
 }
 
-// judgePromotion keeps the merged end of a demotion pending during a restart. No later plan would know of it.
+// judgePromotion keeps a merged leaders = true pending while a broker restarts. Otherwise no later job would finish
+// giving the leaders back.
 func judgePromotion(c *clusterModel, b *brokerModel, t *topicModel, p *state.Partition) hindrance {
 	after := t.after[p.ID]
 	restarting := slices.IndexFunc(after, func(id state.BrokerID) bool { return c.broker(id).isRestarting() })

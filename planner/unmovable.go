@@ -58,8 +58,8 @@ func isPlacementError(d diag.Diagnostic) bool {
 	return strings.HasPrefix(d.Code, "infeasible_") || slices.Contains(others, d.Code)
 }
 
-// report adds the errors to the plan that leaves their topics alone. In a merge they are warnings, because a review
-// with an error blocks its pull request.
+// report adds the unmovable topics' errors to the final plan. In a merge they are warnings, because a review with an
+// error blocks its pull request.
 func (u unmovableTopics) report(p *plans.Plan) {
 	// If a topic still has an error, its moves were not the cause. That error blocks the plan.
 	for _, d := range p.Diagnostics {

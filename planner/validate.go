@@ -385,7 +385,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 }
 
 // checkRemoteRecords refuses to delete a tiered topic with max_bytes = 0, unless its offsets show that it is empty.
-// Apply has the same rule. The plan keeps the deletion, so that it names the topic's users.
+// Apply has the same rule. The plan keeps the deletion, so that it can still name the topic's users.
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
 		if t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0 && t.live.Size().Known && t.live.HasRemoteData() && !t.live.HasNoRecords() {

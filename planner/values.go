@@ -137,8 +137,8 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 	}
 }
 
-// checkOverridesFirst refuses a default that would delete records of topics which declare their own value, but do
-// not have it yet. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
+// checkOverridesFirst refuses a default that would delete records of topics which declare their own value, but still
+// inherit the default. The allow_data_loss of the defaults block only covers the topics that are meant to inherit.
 func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
 		key := c.Kind().Key(v.Name).Topic
@@ -232,7 +232,7 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 	return t
 }
 
-// withClusterConfigs returns a broker after a change of the defaults. Its own values hide them.
+// withClusterConfigs returns a broker after a change of the defaults. Per-broker values override the defaults.
 func withClusterConfigs(b state.Broker, c *plans.ValueChange) state.Broker {
 	b.Config = maps.Clone(b.Config)
 	for _, v := range c.Values {

@@ -26,8 +26,8 @@ func vendorConstraint(t *topicModel) rackConstraint {
 	return constraint
 }
 
-// parseConstraint also reports whether the constraint asks for observers. These are replicas that stay out of the
-// ISR, and must not lead.
+// parseConstraint is like vendorConstraint, and also reports whether the constraint asks for observers. These are
+// replicas that stay out of the ISR, and must not lead.
 func parseConstraint(t *topicModel) (constraint rackConstraint, hasObservers bool) {
 	text := orEmpty(t.live).Config[constraintKey].Value
 	if t.followsDeclaration() {
@@ -119,7 +119,7 @@ func checkObservers(t *topicModel) bool {
 	return len(changed) == 0
 }
 
-// keepObserverLists takes back each new order of the replicas of a topic with observers.
+// keepObserverLists undoes any reordering of the replica lists of a topic with observers.
 func keepObserverLists(t *topicModel) {
 	if !t.hasObservers {
 		return

@@ -210,10 +210,9 @@ func (a *Access) admins() []string {
 	return slices.Compact(admins)
 }
 
-// OwnPrincipals returns the principals that ballast may be running as when it changes ACLs.
-// Normally these are the principals in Reader. If no ACL makes one of them an admin, the brokers
-// may map the name differently, or apply may use other credentials. In that case the result also
-// includes all Admins.
+// OwnPrincipals returns the principals that ballast may be running as when it changes ACLs. Normally these are the
+// principals in Reader. If no ACL makes one of them an admin, the brokers may map the name differently, or apply may
+// use other credentials. In that case the result also includes all admins.
 func (a *Access) OwnPrincipals() []string {
 	if a == nil {
 		return nil

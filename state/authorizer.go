@@ -7,8 +7,8 @@ import (
 	"ballast/internal/lists"
 )
 
-// Authorizer decides requests as Kafka's class StandardAuthorizerData does. TestAuthorizerOnRealKafka compares the
-// two. It knows no super users, because brokers do not show them.
+// Authorizer decides requests as Kafka's class StandardAuthorizerData does. TestAuthorizerOnRealKafka compares the two.
+// It ignores super users, because brokers do not report them.
 type Authorizer struct {
 	byResource map[Resource][]ACL
 }
@@ -25,7 +25,8 @@ func NewAuthorizer(acls []ACL) *Authorizer {
 // ResourceACLs are all ACLs that apply to one resource.
 type ResourceACLs []ACL
 
-// On returns the ACLs of a resource. For a prefix or the wildcard, it returns those that apply to all its names.
+// On returns the ACLs of a resource. For a prefix or the wildcard, it returns the ACLs that apply to every matching
+// name.
 func (a *Authorizer) On(r Resource) ResourceACLs {
 	acls := slices.Clone(a.byResource[Resource{Kind: r.Kind, Name: Wildcard}])
 	name, isPrefix := r.Prefix()
@@ -40,20 +41,20 @@ func (a *Authorizer) On(r Resource) ResourceACLs {
 
 // Attempt is an operation that a client asks for.
 type Attempt struct {
-	// Principal is AnyUser for a stranger, whom no ACL names.
+	// Principal is AnyUser for a principal that no ACL names.
 	Principal string
 	// Host is an address or a range. It is Wildcard for an address that no ACL names.
 	Host      string
 	Operation Operation
 }
 
-// Attempt returns the attempt that the rule names.
+// Attempt returns an attempt with the rule's principal, host and operation.
 func (a ACL) Attempt() Attempt {
 	return Attempt{Principal: a.Principal, Host: a.Host, Operation: a.Operation}
 }
 
-// Matches reports whether the rule allows or denies an attempt on its own resource. An ALLOW rule extends to the
-// operations that its own implies, but a DENY rule does not.
+// Matches reports whether the rule applies to an attempt on the rule's resource. An ALLOW rule also covers implied
+// operations, such as Describe for Read. A DENY rule does not.
 func (a ACL) Matches(try Attempt) bool {
 	return (a.Principal == try.Principal || a.Principal == AnyUser) &&
 		(a.Host == try.Host || a.Host == Wildcard || isInRange(try.Host, a.Host)) &&
@@ -61,7 +62,7 @@ func (a ACL) Matches(try Attempt) bool {
 }
 
 // isInRange reports whether an address, or a whole range, is within a range such as "10.0.0.0/8". Kafka 4.4 accepts
-// such a range as the host of an ACL. In releases that compare only text, it matches nobody.
+// such a range as the host of an ACL. In releases that compare hosts as text, a range matches no client.
 func isInRange(host, network string) bool {
 	outer, err := netip.ParsePrefix(network)
 	if err != nil {
@@ -108,26 +109,27 @@ func (acls ResourceACLs) Allow(principal string, op Operation) bool {
 	return slices.ContainsFunc(acls, func(acl ACL) bool { return acls.takesEffect(acl, principal, op) })
 }
 
-// Principals returns the principals that an ACL of their own allows an operation, sorted. It is never nil.
+// Principals returns the principals that are allowed an operation by an ACL that names them. The result is sorted and
+// never nil.
 func (acls ResourceACLs) Principals(op Operation) []string {
 	effective := lists.Filter(acls, func(acl ACL) bool { return acls.takesEffect(acl, acl.Principal, op) })
 	return NotNil(lists.SortedUnique(lists.Map(effective, func(acl ACL) string { return acl.Principal })))
 }
 
-// NamedPrincipals is like Principals, but ignores grants on the wildcard. Such a grant is no sign that the
-// principal uses this resource.
+// NamedPrincipals is like Principals, but ignores grants on the wildcard. Such a grant does not show that the principal
+// uses this resource.
 func (acls ResourceACLs) NamedPrincipals(op Operation) []string {
 	return ResourceACLs(lists.Filter(acls, func(acl ACL) bool { return acl.Deny || acl.Name != Wildcard })).Principals(op)
 }
 
-// takesEffect reports whether one of the ACLs allows a principal an operation, and no other denies it.
+// takesEffect reports whether the given rule allows a principal an operation, and no other ACL denies it.
 func (acls ResourceACLs) takesEffect(rule ACL, principal string, op Operation) bool {
 	try := Attempt{Principal: principal, Host: rule.Host, Operation: op}
 	return rule.Matches(try) && acls.Decide(try) == Allowed
 }
 
-// VitalPrincipals returns the principals that the brokers or ballast may be running as, sorted. No advice may
-// suggest that they be retired.
+// VitalPrincipals returns the principals that the brokers or ballast may be running as, sorted. Advice must never
+// suggest retiring them.
 func (a *Access) VitalPrincipals() []string {
 	if a == nil {
 		return nil

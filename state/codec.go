@@ -21,7 +21,7 @@ import (
 
 // This file reads and writes snapshots as JSON files. document.go has the types of the JSON format.
 
-// These are in the header of each snapshot document.
+// The format and version in the header of each snapshot document.
 const (
 	snapshotFormat  = "ballast-snapshot"
 	snapshotVersion = 1

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// DiskForecast answers how full each disk is, now and later. Plans, status, drift and the result of a run all ask
-// it. It counts copies, write rates, local retention and whole segments. Data in tiered storage needs no space.
+// DiskForecast estimates how full each disk is, now and later. Plans, status, drift and run results all use it. It
+// accounts for copies, write rates, local retention and whole segments. Data in tiered storage needs no space.
 type DiskForecast struct {
 	brokers ByBroker[*Disk]
 }
@@ -30,35 +30,35 @@ type Disk struct {
 	LogDirs []*Disk
 
 	broker *Broker
-	// isDeclared means that the broker does not report its disks, as before Kafka 3.3. Used is then the sum of
-	// its replicas.
+	// isDeclared means that Capacity comes from the configuration, because the broker does not report it (as before
+	// Kafka 3.3). Used is then the total size of the broker's replicas.
 	isDeclared bool
 	topics     []topicOnDisk
 }
 
-// topicOnDisk has the replicas of a topic on one disk that change in size.
+// topicOnDisk lists a topic's growing or shrinking replicas on one disk.
 type topicOnDisk struct {
 	name      string
 	isChanged bool
 	replicas  []*growth
 }
 
-// TopicGrowth is how much a topic grows on a disk in some time.
+// TopicGrowth is how much a topic grows on a disk during a period.
 type TopicGrowth struct {
 	Topic string
 	Bytes int64
 	// BytesPerSecond is the speed at which the growth begins.
 	BytesPerSecond int64
-	// SpeedUnknown means that a part of Bytes has no rate. That part counts at once.
+	// SpeedUnknown means that part of Bytes has no known rate. The forecast assumes that this part arrives immediately.
 	SpeedUnknown bool
 	Basis        Basis
-	// Changed means that the topic is new, or gets another retention or more partitions.
+	// Changed means that the topic is new, or gets a different retention or more partitions.
 	Changed bool
 }
 
-// NewDiskForecast forecasts the disks of a cluster. Sizes, rates and free space come from the snapshot live.
-// Replicas and configs come from the snapshot planned, which can be the same one. The function declared returns the
-// capacity in bytes of a broker that reports none, or 0. It can be nil.
+// NewDiskForecast forecasts the disks of a cluster. Sizes, rates and free space come from the live snapshot. Replicas
+// and configs come from the planned snapshot, which can be the same as live. The optional callback returns the declared
+// capacity in bytes, or 0, for a broker that does not report its capacity.
 func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *DiskForecast {
 	f := &DiskForecast{}
 	for i := range live.Brokers {
@@ -82,7 +82,7 @@ func NewDiskForecast(live, planned *Snapshot, declared func(BrokerID) int64) *Di
 	return f
 }
 
-// reportedDisk returns the sum of a broker's working log dirs, or nil if the size of one is unknown.
+// reportedDisk returns the sum of a broker's working log dirs, or nil if any of their sizes is unknown.
 func reportedDisk(b *Broker) *Disk {
 	sum := &Disk{Broker: b.ID, broker: b}
 	for _, dir := range b.LogDirs {
@@ -109,8 +109,8 @@ func reportedDisk(b *Broker) *Disk {
 // Broker returns the sum of a broker's working log dirs, or nil if their size or use is unknown.
 func (f *DiskForecast) Broker(id BrokerID) *Disk { return f.brokers.Get(id) }
 
-// LogDir returns one working log dir, or nil if it is unknown. If the broker has no other, the result is that of
-// Broker, and the path is ignored.
+// LogDir returns one working log dir, or nil if it is unknown. If the broker has only one log dir, LogDir ignores the
+// path and returns the same Disk as Broker.
 func (f *DiskForecast) LogDir(id BrokerID, path string) *Disk {
 	d := f.Broker(id)
 	if d == nil || len(d.LogDirs) == 0 {
@@ -122,8 +122,8 @@ func (f *DiskForecast) LogDir(id BrokerID, path string) *Disk {
 	return nil
 }
 
-// eachDisk calls a function with the disks that a replica counts for: its broker's, and its log dir if that is
-// known. A replica in a failed log dir counts for none.
+// eachDisk calls visit for each Disk that a replica uses: the broker's total, and the replica's log dir if it is known.
+// It skips a replica in a failed log dir.
 func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit func(*Disk)) {
 	d := f.Broker(id)
 	if d == nil || (d.broker.Alive && slices.Contains(p.Offline, id)) {
@@ -135,8 +135,8 @@ func (f *DiskForecast) eachDisk(p *Partition, id BrokerID, path string, visit fu
 	}
 }
 
-// subtractLive takes the bytes that a partition's replicas hold now out of Disk.Planned. Only other files then
-// remain in it.
+// subtractLive subtracts the current size of a partition's replicas from Disk.Planned, so that only other files remain
+// counted. If the disk's capacity is declared, it adds that size to Disk.Used instead.
 func (f *DiskForecast) subtractLive(p *Partition) {
 	subtract := func(id BrokerID, path string, bytes int64) {
 		f.eachDisk(p, id, path, func(d *Disk) {
@@ -155,7 +155,8 @@ func (f *DiskForecast) subtractLive(p *Partition) {
 	}
 }
 
-// markUnknownSize records what is unknown because the size of a partition is.
+// markUnknownSize handles a partition of unknown size. It drops each declared disk that holds a replica, and sets
+// MovesUnknownSizes on the other disks that gain or lose a replica.
 func (f *DiskForecast) markUnknownSize(live, planned *Partition) {
 	for _, id := range slices.Concat(live.Replicas, planned.Replicas) {
 		switch d, has := f.Broker(id), slices.Contains(live.Replicas, id); {
@@ -198,10 +199,10 @@ func (d *Disk) addGrowth(topic topicOnDisk, g *growth, isLeaving bool) {
 	last.replicas = append(last.replicas, g)
 }
 
-// growthAfter returns the change in bytes after some time, of the replicas whose ramp passes a test.
+// growthAfter returns the change in bytes after the given time. It includes only the ramps for which counts is true.
 //
-// Of the logs that are at their limit, only one topic counts. The partitions of a topic fill their segments at
-// about the same time, but different topics do not.
+// Among the logs at their retention limit, only the topic that grows most is included. The partitions of a topic fill
+// their segments at about the same time, but different topics do not.
 func (d *Disk) growthAfter(after time.Duration, counts func(ramp) bool) int64 {
 	var lasting, largestCycle float64
 	for i := range d.topics {
@@ -223,13 +224,13 @@ func (d *Disk) growthAfter(after time.Duration, counts func(ramp) bool) int64 {
 // wholeBytes converts a forecast to an integer. It caps the value, since a forecast can be too large for an int64.
 func wholeBytes(bytes float64) int64 { return int64(min(bytes, 1<<62)) }
 
-// UsedAt returns the bytes in use after some time. They can exceed the capacity. Copies, and changes of unknown
-// speed, count at once.
+// UsedAt returns the bytes in use after the given time. The result can exceed the capacity. It assumes that copies and
+// changes of unknown speed complete immediately.
 func (d *Disk) UsedAt(after time.Duration) int64 {
 	return d.Planned + d.growthAfter(after, func(ramp) bool { return true })
 }
 
-// WrittenIn returns the bytes that producers add to the disk in some time, beyond those that retention deletes.
+// WrittenIn returns the bytes that producers add to the disk during a period, minus the bytes that retention deletes.
 // It is 0 for a nil Disk.
 func (d *Disk) WrittenIn(period time.Duration) int64 {
 	if d == nil {
@@ -251,7 +252,7 @@ func (d *Disk) FullIn() (time.Duration, bool) {
 	return time.Duration(sort.Search(int(ForecastPeriod.Seconds()), isFull)) * time.Second, true
 }
 
-// Growing returns the topics that grow on the disk in some time, those that grow most first.
+// Growing returns the topics that grow on the disk during a period, largest growth first.
 func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 	for _, t := range d.topics {
 		sum, bytes := TopicGrowth{Topic: t.name, Changed: t.isChanged}, 0.0

@@ -45,10 +45,9 @@ func (s *Snapshot) hasEnoughRates() bool {
 	return slices.ContainsFunc(s.Topics, Topic.HasRates) && unmeasured*100 <= all*MaxUnmeasuredPercent
 }
 
-// Failover returns the worst failures of the cluster. It takes the brokers and the rates from s,
-// and the placement of the partitions from the argument layout, which can be s itself. The function
-// siteOf returns the site of a rack, or "". The result is nil if too many rates are unknown, or if
-// fewer than two brokers are alive.
+// Failover returns the worst failures of the cluster. It takes the brokers and the rates from s, and the placement of
+// the partitions from layout, which can be s itself. siteOf returns the site of a rack, or "". The result is nil if too
+// many rates are unknown, or if fewer than two brokers are alive.
 func (s *Snapshot) Failover(layout *Snapshot, siteOf func(rack string) string) *Failover {
 	if !s.hasEnoughRates() {
 		return nil
@@ -174,8 +173,8 @@ type partitionTraffic struct {
 	electable int
 }
 
-// partitions yields each partition of the second snapshot that has a leader, with its rates from
-// the first. All yielded values share one slice of replicas, so a caller must clone it to keep it.
+// partitions yields each partition of layout that has a leader, with its rates from the measured snapshot. All yielded
+// values share one slice of replicas, so a caller must clone it to keep it.
 func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partitionTraffic] {
 	return func(yield func(partitionTraffic) bool) {
 		var s partitionTraffic
@@ -267,9 +266,8 @@ func (t *traffic) sendsWithout(failed []BrokerID) []int64 {
 	return sends
 }
 
-// addTo finds the broker that leads the partition while the marked brokers are down, and adds the
-// partition's rate to that broker's entry in the first argument. With a sign of -1, it subtracts
-// the rate instead.
+// addTo finds the broker that leads the partition while the marked brokers are down, and adds the partition's rate to
+// that broker's entry in sends. With a sign of -1, it subtracts the rate instead.
 func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 	leader, left := int32(-1), 0
 	for i, at := range s.replicas {

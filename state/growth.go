@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// This file forecasts the size of partitions from their write rates and their retention. disk_forecast.go adds
-// them up by disk.
+// This file forecasts the size of partitions from their write rates and their retention. disk_forecast.go sums the
+// forecasts per disk.
 
 const (
 	// ForecastPeriod is how far a forecast looks ahead.
@@ -24,7 +24,7 @@ type Basis int
 const (
 	SteadyRates   Basis = iota // The rates were measured, and are expected to last.
 	SizesOnly                  // No usable rate was measured.
-	UnsteadyRates              // The rates can be a burst, or an application can purge the log.
+	UnsteadyRates              // The rates may be a burst, or an application may purge the log.
 	CurrentRates               // The rates of the last seconds are far above their mean.
 )
 
@@ -36,7 +36,7 @@ type ramp struct {
 	rate float64
 }
 
-// after returns the change in bytes after some time. Without a rate, the whole change happens at once.
+// after returns the change in bytes after the given time. Without a rate, the whole change happens at once.
 func (r ramp) after(d time.Duration) float64 {
 	if r.rate == 0 {
 		return r.bytes
@@ -48,13 +48,13 @@ func (r ramp) after(d time.Duration) float64 {
 type growth struct {
 	trend ramp
 	basis Basis
-	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is ordinary.
+	// surge is the growth at Partition.CurrentWriteRate, or zero if that rate is at most twice the mean.
 	surge ramp
-	// isCyclic means that the log is at its limit. It grows only until Kafka deletes its oldest segment.
+	// isCyclic means that the log is at its retention limit. It grows only until Kafka deletes its oldest segment.
 	isCyclic bool
 }
 
-// at returns the ramp that decides the size after some time, and its basis.
+// at returns the ramp that decides the size after the given time, and its basis.
 func (g *growth) at(d time.Duration) (ramp, Basis) {
 	if g.surge.bytes > 0 && g.surge.after(d) >= g.trend.after(d) {
 		return g.surge, CurrentRates
@@ -62,9 +62,9 @@ func (g *growth) at(d time.Duration) (ramp, Basis) {
 	return g.trend, g.basis
 }
 
-// growthOfTopic forecasts each partition of a planned topic, or returns nil if none is expected to change. The
-// live topic is nil if it does not exist yet. isChanged reports whether the two differ in their retention or in
-// their number of partitions.
+// growthOfTopic forecasts each partition of a planned topic, or returns nil if none is expected to change. The live
+// topic is nil if it does not exist yet. isChanged reports whether the two topics differ in their retention or in their
+// number of partitions.
 func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, isChanged bool) {
 	if planned.Config == nil {
 		return nil, false
@@ -97,9 +97,9 @@ func growthOfTopic(in *Inheritance, live, planned *Topic) (partitions []growth, 
 	return partitions, isChanged
 }
 
-// isPurgedByOwner reports whether a topic's owner deletes its records long before their retention ends. Kafka
-// does so with the state of share groups, as seen on Kafka 4.4. Kafka Streams does so with repartition topics
-// (KIP-204, not tested). The name is used because a young topic's offsets do not show such deletions yet.
+// isPurgedByOwner reports whether a topic's owner deletes its records long before their retention ends. Kafka does so
+// with the state of share groups, as seen on Kafka 4.4. Kafka Streams does so with repartition topics (KIP-204, not
+// tested). The check uses the topic's name, because a young topic's offsets do not show such deletions yet.
 func (t *Topic) isPurgedByOwner() bool {
 	return t.Name == "__share_group_state" || strings.HasSuffix(t.Name, "-repartition")
 }
@@ -131,9 +131,9 @@ func growthOf(p *Partition, was, now Retention) growth {
 	return growth{trend: ramp{bytes: max(g.trend.bytes, kept-size)}}
 }
 
-// guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the
-// size that the old limit allows. If the retention is raised, a rate that implies more than that size is used
-// anyway: a short log does not prove that an application purges it.
+// guessedGrowth forecasts a partition without a steady write rate. It assumes that the partition has reached the size
+// that the old limit allows. If the retention time is raised and the measured rate implies a larger log, guessedGrowth
+// uses that rate anyway. A short log does not prove that an application purges it.
 func guessedGrowth(p *Partition, was Limit, now Retention) growth {
 	size, rate := float64(p.Size.Bytes), float64(p.WriteRate.BytesPerSecond)
 	room := now.peak() - size
@@ -182,9 +182,9 @@ func (p *Partition) hasSteadyRate(r Retention) bool {
 	return covered > min(r.Local.Seconds/2, Day.Seconds())
 }
 
-// growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from
-// the existing ones. So the topic as a whole grows only if the existing partitions are at their limit of
-// bytes. The argument sibling is one of them.
+// growthOfNew forecasts a partition that is added to an existing topic. The new partition takes over writes from the
+// existing ones. So the topic as a whole grows only if the existing partitions are at their size limit. sibling is one
+// of the existing partitions.
 func growthOfNew(sibling *Partition, was, now Retention) growth {
 	rate := float64(sibling.WriteRate.BytesPerSecond)
 	switch {
@@ -198,9 +198,9 @@ func growthOfNew(sibling *Partition, was, now Retention) growth {
 	return growth{trend: ramp{bytes: now.Local.Bytes + now.Segment.BytesAt(rate), rate: rate}}
 }
 
-// growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to
-// reach its limit of bytes. But no growth is forecast if that limit is only the cluster's default, and
-// records also expire by age.
+// growthOfNewTopic forecasts each partition of a new topic, which has no rate yet. The partition is expected to reach
+// its size limit. But no growth is forecast if that limit is only the cluster's default, and records also expire by
+// age.
 func growthOfNewTopic(t *Topic, r Retention) growth {
 	isOwnLimit := t.Config[RetentionBytes].Source == SourceTopic || t.Config[LocalRetentionBytes].Source == SourceTopic
 	if math.IsInf(r.peak(), 1) || (!isOwnLimit && !math.IsInf(r.Local.Seconds, 1)) {

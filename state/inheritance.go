@@ -51,9 +51,9 @@ func (in *Inheritance) Effective(configs map[string]ConfigValue, key string) (va
 	return v.Value, true
 }
 
-// Assumed returns the effective value of a topic's config, or "" if its configs are unreadable. For
-// a key that the snapshot does not show, it assumes Kafka's default. That suits a forecast or a
-// warning, but no decision about records.
+// Assumed returns the effective value of a topic's config, or "" if its configs are unreadable. For a key that the
+// snapshot does not show, it assumes Kafka's default. Use Assumed for forecasts and warnings, never to decide whether a
+// change deletes records.
 func (in *Inheritance) Assumed(t *Topic, key string) string {
 	if v, shown := t.Config[key]; shown || t.Config == nil {
 		return v.Value

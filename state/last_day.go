@@ -61,8 +61,8 @@ func (s *Snapshot) RecentQueries(day FirstRecords) []OffsetQuery {
 	})
 }
 
-// DaySampleQueries returns the queries for the partitions whose rates need a sample, because the
-// timestamps and sizes of their logs are not enough, or because their disk has little space left.
+// DaySampleQueries returns the queries for the partitions whose rates need a sample. Either their logs' timestamps and
+// sizes are not enough, or one of their brokers is low on disk space.
 func (s *Snapshot) DaySampleQueries(day FirstRecords) []OffsetQuery {
 	tight := s.BrokersLowOnSpace()
 	return s.queriesWhere(func(t *Topic, p *Partition, _ *OffsetQuery) bool {
@@ -112,8 +112,7 @@ const (
 	partOfDay
 	// noneOfDay means that the log is idle, or that its timestamps are far in the past.
 	noneOfDay
-	// futureTime means that the lookup found a record with a future timestamp, which hides the
-	// others.
+	// futureTime means that the lookup found a record with a future timestamp, which hides the records after it.
 	futureTime
 	// notLookedUp means that the topic does not allow a lookup by time.
 	notLookedUp
@@ -147,7 +146,7 @@ func (s *Snapshot) dayLog(t *Topic, p *Partition, day FirstRecords) dayLog {
 		l.shows = wholeDay // Nothing was ever written.
 	case !t.allowsTimeLookup():
 		l.shows = notLookedUp
-	case !isAnswered || first.Offset > l.Latest: // The latter means that the log was truncated since.
+	case !isAnswered || first.Offset > l.Latest: // An offset past the end means that the log was truncated.
 	case first.At.IsZero():
 		l.shows = noneOfDay
 	case l.age < -maxClockSkew:
@@ -252,10 +251,9 @@ func (l dayLog) idleWrites() writes {
 	return writes{period: Day}
 }
 
-// compactedWrites returns the writes of a compacted log in which a lookup has found no record of the
-// last day. If its newest record is of that day after all, the log's size stands for the day's
-// writes. The log is certain to be idle only if its last record is older. One transaction marker can
-// follow that record.
+// compactedWrites returns the writes of a compacted log in which a lookup has found no record of the last day. If the
+// newest record is from the last day after all, the whole log counts as that day's writes. The log is certainly idle
+// only if the newest record is older and is at the end of the log. One transaction marker can follow that record.
 func (l dayLog) compactedWrites() writes {
 	if l.At.Sub(l.recent.At) < Day {
 		return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: Day, approximate: true}
@@ -267,8 +265,8 @@ func (l dayLog) compactedWrites() writes {
 // time. It returns false unless that retention limits the log and the log has at least ten
 // segments. Retention deletes whole segments, so with ten of them the error is at most a tenth.
 //
-// Local retention waits for the upload, and runs only every few minutes. So it does not limit a log
-// with a backlog of uploads, or one that is far larger than its sample explains.
+// Local retention waits for the upload, and runs only every few minutes. So localWrites also returns false if the log
+// has a backlog of uploads, or is far larger than its sampled rate implies.
 func (l dayLog) localWrites() (writes, bool) {
 	const minSegments, maxWaitingSegments, maxSampleRatio = 10, 3, 30
 	retention := l.topic.shownRetention().Local.Seconds

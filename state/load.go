@@ -59,9 +59,9 @@ func (l *Load) add(p *Partition, broker BrokerID) {
 	}
 }
 
-// NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in the
-// snapshot layout, which can be s itself. Every replica receives the writes. The leader sends them
-// to each follower, and the reads to consumers. The copying of moves in flight is not included.
+// NetworkUsage returns the traffic of each live broker if the partitions of s are placed as in layout, which can be s
+// itself. Every replica receives the writes. The leader sends them to each follower, and the reads to consumers. The
+// copying of moves in flight is not included.
 //
 // A sum is unknown if one of its partitions has an unknown rate. Without any rates, the
 // result is nil.
@@ -104,8 +104,7 @@ type networkSums map[BrokerID]*networkSum
 
 type networkSum struct{ in, out rateSum }
 
-// add adds the traffic of one partition. It takes the rates from the first argument, and the
-// brokers from the second.
+// add adds the traffic of one partition, with the rates of the measured partition and the brokers of the placed one.
 func (sums networkSums) add(measured, placed *Partition) {
 	live := slices.DeleteFunc(slices.Clone(placed.Target()), func(id BrokerID) bool {
 		return sums[id] == nil || slices.Contains(placed.Offline, id)

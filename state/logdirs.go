@@ -6,8 +6,8 @@ import (
 	"unique"
 )
 
-// LogDirRate is the broker config that limits all moves between its log dirs together, in
-// bytes per second (KIP-113). Replication throttles do not limit these moves.
+// LogDirRate is the broker config that limits the total rate of moves between a broker's log dirs, in bytes per second
+// (KIP-113). Replication throttles do not limit these moves.
 const LogDirRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
 // LogDir is a log directory of a broker.
@@ -107,8 +107,8 @@ type AlterLogDir struct {
 	Path   string   `json:"path"`
 }
 
-// AddReplica records what a broker reports about its replica. The second argument is the number of
-// that broker's log dirs. If there is only one, the path is not stored.
+// AddReplica records what a broker reports about its replica. logDirs is the number of that broker's log dirs. If there
+// is only one, the path is not stored.
 func (p *Partition) AddReplica(r ReplicaSize, logDirs int) {
 	if !slices.Contains(p.Replicas, r.Broker) {
 		return // The broker is about to delete this replica.

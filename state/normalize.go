@@ -167,8 +167,8 @@ func (p *Partition) checkFigures() error {
 	return nil
 }
 
-// sortSet sorts a set of brokers, and checks that it has no duplicates and no broker that the last
-// argument lacks. An empty set becomes nil. Errors call the set by the given name.
+// sortSet sorts a set of brokers, and checks that it has no duplicates and is a subset of among. An empty set becomes
+// nil. Errors call the set by the given name.
 func sortSet(name string, set *[]BrokerID, among []BrokerID) error {
 	if len(*set) == 0 {
 		if *set != nil {

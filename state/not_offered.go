@@ -56,11 +56,10 @@ func (s *Snapshot) MarkNotOffered(api API) {
 	}
 }
 
-// Hosted returns the snapshot as it must be read for a cluster that places replicas itself. Such a
-// cluster often denies the requests for reassignments, log dirs and the quorum to everybody. The result
-// therefore lists these denials as not offered instead of unread. All other failed reads stay
-// unread. Denied log dirs also stay unread if any broker reports its log dirs. The result shares
-// its data with s.
+// Hosted reinterprets the snapshot for a cluster that places replicas itself. Such a cluster often denies the requests
+// for reassignments, log dirs and the quorum to everybody. The result therefore lists these denials as not offered
+// instead of unread. All other failed reads stay unread. Denied log dirs also stay unread if any broker reports its log
+// dirs. The result shares its data with s.
 func (s *Snapshot) Hosted() *Snapshot {
 	out := *s
 	out.Unread = nil

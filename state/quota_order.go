@@ -1,14 +1,14 @@
 package state
 
-// The quotas that limit a client's traffic, in bytes per second and broker.
+// The quotas that limit a client's traffic, in bytes per second per broker.
 const (
 	ProducerRate = "producer_byte_rate"
 	ConsumerRate = "consumer_byte_rate"
 )
 
-// BindingQuota returns the quota whose value of a key limits the clients of an entity. The value is nil if none
-// does, or if the quotas are unknown. Kafka takes the first quota that matches, for each key by itself (KIP-55). If
-// the entity names no user or no client id, the answer is for one that no quota names.
+// BindingQuota returns the quota that limits the given clients for one key, and that quota's value. The value is nil if
+// no quota applies, or if the quotas are unknown. Kafka picks the first matching quota separately for each key
+// (KIP-55). If clients omits the user or the client id, BindingQuota assumes a name that no quota mentions.
 func (s *Snapshot) BindingQuota(clients Entity, key string) (quota Entity, value *string) {
 	for _, q := range ParseQuotaEntity(clients.Name).matching() {
 		quota = Entity{Block: Quotas.Block, Name: q.String()}

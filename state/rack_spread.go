@@ -8,10 +8,10 @@ func EvenSpread(replicas, racks int) (least, most int) {
 	return replicas / racks, (replicas + racks - 1) / racks
 }
 
-// IsEvenSpread reports whether a partition is spread evenly over sites, and evenly over the racks
-// within each site. The first argument has the rack of each replica. The second has the racks that
-// could hold a replica, even if they hold none. The function siteOf returns the site of a rack, or
-// "" if there are no sites. The result is false if any replica has no rack.
+// IsEvenSpread reports whether a partition is spread evenly over sites, and evenly over the racks within each site.
+// ofReplicas has the rack of each replica. racks has all racks that could hold a replica, even if they hold none. The
+// function siteOf returns the site of a rack, or "" if there are no sites. The result is false if any replica has no
+// rack.
 func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack string) string) bool {
 	inSite := map[string]int{}
 	inRack := map[string]map[string]int{}
@@ -40,8 +40,8 @@ func IsEvenSpread(ofReplicas []string, racks map[string]bool, siteOf func(rack s
 	return isEven(inSite, len(ofReplicas))
 }
 
-// isEven reports whether replicas are spread evenly over racks or sites. The map has the number of
-// replicas in each of them, and the second argument is the total.
+// isEven reports whether replicas are spread evenly over racks or sites. held has the number of replicas per rack or
+// site, and replicas is the total.
 func isEven(held map[string]int, replicas int) bool {
 	for _, n := range held {
 		if least, most := EvenSpread(replicas, len(held)); n < least || n > most {

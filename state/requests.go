@@ -147,7 +147,7 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s (%d): %s", e.Name, e.Code, e.Message)
 }
 
-// Is lets errors.Is match the error with the one of package kerr that has its code.
+// Is lets errors.Is match e with the kerr error that has the same code.
 func (e *Error) Is(target error) bool {
 	known, ok := target.(*kerr.Error)
 	return ok && known.Code == e.Code

@@ -12,13 +12,13 @@ const (
 	SegmentMs    = "segment.ms"
 )
 
-// Limit is the age and the size at which something ends, whichever comes first. A part that is not set is +Inf.
+// Limit is the maximum age and size of a log or segment. Whichever is reached first applies. An unset field is +Inf.
 type Limit struct{ Seconds, Bytes float64 }
 
 // BytesAt returns how many bytes fit within the limit at a write rate, which is in bytes per second.
 func (l Limit) BytesAt(rate float64) float64 { return min(rate*min(l.Seconds, math.MaxInt64), l.Bytes) }
 
-// IsReachedBy reports whether a log has grown to about the limit of bytes.
+// IsReachedBy reports whether a log has grown to at least 90% of the size limit.
 func (l Limit) IsReachedBy(size Size) bool { return float64(size.Bytes) >= 0.9*l.Bytes }
 
 // Retention is how much of each partition a topic keeps.
@@ -26,17 +26,17 @@ type Retention struct {
 	// Total limits the whole log, and Local the part on the brokers' disks. They differ only with tiered
 	// storage (KIP-405).
 	Total, Local Limit
-	// Segment limits each segment. Kafka deletes only whole segments, so a log can exceed its limits by one.
+	// Segment limits each segment. Kafka deletes only whole segments, so a log can exceed its limits by one segment.
 	Segment Limit
 }
 
-// RetentionOf returns the retention of a topic. It assumes values as Assumed does. A topic with unknown configs
+// RetentionOf returns the retention of a topic. It gets the config values from Assumed. A topic with unknown configs
 // has no limits.
 func (in *Inheritance) RetentionOf(t *Topic) Retention {
 	return newRetention(t, func(key string) string { return in.Assumed(t, key) })
 }
 
-// shownRetention is like Inheritance.RetentionOf, but a config that the topic does not show is no limit.
+// shownRetention is like Inheritance.RetentionOf, but treats a config that is missing from t.Config as unlimited.
 func (t *Topic) shownRetention() Retention {
 	return newRetention(t, func(key string) string { return t.Config[key].Value })
 }

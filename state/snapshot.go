@@ -70,7 +70,8 @@ type Snapshot struct {
 	Topics []Topic
 	// Unread lists what could not be read, and why.
 	Unread []Unread
-	// Voters are the members of the KRaft quorum, sorted by id. It is nil if they were not read, and with ZooKeeper.
+	// Voters are the members of the KRaft quorum, sorted by id. It is nil if they were not read, or if the cluster uses
+	// ZooKeeper.
 	Voters []Voter
 	// Access is nil if the ACLs were not asked for.
 	Access *Access
@@ -86,8 +87,8 @@ type Snapshot struct {
 
 	NotOffered NotOffered
 
-	// TrafficPeriod is the time before TakenAt over which the rates were meant to be averaged, or 0
-	// if that is unknown. The rates of a single partition can cover less.
+	// TrafficPeriod is the requested averaging period of the rates, which ends at TakenAt. It is 0 if it is unknown.
+	// The rates of a single partition can cover a shorter period.
 	TrafficPeriod time.Duration
 
 	// TopicConfigKeys is the complete list of the topic configs that the brokers have, sorted. It
@@ -113,7 +114,7 @@ type AppliedCommit struct {
 	Teams []string `json:"teams,omitempty"`
 }
 
-// Broker is a broker, alive or dead.
+// Broker is a broker, alive or down.
 type Broker struct {
 	ID BrokerID
 	// Rack is "" if the broker has no rack, or if it is down and its rack is unknown.
@@ -156,8 +157,8 @@ type Topic struct {
 	// ShareGroups names the share groups that read the topic (KIP-932), sorted. It is read with the
 	// offsets.
 	ShareGroups []string
-	// Members counts the members of each group that subscribe to the topic now, whether they commit
-	// offsets or not. It is empty if they were not read.
+	// Members counts, per group, the members that subscribe to the topic now, even if they commit no offsets. It is
+	// empty if the members were not read.
 	Members map[string]int
 
 	// TemporaryMinISR is the min ISR in effect while apply has lowered it for a move. Config then
@@ -177,7 +178,7 @@ type Partition struct {
 	// Adding and Removing are the replicas that a move in flight adds and removes.
 	Adding   []BrokerID
 	Removing []BrokerID
-	// Offline lists the replicas that the cluster reports on a dead broker or an offline log dir.
+	// Offline lists the replicas that the cluster reports on a broker that is down or in an offline log dir.
 	Offline []BrokerID
 	// ELR lists the eligible leader replicas (KIP-966).
 	ELR []BrokerID
@@ -301,8 +302,7 @@ func (t *Topic) Overrides() map[string]string {
 	return overrides
 }
 
-// Size returns the size of one copy of the topic. It is unknown if the size of
-// any partition is.
+// Size returns the size of one copy of the topic. It is unknown if any partition's size is unknown.
 func (t *Topic) Size() Size {
 	sum := KnownSize(0)
 	for i := range t.Partitions {
@@ -380,7 +380,7 @@ func Without(list, other []BrokerID) []BrokerID {
 	return left
 }
 
-// CountWithout returns the length of what [Without] returns.
+// CountWithout returns the number of brokers in the first list that are not in the second.
 func CountWithout(list, other []BrokerID) (n int) {
 	for _, b := range list {
 		if !slices.Contains(other, b) {

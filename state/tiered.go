@@ -41,8 +41,8 @@ func (p *Partition) CopySize() Size {
 func (b *Broker) skipsTiered() bool { return isTrue(b.Config[SkipTieredConfig]) }
 
 // CannotStartCopy reports whether a new replica on a broker would wait for the partition's next record. With
-// SkipTieredConfig, it asks the leader for the first offset that awaits its upload. A leader without local records
-// has none, as seen on Kafka 4.4. The broker can be nil.
+// SkipTieredConfig, the replica asks the leader for the first offset that is not uploaded yet. A leader without local
+// records has no such offset, as seen on Kafka 4.4. The broker can be nil.
 func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
 	isAllRemote := p.Size == KnownSize(0) && (p.Offsets == nil || p.Offsets.Earliest > 0)
 	return isAllRemote && t.Tiered() && to != nil && to.skipsTiered()
@@ -86,8 +86,8 @@ func (t *Topic) RemoteRecords() (records int64, known bool) {
 	return records, true
 }
 
-// RemoteSize estimates the bytes of RemoteRecords. Kafka does not report them, so it assumes that they are as large
-// as the topic's local records. Without local records, the size is unknown.
+// RemoteSize estimates the bytes of RemoteRecords. Kafka does not report this size, so RemoteSize assumes that remote
+// records are as large as the topic's local records. Without local records, the size is unknown.
 func (t *Topic) RemoteSize() Size {
 	remote, known := t.RemoteRecords()
 	if remote == 0 {
@@ -100,7 +100,7 @@ func (t *Topic) RemoteSize() Size {
 	return Size{Bytes: wholeBytes(float64(remote) * local.meanRecordSize()), Known: local.meanRecordSize() > 0}
 }
 
-// WholeSize estimates the size of a partition with its records in tiered storage, as RemoteSize does.
+// WholeSize estimates the size of a partition including its records in tiered storage, as RemoteSize does.
 func (t *Topic) WholeSize(p *Partition) Size {
 	switch {
 	case !t.Tiered() || (p.Offsets != nil && t.StartOf(p) == p.Offsets.Earliest):
@@ -112,9 +112,10 @@ func (t *Topic) WholeSize(p *Partition) Size {
 	return Size{Bytes: wholeBytes(float64(t.Lag(p, 0)) * recordSize), Known: recordSize > 0}
 }
 
-// RegrownSizes returns the local size that each partition of a tiered topic has once its leader holds the whole
-// local retention. A replica that has skipped tiered records is far smaller until then. The estimate scales the
-// largest partition by the number of records that each has received. It is nil if sizes or offsets are unknown.
+// RegrownSizes returns the local size that each partition of a tiered topic has once its leader holds the whole local
+// retention. A replica that has skipped tiered records is far smaller until then. The estimate scales the largest
+// partition by the number of records that each partition has received. The result is nil if sizes or offsets are
+// unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
 	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }) {
 		return nil

@@ -21,8 +21,8 @@ const maxTrafficPeriod = 3650 * Day
 // TrafficParts are the parts of a cluster that must be read to compute the rates.
 var TrafficParts = []Part{PartOffsets, PartGroups, PartGroupOffsets}
 
-// commitDelay is how old the committed offset of a consumer that keeps up can be: Kafka's
-// default auto.commit.interval.ms, and a second for the poll.
+// commitDelay is the maximum age of a caught-up consumer's committed offset: Kafka's default auto.commit.interval.ms,
+// plus a second for the poll.
 const commitDelay = 6 * time.Second
 
 // Rate is a number of bytes per second that may be unknown. The zero value is unknown.
@@ -87,13 +87,13 @@ func (s *Snapshot) queriesWhere(keep func(*Topic, *Partition, *OffsetQuery) bool
 type Positions struct {
 	// Offsets covers the records on the leader's disk.
 	Offsets
-	// Start is the first offset of a tiered log, including its remote records. It is nil if it is unknown, and
-	// for other logs.
+	// Start is the first offset of a tiered log, including its remote records. It is nil if the offset is unknown or
+	// the log is not tiered.
 	Start *int64 `json:"start,omitempty"`
 	// Uploaded is the offset up to which a tiered log is in remote storage, or nil if that is unknown.
 	Uploaded *int64 `json:"-"`
-	// Committed has the committed offset of each group. For a share group, that is the first offset that it has
-	// not acknowledged. It is nil if they are unknown.
+	// Committed has the committed offset of each group. For a share group, that is the first offset that it has not
+	// acknowledged. The map is nil if the offsets are unknown.
 	Committed map[string]int64 `json:"committed,omitzero"`
 }
 
@@ -207,8 +207,9 @@ func (s *Snapshot) MeasureTraffic(earlier *Snapshot, samples *Samples) {
 	}
 }
 
-// MeasureGrowth sets approximate write rates from how much the partitions have grown since an earlier snapshot,
-// which was read the given time before. It needs no offsets, but misses the writes that retention has made up for.
+// MeasureGrowth sets approximate write rates from how much the partitions have grown since an earlier snapshot. period
+// is the time between the snapshots. It needs no offsets, but underestimates a rate if retention deleted data
+// meanwhile.
 func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	for tp, p := range s.Partitions {
 		if was := earlier.Partition(tp); was != nil && was.Size.Known && p.Size.Known {
@@ -218,8 +219,8 @@ func (s *Snapshot) MeasureGrowth(earlier *Snapshot, period time.Duration) {
 	}
 }
 
-// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its DiskReserve free. A surge can
-// fill such a disk before the mean of a day shows it, so their partitions get a CurrentWriteRate.
+// BrokersLowOnSpace returns the brokers with a log dir that has less than twice its DiskReserve free. A surge can fill
+// such a disk before the daily mean shows it, so these brokers' partitions get a CurrentWriteRate.
 func (s *Snapshot) BrokersLowOnSpace() (ids []BrokerID) {
 	isLow := func(d LogDir) bool {
 		return !d.Offline && d.Usable.Known && d.Usable.Bytes < 2*DiskReserve(d.Total.Bytes)
@@ -252,7 +253,7 @@ func (s *Snapshot) CopyTraffic(from *Snapshot) {
 	}
 }
 
-// markApproximate sets whether the partition's rates are approximate. An unknown rate never is.
+// markApproximate sets whether the partition's rates are approximate. It never marks an unknown rate.
 func (p *Partition) markApproximate(approximate bool) {
 	p.WriteRate.Approximate = approximate && p.WriteRate.Known
 	p.ReadRate.Approximate = approximate && p.ReadRate.Known

@@ -133,11 +133,11 @@ func (c Cause) Advice() string {
 	}
 }
 
-// Part is a kind of fact about a cluster that is read on its own, and can therefore be missing on
-// its own. Each Part needs an entry in the table parts.
+// Part is a kind of fact about a cluster that is read on its own, and can therefore be missing on its own. Each Part
+// needs an entry in the parts map.
 type Part string
 
-// These parts can be unread. The table parts describes each of them.
+// These parts can be unread. The parts map describes each of them.
 const (
 	// PartTopic is whether one topic exists, and its partitions.
 	PartTopic Part = "topic"
@@ -207,7 +207,7 @@ func (p Part) info() partInfo {
 	return parts[p]
 }
 
-// ValueKind returns the kind of plain value that the part is, or nil.
+// ValueKind returns the kind of plain value that the part represents, or nil.
 func (p Part) ValueKind() *ValueKind { return ValueKindOf(string(p)) }
 
 // Noun returns the words that complete "cannot read …". For a part that only a newer version of
@@ -285,7 +285,7 @@ func (s *Snapshot) NoBrokerAnswers() bool {
 	return len(s.LiveBrokers()) > 0 && !slices.ContainsFunc(s.LiveBrokers(), answers)
 }
 
-// AddUnread lists parts as unread, unless they already are.
+// AddUnread appends entries to s.Unread, and skips any that are already listed.
 func (s *Snapshot) AddUnread(list ...Unread) {
 	for _, u := range list {
 		if _, isListed := s.FindUnread(u.What, u.Name); !isListed {

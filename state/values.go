@@ -147,8 +147,8 @@ type ValueSet struct {
 // IsKnown reports whether the set has all values of its kind. A nil set was not read.
 func (set *ValueSet) IsKnown() bool { return set != nil && set.Unreadable == "" && !set.NotOffered }
 
-// ValuesOf returns the values of an entity by key. If the second result is false, they can be
-// incomplete. The caller must not change them.
+// ValuesOf returns the values of an entity by key. If the second result is false, the values can be incomplete. The
+// caller must not change them.
 func (s *Snapshot) ValuesOf(e Entity) (values map[string]string, known bool) {
 	set := s.Values[e.Block]
 	switch {

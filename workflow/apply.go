@@ -65,7 +65,7 @@ type applyRun struct {
 	request ApplyRequest
 	// rehearsal is nil if the run changes a live cluster.
 	rehearsal *rehearsal
-	// checkedCommit is the last applied commit as checkCheckout has seen it.
+	// checkedCommit is the last applied commit that checkCheckout has already compared the checkout with.
 	checkedCommit string
 	// cursorsAtResume has the cursors from before the first write of a resumed run, by name.
 	cursorsAtResume map[string]journal.Cursor
@@ -161,8 +161,9 @@ func (r *applyRun) useSavedPlan(ctx context.Context) (err error) {
 	return cmp.Or(r.ws.checkLabel("plan", r.Plan.Cluster.Name), r.useJournalOfPlan())
 }
 
-// checkDirOfPlan says how to apply a saved plan if nothing names its cluster. It only suggests the plan's own
-// directory, because a plan must not choose the policies that check it.
+// checkDirOfPlan returns an error if neither a configuration nor a flag names the cluster for a saved plan.
+// The error suggests the plan's own directory. Apply does not use that directory automatically, because a
+// plan must not choose the policies that check it.
 func (r *applyRun) checkDirOfPlan() error {
 	in := r.ws.Invocation
 	if in.Options.Connect.SpecifiesCluster() || files.HasConfiguration(in.Options.Dir) || in.Options.Dir != "." {

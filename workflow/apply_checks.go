@@ -28,8 +28,8 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 		r.ws.Options.Reporter.Resuming(p)
 		r.cursorsAtResume = r.ws.Journal.LastRead().Cursors()
 	} else if r.request.PlanFile == "" {
-		// This process has just made the plan from the configuration. But a merge can have been applied while it
-		// waited for confirmation or for the lock.
+		// This process has just made the plan from the configuration. But a job may have applied a merge
+		// while this process waited for confirmation or for the lock.
 		return r.checkCheckout(ctx, false)
 	}
 	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
@@ -55,9 +55,9 @@ func (r *applyRun) checkPlan() error {
 	return apply.CheckPlan(p)
 }
 
-// checkUnattendedLosses refuses an unconfirmed plan that deletes records, on a cluster that gets merges. On such
-// a cluster, allow_data_loss was meant for an earlier merge, and somebody has since fixed the value by hand. The
-// loss passes if a target names its setting, or if it belongs to a merge that is still pending.
+// checkUnattendedLosses refuses a plan that deletes records with -auto-approve, if jobs apply merges to the
+// cluster. There, allow_data_loss may be left from an earlier merge, and somebody may have changed the value
+// by hand since. The loss is allowed if -target names its setting, or if its change is still pending.
 func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapshot) error {
 	if !r.request.AutoApprove || r.rehearsal != nil || len(r.ws.Journal.LastRead().Cursors()) == 0 {
 		return nil
@@ -134,7 +134,7 @@ func (r *applyRun) checkDeclared() error {
 	return nil
 }
 
-// checkPolicies evaluates the current policies for a saved or resumed plan, because they can have changed
+// checkPolicies evaluates the current policies for a saved or resumed plan, because they may have changed
 // since the plan was made.
 func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	if len(r.ws.Loaded.Desired.Policies) == 0 || r.Plan.Empty() {

@@ -53,8 +53,8 @@ type ApplyRequest struct {
 	// Events receives the progress of the run. It can be nil.
 	Events func(event.Event)
 
-	// Execute and StartCluster default to apply.Run and sandbox.Start. A caller can wrap those, for example
-	// to handle signals during the run.
+	// Execute and StartCluster default to apply.Run and sandbox.Start. A caller can wrap these functions, for
+	// example to handle signals during the run.
 	Execute      func(context.Context, apply.Options) (apply.Result, error)
 	StartCluster func(sandbox.Options) (*sandbox.Sandbox, error)
 }
@@ -127,12 +127,12 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	return nil
 }
 
-// repairFlags returns the flags of this apply that also suit the repair of dead brokers.
+// repairFlags returns the flags of this apply to pass on to a suggested command that repairs dead brokers.
 func (q ApplyRequest) repairFlags(o Options) (flags []string) {
 	if q.MaxDuration > 0 {
 		flags = append(flags, "-max-duration", q.MaxDuration.String())
 	}
-	// Confirmation is skipped only if this run would have made the repair without one.
+	// Suggest -auto-approve only if this run would also have made the repair without confirmation.
 	appliesAll := q.PlanFile == "" && q.ExpectDigest == "" && len(o.Targets) == 0 && !q.Resume && !q.Changed
 	if appliesAll && q.AutoApprove {
 		flags = append(flags, "-auto-approve")

@@ -72,7 +72,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		}
 		passedBefore = passed
 
-		// A cluster gets longer pauses if it takes long to read, or if only full checks show its problem.
+		// Wait longer between checks if the cluster is slow to read, or if only full checks find its problem.
 		pause := max(time.Second<<min(c.fullFailures/2, 3), time.Since(began))
 		if (apply.WallClock{}).Sleep(ctx, min(pause, time.Until(deadline))) != nil {
 			return nil, diag.Interrupted()
@@ -93,17 +93,17 @@ func checkObstacle(r *check.Report, err error) (obstacle string, isTemporary boo
 	return r.Reasons[0].Summary, !r.FailsPermanently()
 }
 
-// fullCheckEvery is the longest time for which a check that waits relies on the configs that it has read.
+// fullCheckEvery is how long quick checks can reuse the topic configs of the last full check.
 const fullCheckEvery = 30 * time.Second
 
 // liveCheck checks a cluster repeatedly, with little load on it. A full check reads everything. A quick check
-// reads only the metadata and the quorum, and can only be a reason to keep waiting.
+// reads only the metadata and the quorum. It can extend the wait, but never decides the result.
 type liveCheck struct {
 	ws      *workspace
 	traffic *trafficMeter
 	options check.Options
 
-	// failed is the snapshot of the last full check if that has failed, and otherwise nil.
+	// failed is the snapshot of the last full check if that check has failed, and otherwise nil.
 	failed *state.Snapshot
 	// fullFailures counts the full checks that have failed in a row, without a quick one failing in between.
 	fullFailures int

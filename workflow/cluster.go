@@ -26,9 +26,9 @@ type Cluster struct {
 	traffic *trafficMeter
 }
 
-// Open connects to a cluster and opens its journal. It loads the cluster and journal blocks, and the blocks of
-// the given kinds, such as "apply". It fails if those have errors, or if the cluster cannot be reached. The
-// caller must close the result.
+// Open connects to a cluster and opens its journal. It loads the cluster and journal blocks, and the blocks
+// of the given kinds, such as "apply". It fails if these blocks have errors, or if the cluster cannot be
+// reached. The caller must close the result.
 func Open(ctx context.Context, o Options, kinds ...string) (*Cluster, error) {
 	ws := newWorkspace(o)
 	ws.needOnly(kinds...)

@@ -21,8 +21,8 @@ import (
 
 // This file chooses the two commits that a review or a merge compares: the head, which is checked out, and
 // the last applied commit. The journal records the last applied commit and the open changes in a
-// journal.Cursor. There is one cursor for each cluster block, under its label. Its id carries
-// the cursor across a rename.
+// journal.Cursor. There is one cursor for each cluster block, under its label. If the block is renamed,
+// ballast finds its cursor through the cluster_id.
 
 // loadHead loads the configuration from the checked-out commit instead of the working tree, and returns the
 // planner's options. The options leave out the errors that affect only one team, topic or principal, because
@@ -103,8 +103,8 @@ func (ws *workspace) cursorIn(ctx context.Context, recorded *journal.State) jour
 		return c
 	}
 	defer checkout.Close()
-	// A directory has one block per Kafka cluster. So its cursor under another label belongs to the same block,
-	// before or after a rename.
+	// A directory has one block per Kafka cluster. So if the directory has a cursor under another label, the
+	// block was renamed, and the cursor belongs to it.
 	ofDirectory := lists.Filter(slices.Collect(maps.Values(cursors)), func(c journal.Cursor) bool {
 		return c.Dir == checkout.Dir && checkout.CheckAncestor(ctx, c.FirstCommit) == nil
 	})

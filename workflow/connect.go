@@ -32,8 +32,8 @@ func dial(ctx context.Context, f ConnectFlags, d *config.Desired) (*kafka.Client
 	return client, nil
 }
 
-// checkIdentity keeps a wrong address from leading to another cluster of the configuration. With several
-// cluster blocks, a command writes only to the id that its block states. found is the id of the brokers.
+// checkIdentity returns an error if the brokers belong to another cluster of the configuration. With several cluster
+// blocks, a command that writes also needs a cluster_id in its block. found is the id that the brokers report.
 func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found string) error {
 	own := d.Identity()
 	if len(d.Identities) < 2 || own.ID == found {

@@ -58,7 +58,7 @@ func Drift(ctx context.Context, o Options) (r *drift.Report, compared bool) {
 func openChanges(ctx context.Context, ws *workspace, seen observation, scope plans.Scope) ([]merge.Open, error) {
 	snap := seen.snapshot
 	var cursor journal.Cursor
-	if applied := snap.LastApplied; len(applied) > 0 { // Only a snapshot file has them.
+	if applied := snap.LastApplied; len(applied) > 0 { // Only a snapshot file has LastApplied.
 		cursor = journal.Cursor{Commit: applied[0].Commit, Dir: applied[0].Dir, Behind: applied[1:]}
 	} else if ws.Journal != nil && !snap.IsUnread(state.PartJournal) {
 		cursor = ws.cursorIn(ctx, ws.Journal.LastRead())

@@ -36,7 +36,7 @@ func ChooseTopics(snap *state.Snapshot, globs []string) (map[string]bool, error)
 	return chosen, nil
 }
 
-// Demoted returns the brokers that the configuration declares with leaders = false. No election must choose them.
+// Demoted returns the brokers that the configuration declares with leaders = false. Elections must not choose them.
 func (c *Cluster) Demoted() (ids []state.BrokerID) {
 	for _, b := range c.ws.declarations().Brokers {
 		if b.NoLeaders {

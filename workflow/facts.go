@@ -11,8 +11,8 @@ import (
 	"ballast/state/kafka"
 )
 
-// factReader adds the costly facts that plans need to the snapshot of a live cluster. A command can make many
-// plans, but asks for each fact only once, even if the read fails.
+// factReader reads the costly facts that plans need, and adds them to the snapshot of a live cluster. A
+// command can make many plans, but the reader requests each fact only once, even if the read fails.
 type factReader struct {
 	client *kafka.Client
 	// traffic is nil if the command has its rates already, or must not measure them.

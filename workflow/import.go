@@ -95,7 +95,7 @@ func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 	for _, group := range lists.GroupBy(skipped, func(s importer.Skipped) string { return s.Reason }) {
 		names := lists.Map(group, func(s importer.Skipped) string { return s.Topic })
 		list := phrase.List("%s", names)
-		if group[0].Glob != "" { // ballast has guessed, so a person must be able to check each name.
+		if group[0].Glob != "" { // ballast has guessed from the names, so a person must be able to check each topic.
 			list = strings.Join(names, ", ")
 		}
 		ws.Options.Reporter.Notice(fmt.Sprintf("Skipped %s, %s: %s", phrase.Count(len(names), "topic"), group[0].Reason, list))

@@ -45,8 +45,8 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 	return result, files.Create(result.File, text)
 }
 
-// canKeepJournal reports whether a new cluster can have the journal's lock, as far as that is known. If not, it
-// shows the reason.
+// canKeepJournal reports whether a new cluster supports consumer groups, which the journal's lock needs. It
+// returns true if that is unknown. If it returns false, it shows the reason.
 func (ws *workspace) canKeepJournal(ctx context.Context, block *config.Cluster) bool {
 	if ws.Client == nil || block.Hosted {
 		return true

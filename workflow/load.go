@@ -63,8 +63,8 @@ func (ws *workspace) declarations() *config.Desired {
 	return cmp.Or(ws.declared, ws.Loaded.Desired, &config.Desired{})
 }
 
-// loadValid is Load for commands that need a valid configuration. It shows all
-// diagnostics, and returns diag.ErrShown if there are errors.
+// loadValid is like load, for commands that need a valid configuration. It shows all diagnostics, and returns
+// diag.ErrShown if there are errors.
 func (ws *workspace) loadValid() error {
 	ws.load()
 	return ws.checkLoaded(ws.scope)

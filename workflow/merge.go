@@ -92,7 +92,7 @@ type mergeRun struct {
 	live *state.Snapshot
 	// isIdle means that the run has nothing to do. It then reads only the metadata.
 	isIdle bool
-	// leavesOnlyKnown is true if the run has only postponed changes that earlier jobs have reported.
+	// leavesOnlyKnown is true if the run has postponed changes, and earlier jobs have already reported all of them.
 	leavesOnlyKnown bool
 }
 
@@ -151,7 +151,7 @@ func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base m
 }
 
 // metadataIfIdle returns the cluster's metadata if no declaration has changed, and earlier runs have left
-// nothing to do. In any other case, and in doubt, it returns nil.
+// nothing to do. Otherwise, or if a read fails, it returns nil.
 func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *state.Snapshot {
 	recorded, err := m.ws.Journal.Latest(ctx)
 	if err != nil || recorded.Unfinished() || recorded.Outstanding() || m.cursor.Stale || slices.ContainsFunc(m.cursor.Open, journal.OpenChange.IsPending) {
@@ -313,7 +313,7 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 		return nil
 	}
 	if result.Finished {
-		lines = nil // The result lists them.
+		lines = nil // The result lists these changes.
 	}
 	const maxLines = 20
 	if len(lines) > maxLines {

@@ -23,12 +23,12 @@ type Options struct {
 	Connect ConnectFlags
 	// LocalJournal is a directory whose journal replaces the configured one, or "".
 	LocalJournal string
-	// LockSession is the time after which a silent run loses the lock of a journal in the cluster. 0 means 15s.
+	// LockSession is the time after which an unresponsive run loses the lock of a journal in the cluster. 0 means 15s.
 	LockSession time.Duration
 
 	// Snapshot is a snapshot file to read instead of the cluster, or "".
 	Snapshot string
-	// MaxSnapshotAge is the age above which that file is refused. 0 allows any age.
+	// MaxSnapshotAge is the age above which the snapshot file is refused. 0 allows any age.
 	MaxSnapshotAge time.Duration
 	// Sandbox is the snapshot file that a rehearsal starts from, or "". Only Apply accepts it.
 	Sandbox string

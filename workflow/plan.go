@@ -100,9 +100,9 @@ func unreadablePlan(options planner.Options, err error) *plans.Plan {
 	return planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "cluster_unreadable")})
 }
 
-// plan calls the planner with the observed state, and again once it has read the facts that the edits need.
-// It lets the brokers validate the result. If they would refuse
-// some changes, it plans again, and the new plan reports the refusals as errors.
+// plan calls the planner with the observed state. If the edits need more facts, it reads them and plans
+// again. It lets the brokers validate the result. If they would refuse some changes, it plans again, and the
+// new plan reports the refusals as errors.
 func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans.Scope) *plans.Plan {
 	options := seen.options
 	options.Scope = scope

@@ -32,8 +32,8 @@ func Snapshot(ctx context.Context, o Options) (*state.Snapshot, error) {
 	return snap, nil
 }
 
-// ReadState returns the configuration, and the brokers and topics of the snapshot file or the live cluster. It
-// fails if one of them cannot be read. The configuration is optional if the options name the source.
+// ReadState returns the configuration, and the brokers and topics of the snapshot file or the live cluster. It fails if
+// one of them cannot be read. The configuration is optional if the options name a snapshot file or a cluster.
 func ReadState(ctx context.Context, o Options) (*config.Loaded, *state.Snapshot, error) {
 	ws := newWorkspace(o)
 	defer ws.close()

@@ -99,8 +99,8 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	return seen.result(p), nil
 }
 
-// planWith reviews the pull request against an observed cluster. If that is behind the base, it first replaces the
-// observation by the cluster that the missing merges lead to.
+// planWith reviews the pull request against an observed cluster. If the cluster is behind the base, planWith
+// first applies the missing merges to the observation.
 func (r *review) planWith(ctx context.Context, seen *observation, isBehind bool) *plans.Plan {
 	observed := seen.snapshot
 	asObserved := func(d *config.Desired, scope plans.Scope) *plans.Plan {
@@ -160,8 +160,8 @@ func (r *review) isSnapshotMissing() bool {
 
 var errOtherCluster = errors.New("the snapshot has another cluster id")
 
-// checkClusterID warns if the pull request gives its label to another cluster, such as a rebuilt one. It discards a
-// snapshot that has another id, since no job can take a new one until the cluster block is right.
+// checkClusterID warns if the pull request points a cluster block at another cluster, such as a rebuilt one. It
+// discards a snapshot that has another id, since no job can take a new snapshot until the cluster block is right.
 func (r *review) checkClusterID(baseCommit string) {
 	base, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
 	own := head.Identity()
@@ -173,7 +173,7 @@ func (r *review) checkClusterID(baseCommit string) {
 		r.warn("stops_merges", "The new cluster_id makes this a new cluster",
 			"Merges no longer reach the old one. To create everything on the new one, run its first job with -since %.12s.", baseCommit)
 	case base.Desired != nil && !base.IsEmpty() && base.Desired.Identity().ID == "" && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap):
-		return // The pull request adds an id that these addresses do not have. The plan reports that as an error.
+		return // The pull request adds a cluster_id that the brokers do not have. The plan reports that as an error.
 	case snap != nil:
 		r.warn("no_snapshot", "The snapshot is of another cluster",
 			"Its id is %q, so this review does not use it. If the addresses still lead to that cluster, every job stops.", snap.ClusterID)
@@ -184,7 +184,8 @@ func (r *review) checkClusterID(baseCommit string) {
 }
 
 // planAfterFailedRead ends a review that could not read its cluster or its snapshot. If the pull request
-// changes nothing on this cluster, the review passes. So an outage of one cluster stops no work on another.
+// changes nothing on this cluster, the review passes. So an outage of one cluster does not block pull
+// requests for other clusters.
 func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
 	code := diag.FromError(failure, "").Code
 	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == codeUnreachable {
@@ -199,9 +200,9 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 	return Planned{Plan: unreadablePlan(r.options, failure)}, nil
 }
 
-// changesNothing reports whether a review is known to have no change that the cluster's state could affect.
-// The cluster block can change, so that a pull request can correct the address of an unreachable cluster.
-// The changed keys would not show enough, because rules for undeclared topics have keys only for live topics.
+// changesNothing reports whether a review is known to have no change that the cluster's state could affect. The cluster
+// block can change, so that a pull request can correct the address of an unreachable cluster. Comparing only the
+// changed keys is not enough, because rules for undeclared topics have keys only for live topics.
 func (r *review) changesNothing(p *plans.Plan) bool {
 	base := r.request.Target.Desired
 	needsState := func(b config.BlockChange) bool { return !strings.HasPrefix(b.Block, "cluster ") }

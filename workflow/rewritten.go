@@ -10,12 +10,12 @@ import (
 	"ballast/internal/phrase"
 )
 
-// This file handles a head that does not contain the last applied commit: after a force push, in another repository,
-// or in an old job. Such a job stops, unless it gets -since. A commit with the same tree id has the same files, so it
-// can take the place of an applied one.
+// This file handles a head that does not contain the last applied commit: after a force push, in another
+// repository, or in an old job. Such a job stops, unless it gets -since. A commit with the same tree id has
+// the same files, so it can take the place of an applied commit.
 
-// continueInOtherHistory returns the cursor for a job with -since, or else an error that advises a commit for it. The
-// argument why says how the last applied commit is missing.
+// continueInOtherHistory returns the cursor to continue from if the job has a usable -since. Otherwise it returns an
+// error that says how to continue. The argument why explains why the last applied commit cannot be used.
 func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor, why error) (journal.Cursor, error) {
 	h := m.history
 	isOtherRepository := c.FirstCommit != "" && h.CheckAncestor(ctx, c.FirstCommit) != nil
@@ -33,8 +33,9 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 		return diag.Fail("Cannot compare with the commit that was applied last",
 			"Nothing was written, because %v. An old job that runs again needs no action.\n%s", why, advice)
 	}
-	// If an applied commit follows the one with the same files, a revert has restored them, and the head lacks it.
-	// Continuing from there would apply the reverted change again.
+	// Do not suggest the commit with the same files if the head has a later applied commit. In that case, the
+	// files are the same only because of a revert that the head lacks. Continuing from there would apply the
+	// reverted change again.
 	same, left := byTree[c.Trees[c.Commit]], m.lastCommitLeft(ctx, c)
 	switch {
 	case same != "" && left != h.Head && !h.Precedes(ctx, same, left):
@@ -60,8 +61,8 @@ func (m *mergeRun) lastCommitLeft(ctx context.Context, c journal.Cursor) string 
 	return ""
 }
 
-// moveCursor replaces the commits of a cursor by those with the same files in the history of -since, if there are
-// any. It reports whether -since itself has the files that were applied last.
+// moveCursor replaces the commits of a cursor with commits that have the same files, if the history of -since
+// has any. It reports whether the commit of -since has the same files as the last applied commit.
 func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (moved journal.Cursor, hasSameFiles bool, err error) {
 	since, err := m.history.Resolve(ctx, m.options.Since)
 	if err != nil {
@@ -81,7 +82,7 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (moved jour
 		move(&c.Behind[i].Commit, &c.Behind[i].Dir, c.Trees[applied.Commit])
 	}
 	if hasSameFiles = byTree[c.Trees[c.Commit]] == since; hasSameFiles {
-		// Commit is kept, so it ends up in Earlier. A job in the old repository then sees that it is behind.
+		// c.Commit is kept, so it ends up in c.Earlier. A job in the old repository then sees that it is behind.
 		c.Dir, c.FirstCommit = m.history.Dir, ""
 	}
 	return c, hasSameFiles, err

@@ -16,9 +16,9 @@ import (
 
 // This file fits a remedy to the situation in which it is shown. It uses only what the command has already read.
 
-// Complete returns a remedy as it can be followed now. It adds the flags of this run, and takes account of the files,
-// a pause, the lock and the journal. It sends no request, and also works after the command has ended. During a run,
-// call it only from the function that receives the events.
+// Complete adapts a remedy so that the user can follow it now. It adds the flags of this run, and takes
+// account of the files, a pause, the lock and the journal. It sends no request, and also works after the
+// command has ended. During a run, call it only from the function that receives the events.
 func (in Invocation) Complete(r diag.Remedy) diag.Remedy {
 	r.Notes = slices.Clone(r.Notes)
 	if ws := in.workspace; ws != nil {
@@ -51,8 +51,8 @@ func (ws *workspace) readObstacles(ctx context.Context) {
 	}
 }
 
-// pastObstacles lets a repair get past a journal that is down, the lock and a pause. Other remedies get a note that
-// says what to wait for.
+// pastObstacles changes the command of a repair so that it works despite an unavailable journal, a held lock
+// or a pause. Other remedies get a note that says what to wait for.
 func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 	name := r.Command.Name()
 	waitsForLock := slices.Contains([]string{"apply", "elect", "throttle", "unpause"}, name)
@@ -108,8 +108,8 @@ func (ws *workspace) isInUnfinishedPlan(brokers []string) bool {
 	return p != nil && !slices.ContainsFunc(brokers, func(b string) bool { return !slices.Contains(p.Drains(), plans.Address(b)) })
 }
 
-// fitToUnfinishedPlan replaces the advice to continue a plan, if the files have withdrawn that plan, or if it would
-// only stop again.
+// fitToUnfinishedPlan replaces the advice to continue a plan if the files no longer ask for that plan, or if
+// dead brokers would block it again.
 func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 	isResume := slices.Equal(r.Command, phrase.ResumeCommand)
 	if !isResume && (!r.Continues || len(r.Command.Targets()) == 0) {

@@ -12,7 +12,7 @@ import (
 // This file builds the commands that messages suggest. When they are pasted, they must reach the
 // same cluster, configuration and journal as the command that printed them.
 
-// Invocation is the options of a command, with the configuration that they lead to.
+// Invocation has the options of a command, and the configuration that was loaded with them.
 type Invocation struct {
 	Options Options
 	// Loaded is never nil. Without a configuration, it is config.Empty().
@@ -28,7 +28,7 @@ func (in Invocation) Suggest(command string, flags ...string) string {
 	return in.withFlags(phrase.Ballast(command, flags...)).String()
 }
 
-// withFlags is like Suggest for a command that is not text yet.
+// withFlags is like Suggest, but takes and returns a phrase.Command.
 func (in Invocation) withFlags(short phrase.Command) phrase.Command {
 	command, words := short.Name(), slices.Clone(short)
 	if command == "" {

@@ -50,7 +50,7 @@ type trafficMeter struct {
 	// earlier is the reading at the start of the window. If window is 0, it caches the mean rates of the last
 	// day instead.
 	earlier *state.Snapshot
-	// next is a newer reading. Once it is as old as the window is long, it moves into the field earlier.
+	// next is a newer reading. Once it is one window old, it replaces the field earlier.
 	next *state.Snapshot
 	// samples has readings of the compacted topics from the start of the first window.
 	samples *state.Samples

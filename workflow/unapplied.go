@@ -111,9 +111,10 @@ func (ws *workspace) checkoutApartFrom(ctx context.Context, applied string) *git
 	return checkout
 }
 
-// checkCheckout warns if the checkout lacks the last applied commit, because its plan can then undo merges. If
-// nobody confirms the plan, it returns an error instead. That needs certainty, which a shallow clone cannot give.
-// A plan for brokers is never refused, because it changes no team's settings, and can be urgent.
+// checkCheckout warns if the checkout lacks the last applied commit, because the plan can then undo merges.
+// If nobody confirms the plan, it returns an error instead. A shallow clone gets only the warning, because
+// its history is incomplete. A plan that targets only brokers is never refused, because it changes no team's
+// settings, and can be urgent.
 func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
 	if r.rehearsal != nil || r.request.Changed || r.ws.Journal == nil {
 		return nil

@@ -26,9 +26,9 @@ type Validation struct {
 	Loaded *config.Loaded
 }
 
-// Validate checks all that needs no cluster, for the chosen cluster or else for each one. In a team's folder,
-// it checks that folder together with the top folder. It reads no secrets, because it runs on pull requests
-// that nobody has reviewed yet.
+// Validate checks everything that needs no connection, for the chosen cluster or else for all clusters. In a
+// team's folder, it checks that folder together with the top folder. It reads no secrets, because it runs on
+// pull requests that nobody has reviewed yet.
 func Validate(options Options) Validation {
 	o := options.Config
 	o.Offline = true
@@ -87,8 +87,8 @@ func (v *Validation) checkTeamIsDeclared() {
 		fmt.Sprintf("ballast reads only the folders of declared teams. Add to a file in %s: team %q { topics = […] }", v.Dir, v.Team), diag.Source{}.Range()))
 }
 
-// topFolderOf returns the configuration that has dir in its folder teams/NAME, and that name. For any other
-// directory, it returns dir and "".
+// topFolderOf returns the top folder and the team's name if dir is within a configuration's folder
+// teams/NAME. For any other directory, it returns dir and "".
 func topFolderOf(dir string) (top, team string) {
 	folder, err := filepath.Abs(dir)
 	if info, missing := os.Stat(dir); err != nil || missing != nil || !info.IsDir() {

@@ -131,7 +131,7 @@ func (ws *workspace) readSnapshotFile() (*state.Snapshot, error) {
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
-// readWithUsers is like ReadState, but also reads the consumer groups, ACLs and traffic of a live cluster.
+// readWithUsers is like readState, but also reads the consumer groups, ACLs and traffic of a live cluster.
 func (ws *workspace) readWithUsers(ctx context.Context) (*state.Snapshot, error) {
 	if ws.Options.Snapshot == "" {
 		return ws.takeSnapshot(ctx)

@@ -21,7 +21,7 @@ type Blocker struct {
 	// The field Why says what is wrong, and Do says what an operator can do about it.
 	Why string `json:"why"`
 	Do  string `json:"do"`
-	// Remedies follow Do.
+	// Remedies are commands or declarations that fix the problem. They are shown after Do.
 	Remedies []diag.Remedy `json:"remedies,omitempty"`
 	// Seconds is how long the run has waited for the blocker.
 	Seconds float64 `json:"seconds"`

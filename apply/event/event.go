@@ -69,7 +69,7 @@ type Batch struct {
 	Number int `json:"number"`
 	// Bytes is the size of its copies, as far as it is known.
 	Bytes int64 `json:"bytes"`
-	// Gates were checked for at least one of its moves, and were open.
+	// Gates lists the gates that at least one move of the batch has passed.
 	Gates []plans.Gate `json:"gates"`
 }
 

@@ -33,15 +33,15 @@ type Cursor struct {
 	// a commit for -since.
 	Earlier []string `json:"earlier,omitempty"`
 
-	// Trees has git's tree id of the configuration's directory in Commit and in Behind, by commit. It finds
-	// these commits again after a force push, or in another repository.
+	// Trees has git's tree id of the configuration's directory in Commit and in Behind, by commit. The ids identify
+	// these commits after a force push, or in another repository.
 	Trees map[string]string `json:"trees,omitempty"`
 
 	// Open lists the open changes, sorted by key.
 	Open []OpenChange `json:"open,omitempty"`
 	// Plan is the digest of the plan whose requests the pending changes wait for.
 	Plan string `json:"plan,omitempty"`
-	// Stale is true if another plan has written since the open changes were judged. It can have resolved some.
+	// Stale is true if another plan has written since the open changes were checked, and may have resolved some.
 	Stale bool `json:"stale,omitempty"`
 
 	// Unknown is carried over by SaveCursor, so callers can ignore it.
@@ -64,7 +64,7 @@ const (
 	CausePending   Cause = ""
 	CauseConflict  Cause = "conflict"  // The write would undo a change by hand, or do more than was reviewed.
 	CauseCancelled Cause = "cancelled" // `ballast cancel` has stopped its copies.
-	CauseSkipped   Cause = "skipped"   // It removes access, and only commits without a job show it.
+	CauseSkipped   Cause = "skipped"   // It removes access, and appears only in commits that had no job.
 )
 
 // OpenChange is a change that was merged, and that the cluster does not have yet. It does not store the new

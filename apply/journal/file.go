@@ -48,7 +48,7 @@ func OpenFile(dir, clusterID string) (Log, error) {
 type file struct {
 	path string
 	lock namedLock
-	// request is held by a command that asks the holder of lock to stop. So a request ends with its process.
+	// request is locked by a command that asks the running one to stop. It is released if the requester exits.
 	request namedLock
 	// held identifies the lock file that was locked, so that Held notices if it is replaced.
 	held fs.FileInfo

@@ -13,7 +13,7 @@ import (
 // move or a throttle that they saw in the cluster can have left the journal in between, and would then
 // look like another tool's. So the state remembers recently finished moves and settings.
 
-// keepFinished is how long it remembers them. Reading a cluster takes less time than this.
+// keepFinished is how long finished items are remembered. Reading a cluster takes less time than this.
 const keepFinished = 2 * time.Minute
 
 // finished holds the moves and settings that one record has removed from the state.

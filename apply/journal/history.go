@@ -41,7 +41,7 @@ type Result string
 // The possible results of a run.
 const (
 	Done       Result = "done"
-	Incomplete Result = "incomplete" // The plan was applied, but a part of its request is not true.
+	Incomplete Result = "incomplete" // The plan was applied, but some requested changes are missing.
 	Stopped    Result = "stopped"    // A part of the plan is left.
 	Cancelled  Result = "cancelled"
 	Aborted    Result = "aborted" // The run recorded no end: it was killed, or lost its journal.
@@ -56,8 +56,7 @@ type Outline struct {
 	// full number.
 	Addresses    []plans.Address `json:"addresses"`
 	AddressCount int             `json:"address_count"`
-	// LeftOut lists the addresses whose request the plan does not meet, sorted and cut off in the
-	// same way.
+	// LeftOut lists the addresses with requested changes that the plan omits, sorted and cut off like Addresses.
 	LeftOut []plans.Address `json:"left_out,omitempty"`
 
 	// text is the JSON that the outline was decoded from, or nil for a new outline.

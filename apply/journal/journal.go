@@ -28,11 +28,11 @@ type Log interface {
 	// Lock takes the lock without waiting. If another run holds it, the error has a method HeldBy()
 	// []byte, which returns the holder that the other run passed to Lock.
 	Lock(ctx context.Context, holder []byte) error
-	// Preempt is like Lock, but also asks the holder to stop. The request stands until a later call gets
-	// the lock, or until Close. Meanwhile, Lock fails for everybody else.
+	// Preempt is like Lock, but also asks the holder to stop. The request stays active until a later call gets the
+	// lock, or until Close. Meanwhile, Lock fails for everybody else.
 	Preempt(ctx context.Context, holder []byte) error
-	// OnPreempt calls stop once, from any goroutine, if such a request stands before ctx ends. It passes
-	// the holder that was given to Preempt. The caller must hold the lock.
+	// OnPreempt calls stop once, from any goroutine, if a request from Preempt is active before ctx ends. It passes the
+	// holder that was given to Preempt. The caller must hold the lock.
 	OnPreempt(ctx context.Context, stop func(requester []byte))
 	// Held returns an error if the lock is lost.
 	Held(ctx context.Context) error
@@ -98,9 +98,9 @@ func (j *Journal) Name() string { return j.log.Name() }
 // locked, Lock only checks that the lock was not lost.
 func (j *Journal) Lock(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Lock) }
 
-// Preempt is like Lock, but also asks the run that holds the lock to stop. Call it again until it succeeds.
-// The request stands until then or until Close, and no run that waits in Lock gets the lock first. It fails
-// as Lock does, also while the holder has not let go yet.
+// Preempt is like Lock, but also asks the run that holds the lock to stop. Call it again until it succeeds. The request
+// stays active until then or until Close, and no waiting run gets the lock first. Preempt returns a *LockedError until
+// the holder has released the lock.
 func (j *Journal) Preempt(ctx context.Context, h Holder) error { return j.lock(ctx, h, j.log.Preempt) }
 
 // OnPreempt calls stop once, from any goroutine, if somebody waits in Preempt before ctx ends. The caller
@@ -181,8 +181,8 @@ func (j *Journal) Read(ctx context.Context) (*State, error) {
 	return j.state, nil
 }
 
-// Latest is like Read, but sends no request if j holds the lock and has read the log since. Only the holder
-// writes, and each of its writes finds out whether the lock was lost. It fails as Read does.
+// Latest is like Read, but sends no request if j holds the lock and has read the log since locking it. That is safe,
+// because only the holder writes, and each write detects a lost lock. Latest fails as Read does.
 func (j *Journal) Latest(ctx context.Context) (*State, error) {
 	if j.locked && j.current {
 		return j.state, nil

@@ -7,8 +7,8 @@ import (
 	"ballast/internal/phrase"
 )
 
-// Pause is the record of `ballast pause`. While it is in effect, no run starts a copy or balances.
-// `ballast unpause` records the zero Pause, which has expired on every clock.
+// Pause is the record of `ballast pause`. While it is in effect, no run starts a copy or balances. `ballast unpause`
+// records the zero Pause, which counts as expired even if clocks differ.
 type Pause struct {
 	User  string    `json:"user,omitempty"`
 	Host  string    `json:"host,omitempty"`

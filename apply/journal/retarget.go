@@ -8,12 +8,12 @@ import (
 	"ballast/state"
 )
 
-// Retarget completes the record of a move that was submitted during an earlier one. See plans.Retarget.
+// Retarget has the extra data for a move that replaces a running move without a cancel. See plans.Retarget.
 type Retarget struct {
 	state.TopicPartition
 	// Copies lists the new replicas of the earlier move.
 	Copies []state.BrokerID `json:"copies"`
-	// Earlier is the target of the earlier move, until Kafka has answered. Either move can be running until then.
+	// Earlier is the earlier move's target. It is set until Kafka answers, because either move may be running.
 	Earlier []state.BrokerID `json:"earlier,omitempty"`
 }
 
@@ -53,7 +53,7 @@ func (s *State) InheritedCopies(live *state.Snapshot) map[state.TopicPartition][
 	return inherited
 }
 
-// answerMove records Kafka's answer to a reassignment. If it has refused a retarget, the earlier move continues.
+// answerMove records Kafka's answer to a reassignment. If Kafka refused a retarget, the earlier move continues.
 func (s *State) answerMove(m plans.Move, outcome Outcome) {
 	tp := m.Key()
 	r, isRetarget := s.Retargets[tp]

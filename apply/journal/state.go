@@ -125,8 +125,9 @@ func (s *State) Unfinished() bool {
 // NextCommand returns the command that continues the unfinished apply, or nil if all have ended. The snapshot
 // needs only metadata, and can be nil.
 //
-// A plan cannot be resumed once another, such as a demotion, has changed its replica lists. The command then
-// targets what it changes, or shows a new plan if that is too much. A full apply would also reset fixes by hand.
+// A plan cannot be resumed once another plan, such as a demotion, has changed its replica lists. The command then
+// applies the old plan's addresses with -target, because a full apply would also undo manual fixes. If there are too
+// many addresses, the command is `ballast plan`.
 func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	if !s.Unfinished() {
 		return nil
@@ -139,7 +140,7 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 		return phrase.ApplyChangedCommand
 	case live == nil || !plans.HasStaleReplicas(p, live):
 		return phrase.ResumeCommand
-	case len(p.Scope.Keys) > 0: // Their addresses would also reset the other settings.
+	case len(p.Scope.Keys) > 0: // Targeting whole addresses would also reset other settings.
 		return phrase.ApplyTargetsCommand(p.Targets)
 	}
 	const maxTargets = 10
@@ -242,7 +243,7 @@ func (s *State) addWrite(w *Write) {
 	}
 }
 
-// reorderMove gives the record of a running move the order of a demotion, so that a cancel does not put the
+// reorderMove applies a demotion's replica order to the record of a running move, so that a cancel does not put the
 // demoted broker first again. The record stays if Kafka refuses the demotion, because the move continues.
 func (s *State) reorderMove(demotion plans.Move) {
 	if !s.OwnsMove(demotion.Key(), demotion.After) {

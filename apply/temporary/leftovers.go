@@ -45,9 +45,9 @@ func LowMinISRs(s *state.Snapshot) (topics []*state.Topic, inherited int) {
 	return topics, inherited
 }
 
-// RefillThrottles returns the throttles that limit a broker which refills its disk, each with such a broker.
-// They protect clients from that traffic, so they are not leftovers. A rate and a list count only together.
-// For a cluster-wide rate, the result also has the key without a broker.
+// RefillThrottles maps each throttle that slows the refill of a broker's disk to the refilling broker. These throttles
+// protect clients from the refill traffic, so they are not leftovers. A replica list counts only if its rate is set
+// too. For a cluster-wide rate, the result also has the key without a broker.
 func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 	needed := map[Key]state.BrokerID{}
 	refills := refillingBrokers(s)
@@ -72,8 +72,8 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 	return needed
 }
 
-// listedForRefill yields each broker that a topic's list of throttled replicas limits in a refill, and the
-// broker that refills. The followers' list limits that broker itself, and the leaders' list its sources.
+// listedForRefill yields each broker that a topic's throttled replica list slows during a refill, together with the
+// refilling broker. The follower list slows the refilling broker, and the leader list slows its sources.
 func listedForRefill(t *state.Topic, list string, refills map[state.BrokerID]bool) iter.Seq2[state.BrokerID, state.BrokerID] {
 	return func(yield func(throttled, refilling state.BrokerID) bool) {
 		entries := entriesOf(t.Config[list].Value)

@@ -52,8 +52,8 @@ const (
 	cooldown     = 2 * time.Minute  // after a cut, the steps at rest grow back to their full size in this time
 )
 
-// The gate aims at these values of [delay.Reading.Ratio]. They are below 1, since the slowest writes wait
-// many times as long as the measured ones.
+// The gate aims at these values of [delay.Reading.Ratio]. They are below 1, since the slowest writes wait many times as
+// long as the measured delay.
 const (
 	rampTarget  = 0.5             // on a ramp, a rate grows until the delay reaches this
 	easingDelay = delay.NearLimit // above this, a rate falls
@@ -118,7 +118,7 @@ func (b *broker) used() float64 {
 
 func (b *broker) isRamping(now time.Time) bool { return now.Before(b.rampUntil) }
 
-// ramp lets the broker's throttles change every second, until Kafka's average has followed its rate.
+// ramp lets the broker's throttles change every second, until Kafka's quota window reflects the new rate.
 func (b *broker) ramp(now time.Time) {
 	if until := now.Add(quotaWindow + rampInterval); until.After(b.rampUntil) {
 		b.rampUntil = until
@@ -258,8 +258,8 @@ func (r *Rates) noteLowest(now time.Time, b *broker) {
 	}
 }
 
-// updateUsual finds the rate for brokers that begin to copy later. It is the median of the others' rates, each
-// at most twice the achieved one. If each broker had its own slow start, a long run would never come to rest.
+// updateUsual finds the rate for brokers that begin to copy later. It is the median rate of the copying brokers, each
+// capped at twice its throughput. With a slow start per broker, a long run's rates would never settle.
 func (r *Rates) updateUsual(now time.Time) {
 	var rates []float64
 	for id, b := range r.brokers {

@@ -29,9 +29,9 @@ type Side struct {
 	Brokers []state.BrokerID
 }
 
-// Sides returns the throttle of the receivers. If its argument is true, it also returns the throttle of
-// the sources. That one is left out while an old replica catches up. A leader throttles every follower
-// that is out of sync (ReplicaManager.shouldLeaderThrottle), and would keep that replica out of the ISR.
+// Sides returns the throttle of the receivers. If both is true, it also returns the throttle of the sources, except
+// while an old replica catches up. A leader throttles every follower that is out of sync
+// (ReplicaManager.shouldLeaderThrottle), and would keep that replica out of the ISR.
 func (c *Copy) Sides(both bool) []Side {
 	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
 	if both && !c.Lagging {

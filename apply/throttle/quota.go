@@ -44,10 +44,10 @@ type quota struct {
 
 // next notes a demand, and returns the value that meets it.
 //
-// A throttle that steps up releases eleven seconds of the difference at once. One that steps down
-// stops its copies for seconds, and then lets them run at the old rate. Both patterns come back with
-// every window, so only small steps are harmless. So while the rate changes every second, the value is the
-// mean demand over the window. With that value, the copies run at the demanded rate.
+// Raising a throttle releases eleven seconds' worth of the increase in one burst. Lowering it stops the copies for
+// seconds, and then lets them run at the old rate. Both patterns repeat in every quota window, so only small steps are
+// harmless. So while the rate changes every second, the value is the mean demand over the window. With that value, the
+// copies run at the demanded rate.
 func (q *quota) next(now time.Time, want demand) float64 {
 	if n := len(q.demanded); n > 0 && now.Sub(q.demanded[n-1].at) < quotaWindow {
 		last := q.demanded[n-1]
@@ -68,8 +68,8 @@ func (q *quota) next(now time.Time, want demand) float64 {
 func (q *quota) onRamp(now time.Time, want demand) float64 {
 	const before = quotaWindow - rampInterval
 	bytes, seconds := q.demanded.lastOf(before)
-	// Kafka lets copies use in one burst all that they have left unused in the window. After a cut, this
-	// credit is limited to a fraction of a second.
+	// Kafka lets copies spend the window's unused quota in one burst. After a cut, this credit is limited to a fraction
+	// of a second.
 	const creditSeconds = 0.25
 	if len(q.copied) > 1 && !want.cutAt.IsZero() {
 		unmeasured := min(max(now.Sub(q.copied[len(q.copied)-1].at), 0), before)

@@ -130,8 +130,8 @@ func (r *Rates) demandOf(now time.Time, id state.BrokerID) demand {
 	return demand{backlog: r.rateOf(b), paused: b.paused, ramping: b.isRamping(now), cutAt: b.cutAt}
 }
 
-// choose returns a value for each demand. Kafka logs a broker's whole config at each write, so its
-// throttles change together, and only once per interval unless that is urgent.
+// choose returns a value for each demand. Kafka logs a broker's whole config at each write, so a broker's throttles
+// change together, and only once per interval unless a change is urgent.
 func (r *Rates) choose(now time.Time, demands map[temporary.Key]demand) map[temporary.Key]int64 {
 	next := map[temporary.Key]float64{}
 	for key, want := range demands {
@@ -299,7 +299,7 @@ func (r *Rates) achieved(now time.Time, id state.BrokerID) float64 {
 	return max(margin*max(inWindow, lately), r.floor())
 }
 
-// noteCopying notes that a broker takes part in a copy. Before its first one, it gets the usual rate.
+// noteCopying notes that a broker takes part in a copy. A broker's first copy starts at the rate r.usual.
 func (r *Rates) noteCopying(now time.Time, id state.BrokerID) {
 	b := r.broker(id)
 	if r.began.IsZero() {

@@ -5,7 +5,7 @@ import (
 	"ballast/state"
 )
 
-// Format and Version identify the JSON document.
+// These constants identify the JSON document.
 const (
 	format  = "ballast-allocation"
 	version = 1

@@ -4,7 +4,7 @@ import (
 	"ballast/state"
 )
 
-// Format and Version identify the JSON document.
+// These constants identify the JSON document.
 const (
 	format  = "ballast-consumers"
 	version = 1

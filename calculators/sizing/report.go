@@ -8,7 +8,7 @@ import (
 	"ballast/state"
 )
 
-// Format and Version identify the JSON document.
+// These constants identify the JSON document.
 const (
 	format  = "ballast-size"
 	version = 1

@@ -120,8 +120,8 @@ func applyRequest(c *cli.Context, file string) workflow.ApplyRequest {
 	}
 }
 
-// withoutUnusedVariables drops the settings that come from the environment, and that this kind of run does not
-// use. Several commands share one environment, so only a flag without effect is an error.
+// withoutUnusedVariables drops the settings that come from the environment, and that this kind of run does not use.
+// Several commands share one environment, so an unused variable is not an error, unlike an unused flag.
 func withoutUnusedVariables(c *cli.Context, q workflow.ApplyRequest) workflow.ApplyRequest {
 	if c.String("sandbox") == "" && !given(c, "speed") && !given(c, "link") {
 		q.Speed, q.Link = 0, 0

@@ -101,8 +101,8 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), cluster))
 }
 
-// listMoves shows the moves between brokers. It returns how many the command would cancel, and which of those
-// restore writes.
+// listMoves shows the moves between brokers. It returns how many the command would cancel, and which of them repair
+// partitions that refuse writes.
 func listMoves(c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State) (chosen int, repairs []state.TopicPartition) {
 	minISR, inherited := snap.MinISRs(), recorded.InheritedCopies(snap)
 	for _, m := range moves {

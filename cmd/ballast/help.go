@@ -16,7 +16,7 @@ import (
 	"ballast/internal/phrase"
 )
 
-// helpWidth is the most columns that help takes, also in a pipe.
+// helpWidth is the maximum width of help text in columns, even in a pipe.
 const helpWidth = 80
 
 func helpCommand() *cli.Command {
@@ -128,8 +128,8 @@ func printCommandHelp(w io.Writer, c *cli.Command, flags []cli.Flag) error {
 	})
 }
 
-// writeDescription fills paragraphs. Indented lines below a heading are a list: each has a term, such as an
-// example, and can have a tab and an explanation.
+// writeDescription wraps paragraphs. Indented lines below a heading form a list. Each item has a term, such as an
+// example, optionally followed by a tab and an explanation.
 func writeDescription(t *layout.Writer, text string) {
 	const longestTerm = 44 // The explanation of a longer term gets its own line.
 	for paragraph := range strings.SplitSeq(text, "\n\n") {

@@ -15,7 +15,7 @@ import (
 
 // This file has `ballast help BLOCK` and `ballast help CODE`, which show parts of the documents.
 
-// describedUnder names the section for words that have none of their own.
+// describedUnder maps each help topic without its own section to the section that describes it.
 var describedUnder = map[string]string{
 	"on": "several-clusters", "clusters": "several-clusters", "deny": "allow",
 	"acl": "principal", "acls": "principal", "access": "principal", "drain": "broker",

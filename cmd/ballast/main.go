@@ -43,9 +43,9 @@ func tuneGarbageCollection() {
 // tunesGarbageCollection is false in tests, and if the user has set GOGC.
 var tunesGarbageCollection bool
 
-// saveMemoryInLargeRun collects garbage more often if the plan is large. Its run lasts for hours and mostly
-// waits, so memory matters more than speed. The returned handler of events checks again at the start of the
-// run, since a resumed plan is read only then.
+// saveMemoryInLargeRun collects garbage more often if the plan is large. Such a run lasts for hours and mostly waits,
+// so memory matters more than speed. The returned event handler checks again at the start of the run, since a resumed
+// plan is read only then.
 func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
 	const largeHeap, percent = 250 << 20, 15
 	check := func() {

@@ -71,8 +71,8 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 	return o
 }
 
-// invocationOf returns the options and the configuration that the command has loaded. Before that, they are
-// empty.
+// invocationOf returns the options and the configuration that the command has loaded. Both are empty until the
+// configuration is loaded.
 func invocationOf(app *cli.App) workflow.Invocation {
 	if in, ok := app.Metadata[invocationKey].(workflow.Invocation); ok {
 		return in

@@ -16,10 +16,11 @@ import (
 const (
 	// defaultPause is the default of -for.
 	defaultPause = 4 * time.Hour
-	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It covers a holder that has
-	// died, or that is still planning.
+	// stopTimeout is the default of -lock-timeout for pause, unpause and cancel. It is long enough to wait for a lock
+	// holder that has died, or that is still planning.
 	stopTimeout = 2 * time.Minute
-	// timeoutWithoutController limits a pause if no controller answers. A journal that exists can still record it.
+	// timeoutWithoutController limits how long `ballast pause` runs if no controller answers. The command still tries,
+	// because an existing journal can record the pause without a controller.
 	timeoutWithoutController = 10 * time.Second
 )
 

@@ -73,8 +73,8 @@ func runInterruptibly[T any](c *cli.Context, events *render.Events, do func(ctx 
 	return result, err
 }
 
-// exitAfterWrites prints the errors of a command that can have changed the cluster, and returns its exit code.
-// Any error makes the code 3, because 1 promises that nothing was written.
+// exitAfterWrites prints the errors of a command that may have changed the cluster, and returns its exit code. Any
+// error makes the code 3, because 1 promises that nothing was written.
 func exitAfterWrites(c *cli.Context, code apply.Exit, errs ...error) error {
 	for _, err := range errs {
 		if err != nil {

@@ -11,14 +11,14 @@ type Code struct {
 	Name string
 	Kind Kind
 	Off  Switch
-	// Needs are the facts without which the finding is missed, or says less.
+	// Needs are the facts that ballast must read to detect the finding and to describe it fully.
 	Needs Facts
-	// Plural allows Group to join the findings of several topics although their figures differ. It continues
-	// "3 more topics", and must be true for each of them. It is "" if the figures say how bad the problem is.
+	// Plural completes the sentence "3 more topics …", and must be true for each of those topics. It lets Group join
+	// findings whose numbers differ. It is "" if the numbers matter, because they show how bad the problem is.
 	Plural string
 }
 
-// Kind says how serious a finding is. The most serious is the lowest.
+// Kind says how serious a finding is. A lower value is more serious.
 type Kind int
 
 // The kinds of findings.
@@ -32,7 +32,7 @@ const (
 	Risky                       // Everything works now, but perhaps not after a failure or in the future.
 	Unknown                     // A fact could not be read.
 	Limitation                  // A plan cannot achieve all that is declared.
-	OfMerge                     // A review or a merge covers less than it seems to. It is added after policies have run.
+	OfMerge                     // A review or a merge covers less than it seems to. Policies do not see this kind.
 )
 
 // Switch says how an ignore_warning block can turn a finding off.
@@ -40,9 +40,9 @@ type Switch int
 
 // The ways to turn a finding off.
 const (
-	Never      Switch = iota // It is always shown.
-	Everywhere               // It is not about one topic, so it can only be turned off as a whole.
-	ByTopic                  // It can be turned off for all topics, or for some.
+	Never      Switch = iota // The finding is always shown.
+	Everywhere               // The finding is not about one topic, so it can only be turned off as a whole.
+	ByTopic                  // The finding can be turned off for all topics, or for some.
 )
 
 // Facts is a set of the parts of a cluster that are costly to read, so that commands read them only on demand.
@@ -205,8 +205,8 @@ var codesByName = func() map[string]Code {
 	return byName
 }()
 
-// Lookup returns the code with a name. It returns the zero Code for any other diagnostic, such as a mistake in a
-// file.
+// Lookup returns the code with the given name. It returns the zero Code for any other diagnostic, such as a
+// mistake in a file.
 func Lookup(name string) Code { return codesByName[name] }
 
 // WarningCodes returns the names of the codes that policies and ignore_warning blocks can name, sorted.

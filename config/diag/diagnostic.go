@@ -47,7 +47,7 @@ type Diagnostic struct {
 	Severity Severity `json:"severity"`
 	// Code is a stable name for the kind of problem, such as "partitions_lowered".
 	Code string `json:"code"`
-	// OtherCodes are the codes of further findings about the same edit, which this one includes.
+	// OtherCodes are the codes of other findings about the same edit that were merged into this diagnostic.
 	OtherCodes []string `json:"other_codes,omitempty"`
 	// Summary says in one line what is wrong.
 	Summary string `json:"summary"`

@@ -7,24 +7,24 @@ import (
 	"ballast/internal/lists"
 )
 
-// minTopicsInGroup is the smallest number of topics that share a Similar, unless one line affects them all.
+// minTopicsInGroup is how many topics Group needs to form a group. Two are enough if one source line affects both.
 const minTopicsInGroup = 3
 
-// maxDifferentErrors is how many different errors with one code stand alone.
+// maxDifferentErrors is how many different errors with the same code are shown separately. More are grouped.
 const maxDifferentErrors = 10
 
-// Similar is a diagnostic that stands for those of other topics, too.
+// Similar is a diagnostic that also represents similar diagnostics of other topics.
 type Similar struct {
 	Diagnostic
-	// Others are the other topics, sorted. It is empty if the diagnostic stands alone.
+	// Others are the other topics, sorted. It is empty if the diagnostic is not grouped.
 	Others []string
-	// Plural is "" if the whole text is true for the other topics. Otherwise, it says what they have in common.
+	// Plural is "" if the whole text is true for the other topics. Otherwise, it says what the topics have in common.
 	Plural string
 }
 
-// Group joins the diagnostics that are equal but for the name of their topic. Three kinds are joined although their
-// texts differ: warnings whose Code has a Plural, warnings about the clients that one line affects in the same way,
-// and a flood of errors with one code. Each group has the place of its first member.
+// Group joins diagnostics that differ only in the name of their topic. It also joins three kinds whose texts
+// differ: warnings whose Code has a Plural, client warnings that one source line causes, and more than
+// maxDifferentErrors errors with the same code. Groups are in the order of their first members.
 func Group(all []Diagnostic) (groups []Similar) {
 	keyOf := groupKeys(all)
 	for _, alike := range lists.GroupBy(all, keyOf) {

@@ -20,11 +20,11 @@ type Remedy struct {
 	// Purpose begins the sentence, such as "If it never comes back". It must be a string literal, by which the tests
 	// find the remedy.
 	Purpose string `json:"purpose"`
-	// In names the block that Declare belongs into, such as "the cluster block". It is "" for the top of a file.
+	// In names the block that Declare belongs in, such as "the cluster block". It is "" for the top of a file.
 	In string `json:"in,omitempty"`
 	// Declare is HCL. It replaces attributes of the same name, and extends blocks that already exist.
 	Declare string `json:"declare,omitempty"`
-	// Command is what to run after that, or nil.
+	// Command is what to run after adding Declare, or nil.
 	Command phrase.Command `json:"command,omitempty"`
 	// Input is one line that Command reads from its standard input, or "".
 	Input string `json:"input,omitempty"`

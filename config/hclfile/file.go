@@ -72,7 +72,7 @@ func (f *File) correction(line int) string {
 	if m := unquotedLabel.FindSubmatch(f.line(line)); m != nil && !identifier.Match(m[0]) && f.isPrintable(line) {
 		return fmt.Sprintf("Put the label in double quotes: %s %q {", m[1], m[2])
 	}
-	// The parser notices a missing equals sign only at a key of the map.
+	// The parser reports a missing equals sign only when it reaches a key of the map, so search a few lines back.
 	const farthestKey = 5
 	for at := line; at > max(0, line-farthestKey); at-- {
 		if at < line && bytes.ContainsRune(f.line(at), '}') {

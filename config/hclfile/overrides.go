@@ -10,9 +10,8 @@ import (
 // This file finds out which line of a topic or defaults block gives a value. It evaluates nothing, so it is
 // safe for untrusted files. It needs a syntax tree straight from Parse.
 
-// StatedValues returns the expressions that a block states outside of its on blocks. The keys are paths such
-// as "partitions", "config.retention.ms" and "replicas.racks". Configs whose keys are not written out have
-// the path "config".
+// StatedValues returns the expressions that a block states outside of its on blocks. The keys are paths such as
+// "partitions", "config.retention.ms" and "replicas.racks". Configs whose keys are not literals have the path "config".
 func StatedValues(b *hclsyntax.Block) map[string]hclsyntax.Expression {
 	values := map[string]hclsyntax.Expression{}
 	for name, a := range b.Body.Attributes {
@@ -53,7 +52,7 @@ func Overrides(b *hclsyntax.Block) map[string]map[string]hclsyntax.Expression {
 	return overrides
 }
 
-// LiteralText returns a string or an object's key that is written out, or "" for any other expression.
+// LiteralText returns the text of a literal string or object key, or "" for any other expression.
 func LiteralText(e hclsyntax.Expression) string {
 	switch e := e.(type) {
 	case *hclsyntax.ObjectConsKeyExpr:

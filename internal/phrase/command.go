@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// Command is the words of a command line that advice suggests, starting with the program. It lacks the directory and
-// the flags that reach the cluster. Views add those.
+// Command is a suggested command line, as words that start with the program's name. It omits the directory and the
+// connection flags, which views add.
 type Command []string
 
 // These are the commands that advice often suggests.
@@ -27,7 +27,7 @@ var (
 	FullStatusCommand     = Ballast("status", "-full")
 )
 
-// AnyBootstrap stands for the addresses of the cluster, until a view knows them.
+// AnyBootstrap is a placeholder for the cluster's addresses. Views replace it if they know the addresses.
 const AnyBootstrap = "HOST:PORT"
 
 // KafkaTool returns a command of one of Kafka's own tools, with its arguments.

@@ -33,7 +33,7 @@ func Safe(text string) string {
 	return b.String()
 }
 
-// OneLine is like Safe, and also escapes line feeds. With those, a name could forge the lines of a message.
+// OneLine is like Safe, but also escapes line feeds, so that a name cannot add forged lines to a message.
 func OneLine(name string) string { return strings.ReplaceAll(Safe(name), "\n", `\n`) }
 
 // JoinLines puts a message on one line, with a space in place of each line break and its indent.

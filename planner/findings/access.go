@@ -10,7 +10,7 @@ import (
 	"ballast/state"
 )
 
-// This file names the changes of ACLs that do more or less than they seem to. plans.Lockouts asks the same for the
+// This file names the changes of ACLs that do more or less than they seem to. plans.Lockouts checks the effects for the
 // brokers and for ballast.
 
 // diagnoseAccess compares who can do what before and after a plan. c is the cluster after it.
@@ -30,8 +30,9 @@ func diagnoseAccess(c *cluster, p *plans.Plan) []Finding {
 	return found
 }
 
-// firstACLs names the resources that strangers can no longer use, if the cluster is open by default. Every new topic
-// gets a first ACL at some time, so it is named only if there is a sign of that default.
+// firstACLs names the resources that get their first ACL. If the cluster allows access by default, other clients lose
+// access to them. A first ACL is normal for a new topic, so new topics are named only if the cluster may have that
+// default.
 func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	mayBeOpen := t.SeemsOpen || len(c.live.ACLs()) == 0
 	closed := lists.Filter(t.Resources, func(r state.Resource) bool {
@@ -46,7 +47,7 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		"Declare every principal that needs access.")
 }
 
-// lastACLs names the resources that strangers can use afterwards, if the cluster is open by default.
+// lastACLs names the resources that lose their last ACL. If the cluster allows access by default, anybody can use them.
 func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	opened := lists.Filter(t.Resources, func(r state.Resource) bool {
 		return len(t.After.On(r)) == 0 && exists(c.snapshot, r) && (r.Kind != state.OnGroup || t.SeemsOpen)
@@ -60,7 +61,8 @@ func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		"To keep access restricted, keep one ACL, such as a grant to ballast's principal.")
 }
 
-// wideGrants names new access for everybody, or to every topic. An empty variable before a * is enough for that.
+// wideGrants names new access for everybody, or to every topic. An empty variable before a * can grant such access by
+// accident.
 func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
 	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
@@ -80,7 +82,7 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 		"That includes the topics of Kafka and ballast. If you meant a prefix, check that it is not empty.")
 }
 
-// remainingAccess names the revocations without effect, because an older ACL allows the same.
+// remainingAccess names the revocations that have no effect, because an existing ACL allows the same access.
 func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Finding {
 	var kept []state.ACL
 	var reasons []string
@@ -109,7 +111,8 @@ func isAllowed(a *state.Authorizer, rule state.ACL) bool {
 	return a.On(rule.Resource).Decide(rule.Attempt()) == state.Allowed
 }
 
-// exists reports whether a snapshot has a resource. Plans create and delete only topics.
+// exists reports whether a snapshot has a resource. Only topics are looked up, since plans create and delete no other
+// resources.
 func exists(s *state.Snapshot, r state.Resource) bool {
 	return r.Kind != state.OnTopic || s.Topic(r.Name) != nil
 }

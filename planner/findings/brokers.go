@@ -78,7 +78,8 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 }
 
 // withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
-// it is back. It was last in sync, or is an eligible leader replica (KIP-966). If no such broker is known, each counts.
+// it is back. Such a broker was in the last ISR, or is an eligible leader replica (KIP-966). If both lists are empty,
+// every replica counts.
 func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.TopicPartition) []state.TopicPartition {
 	return lists.Filter(partitions, func(tp state.TopicPartition) bool {
 		p := c.snapshot.Partition(tp)

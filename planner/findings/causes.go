@@ -20,9 +20,9 @@ import (
 
 // This file traces unhealthy partitions back to their causes, for the person who must act now.
 
-// Triage returns the findings of a normalized snapshot in two groups. The causes are what has failed, with those that
-// hurt clients most first. Each begins with its effect on clients, and ends with what to do. The others are the
-// remaining results of Diagnose: the symptoms, and then the risks.
+// Triage returns the findings of a normalized snapshot in two groups. The causes say what has failed, sorted by their
+// harm to clients. Each cause begins with its effect on clients, and ends with what to do. The others are the remaining
+// results of Diagnose: the symptoms, and then the risks.
 func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	c := newCluster(d, s, s)
 	found := Diagnose(d, s)
@@ -57,7 +57,7 @@ func isCause(f *Finding) bool {
 	return f.Kind() == diag.Broken
 }
 
-// harm marks the partitions that fail their clients.
+// harm has the partitions that are offline, and those that refuse writes.
 type harm struct{ offline, unwritable map[state.TopicPartition]bool }
 
 // split returns the given partitions that are offline, and those that only refuse writes.
@@ -66,7 +66,7 @@ func (h harm) split(partitions []state.TopicPartition) (offline, unwritable []st
 		lists.Filter(partitions, func(tp state.TopicPartition) bool { return h.unwritable[tp] && !h.offline[tp] })
 }
 
-// effect says what the clients of some partitions notice. The result is empty, or ends with a line break.
+// effect says what the clients of the given partitions notice. The result is empty, or ends with a line break.
 func (h harm) effect(s *state.Snapshot, partitions []state.TopicPartition) (text string) {
 	offline, unwritable := h.split(partitions)
 	if len(offline) > 0 {
@@ -88,7 +88,7 @@ func (h harm) effect(s *state.Snapshot, partitions []state.TopicPartition) (text
 	return "Clients can still read and write.\n"
 }
 
-// weight returns the figures that order the causes. A broker whose start brings partitions back online comes first.
+// weight returns the sort key of a cause. A broker whose start brings partitions back online comes first.
 func (h harm) weight(c *cluster, f *Finding) []int {
 	offline, unwritable := h.split(f.Partitions)
 	id, isBroker := f.Address.Broker()
@@ -98,7 +98,8 @@ func (h harm) weight(c *cluster, f *Finding) []int {
 	return []int{len(offline), len(offline), len(unwritable)}
 }
 
-// joinDownBrokers replaces the findings of brokers that are down with one for each site or rack that has failed.
+// joinDownBrokers replaces the findings of brokers that are down with one finding for each site or rack that has
+// failed.
 func joinDownBrokers(c *cluster, found []Finding) []Finding {
 	brokerOf := func(f Finding) state.BrokerID {
 		id, _ := f.Address.Broker()
@@ -231,7 +232,8 @@ func laggingBrokers(c *cluster) (found []Finding) {
 	return found
 }
 
-// backlogWords continues a summary with the bytes that a broker lacks of some partitions. It is "" if none are known.
+// backlogWords returns the end of a summary, with the bytes that a broker must still fetch for the given partitions. It
+// returns "" if no backlog is known.
 func (c *cluster) backlogWords(id state.BrokerID, partitions []state.TopicPartition) string {
 	var lacks int64
 	words := ", and lacks "

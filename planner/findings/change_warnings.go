@@ -370,8 +370,8 @@ func copiesWithoutLeader(t *topicChange) {
 	}
 }
 
-// otherFactorOfNewPartitions warns if new partitions get another replication factor than most existing ones.
-// Trials on Kafka 4.3 indicate that new partitions must have as many replicas as partition 0.
+// otherFactorOfNewPartitions warns if new partitions get a different replication factor than most existing ones. Trials
+// on Kafka 4.3 indicate that new partitions must have as many replicas as partition 0.
 func otherFactorOfNewPartitions(t *topicChange) {
 	if !t.grows() {
 		return

@@ -10,9 +10,9 @@ import (
 	"ballast/state"
 )
 
-// This file names the disks that are nearly full, or that will fill up by state.DiskForecast.
+// This file names the disks that are nearly full, or that will fill up according to state.DiskForecast.
 
-// FullSoon is the limit for warnings about a disk that gets copies. If it fills sooner, the plan and the result warn.
+// FullSoon is a warning threshold. If a disk gets copies and fills within this time, the plan and apply's result warn.
 const FullSoon = time.Hour
 
 // fillingDisks names the brokers whose disks fill up before their topics reach their limits. It returns one finding
@@ -65,7 +65,7 @@ func lackingSpace(broker *state.Disk) (filling []*state.Disk, bytes float64) {
 			bytes += float64(lacking)
 		}
 	}
-	// The sum also has the replicas whose log dir Kafka will choose.
+	// The broker's total also counts the replicas whose log dir Kafka will choose.
 	if lacking := broker.Lacking(); lacking > 0 {
 		return append(filling, broker), max(bytes, float64(lacking))
 	}
@@ -121,8 +121,8 @@ func FastestGrowing(d *state.Disk, period time.Duration) string {
 	}) + "."
 }
 
-// basisOf says how far a forecast can be trusted. The topics are sorted by their growth, and those that add little
-// do not count. The period is that of the snapshot's rates.
+// basisOf says how far a forecast can be trusted. The topics must be sorted by growth, and topics that grow little are
+// ignored. The period is the time over which the snapshot's rates were measured.
 func basisOf(topics []state.TopicGrowth, period time.Duration) string {
 	basis := state.SteadyRates
 	for _, t := range topics {

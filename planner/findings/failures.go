@@ -260,7 +260,7 @@ func (r *failureRisk) detail(list []exposure) string {
 	return fmt.Sprintf("The worst is %s. Topics at risk: %s. %s", r.name(r.worst()), fewNames(topics), r.advice(topics))
 }
 
-// markIfWorse is Finding.markIfWorse for the risk of a failure. It is worse if the worst failure harms more
+// markIfWorse is Finding.markIfWorse for the risk of a failure. The risk is worse if the worst failure harms more
 // partitions, or if all failures together do. Moving risk between the less harmful failures does not count.
 func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	before := &failureRisk{domains: &domains{impacts: make([]plans.FailureImpact, len(r.impacts))}, effect: r.effect}
@@ -285,8 +285,8 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 	return true
 }
 
-// advice says how some topics can survive the failure, with the brokers that the cluster has. If they need
-// different things, the advice is for the first topic that needs more than a better placement.
+// advice says how the given topics can survive the failure, with the brokers that the cluster has. If the topics need
+// different fixes, the advice is for the first topic that needs more than a better placement.
 func (r *failureRisk) advice(topics []string) string {
 	if r.noun == "site" {
 		return "Whichever site fails, each partition must keep min.insync.replicas replicas in sync. For example, put 2 replicas in each of two sites."

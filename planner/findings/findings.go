@@ -82,17 +82,19 @@ type Finding struct {
 	figure  figure
 	// failsNow is true if a risk has already come true. A plan then shows the finding even if it is old.
 	failsNow bool
-	// fullSoon has the brokers whose disks fill within FullSoon. A plan that copies to one shows the finding even if it is old.
+	// fullSoon has the brokers whose disks fill within FullSoon. A plan that copies to such a broker shows the finding
+	// even if it is old.
 	fullSoon []state.BrokerID
 	// edit names the attribute that causes the finding. Warnings joins the findings with the same subject and edit.
 	edit string
-	// addition has the sentences that the finding adds to the warning of another one with the same edit.
+	// addition has the sentences that this finding contributes if it is joined to another finding with the same edit.
 	addition []string
-	// settings are set if the finding is about single settings. A merge then repeats it only if it changes one of them.
+	// settings are set if the finding is about single settings. A merge then shows an old finding only if it changes
+	// one of these settings.
 	settings []plans.Key
-	// newlyAffected are the topics whose partitions a plan adds to a finding with a risk.
+	// newlyAffected are the topics with partitions that the plan newly exposes to the failure in the field risk.
 	newlyAffected []string
-	// risk is set if the finding is about a possible failure. It is then shown only if it has Partitions.
+	// risk is set if the finding is about a possible failure. The finding is then shown only if it has Partitions.
 	risk *failureRisk
 }
 
@@ -154,9 +156,9 @@ type Change struct {
 	Plan *plans.Plan
 }
 
-// Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has
-// the problems that are new or worse with the plan, and their summaries also give the size without it. The third
-// has the problems in the plan's scope that are Broken or Ineffective, even if they are old.
+// Compare returns three groups of findings about a plan. The first describes the plan's changes. The second has the
+// problems that are new or worse with the plan, and their summaries also give the size without the plan. The third has
+// the problems in the plan's scope that are Broken or Ineffective, even if they are old.
 //
 // The result includes the findings that the configuration turns off, since policies see them.
 func Compare(d *config.Desired, c Change) (shown []Finding) {
@@ -192,13 +194,13 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 		slices.ContainsFunc(c.Plan.Changes, func(change plans.Change) bool { return slices.ContainsFunc(receivers(change.Assignments), isListed) })
 }
 
-// leavesAlone reports whether the plan is that of a merge, and changes none of some settings.
+// leavesAlone reports whether the plan belongs to a merge that changes none of the given settings.
 func (c Change) leavesAlone(settings []plans.Key) bool {
 	return len(settings) > 0 && c.Plan != nil && c.Plan.Scope.ByKeys && !slices.ContainsFunc(settings, c.Plan.Scope.HasKey)
 }
 
-// markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to
-// its summary. A rise that is too small to change the words does not count.
+// markIfWorse reports whether a finding is new (old is nil) or worse, and then adds the old figure to its summary. A
+// rise that is too small to change the displayed figure does not count.
 func (f *Finding) markIfWorse(old *Finding) bool {
 	if f.risk != nil {
 		return f.risk.markIfWorse(f, old)

@@ -92,7 +92,7 @@ func unhealthyPartitions(c *cluster) (found []Finding) {
 }
 
 // electionAdvice suggests an election if one of the partitions has a preferred leader that can take over. If a
-// preferred leader must not lead, as after a cancel, it suggests the demotion instead.
+// preferred leader must not lead, which can happen after a cancelled move, it suggests the demotion instead.
 func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (string, []diag.Remedy) {
 	prefersDead := func(tp state.TopicPartition) bool {
 		p := s.Partition(tp)

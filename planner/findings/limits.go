@@ -30,7 +30,7 @@ func AddLimitsInEffect(d *config.Desired, live, after *state.Snapshot, p *plans.
 	}
 }
 
-// retained is what a limit keeps of a topic at its measured rates.
+// retained is how much data a topic keeps under a retention limit, at its measured write rates.
 type retained struct {
 	// seconds is the age that the records of the busiest partition reach. It can be +Inf.
 	seconds float64
@@ -66,8 +66,8 @@ func (r retained) String() string {
 	return fmt.Sprintf("%s (%s%s)", r.age(), phrase.Bytes(int64(min(r.bytes, 1<<62))), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
 }
 
-// retentionLimits returns the limits of a topic before and after a plan. It returns false unless they alone
-// decide what the topic keeps. Either topic can be nil.
+// retentionLimits returns the limits of a topic before and after a plan. It returns false unless cleanup.policy is
+// "delete" in both states. Either topic can be nil.
 func retentionLimits(c *cluster, before, after *state.Topic) (was, now state.Limit, apply bool) {
 	for _, t := range []*state.Topic{before, after} {
 		if t == nil || c.value(t, state.CleanupPolicy) != "delete" {
@@ -94,7 +94,7 @@ func cappedRetention(t *topicChange) {
 		return
 	}
 	was, now, apply := retentionLimits(t.cluster, t.before, t.after)
-	// An edit that removes the age and sets a size means that size to decide.
+	// If an edit makes retention.ms unlimited and also changes retention.bytes, the size limit is intended.
 	if !apply || now.Seconds <= was.Seconds || (math.IsInf(now.Seconds, 1) && now.Bytes != was.Bytes) {
 		return
 	}

@@ -13,7 +13,7 @@ import (
 // This file says which costly facts the findings about a plan depend on. A live command reads only these, and then
 // plans again. TestALivePlanFindsWhatASnapshotFinds checks that nothing is missing.
 
-// Needs are the facts that the edits of a plan must be judged with.
+// Needs are the facts that must be read from the cluster to diagnose the edits of a plan.
 type Needs struct {
 	// ofAll are needed for every topic.
 	ofAll   diag.Facts
@@ -47,7 +47,7 @@ var configCodes = map[string][]string{
 	maxDifferenceMs:      {"timestamps_refused"},
 }
 
-// NeedsOf returns the needs of a plan that was made from a snapshot, with or without these facts.
+// NeedsOf returns the facts that a plan's findings need, whether or not the snapshot already has them.
 func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	n := Needs{ofAll: diag.Needs(clusterCodes(d, p)...), byTopic: map[string]diag.Facts{}}
 	inheritance := state.NewInheritance(s)
@@ -79,7 +79,7 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 			n.byTopic[t.Name] |= diag.Needs("disk_will_fill")
 		}
 	}
-	// A plan can lack a deletion just because the topic's offsets are unknown.
+	// The plan may have refused a deletion only because the topic's offsets were not read.
 	for _, absent := range d.Absent {
 		if s.Topic(absent.Name) != nil && p.Scope.Has(plans.TopicAddress(absent.Name)) {
 			n.byTopic[absent.Name] |= diag.Needs("deleted_topic_in_use")
@@ -88,7 +88,7 @@ func NeedsOf(d *config.Desired, s *state.Snapshot, p *plans.Plan) Needs {
 	return n
 }
 
-// clusterCodes returns the findings that a plan can cause for topics that it does not change.
+// clusterCodes returns the codes of the findings that a plan can cause for topics that it does not change.
 func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 	if takesAccess(plans.ChangedACLs(p.Access)) {
 		codes = append(codes, "revoked_access_in_use")
@@ -110,7 +110,8 @@ func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 	return codes
 }
 
-// topicCodes returns the findings that a change can cause for its own topic, which is nil if it is new.
+// topicCodes returns the codes of the findings that a change can cause for its own topic. The argument live is nil for
+// a new topic.
 func topicCodes(c *plans.Change, live *state.Topic) (codes []string) {
 	if c.Action == plans.Delete {
 		return []string{"deleted_topic_in_use"}
@@ -149,7 +150,7 @@ func isHarmless(k plans.ConfigChange, live *state.Topic) bool {
 	return false
 }
 
-// needsSpace reports whether a change can make a disk fill sooner, by state.DiskForecast.
+// needsSpace reports whether a change can make a disk fill sooner, according to state.DiskForecast.
 func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
 	hasLimit := func(key string) bool {
 		value, _ := configs.After(key)

@@ -25,7 +25,7 @@ var ownLimits = map[string]float64{
 // minJournalRate is the lowest byte rate, per second, with which a journal in the cluster is expected to work.
 const minJournalRate = 10_000
 
-// limitsOfBallast warns if a plan lowers a limit that binds ballast so far that the change can be hard to undo.
+// limitsOfBallast warns if a plan limits ballast's own requests so much that the change can be hard to undo.
 func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
@@ -45,7 +45,8 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	return found
 }
 
-// loweredOwnLimit returns the limit that binds ballast after an edit. It returns no limit unless the edit lowers it.
+// loweredOwnLimit returns the limit that applies to ballast after an edit. It returns no limit unless the edit lowers
+// it.
 func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	if e.Kind() != state.Quotas {
 		if before, after := (binding{value: v.Before}), (binding{value: v.After}); after.limit() < before.limit() {
@@ -63,8 +64,8 @@ func loweredOwnLimit(c *cluster, e state.Entity, v *plans.ValueEdit) binding {
 	return binding{}
 }
 
-// ownClients returns what quotas know ballast as. Its address is unknown, and so can be its principal. It then
-// counts as a client that no quota names.
+// ownClients returns the quota entities that stand for ballast. Its IP address is unknown, and its principal can be
+// unknown too. For an unknown part, the default quota applies.
 func ownClients(s *state.Snapshot) []state.QuotaEntity {
 	var users []*string
 	for _, principal := range s.Access.OwnPrincipals() {

@@ -47,7 +47,8 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 // an incident can be above those of the last day.
 const unguardedPercent = 95
 
-// separateDisks returns the log dirs of a broker's disk, or that disk if it has only one. The disk can be nil.
+// separateDisks returns a disk for each log dir of a broker, or the broker's disk if there is only one log dir. The
+// argument can be nil.
 func separateDisks(broker *state.Disk) []*state.Disk {
 	switch {
 	case broker == nil:

@@ -9,7 +9,7 @@ import (
 // This file has the facts that the planner reports about the placement that it chose. The rules that turn
 // them into findings are in placement_brokers.go, placement_topics.go and placement_copies.go.
 
-// placementRules judge how far a plan gets, and what can slow down its copies.
+// placementRules report what a plan leaves undone, and what can slow down its copies.
 var placementRules = []func(p *placedPlan) []Finding{
 	incompleteRepair,
 	lateRelief,
@@ -94,7 +94,7 @@ type StuckReason int
 const (
 	Unregistered  StuckReason = iota // Kafka refuses every replica list that names the broker.
 	UnknownRack                      // The broker is down, and rack rules need its rack.
-	Restarting                       // The broker is down, and the partitions would copy to it, or shrink while they keep it.
+	Restarting                       // The broker is down, and the new lists add it, or are shorter and keep it.
 	NoOtherLeader                    // The broker has leaders = false, but still leads the partitions.
 	PinOutOfScope                    // The replicas must leave the broker, but their pins are outside of the scope.
 	Cordoned                         // The broker is cordoned, but does not drain.
@@ -140,7 +140,7 @@ type Domain struct {
 	// Kind is "rack" or "site".
 	Kind, Name string
 	Brokers    []state.BrokerID
-	// RequiredReplicas is how many replicas the rack rules of all topics put into the domain at least.
+	// RequiredReplicas is the minimum number of replicas that the rack rules of all topics require in the domain.
 	RequiredReplicas int
 }
 

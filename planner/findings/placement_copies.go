@@ -61,8 +61,8 @@ func slowCopies(p *placedPlan) []Finding {
 	return []Finding{f}
 }
 
-// existingThrottles names the replication throttles that are already set on the brokers that send or
-// receive copies. Another tool can have left them. Those of ballast's running moves are expected.
+// existingThrottles names the replication throttles that are already set on the brokers that send or receive copies.
+// Another tool may have left them. It skips the brokers of ballast's running moves.
 func existingThrottles(p *placedPlan) []Finding {
 	var rates []string
 	var copying []state.BrokerID

@@ -14,7 +14,7 @@ import (
 // VoterDown is the code of the finding about voters that are down or lag.
 const VoterDown = "voter_down"
 
-// replaceVote says how to take the vote from a node that is retired.
+// replaceVote says how to replace a retired node in the KRaft quorum.
 const replaceVote = "add another voter and remove this one, with kafka-metadata-quorum add-controller and remove-controller"
 
 // NoController is the finding for a cluster whose brokers answer, but whose controller does not.
@@ -53,7 +53,7 @@ func MissingVoters(s *state.Snapshot) []Finding {
 	}}
 }
 
-// drainedVoters names the voters that are declared to drain, or dead, within a plan's scope.
+// drainedVoters names the voters in a plan's scope that have drain = true.
 func drainedVoters(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, v := range c.live.Voters {
 		address := plans.BrokerAddress(v.ID)

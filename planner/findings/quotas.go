@@ -16,9 +16,9 @@ import (
 	"ballast/state"
 )
 
-// This file compares the quotas that bind clients before and after a plan, with each other and with their traffic.
+// This file compares the effective quotas of clients before and after a plan, and checks them against the traffic.
 
-// binding is the quota that limits some clients in one key.
+// binding is the quota in effect for some clients and one key, such as producer_byte_rate.
 type binding struct {
 	clients, quota state.Entity
 	key            string
@@ -40,7 +40,7 @@ func (b binding) limit() float64 {
 	return n
 }
 
-// isInherited reports whether the limit comes from another quota than that of the clients themselves.
+// isInherited reports whether the limit comes from a quota other than the clients' own, such as a default.
 func (b binding) isInherited() bool { return b.value != nil && b.quota != b.clients }
 
 func (b binding) String() string {
@@ -72,8 +72,8 @@ func (t clientTraffic) peak() (most int64) {
 // quotaUse is a principal and the key of a quota. The principal "" stands for all clients together.
 type quotaUse struct{ principal, key string }
 
-// trafficByPrincipal divides the traffic of each topic evenly among the principals whose ACLs name it. Kafka does
-// not report which of them causes it.
+// trafficByPrincipal divides the traffic of each topic evenly among the principals whose ACLs name it. Kafka does not
+// report traffic by principal.
 func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	all := map[quotaUse]clientTraffic{}
 	add := func(t *state.Topic, key string, sum state.Rate, principals []string) {
@@ -95,7 +95,7 @@ func trafficByPrincipal(c *cluster) map[quotaUse]clientTraffic {
 	return all
 }
 
-// with adds one of several equal shares of the traffic of a topic that a key limits.
+// with adds a topic's traffic, divided by shares. The quota key selects writes or reads.
 func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTraffic {
 	if t.byBroker == nil {
 		t.byBroker = map[state.BrokerID]int64{}
@@ -112,7 +112,7 @@ func (t clientTraffic) with(topic *state.Topic, key string, shares int) clientTr
 	return t
 }
 
-// quotaInEffect returns plans.ValueEdit.InEffect for a key of a quota, or "" if the edit itself says it all.
+// quotaInEffect returns plans.ValueEdit.InEffect for a key of a quota, or "" if there is nothing to add to the edit.
 func quotaInEffect(c *cluster, e state.Entity, v *plans.ValueEdit) string {
 	before, after := bindingOf(c.live, e, v.Name), bindingOf(c.snapshot, e, v.Name)
 	words := before.String() + " -> " + after.String()
@@ -133,7 +133,7 @@ func quotaChanges(c *cluster, p *plans.Plan) []plans.ValueChange {
 	})
 }
 
-// throttlingQuotas warns if a removed limit gives way to a lower one, or if a limit falls below the traffic.
+// throttlingQuotas warns if removing a quota lets a lower quota apply, or if a limit falls below the traffic.
 func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range quotaChanges(c, p) {
 		for _, v := range change.Values {
@@ -185,7 +185,7 @@ func commonName(principal string) string {
 	return kind + ":" + name
 }
 
-// misspeltQuotas names the declared quotas whose principal is not spelt as Kafka spells those of clients.
+// misspeltQuotas names the declared quotas whose principal is not spelt the way Kafka names its clients.
 func misspeltQuotas(c *cluster) (found []Finding) {
 	quotas := lists.Filter(c.config.Values, func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 })
 	if len(quotas) == 0 {

@@ -17,8 +17,8 @@ import (
 // redundancy is the edit of a topic's replication factor or min.insync.replicas, which take effect together.
 const redundancy = "redundancy"
 
-// Warnings converts the findings of a plan. Those about the same edit become one warning, which keeps all their
-// codes. A finding that the configuration turns off stays apart, so that it takes no other with it.
+// Warnings converts the findings of a plan to warnings. Findings about the same edit become one warning, which keeps
+// all their codes. A finding that the configuration turns off stays separate, so that hiding it hides no other finding.
 func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic {
 	type edit struct {
 		address     plans.Address
@@ -46,7 +46,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 	return lists.Map(groups, joinFindings)
 }
 
-// joinFindings returns the most serious finding as a warning. Each other one adds a line with what is not yet said.
+// joinFindings returns the most serious finding as a warning. Each other finding adds a line, without the sentences
+// that the warning already has.
 func joinFindings(found []Finding) diag.Diagnostic {
 	slices.SortStableFunc(found, func(a, b Finding) int { return cmp.Compare(a.Kind(), b.Kind()) })
 	warning, said := found[0].Warning(), slices.Clone(found[0].addition)
@@ -57,7 +58,7 @@ func joinFindings(found []Finding) diag.Diagnostic {
 		news := lists.Filter(f.addition, func(sentence string) bool { return !slices.Contains(said, sentence) })
 		warning.Detail = strings.TrimSpace(warning.Detail + "\n" + joinSentences(news...))
 		said = append(said, news...)
-		// Turning off one of the other findings would not end the warning.
+		// Leave out the advice to turn off a joined finding, since the warning would remain.
 		warning.Remedies = slices.Concat(warning.Remedies, lists.Filter(f.Remedies, func(r diag.Remedy) bool {
 			return r.Declare != howToTurnOff(f.Code)[0].Declare
 		}))

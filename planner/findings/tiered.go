@@ -9,13 +9,13 @@ import (
 	"ballast/state"
 )
 
-// This file has what is special about topics with tiered storage. Each claim was seen on Kafka 4.4.
+// This file has the findings about topics with tiered storage. Each claim was seen on Kafka 4.4.
 
 // SizeWords describes how much data a topic has, also in tiered storage. An unknown local size counts as 0.
 func SizeWords(t *state.Topic) string { return phrase.Bytes(t.Size().Bytes) + remoteWords(t) }
 
-// remoteWords continues the local size of a topic with what it has only in tiered storage. It returns "" if there
-// is nothing.
+// remoteWords returns the text that follows a topic's local size, about data that is only in tiered storage. It returns
+// "" if there is no such data.
 func remoteWords(t *state.Topic) string {
 	amount := "an unknown amount"
 	switch records, isCounted := t.RemoteRecords(); {

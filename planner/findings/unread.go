@@ -80,7 +80,7 @@ func unreadParts(list []state.Unread) []Finding {
 	})
 }
 
-// WhyUnread returns the reasons of parts with the same cause, one per line, and what to try.
+// WhyUnread says why parts could not be read, one reason per line, and what to try. The parts must have the same cause.
 func WhyUnread(same ...state.Unread) string {
 	const shownReasons = 6
 	reasons := lists.SortedUnique(lists.Map(same, func(u state.Unread) string { return u.Reason }))

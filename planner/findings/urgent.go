@@ -25,12 +25,12 @@ type Unrepaired struct {
 	Partitions, Unwritable []state.TopicPartition
 	// Bytes is the size of the missing replicas.
 	Bytes int64
-	// RackAdvice is "" unless some of them would fit without their rack rule.
+	// RackAdvice is "" unless some of the missing replicas would fit without their rack rule.
 	RackAdvice   string
 	RackRemedies []diag.Remedy
 }
 
-// lateRelief warns of each disk that fills before it is relieved.
+// lateRelief warns of each disk that fills before the plan frees space on it.
 func lateRelief(p *placedPlan) (found []Finding) {
 	for _, late := range p.LateRelief {
 		disk := fmt.Sprintf("The disk of broker %d", late.Disk.Broker)

@@ -100,7 +100,7 @@ func (b *Broker) OpenDirs() []*Dir {
 	return lists.Filter(b.Dirs, func(d *Dir) bool { return !d.Closed })
 }
 
-// fits reports whether a log dir takes a copy while it has the given free bytes.
+// fits reports whether a log dir with the given free bytes accepts a copy.
 func (b *Broker) fits(size int64, d *Dir, free int64) bool {
 	return !d.Closed && (d.Total == 0 || Fits(size, free, b.Headroom))
 }
@@ -156,8 +156,8 @@ func (b *Broker) Place() (unplaced []*Replica) {
 	return unplaced
 }
 
-// DropMovesWithoutSpace takes back the moves between log dirs that do not fit when apply runs them: after the
-// copies from other brokers, and the largest first. Call it last.
+// DropMovesWithoutSpace drops the moves between log dirs that do not fit when apply runs them. Apply runs them after
+// the copies from other brokers, the largest first. Call this method last.
 func (b *Broker) DropMovesWithoutSpace() {
 	moving := lists.Filter(b.Replicas, (*Replica).Moves)
 	targets := lists.Map(moving, func(r *Replica) *Dir { return r.To })

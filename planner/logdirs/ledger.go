@@ -7,8 +7,8 @@ import (
 	"ballast/state"
 )
 
-// Ledger follows the free space during a simulated run. Each log dir grants its space to moves in the order of
-// their turns. Moves are identified by their index in the list that NewLedger gets.
+// Ledger tracks the free space during a simulated run. Each log dir grants its space to moves in the order of their
+// turns. Moves are identified by their index in the list that NewLedger gets.
 type Ledger struct {
 	moves    []*Move
 	headroom float64

@@ -7,12 +7,12 @@ import (
 	"ballast/internal/lists"
 )
 
-// On tight disks, the order of the moves decides whether all of them fit. A large copy needs more headroom than a
-// small one, and some copies need the space that others free. So the plan gives each such move a turn, and no copy
-// takes space that a move with an earlier turn needs. The first waiting move then fits once the running ones have
-// ended, however long each copy takes.
+// If disk space is tight, the order of the moves decides whether all of them fit. A large copy needs more headroom than
+// a small one, and some copies need the space that others free. So the plan gives each such move a turn, which is its
+// position in that order. No copy takes space that a move with an earlier turn needs. The first waiting move then fits
+// once the running ones have ended, however long each copy takes.
 
-// Move is the reassignment of a partition, as far as it affects tight brokers.
+// Move is the reassignment of a partition, as far as it affects brokers that are short of space (see IsTight).
 type Move struct {
 	// Size is the size of each replica.
 	Size int64
@@ -82,8 +82,8 @@ func Order(moves []*Move) {
 	}
 }
 
-// search tries several orders. After each failure, it delays the moves that have taken the space of blocked ones.
-// It returns the trial that succeeds, or else that of the given order.
+// search tries several orders. After each failure, it delays the moves that have taken the space of blocked moves. It
+// returns the trial that succeeds, or else the trial with the given order.
 func search(moves []*Move, preferred func(*Replica) *Dir, takesAnyDir bool) (t *trial, found bool) {
 	const maxTrials = 8
 	var first *trial
@@ -107,8 +107,8 @@ func search(moves []*Move, preferred func(*Replica) *Dir, takesAnyDir bool) (t *
 	return first, false
 }
 
-// packTightly returns the log dirs of the copies if those to the given brokers are packed, as placement assumes.
-// That fits more copies than Place does, but leaves the log dirs less even.
+// packTightly returns a function that gives each copy's log dir. On the given brokers it chooses them with Pack, as
+// package placement assumes. Packing fits more copies than Place does, but leaves the log dirs less even.
 func packTightly(brokers map[*Broker][]*Move) func(*Replica) *Dir {
 	packed := map[*Replica]*Dir{}
 	for b := range brokers {
@@ -123,7 +123,7 @@ func packTightly(brokers map[*Broker][]*Move) func(*Replica) *Dir {
 	return func(r *Replica) *Dir { return cmp.Or(packed[r], r.To) }
 }
 
-// trial carries out moves one after another.
+// trial simulates the moves in one order, one move at a time.
 type trial struct {
 	// preferred returns the log dir for a copy, or nil if any will do.
 	preferred func(*Replica) *Dir
@@ -134,7 +134,7 @@ type trial struct {
 	started []*Move
 	chosen  map[*Replica]*Dir
 	growth  map[*Dir]int64
-	// waiting has the moves that lack space on each broker. A broker keeps its entry after they have started.
+	// waiting has the moves that lack space on each broker. A broker keeps its entry after the moves have started.
 	waiting map[*Broker][]*Move
 }
 
@@ -176,7 +176,7 @@ func (t *trial) try(m *Move) {
 	}
 }
 
-// retry tries the waiting moves again that a log dir now has space for.
+// retry retries the waiting moves that now fit into a log dir.
 func (t *trial) retry(at Location) {
 	b, free := at.Broker, t.free(at.Dir)
 	for i, m := range t.waiting[b] {

@@ -5,19 +5,19 @@ import (
 	"slices"
 )
 
-// The search tries to reserve whole brokers for a hot partition (see capHeavyPartitions). But if the partition
-// has 50 times a broker's share of traffic, that copies whole disks to relieve them of 2 %. This file checks
-// what the search has gained, and otherwise lets those brokers keep their other traffic.
+// The search tries to reserve whole brokers for a hot partition (see capHeavyPartitions). But if the partition has 50
+// times a broker's share of traffic, that copies whole disks to cut those brokers' traffic by only 2 %. If the search
+// gains too little, this file lets those brokers keep their other traffic.
 
-// searchAroundHotPartitions searches from the present placement, and returns that placement. If the brokers of
-// hot partitions gain too little, it widens their bands and searches again.
+// searchAroundHotPartitions searches from the present placement, and returns a checkpoint of that start. If the brokers
+// of hot partitions gain too little, it widens their bands and searches again.
 func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	start = b.save()
 	inBefore, outBefore := b.hotPeak(NetworkIn), b.hotPeak(NetworkOut)
 	b.search(start)
 
-	// Elections relieve a broker of outgoing traffic. Incoming traffic needs copies, so its gain must also
-	// match the part of the cluster that is copied.
+	// Elections can lower a broker's outgoing traffic. Lowering incoming traffic needs copies, so its relative gain
+	// must also be at least the fraction of the cluster's data that is copied.
 	minGain := b.Balance.Tolerance / 2
 	copied := float64(b.spent) / max(1, b.totalLoad()[DiskUse])
 	var useless []Measure
@@ -41,14 +41,15 @@ func (b *balancer) searchAroundHotPartitions() (start checkpoint) {
 	if slices.Contains(b.triggered[:], true) {
 		b.search(tolerant)
 	}
-	// The wider limits depend on the placement. By them alone, each of two placements can be better than the other.
+	// Also compare with the original limits. The widened limits depend on the starting placement, so successive plans
+	// could otherwise alternate between two placements.
 	if !b.isCloserToLimits(start) {
 		b.restore(tolerant)
 	}
 	return tolerant
 }
 
-// hotPeak returns the real load of the busiest broker that has a hot partition, or 0 without hot partitions.
+// hotPeak returns the uncapped load of the busiest broker that has a hot partition, or 0 without hot partitions.
 func (b *balancer) hotPeak(m Measure) (peak float64) {
 	if math.IsInf(b.loadCap[m], 1) {
 		return 0
@@ -61,12 +62,12 @@ func (b *balancer) hotPeak(m Measure) (peak float64) {
 	return peak
 }
 
-// tolerateHotPartitions lets each broker with a hot partition keep the traffic that it has, up to its share on
-// top of that partition. The remaining brokers can stay below their shares by the same total. No broker gets
-// room for more traffic, so a plan never undoes the relief that an earlier one has brought.
+// tolerateHotPartitions lets each broker with a hot partition keep the traffic that it has, up to its share on top of
+// that partition. The remaining brokers can stay below their shares by the same total. No broker gets room for more
+// traffic, so a plan never undoes the relief that an earlier plan has brought.
 //
-// The exception is a broker to which a second hot partition adds more than the tolerance. Separating the two
-// gains much.
+// The exception is a broker to which a second hot partition adds more than the tolerance. Separating the two partitions
+// is worth the copies.
 func (b *balancer) tolerateHotPartitions(m Measure) {
 	hotOn := b.hotLoads(m)
 	var slack, otherShares float64
@@ -86,7 +87,7 @@ func (b *balancer) tolerateHotPartitions(m Measure) {
 	}
 }
 
-// hotLoad describes the partitions of one broker that exceed loadCap, with their real loads.
+// hotLoad describes the partitions of one broker that exceed loadCap, with their uncapped loads.
 type hotLoad struct {
 	count        int
 	sum, highest float64

@@ -237,9 +237,9 @@ func (b *balancer) search(start checkpoint) {
 	b.descend(initialMultiplier, compromiseMultiplier)
 }
 
-// restart searches again from the given checkpoint several times, with the items in other orders. It
-// reports whether one of the searches reaches the bands. It does so only if there are few partitions: a
-// search then often ends in a local optimum, and another try is cheap.
+// restart searches again from the given checkpoint several times, with the items in other orders. It reports whether
+// one of the searches reaches the bands. It runs only if there are few partitions: a search then often ends in a local
+// optimum, and another try is cheap.
 func (b *balancer) restart(start checkpoint) bool {
 	const tries = 12
 	const fewItems = 100
@@ -292,11 +292,9 @@ func (b *balancer) isWorthwhile(start checkpoint) bool {
 	return false
 }
 
-// isCloserToLimits reports whether the brokers exceed the limits of a checkpoint by less in total than they
-// did then.
-// Comparing the distances from the bands is not enough, since the bands depend on which measures
-// are triggered. Each of two placements could look better than the other, and successive plans
-// would move the same replicas back and forth.
+// isCloserToLimits reports whether the loads are now closer to a checkpoint's limits, in total, than at the checkpoint.
+// Comparing the distances from the bands is not enough, since the bands depend on which measures are triggered. Each of
+// two placements could look better than the other, and successive plans would move the same replicas back and forth.
 func (b *balancer) isCloserToLimits(start checkpoint) bool {
 	var gain float64
 	for _, m := range b.Balance.Measures {

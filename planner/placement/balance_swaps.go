@@ -18,7 +18,7 @@ const (
 	maxPartners = 12
 	// heavySwapItems is how many of its heaviest partitions each broker offers.
 	heavySwapItems = 24
-	// sampledSwapItems is about how many of its other partitions it offers as a sample.
+	// sampledSwapItems is roughly how many other partitions each broker offers, as a sample.
 	sampledSwapItems = 16
 )
 

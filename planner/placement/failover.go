@@ -67,9 +67,9 @@ func quietest(partitions []*partition) []*partition {
 	return slices.DeleteFunc(slices.Clone(partitions), func(p *partition) bool { return traffic(p) >= fraction*mean })
 }
 
-// orderByCounts orders the lists of the given partitions for an even number of leaders after a failure.
-// To get out of a local optimum, it then also tries orders that are equally good. It keeps those
-// only if they lead to a real gain.
+// orderByCounts orders the lists of the given partitions for an even number of leaders after a failure. To get out of a
+// local optimum, it then also tries orders that are equally good. It keeps such orders only if they lead to a real
+// gain.
 func (m *model) orderByCounts(partitions []*partition, lists []int16) {
 	const maxTieVisits = 20_000
 	loads, choices := m.loadsAfterFailures(LeaderCount, lists), failoverChoices(partitions, LeaderCount, lists)

@@ -112,8 +112,8 @@ func moveForward(list []int16, from, to int) {
 	list[to] = moved
 }
 
-// redirect replaces the second replica of a partition with the candidate that gains most. The gain
-// must exceed a fixed cost, as in search. It returns the new broker, or none if it changes nothing.
+// redirect replaces the second replica of a partition with the candidate that gains most. The gain must exceed a fixed
+// cost, as in search. It returns the new broker, or the value none if it changes nothing.
 //
 // The candidates must be in the rack of the second replica, and not in the list. isAllowed must
 // also accept the new broker. It can be slow, so it is called last.

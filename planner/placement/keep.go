@@ -75,9 +75,8 @@ func (k *keeper) choose(p *partition) selection {
 	return best
 }
 
-// allowedRanks returns the distinct leader ranks of the eligible brokers and of the present
-// replicas, the best first. If the preference is required, it leaves out the rank of the brokers
-// that it does not name.
+// allowedRanks returns the distinct leader ranks of the eligible brokers and of the present replicas, the best first.
+// If the preference is required, it leaves out the rank of the brokers that the preference does not name.
 func (t *topic) allowedRanks(replicas []presentReplica) []int16 {
 	var ranks []int16
 	for _, g := range t.groups {

@@ -103,7 +103,7 @@ func (l *leaderChooser) keepLeader(p *partition) (open bool) {
 		l.leadCost[int(p.firstSlot)+i] = l.costToLead(p, b, bestRank)
 	}
 	if p.HasStandIn && bestRank < noLeadersRank {
-		// Among equally good leaders, the live one saves an election.
+		// Among equally good candidates, prefer the live leader, which saves an election.
 		if has(p.brokers, p.Leader) && l.costToLead(p, p.Leader, bestRank) != cannotLead {
 			l.setLeader(p, p.Leader)
 		}
@@ -221,9 +221,9 @@ func (l *leaderChooser) updateCosts(b int16) {
 	l.flow.lastUnit[b] = l.marginalCost(l.totals, b, l.ofTopic[b]-1, l.total[b]-1)
 }
 
-// maxExactLeaders is the most open partitions in a topic for which the flow finds the fewest leader
-// changes. Above it, every arc costs the same, even one that undoes a change. That is much faster,
-// and causes a few more changes.
+// maxExactLeaders is the most open partitions in a topic for which the flow finds the fewest leader changes. With more
+// partitions, every arc costs the same, even one that undoes a change. That is much faster, and causes a few more
+// changes.
 const maxExactLeaders = 20_000
 
 // relaxArcs offers the leadership of each open partition to its other replicas.

@@ -47,9 +47,9 @@ func (m *model) levelReplicas() {
 	})
 }
 
-// isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy
-// can get another target. A kept replica can be exchanged for a dropped one, unless that one is less healthy
-// or has a worse leader rank.
+// isFreeMove reports whether a replica of the placement so far can go to another broker at no cost. A copy can get
+// another target. A kept replica can be exchanged for a dropped replica, unless the dropped replica is less healthy or
+// has a worse leader rank.
 func (p *partition) isFreeMove(from, to int16) bool {
 	if !p.wasOn(from) {
 		return !p.wasOn(to)
@@ -58,8 +58,8 @@ func (p *partition) isFreeMove(from, to int16) bool {
 	return isDropped && p.allows(from) && p.disruption(to) >= p.disruption(from) && p.topic.rank(to) <= p.topic.rank(from)
 }
 
-// levelLeaders chooses again for the partitions that get another preferred leader anyway. Among
-// equally good replicas, it takes the one whose broker sends the least traffic.
+// levelLeaders chooses the leader again for the partitions that get another preferred leader anyway. Among equally good
+// replicas, it takes the one whose broker sends the least traffic.
 func (l *leaderChooser) levelLeaders() {
 	var choices []openChoice
 	for i := range l.partitions {
@@ -96,7 +96,7 @@ type unitKind struct {
 	count    func(t *topic, byBroker []int32)
 	totals   func(t *topic) topicTotals
 	targets  func(u openChoice) []int16
-	// canMove reports whether the rules allow the move, and it adds no cost.
+	// canMove reports whether the rules allow the move, and the move adds no cost.
 	canMove func(u openChoice, to int16) bool
 	move    func(u openChoice, to int16)
 }
@@ -181,11 +181,10 @@ func newLeveler(m *model, kind unitKind, choices []openChoice) *leveler {
 	return l
 }
 
-// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held
-// exactly their share. Such brokers then receive equal amounts. Otherwise a broker that is slightly
-// emptier would receive most copies, and a drain would take as long as that one broker needs. The
-// differences are kept if that saves no time: if no bytes are copied, or if most of them go to brokers that
-// restart or are much emptier anyway.
+// ignoreSmallDifferences treats brokers that hold about their share of bytes as if they held exactly their share. Such
+// brokers then receive equal amounts. Otherwise a broker that is slightly emptier would receive most copies, and a
+// drain would take as long as that one broker needs. The differences are kept if ignoring them saves no time: if no
+// bytes are copied, or if most of them go to brokers that restart or are much emptier anyway.
 func (l *leveler) ignoreSmallDifferences(choices []openChoice) {
 	// small is a fraction of a share. It equals the default tolerance of the balance block.
 	const small = 0.1
@@ -269,7 +268,8 @@ func (l *leveler) setShares(m Measure) {
 	}
 }
 
-// meanCapacity returns the mean capacity of the usable brokers that are alive, or 0 if one of them is unknown.
+// meanCapacity returns the mean capacity of the usable brokers that are alive, or 0 if any of their capacities is
+// unknown.
 func (m *model) meanCapacity() float64 {
 	var sum, brokers float64
 	for _, b := range m.usable {
@@ -311,8 +311,8 @@ func (l *leveler) pairGain(u *openChoice, to int16) float64 {
 	return weight * l.weights[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
 }
 
-// moveToBest moves an open choice to the broker that lowers the cost most, among those that it tries.
-// It reports whether any broker lowers it.
+// moveToBest moves an open choice to the broker that lowers the cost most, among those that it tries. It reports
+// whether any broker lowers the cost.
 func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 	targets := l.targets(*u)
 	start := int(hash(uint64(u.firstSlot)) % uint64(len(targets)))
@@ -371,7 +371,7 @@ func (l *leveler) topicSkewChange(u *openChoice, to int16) int64 {
 // one of them far from its share. The load of a new partition is only a guess, which must not pile up idle
 // topics on a broker with little data.
 func (l *leveler) upsetsCounts(from, to int16) bool {
-	// A broker is far from its share if it misses it by both of these.
+	// A broker is far from its share if the difference exceeds both of these limits.
 	const fewReplicas, fraction = 2, 0.05
 	excess := func(b int16, added float64) float64 {
 		return (l.load[b][ReplicaCount]+added)*l.perShare[b][ReplicaCount] - 1

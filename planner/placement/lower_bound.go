@@ -1,8 +1,8 @@
 package placement
 
-// copiesBound returns a lower bound for the number of copies in any plan that meets the rules and
-// spreads topics as evenly as this one. Plans show it next to their own number. It uses only the
-// present replicas and the final counts, so it does not depend on how the plan was made.
+// copiesBound returns a lower bound for the number of copies in any plan that meets the rules and spreads topics as
+// evenly as this plan. Plans show the bound next to their number of copies. The bound uses only the present replicas
+// and the final counts, so it does not depend on how the plan was made.
 //
 // It takes the larger of two bounds per topic. First, each partition must copy the replicas that
 // cannot stay. Second, if a broker ends with more replicas of the topic than it has now, the extra

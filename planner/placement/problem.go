@@ -34,14 +34,14 @@ type Broker struct {
 	// were up and in sync, except that it gets no new leadership. The caller must hold back the changes that
 	// need the broker.
 	Restarts bool
-	// Refills means that the broker must still fetch much of its data, as after a disk was replaced.
+	// Refills means that the broker must still fetch much of its data, for instance after a disk was replaced.
 	Refills bool
 	// NoLeaders means that the broker can hold replicas, but others should lead them.
 	NoLeaders bool
 	// KeepsLeaders weakens NoLeaders: the broker gets no new leaders, but keeps the partitions that
 	// it already leads.
 	KeepsLeaders bool
-	// Promoted means that the broker gets its share of the first and second places in the lists that name it.
+	// Promoted means that the broker gets its fair share of the first and second positions in its replica lists.
 	Promoted bool
 	// Weight is the broker's share of the load, relative to the weights of other brokers. It ranges
 	// from 1 to 10,000.
@@ -115,8 +115,8 @@ type Topic struct {
 	EvenReplicas bool
 	// EvenLeaders is like EvenReplicas for preferred leaders.
 	EvenLeaders bool
-	// BalancesLeaders means that a Balance evens out the topic's leaders, in this plan or in another one. A
-	// Promoted broker then gets its share of them from that Balance.
+	// BalancesLeaders means that a Balance evens out the topic's leaders, in this plan or in another one. A Promoted
+	// broker then gets its share of leaders from that Balance.
 	BalancesLeaders bool
 	// LeaderRank has each broker's rank in the topic's leader preference. Rank 0 is the most
 	// preferred. It is nil if the topic has no preference.
@@ -152,9 +152,9 @@ type Partition struct {
 	// Reorderable means that a Promoted broker can move forward in the list, even if the partition is Frozen
 	// or its topic is Fixed. It is never set together with Pin.
 	Reorderable bool
-	// HasStandIn means that the preferred leader is dead or demoted. The replica that has taken its place,
-	// as Leader or as the first of Replicas, has no claim to stay there. The leader is then chosen
-	// again, even if the partition is Frozen or its topic is Fixed. It is never set together with Pin.
+	// HasStandIn means that the preferred leader is dead or demoted. The replica that has taken its place, as Leader or
+	// as the first of Replicas, is only a temporary leader. The leader is then chosen again, even if the partition is
+	// Frozen or its topic is Fixed. It is never set together with Pin.
 	HasStandIn bool
 	// Replicas is the replica list once all running reassignments have ended. It is nil for a new
 	// partition.
@@ -180,7 +180,7 @@ type Partition struct {
 	Size int64
 	// WriteRate and ReadRate are the bytes per second that producers write and consumers read.
 	WriteRate, ReadRate int64
-	// Repair is set if the partition replaces a lost replica. If not all repairs fit, it decides which do.
+	// Repair is set if the partition replaces a lost replica. If not all repairs fit, the most urgent get the space.
 	Repair *schedule.Need
 }
 

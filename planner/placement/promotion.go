@@ -2,17 +2,17 @@ package placement
 
 import "slices"
 
-// This file ends a demotion: a Promoted broker gets its share of the first and of the second places in the
-// lists that name it. Kafka does not remember the earlier order, so the broker can get other partitions than
-// it had. Nothing is copied.
+// This file ends a demotion: a Promoted broker gets its share of the first and of the second places in its replica
+// lists. Kafka does not remember the earlier order, so the broker can get other partitions than it had. Nothing is
+// copied.
 
-// These are the places of a list that a promotion changes.
+// These are the places in a replica list that a promotion changes: the preferred leader and its successor.
 const (
 	firstPlace = iota
 	secondPlace
 )
 
-// promoteBelow is the fraction of its share below which a broker gets more places. A line leaders = true can
+// promoteBelow is the fraction of its share below which a broker moves forward in more lists. A line leaders = true can
 // stay in the configuration, so small differences must not cause a plan.
 const promoteBelow = 0.9
 
@@ -33,7 +33,7 @@ func (m *model) promotesAny() bool {
 	return slices.ContainsFunc(m.Brokers, func(b Broker) bool { return b.Promoted })
 }
 
-// promote gives the Promoted brokers their share of one place of the lists, which are indexed by slot.
+// promote gives the Promoted brokers their share of firstPlace or secondPlace in the lists, which are indexed by slot.
 func (m *model) promote(place int, lists []int16) {
 	if !m.promotesAny() {
 		return
@@ -73,13 +73,13 @@ func (p *partition) canPromote() bool {
 	return p.Reorderable && !slices.ContainsFunc(p.brokers, func(b int16) bool { return !p.allows(b) || has(p.OutOfISR, b) || p.topic.restarts(b) })
 }
 
-// promoter hands over one place of the replica lists.
+// promoter moves Promoted brokers forward to one place in the replica lists: firstPlace or secondPlace.
 type promoter struct {
 	*model
 	place int
 	lists []int16
-	// share is the number of lists in which each broker should have the place. A list with three peers adds a
-	// third to each. surplus is the actual number minus the share. Both ignore topics with BalancesLeaders.
+	// share is the number of lists in which each broker should have the place. A list with three peers adds a third to
+	// each peer's share. surplus is the actual number minus the share. Both ignore topics with BalancesLeaders.
 	share, surplus []float64
 	// counts is the cache of countsOf.
 	counts map[int][]int32
@@ -135,8 +135,8 @@ func (r *promoter) ruleAsks(p *partition, b int16) bool {
 	return evensTopic || p.topic.rank(b) < p.topic.rank(r.holder(p))
 }
 
-// evensShares reports whether the place would go from a broker above its share to one below, without making
-// the leaders of the topic less even. So no place can go back and forth.
+// evensShares reports whether the place would go from a broker above its share to one below, without making the leaders
+// of the topic less even. This keeps a place from moving back and forth between brokers.
 func (r *promoter) evensShares(p *partition, b int16) bool {
 	isShort := r.surplus[b] < -1+roundingError
 	keepsTopicEven := r.place == secondPlace || r.gain(p, b) >= 0
@@ -156,7 +156,7 @@ func (r *promoter) handOver(partitions []*partition, b int16, isWanted func(*par
 		for _, p := range partitions {
 			highest = max(highest, r.gain(p, b))
 		}
-		// Gains within an eighth of the highest share a round, so that a large topic needs few rounds.
+		// One round takes all gains within an eighth of the highest, so that a large topic needs few rounds.
 		least := highest - max(highest, -highest)/8
 		for _, p := range partitions {
 			if r.gain(p, b) >= least && isWanted(p, b) {

@@ -44,8 +44,8 @@ func (m *model) relieveDisks(isPaused bool) {
 	}
 }
 
-// quickestToMove returns the items with data on a broker, the smallest first. Those that would free only a
-// tiny part of the lacking bytes come last, the largest first.
+// quickestToMove returns the items with data on a broker, the smallest first. Items that would free only a tiny part of
+// the lacking bytes come last, the largest first.
 func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 	const tinyPart = 200
 	var useful, tiny []*item
@@ -63,8 +63,8 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 	return append(useful, tiny...)
 }
 
-// reliefStep returns the step that moves a replica to a broker with plenty of space. It prefers the broker
-// that receives least, so that the copies run side by side.
+// reliefStep returns the step that moves a replica to a broker with plenty of space. It prefers the broker that
+// receives least, so that the copies run in parallel.
 func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
 	for _, to := range it.topic.Eligible {
 		if b.disks[to].Disk == nil || b.Brokers[to].Refills || b.Brokers[to].Restarts || b.pressureWith(it.partition, to, atPeak) != plentyOfSpace {
@@ -84,5 +84,5 @@ func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
 	return best, found
 }
 
-// fillsSoon reports whether the disk must get no copy for the sake of balance.
+// fillsSoon reports whether the disk is about to fill, so that the balance must not copy to it.
 func (d *disk) fillsSoon() bool { return d.Disk != nil && d.NeededSoon > 0 }

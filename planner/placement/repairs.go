@@ -25,7 +25,7 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 			repairs = append(repairs, p)
 		}
 	}
-	// Within one urgency, small partitions come first, so that the space repairs as many as possible.
+	// Among equally urgent repairs, small partitions come first, so that as many repairs as possible fit.
 	slices.SortStableFunc(repairs, func(a, b *partition) int {
 		return cmp.Or(schedule.Compare(&schedule.Move{Need: *a.Repair}, &schedule.Move{Need: *b.Repair}), cmp.Compare(a.Size, b.Size))
 	})
@@ -51,7 +51,8 @@ func (m *model) overfillsForRepairs() bool {
 	return false
 }
 
-// copiesFit reports whether the placed copies of a partition have their headroom, even if they come last.
+// copiesFit reports whether the placed copies of a partition have their headroom, even if they start after all other
+// copies.
 func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
 	return p.bytes() == 0 || !slices.ContainsFunc(p.brokers, func(b int16) bool {
 		if b == none || p.wasOn(b) || m.disks[b].Disk == nil {

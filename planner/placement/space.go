@@ -24,7 +24,7 @@ type disk struct {
 	dirs *packing
 }
 
-// fits reports whether a further copy fits on the disk, even if it comes last.
+// fits reports whether a further copy fits on the disk, even if it starts after all other copies.
 func (d *disk) fits(size int64, headroom float64) bool {
 	return logdirs.Fits(size, d.freeAtEnd-d.Deleted, headroom) && (d.dirs == nil || d.dirs.fits(size, headroom))
 }
@@ -59,7 +59,7 @@ func (k *packing) charge(p *Partition, b int16, bytes int64) {
 	}
 }
 
-// fits reports whether all copies get a log dir, and then one more of the given size.
+// fits reports whether all copies fit into the log dirs, together with one more copy of the given size.
 func (k *packing) fits(size int64, headroom float64) bool {
 	largest, total := size, -k.copied
 	if n := len(k.copies); n > 0 {
@@ -69,7 +69,7 @@ func (k *packing) fits(size int64, headroom float64) bool {
 		total += bytes
 	}
 	if logdirs.Fits(largest, total/int64(len(k.free)), headroom) {
-		return true // Some log dir always has at least the mean.
+		return true // At least one log dir always has the mean free space or more.
 	}
 	if len(k.left) == 0 {
 		k.left, k.overflows = append(k.left, k.free...), false

@@ -22,7 +22,7 @@ type spreader struct {
 	blockedSeen int
 	// sources lists the brokers that have a replica for the group that relaxArcs is working on.
 	sources []int16
-	// smallest is the topic's smallest partition that can move. A disk without space for it has space for none.
+	// smallest is the topic's smallest partition that can move. If it does not fit on a disk, no other does.
 	smallest *partition
 
 	// displaced lists the partitions that have left one of their old brokers. Returning a replica to

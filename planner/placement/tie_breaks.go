@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// This file helps to choose among equally good brokers or partitions. The same one must not win
-// every tie, or load would pile up on it. But the same input must give the same plan. So these
-// functions use hashes in place of random numbers.
+// This file helps to choose among equally good brokers or partitions. The same candidate must not win every tie, or
+// load would pile up on it. But the same input must give the same plan. So these functions use hashes in place of
+// random numbers.
 
 // hash returns an arbitrary number that depends only on n (SplitMix64).
 func hash(n uint64) uint64 {

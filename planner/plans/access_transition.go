@@ -26,9 +26,9 @@ func WhyACLsCannotChange(live *state.Access) (code, summary, advice string) {
 // AccessTransition compares who can do what before and after a plan.
 type AccessTransition struct {
 	Before, After *state.Authorizer
-	// Resources are those that a changed ACL applies to, among the cluster, its groups, and its old and new topics.
+	// Resources are the resources that a changed ACL applies to: the cluster, groups, and existing or new topics.
 	Resources []state.Resource
-	// SeemsOpen is true if clients use a resource that has no ACL. So the brokers have
+	// SeemsOpen is true if clients use a resource that has no ACL. The brokers then have
 	// allow.everyone.if.no.acl.found=true, unless these clients are super users. Brokers show neither setting.
 	SeemsOpen bool
 
@@ -102,18 +102,18 @@ func (t *AccessTransition) Cause(r state.Resource) *AccessChange {
 type lostRight struct {
 	state.Attempt
 	resource state.Resource
-	// cause is the ACL whose grant or revocation takes the right.
+	// cause is the ACL whose grant or revocation removes the right.
 	cause state.ACL
 }
 
-// lostRights returns the given operations that a principal loses on a resource, once for each host and cause.
-// The first ACL of a resource takes a right only if isOpen is true, or if it denies that right. The loss of the last
-// ACL always counts, because it is never certain that the cluster is open by default.
+// lostRights returns the given operations that a principal loses on a resource, once for each host and cause. The first
+// ACL of a resource removes a right only if isOpen is true, or if it denies that right. The loss of the last ACL always
+// counts, because it is never certain that the cluster is open by default.
 func (t *AccessTransition) lostRights(principal string, r state.Resource, isOpen bool, operations ...state.Operation) (lost []lostRight) {
 	before, after, changed := t.Before.On(r), t.After.On(r), t.changed.On(r)
 	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
 	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
-		// Older brokers know no ranges of addresses, so a grant for a range never replaces another.
+		// Older brokers do not support address ranges, so a grant for a range cannot safely replace another grant.
 		certain := state.ResourceACLs(lists.Filter(after, func(acl state.ACL) bool { return acl.Deny || acl.Host == host || acl.Host == state.Wildcard }))
 		for _, op := range operations {
 			try := state.Attempt{Principal: principal, Host: host, Operation: op}

@@ -20,7 +20,7 @@ func TopicAddress(name string) Address { return Address("topic." + name) }
 
 // BrokerAddress returns the address of a broker.
 func BrokerAddress(id state.BrokerID) Address {
-	// A drain has this address in each of its moves, so they share one string.
+	// Each move of a drain has this address, so the string is interned to save memory.
 	return unique.Make(Address("broker." + strconv.Itoa(int(id)))).Value()
 }
 

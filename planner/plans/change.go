@@ -30,7 +30,8 @@ type Change struct {
 	Partitions        *BeforeAfter   `json:"partitions,omitempty"`
 	ReplicationFactor *BeforeAfter   `json:"replication_factor,omitempty"`
 	Config            []ConfigChange `json:"config,omitempty"`
-	// InEffect says what a changed retention keeps before and after, at the measured traffic. It is for readers.
+	// InEffect describes how much data the old and the new retention keep at the measured traffic. It is only for
+	// display.
 	InEffect string `json:"in_effect,omitempty"`
 	// Assignments has the partitions that are new, move or get another leader, sorted by number.
 	Assignments []Assignment `json:"assignments,omitempty"`
@@ -134,8 +135,8 @@ type Assignment struct {
 	// that a broker block or the balance block causes. The topic's own block causes all other copies. If
 	// nothing is copied, Causes has at most one address.
 	Causes []Address `json:"causes,omitempty"`
-	// Interim is set if the leader must change at once, whatever is being copied. It is Before in another
-	// order, and begins with a replica that is in sync. A demote step submits it and elects that replica.
+	// Interim is set if the leader must change at once, without waiting for a copy. It is Before in another order, and
+	// begins with a replica that is in sync. A demote step submits it and elects that replica.
 	Interim []state.BrokerID `json:"interim,omitempty"`
 	// Handover means that Interim only shortens the run: the new leader sends the copy, instead of a broker
 	// that has too much to send.
@@ -143,7 +144,7 @@ type Assignment struct {
 	// Origin is set if apply cancels its own running move to Before, instead of waiting for it. It has the
 	// replicas from before that move, from which the new move starts.
 	Origin []state.BrokerID `json:"origin,omitempty"`
-	// Retargets is true if apply submits After during its own running move to Before, which keeps the copies.
+	// Retargets is true if apply submits After while its own move to Before still runs. Copied data is then kept.
 	Retargets bool `json:"retargets,omitempty"`
 	// DiskFullIn is set if the move starts early, to free space on a disk that would fill during the run. It
 	// is the time in seconds that this disk had left when the plan was made.
@@ -195,8 +196,8 @@ func (a *Assignment) StartsFrom() []state.BrokerID {
 // OnlyCancels reports whether the partition returns to the replicas that it had before its running move.
 func (a *Assignment) OnlyCancels() bool { return a.Origin != nil && state.SameSet(a.Origin, a.After) }
 
-// IsStopover reports whether apply itself can leave the partition on these replicas, on its way from Before
-// to After: after a demotion, or after the cancel of an earlier move.
+// IsStopover reports whether these replicas are an intermediate state that apply itself causes between Before and
+// After. Such a state follows a demotion, or the cancellation of an earlier move.
 func (a *Assignment) IsStopover(replicas []state.BrokerID) bool {
 	return len(replicas) > 0 && (slices.Equal(replicas, a.Interim) || state.SameSet(replicas, a.Origin))
 }

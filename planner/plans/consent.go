@@ -45,8 +45,8 @@ func (c *ValueChange) NeededConsent() config.Consent {
 	return needed
 }
 
-// RetentionLeftDifferent returns the name of a retention config that the change leaves alone, although the live
-// topic does not have it as declared. It returns "" if there is none.
+// RetentionLeftDifferent returns the name of a retention config that the change leaves alone, although its live value
+// differs from the declaration. It returns "" if there is none.
 func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) string {
 	overrides := live.Overrides()
 	for _, name := range keysOf(overrides, want.Config) {

@@ -5,8 +5,8 @@
 // changes of a plan in one form, for code that counts or filters them. order.go derives the steps
 // from the changes, and codec.go reads and writes the document.
 //
-// Four checks protect a cluster from a plan. consistency.go refuses a document that contradicts
-// itself. staleness.go finds out whether the cluster has changed since the plan was made.
-// consent.go checks that the configuration allows each loss of records that data_loss.go finds.
-// lockout.go finds changes of ACLs that would take rights from ballast itself.
+// Four checks protect a cluster from a plan. consistency.go refuses a document that contradicts itself. staleness.go
+// finds out whether the cluster has changed since the plan was made. consent.go checks that the configuration allows
+// each loss of records that data_loss.go finds. lockout.go finds changes of ACLs that would take rights from the
+// brokers or from ballast itself.
 package plans

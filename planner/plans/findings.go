@@ -17,8 +17,8 @@ type Risk struct {
 	Ignored bool `json:"ignored,omitempty"`
 }
 
-// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. Of a warning that is
-// turned off, the plan keeps the code, since policies still see it. AddFindings also derives the Risks of changes.
+// AddFindings appends errors and warnings to Diagnostics, which is the list that views show. If a warning is turned
+// off, the plan keeps its code for policies. AddFindings also derives the Risks of changes.
 func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnings) {
 	changes := make(map[string]*Change, len(p.Changes))
 	for i := range p.Changes {
@@ -51,8 +51,8 @@ func (p *Plan) recordIgnored(d diag.Diagnostic) {
 	p.IgnoredByTopic[d.Topic] = lists.SortedUnique(append(p.IgnoredByTopic[d.Topic], d.Code))
 }
 
-// FindingsForPolicies returns the findings of a plan together with those that are turned off. Of these, only the
-// code and the topic are known. A finding can appear more than once.
+// FindingsForPolicies returns the findings of a plan together with those that are turned off. For a finding that is
+// turned off, only the code and the topic are known. A finding can appear more than once.
 func (p *Plan) FindingsForPolicies() []diag.Diagnostic {
 	all := slices.Clone(p.Diagnostics)
 	for _, code := range p.IgnoredWarnings {

@@ -19,9 +19,9 @@ const ClusterLockout = "cluster_lockout"
 // Lockouts returns a diagnostic for each change of a plan that takes a right from the brokers or from ballast.
 // live.Access must not be nil.
 //
-// The loss of ClusterAction is an error, unless the change has AllowClusterLockout. So is the loss of a right that
-// ballast needs to plan, to use its journal, or to apply and undo this plan. The loss of any other right of ballast
-// is a warning, unless isByTeam reports that a team's files cause it.
+// The loss of ClusterAction is an error, unless the change has AllowClusterLockout. It is also an error if ballast
+// loses a right that it needs to plan, to use its journal, or to apply and undo this plan. The loss of any other right
+// of ballast is a warning, unless isByTeam reports that a team's files cause it.
 func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
 	t := NewAccessTransition(p, live)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
@@ -34,7 +34,8 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 	return found
 }
 
-// brokerLockouts protects every principal that has ClusterAction, because Kafka does not say which one the brokers use.
+// brokerLockouts protects every principal that has ClusterAction, because Kafka does not say which principal the
+// brokers use.
 func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 	acls := slices.Concat(t.Before.On(state.WholeCluster), t.After.On(state.WholeCluster))
 	var all []lostRight
@@ -53,7 +54,7 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 }
 
 // firstClusterACLLockouts protects a cluster whose brokers seem to work without any ACL. Its first ACLs must give both
-// them and ballast their rights at once. A DENY rule prevents that, because apply creates it before the grants.
+// the brokers and ballast their rights at once. A DENY rule prevents that, because apply creates it before the grants.
 func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if !t.SeemsOpen || len(t.Before.On(state.WholeCluster)) > 0 {
 		return nil
@@ -130,11 +131,11 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		}
 	}
 	for _, principal := range t.live.Access.OwnPrincipals() {
-		// A super user needs no ACL to change ACLs. If a principal that has one sees a topic without ACLs, then
-		// everybody can.
+		// A principal with an ACL for Alter on the cluster is probably not a super user, who would need no ACL. If such
+		// a principal can see a topic without ACLs, the cluster allows access by default.
 		isAdmin := t.Before.On(state.WholeCluster).Allow(principal, state.OpAlter)
 		isOpen := isAdmin && t.showsUnprotected && slices.Contains(t.live.Access.Reader, principal)
-		// On an open cluster without any ACL for the cluster itself, ballast needs neither an ACL nor to be a super user.
+		// If access is allowed by default and the cluster resource has no ACL, ballast may rely on that default.
 		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
 		counts := func(l lostRight) bool {
 			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && (l.cause.Deny || !l.cause.Matches(l.Attempt)))

@@ -61,9 +61,9 @@ func TemporaryMinISRFor(c *Change, s *state.Snapshot, minISR int) *TemporaryMinI
 	return &hold
 }
 
-// RestoresWrites reports whether a partition refuses writes with acks=all, and a move to the given replicas gives
-// it more that are online. Such a move starts first, and neither a pause nor a cancel stops it. The result is false
-// if minISR is 0, which means unknown.
+// RestoresWrites reports whether a partition refuses writes with acks=all, and a move to the given replicas gives it
+// more online replicas. Such a move starts first, and neither a pause nor a cancel stops it. The result is false if
+// minISR is 0, which means unknown.
 func RestoresWrites(s *state.Snapshot, p *state.Partition, after []state.BrokerID, minISR int) bool {
 	online := func(replicas []state.BrokerID) int {
 		return len(lists.Filter(replicas, func(id state.BrokerID) bool { return s.Broker(id).ReplicaState(p).Online() }))

@@ -82,9 +82,9 @@ func topicUpdates(changes []Change, inFlight []InFlight) (out []*Change) {
 	return out
 }
 
-// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are
-// ignored. If the step submits a list with a broker whose cordon the plan removes, it needs that removal to
-// succeed. A demotion only waits for it.
+// add appends a step, and returns its id. The step waits for the steps with the given ids. Ids of 0 are ignored. If the
+// step submits a list with a broker whose cordon the plan removes, it needs that removal to succeed. A demotion only
+// waits for the removal.
 func (o *stepBuilder) add(s Step, after ...int) int {
 	s.ID = len(o.steps) + 1
 	s.Address = cmp.Or(s.Address, TopicAddress(s.Topic))

@@ -79,8 +79,8 @@ type Plan struct {
 	// IgnoredWarnings has the sorted codes of the warnings that ignore_warning blocks have removed
 	// from Diagnostics.
 	IgnoredWarnings []string `json:"ignored_warnings,omitempty"`
-	// IgnoredByTopic has the same codes for each topic that inherits a changed broker default. Such a
-	// topic can lack a Change whose Risks would keep them for policies.
+	// IgnoredByTopic has the same codes for each topic that inherits a changed broker default. Policies need them here,
+	// because such a topic may have no Change, and so no Risks.
 	IgnoredByTopic map[string][]string `json:"ignored_warnings_by_topic,omitempty"`
 	Assumptions    Assumptions         `json:"bound"`
 	// Checksum covers the whole document. It must remain the last field, because Encode appends it to
@@ -100,7 +100,8 @@ type Cluster struct {
 type ConfigRef struct {
 	Digest string   `json:"digest"`
 	Files  []string `json:"files"`
-	// Dir is the directory as the user named it, if the plan was saved and it is not ".". Only advice uses it.
+	// Dir is the configuration's directory as the user named it, for use in advice. It is set only in a saved plan, and
+	// only if the directory is not ".".
 	Dir string `json:"dir,omitempty"`
 }
 
@@ -216,14 +217,13 @@ type Estimate struct {
 	WriteRate int64 `json:"write_bytes_per_second,omitempty"`
 	// UnknownSizes counts the copied partitions whose size is unknown.
 	UnknownSizes int `json:"unknown_sizes,omitempty"`
-	// LimitedBy is what decides most of Seconds. It is "" if the plan takes no time.
+	// LimitedBy is the limit that accounts for most of Seconds. It is "" if the plan takes no time.
 	LimitedBy Limit `json:"limited_by,omitempty"`
 	// CrossRackBytes is the part of Bytes whose sender and receiver are known to be in different racks.
 	CrossRackBytes int64 `json:"cross_rack_bytes,omitempty"`
 }
 
-// Limit is what keeps a plan from finishing sooner. If a setting of the apply block lifts it, it has that
-// setting's name.
+// Limit is what keeps a plan from finishing sooner. A limit that the apply block sets has the name of its setting.
 type Limit string
 
 const (

@@ -15,7 +15,7 @@ import (
 // meanwhile.
 //
 // The snapshot needs only the topics, configs, log dirs, ACLs and plain values that the plan changes. If the plan
-// drains a broker, it needs the partitions of all topics. An edit whose value it lacks is Unverified.
+// drains a broker, it needs the partitions of all topics. An edit is Unverified if the snapshot lacks its value.
 func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	var remainder []Unmet
 	add := func(u Unmet, key Key, causes ...Address) {
@@ -48,7 +48,7 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 	return remainder
 }
 
-// isGoneFrom reports whether the change's topic was deleted, even if a new one has its name.
+// isGoneFrom reports whether the change's topic was deleted, even if a new topic has the same name.
 func (c *Change) isGoneFrom(live *state.Snapshot) bool {
 	t := live.Topic(c.Topic)
 	return t == nil || (t.ID != "" && c.TopicID != "" && t.ID != c.TopicID)

@@ -23,18 +23,20 @@ const (
 type RunningMove struct {
 	// Partition lists all new replicas of the target as being added. See WithCopies.
 	*state.Partition
-	// Inherited lists the new replicas that the move got from an earlier one, by a Retarget. Kafka counts them
-	// as old replicas, so a cancel would keep them and raise the replication factor.
+	// Inherited lists the new replicas that the move got from an earlier move, by a Retarget. Kafka counts them as old
+	// replicas, so a cancel would keep them and raise the replication factor.
 	Inherited []state.BrokerID
 	// IsOnline reports whether the partition's replica on a broker is in sync, or can catch up.
 	IsOnline func(state.BrokerID) bool
 }
 
-// ReplacementBy returns how the partition gets to other replicas, without losing a copy that they include.
+// ReplacementBy returns how to replace the running move with a move to the given replicas. If possible, it keeps the
+// copies that the new list still needs.
 //
-// Kafka compares a new list with all present replicas. If the list adds none or drops none, the controller keeps
-// that half of the running move (ReplicationControlManager.changePartitionReassignment). The move then hangs, or
-// ends on the wrong brokers. So only a list that does both can be submitted during a move.
+// Kafka compares a new list with all present replicas. If the list adds no replica, the controller keeps the running
+// move's adding replicas. If it drops none, the controller keeps the removing replicas
+// (ReplicationControlManager.changePartitionReassignment). The move then hangs, or ends on the wrong brokers. So only a
+// list that both adds and drops replicas can be submitted during a move.
 func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	target := m.Target()
 	added := state.Without(m.Adding, m.Removing)

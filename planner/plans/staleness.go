@@ -40,7 +40,7 @@ func StaleValues(p *Plan, live *state.Snapshot) (found []string) {
 }
 
 // HasStaleReplicas reports whether replica lists have changed so that the plan cannot finish. That includes the
-// cancel of a move that the plan only waits for. It needs only the cluster's metadata.
+// cancellation of a move that the plan only waits for. It needs only the cluster's metadata.
 func HasStaleReplicas(p *Plan, live *state.Snapshot) bool {
 	for _, m := range p.InFlight {
 		tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}

@@ -108,8 +108,8 @@ func (m Move) Key() state.TopicPartition {
 	return state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
 }
 
-// OnlyReordersFollowers reports whether a move keeps the brokers and the preferred leader, in another order.
-// Kafka completes such a move at once, even if replicas are out of sync.
+// OnlyReordersFollowers reports whether a move changes only the order of the followers. Kafka completes such a move at
+// once, even if replicas are out of sync.
 func (m Move) OnlyReordersFollowers() bool {
 	return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After) && m.Before[0] == m.After[0]
 }

@@ -19,8 +19,8 @@ const AwaitsBroker = "awaits_broker"
 // RepairIncomplete is the code of the warning about lost replicas that fit on no other disk.
 const RepairIncomplete = "repair_incomplete"
 
-// LeavesLostReplicas reports whether the plan should repair more replicas than fit. The cluster then differs from
-// the files even if the plan is empty, or has been applied.
+// LeavesLostReplicas reports whether some lost replicas are not rebuilt for lack of disk space. The cluster then
+// differs from the files even if the plan is empty, or has been applied.
 func (p *Plan) LeavesLostReplicas() bool {
 	return slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == RepairIncomplete })
 }

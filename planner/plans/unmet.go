@@ -24,26 +24,26 @@ type Unmet struct {
 	Causes []Address `json:"causes,omitempty"`
 }
 
-// UnmetState says what it takes to meet a part of a request.
+// UnmetState says why a part of a request is not met.
 type UnmetState string
 
 // These are the states. Only Plan.Remainder returns the last two.
 const (
 	// Blocked means that somebody must change the files or the cluster.
 	Blocked UnmetState = "blocked"
-	// Waiting means that a later run can do it, once a broker is back or a copy has ended.
+	// Waiting means that a later run can make the change, once a broker is back or a copy has ended.
 	Waiting UnmetState = "waiting"
 	// Temporary is a difference that does not count as drift, such as a replica that is out of sync.
 	Temporary UnmetState = "temporary"
-	// Exempt means that the files exclude it, or that it cannot exist.
+	// Exempt means that the files exclude the change, or that it can never be made.
 	Exempt UnmetState = "exempt"
-	// Conflict means that the run has made a change, and somebody else has changed it again.
+	// Conflict means that the run has changed a value, and somebody else has since changed that value again.
 	Conflict UnmetState = "conflict"
 	// Unverified means that the result of a change could not be read.
 	Unverified UnmetState = "unverified"
 )
 
-// Fails reports whether the entry keeps a run from being done, and counts as drift. Other entries are only named.
+// Fails reports whether the entry keeps a run from being done, and counts as drift. Other entries are only shown.
 func (u Unmet) Fails() bool { return u.State != Temporary && u.State != Exempt }
 
 // String returns a sentence without a full stop, such as `broker 4: it still has replicas of "orders"`.
@@ -78,8 +78,8 @@ func (p *Plan) CanApply() bool {
 // StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.
 const StillHasReplicas = "it still has replicas of %s"
 
-// PartitionWords names a few partitions. For more, it names their topics, so that one large topic hides no other.
-// The partitions of a topic must be next to each other.
+// PartitionWords names up to three partitions. For a longer list, it gives the count and the topics, so that one large
+// topic does not hide the others. The partitions of a topic must be next to each other.
 func PartitionWords(list []state.TopicPartition) string {
 	const few = 3
 	if len(list) <= few {

@@ -41,7 +41,7 @@ type ValueEdit struct {
 	// Topics has the sorted names of the topics that inherit the value, if it is a default.
 	Topics []string        `json:"topics,omitempty"`
 	Losses []InheritedLoss `json:"losses,omitempty"`
-	// InEffect says which quota binds before and after, and what the clients use. It is for readers.
+	// InEffect describes the effective quota before and after, and the clients' traffic. It is only for display.
 	InEffect string `json:"in_effect,omitempty"`
 }
 

@@ -29,7 +29,7 @@ func ShareBandwidth(flows []*Flow, in, out []float64) { new(network).share(flows
 // network is the working memory of ShareBandwidth. A simulation reuses it in each round.
 type network struct {
 	receivers, senders []link
-	// claims has the flows that may get more.
+	// claims has the flows whose rates may still rise.
 	claims []claim
 }
 

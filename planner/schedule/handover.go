@@ -14,7 +14,7 @@ const (
 	// many seconds.
 	minHandoverGain    = 0.1
 	minHandoverSeconds = 30
-	// A broker can limit a run if it sends more than this fraction of what the busiest receiver gets.
+	// A broker is a bottleneck if it sends more than this fraction of the bytes that the busiest receiver gets.
 	senderShare = 0.8
 )
 
@@ -24,9 +24,9 @@ type Handover struct {
 	To   int32
 }
 
-// Handovers chooses the handovers that keep the senders from limiting the run, or none if they gain too
-// little. The function successors returns the brokers that can take over the move with an index. It is called
-// only for moves that remove their leader.
+// Handovers chooses the handovers that keep the senders from limiting the run, or none if they gain too little. The
+// function successors returns the brokers that can lead the partition of the move at the given index. It is called only
+// for moves that remove their leader.
 func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l Limits) (chosen []Handover) {
 	t := trafficOf(moves, brokers)
 	var leaving []int
@@ -39,8 +39,8 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 		return nil
 	}
 	before := max(t.minSeconds(l.Rate), l.ElectionSeconds(len(leaving)))
-	// Such a broker hands over all that it can. Any copies that it kept would wait for the other elections, and
-	// could be left for the end.
+	// A sender that is a bottleneck hands over as many leaders as it can. The moves whose leaders it kept would wait
+	// for the other elections, and could be left for the end.
 	mostReceived := slices.Max(t.received)
 	isBottleneck := lists.Map(t.sent, func(bytes int64) bool { return float64(bytes) > senderShare*float64(mostReceived) })
 	slices.SortStableFunc(leaving, func(a, b int) int { return cmp.Compare(moves[b].Bytes, moves[a].Bytes) })
@@ -59,8 +59,8 @@ func Handovers(moves []*Move, successors func(move int) []int32, brokers int, l 
 	return chosen
 }
 
-// handOver counts the copies of a move for the successor that sends least, and returns that broker. It returns
-// None if that broker would then send as much as the present leader does, and more than any broker receives.
+// handOver adds a move's bytes to the successor with the least to send, and returns that broker. It returns None if
+// that broker would then send as much as the present leader does, and more than any broker receives.
 func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32 {
 	bytes := m.size() * int64(len(m.To))
 	if bytes == 0 || len(successors) == 0 {
@@ -75,7 +75,7 @@ func (t traffic) handOver(m *Move, successors []int32, mostReceived int64) int32
 	return to
 }
 
-// ElectionSeconds returns the sum of the pauses between the batches of a number of leader changes.
+// ElectionSeconds returns the total pause between batches of elections, for the given number of leader changes.
 func (l Limits) ElectionSeconds(changes int) float64 {
 	pauses := max(changes-1, 0) / max(l.Leaders, 1)
 	return float64(pauses) * l.Every

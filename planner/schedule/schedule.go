@@ -31,7 +31,7 @@ type Move struct {
 	To []int32
 	// From lists the brokers whose replica is removed at the end.
 	From []int32
-	// NewLeader means that the leader's replica is removed, so another one takes over.
+	// NewLeader means that the leader's replica is removed, so another replica takes over.
 	NewLeader bool
 	// Disks makes a simulated move wait for disk space. It is nil if none of its brokers is short of space.
 	Disks *logdirs.Move
@@ -186,8 +186,8 @@ func (w *Window) Add(m *Move) {
 // Start chooses the moves that start now, counts them as in flight, and returns their indexes.
 // Pass the waiting moves that have disk space, in the order of [Compare].
 //
-// A move that must wait for its turn keeps less urgent large copies off its brokers. Otherwise those
-// could occupy its sender and its receiver in turns, for the whole run.
+// A move that must wait for its turn keeps less urgent large copies off its brokers. Otherwise such copies could keep
+// either its sender or its receiver busy for the whole run.
 func (w *Window) Start(waiting []*Move) (chosen []int) {
 	for first := 0; first < len(waiting); {
 		alike := waiting[first:]
@@ -204,7 +204,7 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 	return chosen
 }
 
-// reserveBrokers reserves the brokers of the moves that have not started, unless they lack time.
+// reserveBrokers reserves the brokers of the moves that have not started. It skips moves that would miss the deadline.
 func (w *Window) reserveBrokers(moves []*Move, started []int) {
 	isStarted := lists.Set(started)
 	for i, m := range moves {
@@ -249,7 +249,7 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 				open[at] = None
 				chosen = append(chosen, i)
 				for _, b := range w.receiversOf(m.Source) {
-					isBusy[b] = false // The sender now has less for each of them.
+					isBusy[b] = false // The sender now has less bandwidth for each receiver.
 				}
 			}
 		}
@@ -257,8 +257,8 @@ func (w *Window) startAlike(waiting []*Move) (chosen []int) {
 	return chosen
 }
 
-// withFreeSlots returns the indexes of some moves of one urgency, without the large ones that PerBroker rules out.
-// This quick test saves the others for most moves of a large plan.
+// withFreeSlots returns the indexes of the waiting moves, except for the large moves that PerBroker rules out. The
+// moves must have the same urgency. In a large plan, this quick test avoids the slower checks for most moves.
 func (w *Window) withFreeSlots(waiting []*Move) []int {
 	isEmergency, slots := waiting[0].Urgency().IsEmergency(), max(w.PerBroker, 1)
 	w.open = w.open[:0]
@@ -383,13 +383,14 @@ func (w *Window) endsInTime(m *Move) bool {
 	return !slices.ContainsFunc(m.To, func(b int32) bool { return isLate(&w.in[b], 1, w.expectedRate(w.ReceiveRates, b)) })
 }
 
-// MeasuredAfter is how long a broker must have copied before its rate counts. A throttle lets bytes through in
-// bursts, and a run starts slowly.
+// MeasuredAfter is how long a broker must have copied before its measured rate is reliable. A throttle lets bytes
+// through in bursts, and a run starts slowly.
 const MeasuredAfter = 30 * time.Second
 
-// UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for
-// any other move. Such a copy would end too late at a tenth of the throttle, and takes longer than the measurement.
-// Start these last and the smallest first, so that little is left running if the links are slow. Repairs keep their order.
+// UncertainBytes returns the size of a copy that may miss the deadline because no rate is measured yet, and 0 for any
+// other move. Such a copy would end too late at a tenth of the throttle, and takes longer than the measurement. Start
+// such copies after the others, the smallest first, so that little is left running if the links are slow. Repairs keep
+// their order.
 func (w *Window) UncertainBytes(m *Move) int64 {
 	const slowdown = 10
 	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency() >= LacksRedundancy || (w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0) {
@@ -402,7 +403,7 @@ func (w *Window) UncertainBytes(m *Move) int64 {
 }
 
 // awaitsMeasurement reports whether a move has UncertainBytes, and one of its brokers already has a large copy that
-// will soon show its rate. Idle brokers do not wait, since another broker's rate may not be theirs.
+// will soon give a measured rate. Idle brokers do not wait, since rates can differ between brokers.
 func (w *Window) awaitsMeasurement(m *Move) bool {
 	if w.UncertainBytes(m) == 0 {
 		return false

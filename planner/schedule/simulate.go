@@ -71,8 +71,8 @@ const (
 	// With more moves, the queues share candidatesPerRound, but each gets at least minLookahead.
 	candidatesPerRound = 100
 	minLookahead       = 5
-	// These give the simulator's slack with more moves. It grows from 20,000 moves on, which adds about 2 % to the
-	// estimate and halves the time to compute it.
+	// These set simulator.slack for plans with more than maxExactMoves. The slack grows above 20,000 moves, which adds
+	// about 2 % to the estimate and halves the time to compute it.
 	minSlack, maxSlack, slackPerMove = 0.06, 0.15, 3e-6
 	// smallestConsidered is how many moves at the back of each queue are considered.
 	smallestConsidered = 2
@@ -123,8 +123,8 @@ type simulator struct {
 type stage int8
 
 const (
-	inQueue    stage = iota // It is too far from the ends of its queue to be considered.
-	lacksSpace              // It becomes a candidate once it has disk space.
+	inQueue    stage = iota // The move is too far from the ends of its queue to be considered.
+	lacksSpace              // The move becomes a candidate once it has disk space.
 	isCandidate
 	isStarted
 )
@@ -267,7 +267,7 @@ func (s *simulator) considerEnds(queue []int) {
 	}
 }
 
-// addCandidate adds a move to the candidates, in the order of [Compare]. It stays there until it starts.
+// addCandidate adds a move to the candidates, in the order of [Compare]. The move stays there until it starts.
 func (s *simulator) addCandidate(i int) {
 	s.stages[i] = isCandidate
 	at, _ := slices.BinarySearch(s.indexes, i)
@@ -289,7 +289,7 @@ func (s *simulator) dequeueStarted(queue *[]int) {
 	s.considerEnds(*queue)
 }
 
-// start puts a move in flight. It ends at once if it has nothing to copy.
+// start puts a move in flight. The move ends at once if it has nothing to copy.
 func (s *simulator) start(index int) {
 	m := s.moves[index]
 	if m.NewLeader {

@@ -8,11 +8,11 @@ import "cmp"
 //  2. Partitions that refuse writes get replicas, the smallest first.
 //  3. Disks that would fill during the run are relieved, the soonest first.
 //  4. Partitions that lack redundancy get replicas, those with the fewest first.
-//  5. Moves that another change waits for, such as new partitions, run.
+//  5. Moves run if another change, such as adding partitions, waits for them.
 //  6. The rest of drains, rules and balance follows.
 //
-// The first copies nothing. It is a step of its own (plans.Demote), which takes its leader changes before
-// any move does. The others are the values of Urgency.
+// Item 1 copies no data. It is a step of its own (plans.Demote), whose leader changes come before those of any move.
+// Items 2 to 6 are the values of Urgency.
 
 // Urgency says how soon a move is needed. A higher value starts earlier.
 type Urgency int8
@@ -32,7 +32,7 @@ type Need struct {
 	Live, LiveAfter int
 	// Unwritable means that the partition has a leader, but refuses writes with acks=all.
 	Unwritable bool
-	// DiskFullIn is the time in seconds until a disk is full that needs the space of this move, or 0.
+	// DiskFullIn is set if the move frees space on a filling disk. It is the time in seconds until that disk is full.
 	DiskFullIn int64
 	// Awaited means that another change of the topic cannot start before its moves have ended.
 	Awaited bool
@@ -70,8 +70,8 @@ type Rank struct {
 	first, second int64
 }
 
-// Rank returns the move's place in the order of [Compare]. If somebody waits for the moves, small ones come
-// first, since they help soonest. Otherwise large ones do, so that no long copy is left for the end.
+// Rank returns the move's place in the order of [Compare]. In an emergency, or if another change waits, small moves
+// come first, since they help soonest. Otherwise large moves come first, so that no long copy is left for the end.
 func (m *Move) Rank() Rank {
 	switch urgency := m.Urgency(); urgency {
 	case RefusesWrites, Awaited:

@@ -91,7 +91,7 @@ func withNames(acls, named []state.ACL) []state.ACL {
 	}
 	named = slices.DeleteFunc(state.SortedACLs(named), func(acl state.ACL) bool { return acl.Principal == state.AnyUser })
 	added := state.ACLsWithout(named, acls)
-	// For each rule, this map holds the count of its new names minus the count of its numbers.
+	// For each rule, this map holds the count of its new names minus the count of its numbered principals.
 	names := map[state.ACL]int{}
 	for _, acl := range added {
 		names[rule(acl)]++
@@ -137,8 +137,8 @@ func describeACLsOf(ctx context.Context, from requester, principal *string) ([]s
 	return state.SortedACLs(acls), kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-// CreateACLs adds ACLs. It succeeds for one that already exists. It returns one error per item, and an error
-// of its own if the whole request has failed.
+// CreateACLs adds ACLs. Adding an existing ACL succeeds. CreateACLs returns one error per item, and a separate error if
+// the whole request has failed.
 func (c *Client) CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
 	writer := batchWriter[state.ACL, state.ACL]{name: "CreateAcls", key: identity[state.ACL], check: checkACL, send: sendCreateACLs}
 	return writer.write(ctx, c, anyBroker, acls)
@@ -161,8 +161,8 @@ func sendCreateACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 	return errs, nil
 }
 
-// DeleteACLs removes exactly these ACLs. It succeeds for one that does not exist. It returns one error per
-// item, and an error of its own if the whole request has failed.
+// DeleteACLs removes exactly these ACLs. Deleting a missing ACL succeeds. DeleteACLs returns one error per item, and a
+// separate error if the whole request has failed.
 func (c *Client) DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
 	writer := batchWriter[state.ACL, state.ACL]{name: "DeleteAcls", key: identity[state.ACL], check: checkACL, send: sendDeleteACLs}
 	return writer.write(ctx, c, anyBroker, acls)

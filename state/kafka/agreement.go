@@ -118,10 +118,9 @@ func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from
 	return first, from, nil, err
 }
 
-// MetadataFromTwo returns two snapshots of the named topics, each from a different one of the given
-// brokers. If only one broker is given, it returns one snapshot. The snapshots do not have the
-// moves in flight. For each broker that fails or is slow, it asks another. It returns nil if too
-// few brokers answer.
+// MetadataFromTwo returns two snapshots of the named topics, from two of the given brokers. If only one broker is
+// given, it returns one snapshot. The snapshots do not have the moves in flight. For each broker that fails or is slow,
+// it asks another. It returns nil if too few brokers answer.
 func (c *Client) MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot {
 	unasked := make(chan state.BrokerID, len(brokers))
 	for _, i := range rand.Perm(len(brokers)) {

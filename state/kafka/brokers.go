@@ -102,8 +102,8 @@ func (d *directory) rankedAlive() []*connection.Broker {
 	return slices.DeleteFunc(d.ranked(), func(b *connection.Broker) bool { return b == d.bootstrap })
 }
 
-// checkOutage finds out whether a broker that hangs is the only one, by probing one other. Only if that
-// hangs too, it probes all brokers, so that the waits for the silent ones overlap.
+// checkOutage probes a second broker if the slow one hangs. If several brokers hang a second later, it probes all
+// brokers, so that their timeouts run in parallel.
 func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return

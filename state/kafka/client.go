@@ -55,7 +55,7 @@ type Client struct {
 
 	// controllerTimeout is 0 unless LimitWaitForController was called.
 	controllerTimeout time.Duration
-	// controllerMissedAt is when a read last exceeded that limit, in Unix nanoseconds.
+	// controllerMissedAt is when a read last exceeded controllerTimeout, in Unix nanoseconds.
 	controllerMissedAt atomic.Int64
 }
 

@@ -58,7 +58,7 @@ func invalidRequest(format string, args ...any) error {
 	return kafkaError(kerr.InvalidRequest.Code, new(fmt.Sprintf(format, args...)))
 }
 
-// notAlive returns the error for a request that only a dead broker could answer.
+// notAlive returns the error for a request that must go to a broker that is down.
 func notAlive(id state.BrokerID) error {
 	return kafkaError(kerr.BrokerNotAvailable.Code, new(fmt.Sprintf("broker %d is not alive", id)))
 }

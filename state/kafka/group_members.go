@@ -13,12 +13,12 @@ import (
 	"ballast/state"
 )
 
-// AddMembers sets Topic.Members for all topics of a snapshot. It finds the consumers that commit no offsets. A
+// AddMembers sets Topic.Members for all topics of a snapshot. This also finds consumers that commit no offsets. A
 // classic group does not show its topics while it rebalances. Groups that cannot be read are listed in Unread.
 // AddMembers returns an error only if ctx has ended.
 func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	if s.IsUnread(state.PartGroups, state.PartGroupOffsets) {
-		return ctx.Err() // The same reason would hide the members, perhaps after another timeout.
+		return ctx.Err() // Reading the members would fail in the same way, perhaps after another timeout.
 	}
 	listed, unread, _ := c.ListGroups(ctx)
 	s.AddUnread(unread...)

@@ -87,8 +87,9 @@ type groupOffsets struct {
 	err       error
 }
 
-// readGroupBatch asks the coordinator of the first group for the offsets of all groups, and calls add with
-// each result. It asks again for those that this broker does not serve, or is too old to return at once.
+// readGroupBatch asks the coordinator of the first group for the offsets of all groups, and calls add with each result.
+// It sends further requests if some groups have another coordinator, or if the broker is too old to return several
+// groups at once.
 func (c *Client) readGroupBatch(ctx context.Context, groups []string, add func(group string, offsets groupOffsets)) {
 	for len(groups) > 0 {
 		first := groups[0]
@@ -169,7 +170,7 @@ func decodeGroupOffsets(g *kmsg.OffsetFetchResponseGroup) groupOffsets {
 }
 
 // shareGroupOffsets reads the first offset that a share group has not acknowledged in each partition (KIP-932). A
-// partition that it has never read has none. The second result names all of the group's topics.
+// partition that the group has never read has no entry. The second result names all of the group's topics.
 func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out groupOffsets, topics []string) {
 	req := &kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	out.err = c.readFromCoordinator(ctx, group, func(from requester) error {

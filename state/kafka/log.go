@@ -49,7 +49,7 @@ type Log struct {
 
 	// lock is nil while this Log does not hold the lock.
 	lock *groupLock
-	// queued is the member with which Preempt waits for the lock, or nil.
+	// queued is the group member that waits for the lock on behalf of Preempt, or nil.
 	queued *groupLock
 	// The next two fields are this Log's member id and the group's generation at the time when the
 	// lock was last confirmed.
@@ -78,7 +78,7 @@ type LogOptions struct {
 	// Session is the time after which a dead holder loses the lock. If it is 0, defaultSession
 	// applies.
 	Session time.Duration
-	// Advise adds what to do to an error that says that the topic or its lock is unavailable. It can be nil.
+	// Advise adds advice to the error for an unavailable topic or lock. It can be nil.
 	Advise func(error) error
 	// Created is called when Lock has created the topic. It can be nil.
 	Created func()
@@ -87,9 +87,8 @@ type LogOptions struct {
 // defaultSession is the default of LogOptions.Session.
 const defaultSession = 15 * time.Second
 
-// failoverSessions is how many session timeouts it can take to confirm the lock if the group's
-// coordinator hangs. Kafka needs one to fail over, and one more until the old membership expires.
-// The rest is for requests that time out.
+// failoverSessions is how many session timeouts it can take to confirm the lock if the group's coordinator hangs. Kafka
+// needs one timeout to fail over, and another until the old membership expires. The rest is for requests that time out.
 const failoverSessions = 4
 
 // answerTimeout returns how long the log waits for one broker before it tries another.
@@ -117,8 +116,8 @@ func (e *LogHeldError) Error() string {
 // importing this package.
 func (e *LogHeldError) HeldBy() []byte { return e.Holder }
 
-// OpenLog returns the Log for a topic. It sends no request. Lock creates the topic if it is
-// missing. It fails if the options name no topic.
+// OpenLog returns the Log for a topic. It sends no request. Lock creates the topic if it is missing. OpenLog fails if
+// the options name no topic.
 func (c *Client) OpenLog(_ context.Context, o LogOptions) (*Log, error) {
 	if o.Topic == "" {
 		return nil, errors.New("a journal in the cluster needs the name of a topic")
@@ -176,8 +175,9 @@ func (l *Log) lockWith(ctx context.Context, c claim) error {
 	return nil
 }
 
-// awaitsFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator
-// may just have died. A command that preempts has no other way to stop a run, so it also waits for a slow failover.
+// awaitsFailover reports whether to try for the lock again, because the topic's leader or the group's coordinator may
+// have just failed. A caller of Preempt has no other way to stop a run, so it retries even if the failure looks
+// permanent.
 func (l *Log) awaitsFailover(c claim, err error, waited time.Duration) bool {
 	return state.CauseOf(err).IsConnectionFailure() && waited < 2*l.opts.Session && (c.Preempts || !l.isPermanent(err))
 }
@@ -198,8 +198,8 @@ func (l *Log) Held(ctx context.Context) error {
 	if generation.MemberID == l.member {
 		return nil
 	}
-	// After an outage, kafka-go joins the group as a new member. Another run can have taken
-	// and released the lock in between, which only the topic shows.
+	// After an outage, kafka-go joins the group as a new member. Another run may have taken and released the lock in
+	// between. Only the topic's messages reveal that.
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
@@ -213,7 +213,7 @@ func (l *Log) Held(ctx context.Context) error {
 	return l.lock.knownLoss()
 }
 
-// Close releases the lock, or withdraws the request of Preempt. The error is always nil.
+// Close releases the lock, or withdraws a pending Preempt request. The error is always nil.
 func (l *Log) Close() error {
 	if member := cmp.Or(l.lock, l.queued); member != nil {
 		member.release()

@@ -85,7 +85,7 @@ func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64
 			return nil, err
 		}
 		if offset = ends[tp]; offset > 0 && offset == l.contents.end {
-			return &kafka.FetchResponse{HighWatermark: offset}, nil // All is read, so the first offset does not matter.
+			return &kafka.FetchResponse{HighWatermark: offset}, nil // With no new messages, the start is not needed.
 		}
 	}
 	partition := kmsg.NewFetchRequestTopicPartition()

@@ -33,7 +33,7 @@ type groupLock struct {
 	generation *kafka.Generation
 	// lost is the reason why the lock was lost, or nil.
 	lost error
-	// queued is true while a member that preempts waits for another member to leave.
+	// queued is true while this member has asked the holder to stop and waits for it to leave.
 	queued bool
 	// assignments counts the generations in which this member has had the partition.
 	assignments int
@@ -77,8 +77,8 @@ func (l *Log) readLockGroup(ctx context.Context) (group *kmsg.DescribeGroupsResp
 // errHolderUnknown says that the group's coordinator answers, but cannot name the holder now.
 var errHolderUnknown = errors.New("the holder of the lock is unknown for now")
 
-// Holder returns who has the lock, as given to Lock, and whether anybody has it. It returns an
-// error if that is unknown.
+// Holder returns the description that the lock's holder passed to Lock, and whether the lock is held. It returns an
+// error if it cannot find out.
 func (l *Log) Holder(ctx context.Context) (who []byte, held bool, err error) {
 	if !l.client.mayHaveGroups(ctx) {
 		return nil, false, nil
@@ -112,8 +112,8 @@ type holderReading struct {
 	err  error
 }
 
-// prepareLock prepares the topic, and meanwhile reads who holds the lock, unless this Log already waits for it.
-// The error is that of the topic.
+// prepareLock calls prepareTopic, and in parallel reads who holds the lock, unless this Log is already queued for the
+// lock. The returned error comes from prepareTopic.
 func (l *Log) prepareLock(ctx context.Context) (holderReading, error) {
 	var seen holderReading
 	reads, ctx := errgroup.WithContext(ctx)
@@ -152,8 +152,8 @@ func (l *Log) takeLock(ctx context.Context, c claim, seen holderReading) (*group
 	return l.awaitAssignment(ctx, lock)
 }
 
-// connectProducer lets kafka-go connect to the topic's leader in the background, until stop is called. That takes
-// seven round trips, which would otherwise delay the first write. If it fails, that write connects again.
+// connectProducer lets kafka-go connect to the topic's leader in the background, until stop is called. Connecting takes
+// seven round trips, which would otherwise delay the first write. If connecting fails, the first write connects again.
 func (l *Log) connectProducer(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var connecting sync.WaitGroup
@@ -192,7 +192,7 @@ func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 	return lock, nil
 }
 
-// awaitAssignment waits until the group has assigned the partition. Its results are those of takeLock.
+// awaitAssignment waits until the group has assigned the partition. It returns the same results as takeLock.
 func (l *Log) awaitAssignment(ctx context.Context, lock *groupLock) (*groupLock, string, error) {
 	ctx, cancel := context.WithTimeout(ctx, l.client.opts.Timeout+l.opts.Session)
 	defer cancel()
@@ -276,7 +276,7 @@ func (g *groupLock) noteUnassigned() {
 	g.announce()
 }
 
-// announce wakes those who wait for a change. The caller must hold g.mu.
+// announce wakes the goroutines that wait on g.changed. The caller must hold g.mu.
 func (g *groupLock) announce() {
 	close(g.changed)
 	g.changed = make(chan struct{})

@@ -203,8 +203,8 @@ func (l *Log) write(ctx context.Context, messages []message) error {
 		err = l.Held(ctx)
 	}
 	if err != nil {
-		// The epoch may now end in half a record, or in a record that is still in transit. Nothing
-		// more must be written in it.
+		// The epoch may now end in half a record, or in a record that is still in transit. So the next record needs a
+		// new epoch.
 		l.epochIsOpen = false
 	}
 	return err

@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// A command asks the holder of the lock to stop by joining the lock's group with a claim that says
-// so. That needs no right beyond those of the lock, and the request ends with its process.
+// To ask the lock's holder to stop, a command joins the lock's group with claim.Preempts set. This needs no more rights
+// than the lock itself. The request ends when the command's process ends.
 
-// Preempt is like Lock. If another run holds the lock, it also asks that run to stop. The request
-// stands until a later call gets the lock, or until Close. No caller of Lock gets the lock before. It fails
-// as Lock does, also while the holder has not let go yet.
+// Preempt is like Lock, but if another run holds the lock, it also asks that run to stop. The request stays active
+// until a later call gets the lock, or until Close. Meanwhile, no other run can get the lock with Lock. Preempt returns
+// the same errors as Lock, including a *LogHeldError until the holder releases the lock.
 func (l *Log) Preempt(ctx context.Context, holder []byte) error {
 	return l.lockWith(ctx, claim{Holder: holder, Preempts: true})
 }
 
-// OnPreempt calls stop once, from another goroutine, if somebody waits in Preempt before ctx ends.
-// Its argument is what was passed to Preempt. Call OnPreempt after Lock. It sends requests only
-// after a rebalance, which a new member always causes.
+// OnPreempt calls stop once, from another goroutine, if another command calls Preempt before ctx ends. stop receives
+// the description that was passed to Preempt. Call OnPreempt after Lock. It sends requests only after a rebalance,
+// which every new member causes.
 func (l *Log) OnPreempt(ctx context.Context, stop func(requester []byte)) {
 	go func(lock *groupLock) {
-		// A member that preempts would have won the first assignment.
+		// Skip the first assignment: if a preempting member had been in the group then, it would have got the lock.
 		for seen := lock.awaitAssignments(ctx, 1); seen > 0; seen = lock.awaitAssignments(ctx, seen) {
 			if requester, found := l.findPreemptor(ctx); found {
 				stop(requester)
@@ -30,8 +30,8 @@ func (l *Log) OnPreempt(ctx context.Context, stop func(requester []byte)) {
 	}(l.lock)
 }
 
-// awaitAssignments waits until g.assignments is above seen, and returns it. It returns 0 if ctx ends or
-// the lock is released first.
+// awaitAssignments waits until g.assignments is above seen, and returns the new count. It returns 0 if ctx ends or the
+// lock is released first.
 func (g *groupLock) awaitAssignments(ctx context.Context, seen int) int {
 	for {
 		g.mu.Lock()

@@ -49,8 +49,8 @@ func (l *Log) Append(ctx context.Context, record []byte) error {
 	return l.writeRecord(ctx, l.last, record)
 }
 
-// Checkpoint atomically replaces all records with one. It fails if the lock is lost, or if the write is not
-// acknowledged.
+// Checkpoint atomically replaces all records with the given record. It fails if the lock is lost, or if the write is
+// not acknowledged.
 func (l *Log) Checkpoint(ctx context.Context, record []byte) error {
 	// A checkpoint is record 1 of its epoch, so it needs a new epoch.
 	l.epochIsOpen = false
@@ -143,8 +143,7 @@ func (l *Log) startEpoch(ctx context.Context, previous recordID) error {
 	if err := l.catchUp(ctx); err != nil {
 		return err
 	}
-	// Confirming the lock after the read proves that no message that was read is from a later
-	// holder.
+	// Confirming the lock after the read proves that none of these messages came from a later holder.
 	if err := l.Held(ctx); err != nil {
 		return err
 	}

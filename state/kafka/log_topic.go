@@ -54,7 +54,7 @@ func (l *Log) prepareTopic(ctx context.Context) error {
 	return cmp.Or(l.readTopic(ctx, t), configs.Wait())
 }
 
-// checkGroupsWork returns an error if the cluster cannot have the group of the lock.
+// checkGroupsWork returns an error if the cluster cannot host the lock's consumer group.
 func (l *Log) checkGroupsWork(ctx context.Context) error {
 	why := l.client.WhyNoGroups(ctx)
 	if why == "" {
@@ -67,8 +67,8 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 	return nil
 }
 
-// WhyNoGroups returns sentences with the cause and its cure if the cluster has too few brokers to create
-// __consumer_offsets, like a single broker with Kafka's defaults. In any other case, and in doubt, it returns "".
+// WhyNoGroups explains the problem and its fix if the cluster has too few brokers to create __consumer_offsets. An
+// example is a single broker with Kafka's defaults. Otherwise, or if a read fails, it returns "".
 func (c *Client) WhyNoGroups(ctx context.Context) string {
 	const key = "offsets.topic.replication.factor"
 	s, err := c.topicsFrom(ctx, anyBroker, []string{"__consumer_offsets"})

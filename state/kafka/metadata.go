@@ -18,18 +18,18 @@ import (
 // anyBroker is passed instead of a broker's id if any broker can serve the request.
 const anyBroker state.BrokerID = -1
 
-// Metadata reads all brokers, including dead ones, and the partitions of the named topics with
-// their moves in flight. If topics is nil, it reads all topics. Topics that do not exist are left
-// out. A part that the brokers refuse is listed in Unread. If a part gets no answer, Metadata
-// returns an error instead, so that a caller who polls tries again.
+// Metadata reads all brokers, including those that are down, and the partitions of the named topics with their moves in
+// flight. If topics is nil, it reads all topics. Topics that do not exist are left out. A part that the brokers refuse
+// is listed in Unread. If a part gets no answer, Metadata returns an error instead, so that a caller who polls tries
+// again.
 func (c *Client) Metadata(ctx context.Context, topics []string) (*state.Snapshot, error) {
 	return c.poll(ctx, func(ctx context.Context, _ []state.OngoingReassignment) (*state.Snapshot, error) {
 		return c.topicsFrom(ctx, anyBroker, topics)
 	})
 }
 
-// RefreshMetadata is like Metadata for all topics, and fails in the same way. Pass its previous result, or nil. The
-// two snapshots share the partitions of each topic that has not changed, so copy those before you modify them.
+// RefreshMetadata is like Metadata for all topics, and fails in the same way. Pass its previous result, or nil. The two
+// snapshots share the partitions of each topic that has not changed, so copy the partitions before you modify them.
 func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error) {
 	return c.poll(ctx, func(ctx context.Context, moves []state.OngoingReassignment) (*state.Snapshot, error) {
 		m, err := c.metadata(ctx, anyBroker, nil)
@@ -41,7 +41,7 @@ func (c *Client) RefreshMetadata(ctx context.Context, previous *state.Snapshot) 
 			known[t.Name] = t.Partitions
 		}
 		for _, move := range moves {
-			delete(known, move.Topic) // Its partitions are about to be modified.
+			delete(known, move.Topic) // addMoves will modify this topic's partitions.
 		}
 		return c.snapshotOf(m, known)
 	})
@@ -59,12 +59,12 @@ func (c *Client) poll(ctx context.Context, read topicReader) (*state.Snapshot, e
 // in flight just before the call.
 type topicReader func(context.Context, []state.OngoingReassignment) (*state.Snapshot, error)
 
-// withMoves calls the given topicReader, and adds the moves in flight and the dead brokers to its
-// snapshot. If the topics contradict the moves, it reads again, for up to about three seconds. If
-// the moves or the dead brokers cannot be read, the errors are both in the snapshot's Unread and in
-// partErrs.
+// withMoves calls read, and adds the moves in flight and the brokers that are down to the resulting snapshot. If the
+// topics contradict the moves, it reads again, for up to about three seconds. Errors from reading the moves or those
+// brokers appear both in the snapshot's Unread and in partErrs.
 //
-// If catchUp is not nil, it can first update the partitions whose moves have ended during the read.
+// If catchUp is not nil, withMoves calls it before the comparison, to update the partitions whose moves ended during
+// the read.
 func (c *Client) withMoves(
 	ctx context.Context, read topicReader, catchUp func(context.Context, *state.Snapshot, []state.OngoingReassignment),
 ) (_ *state.Snapshot, partErrs []error, _ error) {
@@ -132,7 +132,7 @@ func (c *Client) topicsFrom(ctx context.Context, id state.BrokerID, topics []str
 	return c.snapshotOf(m, nil)
 }
 
-// snapshotOf converts an answer. It reuses the known partitions of a topic if the answer shows the same.
+// snapshotOf converts a Metadata response to a snapshot. It reuses a topic's known partitions if they are unchanged.
 func (c *Client) snapshotOf(m *kmsg.MetadataResponse, known map[string][]state.Partition) (*state.Snapshot, error) {
 	s := &state.Snapshot{ClusterID: orEmpty(m.ClusterID), MinISRCapped: new(c.capsMinISR())}
 	s.NotOffered.Requests = c.missingRequests()
@@ -150,7 +150,7 @@ func (c *Client) snapshotOf(m *kmsg.MetadataResponse, known map[string][]state.P
 		if err := addTopic(s, &m.Topics[i], known); err != nil {
 			return nil, err
 		}
-		m.Topics[i].Partitions = nil // A large cluster is then not in memory twice.
+		m.Topics[i].Partitions = nil // This avoids holding a large cluster in memory twice.
 	}
 	slices.SortFunc(s.Brokers, func(a, b state.Broker) int { return cmp.Compare(a.ID, b.ID) })
 	slices.SortFunc(s.Topics, func(a, b state.Topic) int { return strings.Compare(a.Name, b.Name) })
@@ -176,8 +176,7 @@ func (c *Client) metadata(ctx context.Context, id state.BrokerID, topics []strin
 	return m, nil
 }
 
-// metadataRequest asks for the brokers and the named topics: all for nil, none for an empty
-// list.
+// metadataRequest asks for the brokers and the named topics. Nil asks for all topics, and an empty list for none.
 func metadataRequest(topics []string) *kmsg.MetadataRequest {
 	req := kmsg.NewPtrMetadataRequest()
 	if topics != nil {
@@ -253,7 +252,7 @@ func showsSame(t *kmsg.MetadataResponseTopic, known []state.Partition) bool {
 			return false
 		}
 		seen[p.Partition] = true
-		slices.Sort(p.ISR) // A snapshot has these two sets sorted.
+		slices.Sort(p.ISR) // A snapshot keeps ISR and Offline sorted.
 		slices.Sort(p.OfflineReplicas)
 		was := &known[p.Partition]
 		sameBrokers := same(p.Replicas, was.Replicas) && same(p.ISR, was.ISR) && same(p.OfflineReplicas, was.Offline)

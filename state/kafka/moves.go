@@ -63,7 +63,8 @@ func (c *Client) movesIfOffered(ctx context.Context) ([]state.OngoingReassignmen
 // metadata was consistent with the two lists.
 func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool {
 	consistent := true
-	// RefreshMetadata can share the partitions of any topic that had no move before.
+	// After RefreshMetadata, a topic that had no move can share its partitions with the previous snapshot. Clone them
+	// before changing them.
 	isOwn := lists.Set(lists.Map(before, func(m state.OngoingReassignment) string { return m.Topic }))
 	for _, m := range after {
 		if t := s.Topic(m.Topic); t != nil && !isOwn[m.Topic] {
@@ -86,8 +87,8 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 	return consistent && len(endedUnseen(s, before, after)) == 0
 }
 
-// endedUnseen returns the moves that have ended between two lists, but whose old and new replicas the snapshot
-// still shows together. That would look like a higher replication factor.
+// endedUnseen returns the moves that ended between two listings, but for which the snapshot still shows both the old
+// and the new replicas. Such a partition would seem to have a higher replication factor.
 func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
 	listed := lists.Set(lists.Map(after, func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }))
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {
@@ -111,8 +112,8 @@ func dropNonReplicas(p *state.Partition) bool {
 	return len(p.ISR) < inSync
 }
 
-// Reassign submits reassignments (KIP-455), and cancels those with nil Replicas. It returns one error per
-// item, and an error of its own if the whole request has failed.
+// Reassign submits reassignments (KIP-455), and cancels those with nil Replicas. It returns one error per item, and a
+// separate error if the whole request has failed.
 func (c *Client) Reassign(ctx context.Context, moves []state.Reassignment) ([]error, error) {
 	writer := batchWriter[state.Reassignment, state.TopicPartition]{
 		name: state.AlterReassignmentsAPI.Name,

@@ -249,8 +249,8 @@ func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery
 	return answers, err
 }
 
-// addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not
-// copy. It also keeps their offsets, which placement needs for state.Topic.RegrownSizes.
+// addSkipped sets Partition.Skipped: the bytes of each tiered partition that a new replica does not copy. It also keeps
+// these partitions' offsets, which placement needs for state.Topic.RegrownSizes.
 func (c *Client) addSkipped(ctx context.Context, s *state.Snapshot) {
 	if !s.SkipsTiered() {
 		return
@@ -324,7 +324,8 @@ func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
 			if a := starts[q.TopicPartition]; a != nil && a.Offset >= 0 {
 				positions.Start = new(min(a.Offset, positions.Earliest))
 			}
-			// Before Kafka 3.9, a broker can take this for a lookup by time. Its answer then has a timestamp.
+			// Before Kafka 3.9, a broker can mistake lastUploadedOffset for a lookup by time. Its answer then has a
+			// timestamp.
 			if a := uploads[q.TopicPartition]; a != nil && a.Timestamp < 0 {
 				positions.Uploaded = new(a.Offset + 1)
 			}

@@ -12,8 +12,8 @@ import (
 	"ballast/state"
 )
 
-// Voters returns the voters of the KRaft metadata quorum by id, or none if the cluster has
-// no such quorum. It needs Describe on the cluster. It fails if the request is refused or not answered.
+// Voters returns the voters of the KRaft metadata quorum, sorted by id, or none if the cluster has no such quorum. It
+// needs Describe on the cluster. It fails if the request is refused or not answered.
 func (c *Client) Voters(ctx context.Context) ([]state.Voter, error) {
 	return withinControllerLimit(ctx, c, c.readVoters)
 }

@@ -148,7 +148,7 @@ func (c *Client) readFromController(ctx context.Context, read func(requester) er
 // first read.
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerTimeout = limit }
 
-// withinControllerLimit runs a read under the limit of LimitWaitForController, if there is one.
+// withinControllerLimit runs a read with the timeout that LimitWaitForController has set, if any.
 func withinControllerLimit[T any](ctx context.Context, c *Client, read func(context.Context) ([]T, error)) ([]T, error) {
 	if c.controllerTimeout == 0 {
 		return read(ctx)

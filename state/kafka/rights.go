@@ -51,8 +51,8 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 		if r.Operation == state.OpCreate {
 			denied = mayNotCreate[r.Topic]
 		}
-		// Without Describe on the cluster, Kafka reports no right on it, as seen on Kafka 4.4. Only Alter is then
-		// known to be missing, since it implies Describe.
+		// Without Describe on the cluster, Kafka reports no cluster rights at all, as seen on Kafka 4.4. Only Alter is
+		// then known to be missing, since it implies Describe.
 		if denied && r.Topic == "" && onCluster != nil && *onCluster == 0 && r.Operation != state.OpAlter {
 			r = state.Right{Operation: state.OpDescribe}
 		}

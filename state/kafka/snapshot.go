@@ -22,9 +22,9 @@ func (c *Client) Snapshot(ctx context.Context) (*state.Snapshot, error) {
 	return c.SnapshotOf(ctx, nil)
 }
 
-// SnapshotOf is like Snapshot, but has only the wanted topics, and reads no configs or sizes of the others.
-// The function sees a topic's name and replicas, and nil wants all. Do not plan from the result: the
-// other topics seem absent. It fails as Snapshot does.
+// SnapshotOf is like Snapshot, but keeps only the topics that isWanted accepts, and reads no configs or sizes of other
+// topics. isWanted can check a topic's name and replicas. If it is nil, all topics are kept. Do not plan from the
+// result, because the other topics would seem not to exist. SnapshotOf returns the same errors as Snapshot.
 func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) bool) (*state.Snapshot, error) {
 	s, _, err := c.withMoves(ctx, c.agreedTopics, nil)
 	if err != nil {
@@ -176,8 +176,8 @@ func partitionsOf(s *state.Snapshot) (list []state.TopicPartition) {
 // brokers have the same limit by default (max.request.partition.size.limit).
 const partitionsPerPage = 2000
 
-// addELR reads the eligible leader replicas (KIP-966). Only a replica outside of the ISR can be
-// one, so addELR sends no request if all replicas are in sync.
+// addELR reads the eligible leader replicas (KIP-966). Only a replica outside of the ISR can be eligible, so addELR
+// sends no request if all replicas are in sync.
 func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 	req := kmsg.NewPtrDescribeTopicPartitionsRequest()
 	req.ResponsePartitionLimit = partitionsPerPage

@@ -119,8 +119,8 @@ func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
 	return out
 }
 
-// AddPartitions adds partitions to existing topics. It returns one error per item, and an error of its own if
-// the whole request has failed.
+// AddPartitions adds partitions to existing topics. It returns one error per item, and a separate error if the whole
+// request has failed.
 func (c *Client) AddPartitions(ctx context.Context, adds []state.NewPartitions) ([]error, error) {
 	return c.addPartitions(ctx, adds, execute)
 }
@@ -160,8 +160,8 @@ func (c *Client) sendCreatePartitions(ctx context.Context, to requester, adds []
 	return errs, nil
 }
 
-// DeleteTopics deletes topics. Kafka also deletes internal topics, so the caller must protect them. It
-// returns one error per item, and an error of its own if the whole request has failed.
+// DeleteTopics deletes topics. Kafka also deletes internal topics, so the caller must protect them. It returns one
+// error per item, and a separate error if the whole request has failed.
 func (c *Client) DeleteTopics(ctx context.Context, topics []string) ([]error, error) {
 	writer := batchWriter[string, string]{name: "DeleteTopics", key: identity[string], send: c.sendDeleteTopics}
 	return writer.write(ctx, c, anyBroker, topics)

@@ -75,8 +75,8 @@ func (c *Client) ValuesFrom(ctx context.Context, broker state.BrokerID, kind *st
 	return entities, nil
 }
 
-// AlterValues sets and deletes plain values. It changes no other keys of their entities. It returns one error
-// per item, and an error of its own if the whole request has failed.
+// AlterValues sets and deletes plain values. It changes no other keys of their entities. It returns one error per item,
+// even if a whole request has failed. The last result is always nil.
 func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([]error, error) {
 	return c.alterValues(ctx, alters, execute)
 }

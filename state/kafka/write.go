@@ -244,5 +244,5 @@ func pick[T any](items []T, indexes []int) []T {
 	return picked
 }
 
-// identity is the key of items that are their own key.
+// identity is the batchWriter.key function for items that are their own key.
 func identity[T any](item T) T { return item }

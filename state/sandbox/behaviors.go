@@ -20,7 +20,7 @@ type Behavior string
 const (
 	// RefuseAssignments refuses new topics and partitions that name their brokers.
 	RefuseAssignments Behavior = "refuse-assignments"
-	// IgnoreAssignments accepts such requests, but chooses the brokers itself.
+	// IgnoreAssignments accepts manual replica assignments, but chooses the brokers itself.
 	IgnoreAssignments Behavior = "ignore-assignments"
 	// RefuseFactor refuses any replication factor but FixedFactor.
 	RefuseFactor Behavior = "refuse-factor"
@@ -28,7 +28,7 @@ const (
 	ReplaceFactor Behavior = "replace-factor"
 	// LackReassignments does not support the requests for reassignments and elections.
 	LackReassignments Behavior = "lack-reassignments"
-	// DenyReassignments answers those requests with an authorization error.
+	// DenyReassignments answers reassignment and election requests with an authorization error.
 	DenyReassignments Behavior = "deny-reassignments"
 	// MoveReplicas starts a move every two minutes, unless one is in flight.
 	MoveReplicas Behavior = "move-replicas"
@@ -38,7 +38,7 @@ const (
 	HideReplicas Behavior = "hide-replicas"
 	// LackLogDirs does not support DescribeLogDirs and DescribeQuorum.
 	LackLogDirs Behavior = "lack-log-dirs"
-	// DenyLogDirs answers those two requests with an authorization error.
+	// DenyLogDirs answers DescribeLogDirs and DescribeQuorum with an authorization error.
 	DenyLogDirs Behavior = "deny-log-dirs"
 	// LackConfigs accepts min ISR and throttle lists, but neither stores nor shows these configs.
 	LackConfigs Behavior = "lack-configs"

@@ -68,9 +68,8 @@ func (c *call) configsOf(kind kmsg.ConfigResourceType, name string, keys []strin
 	return nil, refuse(kerr.InvalidRequest, "Unsupported resource type: %d", kind)
 }
 
-// checkOwnID returns an error if a resource's name is not the id of the broker that received the
-// request. The second argument is the error's format string, whose arguments are that id and the
-// name.
+// checkOwnID returns an error if a resource's name is not the id of the broker that received the request. text is the
+// error's format string, and takes the broker's id and the name.
 func (c *call) checkOwnID(name, text string) error {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil {

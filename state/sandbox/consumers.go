@@ -15,9 +15,9 @@ import (
 // This file simulates the groups of a snapshot. Clients can describe them, but the members take part in no
 // rebalance, and share groups cannot be joined.
 
-// simulatedGroup is what a group has from the snapshot.
+// simulatedGroup is the part of a group's state that comes from the snapshot.
 type simulatedGroup struct {
-	// lags has the partitions in which the group keeps up, with the number of records that it stays behind.
+	// lags has the group's constant lag, in records, for each partition that it is reading.
 	lags map[state.TopicPartition]int64
 	// subscriptions has the topics of each member.
 	subscriptions [][]string
@@ -25,7 +25,7 @@ type simulatedGroup struct {
 	sharedTopics []string
 }
 
-// maxSimulated limits the groups that are made up for a read rate, and the members of a group.
+// maxSimulated limits how many groups the sandbox generates for a partition's read rate, and the members per group.
 const maxSimulated = 100
 
 // loadGroups creates the groups of the snapshot.
@@ -97,7 +97,8 @@ func (c *cluster) catchUp(g *group) {
 	}
 }
 
-// showsSimulatedMembers reports whether the group has members from the snapshot. They give way once a client joins.
+// showsSimulatedMembers reports whether the group has members from the snapshot. They disappear once a real client
+// joins.
 func (g *group) showsSimulatedMembers() bool { return len(g.subscriptions) > 0 && g.idsIssued == 0 }
 
 // listing returns the group as ListGroups shows it.

@@ -47,9 +47,9 @@ func (s *Sandbox) endProcess(id state.BrokerID, notifyController func(*cluster, 
 	return nil
 }
 
-// RestartBroker starts a dead broker again, on its old port. Its replicas keep their data, and copy
-// what they have missed. The broker appears in the metadata 100 ms later. It fails if the broker is not dead,
-// or cannot listen.
+// RestartBroker starts a stopped or killed broker again, on its old port. Its replicas keep their data, and copy what
+// they have missed. The broker appears in the metadata 100 ms later. RestartBroker fails if the broker is unknown or
+// running, or cannot listen.
 func (s *Sandbox) RestartBroker(id state.BrokerID) error {
 	c, unlock := s.lock()
 	defer unlock()

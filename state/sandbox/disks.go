@@ -20,9 +20,8 @@ type logDir struct {
 	path   string
 	// total is the size of the volume in bytes, or -1 if it is unknown.
 	total int64
-	// The field usable is the free space at the time when it was last set, or -1 if it is unknown.
-	// The field base is the value of the field used at that time. The method free computes the
-	// current space from both.
+	// usable is the free space when it was last set, or -1 if it is unknown. base is the number of bytes used at that
+	// time. logDir.free computes the current free space from both.
 	usable int64
 	base   float64
 	// The field used is the total bytes of the replicas in this directory.
@@ -52,7 +51,7 @@ func (d *logDir) keepUntil(until time.Time, bytes int64) {
 	d.deleted = append(d.deleted, deletedFiles{until: until, bytes: bytes})
 }
 
-// reclaim frees the space of the deleted files whose time has come.
+// reclaim frees the space of the deleted files whose deleteDelay has passed.
 func (d *logDir) reclaim(now time.Time) {
 	for len(d.deleted) > 0 && !d.deleted[0].until.After(now) {
 		d.used -= float64(d.deleted[0].bytes)
@@ -239,8 +238,8 @@ func (c *cluster) copyFutures(b *broker, seconds float64) {
 // does not exist.
 func (s *Sandbox) SetDisk(id state.BrokerID, usable int64) error { return s.SetLogDir(id, "", usable) }
 
-// SetLogDir sets the usable bytes of a log directory, as if other data had taken or freed
-// space. An empty path means the broker's first. It fails if the broker or the log directory does not exist.
+// SetLogDir sets the usable bytes of a log directory, as if other data had taken or freed space. An empty path means
+// the broker's first log directory. SetLogDir fails if the broker or the log directory does not exist.
 func (s *Sandbox) SetLogDir(id state.BrokerID, path string, usable int64) error {
 	return s.onLogDir(id, path, func(c *cluster, d *logDir) {
 		d.usable = usable
@@ -250,7 +249,7 @@ func (s *Sandbox) SetLogDir(id state.BrokerID, path string, usable int64) error 
 	})
 }
 
-// FailLogDir takes a log directory offline for good, as an I/O error does.
+// FailLogDir takes a log directory offline permanently, as an I/O error does.
 func (s *Sandbox) FailLogDir(id state.BrokerID, path string) error {
 	return s.onLogDir(id, path, (*cluster).failDir)
 }

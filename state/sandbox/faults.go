@@ -172,8 +172,7 @@ func (c *call) saveOldConfig(kind kmsg.ConfigResourceType, name, key string) {
 	}
 }
 
-// visible returns the configs of a resource with the old values of those that HideConfig still
-// hides.
+// visible returns a resource's configs as clients see them. A config that HideConfig still hides has its old value.
 func (c *call) visible(r *kmsg.DescribeConfigsRequestResource, entries []configEntry) []configEntry {
 	for k, h := range c.sandbox.hidden {
 		sameResource := k.kind == r.ResourceType && k.name == r.ResourceName

@@ -155,8 +155,8 @@ func (c *cluster) setLeader(p *partition, id int32) {
 	}
 }
 
-// fence marks a broker as dead, as the controller does when a session expires. The broker's
-// replicas leave the ISR, and its partitions get new leaders.
+// fence marks a broker as down, as the controller does when a session expires. The broker's replicas leave the ISR, and
+// its partitions get new leaders.
 func (c *cluster) fence(b *broker) {
 	b.fenceAt = noEvent
 	if b.fenced {

@@ -95,7 +95,7 @@ func (s *Sandbox) WideLink(copyRate int64) int64 {
 	return tenGigabits * max(1, int64(math.Ceil(needed/tenGigabits)))
 }
 
-// SetLink sets the speed of the brokers' links, which must be above 0. Without ids, it sets all.
+// SetLink sets the speed of the brokers' links, which must be above 0. Without ids, it sets the links of all brokers.
 func (s *Sandbox) SetLink(bytesPerSecond int64, ids ...state.BrokerID) {
 	c, unlock := s.lock()
 	defer unlock()

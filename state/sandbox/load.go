@@ -117,7 +117,7 @@ func (c *cluster) loadBroker(from *state.Broker) error {
 	return nil
 }
 
-// loadDirs gives a broker its log directories, or one of unknown size.
+// loadDirs gives a broker its log directories from the snapshot. If there are none, it adds one of unknown size.
 func (b *broker) loadDirs(from *state.Broker) {
 	b.chosenDirs = map[state.TopicPartition]*logDir{}
 	var cordoned []string
@@ -244,8 +244,8 @@ func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Pa
 	return nil
 }
 
-// loadOffsets gives a partition the offsets that it has in the snapshot. It makes them up if they are
-// missing, or if they imply records above Kafka's usual limit.
+// loadOffsets gives a partition the offsets that it has in the snapshot. It generates offsets if the snapshot has none,
+// or if they imply records above Kafka's usual size limit.
 func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	const maxRecordSize = 1 << 20
 	l := &p.log
@@ -264,9 +264,9 @@ func (p *partition) loadOffsets(from *state.Partition, fromTopic *state.Topic) {
 	}
 }
 
-// loadFollowers creates the followers of a partition, and removes dead brokers from its ISR. Each
-// follower starts with the bytes that the snapshot shows as copied. If the snapshot shows nothing,
-// a replica that is being added starts empty, and any other has all bytes.
+// loadFollowers creates the followers of a partition, and removes offline replicas from its ISR. Each follower starts
+// with the bytes that the snapshot shows as copied. If the snapshot shows nothing, a replica that is being added starts
+// empty, and any other has all bytes.
 func (c *cluster) loadFollowers(p *partition, copied map[state.BrokerID]int64) {
 	c.updateFollowers(p, float64(p.size))
 	for _, f := range p.followers {

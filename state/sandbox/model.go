@@ -48,7 +48,7 @@ type broker struct {
 	outdated *outdatedMetadata
 
 	listener net.Listener
-	// reservation is the result of reservePort.
+	// reservation has the connections that keep the broker's port reserved; see reservePort.
 	reservation []net.Conn
 	// The context connected lasts as long as the broker's connections. Calling disconnect cuts them
 	// all.
@@ -89,7 +89,7 @@ type partition struct {
 	epoch    int32
 	// dirs has the log dirs of the replicas, in any order.
 	dirs []*logDir
-	// followers has the replicas that are out of sync, including those on dead brokers.
+	// followers has the replicas that are out of sync, including those on brokers that are down.
 	followers []*follower
 	stalled   bool
 	log       log

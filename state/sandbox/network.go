@@ -7,9 +7,8 @@ import (
 	"syscall"
 )
 
-// Network connects clients and brokers in memory. Without sockets, a test can run under
-// testing/synctest, where the timeouts of clients pass in no time, too. The zero value is
-// ready for use.
+// Network connects clients and brokers in memory. Without sockets, a test can run under testing/synctest, where client
+// timeouts also use simulated time. The zero value is ready for use.
 type Network struct {
 	// listeners maps an address to its *pipeListener.
 	listeners sync.Map

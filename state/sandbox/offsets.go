@@ -105,7 +105,7 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 	}
 }
 
-// offsetsOfGroup returns a group's offsets in the given topics, or all of its offsets for nil.
+// offsetsOfGroup returns a group's offsets in the given topics, or all of its offsets if asked is nil.
 func (c *call) offsetsOfGroup(name string, asked []kmsg.OffsetFetchRequestTopic) (topics []kmsg.OffsetFetchResponseTopic, code int16) {
 	g, code := c.coordinatedGroup(name)
 	if code != 0 {

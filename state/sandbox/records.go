@@ -94,7 +94,7 @@ func (c *call) append(p *partition, records []byte, acks int16) (int64, int16) {
 	return first, 0
 }
 
-// exceeds reports whether a size is above the value of a config. An unknown value is no limit.
+// exceeds reports whether a size is above the value of a config. An unknown value means no limit.
 func exceeds(size int, limit string) bool {
 	n, err := strconv.Atoi(limit)
 	return err == nil && size > n
@@ -280,8 +280,7 @@ func (l *log) fill(bytes int64) {
 	l.end += n
 }
 
-// truncate shortens the offsets in the same proportion as the log's bytes, given their new and
-// their old number.
+// truncate shrinks the log's offset range in proportion to its bytes. The arguments are the new and the old size.
 func (l *log) truncate(size, before int64) {
 	l.end = l.start + int64(float64(l.end-l.start)*float64(size)/float64(before))
 	l.batches = l.batches[:l.batchIndex(l.end)]

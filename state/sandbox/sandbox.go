@@ -45,8 +45,7 @@ type Options struct {
 	// throttle limits. The default is Link if that is set, and otherwise DefaultCopyRate.
 	CopyRate int64
 
-	// SessionTimeout is how long the controller takes to notice a dead broker. The default
-	// is Kafka's, 9 s.
+	// SessionTimeout is how long the controller takes to notice a killed broker. The default is Kafka's, 9 s.
 	SessionTimeout time.Duration
 
 	// CopyDelay is how long a new replica waits before it copies. After a large request,
@@ -61,8 +60,7 @@ type Options struct {
 	// ListPartitionReassignments is always current.
 	MetadataLag time.Duration
 
-	// MutationRate is the quota controller_mutation_rate for new topics, in partitions per second.
-	// 0 is no limit.
+	// MutationRate is the quota controller_mutation_rate for new topics, in partitions per second. 0 means no limit.
 	MutationRate float64
 
 	// Before43 ends a move as Kafka 4.0 to 4.2 do: only once all replicas of the target are in
@@ -132,8 +130,8 @@ func Start(o Options) (*Sandbox, error) {
 	return s, nil
 }
 
-// listen opens the ports of all brokers. It closes those of dead brokers again, after it has noted
-// their numbers for RestartBroker.
+// listen opens the ports of all brokers. If a broker is down, listen records its port number for RestartBroker, and
+// closes the port again.
 func (s *Sandbox) listen(first string) error {
 	host, text, err := net.SplitHostPort(first)
 	port, notNumber := strconv.Atoi(text)
@@ -165,7 +163,7 @@ func (s *Sandbox) listen(first string) error {
 }
 
 // reservePort returns both ends of a connection to a listener, or fewer after an error. While they are open, the
-// system gives the port to no program that asks for a free one, so a stopped broker can get it back.
+// operating system does not hand out the port as a free port. So a stopped broker can restart on the same port.
 func reservePort(l net.Listener) []net.Conn {
 	client, err := net.Dial("tcp", l.Addr().String())
 	if err != nil {
@@ -178,8 +176,7 @@ func reservePort(l net.Listener) []net.Conn {
 	return []net.Conn{client, server}
 }
 
-// Bootstrap returns the addresses of the brokers that run, in the order of
-// their ids.
+// Bootstrap returns the addresses of the running brokers, in the order of their ids.
 func (s *Sandbox) Bootstrap() []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -195,7 +192,7 @@ func (s *Sandbox) Bootstrap() []string {
 // ClusterID returns the cluster's id.
 func (s *Sandbox) ClusterID() string { return s.cluster.id }
 
-// Close stops all brokers, and returns when no goroutine of theirs is left. The error is always nil.
+// Close stops all brokers, and waits for their goroutines to exit. The error is always nil.
 func (s *Sandbox) Close() error {
 	s.stop()
 	s.serving.Wait()

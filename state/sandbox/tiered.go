@@ -8,10 +8,10 @@ import (
 	"ballast/state"
 )
 
-// The sandbox uploads nothing, but it has the remote offsets of its snapshot. A new replica does not
-// copy the bytes of Partition.Skipped. As in Kafka, it then reports a smaller size than the other replicas,
-// until retention has deleted those records from them, too. Sandbox.Snapshot, and the check whether a disk
-// overflows, count its full size at once, so a test notices a disk that would fill later.
+// This file simulates tiered storage. The sandbox uploads nothing, but keeps the remote offsets of its snapshot. A new
+// replica does not copy the bytes of Partition.Skipped. As in Kafka, it then reports a smaller size until retention
+// deletes those records from the other replicas. Sandbox.Snapshot and the disk overflow check use the replica's full
+// size as soon as it catches up, so a test notices a disk that would fill later.
 
 // localStartOffset is the timestamp with which ListOffsets asks for the first offset on the leader's disk.
 const localStartOffset = -4
@@ -29,7 +29,7 @@ func (p *partition) firstUntiered() int64 {
 	return p.log.start + int64(share*float64(p.log.end-p.log.start))
 }
 
-// skipTiered credits the replicas that a move adds with the bytes that they skip.
+// skipTiered counts the skipped bytes as already copied, for each replica that a move adds.
 func (p *partition) skipTiered() {
 	for _, f := range p.followers {
 		if f.skipped == 0 && !f.caughtUp && slices.Contains(p.adding, f.broker) {
@@ -39,7 +39,7 @@ func (p *partition) skipTiered() {
 	}
 }
 
-// reserveSkipped counts the full size of a replica that has caught up, and notes at which offset it starts.
+// reserveSkipped adds a caught-up replica's skipped bytes to its disk's usage, and records the replica's first offset.
 func (c *cluster) reserveSkipped(f *follower) {
 	if f.skipped == 0 {
 		return
@@ -79,7 +79,8 @@ const lastUploadedOffset = -5
 
 func (t *topic) isTiered() bool { return strings.EqualFold(t.overrides[state.RemoteStorage], "true") }
 
-// lastUploaded returns the last offset in tiered storage, or -1. Uploads keep up, unless the snapshot shows more.
+// lastUploaded returns the last offset in tiered storage, or -1. If the snapshot sets Partition.Skipped, only those
+// bytes count as uploaded. Otherwise the whole log counts as uploaded.
 func (p *partition) lastUploaded() int64 {
 	switch first := p.firstUntiered(); {
 	case !p.topic.isTiered():
@@ -90,8 +91,8 @@ func (p *partition) lastUploaded() int64 {
 	return p.log.end - 1
 }
 
-// waitsForLocalRecord reports whether a new replica cannot start, because it skips tiered records and the leader has
-// no others. Kafka 4.4 behaves like this.
+// waitsForLocalRecord reports whether a new replica cannot start, because it skips tiered records and the leader has no
+// local records. Kafka 4.4 behaves like this.
 func (c *cluster) waitsForLocalRecord(f *follower) bool {
 	if p := f.p; p.size > 0 || p.turnover > 0 || p.log.start == 0 || !p.topic.isTiered() || !slices.Contains(p.adding, f.broker) {
 		return false

@@ -287,7 +287,7 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	order := slices.Clone(live)
 	slices.SortStableFunc(order, func(a, b *broker) int { return cmp.Or(place[a]-place[b], strings.Compare(a.rack, b.rack)) })
 	for _, b := range c.brokers {
-		if b.fenced { // Dead brokers are used only if there are too few live ones.
+		if b.fenced { // Fenced brokers are used only if there are too few live ones.
 			order = append(order, b)
 		}
 	}

@@ -47,8 +47,8 @@ func (p *partition) applyTurnover(now time.Time) {
 // timestamps. A lookup by time does not find records outside of all spans, such as those of a
 // snapshot without rates.
 type span struct {
-	// The first two fields are the span's offsets, and the other two are its times. The second
-	// field of each pair is zero until the span has ended.
+	// The span covers the offsets [first, end) and the times [from, to]. Both upper bounds are zero until the span has
+	// ended.
 	first, end int64
 	from, to   time.Time
 }

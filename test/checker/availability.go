@@ -43,8 +43,8 @@ func acceptsWritesWithoutFaults(r sandbox.Replication) bool {
 // checkWrite returns an error if one request has made a partition of a topic refuse writes. No
 // fault can happen between the two given states, so the request is the cause.
 //
-// mayLackTemporaryMinISR means that a fault can have kept ballast from lowering the topic's min ISR. A move is
-// then allowed to prolong an existing outage, as docs/safety.md says.
+// mayLackTemporaryMinISR means that a fault may have kept ballast from lowering the topic's min ISR. A move is then
+// allowed to prolong an existing outage, as docs/safety.md says.
 func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bool) error {
 	for id := range min(len(before.partitions), len(after.partitions)) {
 		tp := state.TopicPartition{Topic: name, Partition: int32(id)}
@@ -67,8 +67,8 @@ func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bo
 	return nil
 }
 
-// mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the
-// approval can have prevented that.
+// mayLackTemporaryMinISR reports whether the plan sets a temporary min ISR for a topic, and a fault since the approval
+// may have prevented that.
 func (r *Run) mayLackTemporaryMinISR(v sandbox.View, topic string) bool {
 	for _, temporary := range r.plan.TemporaryMinISRs {
 		if temporary.Topic == topic {

@@ -236,7 +236,7 @@ func (c *Checker) Disturb(v sandbox.View, d sandbox.Disturbance) {
 	}
 	for tp := range c.moving {
 		if tp.Topic == d.Topic && d.Config == "" {
-			c.copies.overruled = true // Another tool can have replaced the move.
+			c.copies.overruled = true // Another tool may have replaced the move.
 		}
 	}
 	for _, r := range c.runs {

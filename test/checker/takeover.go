@@ -18,8 +18,8 @@ func (c *Checker) movingPartition(v sandbox.View, w write) *state.Partition {
 	return &v.Topic(w.Topic).Partitions[w.Partition]
 }
 
-// checkTakeover returns an error if the cancel of an earlier move drops a replica in sync that the plan keeps. A
-// disk that fills excuses that, and so does metadata that does not show the replica in sync yet.
+// checkTakeover returns an error if the cancel of an earlier move drops a replica in sync that the plan keeps. Such a
+// cancel is allowed if a fault has taken disk space, or if the metadata does not show the replica in sync yet.
 func (r *Run) checkTakeover(v sandbox.View, w write) error {
 	if w.kind != cancelMove || !r.checker.copies.spaceTaken.IsZero() {
 		return nil

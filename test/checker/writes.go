@@ -42,8 +42,8 @@ func (r *Run) checkShown(v sandbox.View, w write) error {
 	return nil
 }
 
-// isDemotion reports whether a write belongs to a demote step. Such a step can submit one of ballast's own
-// moves again, but must never change the brokers on which a partition ends.
+// isDemotion reports whether a write belongs to a demote step. Such a step can submit one of ballast's own moves again,
+// but must never change a partition's set of target brokers.
 func (r *Run) isDemotion(v sandbox.View, w write) bool {
 	isShown := func(s step) bool { return s.Kind == "demote" && s.Topic == w.Topic && s.has(w) }
 	if (w.kind != reassign && w.kind != electLeaders) || !slices.ContainsFunc(r.plan.Steps, isShown) {

@@ -89,7 +89,7 @@ func (c *Cluster) Reset(ctx context.Context) error {
 	}
 	topics := listed.Names()
 	c.client.PurgeTopicsFromClient(topics...) // a new topic of the same name has another id
-	// Brokers learn of changes in order, so one that has lost the topics has also lost the ACLs.
+	// Brokers apply changes in order, so a broker that shows the topics as deleted has also dropped the ACLs.
 	if deleted, err := admin.DeleteTopics(ctx, topics...); err != nil || deleted.Error() != nil {
 		return cmp.Or(err, deleted.Error())
 	}

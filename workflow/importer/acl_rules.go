@@ -73,8 +73,8 @@ func (r aclRule) attributes() []edit {
 	}
 }
 
-// similarity counts the entries of the lists that a block of literals shares with the rule. It is 0 for a
-// block of another type, or without a shared resource.
+// similarity counts the resources, operations and hosts that a block shares with the rule. The block must
+// have only literals. The result is 0 if the block has another type, or shares no resource.
 func (r aclRule) similarity(b *hclsyntax.Block) int {
 	shared := func(name string, list int) (count int) {
 		if a := b.Body.Attributes[name]; a != nil {

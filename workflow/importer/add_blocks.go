@@ -102,9 +102,9 @@ func (im *importer) warnOfLateTeams() {
 			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
 }
 
-// undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. Only its name
-// can exclude a topic: ACLs do not show who creates it. A topic is imported anyway if Options.Topics has its
-// exact name.
+// undeclaredTopics returns the topics to import, sorted by name, and the topics that it skips. It recognizes
+// an application's topics only by name, because ACLs do not show who creates a topic. A topic is imported
+// anyway if Options.Topics has its exact name.
 func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipped) {
 	d, s, o := im.desired(), im.snapshot, im.options
 	describe := im.topicDescriber()

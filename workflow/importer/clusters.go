@@ -74,7 +74,7 @@ func (im *importer) addCluster(c config.Cluster) {
 	im.change(edited, added)
 }
 
-// addClusterID completes a cluster block that a person wrote. With several clusters, apply needs the id.
+// addClusterID adds a missing cluster_id to an existing cluster block. With several clusters, apply needs the id.
 func (im *importer) addClusterID() {
 	if im.options.ClusterID == "" || !im.hasOtherClusters() {
 		return

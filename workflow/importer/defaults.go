@@ -17,8 +17,8 @@ import (
 	"ballast/state"
 )
 
-// This file writes the usual values of each cluster into the defaults block, so that topic blocks state only
-// their exceptions.
+// This file writes the usual (most common) values of each cluster into the defaults block, so that topic
+// blocks state only their exceptions.
 
 const minISRPath = "config." + state.MinISRConfig
 
@@ -27,17 +27,17 @@ const minISRPath = "config." + state.MinISRConfig
 var usualPaths = []string{"partitions", "replication_factor", minISRPath}
 
 const (
-	// minPlurality is how many topics make the most common value usual, although it has no majority.
+	// minPlurality is how many topics must share the most common value to make it the default without a majority.
 	minPlurality = 5
-	// minForPartitions is how many topics make a first default for partitions. Two can agree by chance.
+	// minForPartitions is how many topics must agree to add a default for partitions. Two topics can agree by chance.
 	minForPartitions = 3
 )
 
-// tally counts which value of one default the topics need.
+// tally counts the topics' votes for the value of one default.
 type tally struct {
 	// current is the value of the default, or null.
 	current cty.Value
-	// votes has a value for each topic. A topic that needs no new line counts for current.
+	// votes has a value for each topic. A topic that needs no edit votes for the current value.
 	votes []cty.Value
 }
 
@@ -71,7 +71,7 @@ func (t tally) usual(path string) (value cty.Value, isDecided bool) {
 }
 
 // declaredValue returns the partitions, the replication factor or a config, as an import would write it. For
-// any other path it returns a text that no edit writes.
+// any other path it returns a placeholder that differs from the value of every edit.
 func declaredValue(t *config.Topic, path string) cty.Value {
 	switch key, isConfig := strings.CutPrefix(path, "config."); {
 	case path == "partitions":
@@ -88,7 +88,7 @@ func declaredValue(t *config.Topic, path string) cty.Value {
 }
 
 // tallyOf counts the votes on a default. Declared topics vote with their edits, and new ones with their live
-// values. A topic for which a named defaults block decides has no vote.
+// values. A topic has no vote if a named defaults block sets the value for it.
 func (im *importer) tallyOf(path string, edits map[string][]edit, added []*importedTopic) tally {
 	d := im.desired()
 	t := tally{current: declaredValue(&d.Defaults, path)}
@@ -125,10 +125,10 @@ func (im *importer) usualValues(edits map[string][]edit) map[string]cty.Value {
 	for _, path := range lists.SortedUnique(slices.AppendSeq(slices.Clone(usualPaths), maps.Keys(d.Defaults.Lines))) {
 		values[path], isDecided[path] = im.tallyOf(path, edits, added).usual(path)
 	}
-	// New topics must fit into the cluster, even if it has too few topics for a vote.
+	// The defaults must work for new topics in this cluster, even if it has too few topics for a vote.
 	intOf := func(path string) int { return topicconfig.IntValue(hclfile.ValueText(values[path])) }
 	brokers := len(im.snapshot.Brokers)
-	// A single replica is rarely meant for a larger cluster that is added later.
+	// A default replication factor of 1 is rarely meant for a larger cluster that is added later.
 	needsFactor := d.Defaults.Source.File == "" || (im.isAddingCluster() && d.Defaults.ReplicationFactor == 1)
 	if needsFactor && !isDecided["replication_factor"] {
 		factor, minISR := config.StarterReplication(d.Cluster, brokers)
@@ -164,8 +164,9 @@ func (im *importer) survivesAStop(values map[string]cty.Value) bool {
 	return factor > max(1, topicconfig.IntValue(minISR))
 }
 
-// usualRedundancy returns the most common pair of replication factor and min ISR that survives the stop of a broker.
-// Separate votes can combine values that no topic has. It returns nil if most topics do not survive either.
+// usualRedundancy returns the most common pair of replication factor and min ISR that survives the stop of a
+// broker. Voting on each value separately can give a pair that no topic has. It returns nil if most topics
+// would not survive the stop.
 func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]cty.Value) {
 	names := append(lists.Map(added, func(t *importedTopic) string { return t.name }),
 		lists.Map(im.desired().Topics, func(t config.Topic) string { return t.Name })...)
@@ -196,7 +197,7 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 		return false
 	}
 	values := im.usualValues(nil)
-	// Defaults alone must not hide that the options select nothing, or that the import names no cluster.
+	// Write no defaults if that would hide that the options select no topic, or that the import names no cluster.
 	topics, _ := im.undeclaredTopics()
 	isPointless := len(topics) == 0 && (im.options.Topics != nil || im.desired().Cluster.Name == "")
 	if len(values) == 0 || isPointless {
@@ -240,8 +241,8 @@ func (im *importer) editDefaults(byTopic map[string][]edit) {
 	}
 }
 
-// changedDefaults returns a line for each usual value that differs. A person must see these, since old topics
-// can outvote a replication factor or a min ISR that was chosen for new ones.
+// changedDefaults returns a line for each usual value that differs. The user must see these lines, because
+// old topics can outvote a replication factor or a min ISR that was chosen for new topics.
 func changedDefaults(before, after *config.Topic) (lines []string) {
 	for _, path := range usualPaths {
 		if value := declaredValue(after, path); !value.RawEquals(declaredValue(before, path)) {
@@ -273,7 +274,7 @@ func (im *importer) shortenOverrides(others []*config.Desired) {
 	im.edit(edits)
 }
 
-// removeNeedlessNulls removes each null in the on blocks of edited topics that has no value left to undo.
+// removeNeedlessNulls removes the nulls that no longer override any value from the on blocks of edited topics.
 func (im *importer) removeNeedlessNulls(others []*config.Desired) {
 	edits := map[*block][]edit{}
 	for _, b := range im.blocks() {
@@ -315,8 +316,8 @@ func isPlainTopic(text string) bool {
 	return true
 }
 
-// exceptionEdits moves a value of a topic into the on blocks of the clusters that use it, so that the others
-// can inherit their defaults. It returns no edits unless that saves overrides.
+// exceptionEdits moves a value of a topic into the on blocks of the clusters that use it, so that the other
+// clusters inherit their defaults. It returns edits only if the block then has fewer overrides.
 func exceptionEdits(b *block, path string, clusters []*config.Desired) []edit {
 	value, _ := hclfile.StatedValues(b.Block)[path].Value(nil) // It is a literal.
 	overrides := hclfile.Overrides(b.Block)

@@ -241,7 +241,7 @@ func (e edit) replace(text string, name hcl.Range, value hclsyntax.Expression) (
 	case isList && e.value.Type().IsTupleType():
 		return text[:start] + editList(text, list, e.value.AsValueSlice()) + text[end:], nil
 	}
-	// The new value has no place for comments, so it gets a new line.
+	// The new value cannot hold the comments. Leave them in place, and write the assignment on a new line.
 	return e.applyTo(remove(text, name, value.Range()))
 }
 
@@ -252,7 +252,7 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	starts = append(starts, list.SrcRange.End.Byte-1)
 	endsLine := func(s string) bool { return strings.HasSuffix(strings.TrimRight(s, " \t"), "\n") }
 	isMultiline := endsLine(text[:list.SrcRange.End.Byte-1])
-	// comma returns what follows an element, once that is no longer in wanted.
+	// comma returns the separator after an element. Call it after removing that element from wanted.
 	comma := func() string {
 		if len(wanted) > 0 || isMultiline {
 			return ","
@@ -283,7 +283,8 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	return edited + "]"
 }
 
-// cutComma splits the text after an element of a list at its comma. Without a comma, all text is in after.
+// cutComma splits the text after an element of a list at its comma. Without a comma, the second result has
+// the whole text.
 func cutComma(text string) (before, after string) {
 	tokens, _ := hclsyntax.LexConfig([]byte(text), "", hcl.InitialPos) // The text is part of a valid file.
 	for _, token := range tokens {

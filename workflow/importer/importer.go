@@ -38,7 +38,8 @@ type Options struct {
 	NewCluster *config.Cluster
 	// LocalJournal leaves out the journal block that a first cluster would otherwise get.
 	LocalJournal bool
-	// ClusterID is added to the existing block of the imported cluster, unless that has one. It can be "".
+	// ClusterID is added to the existing block of the imported cluster, unless that block has a cluster_id.
+	// It can be "".
 	ClusterID string
 	// Separator splits topics into files by the part of their names before it. With "",
 	// they share one file.
@@ -71,9 +72,9 @@ type Result struct {
 // Skipped is a topic that an import leaves undeclared.
 type Skipped struct {
 	Topic string
-	// Reason continues "3 topics, ", as in "internal to Kafka".
+	// Reason says why the topic is skipped, in words that can follow "3 topics, ", such as "internal to Kafka".
 	Reason string
-	// Glob is what unmanaged.expected needs for the topic. It is "" if the topic is already expected.
+	// Glob is the glob to add to unmanaged.expected for the topic. It is "" if the topic is already expected.
 	Glob string
 }
 

@@ -64,8 +64,8 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 	im.edit(edits)
 }
 
-// forCluster sends each edit to the line that gives the imported cluster its value. If other clusters use
-// that line too, the edit goes into the cluster's on block.
+// forCluster directs each edit to the line that sets the value for the imported cluster. If other clusters
+// use that line too, the edit goes into the cluster's on block.
 func (im *importer) forCluster(b *block, edits []edit) []edit {
 	if len(edits) == 0 {
 		return nil
@@ -76,7 +76,7 @@ func (im *importer) forCluster(b *block, edits []edit) []edit {
 		return edits
 	}
 	clusters, _ := im.clustersOf(b)
-	// These two can hide the configs of the outer block without naming them.
+	// These two attributes can hide the configs of the outer block without naming them.
 	hidesConfigs := overrides[own]["config"] != nil || overrides[own]["ignore_config"] != nil
 	edits = slices.Clone(edits)
 	for i, e := range edits {

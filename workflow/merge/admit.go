@@ -34,7 +34,7 @@ type unit struct {
 	changes []*change
 	// keys lists what the unit adds to the scope of a plan.
 	keys []plans.Key
-	// reason says why the unit was not admitted. It is empty if it was.
+	// reason says why the unit was not admitted. It is empty for an admitted unit.
 	reason string
 }
 
@@ -156,7 +156,7 @@ type admission struct {
 	admitted []*unit
 	refused  []*unit
 	failures map[string]int // failures counts the failed plans per team.
-	// byKafka has the reasons that come from the brokers.
+	// byKafka has the reasons of the errors with the code RefusedByKafka.
 	byKafka []string
 }
 
@@ -218,7 +218,7 @@ func (a *admission) admitTogether(candidates []*unit) (errs map[plans.Address]st
 	return nil, false
 }
 
-// admitByTeam admits the candidates of the teams that are not at fault, and splits those of each other team.
+// admitByTeam admits the candidates of the teams that cause no error. It calls split for each team that causes one.
 func (a *admission) admitByTeam(candidates []*unit) {
 	of := func(teams ...string) []*unit {
 		return lists.Filter(candidates, func(u *unit) bool { return slices.Contains(teams, u.team) })
@@ -236,8 +236,7 @@ func (a *admission) isOutOfTries(u *unit) bool { return a.failures[u.team] >= ma
 // into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided
 // any further.
 func (a *admission) split(candidates []*unit, errs map[plans.Address]string) {
-	// Of the units at an address with an error, one goes into the list first, and the rest into the list
-	// further.
+	// For each address with an error, the list first gets one unit, and the list further gets the remaining units.
 	var unaffected, first, further []*unit
 	seen := map[plans.Address]bool{}
 	for _, u := range candidates {

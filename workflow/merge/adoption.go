@@ -10,10 +10,10 @@ import (
 	"ballast/state"
 )
 
-// A new block of a topic or a quota adopts what the cluster already has under that name. Its review can have
-// said "create", so the merge makes only harmless changes. losses.go refuses those that delete records.
+// A new topic or quota block adopts the object that the cluster already has under that name. The review may have shown
+// "create" instead, so the merge makes only harmless changes. losses.go refuses changes that delete records.
 
-// refuseHarmfulAdoptions makes the changes of new blocks conflict if they could harm clients or undo a fix by hand.
+// refuseHarmfulAdoptions marks the changes of new blocks as conflicts if they could harm clients or undo a manual fix.
 func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.Snapshot) {
 	// A block is also new if a later merge has edited it before any job tried to create its topic.
 	awaitsCreation := map[plans.Address]bool{}
@@ -65,7 +65,8 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 	return ""
 }
 
-// shrinkingPartitions returns the partitions that would lose replicas by a replication factor or by placement rules.
+// shrinkingPartitions returns the partitions that would lose replicas because of the declared replication
+// factor or placement rules.
 func (c *change) shrinkingPartitions(t *state.Topic, block *config.Topic) (shrinking []int32) {
 	factor := block.ReplicationFactor
 	if c.Field == plans.FieldReplicas {

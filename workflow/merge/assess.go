@@ -17,9 +17,9 @@ import (
 // Open is an open change as `ballast drift` reports it.
 type Open struct {
 	journal.OpenChange
-	// IsBlocked is false if the change needs only time: a job, a copy, a restart or the end of a pause.
+	// IsBlocked is false if the change only waits for a job, a copy, a restart or the end of a pause.
 	IsBlocked bool
-	// Target is the -target that applies a held change by hand, or "".
+	// Target is the -target that applies a held change (see held.go) by hand, or "".
 	Target string
 }
 
@@ -27,7 +27,7 @@ type Open struct {
 // job would, with the given options of the planner. It fails if m.Read does, or if no plan can be made.
 func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 	base, head := m.declarations()
-	head.Balance = nil // Balancing takes long to plan, and needs only time.
+	head.Balance = nil // Balancing takes long to plan, and never needs a person to act.
 	changes, _, err := m.collectChanges(base, head)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,8 @@ func needOnlyBrokers(changes []*change, plan func([]*change) *plans.Plan) map[pl
 	return lists.Set(lists.Map(written, func(c *change) plans.Key { return c.Key }))
 }
 
-// recovered returns the cluster once its restarting brokers are back and in sync, and its moves have ended.
+// recovered returns the cluster as it will be once its restarting brokers are back and in sync, and its moves
+// have ended.
 func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 	s := *live
 	s.Brokers = lists.Map(s.Brokers, func(b state.Broker) state.Broker {

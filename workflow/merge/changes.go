@@ -37,9 +37,9 @@ type change struct {
 	conflict string
 	// isUnexpectedLoss is true if the conflict comes from refuseUnexpectedLosses.
 	isUnexpectedLoss bool
-	// isHarmfulAdoption is true if it comes from refuseHarmfulAdoptions.
+	// isHarmfulAdoption is true if the conflict comes from refuseHarmfulAdoptions.
 	isHarmfulAdoption bool
-	// isReportedOnce is true if the change does not stay open, because it might never close.
+	// isReportedOnce is true if the journal does not keep the change, because it might stay open forever.
 	isReportedOnce bool
 	// isImplied is true for a live ACL that is no longer declared, and stays only because another declared
 	// ACL implies it.

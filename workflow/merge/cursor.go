@@ -10,7 +10,7 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file returns the cursor that a job saves before its run, and after each way in which the run can end.
+// This file builds the cursors that a job saves: one before its run, and one for each way in which the run can end.
 
 // maxEarlier limits the length of journal.Cursor.Earlier. A force push seldom drops more merges than this.
 const maxEarlier = 10
@@ -51,8 +51,8 @@ func Done(c journal.Cursor) journal.Cursor {
 	return after
 }
 
-// Reopen takes the result of Done, and opens the changes again that failed the final check. The argument planned has
-// the open changes from before the run. A change that somebody has reverted is a conflict, so no job repeats it.
+// Reopen takes the result of Done, and reopens the changes that failed the final check. The argument planned has the
+// open changes from before the run. A change that somebody has reverted becomes a conflict, so no job repeats it.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
 	undone := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict || u.State == plans.Unverified })
 	for _, key := range planned {
@@ -62,11 +62,11 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
 		waiting := slices.IndexFunc(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting && u.Key == key.Key })
 		switch {
-		case reverted >= 0 && key.Field == plans.FieldDead: // A replica on a dead broker or disk is never a fix by hand.
+		case reverted >= 0 && key.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
 			key = leftPending(key, undone[reverted].Reason)
 		case reverted >= 0:
 			key, c.Stale = hold(key, journal.CauseConflict, undone[reverted].Reason), true
-		case waiting >= 0 && !key.Partial: // A draining broker has got new replicas.
+		case waiting >= 0 && !key.Partial: // A draining broker has received new replicas.
 			key = leftPending(key, remainder[waiting].Reason)
 		default:
 			continue
@@ -76,7 +76,7 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 	return c
 }
 
-// asksFor reports whether the change of a key can be the cause of an edit that is unmet.
+// asksFor reports whether the change of a key can have requested the unmet edit u.
 func asksFor(key plans.Key, u plans.Unmet) bool {
 	isPlacement := u.CanMove() || u.Address.IsBroker()
 	return key == u.Key || (slices.Contains(u.Causes, key.Address) && (key.Field == plans.FieldAbsent || (key.CanMove() && isPlacement)))
@@ -108,7 +108,7 @@ func Stopped(c journal.Cursor, reason string, failed ...apply.Left) journal.Curs
 // gates have postponed. isKnown is true if earlier jobs have reported all the changes that wait for these parts.
 func Postponed(c journal.Cursor, parts []apply.Left) (after journal.Cursor, isKnown bool) {
 	after = withoutOpen(c)
-	after.Plan = c.Plan // `apply -resume` can still finish it.
+	after.Plan = c.Plan // `apply -resume` can still finish the plan.
 	var others journal.Cursor
 	isKnown = true
 	for _, key := range c.Open {
@@ -136,9 +136,9 @@ func canWaitFor(key journal.OpenChange, part apply.Left) bool {
 	return key.Address == part.Address || (isMove && key.CanMove() && topicOf(key.Key) == "")
 }
 
-// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that were copying
-// replicas. No job starts those again. They stay open, except for the balance, because the load is never exactly even.
-// The repair of a dead broker or disk stays pending, since its replicas are still lost.
+// Cancelled returns the cursor to save after `ballast cancel`, and the keys of the changes that were copying replicas.
+// No job restarts these changes, but they stay open. Only a change of the balance is closed, because the load is never
+// exactly even. The repair of a dead broker or disk stays pending, since its replicas are still lost.
 func Cancelled(c journal.Cursor) (after journal.Cursor, cancelled []plans.Key) {
 	after = withoutOpen(c)
 	for _, key := range c.Open {

@@ -25,8 +25,8 @@ type Merge struct {
 	// with its original value.
 	Live *state.Snapshot
 	Now  time.Time
-	// IsIdle means that Live has only the metadata. No change must be new or pending. The open ones are then
-	// listed as the journal has them.
+	// IsIdle means that Live has only the metadata. There must be no new or pending change. Decide then lists
+	// the open changes as the journal has them.
 	IsIdle bool
 }
 
@@ -79,8 +79,8 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 	return d, nil
 }
 
-// planChanges sets the verdict of each change, and returns the plan for those that can be written. The plan has only
-// errors that no single change causes.
+// planChanges sets the verdict of each change, and returns the plan for those that can be written. If the
+// plan has errors, no single change causes them.
 func planChanges(changes []*change, base, head *declarations, live *state.Snapshot, makePlan Planner) (p *plans.Plan) {
 	judge(changes, head, live)
 	closeWithoutOldValue(changes, live)
@@ -105,7 +105,8 @@ func (m *Merge) declarations() (base, head *declarations) {
 	return declare(m.Base), declare(slices.Compact(slices.Concat(Versions{m.Head}, m.Base)))
 }
 
-// add adds the notes about a judged change to the decision. Unless it is done, it also stays open in the cursor.
+// add adds the notes about a judged change to the decision. It also keeps the change open in the cursor,
+// unless the change is done or has isReportedOnce.
 func (d *Decision) add(c *change, live *state.Snapshot) {
 	switch c.verdict {
 	case done:

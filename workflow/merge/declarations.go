@@ -298,8 +298,8 @@ func diff(base, head *declarations, live *state.Snapshot) []plans.Key {
 	return slices.SortedFunc(maps.Keys(changed), plans.Key.Compare)
 }
 
-// hasSameBlock reports whether a topic has identical blocks, classes and sites in two configurations. That is true of
-// most topics, and much cheaper to find out than their values.
+// hasSameBlock reports whether a topic has identical blocks, classes and sites in two configurations. That is
+// true of most topics, and much cheaper to check than comparing their values.
 func hasSameBlock(name string, a, b *declarations) bool {
 	if a.Topic(name) == nil || !reflect.DeepEqual(a.Topic(name), b.Topic(name)) {
 		return false

@@ -11,9 +11,10 @@ import (
 )
 
 // An open change that is not pending is held: it conflicts, was cancelled or was skipped. No job writes it.
-// This file closes it once the cluster agrees with git.
+// This file closes a held change once the cluster agrees with git.
 
-// hold returns the record of a change that no job tries again. It expects no value, so it can overwrite none.
+// hold returns the record of a change that no job tries again. The record has no expected values, so the
+// change cannot overwrite anything.
 func hold(k journal.OpenChange, cause journal.Cause, reason string) journal.OpenChange {
 	return journal.OpenChange{
 		Key: k.Key, Cause: cause, Reason: reason,
@@ -33,8 +34,8 @@ func splitPending(changes []*change) (pending, held []*change) {
 	return lists.Filter(changes, (*change).IsPending), slices.DeleteFunc(slices.Clone(changes), (*change).IsPending)
 }
 
-// recheck gives each held change the verdict done or conflicts. A change that cannot be read stays open. The pending
-// changes must have their verdicts.
+// recheck sets the verdict of each held change to done or conflicts. A change stays open if its declaration
+// or its live value cannot be read. The pending changes must already have their verdicts.
 func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	if m.IsIdle {
 		return

@@ -55,7 +55,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	}
 }
 
-// judge sets the verdict of one change. It is done unless a case finds a difference.
+// judge sets the verdict of one change. The verdict is done unless one of the cases below finds a difference.
 func (c *change) judge(head *declarations, live *state.Snapshot) {
 	c.verdict = done
 	switch {

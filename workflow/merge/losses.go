@@ -10,10 +10,11 @@ import (
 	"ballast/state"
 )
 
-// This file keeps a merge from deleting records that its review could not show. A review knows git and an older
-// snapshot. So besides consent, a loss needs a live value that git expected, and a topic that the head can read.
+// This file keeps a merge from deleting records that its review could not show. A review sees only git and an
+// older snapshot. So consent is not enough to delete records. The live value must also be the one that git
+// declares, and the topic must have no errors in the head.
 
-// setsLimit reports whether the change is of a config or a default that can delete records.
+// setsLimit reports whether the change sets a topic config or a broker default that can delete records.
 func (c *change) setsLimit() bool {
 	if isKnownValue(c.Key) {
 		return plans.CanDeleteRecords(entityOf(c.Key).Kind().Key(c.Item).Topic)
@@ -21,14 +22,14 @@ func (c *change) setsLimit() bool {
 	return c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item)
 }
 
-// writtenLimits returns the changes that are about to write such a config or default, grouped by address.
+// writtenLimits returns the changes that are about to be written and for which setsLimit is true, grouped by address.
 func writtenLimits(changes []*change) [][]*change {
 	written := lists.Filter(changes, func(c *change) bool { return c.verdict == writes && c.setsLimit() })
 	return lists.GroupBy(written, func(c *change) plans.Address { return c.Address })
 }
 
-// refuseUnexpectedLosses makes a change conflict if it would delete records, and no commit declares the value
-// that keeps them now. For example, a review shows a new topic, and somebody creates it before the merge.
+// refuseUnexpectedLosses marks a change as a conflict if it would delete records by overwriting a live value
+// that no commit declares. For example, a review shows a new topic, and somebody creates it before the merge.
 func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *state.Snapshot) {
 	isNewBlock := map[plans.Address]bool{}
 	for _, c := range changes {
@@ -70,13 +71,14 @@ func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
 	}
 }
 
-// refuseLoss makes a change conflict. The argument found describes the cluster.
+// refuseLoss marks a change as a conflict because it would delete records. The argument found describes the live value.
 func (c *change) refuseLoss(found, loss string) {
 	c.isUnexpectedLoss = true
 	c.refuse(found + ". The new value would delete " + loss)
 }
 
-// isDefaultUnexpected reports whether git declares the default of a topic config, and the cluster has another.
+// isDefaultUnexpected reports whether git declares the default of a topic config, and the cluster has a
+// different default.
 func isDefaultUnexpected(name string, base, head *declarations, live *state.Snapshot) bool {
 	info, _ := topicconfig.KnownKey(name)
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
@@ -92,8 +94,8 @@ func isDefaultUnexpected(name string, base, head *declarations, live *state.Snap
 	return !sameValue(key, found, base.value(key).text) && !sameValue(key, found, head.value(key).text)
 }
 
-// isDefaultUndeclared reports whether somebody has set the cluster's default of a topic config by hand. It can have
-// changed since the review, which named the records that a reset to this default deletes.
+// isDefaultUndeclared reports whether somebody has set the cluster's default of a topic config by hand. That
+// default may have changed since the review, so a reset could delete more records than the review showed.
 func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inheritance) bool {
 	info, _ := topicconfig.KnownKey(name)
 	inherited, _ := inheritance.Inherited(name)
@@ -103,8 +105,8 @@ func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inh
 
 const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"
 
-// deferUnreadableLosses makes the broker defaults wait if they would delete records of a topic that the head
-// cannot read. The unreadable block could give the topic its own value.
+// deferUnreadableLosses makes the broker defaults wait if they would delete records of a topic whose
+// declaration has errors in the head. That declaration could override the default.
 func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapshot) {
 	isUnreadable := func(lost plans.InheritedLoss) bool {
 		return slices.ContainsFunc(lost.Topics, func(name string) bool { return !head.canReadTopic(name) })

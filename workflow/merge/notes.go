@@ -26,7 +26,7 @@ type Note struct {
 	// Own is true if the change is new in this run, or if this run's plan includes it. Only such notes
 	// make the run fail.
 	Own bool
-	// Opened is the time since which the change is open. It is zero if the journal does not keep the note.
+	// Opened is when the change was opened. It is zero if the journal does not keep the note.
 	Opened time.Time
 	// Target is the narrowest -target that writes a held change by hand, or "" if there is none.
 	Target string
@@ -35,7 +35,7 @@ type Note struct {
 // Label is the word that a note begins with.
 type Label string
 
-// The first two labels are causes of open changes.
+// These are labels of notes. Pending and Conflict each correspond to a journal.Cause.
 const (
 	Pending    Label = "Pending"
 	Conflict   Label = "Conflict"
@@ -151,13 +151,13 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 // Own returns only the notes about the run's own changes. If there are any, the run fails.
 func (n Notes) Own() Notes { return lists.Filter(n, func(note Note) bool { return note.Own }) }
 
-// With returns the notes that have a label.
+// With returns the notes that have the given label.
 func (n Notes) With(label Label) Notes {
 	return lists.Filter(n, func(note Note) bool { return note.Label == label })
 }
 
-// Unmet returns what a job's plan leaves of its request. That request has only the job's own changes, so those of
-// earlier merges do not fail it.
+// Unmet returns the job's own changes that the plan leaves undone, and the plan's exempt entries. It leaves
+// out the other open changes, so that earlier merges do not fail the job.
 func (n Notes) Unmet(p *plans.Plan) []plans.Unmet {
 	unmet := lists.Filter(p.Unmet, func(u plans.Unmet) bool { return u.State == plans.Exempt })
 	isBlocked := workOf(p).blocked

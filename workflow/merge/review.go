@@ -30,7 +30,7 @@ type PullRequest struct {
 	LastApplied []state.AppliedCommit
 	Read        Reader
 
-	// unplanned has the addresses whose changes are only listed. See ReviewAfterJob.
+	// unplanned has the addresses whose changes the review lists, but does not plan. See ReviewAfterJob.
 	unplanned map[plans.Address]bool
 }
 
@@ -102,9 +102,9 @@ type reviewer struct {
 // The cluster may have the expected value at the time of the merge, so whoever reviews the pull request must
 // see the cost and the errors.
 //
-// The exception is a conflicting config that can delete records. No merge overwrites the unexpected value,
-// so planning from it would show a loss that cannot happen. lossOf uses the value in the base instead.
-// No merge makes a harmful adoption either.
+// The exception is a conflicting config that can delete records. No merge overwrites the unexpected value, so
+// planning from it would show a loss that cannot happen. lossOf uses the value in the base instead. Harmful
+// adoptions (see adoption.go) are not planned either.
 func (r *reviewer) planAnyway(c *change) {
 	if c.isHarmfulAdoption || (c.conflict != "" && c.setsLimit()) {
 		return
@@ -249,7 +249,7 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	}
 }
 
-// checkNextJob reports an edit after which every job of the cluster stops until somebody acts.
+// checkNextJob reports edits that would stop all later jobs: a missing cluster_id, or a change to another journal.
 func (r *reviewer) checkNextJob(pr *PullRequest) {
 	lacksID := func(d *config.Desired) bool { return len(d.Identities) > 1 && d.Identity().ID == "" }
 	base, head := pr.Base.latest(), pr.Head.Desired

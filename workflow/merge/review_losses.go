@@ -19,7 +19,7 @@ import (
 
 // This file finds the records that merging a pull request can delete, and checks the consent for them. The
 // cluster can change between the snapshot and the merge. So if a block gives consent, the review shows every
-// loss that the merge could then cause. losses.go rules out the others.
+// loss that the merge could then cause. losses.go prevents all other losses.
 
 // lossOf describes the records that a change deletes, or returns "" if it deletes none.
 func (r *reviewer) lossOf(c *change) string {
@@ -38,8 +38,9 @@ func (r *reviewer) lossOf(c *change) string {
 	return ""
 }
 
-// mayHaveRecords reports whether the topic that a change deletes can have records. One that neither the base nor
-// the snapshot knows can be created until the merge, so it counts if its block has consent such as max_bytes.
+// mayHaveRecords reports whether the topic that a change deletes can have records. A topic that is in neither
+// the base nor the snapshot can still be created before the merge. Such a topic counts if its block has
+// consent such as max_bytes.
 func (r *reviewer) mayHaveRecords(c *change) bool {
 	for key := range r.head.topicValues(topicOf(c.Key)) {
 		if key.Field == plans.FieldConsent {
@@ -178,7 +179,7 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	return strings.Join(lists.Map(counted, func(v plans.ValueEdit) string { return v.LossWords() }), ", and ")
 }
 
-// withLaterTopics returns the snapshot, with a placeholder for the topics that it does not have yet.
+// withLaterTopics returns the snapshot, with a placeholder for the topics that are created after it was taken.
 func (r *reviewer) withLaterTopics() *state.Snapshot {
 	s := *r.live
 	s.Unread = append(slices.Clip(s.Unread), state.Unread{What: state.PartTopic, Name: plans.LaterTopics})
@@ -190,8 +191,9 @@ func (r *reviewer) isAllowed(c *change) bool {
 	return r.head.consentAt(c.Address).Allows(c.Item, valueOrNil(c.target.text))
 }
 
-// recordsFixByHand reports whether a change only declares a value that somebody has already set. The snapshot
-// must be newer than the old declaration. Otherwise it shows an earlier state, to which the change returns.
+// recordsFixByHand reports whether a change only declares a value that somebody has already set by hand. The
+// old declaration must have been applied before the snapshot was taken. Otherwise the change could be a
+// revert to the older value that the snapshot still shows.
 func (r *reviewer) recordsFixByHand(c *change) bool {
 	if !c.setsLimit() || c.verdict != done {
 		return false
@@ -204,7 +206,8 @@ func (r *reviewer) recordsFixByHand(c *change) bool {
 }
 
 // checkConsent adds an error to the plan for each config or default that deletes records without consent. It
-// warns if the base already had the line that gives the consent. Such a line can follow a variable to any value.
+// warns if the base already had the line that gives the consent. If that line uses a variable, it can allow a
+// new value without being edited.
 func (r *reviewer) checkConsent() {
 	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
 		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)

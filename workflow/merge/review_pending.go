@@ -12,13 +12,13 @@ import (
 	"ballast/state"
 )
 
-// An earlier merge can have left a loss pending that already has its consent. It waits for some error to be
-// corrected, such as a failed policy or a broken folder. The pull request that corrects the error then deletes the
-// records, although its diff does not show that. This file finds such losses.
+// A change of an earlier merge that deletes records can be pending although it has consent. It waits for an error to be
+// corrected, such as a failed policy or a broken folder. The pull request that corrects the error "releases" the loss:
+// its merge deletes the records, although its diff does not show that. This file finds such losses.
 
 // releasedLosses returns a change for each unchanged consent or deletion that the pull request can put into effect.
 func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan Planner) []*change {
-	isShown := map[plans.Address]bool{} // A change of consent already shows what it releases.
+	isShown := map[plans.Address]bool{} // The review already lists the losses of a changed consent.
 	for _, c := range changes {
 		isShown[c.Address] = isShown[c.Address] || (c.Field == plans.FieldConsent && r.lossOf(c) != "")
 	}
@@ -34,7 +34,7 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 	}
 	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) })
 	return lists.Filter(outstanding, func(c *change) bool {
-		name := topicOf(c.Key) // It is "" for the broker defaults, which any topic can inherit.
+		name := topicOf(c.Key) // The name is "" for the broker defaults, which any topic can inherit.
 		return slices.ContainsFunc(repaired, func(t state.Topic) bool { return name == "" || name == t.Name }) ||
 			slices.ContainsFunc(corrected, func(o obstacle) bool { return o.address == "" || o.address == c.Address })
 	})
@@ -93,7 +93,8 @@ func (r *reviewer) outstandingLosses(pr *PullRequest) (outstanding []*change) {
 	return outstanding
 }
 
-// warnOfClients names the clients that a released loss affects. The review's own plan does not have that change.
+// warnOfClients warns of the clients that a released loss affects. It makes a separate plan, because the
+// review's plan lacks the pending change.
 func (r *reviewer) warnOfClients(makePlan Planner) {
 	var keys []plans.Key
 	var addresses []plans.Address

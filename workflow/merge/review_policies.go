@@ -12,7 +12,7 @@ import (
 )
 
 // A plan only warns of a topic that already fails a policy. But a pull request can add such a failure without any
-// change in the cluster: by a new or stricter policy, or by declaring an existing topic. This file finds those.
+// change in the cluster: by a new or stricter policy, or by declaring an existing topic. This file finds such failures.
 
 // checkPolicies adds the failures that the head has and the base does not, with the severity of their policy.
 func (r *reviewer) checkPolicies() {
@@ -32,7 +32,7 @@ func (r *reviewer) checkPolicies() {
 	r.plan.Diagnostics = append(slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isAdded[identify(d)] }), added...)
 }
 
-// changedPolicyChecks returns the pairs of policies and topics whose result can change without a write.
+// changedPolicyChecks returns the pairs of policies and topics whose result can change without a write to the cluster.
 func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 	isChanged := lists.Set(lists.Map(r.plan.Review.Blocks, func(b config.BlockChange) string { return b.Block }))
 	hasKey := lists.Set(lists.Map(r.plan.Review.Keys, func(k plans.KeyChange) string { return topicOf(k.Key) }))

@@ -10,12 +10,12 @@ import (
 	"ballast/state"
 )
 
-// CatchUp returns the snapshot as a job for the merges between LastApplied and Base would leave it. A snapshot is
-// usually some merges old, and a review that ignored them would miss losses and predict conflicts that never come.
-// The last applied commit must be an ancestor of the base, and makePlan must plan from Live.
+// CatchUp returns the snapshot as it would be after applying the merges between LastApplied and Base. A
+// snapshot usually lacks a few merges. A review that ignored them would miss losses and predict false
+// conflicts. The last applied commit must be an ancestor of the base, and makePlan must plan from Live.
 //
-// Only topics, configs, plain values and ACLs catch up. Drains and balancing can take days, so they do not count as
-// done. Neither does a change that the job would leave pending, or that conflicts.
+// CatchUp applies only changes of topics, configs, plain values and ACLs. It skips drains and balancing,
+// which can take days. It also skips changes that conflict, or that a job would leave pending.
 func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	applied := pr.appliedDeclarations()
 	if applied == nil || len(pr.Base) == 0 {
@@ -35,11 +35,11 @@ func (pr *PullRequest) CatchUp(makePlan Planner) *state.Snapshot {
 	return planner.After(&base.Desired, pr.Live, p)
 }
 
-// ReviewAfterJob is like Review, for the cluster that CatchUp has returned. The planner afterJob plans from that
-// cluster, and beforeJob from Live.
+// ReviewAfterJob is like Review, for the cluster that CatchUp has returned. The planner afterJob plans from
+// that cluster, and beforeJob from Live.
 //
-// The job for the earlier merges may not have run yet, and the pull request can be what corrects them in time. So an
-// error is only a warning if one job for all of these merges would not have it.
+// The job for the earlier merges may not have run yet, and the pull request may correct them first. So an error becomes
+// a warning if it would not occur when one job applies those merges together with the pull request.
 func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJob Planner) *plans.Plan {
 	after := *pr
 	after.Live = assumed
@@ -51,7 +51,7 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	if len(uncertain) == 0 {
 		return p
 	}
-	// A plan without errors can be saved and applied, so it must not have the steps that caused them.
+	// A plan without errors can be saved and applied, so leave out the steps whose errors become warnings.
 	after.unplanned = lists.Set(lists.Map(uncertain, addressOf))
 	p = after.Review(afterJob)
 	p.Diagnostics = slices.DeleteFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
@@ -66,8 +66,8 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	return p
 }
 
-// assumedErrors returns the errors of a review that a comparison with the last applied commit does not have. A loss
-// still needs its consent, unless it only returns to the last applied value.
+// assumedErrors returns the errors of a review that disappear if the head is compared with the last applied
+// commit. A change that deletes records still needs consent, unless it only restores the last applied value.
 func (pr *PullRequest) assumedErrors(p *plans.Plan, beforeJob Planner) []diag.Diagnostic {
 	applied := pr.appliedDeclarations()
 	if applied == nil {

@@ -15,10 +15,10 @@ import (
 	"ballast/state"
 )
 
-// A job compares the head with the last applied commit. If no job ran for the commits between them, that diff
-// lacks a declaration that one of them adds and a later one removes. Yet reviews have shown both steps. This
-// file reports such keys if the cluster is not as those reviews said. It never applies them, because a skipped
-// commit can also be a draft that nobody has reviewed. For the same reason, only removals of access stay open.
+// A job compares the head with the last applied commit, and skips the commits between them. So it misses a declaration
+// that one skipped commit adds and a later commit removes, although reviews have shown both changes. This file reports
+// such keys if the cluster differs from what those reviews showed. It never applies them, because a skipped commit can
+// be an unreviewed draft. For the same reason, only removals of access stay open.
 
 // maxSkipped limits how many skipped commits are evaluated, since a pull request can have any number of them.
 const maxSkipped = 200
@@ -27,7 +27,7 @@ const maxSkipped = 200
 type Skipped struct {
 	// steps has the changes of each key from commit to commit, the oldest first.
 	steps map[plans.Key][]step
-	// last is the head. Its parts with errors come from the latest commit that can read them.
+	// last has the declarations of the head. A part with errors comes from the latest commit in which it had none.
 	last *declarations
 	// unread counts the commits that were beyond maxSkipped, or that would have cost too much.
 	unread int
@@ -37,15 +37,15 @@ type Skipped struct {
 type step struct {
 	before, after value
 	commit        string
-	// record has the key, and names the commit that declares the value before.
+	// record has the key, and names the commit that declares the old value.
 	record journal.OpenChange
 }
 
 // ReadSkipped evaluates the commits between the base and the head, which are given with the oldest first. It
 // leaves out those that cannot be used, and returns an error only if read fails.
 //
-// It reads no more once canContinue returns false, not even the next team of a commit. The budgets of package config do
-// not limit a draft, because it can declare any number of teams.
+// It stops as soon as canContinue returns false, even between two teams of a commit. The budgets of package
+// config are not enough, because an unreviewed commit can declare any number of teams.
 func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, read Reader, canContinue func() bool) (Skipped, error) {
 	if len(commits) == 0 {
 		return Skipped{}, nil
@@ -82,11 +82,12 @@ func (s *Skipped) advanceTo(v *Version) {
 // HasChanges reports whether a skipped commit changes a key, which must then be compared with the cluster.
 func (s *Skipped) HasChanges() bool { return len(s.steps) > 0 }
 
-// changes returns a held change for each key whose steps have not taken effect, and that none of the others covers.
+// changes returns a held change for each key whose steps have not taken effect. It skips the keys that the
+// run's other changes already apply or report.
 func (s *Skipped) changes(others []*change, head *declarations, live *state.Snapshot, now time.Time) (skipped []*change) {
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
-		// The last step of a part with errors is not lost. The merge that repairs the part applies it.
+		// If the key's block has errors in the head, the merge that corrects them will apply this step.
 		awaitsRepair := differs(key, s.last, head) && len(s.steps[key]) == 1
 		if covered[key] || awaitsRepair || shownKey(key, live) != key {
 			continue
@@ -120,13 +121,14 @@ func (s *Skipped) unreadNotes() Notes {
 	return Notes{{Key: plans.Key{Address: "history"}, Label: labels[journal.CauseSkipped], Own: true, Reason: reason}}
 }
 
-// missedUndo returns a note if the key's last step would write to the cluster. Then somebody has applied a
-// skipped commit, or that commit declared what the cluster already had. Otherwise it returns the zero Note.
+// missedUndo returns a note if the key's last step undoes a skipped commit, but the cluster still has that
+// commit's value. Either somebody has applied the skipped commit, or it declared what the cluster already
+// had. In all other cases, missedUndo returns the zero Note.
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
 	last := s.steps[key][len(s.steps[key])-1]
 	c := last.judged(key, s.last, live)
 	note := Note{Key: key, Own: true}
-	// The change expects exactly the live value. One that no skipped commit declares is ordinary drift.
+	// The change expects exactly the live value. A live value that no skipped commit declares is ordinary drift.
 	isLive := func(st step) bool {
 		return c.expects(cmp.Or(st.before.text, plans.Absent)) && (st.before.isDeclared() || key.Field == plans.FieldACL)
 	}
@@ -145,8 +147,8 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	return note
 }
 
-// withdrawn returns a note if a step was never applied, and its declaration is gone. An example is an
-// absent_principal block that was tidied away. Otherwise it returns the zero Note.
+// withdrawn returns a note if a step was never applied, and its declaration was removed. An example is an
+// absent_principal block that was cleaned up too early. Otherwise it returns the zero Note.
 func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *state.Snapshot) Note {
 	steps := s.steps[key]
 	isDeclared := s.last.value(key).isDeclared()
@@ -163,7 +165,7 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 		if isRemoval {
 			declares = "declares it absent"
 		}
-		// Only a removal fails the job, unless the head asks for the opposite.
+		// Only a missed removal fails the job, and only if the head does not declare the key again.
 		return Note{Key: key, Own: isRemoval && !isDeclared,
 			Reason: fmt.Sprintf("commit %.12s %s, and was undone before a job applied it. If it is still needed, merge it again", st.commit, declares)}
 	}
@@ -190,7 +192,7 @@ func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plan
 }
 
 // keepsAccess reports whether the principal of a key can have ALLOW rules or quotas that the head does not
-// declare, and that are not covered.
+// declare, and that this run neither changes nor reports.
 func keepsAccess(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
 	g, _ := key.Address.Grantee()
 	if live.Access == nil || live.Access.Unreadable != "" {
@@ -215,8 +217,8 @@ func isCordoned(key plans.Key, live *state.Snapshot) bool {
 	return live.Broker(id) != nil && state.AllCordoned(live.Broker(id).LogDirs)
 }
 
-// abandoned returns a held change for each pending removal whose absent_topic or absent_principal block is gone. Its
-// own job can have been killed before it reported anything.
+// abandoned returns a held change for each pending removal whose absent_topic or absent_principal block was
+// deleted. The job for that removal may have been killed before it reported anything.
 func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*change) {
 	isPending := lists.Set(lists.Map(lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending), func(k journal.OpenChange) plans.Key { return k.Key }))
 	for _, c := range changes {

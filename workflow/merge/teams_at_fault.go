@@ -5,12 +5,11 @@ import (
 	"slices"
 )
 
-// TeamsAtFault finds the teams that cause an error which names no address, such as a full disk or a policy
-// about the whole plan. The joint plan of all teams has failed. It yields each team at fault with its errors.
+// TeamsAtFault finds the teams that cause an error which names no address, such as a full disk or a policy about the
+// whole plan. Call it after the joint plan of all teams has failed. It yields each team at fault with its errors.
 //
-// The function try plans the changes of some teams, and reports whether that has failed. The search halves each
-// group that fails, so it needs few plans even for many teams. If a group fails but neither half does, no team
-// is at fault.
+// The function try plans the changes of some teams, and reports whether that has failed. The search halves each group
+// that fails, so it needs few plans even for many teams. If a group fails but neither half does, no team is at fault.
 func TeamsAtFault[E any](teams []string, try func(teams []string) (errs E, failed bool)) iter.Seq2[string, E] {
 	return func(yield func(string, E) bool) {
 		groups := halves(teams)

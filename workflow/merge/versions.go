@@ -62,9 +62,9 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	return v
 }
 
-// Reader evaluates the configuration in a directory of a commit. The argument only selects the part that it
-// must evaluate, but it can evaluate more. Errors in the configuration are returned as diagnostics of the
-// version. The error wraps ErrUnusableCommit if the commit cannot be used.
+// Reader evaluates the configuration in a directory of a commit. The argument named only is the part that the
+// Reader must evaluate, but it can evaluate more. Errors in the configuration are returned as diagnostics of
+// the version. The error wraps ErrUnusableCommit if the commit cannot be used.
 type Reader func(commit, dir string, only config.Part) (*Version, error)
 
 // usable calls the Reader. It returns a nil version without an error if the commit cannot be used, or if it
@@ -288,7 +288,7 @@ func (c *combination) addTopics() {
 	c.Broken = lists.SortedUnique(append(c.Broken, lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })...))
 }
 
-// addPrincipals takes each ACL from the latest version that can read it. Of an absent principal, it keeps
+// addPrincipals takes each ACL from the latest version that can read it. For an absent principal, it keeps
 // only the DENY rules.
 func (c *combination) addPrincipals() {
 	c.Principals = nil

@@ -26,7 +26,7 @@ type work struct {
 	copying map[plans.Address]bool
 	// unfinished has the reason for each key that the plan applies only in part.
 	unfinished map[plans.Key]string
-	// blocked marks those of them that need a person.
+	// blocked marks the unfinished keys that need a person to act.
 	blocked map[plans.Key]bool
 }
 
@@ -125,7 +125,8 @@ func (c *change) start(w *work, head *declarations) {
 	c.Partial = c.Reason != ""
 	c.Awaits = w.requests[c.Key]
 	if c.Partial && c.Field == plans.FieldReplicationFactor {
-		// A partition whose factor must wait can still move for another reason. That move must not close it.
+		// A partition whose replication factor must wait can still move for another reason. That move must
+		// not count as completing the change.
 		c.Awaits = lists.Filter(c.Awaits, func(r journal.Request) bool { return strconv.Itoa(w.factorAfter[r]) == c.target.text })
 	}
 	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.

@@ -40,7 +40,7 @@ type leaderProbe struct {
 	roundTrip time.Duration                  // how long the request for the log ends took
 	began     time.Time                      // when the log ends arrived
 	ends      map[state.TopicPartition]int64 // the log end of each partition that the leader has reported
-	waiting   map[state.TopicPartition]int64 // those of them that the high watermark has not reached
+	waiting   map[state.TopicPartition]int64 // the log ends that the high watermark has not reached
 	delays    map[state.TopicPartition]time.Duration
 	err       error
 }

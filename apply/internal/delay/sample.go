@@ -45,10 +45,10 @@ func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state
 	return chosen
 }
 
-// candidates has the partitions of one broker that can show a delay, and those of them that have producers.
+// candidates lists a broker's partitions that can show a delay (all), and the subset with producers (busy).
 type candidates struct{ all, busy []position }
 
-// position has the indexes of a partition in a snapshot. It is much smaller than its name.
+// position locates a partition in a snapshot by index. It needs less memory than a state.TopicPartition.
 type position struct{ topic, partition int32 }
 
 func (s *sampler) candidatesOf(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.BrokerID]*candidates {

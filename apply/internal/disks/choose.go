@@ -9,16 +9,16 @@ import (
 	"ballast/internal/lists"
 )
 
-// This file chooses the log dir of a copy. On tight disks, it keeps to the order that logdirs.Order has found.
+// This file chooses the log dir of a copy. If space is tight, copies follow the order from logdirs.Order.
 
 // Copy is a new replica that needs a log dir.
 type Copy struct {
 	Replica
 	// Size is in bytes.
 	Size int64
-	// Turn is plans.Assignment.DiskTurn.
+	// Turn is the copy's position in the order in which copies get disk space. See plans.Assignment.DiskTurn.
 	Turn int
-	// IsEmergency means that the copy leaves space only for other emergencies.
+	// IsEmergency lets the copy use the space that is kept for waiting copies, unless they are emergencies too.
 	IsEmergency bool
 }
 
@@ -28,7 +28,7 @@ type keptSpace struct {
 	all, emergencies int64
 }
 
-// Moves between log dirs come after all copies. A copy that leaves its planned log dir comes after those, too.
+// Moves between log dirs get space after all planned copies. A copy into an unplanned log dir comes last.
 const (
 	logDirMoveTurn = math.MaxInt - 1
 	unplannedTurn  = math.MaxInt
@@ -75,9 +75,9 @@ func (d *Disks) plannedDir(r Replica) *LogDir {
 	return d.Dir(r.Broker, d.job.Assignment(r.TopicPartition).LogDirs.On(r.Broker))
 }
 
-// Choose returns the log dir for a new copy, and whether the copy can start there now. That is the planned one,
-// unless only others have space that no waiting copy needs. If ballast cannot choose, Kafka may pick any log dir,
-// so Choose returns the one with the least space. It returns nil if no log dir accepts replicas.
+// Choose returns the log dir for a new copy, and whether the copy can start there now. It prefers the planned log dir.
+// If that is too full, it takes another with space that no waiting copy needs. If ballast cannot choose, Kafka may pick
+// any log dir, so Choose returns the one with the least space. It returns nil if no log dir accepts replicas.
 func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	open := lists.Filter(d.Dirs[c.Broker], (*LogDir).Open)
 	if len(open) == 0 {
@@ -97,7 +97,7 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	return dir, d.hasSpace(dir, c, c.Turn)
 }
 
-// hasSpace reports whether a copy fits into a log dir beside the waiting copies that come before a turn.
+// hasSpace reports whether a copy fits into a log dir, and leaves space for the waiting copies of earlier turns.
 func (d *Disks) hasSpace(dir *LogDir, c Copy, turn int) bool {
 	kept := d.keptBefore(dir, turn)
 	if c.IsEmergency {

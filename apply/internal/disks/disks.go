@@ -208,8 +208,8 @@ func (d *Disks) Complete(r Replica) {
 	}
 }
 
-// Filling returns the log dirs that got copies, and would be nearly full after some time if they got all of
-// WriteRates. It goes by their last reading. They are sorted by broker.
+// Filling returns the log dirs that received copies and could be nearly full after the given time, sorted by broker. It
+// starts from the last reading, and assumes that each log dir grows by the sum of all WriteRates.
 func (d *Disks) Filling(after time.Duration) (dirs []*LogDir) {
 	var more int64
 	for _, rate := range d.WriteRates {

@@ -18,8 +18,8 @@ import (
 // MoveGate returns what the move of a partition must wait for, or nil. Every move needs a leader to copy
 // from, live target brokers, and no other tool's move of the same partition.
 //
-// A move that adds live replicas is a repair, and needs nothing else. Nor does a new order of followers.
-// Other moves also wait until the replicas that they keep are in sync, and until the cluster is healthy.
+// A move that adds live replicas is a repair, and needs nothing else. The same holds for a move that only reorders
+// followers. Other moves also wait until the replicas that they keep are in sync, and until the cluster is healthy.
 func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	tp := m.Key()
 	p := h.View.Partition(tp)

@@ -73,7 +73,7 @@ func (k *ChangeACLs) Precondition() (err error) {
 	if code, summary, advice := plans.WhyACLsCannotChange(live.Access); code != "" {
 		return &session.Refusal{Code: code, Summary: summary, Next: advice}
 	}
-	// A plan does not say which folder asks for a change, so only the planner holds teams to their stricter rule.
+	// Only the planner can apply the stricter rule for teams, because a plan does not say which folder made a change.
 	for _, d := range plans.Lockouts(k.job.Plan, &live, func(config.Grantee) bool { return false }) {
 		if d.Severity == diag.SeverityError {
 			return &session.Refusal{Code: d.Code, Summary: d.Summary, Next: d.Detail, Remedies: d.Remedies}

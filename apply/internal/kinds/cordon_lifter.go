@@ -20,11 +20,11 @@ import (
 // cordonLifter lifts the cordon of a draining broker while a demotion reorders its partitions. Kafka refuses
 // every replica list that names a cordoned broker, even if that broker already has the replica.
 //
-// The journal has the cordon from before it is lifted until it is restored, so the next run restores it
-// after a crash. That needs a plan whose files declare the drain: a journal alone cannot cordon a broker.
+// The journal records a cordon before it is lifted, so the next run can restore it after a crash. That run's files must
+// still declare the drain: a journal alone cannot cordon a broker.
 type cordonLifter struct {
 	session *session.Session
-	// liftable has the brokers with plans.Broker.LiftsCordon, and declared those with KeepsCordon.
+	// liftable lists the brokers with plans.Broker.LiftsCordon, and declared lists the brokers with KeepsCordon.
 	liftable, declared []state.BrokerID
 	// liftedAt is when this run lifted each cordon.
 	liftedAt map[state.BrokerID]time.Time
@@ -52,8 +52,8 @@ func newCordonLifter(s *session.Session, p *plans.Plan) *cordonLifter {
 	return c
 }
 
-// lift lifts the cordons of the given brokers, as far as the plan allows that. It returns false while the
-// controller may not know yet. If a cordon stays, Kafka's refusal of the demotion reports that.
+// lift lifts the cordons of the given brokers if the plan allows it. It returns false until the controller has had time
+// to see the change. If a cordon stays in place, Kafka refuses the demotion, and the task reports that error.
 func (c *cordonLifter) lift(needed map[state.BrokerID]bool) (isLifted bool, err error) {
 	isLifted = true
 	for _, id := range c.liftable {

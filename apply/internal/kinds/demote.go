@@ -63,7 +63,7 @@ func (k *Demote) Rights(s *plans.Step) []state.Right {
 	return []state.Right{{Operation: state.OpAlter}}
 }
 
-// Check also completes a task whose partition has gone on to its planned replicas, and has another leader.
+// Check completes a task once its partition has a new leader, even if the planned move has already begun or ended.
 func (k *Demote) Check(t *step.Task) step.Observation {
 	p := k.session.View.Partition(t.Partition())
 	switch {
@@ -102,11 +102,11 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	return nil
 }
 
-// isHandover reports whether a task only shortens the run. See plans.Assignment.Handover.
+// isHandover reports whether a task changes the leader only to shorten the run. See plans.Assignment.Handover.
 func (k *Demote) isHandover(t *step.Task) bool { return k.job.Assignment(t.Partition()).Handover }
 
-// handoverGate waits for a healthy cluster, since a handover is not urgent. Once the run has stopped waiting
-// for a handover, its move and the cordon go ahead, so the gate stays closed. The move then completes the task.
+// handoverGate waits for a healthy cluster, since a handover is not urgent. Once a handover is postponed, its gate
+// stays closed, because the partition's move and the cordon go ahead without it. The move then completes the task.
 func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	if len(t.PostponedBy) > 0 {
 		return t.Blocker
@@ -114,8 +114,8 @@ func (k *Demote) handoverGate(t *step.Task) *event.Blocker {
 	return k.health.Unhealthy
 }
 
-// Admit lifts the cordons that are in the way, and restores those that no longer are. It starts as many
-// tasks as the limit on leader changes allows.
+// Admit lifts the cordons that block ready tasks, and restores the cordons that no longer block any task. It starts as
+// many tasks as the limit on leader changes allows.
 func (k *Demote) Admit(ready []*step.Task) ([]*step.Task, error) {
 	if err := k.cordons.restore(k.brokersToSubmit(lists.Filter(k.tasks, (*step.Task).Active))); err != nil {
 		return nil, err
@@ -149,7 +149,7 @@ func (k *Demote) brokersToSubmit(tasks []*step.Task) map[state.BrokerID]bool {
 	return brokers
 }
 
-// Annotate lets the journal follow the new order of ballast's running moves.
+// Annotate adds the new replica order of ballast's running moves to the journal record.
 func (k *Demote) Annotate(w *journal.Write, tasks []*step.Task) {
 	for _, t := range tasks {
 		if k.session.OwnsMove(t.Partition()) {
@@ -158,8 +158,8 @@ func (k *Demote) Annotate(w *journal.Write, tasks []*step.Task) {
 	}
 }
 
-// Request submits the new orders, and elects the leaders of the partitions for which that has succeeded. The
-// controller handles both requests, so the second need not wait until the metadata shows the first.
+// Request reorders the replicas, and then elects the new leader of each partition whose reorder has succeeded. The
+// controller handles both requests, so the election need not wait until the metadata shows the reorder.
 func (k *Demote) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	errOf := map[*step.Task]error{}
 	if reordered := lists.Filter(tasks, k.needsReorder); len(reordered) > 0 {

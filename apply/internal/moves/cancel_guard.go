@@ -51,13 +51,14 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	return safe, refused, nil
 }
 
-// SpareRepairs takes the running moves that restore writes out of a list. It fails if the command must stop.
+// SpareRepairs splits moves into the running repairs of partitions that refuse writes, and all others. An error means
+// that the command must stop.
 func SpareRepairs(s *session.Session, moves []plans.Move) (others []plans.Move, repairs []state.TopicPartition, err error) {
 	topics := lists.SortedUnique(lists.Map(moves, func(m plans.Move) string { return m.Topic }))
 	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
 	for _, m := range moves {
 		p := s.View.Partition(m.Key())
-		// A cancel cannot be undone, so assume the worst of a min ISR that is unknown.
+		// A cancel cannot be undone. So if the min ISR is unknown, assume that writes need all replicas.
 		minISR := cmp.Or(shown[temporary.MinISRKey(m.Topic)].Number(), len(m.Before))
 		if p.InFlight() && plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR) {
 			repairs = append(repairs, m.Key())

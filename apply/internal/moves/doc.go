@@ -3,6 +3,7 @@
 // Its parts are:
 //
 //	queue.go      holds the moves in the order in which they start
+//	pause.go      holds back tasks during a pause; slow.go slows the running copies
 //	meter.go      measures how far the copies have come
 //	traffic.go    measures how fast producers write to the moving partitions
 //	speeds.go     measures how fast brokers copy, for -max-duration

@@ -12,11 +12,11 @@ import (
 	"ballast/state"
 )
 
-// This file keeps a run from changing the speed of copies that it only watches. Kafka has one rate per broker. So
-// on a broker that the run's own copies use, the others share the run's rate for that time.
+// This file keeps a run from changing the speed of copies that it only watches. Kafka has one rate per broker. So while
+// the run's own copies use a broker, the watched copies on that broker share the run's rate.
 
-// keepsRate reports whether a move of an earlier run keeps its throttle as it is. It does if it is outside of the
-// run's -target, if it is about to be cancelled, or if the run has no rate to give it.
+// keepsRate reports whether a move of an earlier run keeps its current throttle. That is the case if the move is
+// outside the run's -target or is about to be cancelled, or if this run has no throttle and no -throttle flag.
 func (t *throttles) keepsRate(m *move) bool {
 	switch next := m.later; {
 	case m.Step != nil:
@@ -52,7 +52,8 @@ func ownRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	return rate, known && key.OwnValue(job.Initial.Broker(id).Config) != nil
 }
 
-// wasThrottled reports whether an earlier run has listed a move as throttled, even if somebody has removed that.
+// wasThrottled reports whether an earlier run has put a move into the list of throttled followers, even if somebody has
+// since removed the entry.
 func (t *throttles) wasThrottled(m *move) bool {
 	var entries []string
 	if topic := t.job.Initial.Topic(m.Topic); topic != nil {
@@ -65,7 +66,7 @@ func (t *throttles) wasThrottled(m *move) bool {
 	return slices.Contains(entries, "*") || slices.ContainsFunc(m.receivers, isListed)
 }
 
-// rateUse says which copies depend on a rate: those that keep theirs, and the run's own.
+// rateUse says which copies use a broker's rate: copies that keep an earlier rate (kept), and the run's own (own).
 type rateUse struct{ kept, own bool }
 
 type rateUses map[temporary.Key]rateUse
@@ -74,12 +75,12 @@ func (u rateUses) add(key temporary.Key, keepsRate bool) {
 	u[key] = rateUse{kept: u[key].kept || keepsRate, own: u[key].own || !keepsRate}
 }
 
-// keepEarlierRates replaces the wanted rates that the run's own copies do not need any more, or at all. Each gets
-// its earlier value, or a lower one that the write delay has forced in this run.
+// keepEarlierRates resets each wanted rate that only the copies of earlier runs still use. The rate gets its earlier
+// value, or a lower one if this run had to cut the rate because of the write delay.
 func (t *throttles) keepEarlierRates(wanted temporary.Wanted, uses rateUses) {
 	for key, use := range uses {
 		earlier, known := t.earlier[key]
-		if !known { // An earlier run records no rate that is already as it needs it.
+		if !known { // A run does not record a rate that already has the value it needs.
 			earlier, known = ownRate(t.job, key)
 		}
 		if !use.kept || !known {

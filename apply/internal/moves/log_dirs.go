@@ -443,7 +443,7 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 		inFlight := m.Status == step.Submitted && k.startedByUs(m)
 		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
 		if m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.limit() > 0 {
-			uses.add(temporary.LogDirRateKey(id), false) // Kafka runs it only after the earlier move, which thus gets its rate.
+			uses.add(temporary.LogDirRateKey(id), false) // It queues behind earlier moves, so they get this run's rate.
 		}
 		switch {
 		case inFlight && k.session.Pause != nil:

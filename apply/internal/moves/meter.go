@@ -56,7 +56,7 @@ type copyProgress struct {
 	copies int
 	// hasFreshSize means that the last reading of the leaders, or a later one, included this move.
 	hasFreshSize bool
-	// outline is that of the partition when the description was made.
+	// outline is the partition's outline at the time when remaining was computed.
 	outline outline
 	// arrived is the number of bytes that all copies have received together.
 	arrived int64
@@ -69,7 +69,7 @@ type copyProgress struct {
 
 	// counted has the bytes of each copy that are already included in meter.received and meter.sent.
 	counted map[state.BrokerID]int64
-	// isCounted means that the move has ended, and all of its bytes are included.
+	// isCounted means that the move has ended, and that meter.received and meter.sent include all of its bytes.
 	isCounted bool
 
 	// copyFrom is the offset at which the copies start. See state.Offsets.CopyFrom. It no longer changes
@@ -215,8 +215,8 @@ func (m *meter) measure(often bool) bool {
 // sizeQueries has the partitions to ask each broker about.
 type sizeQueries map[state.BrokerID][]state.TopicPartition
 
-// receiverQueries asks about the copies in flight. A broker whose copies are all pending is asked about one of
-// them, since any answer has its free space.
+// receiverQueries returns the queries for the copies in flight. A broker with only pending copies is asked about just
+// one of them, because every answer includes the broker's free space.
 func (m *meter) receiverQueries() sizeQueries {
 	ask := sizeQueries{}
 	for _, mv := range m.queue.front {
@@ -237,11 +237,11 @@ func (m *meter) addLeaderQueries(ask sizeQueries, moves []*move) {
 	}
 }
 
-// pendingPerReading is how many of the next moves each reading includes, and how many of the later ones.
+// pendingPerReading limits a reading to this many moves that start next, plus as many later moves.
 const pendingPerReading = 300
 
-// pendingToMeasure returns the pending moves for a reading of the leaders: the next ones, those of unknown
-// size, and the others in turns. So a reading costs about the same for a plan of any size.
+// pendingToMeasure returns the pending moves whose sizes to read from the leaders: the next to start, all of unknown
+// size, and a rotating sample of the rest. So a reading costs about the same for a plan of any size.
 func (m *meter) pendingToMeasure() (due []*move) {
 	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
 	if m.turn += pendingPerReading; m.turn >= len(pending) {
@@ -257,8 +257,8 @@ func (m *meter) pendingToMeasure() (due []*move) {
 	return due
 }
 
-// measureBeforeStart measures the given moves if the last reading has left them out. A move must not claim
-// disk space by a size that is hours old. If its leader does not answer, its size becomes unknown.
+// measureBeforeStart measures the given moves if the last reading has left them out. A move must not claim disk space
+// based on a size that is hours old. If its leader does not answer, its size becomes unknown.
 func (m *meter) measureBeforeStart(moves []*move) {
 	stale := lists.Filter(moves, func(mv *move) bool { return !mv.hasFreshSize && len(mv.receivers) > 0 })
 	if len(stale) == 0 || m.sized.IsZero() {
@@ -384,7 +384,7 @@ func (m *meter) measureTraffic(moves []*move, now time.Time) {
 	}
 }
 
-// updateMoves updates what the given moves have to copy, and the order in which all start.
+// updateMoves recomputes what the given moves have to copy, and sorts the queue again.
 func (m *meter) updateMoves(moves []*move) {
 	for _, mv := range moves {
 		if p := m.session.View.Partition(mv.Partition()); p != nil && !mv.Finished() {
@@ -394,8 +394,8 @@ func (m *meter) updateMoves(moves []*move) {
 	m.queue.sort()
 }
 
-// followMetadata updates the pending moves whose partitions have another leader or other replicas in sync
-// than before. That can change their sender and their urgency.
+// followMetadata updates the pending moves whose partition has changed its leader or ISR. Such a change can affect a
+// move's sender and urgency.
 func (m *meter) followMetadata() {
 	hasChanged := false
 	for _, mv := range m.queue.front {

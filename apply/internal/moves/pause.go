@@ -13,15 +13,15 @@ import (
 	"ballast/state"
 )
 
-// This file decides which tasks a pause holds back: copies and balancing. The repair of a partition that
-// refuses writes is exempt. A run does not wait for such tasks, so it soon releases the lock.
+// This file decides which tasks a pause holds back: copies and balancing. The repair of a partition that refuses writes
+// is exempt. A run does not wait for the tasks that are held back, so it soon releases the lock.
 
 func pauseBlocker(s *session.Session) *event.Blocker {
 	return event.ClusterBlocker(event.PauseGate, event.NoBroker, "", "copies and balancing are %s", s.Pause).
 		With(diag.Remedy{Purpose: "To end the pause", Command: phrase.UnpauseCommand}).LastingIf(true)
 }
 
-// GateWithPause returns what a pending task must wait for, or nil. The argument gate is that of its kind.
+// GateWithPause returns what a pending task must wait for, or nil. The argument gate is its kind's Gate method.
 func GateWithPause(s *session.Session, job *step.Job, t *step.Task, gate func(*step.Task) *event.Blocker) *event.Blocker {
 	if s.Pause == nil {
 		return gate(t)
@@ -82,9 +82,9 @@ func restoresWrites(s *session.Session, job *step.Job, m plans.Move) bool {
 	return plans.RestoresWrites(s.View.Snapshot, p, m.After, minISR)
 }
 
-// balancesLeader reports whether the plan changes only the order or the leader of a partition, and neither a
-// demotion, a pin nor a merged change of its topic asks for that. Such a change could hand leaders back
-// to a broker that was demoted from another checkout.
+// balancesLeader reports whether the plan changes a partition's replica order or leader only for balance, and not for a
+// demotion, a pin or a merged change. Such a change could hand leaders back to a broker that somebody has demoted from
+// another checkout of the files.
 func balancesLeader(job *step.Job, tp state.TopicPartition) bool {
 	a := job.Assignment(tp)
 	switch {

@@ -38,8 +38,8 @@ type progressReporter struct {
 	reportedDone int
 	rate         float64  // This is the last event's bytes per second, or 0 while nothing moves.
 	samples      []sample // These are the copied bytes over the last rateWindow.
-	// adopted has the moves that were running at the first report, until their bytes are measured. Those bytes
-	// must not count as a rate.
+	// adopted has the moves that were running at the first report, until their bytes are measured. Bytes that were
+	// copied before this run must not count toward its rate.
 	adopted       []*move
 	wasUnmeasured bool // This is true if the last sample lacks the bytes of such a move.
 }

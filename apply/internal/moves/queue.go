@@ -55,8 +55,8 @@ func (q *queue) sort() {
 	slices.SortStableFunc(q.front, func(a, b *move) int { return schedule.Compare(&a.remaining, &b.remaining) })
 }
 
-// setAside sends the candidates to the back that are unlikely to start in the next rounds. It spares the chosen
-// ones, the first ones of the plan and of each receiver, and the smallest, which can start out of turn.
+// setAside moves candidates to the back if they are unlikely to start soon. The front keeps the chosen moves, the first
+// moves of the plan and of each receiver, and the smallest moves, which can start out of order.
 func (q *queue) setAside(candidates, chosen []*move) {
 	const first, firstOfReceiver, smallest = 3000, 20, 1000
 	isChosen := lists.Set(chosen)

@@ -76,13 +76,13 @@ type move struct {
 	sources []state.BrokerID
 	// planned has the facts about the move's urgency that only the plan knows.
 	planned schedule.Need
-	// diskTurn is plans.Assignment.DiskTurn.
+	// diskTurn is the move's position in the order in which copies get disk space. See plans.Assignment.DiskTurn.
 	diskTurn int
 
 	// earlier and later link a planned move with another move of its partition that an earlier run has
 	// started. See takeover.go.
 	earlier, later *move
-	// replacement says how this move replaces the earlier one, while that one runs.
+	// replacement says how this move replaces the earlier move. It is set only while the earlier move runs.
 	replacement plans.Replacement
 	// cancelRefused says why the last try to cancel the earlier move has failed.
 	cancelRefused *event.Blocker
@@ -161,8 +161,8 @@ func (k *Reassign) addMove(t *step.Task) *move {
 	return m
 }
 
-// isRunning reports whether the cluster is carrying out the move of a task. A demotion can have changed
-// the order of one of ballast's own moves.
+// isRunning reports whether the cluster is carrying out the move of a task. For ballast's own moves it ignores the
+// replica order, which a demotion may have changed.
 func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
 	if k.session.OwnsMove(t.Partition()) {
 		return startedByBallast(k.session, t) && state.SameSet(p.Target(), t.Move.After)
@@ -170,8 +170,8 @@ func (k *Reassign) isRunning(t *step.Task, p *state.Partition) bool {
 	return p.IsMovingTo(t.Move.After)
 }
 
-// hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of
-// ballast's earlier moves, their order does not matter.
+// hasArrived reports whether a partition is on the replicas of a task. If the task only waits for one of ballast's
+// earlier moves, the replica order does not matter.
 func (k *Reassign) hasArrived(t *step.Task, p *state.Partition) bool {
 	onlyWaits := t.Step == nil || (slices.Equal(t.Move.Before, t.Move.After) && startedByBallast(k.session, t))
 	return p.IsOn(t.Move.After) || (onlyWaits && !p.InFlight() && state.SameSet(p.Replicas, t.Move.After))
@@ -226,8 +226,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
 }
 
-// isAtStartOrInterim reports whether a partition is as the plan has found it, or as a demotion or a takeover of the
-// plan has left it.
+// isAtStartOrInterim reports whether a partition has the replicas that the plan started from, or the interim replicas
+// after a planned demotion or takeover.
 func (k *Reassign) isAtStartOrInterim(t *step.Task, p *state.Partition) bool {
 	a := k.job.Assignment(t.Partition())
 	return t.Step != nil && (slices.Equal(p.Replicas, a.Before) || a.IsStopover(p.Replicas))
@@ -292,7 +292,7 @@ func (k *Reassign) spaceGate(m *move) *event.Blocker {
 	if blocker != nil && m.Postponed {
 		m.diskTurn = 0 // Otherwise the later copies would wait for it again after each batch.
 	}
-	// A move with a turn can need the space of a move that is still queued behind any other.
+	// A move with a disk turn may need space that a queued move will free, so it waits while any move advances.
 	awaitsOthers := m.diskTurn > 0 && k.window.isAdvancing()
 	if blocker != nil && !awaitsOthers && !k.window.willChangeSpace(blocker.Broker) {
 		return blocker
@@ -338,7 +338,7 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	return lists.Map(chosen, func(m *move) *step.Task { return m.Task }), err
 }
 
-// submitted returns a move with the replicas that it really starts from. A cancel restores these.
+// submitted returns the move with Before set to the replicas that it really starts from, which a cancel restores.
 func (k *Reassign) submitted(m *move) plans.Move {
 	out := *m.Move
 	out.Before = m.sources
@@ -405,7 +405,7 @@ func (k *Reassign) cancelStuck() (bool, error) {
 	for _, m := range lists.Filter(k.queue.front, func(m *move) bool { return startedByBallast(k.session, m.Task) }) {
 		switch dir := k.space.failedTarget(m); {
 		case m.hasCopyThatStays():
-			continue // Its replacement decides.
+			continue // The takeover decides whether to cancel this move.
 		case dir != nil && !k.intoFailedDir[m]:
 			k.intoFailedDir[m] = true
 			reasons[m] = fmt.Sprintf("%s has failed", dir)

@@ -16,9 +16,8 @@ import (
 	"ballast/state"
 )
 
-// This file slows the copies in progress during a pause. No safe throttle stops a copy: a low rate on the
-// leader's side also keeps restarted followers out of the ISR. So only the new replicas are listed, on the
-// follower's side.
+// This file slows the copies in progress during a pause. A throttle cannot stop a copy safely, because a low leader
+// rate also keeps restarted followers out of the ISR. So a pause throttles only the new replicas, as followers.
 
 // slowedRate is the throttle during a pause, in bytes per second per broker. A lower one gains nothing,
 // because Kafka lets one fetch pass in each quota window.
@@ -28,11 +27,11 @@ const slowedRate = 100_000
 type Slowdown struct {
 	// Slowed has ballast's moves that run at the lowest rate, also those between log dirs.
 	Slowed []state.TopicPartition `json:"slowed,omitempty"`
-	// Repairs keep their rate, because their partitions refuse writes.
+	// Repairs lists the moves that keep their rate, because their partitions refuse writes.
 	Repairs []state.TopicPartition `json:"repairs,omitempty"`
-	// Shared keep their rate, because it also limits a repair, or replicas that somebody else has throttled.
+	// Shared lists the moves that keep their rate, because a repair or another tool's throttle shares that rate.
 	Shared []state.TopicPartition `json:"shared,omitempty"`
-	// Others are not in the journal, and are left alone.
+	// Others lists the moves that are not in the journal. A pause leaves them alone.
 	Others []state.TopicPartition `json:"others,omitempty"`
 }
 
@@ -115,8 +114,8 @@ func (w *slower) slowCopies(wanted temporary.Wanted, steered map[state.TopicPart
 	return result
 }
 
-// mayStart reports whether a move of the journal is neither in progress nor done. Its request can still be
-// on its way, or the metadata can be old. p can be nil.
+// mayStart reports whether a move of the journal is neither in progress nor done. Its request may not have arrived yet,
+// or the metadata may be stale. p can be nil.
 func mayStart(p *state.Partition, m plans.Move) bool {
 	return p == nil || (!p.InFlight() && !state.SameSet(p.Replicas, m.After))
 }
@@ -144,8 +143,8 @@ func initialRate(job *step.Job, key temporary.Key) (rate int64, known bool) {
 	return rate, err == nil
 }
 
-// isLeftByPause reports whether a broker's throttle was the one of a pause at the start of the run. The run
-// must not take it for the rate that an earlier run has chosen.
+// isLeftByPause reports whether a broker still had the throttle of a pause when the run started. The run must not
+// mistake that throttle for a rate that an earlier run has chosen.
 func isLeftByPause(s *session.Session, job *step.Job, key temporary.Key) bool {
 	rate, _ := initialRate(job, key)
 	return s.Recorded.WasPaused() && rate == slowedRate

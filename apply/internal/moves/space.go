@@ -79,7 +79,7 @@ func (g *spaceGuard) refresh() {
 	g.disks.KeepSpaceFor(g.waitingCopies())
 }
 
-// waitingCopies returns the copies that have a turn, and that this run still expects to start.
+// waitingCopies returns the copies that have a disk turn, and that this run still expects to start.
 func (g *spaceGuard) waitingCopies() (waiting []disks.Copy) {
 	for m := range g.meter.queue.all() {
 		if m.diskTurn > 0 && m.Status == step.Pending && m.Active() {

@@ -12,10 +12,10 @@ import (
 // This file measures how fast brokers really copy. Slow links and the gate on the write delay can keep them
 // far below the throttle. With -max-duration, a copy starts only if it ends in time at the measured rate.
 
-// speedMemory is about how far back a broker's rate looks.
+// speedMemory is roughly the period over which a broker's rate is averaged.
 const speedMemory = 2 * time.Minute
 
-// speeds has the rates at which brokers reduce the backlog of their copies. Brokers are the indexes of
+// speeds has the rates at which brokers reduce the backlog of their copies. Brokers are identified by their index in
 // package schedule. The zero value has measured nothing.
 type speeds struct {
 	receiving, sending speedByBroker
@@ -27,7 +27,7 @@ type speeds struct {
 // runningCopy is one reading of a copy that has not caught up.
 type runningCopy struct {
 	from, to int32
-	// backlog is the number of bytes that it lacks.
+	// backlog is the number of bytes left to copy.
 	backlog int64
 }
 
@@ -84,8 +84,8 @@ func (s speedByBroker) add(copied map[int32]int64, took time.Duration) {
 	}
 }
 
-// rates returns the bytes per second of each broker, or nil if none has copied. A broker without a
-// measurement is assumed to be as fast as the fastest one. All are 0 while none is known.
+// rates returns the bytes per second of each broker, or nil if none has copied. A broker without a measurement is
+// assumed to be as fast as the fastest one. All rates are 0 until one broker is measured.
 func (s speedByBroker) rates(brokers int) []int64 {
 	if len(s) == 0 {
 		return nil

@@ -26,15 +26,15 @@ const (
 	cancelAgainAfter = time.Minute
 )
 
-// isSameMove reports whether a planned move is the one in the journal, or only waits for it. A change of the
-// order is not the same move as the copy that it follows.
+// isSameMove reports whether a planned move is the one in the journal, or only waits for it. A planned reorder does not
+// match a recorded move that copies data to the same brokers.
 func isSameMove(planned, recorded *plans.Move) bool {
 	onlyReorders := func(m *plans.Move) bool { return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After) }
 	return state.SameSet(planned.After, recorded.After) && (!onlyReorders(planned) || onlyReorders(recorded))
 }
 
-// followEarlier updates what a pending move does about the earlier move of its partition. That one can also
-// end by itself before it is replaced, which changes what is left to copy.
+// followEarlier updates how a pending move replaces the earlier move of its partition. The earlier move can also finish
+// before it is replaced, which changes what is left to copy.
 func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	m.replacement = k.replacementOf(m, p)
 	sources := m.Move.Before
@@ -47,7 +47,7 @@ func (k *Reassign) followEarlier(m *move, p *state.Partition) {
 	}
 }
 
-// replacementOf returns how a move replaces the earlier one now. It cancels only what the plan has shown.
+// replacementOf returns how a move replaces the earlier move now. It chooses a cancel only if the plan shows one.
 func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement {
 	switch {
 	case m.earlier != nil && k.job.MayMissEarlierMove(k.session, m.Partition()):
@@ -89,7 +89,7 @@ func (k *Reassign) completeRetarget(m *move, p *state.Partition) {
 	k.meter.updateCopies(m, p)
 }
 
-// retargetOf returns what the journal must know of the running move that a move is about to retarget.
+// retargetOf returns the journal entry for the running move that m is about to retarget.
 func (k *Reassign) retargetOf(m *move) journal.Retarget {
 	p := k.session.View.Partition(m.Partition())
 	return journal.Retarget{TopicPartition: m.Partition(), Copies: p.Adding, Earlier: p.Target()}
@@ -143,7 +143,7 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 	var earlier []plans.Move
 	for _, m := range moves {
 		byPartition[m.Partition()] = m
-		// Before has the order in which Kafka leaves the replicas. It need not be restored for a moment.
+		// Use the replica order that Kafka's cancel leaves. The next move follows at once, so a reorder is needless.
 		p := k.session.View.Partition(m.Partition())
 		earlier = append(earlier, plans.Move{Topic: m.Topic, Partition: p.ID, Before: state.Without(p.Replicas, p.Adding), After: p.Target()})
 	}
@@ -152,7 +152,7 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 		return err
 	}
 	for _, old := range safe {
-		byPartition[old.Key()].sources = k.originOf(old.Key()) // A demotion can have changed their order.
+		byPartition[old.Key()].sources = k.originOf(old.Key()) // A demotion may have reordered the replicas.
 	}
 	cancelled, refused, err := Cancel(k.session, safe)
 	for _, tp := range lists.Map(cancelled, plans.Move.Key) {
@@ -182,7 +182,7 @@ func (k *Reassign) originOf(tp state.TopicPartition) []state.BrokerID {
 	return origin
 }
 
-// newReceivers returns the receivers of a pending move, except those that the move which it replaces is copying to.
+// newReceivers returns the receivers of a pending move, without the receivers of the move that it replaces.
 func (m *move) newReceivers() []state.BrokerID {
 	if m.replacesEarlier() {
 		return state.Without(m.receivers, m.earlier.receivers)
@@ -190,13 +190,13 @@ func (m *move) newReceivers() []state.BrokerID {
 	return m.receivers
 }
 
-// hasCopyThatStays reports whether the move is an earlier one, and the plan keeps one of its new replicas.
+// hasCopyThatStays reports whether m is a move of an earlier run, and the plan keeps one of its new replicas.
 func (m *move) hasCopyThatStays() bool {
 	return m.later != nil && state.CountWithout(m.receivers, m.later.Move.After) < len(m.receivers)
 }
 
-// givesWay reports whether a move of an earlier run does not count against the limits. Otherwise it would keep its
-// own replacement from starting, or a run with -target would wait for a slow copy that it must not speed up.
+// givesWay reports whether a move of an earlier run is exempt from the limits on concurrent moves. A move that is being
+// replaced must not block its replacement. A slow move outside -target must not hold up the run.
 func (m *move) givesWay() bool {
 	next := m.later
 	if next == nil {

@@ -33,10 +33,10 @@ type throttles struct {
 	queue *queue
 	rates *throttle.Rates // It is nil if the run has no throttle.
 
-	// earlier has the result of earlierRates, and unthrottled the moves that earlier runs have left without a throttle.
+	// earlier is the result of earlierRates, and unthrottled has the moves that earlier runs left without a throttle.
 	earlier     map[temporary.Key]int64
 	unthrottled map[*move]bool
-	// afterCut has the last result of throttle.Rates.AfterCut while the run's own copies used each rate.
+	// afterCut has the last result of throttle.Rates.AfterCut for each rate that the run's own copies have used.
 	afterCut map[temporary.Key]int64
 
 	// next has the moves that start as soon as their throttle is confirmed.

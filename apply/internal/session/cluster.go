@@ -22,8 +22,8 @@ type Cluster interface {
 	// no configs and no sizes. If topics is nil, it reads all topics. Topics that do not exist are left
 	// out.
 	Metadata(ctx context.Context, topics []string) (*state.Snapshot, error)
-	// RefreshMetadata is like Metadata for all topics. The result can share partitions with its previous result,
-	// which is nil at first.
+	// RefreshMetadata is like Metadata for all topics. The result can share partitions with previous, which is the
+	// result of the last call, or nil.
 	RefreshMetadata(ctx context.Context, previous *state.Snapshot) (*state.Snapshot, error)
 	// MetadataFromTwo reads the named topics from two of the given brokers, without the moves in progress.
 	// It returns one snapshot per broker, or none if too few brokers answer.

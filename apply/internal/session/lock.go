@@ -34,8 +34,8 @@ func (s *Session) Lock() error {
 	return nil
 }
 
-// Preempt is like Lock, but asks the run that holds the lock to stop. It is for short commands, which
-// nobody can stop in the same way.
+// Preempt is like Lock, but asks the run that holds the lock to stop. Use it only for short commands, because the
+// caller cannot be preempted in turn.
 func (s *Session) Preempt() error {
 	err := s.waitForLock(s.Journal.Preempt, "Asking the run that holds the lock of %s to stop: %s")
 	if held, isHeld := errors.AsType[*journal.LockedError](err); isHeld {

@@ -26,7 +26,7 @@ type Poller struct {
 	skip time.Duration
 	// idleWait is the longest jump. It is short enough for a stalled copy to be noticed in time.
 	idleWait time.Duration
-	// confirmsSettings means that the present round was added to confirm the settings of the one before.
+	// confirmsSettings means that the current round was added only to confirm the previous round's settings.
 	confirmsSettings bool
 }
 
@@ -84,9 +84,9 @@ func (p *Poller) Next(now, changed time.Time) time.Duration {
 	return max(wait, p.budgetUsedUntil.Sub(now))
 }
 
-// Hurry shortens a result of Next in a rehearsal, whose rounds can be minutes apart. Two things must not take
-// longer than in a real run: moves start right after their throttles were written, and leaders change as soon as
-// the pace allows. The last argument is the time until then, or 0 if nothing waits for it.
+// Hurry shortens a wait from Next in a rehearsal, whose rounds can be minutes apart. As in a real run, moves must start
+// right after their throttles are written, and leaders must change as soon as the limit allows. The argument
+// untilElections is the time until leaders can change again, or 0 if they can change now.
 func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections time.Duration) time.Duration {
 	if p.foresee == nil {
 		return wait
@@ -108,8 +108,8 @@ func (p *Poller) Every(least time.Duration, rounds int) time.Duration {
 	return max(least, time.Duration(rounds)*p.Interval)
 }
 
-// CopiesEvery returns the time between two readings of the copies, which is at least the given one. A rehearsal
-// reads them in each of its long rounds. Otherwise it would take brokers for busy that have nearly finished.
+// CopiesEvery returns the time between two readings of the copies, with the argument as its minimum. A rehearsal reads
+// the copies in every long round. Otherwise brokers that have nearly finished would still look busy.
 func (p *Poller) CopiesEvery(least time.Duration) time.Duration {
 	if p.foresee != nil {
 		return max(least, p.Interval/2)

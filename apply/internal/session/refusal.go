@@ -15,7 +15,7 @@ type Refusal struct {
 	Summary string   // It says in one line what is wrong.
 	Items   []string // Each item is one line of detail.
 	Next    string   // It says what the user can do next.
-	// Remedies follow Next. They are not part of the error's text.
+	// Remedies are shown after Next. They are not part of the error's text.
 	Remedies []diag.Remedy
 }
 

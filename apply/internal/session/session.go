@@ -42,7 +42,7 @@ type Session struct {
 	// configReads counts the calls of ReadConfigs. It seeds the choice of SomeBrokers.
 	configReads uint64
 
-	// Pause is the pause that this command obeys, or nil. It holds until the command ends, also if it expires.
+	// Pause is the pause that this command obeys, or nil. It applies to the whole command, even if it expires.
 	Pause *journal.Pause
 	// preemptedBy is the command that has asked this one to stop, or nil.
 	preemptedBy atomic.Pointer[journal.Holder]

@@ -28,8 +28,8 @@ type View struct {
 	// Unconfirmed marks the topics that are missing from the metadata, but whose deletion no broker has
 	// confirmed. The view shows them as they were last seen.
 	Unconfirmed map[string]bool
-	// Inherited has plans.RunningMove.Inherited for each retargeted move. Unlike Kafka, the view lists these
-	// replicas as being added. So they keep their throttle and their disk space, and close no gate.
+	// Inherited has plans.RunningMove.Inherited for each retargeted move. Unlike Kafka, the view lists these replicas
+	// as being added. So they keep their throttle and disk space, and gates do not count them as out of sync.
 	Inherited map[state.TopicPartition][]state.BrokerID
 
 	// endingSince is when markEndingMoves first corrected each partition.

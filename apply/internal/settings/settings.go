@@ -541,7 +541,7 @@ func (s *Settings) reportThrottles(confirmed []temporary.Setting) {
 			highest = max(highest, int64(topicconfig.IntValue(v.Value)))
 		}
 	}
-	// Brokers confirm their throttles in different rounds, so the message names those of this round.
+	// Brokers confirm their throttles in different rounds, so the message names only this round's brokers.
 	names := map[state.ResourceType][]string{}
 	for _, resource := range slices.Compact(lists.Map(confirmed, temporary.Setting.Resource)) {
 		names[resource.Type] = append(names[resource.Type], resource.Name)

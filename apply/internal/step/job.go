@@ -61,8 +61,8 @@ func (j *Job) Assignment(tp state.TopicPartition) *plans.Assignment {
 	return &plans.Assignment{}
 }
 
-// MayMissEarlierMove reports whether the journal has a move of a partition that the metadata may not show yet.
-// The plan can then be based on replicas that the move has removed, and a request would add them again.
+// MayMissEarlierMove reports whether the journal has a move of a partition that the metadata may not show yet. The plan
+// may then list replicas that the move has removed, and a request would add those replicas again.
 func (j *Job) MayMissEarlierMove(s *session.Session, tp state.TopicPartition) bool {
 	_, isRecorded := s.Recorded.Moves[tp]
 	isEarly := s.View.At.Sub(j.Initial.At) < session.MetadataGracePeriod

@@ -81,7 +81,7 @@ type Annotator interface {
 
 // Cleaner is a kind that has something to undo at the end of a run, however the run ends.
 type Cleaner interface {
-	// CleanUp returns an error that names what is left.
+	// CleanUp undoes the kind's temporary changes. Its error names the changes that remain.
 	CleanUp() error
 }
 
@@ -184,6 +184,6 @@ func PartitionTasks(steps []*plans.Step) []*Task {
 
 // Batcher is a Kind whose requests are reported as batches.
 type Batcher interface {
-	// DescribeBatch returns the size and the passed gates of tasks that were just submitted, without a number.
+	// DescribeBatch returns the size and the passed gates of a batch that was just submitted. The caller sets Number.
 	DescribeBatch(tasks []*Task) event.Batch
 }

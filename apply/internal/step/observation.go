@@ -12,7 +12,7 @@ type Observation struct {
 	Stage Stage
 	// Why explains StageUnknown, StageAltered and StageConflict to the user.
 	Why string
-	// Remedy follows Why. It can be nil.
+	// Remedy is shown after Why. It can be nil.
 	Remedy *diag.Remedy
 	// Blocker is what a task in StageInProgress waits for. It is nil if the task is advancing.
 	Blocker *event.Blocker

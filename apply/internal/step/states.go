@@ -24,7 +24,7 @@ var transitions = map[Status][]Status{
 // Turn says what a pending task waits for, apart from its gates. None of these waits counts towards gate_timeout.
 type Turn int8
 
-// The turns of a pending task. The loop sets AwaitsTask, and the task's kind sets the later ones.
+// The turns of a pending task. The loop sets AwaitsTask, and the task's kind sets the other waits.
 const (
 	Next        Turn = iota // It starts as soon as its gates and the limits allow.
 	AwaitsTask              // The plan puts another task first.

@@ -34,7 +34,7 @@ type Task struct {
 	Status Status
 	// Failure says why the task failed. It is empty if the task only failed because another one did.
 	Failure string
-	// Remedies follow the Failure.
+	// Remedies are shown after Failure.
 	Remedies []diag.Remedy
 	// Ours is true once a run of this plan has sent the task's request.
 	Ours  bool
@@ -97,7 +97,7 @@ func (t *Task) PreconditionMet() bool { return t.Seen == StageNotStarted }
 // Blocked reports whether the task waits for another task.
 func (t *Task) Blocked() bool { return t.Turn == AwaitsTask }
 
-// SetTurnIf gives the task a turn if the condition holds. Otherwise it ends that turn, and leaves any other.
+// SetTurnIf sets t.Turn to turn if the condition holds. Otherwise it resets t.Turn to Next if it equals turn.
 func (t *Task) SetTurnIf(holds bool, turn Turn) {
 	if holds {
 		t.Turn = turn
@@ -111,7 +111,7 @@ func (t *Task) IsAbandoned() bool { return t.Step == nil && t.Finished() && t.St
 
 // Active reports whether the run still waits for the task.
 func (t *Task) Active() bool {
-	// An unrelated move that does not show may be over. The run must know, to restore its throttles.
+	// If the cluster no longer shows an unrelated move, wait to see whether it has ended, to restore its throttles.
 	isLeftRunning := t.Unrelated && t.MismatchSince.IsZero()
 	return !t.Finished() && !t.Postponed && !isLeftRunning && t.UnmetNeed == nil
 }

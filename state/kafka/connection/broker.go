@@ -270,8 +270,8 @@ func (b *Broker) Hangs() bool {
 	return b.connecting && !b.silent && time.Since(b.lastAnswerAt) >= probeAfter
 }
 
-// Probe opens a connection in the background, unless the broker has just answered. If several
-// brokers are probed at once, the waits for the silent ones overlap.
+// Probe opens a connection in the background, unless the broker has just answered. If several brokers are probed at
+// once, their timeouts run in parallel.
 func (b *Broker) Probe() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

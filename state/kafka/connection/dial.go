@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// SilenceTimeout is how long a new connection waits for any sign of its broker. Kafka's own clients
-// wait as long (socket.connection.setup.timeout.ms).
+// SilenceTimeout is how long a new connection waits for any response from its broker. Kafka's own clients use the same
+// timeout (socket.connection.setup.timeout.ms).
 const SilenceTimeout = 10 * time.Second
 
 // ClientID is the client id in the brokers' logs and metrics.
@@ -33,8 +33,7 @@ type Dialer struct {
 	Proxy DialFunc
 }
 
-// Check reports what is wrong with the credentials, without connecting. It fails if the SASL settings are
-// invalid.
+// Check returns an error if the SASL settings are invalid. It does not connect.
 func (d *Dialer) Check() error {
 	_, err := d.SASL.mechanism()
 	return err

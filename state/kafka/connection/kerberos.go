@@ -63,7 +63,7 @@ func (k *Kerberos) Start(ctx context.Context) (sasl.StateMachine, []byte, error)
 	}
 }
 
-// start begins a session with the tickets that it has. If that fails, it logs in again.
+// start begins a session with the current client's tickets. If that fails, it logs in again.
 func (k *Kerberos) start(ctx context.Context, s *kerberosSession) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -151,8 +151,8 @@ type kerberosSession struct {
 	isDone       bool
 }
 
-// Next answers the broker. franz-go reports the end together with its last message, which kafka-go
-// would then not send. So Next reports the end one step later.
+// Next answers the broker's challenge. franz-go returns done together with its last message, but kafka-go sends nothing
+// once done is true. So Next returns done one step later.
 func (s *kerberosSession) Next(_ context.Context, challenge []byte) (done bool, answer []byte, err error) {
 	defer recoverFromLibrary(&err)
 	if s.isDone {

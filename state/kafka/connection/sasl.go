@@ -162,7 +162,7 @@ type claims struct {
 	Expires float64 `json:"exp"`
 }
 
-// TokenSubject returns whom a token is for, or "" if it does not say.
+// TokenSubject returns the subject ("sub") of a JSON Web Token, or "" if the token has none.
 func TokenSubject(token string) string { return claimsOf(token).Subject }
 
 func claimsOf(token string) (c claims) {

@@ -15,11 +15,11 @@ import (
 // Kerberos says how to log in with the SASL mechanism GSSAPI. The realms come from the files in
 // KRB5_CONFIG, or else from /etc/krb5.conf.
 type Kerberos struct {
-	// Principal is NAME or NAME@REALM. It can be "" if the keytab has only one, or with a cache.
+	// Principal is NAME or NAME@REALM. It can be "" if the keytab has only one principal, or if a ticket cache is used.
 	Principal string
 	// Service is the first part of the brokers' principals. "" means "kafka".
 	Service string
-	// Keytab names a file with keys, or none.
+	// Keytab names the keytab file. It is optional.
 	Keytab Input
 	// UseCache prefers a valid ticket in the cache to the keytab. Without a keytab, the cache is
 	// always used.
@@ -101,7 +101,8 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 	if len(usable) == 0 {
 		return nil, invalid(setting, "has no AES key for this principal. Compare the principal with the output of `klist -ke`")
 	}
-	// The KDC encrypts its answer with the first type that fits. It can need the others for the session's key.
+	// The KDC encrypts its answer with the first key type that it supports, so the keytab's types come first. The KDC
+	// may need the other types for the session key.
 	others := lists.Filter(aesKeyTypes, func(t int32) bool { return !slices.Contains(keyTypes, t) })
 	conf.LibDefaults.DefaultTktEnctypeIDs = slices.Concat(usable, others)
 	// Active Directory does not negotiate FAST (RFC 6113), and gokrb5 would then refuse its answer.
@@ -117,8 +118,8 @@ func decodes(unmarshal func([]byte) error, content []byte) (ok bool) {
 
 const kerberosService = "sasl.kerberos.service.name"
 
-// supportedKerberos lists the options of Java's Krb5LoginModule, in the form of supportedTLS. Those
-// in the second group only tune Java's client, and are ignored.
+// supportedKerberos lists the options of Java's Krb5LoginModule, in the same format as supportedTLS. The options in the
+// second group only tune Java's client, and are ignored.
 var supportedKerberos = map[string][]string{
 	"useKeyTab":      {"true", "false"},
 	"useTicketCache": {"true", "false"},

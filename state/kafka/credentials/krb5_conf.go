@@ -29,7 +29,7 @@ var aesKeyTypes = []int32{
 	etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128,
 }
 
-// These follow MIT's manual page krb5.conf(5).
+// These patterns follow MIT's manual page krb5.conf(5).
 var (
 	includeLine  = regexp.MustCompile(`^(include|includedir)\s+([^=]+)$`)
 	includedName = regexp.MustCompile(`^([\w-]+|[^.].*\.conf)$`)
@@ -41,12 +41,12 @@ var (
 // krb5Conf is the Kerberos configuration of this machine.
 type krb5Conf struct {
 	*config.Config
-	// defaults has the section [libdefaults]. The first value of a name counts.
+	// defaults has the section [libdefaults]. If a name appears twice, the first value wins.
 	defaults map[string]string
 }
 
-// readKrb5Conf reads the files in KRB5_CONFIG, or else /etc/krb5.conf. Without both, the KDC is
-// looked up in DNS.
+// readKrb5Conf reads the files in KRB5_CONFIG, or else /etc/krb5.conf. If KRB5_CONFIG is unset and that file is
+// missing, the KDC is looked up in DNS.
 func readKrb5Conf() (*krb5Conf, error) {
 	c := &krb5Conf{Config: config.New(), defaults: map[string]string{}}
 	paths := filepath.SplitList(os.Getenv("KRB5_CONFIG"))
@@ -115,7 +115,7 @@ func (c *krb5Conf) include(directive, path string, depth int) error {
 	if directive == "include" {
 		return c.read(path, depth)
 	}
-	// A container often gets its host's krb5.conf without the folder.
+	// A container often gets its host's krb5.conf without the included directory.
 	entries, err := os.ReadDir(path)
 	if err != nil && !os.IsNotExist(err) {
 		return invalid("The Kerberos includedir "+strconv.Quote(path), "cannot be read. Check its permissions")

@@ -29,7 +29,7 @@ func ReadProperties(setting, path string) (kafka.Options, error) {
 		return kafka.Options{}, err
 	}
 	p := &settings{values: values, dir: filepath.Dir(path), isExpanded: map[string]bool{}}
-	// The protocol and the mechanism come first, since they decide which of the others are used.
+	// The protocol and the mechanism come first, since they decide which other properties are used.
 	for _, name := range append([]string{"security.protocol", "sasl.mechanism"}, slices.Sorted(maps.Keys(values))...) {
 		if p.isIgnored(name) {
 			continue

@@ -19,8 +19,8 @@ const (
 	mskOAuthHandler = "software.amazon.msk.auth.iam.IAMOAuthBearerLoginCallbackHandler"
 )
 
-// supportedSASL lists the SASL properties that ballast supports, in the form of supportedTLS. If a
-// property names a Java class, it lists the classes whose behaviour ballast implements.
+// supportedSASL lists the SASL properties that ballast supports, in the same format as supportedTLS. If a property
+// names a Java class, it lists the classes whose behaviour ballast implements.
 var supportedSASL = map[string][]string{
 	"sasl.mechanism": {
 		connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.GSSAPI, connection.AWSMSKIAM,
@@ -146,8 +146,7 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 	return login, nil
 }
 
-// supportedOptions returns the login options that ballast supports for a mechanism, in the form of
-// supportedTLS.
+// supportedOptions returns the login options that ballast supports for a mechanism, in the same format as supportedTLS.
 func (p *settings) supportedOptions(mechanism string) map[string][]string {
 	switch {
 	case mechanism == connection.GSSAPI:

@@ -22,9 +22,9 @@ func (p *settings) usesStrimzi() bool {
 	return strings.EqualFold(p.values[loginHandler], strimziHandler)
 }
 
-// supportedStrimzi returns the options of Strimzi's handler that ballast supports, in the form of
-// supportedTLS. The options for timeouts, retries and username.claim are accepted and ignored,
-// since they only tune Strimzi's own client.
+// supportedStrimzi returns the options of Strimzi's handler that ballast supports, in the same format as supportedTLS.
+// The options for timeouts, retries and username.claim are accepted and ignored, since they only tune Strimzi's own
+// client.
 func supportedStrimzi() map[string][]string {
 	supported := map[string][]string{}
 	for _, name := range []string{

@@ -68,9 +68,9 @@ func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
 	return cached, nil
 }
 
-// isCompleteCache reports whether all counts and lengths in a cache fit into the file. gokrb5
-// allocates by these counts, so a damaged one could exhaust the memory. The layout is version 3 or
-// 4 of MIT's "Credential cache file format".
+// isCompleteCache reports whether all counts and lengths in a cache fit into the file. gokrb5 allocates memory based on
+// these counts, so a damaged count could exhaust it. The layout is version 3 or 4 of MIT's "Credential cache file
+// format".
 func isCompleteCache(content []byte) bool {
 	r := &cacheReader{content}
 	var version uint16

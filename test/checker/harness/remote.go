@@ -29,7 +29,7 @@ func (d Directory) socket(cluster *state.Snapshot) string {
 // Serve lets other processes run under the checker, for as long as this process lives.
 func (d Directory) Serve(c *checker.Checker) error {
 	socket := d.socket(c.Sandbox.Snapshot())
-	os.Remove(socket) // An earlier cluster on the same port can have left the socket behind.
+	os.Remove(socket) // An earlier cluster on the same port may have left the socket behind.
 	listener, err := net.Listen("unix", socket)
 	if err != nil {
 		return err

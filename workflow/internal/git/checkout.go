@@ -174,8 +174,8 @@ func (c *Checkout) FirstCommit(ctx context.Context) (string, error) {
 	return c.text(ctx, "rev-list", "--first-parent", "--max-parents=0", c.Head)
 }
 
-// CommitsByTree maps each tree id that the directory has had to the newest commit with it, among the given commit
-// and its ancestors. It fails if git does.
+// CommitsByTree maps each tree id that the directory has had to the newest commit with that tree. It searches
+// the given commit and its ancestors. It fails if git does.
 func (c *Checkout) CommitsByTree(ctx context.Context, newest string) (map[string]string, error) {
 	out, err := c.text(ctx, "rev-list", "--topo-order", newest)
 	if err != nil {
@@ -204,11 +204,11 @@ type Merged struct {
 	At time.Time
 }
 
-// MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It leaves out those
-// that change none of the given directories. It fails as CheckAncestor does, and if git fails.
+// MergedSince returns the commits of the head's branch after an ancestor, the oldest first. It leaves out
+// those that change none of the given directories. It fails as CheckAncestor does, and if git fails.
 //
-// At a merge commit, the branch is the first parent that contains the ancestor. That is the second one if the
-// branch was merged into an older one, and then fast-forwarded.
+// At a merge commit, MergedSince follows the first of the parents that contains the ancestor. That is the
+// second parent if the branch was merged into an older branch, and then fast-forwarded.
 func (c *Checkout) MergedSince(ctx context.Context, ancestor string, dirs ...string) (merged []Merged, err error) {
 	if ancestor == c.Head {
 		return nil, nil

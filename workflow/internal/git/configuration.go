@@ -93,7 +93,7 @@ func (h *History) EarlierLabel(ctx context.Context, commit, dir string) (label s
 	}
 	removed, err := h.removedClusters(ctx, commit, dir)
 	was, found = head.Match(own, removed)
-	// Two directories can manage one cluster. If one of them is deleted, it has not become the other.
+	// Two directories can manage one cluster. Deleting one of them must not count as a move to the other.
 	isRenamed := own.ID != "" && was.ID == own.ID && !wasHere
 	return was.Label, found && (was.Label == own.Label || isRenamed), err
 }
@@ -161,8 +161,9 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	return h.Dir, nil
 }
 
-// earlierDirs returns the other directories that have lost a cluster block since a commit. In same, that
-// block matches the head's. In others, a missing id hides whether it was moved and renamed at once.
+// earlierDirs returns the other directories that have lost a cluster block since a commit. The result same
+// has those whose block matches the head's block. The result others has those whose block could have been
+// both moved and renamed, which is uncertain without a cluster_id.
 func (h *History) earlierDirs(ctx context.Context, commit string) (same, others []string, err error) {
 	candidates, err := h.otherChangedDirs(ctx, commit)
 	couldBeOwn := func(block config.Identity) bool {

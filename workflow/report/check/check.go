@@ -198,7 +198,8 @@ func sortedSet[T cmp.Ordered](list []T) []T {
 	return slices.Compact(slices.Sorted(slices.Values(list)))
 }
 
-// areUnused reports whether some nodes would stop, and none of them has a replica or votes in the KRaft quorum.
+// areUnused reports whether the nodes to stop have no replicas and no vote in the KRaft quorum. It is false
+// if there are no such nodes.
 func (c checker) areUnused() bool {
 	loads := c.Snapshot.Loads()
 	hasReplicas := slices.ContainsFunc(c.stopping, func(id state.BrokerID) bool { return loads[id].Replicas > 0 })
@@ -288,8 +289,8 @@ func (c checker) quorumFindings() []Finding {
 	}}
 }
 
-// missingVoters names the voters that are down or lag, if isShown is true. They fail a check of the present health.
-// For a stop that the quorum survives, they are a warning.
+// missingVoters returns findings about the KRaft voters that are down or lag, or nil if isShown is false. These
+// findings fail a check of the present health. They are only warnings for a stop that the quorum survives.
 func (c checker) missingVoters(isShown bool) []Finding {
 	if !isShown {
 		return nil

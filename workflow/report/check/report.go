@@ -31,8 +31,8 @@ type Report struct {
 	OK bool `json:"ok"`
 	// Without lists the nodes that would stop.
 	Without []state.BrokerID `json:"without"`
-	// Removable is set if the check passes, and these nodes have neither replicas nor a vote. Otherwise they must
-	// come back.
+	// Removable is set if the check passes, and the nodes in Without have no replicas and are not KRaft
+	// voters. Otherwise they must be started again after the stop.
 	Removable bool `json:"removable,omitempty"`
 	// Reasons say why the check fails.
 	Reasons []Finding `json:"reasons"`

@@ -42,9 +42,9 @@ type UndeclaredPrincipal struct {
 	Vital bool `json:"-"`
 }
 
-// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. If one team
-// declares a principal, its ACLs on the names of another team are drift of that other team. No plan revokes them,
-// because a team's folder must not affect the names of others. Call it before AddOpenChanges.
+// AddUndeclaredAccess adds the ACLs that no block manages, as far as the targets select them. If one team declares a
+// principal, the principal's ACLs on another team's resources are drift of that other team. No plan revokes them,
+// because a team's folder must not affect the resources of other teams. Call it before AddOpenChanges.
 func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targets []string) {
 	folders := map[string][]string{}
 	for _, p := range d.Principals {
@@ -74,9 +74,9 @@ func (r *Report) AddUndeclaredAccess(d *config.Desired, s *state.Snapshot, targe
 	r.Drifted = r.hasDrift()
 }
 
-// teamsReachedBy returns the teams on whose names an undeclared ACL gives access. The argument owner is the team that
-// owns all names of the ACL, or "". A wider ACL, such as one on "*", does not count for the folders that declare its
-// principal.
+// teamsReachedBy returns the teams to whose resources an undeclared ACL gives access. The argument owner is
+// the team that owns all resources of the ACL, or "". For a wider ACL, such as one on "*", the result leaves
+// out the teams in folders, which declare the ACL's principal.
 func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, folders []string) (teams []string) {
 	if owner != "" {
 		return []string{owner}
@@ -90,8 +90,8 @@ func teamsReachedBy(d *config.Desired, acl state.ACL, owner string, folders []st
 	return teams
 }
 
-// crossTeamGrant returns the drift of a team on whose names an ACL gives access. The argument owner is the team whose
-// folder can declare the ACL, or "" for the top folder.
+// crossTeamGrant returns the drift item for an undeclared ACL that gives access to a team's resources. The
+// argument owner is the team whose folder can declare the ACL, or "" for the top folder.
 func crossTeamGrant(acl state.ACL, team, owner string) Item {
 	folder := "the top folder"
 	if owner != "" {

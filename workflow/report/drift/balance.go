@@ -30,7 +30,7 @@ func imbalance(p *plans.Plan) []Item {
 		}
 	}
 	item := Item{Kind: Unbalanced, Detail: "the load is uneven; balancing would " + does}
-	// The balance starts from the result of the other changes. Before those are applied, it may find nothing to do.
+	// Balancing is planned on top of the other changes. Until they are applied, balancing alone may find nothing to do.
 	movesOtherwise := func(c plans.Change) bool {
 		return c.Action == plans.Delete || slices.ContainsFunc(c.Assignments, func(a plans.Assignment) bool {
 			return !slices.Equal(a.Before, a.After) && !servesOnlyBalance(c.Topic, &a)

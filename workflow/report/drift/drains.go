@@ -79,8 +79,8 @@ func toFinish(command phrase.Command) []diag.Remedy {
 	return []diag.Remedy{{Purpose: "To finish", Command: command}}
 }
 
-// SuggestRepairs gives all dead brokers one command, so that the most urgent partitions come first. It also adds them
-// to the commands of other drains, since a move waits for the dead replicas that it keeps.
+// SuggestRepairs suggests one command that repairs all dead brokers, so that the most urgent partitions move first. It
+// also adds the dead brokers to the commands for other drains, because a move waits if it keeps a dead replica.
 func (r *Report) SuggestRepairs(d *config.Desired) {
 	hasCommand := func(item Item) bool { return item.Kind == Drain && item.Remedies != nil }
 	var dead []state.BrokerID

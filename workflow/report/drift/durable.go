@@ -45,8 +45,8 @@ func differencesOf(p *plans.Plan) []Item {
 	return append(items, moves.differences()...)
 }
 
-// withUnmet adds the differences that a plan cannot remove to those that it can. It skips the temporary ones and the
-// balance, since the report already has the health and the load of the cluster.
+// withUnmet appends the differences that a plan cannot remove to items. It skips temporary differences and
+// the balance, since the report already has the health and the load of the cluster.
 func withUnmet(items []Item, unmet []plans.Unmet) []Item {
 	for _, u := range unmet {
 		if u.State == plans.Temporary || u.Key == plans.BalanceKey {

@@ -62,8 +62,8 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 	}
 }
 
-// SplitWarnings divides the Warnings into those that need attention now, and the standing risks that every run finds
-// again.
+// SplitWarnings divides the Warnings into those that need attention now, and the long-term risks that every
+// run finds again.
 func (r *Report) SplitWarnings() (urgent, standing []diag.Diagnostic) {
 	for _, d := range r.Warnings {
 		if r.isStanding[d.Key()] {

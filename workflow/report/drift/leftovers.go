@@ -24,7 +24,7 @@ const (
 // deliberate, so only the harmful ones count as drift.
 func leftovers(s *state.Snapshot, d *config.Desired) []Item {
 	if d.Cluster.Hosted {
-		// ballast never sets these on a hosted cluster, but the cluster itself can.
+		// ballast never sets cordons, throttles or a temporary min ISR on a hosted cluster, but the cluster itself can.
 		return nil
 	}
 	return slices.Concat(leftoverCordons(s, d), leftoverThrottles(s), lowMinISRs(s, d))
@@ -83,10 +83,9 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 	return items
 }
 
-// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited value. Apply
-// lowers the value during some copies, and cannot restore it if the journal is lost. A low value does not
-// count as harmful if the topic needs no declaration (see config.Desired.Expects), because its application
-// can have chosen it.
+// lowMinISRs returns the undeclared topics whose min.insync.replicas is below the inherited value. Apply lowers the
+// value during some copies, and cannot restore it if the journal is lost. A low value does not count as harmful if the
+// topic needs no declaration (see config.Desired.Expects), because its application may have chosen it.
 func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	topics, inherited := temporary.LowMinISRs(s)
 	for _, t := range topics {

@@ -16,18 +16,18 @@ type OpenChange struct {
 	plans.Key
 	// Cause is "pending", "conflict", "cancelled" or "skipped". Jobs try only a pending change again.
 	Cause string `json:"cause"`
-	// Opened is the time since which the change is open, in RFC 3339 format.
+	// Opened is when the change was opened, in RFC 3339 format.
 	Opened     string `json:"opened_at"`
 	AgeSeconds int64  `json:"age_seconds"`
 	Reason     string `json:"reason"`
-	// Target is the -target with which a plain apply writes a change that no job tries again, or "".
+	// Target is the -target for applying the change by hand if no job retries it. Otherwise it is "".
 	Target string `json:"target,omitempty"`
 }
 
 const causePending = "pending"
 
-// AddOpenChanges lists the open changes. Those that are blocked count as drift. The others need only time, so it
-// removes the differences that they will fix.
+// AddOpenChanges lists the open changes. Blocked changes count as drift. The other changes need no action, so
+// it removes the differences that they will fix.
 func (r *Report) AddOpenChanges(open []merge.Open, now time.Time) {
 	if len(open) == 0 {
 		return

@@ -32,7 +32,8 @@ type Report struct {
 	Transient []Item `json:"transient"`
 	// Leftovers has settings that maintenance may have left behind. Apply does not remove them.
 	Leftovers []Item `json:"leftovers"`
-	// Exempt has what the files exclude, or what cannot exist, such as another leader for a single replica.
+	// Exempt has the differences that do not count as drift, because the files exclude them or the declared
+	// state is impossible. An example is another leader for a partition with a single replica.
 	Exempt []Item `json:"exempt,omitempty"`
 	// Unmanaged counts all topics that are not declared.
 	Unmanaged int `json:"topics_unmanaged"`
@@ -58,7 +59,7 @@ type Report struct {
 	// UnreadWarnings describes the entries of Unread that are not errors.
 	UnreadWarnings []diag.Diagnostic `json:"-"`
 
-	// isStanding has the keys of the Warnings that are standing risks.
+	// isStanding marks the Warnings that are long-term risks, by their Key.
 	isStanding map[string]bool
 	// withLogDirs has the brokers with several log dirs or a failed one, which get metrics per log dir.
 	withLogDirs []state.Broker

@@ -9,9 +9,8 @@ import (
 	"ballast/state"
 )
 
-// UndeclaredTopic is a topic that should have a block, but has none. It is not drift, since apply would not
-// remove it. A topic needs no block if Kafka, an application or another cluster block manages it, or if it
-// matches unmanaged.expected.
+// UndeclaredTopic is a topic that should have a block, but has none. It is not drift, since apply would not remove it.
+// A topic needs no block if Kafka or an application manages it, or if it matches unmanaged.expected.
 type UndeclaredTopic struct {
 	Topic string `json:"topic"`
 	Team  string `json:"team,omitempty"`
@@ -46,7 +45,8 @@ func (r *Report) AddOwners(d *config.Desired, s *state.Snapshot, targets []strin
 	}
 }
 
-// matcherOf returns a function that reports whether the targets select an address. No targets select all.
+// matcherOf returns a function that reports whether the targets select an address. Without targets, every
+// address is selected.
 func matcherOf(d *config.Desired, targets []string) func(plans.Address) bool {
 	globs, _ := d.ExpandTargets(targets) // The plan already reports an invalid target.
 	return func(a plans.Address) bool { return len(targets) == 0 || wildcard.MatchAny(globs, string(a)) }

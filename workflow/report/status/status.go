@@ -28,7 +28,7 @@ type Report struct {
 	ClusterName string `json:"-"`
 	// Unfinished is true if the last apply is still running or has stopped early.
 	Unfinished bool `json:"unfinished"`
-	// Note says why that apply has stopped.
+	// Note says why the last apply has stopped.
 	Note    string `json:"note,omitempty"`
 	Journal string `json:"journal,omitempty"`
 	// JournalError says why the journal could not be read. Ours is then false for all moves and throttles.
@@ -49,7 +49,7 @@ type Report struct {
 
 	// Findings has the problems that package findings has diagnosed.
 	Findings []diag.Diagnostic `json:"findings"`
-	// Causes is how many of the first Findings are causes. See findings.Triage.
+	// Causes is the number of root causes at the start of Findings. See findings.Triage.
 	Causes int `json:"-"`
 
 	// Offline lists the partitions without a leader.

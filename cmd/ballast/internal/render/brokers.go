@@ -25,8 +25,8 @@ func movesSomething(p *plans.Plan) bool {
 	return p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0
 }
 
-// concernsBrokers reports whether the load of brokers matters to a plan's reader: the plan drains, repairs or
-// balances, or it copies much.
+// concernsBrokers reports whether the load of brokers matters to a plan's reader: the plan drains, repairs or balances,
+// or it takes at least longPlanSeconds.
 func concernsBrokers(p *plans.Plan) bool {
 	for address := range p.Work() {
 		if _, isBroker := address.Broker(); isBroker || address == plans.BalanceAddress {
@@ -57,7 +57,7 @@ func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	t.Blank()
 }
 
-// relativeChange adds up the shares by which a broker's bytes, replicas and leaders change. So a new or a drained
+// relativeChange adds up the fractions by which a broker's bytes, replicas and leaders change. So a new or a drained
 // broker ranks highest, even if it is small, or sizes are unknown.
 func relativeChange(b plans.Broker) float64 {
 	share := func(before, after float64) float64 { return math.Abs(after-before) / max(1, before, after) }

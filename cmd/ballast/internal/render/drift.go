@@ -46,7 +46,7 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 	})
 }
 
-// writeStandingRisks counts the warnings that every run finds again. -full shows them.
+// writeStandingRisks writes the number of warnings that recur in every run. With -full, it lists them.
 func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
 	if t.Full || len(list) == 0 {
 		writeBriefNotices(t, list)

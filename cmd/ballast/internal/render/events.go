@@ -38,7 +38,7 @@ type Events struct {
 	lastProgress time.Time
 	// lastBlockers is the text that last explained why the run waits. It is kept so that it is not repeated.
 	lastBlockers string
-	// routine counts the routine events that could be shown.
+	// routine counts the routine events toward the limit routineLines.
 	routine int
 	// throttled is true once the run has set its first throttle.
 	throttled bool

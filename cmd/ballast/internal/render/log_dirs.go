@@ -47,7 +47,7 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 }
 
 // brokersWithChangedLogDirs returns the brokers whose log dirs a plan fills or empties. If their table is too long to
-// be shown whole, those that change most come first.
+// be shown whole, the brokers that change most come first.
 func brokersWithChangedLogDirs(p *plans.Plan) []plans.Broker {
 	changedBytes := func(b plans.Broker) (bytes int64) {
 		for _, d := range b.LogDirs {

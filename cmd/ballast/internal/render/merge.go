@@ -99,8 +99,8 @@ func topicOfKey(k plans.KeyChange) string {
 	return name
 }
 
-// groupAlike returns the keys for each line. Keys share a line if many topics have the same quiet change, as after an
-// edit of a defaults block.
+// groupAlike returns the keys for each line. Keys share a line if many topics have the same low-risk change (see
+// isQuiet), as after an edit of a defaults block.
 func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 	const minShared = 6
 	withoutTopic := func(k plans.KeyChange) plans.KeyChange {

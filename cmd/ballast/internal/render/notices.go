@@ -33,7 +33,7 @@ func noticesByTopic(p *plans.Plan) map[string][]diag.Diagnostic {
 func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p)) }
 
 // noticeRank returns the position of a notice in the sort order. Among notices with the same label, an incomplete
-// repair comes first, and then those that describe a change.
+// repair comes first, and then the notices that describe a change.
 func noticeRank(d diag.Diagnostic) int {
 	isFirst := []bool{d.Code == plans.RepairIncomplete, d.Effect != "", true}
 	return len(isFirst)*slices.Index(noticeWords, noticeWord(d)) + slices.Index(isFirst, true)

@@ -11,8 +11,8 @@ import (
 	"ballast/state"
 )
 
-// PauseResult writes until when a pause lasts, and what has become of the moves in progress. localJournal is the
-// path of the journal, or "" if it is in the cluster.
+// PauseResult writes when a pause ends, and how it affects the moves in progress. localJournal is the path of the
+// journal, or "" if it is in the cluster.
 func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("%s", t.Paint(layout.Bold, pauseWords(r.Pause)))

@@ -96,7 +96,7 @@ func gateWords(gates []plans.Gate, a config.Apply) string {
 	return strings.Join(lists.Map(gates, func(g plans.Gate) string { return words[g] }), ", ")
 }
 
-// handoverWords returns a suffix that counts the leaders that leave before their copies, or "".
+// handoverWords returns a suffix that counts the leaders that move before their partition is copied, or "".
 func handoverWords(p *plans.Plan) string {
 	var early, twice int
 	for _, c := range p.Changes {
@@ -267,7 +267,7 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 	return s
 }
 
-// longPlanSeconds is the duration from which a plan says what limits it.
+// longPlanSeconds is the estimated duration from which a plan counts as long, and shows its bottleneck.
 const longPlanSeconds = 60
 
 // limitWords says what keeps a plan from finishing sooner, and how to lift that limit.
@@ -294,8 +294,8 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	return fmt.Sprintf("%s. To finish sooner, raise %s in the apply block", what, phrase.Safe(string(limit)))
 }
 
-// crossRackWords returns a suffix with the bytes that cross racks. Clouds bill them by the gigabyte, so it
-// returns "" for less.
+// crossRackWords returns a suffix with the bytes that cross racks. It returns "" below 1 GB, because cloud providers
+// bill this traffic per gigabyte.
 func crossRackWords(e plans.Estimate) string {
 	if e.CrossRackBytes < 1e9 {
 		return ""

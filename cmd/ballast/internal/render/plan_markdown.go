@@ -28,7 +28,7 @@ const (
 	markdownDiffBytes = 20_000
 	// markdownHeadBytes limits the overview. Once it is this long, no more rows are added.
 	markdownHeadBytes = 25_000
-	// markdownNoticeBytes is the further space for warnings, so that rows cannot push them out.
+	// markdownNoticeBytes is extra space for warnings, so that the overview's rows cannot crowd them out.
 	markdownNoticeBytes = 15_000
 )
 
@@ -117,7 +117,7 @@ func (b *markdown) notices(list []diag.Similar) {
 		if len(d.Others) > 0 {
 			text += "\n" + truncateMessage(othersSentence(d))
 		}
-		// Line breaks stay, because a remedy ends with what is to be copied.
+		// Keep the line breaks, because a remedy ends with text for the user to copy.
 		lines := lists.Map(strings.Split(text, "\n"), layout.EscapeMarkdown)
 		b.line("- **%s:** %s", noticeWord(d.Diagnostic), layout.Raw(strings.Join(lines, "<br>")))
 	}

@@ -136,8 +136,8 @@ func planTitle(p *plans.Plan) string {
 	return "no changes"
 }
 
-// reviewWarningWords returns the warnings that belong into a title, because a pull request can have them without
-// any change of the cluster.
+// reviewWarningWords returns the warnings that belong in a title. A pull request can cause these warnings even if it
+// changes nothing in the cluster.
 func reviewWarningWords(p *plans.Plan) (words []string) {
 	for _, d := range p.Diagnostics {
 		switch d.Code {

@@ -134,7 +134,7 @@ func writeHeading(t *layout.Writer, alike ...plans.Change) {
 	if len(alike) > 1 {
 		topics = phrase.Count(len(alike), "topic")
 		if alike[0].Action == plans.Update {
-			topics = more(len(alike), "topic") // Some updates are always shown in detail before.
+			topics = more(len(alike), "topic") // Some updates were already shown in detail above.
 		}
 	}
 	place := ""

@@ -24,8 +24,8 @@ func valueEditWords(c *plans.ValueChange, v *plans.ValueEdit) string {
 	return before + " -> " + after
 }
 
-// valueEffectWords says which quota binds, or how a changed default affects the topics that inherit it. It returns
-// "" if there is nothing to say.
+// valueEffectWords says which quota takes effect, or how a changed default affects the topics that inherit it. It
+// returns "" if there is nothing to say.
 func valueEffectWords(v *plans.ValueEdit) string {
 	switch {
 	case len(v.Losses) > 0:

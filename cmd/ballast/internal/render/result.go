@@ -60,7 +60,7 @@ func Result(w io.Writer, r apply.Result, o layout.Options) error {
 	})
 }
 
-// writeBatches writes which gates the batches of a finished run have passed, and where it had to wait.
+// writeBatches writes which gates the batches of a finished run have passed, and at which gates the run waited.
 func writeBatches(t *layout.Writer, r apply.Result) {
 	if r.CanResume {
 		return
@@ -104,8 +104,8 @@ func verifiedWords(v apply.Verified) string {
 	return strings.Join(sentences, " ")
 }
 
-// remainderTitles has the heading of each state, in the order of the list. The states that fail a run come last,
-// where the eye is.
+// remainderTitles has the heading of each state, in display order. The states that fail a run come last, because users
+// read the end of the output first.
 var remainderTitles = []struct {
 	state plans.UnmetState
 	title string
@@ -365,8 +365,9 @@ func writeReason(t *layout.Writer, reason string) {
 	}
 }
 
-// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. The plan can
-// be nil. The argument failed is the error of a run that was refused wholly or in part, or nil. A merge has notes.
+// Report writes how a run of apply ended as Markdown, for a comment or the summary of a CI job. The plan can be nil.
+// The argument failed is the error of a run that was refused wholly or in part, or nil. The notes are empty unless the
+// run applies a merge.
 func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options) error {
 	title := "Applied"
 	switch {
@@ -396,7 +397,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 			return err
 		}
 	}
-	// The error has the run's own notes.
+	// The error already includes the notes about this run's own changes.
 	others := lists.Filter(notes, func(n merge.Note) bool { return !n.Own })
 	result.WriteString("\n")
 	if err := MergeNotes(&result, others, layout.Options{Width: 120, CompleteRemedy: o.CompleteRemedy}); err != nil {

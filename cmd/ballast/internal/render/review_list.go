@@ -13,7 +13,8 @@ import (
 	"ballast/planner/plans"
 )
 
-// This file writes the list of changes in a review's comment: each in the words of the files, with its cost.
+// This file writes the list of changes in a pull request comment. Each change appears with the names that the HCL files
+// use, and with its cost.
 
 // listedACLs has the keys of the ACLs that the list shows in full.
 type listedACLs struct{ grants, revocations map[plans.Key]bool }
@@ -41,8 +42,8 @@ func (b *markdown) reviewedKeys(p *plans.Plan) listedACLs {
 	return listed
 }
 
-// keysExplainPlan reports whether the list has an entry for each block that causes work. ACLs are compared one
-// by one instead.
+// keysExplainPlan reports whether the list of changes has an entry for each block that causes work. ACLs are compared
+// one by one instead.
 func keysExplainPlan(p *plans.Plan) bool {
 	listed := lists.Set(lists.Map(shownKeys(p), func(k plans.KeyChange) plans.Address { return k.Address }))
 	for address := range p.Work() {

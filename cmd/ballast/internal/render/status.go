@@ -17,8 +17,8 @@ import (
 	"ballast/workflow/report/status"
 )
 
-// Status writes the result of `ballast status` for a terminal. What has failed comes first. The progress of an
-// apply and the other problems follow.
+// Status writes the result of `ballast status` for a terminal. Failures come first. The progress of an apply and the
+// other problems follow.
 func Status(w io.Writer, d *status.Report, o layout.Options) error {
 	return writeStatus(w, d, o, false)
 }

@@ -106,7 +106,7 @@ func arrow(before, after string) string {
 	return before + " -> " + after
 }
 
-// arrowInt is like Arrow, but for numbers.
+// arrowInt is like arrow, but for numbers.
 func arrowInt(before, after int) string { return arrow(strconv.Itoa(before), strconv.Itoa(after)) }
 
 // leaderName returns the id of a leader, or "none".

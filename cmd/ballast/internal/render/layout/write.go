@@ -105,7 +105,7 @@ func (o Options) Paint(s Style, text string) Raw {
 type Writer struct {
 	Options
 	w *bufio.Writer
-	// repairs identifies the repairs that are already written.
+	// repairs has the text of each repair remedy that was already written, so that it is not repeated.
 	repairs []string
 }
 
