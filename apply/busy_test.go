@@ -124,7 +124,7 @@ func TestTheGateKeepsWritesFastOnNarrowLinks(t *testing.T) {
 
 func TestWithoutTheGateWritesAreSlowOnNarrowLinks(t *testing.T) {
 	t.Parallel()
-	for name, warning := range map[string]string{"turned off": "", "denied": "The write delay cannot be measured"} {
+	for name, warning := range map[string]string{"turned off": "", "denied": "cannot measure the write delay"} {
 		l, d := newBusyDrainLab(t, 200*mb, mb, 500*mb)
 		l.SetLink(50 * mb)
 		if warning == "" {

@@ -95,8 +95,8 @@ func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(tempo
 		}
 	}
 	if len(refilling) > 0 {
-		s.Warn("Kept %s while broker %s refills its disk, since it would otherwise fetch at full speed. "+
-			"Run this again once it is in sync. To speed it up, raise the rate with kafka-configs",
+		s.Warn("Kept %s while broker %s refills its disk. Without a throttle, the broker would fetch at full speed. "+
+			"Run this command again once the broker is in sync. To speed up the refill, raise the rate with kafka-configs",
 			phrase.Count(len(refilling), "throttle"), phrase.List("%d", slices.Compact(slices.Sorted(slices.Values(refilling)))))
 	}
 	if kept > 0 {

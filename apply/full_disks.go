@@ -76,5 +76,5 @@ func describeFullDisks(full []fullDisk, ending, also string) string {
 	if len(full) > 1 {
 		text += fmt.Sprintf(" %s: %s.", also, phrase.List("%s", full[1:]))
 	}
-	return text + " A full log dir goes offline. Lower the retention, or add disk space."
+	return text + " If a log dir fills up, it goes offline. Lower the retention, or add disk space."
 }

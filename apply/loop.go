@@ -495,7 +495,7 @@ func (l *loop) checkDeadlines() error {
 	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
 	mayFinish := func(t *step.Task) bool { return isNext(t) && (t.Turn != step.TooLong || t.Blocker != nil) }
 	if !slices.ContainsFunc(l.tasks, mayFinish) {
-		return fmt.Errorf("the %s would not finish in time: -max-duration %s ends in %s",
+		return fmt.Errorf("the %s would not finish in time (-max-duration is %s, with %s left)",
 			describeTasks(lists.Filter(l.tasks, isNext)), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {

@@ -539,7 +539,7 @@ func TestTheJournalNamesATaskByItsStepOrItsPartition(t *testing.T) {
 }
 
 func TestARunThatWouldTakeTooLongSaysHowMuchTimeIsLeft(t *testing.T) {
-	for elapsed, want := range map[time.Duration]string{20 * time.Second: "ends in 30s", time.Minute: "ends in 0s"} {
+	for elapsed, want := range map[time.Duration]string{20 * time.Second: "with 30s left", time.Minute: "with 0s left"} {
 		f := NewFixture(t, "1,2")
 		l := loopOf(f, StepOf(plans.ElectLeaders))
 		l.tasks[0].Turn, f.MaxDuration = step.TooLong, 50*time.Second

@@ -106,7 +106,7 @@ func Unpause(ctx context.Context, e Env) (UnpauseResult, error) {
 func obeyPause(s *session.Session, ignore bool) {
 	s.Pause = s.Recorded.PauseAt(s.Clock.Now())
 	if s.Pause != nil && ignore {
-		s.Warn("Because of -ignore-pause, this run ignores that copies are %s", s.Pause)
+		s.Warn("Because of -ignore-pause, this run continues although copies are %s", s.Pause)
 		s.Pause = nil
 	}
 }

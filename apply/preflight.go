@@ -100,7 +100,7 @@ func CheckPlan(p *plans.Plan) error {
 	if !p.CanApply() {
 		next := "Correct the errors first."
 		if len(p.Changes) > 0 {
-			next = "Correct the errors, or select only other topics with -target 'topic.NAME'."
+			next = "Correct the errors, or apply only the topics without errors by adding -target 'topic.NAME'."
 		}
 		return &Refusal{Code: "errored_plan", Summary: "This plan has errors and cannot be applied", Next: next}
 	}

@@ -99,7 +99,7 @@ func resume(s *session.Session, o *Options) (err error) {
 			Code:     "nothing_to_resume",
 			Summary:  "Nothing to resume: no run is recorded in this journal",
 			Items:    where,
-			Next:     "If it ran elsewhere, resume it there.",
+			Next:     "If the apply ran on another machine, resume it there.",
 			Remedies: []diag.Remedy{{Purpose: "To see what is in progress", Command: phrase.StatusCommand}},
 		}
 	}
@@ -130,7 +130,7 @@ func resume(s *session.Session, o *Options) (err error) {
 	case earlier > 0 && (configured == 0 || earlier < configured):
 		o.Throttle = begin.Throttle
 	case earlier != configured:
-		s.Warn("This run uses the configured throttle, %s. To continue as the apply began, add: -throttle %s",
+		s.Warn("This run uses the configured throttle, %s. To keep the throttle that the apply started with, add: -throttle %s",
 			throttleFlag(configured), throttleFlag(earlier))
 	}
 	return nil
@@ -174,7 +174,7 @@ func startMessage(plan *plans.Plan, h *health.Health) string {
 	}
 	s := fmt.Sprintf("Applying %s to cluster %s", what, cmp.Or(plan.Cluster.Name, plan.Cluster.ID))
 	if n := len(h.WasOffline) + len(h.WasUnderMin); n > 0 {
-		s += fmt.Sprintf(". %s already unhealthy, so apply does not wait for %s",
+		s += fmt.Sprintf(". %s already unhealthy, so the health checks will not wait for %s",
 			english.Plural(n, "partition is", "partitions are"), english.PluralWord(n, "it", "them"))
 	}
 	return s

@@ -95,7 +95,7 @@ func TestDroppedConfigsAreReportedAsSuch(t *testing.T) {
 			if res := l.expectStopped(l.plan(desiredState(0, topic))); !res.Outdated {
 				l.Error("the advice is to resume, which fails again")
 			}
-			l.expectMessage("the cluster has dropped it")
+			l.expectMessage("the cluster ignores it")
 		}
 	})
 }

@@ -340,5 +340,5 @@ func TestAResumedRunSaysThatItDropsAHigherThrottle(t *testing.T) {
 	l.expectStopped(l.plan(d))
 	l.configureRun, l.onEvent = nil, nil
 	l.expectDone(nil)
-	l.expectMessage("To continue as the apply began, add: -throttle ")
+	l.expectMessage("To keep the throttle that the apply started with, add: -throttle ")
 }

@@ -42,8 +42,8 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		switch earlier, isRepeated := first[in.name]; {
 		case in.nameUnknown:
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
-			b.fail("invalid_name", "Invalid absent principal "+phrase.Quote(in.name),
-				`Name one principal, such as "User:app". To revoke what everybody can do, use a principal block for "User:*".`, in.nameAt)
+			b.fail("invalid_name", "Invalid name for absent_principal "+phrase.Quote(in.name),
+				`Name one principal, such as "User:app". To revoke access that is granted to everybody, use a principal block for "User:*".`, in.nameAt)
 		case in.name == l.ownPrincipal:
 			b.fail("locks_out_ballast", "Principal "+phrase.Quote(in.name)+" is ballast's own",
 				"Give ballast other credentials first, or remove the block.", in.nameAt)

@@ -93,7 +93,7 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 	denies := b.path == "principal.deny"
 	if denies && team != nil {
 		b.fail("not_allowed_in_team", "A team cannot declare a DENY",
-			"It wins over the grants of all others. Move the block to the top of the configuration.", b.at)
+			"A DENY would override the grants of other teams. Move the block out of the team's folder, into the top folder.", b.at)
 		return nil
 	}
 	r := readRuleAttributes(b)

@@ -107,7 +107,7 @@ func (in instance) duplicateAdvice(first instance) string {
 	if first.syntax == in.syntax {
 		return "for_each declares it for several elements. Use each.key in its name."
 	}
-	return fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first.syntax.DefRange))
+	return fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first.syntax.DefRange))
 }
 
 // forEachElement is each.key and each.value of one instance.

@@ -127,7 +127,7 @@ func Load(dir string, o Options) *Loaded {
 	}
 	if len(names) == 0 {
 		l.add(diag.ErrorAt("no_configuration", "No configuration in "+phrase.Quote(dir),
-			"It has no *.hcl files. Add your configuration's DIR to the command, or start one with `ballast init`.", hcl.Range{}))
+			"It has no *.hcl files. Pass the directory that contains them, or create a configuration with `ballast init`.", hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
 	}
 	var files []*hclfile.File

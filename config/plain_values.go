@@ -129,7 +129,7 @@ func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value)
 	const lowestUsual = 1000 // bytes per second
 	if n, err := asInteger(1, lowestUsual-1)(given); err == nil {
 		warning := diag.WarningAt("suspicious_unit", fmt.Sprintf("Very small %s in %s", attribute, e.Words()),
-			fmt.Sprintf(`%d bytes per second all but stop a client. Megabytes are written as "%[1]dMB/s".`, n), b.expression(attribute).Range())
+			fmt.Sprintf(`%d bytes per second would almost stop a client. If you meant megabytes per second, write "%[1]dMB/s".`, n), b.expression(attribute).Range())
 		warning.Address = e.Address()
 		b.loader.add(warning)
 	}
@@ -189,14 +189,14 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 	case kind != state.BrokerDefaults:
 		return "ballast does not know it." + phrase.Suggestion(meant)
 	case hasWord("password", "secret", "jaas", "ssl.", "sasl.", "listener"):
-		return "ballast manages neither secrets nor listeners. Remove the line, and use kafka-configs."
+		return "ballast manages neither secrets nor listeners. Remove the line, and set this config with kafka-configs."
 	case name == "metric.reporters" || name == "config.providers":
 		return "ballast does not make brokers load Java classes. Remove the line, and use kafka-configs."
 	case hasWord("throttled") || name == state.LogDirRate || name == state.CordonConfig:
-		return "apply sets and removes throttles and cordons itself. Remove the line."
+		return "Throttles and cordons are managed by ballast during an apply. Remove the line."
 	}
 	return fmt.Sprintf("In Kafka %s, this is not a cluster-wide dynamic config. "+
-		"Kafka refuses read-only configs, and ignores unknown ones.%s", topicconfig.KafkaVersion, phrase.Suggestion(meant))
+		"Kafka would either reject it as read-only or ignore it as unknown.%s", topicconfig.KafkaVersion, phrase.Suggestion(meant))
 }
 
 // asValue accepts the value of a key, with or without a unit, and returns it in the form that Kafka expects.
@@ -221,7 +221,7 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
 		return "", errors.New("use 1 or more")
 	case (key.Name == "max.connections" || key.Name == "max.connection.creation.rate") && number < 1:
-		return "", errors.New("use 1 or more. To Kafka, 0 means no connections at all, not even one that could undo this. For no limit, use 2147483647")
+		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. For no limit, use 2147483647")
 	case key.Type == state.TypeDouble:
 		// Kafka is written in Java, which does not accept Go's spelling of infinity.
 		canonical = strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity").Replace(strconv.FormatFloat(number, 'f', -1, 64))
@@ -294,7 +294,7 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 		if b.isSet(attribute) {
 			at = b.expression(attribute).Range()
 		}
-		b.fail("invalid_name", fmt.Sprintf("Invalid %s %s of a quota", attribute, phrase.Quote(selectors[attribute])), phrase.Sentence(err), at)
+		b.fail("invalid_name", fmt.Sprintf("Invalid %s %s in a quota block", attribute, phrase.Quote(selectors[attribute])), phrase.Sentence(err), at)
 	}
 	return entity
 }
@@ -309,7 +309,7 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 		if attribute == state.QuotaPrincipal && name != state.Wildcard {
 			var isUser bool
 			if name, isUser = strings.CutPrefix(name, "User:"); !isUser {
-				return nil, attribute, errors.New(`write it as "User:NAME". For other clients, set principal = "*", client_id or ip`)
+				return nil, attribute, errors.New(`write it as "User:NAME". To select clients in another way, set client_id, ip, or principal = "*"`)
 			}
 		}
 		_, notAnAddress := netip.ParseAddr(name)
@@ -321,7 +321,7 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 		case attribute == state.QuotaIP && notAnAddress != nil:
 			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
 		case name == "<default>":
-			return nil, attribute, errors.New(`to Kafka, that is an ordinary name. For the default entity, write "*"`)
+			return nil, attribute, errors.New(`this value would match only a client with exactly that name. For the default entity, write "*"`)
 		case name == "" || name != strings.TrimSpace(name) || !isRepresentable(name) || strings.HasSuffix(name, state.Wildcard):
 			return nil, attribute, errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
 		default:
@@ -337,7 +337,7 @@ func checkQuotaKeys(b *block, v *ValueBlock) {
 	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
 		if isAddress != (key == state.ConnectionRate) {
 			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
-				"A quota with ip can set only "+state.ConnectionRate+", and no other quota can set it. Remove the line.", b.attribute(key).SrcRange)
+				"An IP quota can set only "+state.ConnectionRate+". Other quotas cannot set that attribute. Remove the line.", b.attribute(key).SrcRange)
 		}
 	}
 }

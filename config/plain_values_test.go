@@ -62,7 +62,7 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{quotaWith(`ip = "10.0.0.0/8"`), 2, "one IP address"},
 		{quotaWith(`principal = "b"`), 2, `"User:NAME"`},
 		{quotaWith(`principal = "User:"`), 2, "a whole name"},
-		{quotaWith(`client_id = "<default>"`), 2, "an ordinary name"},
+		{quotaWith(`client_id = "<default>"`), 2, "exactly that name"},
 		{quotaWith(`client_id = "batch-*"`), 2, "a whole name"},
 		{quotaWith(`client_id = "batch "`), 2, "a whole name"},
 		{quotaWith(`config = 5`), 2, "config"},
@@ -72,8 +72,8 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{"broker_defaults {\nlog_retention = 1\n}", 2, `config = { "KEY" = … }`},
 		{"broker_defaults {\nconfig = merge(\n{ x = 1 })\n}", 2, `Invalid config "x"`},
 		{brokerDefaultsWith(`"num.io.threads" = 0`), 3, "1 or more"},
-		{brokerDefaultsWith(`"max.connections" = 0`), 3, "no connections at all"},
-		{brokerDefaultsWith(`"max.connection.creation.rate" = 0`), 3, "no connections at all"},
+		{brokerDefaultsWith(`"max.connections" = 0`), 3, "refuses all connections"},
+		{brokerDefaultsWith(`"max.connection.creation.rate" = 0`), 3, "refuses all connections"},
 		{brokerDefaultsWith(`"max.connections.per.ip.overrides" = ""`), 3, "empty"},
 		{brokerDefaultsWith(`"segment.ms" = 1`), 3, `"log.roll.ms"?`},
 		{brokerDefaultsWith(`"segmnet.ms" = 1`), 3, `"log.roll.ms"?`},
@@ -82,9 +82,9 @@ func TestABlockWithAnInvalidPlainValueDeclaresNothing(t *testing.T) {
 		{brokerDefaultsWith(`"ssl.keystore.location" = "x"`), 3, "neither secrets nor listeners"},
 		{brokerDefaultsWith(`"metric.reporters" = "x"`), 3, "Java classes"},
 		{brokerDefaultsWith(`"config.providers" = "x"`), 3, "Java classes"},
-		{brokerDefaultsWith(`"leader.replication.throttled.rate" = 1`), 3, "throttles and cordons"},
-		{brokerDefaultsWith(`"replica.alter.log.dirs.io.max.bytes.per.second" = 1`), 3, "throttles and cordons"},
-		{brokerDefaultsWith(`"cordoned.log.dirs" = "*"`), 3, "throttles and cordons"},
+		{brokerDefaultsWith(`"leader.replication.throttled.rate" = 1`), 3, "Throttles and cordons"},
+		{brokerDefaultsWith(`"replica.alter.log.dirs.io.max.bytes.per.second" = 1`), 3, "Throttles and cordons"},
+		{brokerDefaultsWith(`"cordoned.log.dirs" = "*"`), 3, "Throttles and cordons"},
 	} {
 		l := load(t, c.text)
 		if got := printed(t, l); len(l.Diagnostics) != 1 || l.Diagnostics[0].Line != c.line || !strings.Contains(got, c.want) || len(l.Desired.Values) > 0 {

@@ -144,10 +144,10 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 		b.fail("not_allowed_in_team", "A team cannot set allow_cluster_lockout", "Remove the line. A team's blocks change no ACL of the cluster.", label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
-			"It stands for everybody. Move the block to the top of the configuration.", label)
+			"This principal matches every client. Move the block out of the team's folder, into the top folder.", label)
 	case p.Folder != "" && p.Name == b.loader.ownPrincipal:
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
-			"It is ballast's own. Move the block to the top of the configuration.", label)
+			"It is ballast's own. Move the block out of the team's folder, into the top folder.", label)
 	}
 }
 

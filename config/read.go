@@ -90,7 +90,7 @@ func (l *loader) uniqueBlocks(name string) []*hcl.Block {
 
 // duplicateError returns the error for something that is declared twice.
 func duplicateError(what, code string, first, second hcl.Range) diag.Diagnostic {
-	return diag.ErrorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of them.", place(first)), second)
+	return diag.ErrorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first)), second)
 }
 
 // innerBlock opens the inner block of a type that can occur only once, and reports further ones. If there is

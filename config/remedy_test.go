@@ -12,7 +12,7 @@ func TestARemedyFitsTheBlocksThatExist(t *testing.T) {
 	d.Identities = make(Identities, 2)
 	for declare, want := range map[string]string{
 		`balance {}`:                       "declare: balance {}",
-		`broker "1" { dead = true }`:       `declare in broker "1" (b.hcl:3): dead = true`,
+		`broker "1" { dead = true }`:       `declare this in broker "1" (b.hcl:3): dead = true`,
 		`broker "2" { dead = true }`:       "broker \"2\" {\n    clusters = [\"prod\"]\n    dead = true\n  }",
 		"broker \"1\" {}\nbroker \"2\" {}": `instead of adding them: broker "1" (b.hcl:3).`,
 	} {

@@ -130,7 +130,7 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 	for _, call := range callsOf(e, "env") {
 		if in.secrets == noSecrets {
 			refuse("env_not_allowed", "env() works only in the cluster block",
-				"The environment holds credentials. Use a variable instead: declare it with a variable block, and set it in a -var-file.",
+				"Other blocks cannot read the environment, because it can contain credentials. Use a variable instead: declare it with a variable block, and set it in a -var-file.",
 				call.Range())
 		}
 	}

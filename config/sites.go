@@ -66,7 +66,7 @@ func (l *loader) readSites() (sites Sites) {
 		for _, rack := range site.Racks {
 			if first := siteOf[rack]; first != nil {
 				b.fail("rack_in_two_sites", "Rack "+phrase.Quote(rack)+" is in two sites",
-					fmt.Sprintf("Site %s (%s) already has it. Remove it from one of them.", phrase.Quote(first.Name), first.Source.Place()),
+					fmt.Sprintf("Site %s (%s) already lists this rack. Remove the rack from one of the two sites.", phrase.Quote(first.Name), first.Source.Place()),
 					b.expression("racks").Range())
 				break
 			}

@@ -234,7 +234,7 @@ func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	warned := min(len(unread), maxWarnings)
 	others := unread[warned:]
 	for i, name := range unread[:warned] {
-		detail := "Its declarations have no effect. The only subfolders that ballast reads are teams/NAME/, for each team block. " +
+		detail := "Its declarations have no effect. ballast reads a subfolder only if its path is teams/NAME/ and NAME is a declared team. " +
 			"Move the file, or declare the team."
 		if i == warned-1 && len(others) > 0 {
 			detail += " The same applies to " + phrase.List("%q", others) + "."

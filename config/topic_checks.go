@@ -75,7 +75,7 @@ func (c *topicCheck) checkValues() {
 	rf := c.ReplicationFactor
 	if n, _ := strconv.Atoi(c.Config[state.MinISRConfig]); rf > 0 && n > rf {
 		c.fail("min_isr_above_replication_factor", "config."+state.MinISRConfig, "min_insync_replicas is above replication_factor",
-			"Producers with acks=all could not write: min_insync_replicas is %d, %s is %d. Lower the first or raise the second.",
+			"Producers with acks=all would fail: min_insync_replicas is %d, but %s is only %d. Lower min_insync_replicas or raise replication_factor.",
 			n, c.cite("replication_factor"), rf)
 	}
 	declared := func(key string) (string, bool) {

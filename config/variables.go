@@ -160,7 +160,7 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
 	}
 	return diag.ErrorAt("variable_not_in_repository", "Variable "+phrase.Quote(v.name)+" must get its value from its default",
-		origin+" In a review and a merge, flags and the environment reach only the cluster block, "+
+		origin+" In a review and a merge, only the cluster block can use values from flags or the environment, "+
 			"so that a commit means the same in every job. "+fix, at)
 }
 
@@ -295,7 +295,7 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 // reportUndeclared reports a value for a variable that has no block.
 func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Range) {
 	if !l.isIncomplete && l.skippedVariables[name] == nil {
-		detail := cmp.Or(phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables))), "It has a value, but no variable block declares it.")
+		detail := cmp.Or(phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables))), "A value was passed for this variable, but no variable block declares it.")
 		l.add(diag.New(severity, "undeclared_variable", "Undeclared variable "+phrase.Quote(name), detail, at))
 	}
 }

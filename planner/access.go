@@ -37,7 +37,7 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 		if a.Block.Folder != "" && slices.Contains(own, a.Principal) {
 			r.failAbout(plans.AccessAddress(a.Grantee), "not_allowed_in_team", change.Source,
 				fmt.Sprintf("A team cannot declare principal %q", a.Principal),
-				"It is ballast's own, or can change ACLs as ballast does. Move the block to the top of the configuration.")
+				"It is ballast's own, or can change ACLs as ballast does. Move the block out of the team's folder, into the top folder.")
 		} else if a.IsAbsent && live != nil && slices.Contains(live.Reader, a.Principal) {
 			r.failAbout(plans.AccessAddress(a.Grantee), "locks_out_ballast", change.Source, fmt.Sprintf("Principal %q is ballast's own", a.Principal),
 				"Give ballast other credentials first, or remove the absent_principal block.")

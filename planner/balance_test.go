@@ -358,7 +358,7 @@ func TestOnlyBrokersThatATopicCouldUseCountForItsShares(t *testing.T) {
 }
 
 func TestDiskIsBalancedOnlyIfFewSizesAreUnknown(t *testing.T) {
-	for unknown, want := range map[int]string{1: "neither counts their size nor moves them: t-0.", 2: "This plan does not balance disk."} {
+	for unknown, want := range map[int]string{1: "neither counts their size nor moves them: t-0.", 2: "This plan does not balance the disk load."} {
 		live := withSize(topic("t", times(20, 1)...), 10)
 		for i := range unknown {
 			live.Partitions[i].Size = state.Size{}

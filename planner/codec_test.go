@@ -64,7 +64,7 @@ func TestARefusalNamesTheFileAndWhatToDo(t *testing.T) {
 		"unknown field": strings.Replace(doc, `"errored"`, `"surprise":1,"errored"`, 1),
 		"was edited":    strings.Replace(doc, `"after":3`, `"after":4`, 1),
 		"follows":       doc + "{}",
-		"is not JSON":   "plan",
+		"invalid JSON":  "plan",
 	} {
 		_, err := plans.Decode(strings.NewReader(bad), "p.plan")
 		if err == nil || !strings.Contains(err.Error(), name) || !strings.HasPrefix(err.Error(), "p.plan: ") || !strings.Contains(err.Error(), "ballast plan") {

@@ -126,7 +126,7 @@ var infeasibleRules = map[placement.Rule]struct {
 		attribute: "leaders.required",
 		problem:   "no eligible broker in the required place for leaders",
 		fix:       "allow replicas there",
-		relax:     []diag.Remedy{{Purpose: "To only prefer that place", In: "its block", Declare: "leaders { required = false }"}},
+		relax:     []diag.Remedy{{Purpose: "To make the topic's rule for leaders a preference", In: "its block", Declare: "leaders { required = false }"}},
 	},
 }
 
@@ -148,7 +148,7 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	source := t.source(rule.attribute)
 	if t.want == nil {
 		source = c.config.Unmanaged.Source
-		rule.fix = "drain fewer brokers at once, or list the topic in unmanaged.exclude"
+		rule.fix = "add brokers, drain fewer at once, or list the topic in unmanaged.exclude"
 		rule.relax = nil
 	}
 	where := ""
@@ -161,7 +161,7 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	unusable := ""
 	for _, why := range []ineligibility{down, dead, draining, cordoned} {
 		if n := len(c.brokersWhere(func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == why })); n > 0 {
-			unusable += fmt.Sprintf(", not counting %d %s", n, why)
+			unusable += fmt.Sprintf(" %s %s.", english.Plural(n, "other broker is", "other brokers are"), why)
 		}
 	}
 	advice := "To fix this, " + rule.fix + "."
@@ -179,7 +179,7 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 	t.reject("infeasible_"+string(in.Rule), source,
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
 			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
-		fmt.Sprintf("Eligible: %s (%s)%s. Nothing is planned for this topic. %s",
+		fmt.Sprintf("The topic can use %s (%s).%s Nothing is planned for this topic. %s",
 			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice), rule.relax...)
 }
 

@@ -105,8 +105,8 @@ func TestABrokerGetsItsLeadersBackIfTheyAreBalanced(t *testing.T) {
 	s := cluster(3, 0, topic("t", on(2, 1), on(2, 3), on(3, 1), on(3, 2), on(2, 1), on(3, 1)))
 	p := planOf(desired(declaredTopic("t", 6, 2)), s)
 	unchanged(t, p, "t")
-	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is the preferred leader of no partition" {
-		t.Errorf("got %+v, want length = 1 and f[0].Summary = %q", f, "Broker 1 is the preferred leader of no partition")
+	if f := findings.Diagnose(desired(), s); len(f) != 1 || f[0].Summary != "Broker 1 is not the preferred leader of any partition" {
+		t.Errorf("got %+v, want length = 1 and f[0].Summary = %q", f, "Broker 1 is not the preferred leader of any partition")
 	}
 	balanced := declaredTopic("t", 6, 2)
 	balanced.Leaders.Balance = config.BalanceTopic

@@ -252,7 +252,7 @@ func checkCluster(c *clusterModel, r *diagnostics) bool {
 			"The cluster has too many brokers",
 			fmt.Sprintf("It has %d; the limit is %d.", len(c.brokers), maxBrokers))
 	case want != "" && want != actual:
-		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is another cluster",
+		r.fail("cluster_id_mismatch", "", c.config.Cluster.Source, "This is the wrong cluster",
 			fmt.Sprintf("The configuration is for cluster %q, but this is cluster %q. Nothing was planned.", want, actual))
 	case c.snapshot.NotOffered.Replicas && !c.config.Cluster.Hosted:
 		r.fail("not_offered", "", c.config.Cluster.Source, "The cluster does not list the replicas of its partitions", "", plans.HostedAdvice)

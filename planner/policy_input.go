@@ -29,8 +29,8 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 		losesData := t.change != nil && t.change.LosesData()
 		if t.role == roleDeclared && t.want.AllowDataLoss.Any && !losesData {
 			r.warn("consent_unused", t.name, t.source("allow_data_loss"),
-				fmt.Sprintf("Topic %q has allow_data_loss = true, but nothing needs it", t.name),
-				"Remove the line. Otherwise a later change can delete records without new consent.")
+				fmt.Sprintf("Topic %q has allow_data_loss = true, but this plan does not need it", t.name),
+				"Remove that line. Otherwise, any future change is allowed to delete records.")
 		}
 	}
 	r.list = append(r.list, evaluatePolicies(c, topics, p, r.list, after)...)

@@ -27,7 +27,7 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 			continue
 		}
 		at := t.source("config." + key)
-		summary := fmt.Sprintf("Unknown config %q of topic %q", key, t.name)
+		summary := fmt.Sprintf("Unknown config %q in topic %q", key, t.name)
 		advice := "Remove the line."
 		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
 			advice = fmt.Sprintf("Did you mean %q?", meant)
@@ -93,7 +93,7 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 // checkRefusal reports the reason for which the brokers have refused a topic's change, if any.
 func checkRefusal(t *topicModel, refusal error) {
 	if refusal != nil {
-		t.reject("refused_by_kafka", t.source(""), fmt.Sprintf("Kafka would refuse the change of topic %q", t.name),
+		t.reject("refused_by_kafka", t.source(""), fmt.Sprintf("Kafka would refuse the change to topic %q", t.name),
 			"The brokers answered a validate-only request with "+refusal.Error(), diag.RemediesOf(refusal)...)
 	}
 }
@@ -138,7 +138,7 @@ func checkInternalTopic(t *topicModel) {
 		refuse("partitions", "cannot get more partitions",
 			kind.MorePartitions,
 			diag.Remedy{
-				Purpose: "To keep its partitions",
+				Purpose: "To keep the topic's partitions",
 				In:      "its block",
 				Declare: fmt.Sprint("partitions = ", len(t.live.Partitions)),
 			})
@@ -156,6 +156,6 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 		t.reject("needs_placement", t.source("replication_factor"),
 			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
 			fmt.Sprintf("With %s, ballast moves no replicas. %s", c.config.Cluster.HostedLine(), config.NotHostedAdvice),
-			diag.Remedy{Purpose: "To keep its replicas", In: "its block", Declare: fmt.Sprint("replication_factor = ", live)})
+			diag.Remedy{Purpose: "To keep the topic's replicas", In: "its block", Declare: fmt.Sprint("replication_factor = ", live)})
 	}
 }

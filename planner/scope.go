@@ -68,14 +68,15 @@ func ScopeOf(d *config.Desired, s *state.Snapshot, o Options) (plans.Scope, []di
 		}
 		globs, err := d.ExpandTargets([]string{target})
 		if err != nil {
-			r.fail("unknown_team", "", diag.Source{}, "Invalid -target", "Cannot use it, because "+err.Error())
+			r.fail("unknown_team", "", diag.Source{}, "Invalid -target", "This value cannot be used, because "+err.Error())
 			continue
 		}
 		matching := addressesMatching(declared, globs)
 		if len(matching) == 0 {
 			r.failUnknownTarget(target,
-				suggestTarget(d, declared, target)+"A target is something that the configuration declares: topic.NAME with the "+
-					"topic's Kafka name, broker.ID, balance, principal.NAME, quota.NAME, broker_defaults or team.NAME. * matches any characters.")
+				suggestTarget(d, declared, target)+"A target must be declared in your files. "+
+					"Write it as topic.NAME, broker.ID, balance, principal.NAME, quota.NAME, broker_defaults or team.NAME. "+
+					"For a topic, NAME is its Kafka name, which can differ from its block's label. A * matches any characters.")
 		}
 		addresses = append(addresses, matching...)
 	}
@@ -152,10 +153,10 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 		return b.noNewReplicas && slices.ContainsFunc(topics, func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) })
 	}
 	if closed := c.brokersWhere(isLeft); len(closed) > 0 {
-		detail += fmt.Sprintf("\nNot drained: broker %s.", phrase.List("%d", c.ids(closed)))
+		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(closed)))
 	}
 	if len(c.config.Policies) > 0 {
-		detail += "\nPolicies see only this part of the plan."
+		detail += "\nYour policy blocks are checked only against this part of the plan."
 	}
 	r.warn("partial_plan", "", diag.Source{}, "This is a partial plan", detail)
 }

@@ -36,7 +36,7 @@ func TestAPartialPlanSaysWhatItLeavesOut(t *testing.T) {
 	p := planner.Make(d, s, planner.Options{Targets: []string{"topic.alpha"}})
 	noErrors(t, p)
 	detail := diagnostic(t, p, "partial_plan").Detail
-	for _, want := range []string{`Not deleted: "gone".`, "Not drained: broker 1.", "Policies see only this part of the plan."} {
+	for _, want := range []string{`Not deleted: "gone".`, "This plan does not drain broker 1.", "Your policy blocks are checked only against this part of the plan."} {
 		if !strings.Contains(detail, want) {
 			t.Errorf("it does not say %q:\n%s", want, detail)
 		}

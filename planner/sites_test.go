@@ -219,7 +219,7 @@ func TestARackInNoSiteStopsPlansThatPlaceReplicas(t *testing.T) {
 	for _, targets := range [][]string{nil, {"broker.1"}, {"topic.new"}, {"topic.t"}, {"balance"}} {
 		p := planner.Make(d, s, planner.Options{Targets: targets})
 		found := diagnostic(t, p, "rack_without_site")
-		mentions(t, found, `Rack "n1" is in no site`, "broker 9")
+		mentions(t, found, `Rack "n1" does not belong to any site`, "broker 9")
 		if !p.Errored || len(p.Steps) > 0 || found.Line != 2 {
 			t.Errorf("%v: got %v, want errors, Steps empty and found.Line = 2", targets, codes(p))
 		}
@@ -364,7 +364,7 @@ func TestARackInNoSiteStopsMergesThatPlaceReplicas(t *testing.T) {
 func TestNothingIsExplainedIfNothingCanBePlanned(t *testing.T) {
 	other := desired()
 	other.Cluster.ClusterID = "other"
-	for reason, d := range map[string]*config.Desired{"another cluster": other, "is in no site": withSites(desired())} {
+	for reason, d := range map[string]*config.Desired{"wrong cluster": other, "does not belong to any site": withSites(desired())} {
 		_, err := planner.Explain(d, clusterInRacks("e1 n1", topic("t", on(1))), planner.Options{}, "t", 0)
 		if err == nil || !strings.Contains(err.Error(), reason) {
 			t.Errorf("%s: got %v, want an error and %q in the error", reason, err, reason)
@@ -406,7 +406,7 @@ func TestASiteInPlaceOfARackIsPointedOut(t *testing.T) {
 		w.Replicas.Racks = []string{name}
 		w.Leaders.Racks = []string{name}
 		p := planOf(withSites(desired(w)), clusterInRacks(twoSites))
-		mentions(t, diagnostic(t, p, "no_such_rack"), "The plan does not change the topic")
+		mentions(t, diagnostic(t, p, "no_such_rack"), "The plan skips this topic")
 		for _, code := range []string{"no_such_rack", "rack_without_brokers"} {
 			if d := diagnostic(t, p, code); strings.Contains(d.Detail, "is a site") != isSite {
 				t.Errorf("got %+v, want a hint that it is a site: %t", d.Detail, isSite)

@@ -24,8 +24,8 @@ func TestWhatHasChangedSinceThePlanIsStale(t *testing.T) {
 		stale string
 	}{
 		"nothing":     {func(s *state.Snapshot) {}, ""},
-		"a partition": {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(1, 4) }, "t-0: planned from [1 2]"},
-		"an order":    {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(2, 1) }, "t-0: planned from [1 2]"},
+		"a partition": {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(1, 4) }, "t-0: was [1 2] when the plan was made"},
+		"an order":    {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Replicas = on(2, 1) }, "t-0: was [1 2] when the plan was made"},
 		"a leader":    {func(s *state.Snapshot) { s.Topics[0].Partitions[0].Leader = 2 }, ""},
 		"growth": {func(s *state.Snapshot) {
 			s.Topics[0] = withOverrides(topic("t", on(1, 2), on(2, 3), on(1, 2), on(1, 2)), "retention.ms", "1000")

@@ -195,7 +195,7 @@ func TestAnInfeasibleRuleShowsWhatIsNeededAndPossible(t *testing.T) {
 	w.Replicas.RackSpread = config.SpreadDistinct
 	p := planOf(drain(desired(w), 3), cluster(4, 2))
 	d := diagnostic(t, p, "infeasible_rack_spread_distinct")
-	for _, part := range []string{"3", "2", `rack "a": 1`, `rack "b": 2`, "1 drain"} {
+	for _, part := range []string{"3", "2", `rack "a": 1`, `rack "b": 2`, "1 other broker is draining"} {
 		if !strings.Contains(d.Summary+d.Detail, part) {
 			t.Errorf("%q is not in %+v", part, d)
 		}

@@ -60,8 +60,8 @@ func nameLists(d *config.Desired, want *config.Topic) []nameList {
 	return lists
 }
 
-const unknownNameAdvice = " The plan does not change the topic, since replicas could move to the wrong place. " +
-	"If the broker is new or down, declare it with a broker block."
+const unknownNameAdvice = " The plan skips this topic, so that a typo cannot move its replicas. " +
+	"If you mean a broker or rack that is new or down, declare it in a broker block."
 
 func (n nameList) checkRack(c *clusterModel, t *topicModel, rack string, r *diagnostics) {
 	isDeclared := slices.ContainsFunc(c.config.Brokers, func(b config.Broker) bool { return b.Rack == rack })

@@ -407,7 +407,7 @@ func TestAdviceNamesOnlyBrokersThatTheTopicCouldUse(t *testing.T) {
 		drains bool
 		want   string
 	}{
-		"down":                     {fault: takeDown, rack: "a", want: "1 down. Nothing is planned for this topic. Wait for broker 2"},
+		"down":                     {fault: takeDown, rack: "a", want: "1 other broker is down. Nothing is planned for this topic. Wait for broker 2"},
 		"down, in an unknown rack": {fault: takeDownAndHideRack, rack: "a", want: "Wait for broker 2"},
 		"down, in another rack":    {fault: takeDown, rack: "b", want: "0). Nothing is planned for this topic. " + relax},
 		"down, and draining":       {fault: takeDown, rack: "a", drains: true, want: relax},

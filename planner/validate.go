@@ -122,7 +122,7 @@ func checkBrokers(c *clusterModel, r *diagnostics) {
 		if b.Dead && live.Alive {
 			r.failAbout(plans.BrokerAddress(b.ID), "broker_alive", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
 				"Remove dead = true.",
-				diag.Remedy{Purpose: "To move its replicas away while it runs", In: "its block", Declare: "drain = true"})
+				diag.Remedy{Purpose: "To empty the broker while it runs", In: "its block", Declare: "drain = true"})
 		}
 		if b.Rack != "" && live.Rack != "" && b.Rack != live.Rack {
 			r.warnAbout(plans.BrokerAddress(b.ID), "rack_differs", b.Source,
@@ -184,7 +184,7 @@ func checkTeamSizes(c *clusterModel, topics []*topicModel) {
 		}
 		for _, t := range growing {
 			t.reject("plan_too_large", t.source("partitions"), fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica")),
-				fmt.Sprintf("The limit is %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewerAdvice))
+				fmt.Sprintf("One plan can create at most %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewerAdvice))
 		}
 	}
 }
@@ -363,7 +363,7 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 		t.reject("absent_topic_size_unknown", a.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			"The cluster offers no sizes, and the topic's offsets do not show that it is empty.",
-			diag.Remedy{Purpose: "To delete it with all its records", In: "its block", Declare: "allow_unknown_size = true"})
+			diag.Remedy{Purpose: "To delete the topic with all its records", In: "its block", Declare: "allow_unknown_size = true"})
 	case !held.Known && !offersNoSizes:
 		t.reject("absent_topic_size_unknown", a.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
@@ -392,7 +392,7 @@ func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 			r.fail("absent_topic_too_large", t.name, t.absent.Source,
 				fmt.Sprintf("Topic %q can have records in tiered storage, so it will not be deleted", t.name),
 				"Without max_bytes, the topic must be empty. That limit counts only the data on the brokers.",
-				diag.Remedy{Purpose: "To delete its remote records", In: "its block", Declare: "max_bytes = 1"})
+				diag.Remedy{Purpose: "To delete the topic's remote records", In: "its block", Declare: "max_bytes = 1"})
 		}
 	}
 }
@@ -445,7 +445,7 @@ func checkLogDirBlocks(b *brokerModel, r *diagnostics) {
 			r.failAbout(plans.BrokerAddress(b.ID), "log_dir_alive", block.Source,
 				fmt.Sprintf("Log dir %q of broker %d works, but is declared dead", block.Path, b.ID),
 				"Remove dead = true.",
-				diag.Remedy{Purpose: "To move its replicas away", In: "its block", Declare: "drain = true"})
+				diag.Remedy{Purpose: "To empty the log dir", In: "its block", Declare: "drain = true"})
 		}
 	}
 }

@@ -132,8 +132,8 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 		}
 	}
 	if refusal != "" && len(r.list) == reported {
-		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source, "The brokers refuse the change of "+c.Entity.Words(),
-			refusal+"\nChange the block accordingly.")
+		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source, "The brokers refuse the change to "+c.Entity.Words(),
+			refusal+"\nCorrect the block so that Kafka accepts it.")
 	}
 }
 
@@ -267,7 +267,7 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 		if len(short) > 0 {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
 				fmt.Sprintf("The default min.insync.replicas = %s is above the replicas of %s", *v.After, phrase.NounAndList("topic", "%q", short)),
-				"Producers with acks=all would fail, or get less than it promises. Give these topics more replicas or their own min_insync_replicas.")
+				"Writes with acks=all would fail, or be confirmed by too few replicas. Give these topics more replicas or their own min_insync_replicas.")
 		} else if hidden := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil }); len(hidden) > 0 && v.NumberAfter() > 1 {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
 				fmt.Sprintf("The default min.insync.replicas = %s cannot be checked for %s", *v.After, phrase.NounAndList("topic", "%q", hidden)),
@@ -302,8 +302,8 @@ func warnUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
 		b := &d.Values[i]
 		address := plans.EntityAddress(b.Entity)
 		if c := p.ValueChangeAt(address); b.AllowDataLoss.Any && p.Scope.Has(address) && (c == nil || !c.LosesData()) {
-			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"), b.Words()+" has allow_data_loss = true, but nothing needs it",
-				"Remove the line. Otherwise a later change can delete records without new consent.")
+			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"), b.Words()+" has allow_data_loss = true, but this plan does not need it",
+				"Remove that line. Otherwise, any future change is allowed to delete records.")
 		}
 	}
 }

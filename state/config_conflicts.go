@@ -93,7 +93,7 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 		out = append(out, ConfigConflict{
 			Key:     MinCompactionLag,
 			Problem: MinCompactionLag + " is above " + MaxCompactionLag,
-			Advice:  fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first or raise the second.", minLag, maxLag),
+			Advice:  fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first value or raise the second.", minLag, maxLag),
 		})
 	}
 	if wasTiered && configs.Is(RemoteStorage, false) && configs.Is(RemoteDelete, false) {
@@ -143,7 +143,7 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 	return []ConfigConflict{{
 		Key:     lagKey,
 		Problem: lagKey + " is above " + limitKey,
-		Advice:  fmt.Sprintf("Kafka refuses that with tiered storage: %d is above %d. Lower the first or raise the second.", lag, limit),
+		Advice:  fmt.Sprintf("Kafka refuses that with tiered storage: %d is above %d. Lower the first value or raise the second.", lag, limit),
 	}}
 }
 
@@ -162,7 +162,7 @@ func localRetentionConflicts(configs ConfigLookup, localKey, totalKey string) []
 		return []ConfigConflict{{
 			Key:     localKey,
 			Problem: localKey + " is above " + totalKey,
-			Advice:  "Kafka refuses that with tiered storage: " + values + " Lower the first or raise the second.",
+			Advice:  "Kafka refuses that with tiered storage: " + values + " Lower the first value or raise the second.",
 		}}
 	case configs.Is(RemoteCopyDisable, true):
 		return []ConfigConflict{{

@@ -49,7 +49,7 @@ func (r *applyRun) checkPlan() error {
 	p := r.Plan
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return diag.Fail("This is not the expected plan",
-			"Its digest is %s, not %s as given with -expect-digest.\nNothing was written. To review this plan: %s",
+			"The plan's digest is %s, but -expect-digest is %s.\nNothing was written. To review this plan: %s",
 			p.Digest, phrase.Safe(want), r.ws.Suggest("plan", targetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
@@ -80,7 +80,7 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	}
 	return &apply.Refusal{
 		Code:    "unattended_loss",
-		Summary: "This plan deletes records, and no merge asks for that",
+		Summary: "This plan deletes records, but no merged commit asks for that",
 		Items:   lists.Map(unnamed, plans.Key.Target),
 		Next: "Somebody may have changed these settings by hand. To keep the records, declare the live values.\n" +
 			"To delete them, name each setting with -target, or leave out -auto-approve.",
@@ -106,7 +106,7 @@ func (r *applyRun) checkDeclarationErrors() error {
 		return nil
 	}
 	r.ws.Options.Reporter.Diagnostics(r.ws.Loaded, diags)
-	return diag.Fail("The configuration of this plan has errors", "Nothing was written. Correct them, and run the command again.")
+	return diag.Fail("The configuration for this plan has errors", "Nothing was written. Fix the errors, and run the command again.")
 }
 
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
@@ -143,7 +143,7 @@ func (r *applyRun) checkPolicies(snap *state.Snapshot) error {
 	diags := planner.CheckPolicies(r.ws.Loaded.Desired, r.Plan, snap)
 	r.ws.Options.Reporter.GroupedDiagnostics(r.ws.Loaded, diags)
 	if diag.HasErrors(diags) {
-		return diag.Fail("This plan fails policies and cannot be applied",
+		return diag.Fail("This plan violates your policies and cannot be applied",
 			"Nothing was written. Correct the configuration and plan again: %s", r.ws.withFlags(r.planAgain("FILE")))
 	}
 	return nil

@@ -87,9 +87,9 @@ func (q ApplyRequest) check(o Options) error {
 	case o.WhatIf:
 		return diag.Fail("A plan with -what-if cannot be applied", "Start the new brokers first.")
 	case q.Speed != 0 && !rehearses:
-		return diag.Fail("-speed needs -sandbox", "Leave it out for a live cluster.")
+		return diag.Fail("-speed needs -sandbox", "This flag works only when you rehearse an apply with -sandbox. Leave it out for a live cluster.")
 	case q.Link != 0 && !rehearses:
-		return diag.Fail("-link needs -sandbox", "Leave it out for a live cluster.")
+		return diag.Fail("-link needs -sandbox", "This flag works only when you rehearse an apply with -sandbox. Leave it out for a live cluster.")
 	case q.Resume && rehearses:
 		return diag.Fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
 	case q.Resume && hasTargets:
@@ -116,9 +116,9 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	case q.PlanFile != "":
 		return diag.Fail("-changed cannot be used with a PLAN_FILE", "It plans from git. Give it the DIR of the configuration.")
 	case q.Resume:
-		return refuse("resume", "-changed continues its own work.")
+		return refuse("resume", "-changed resumes unfinished work by itself.")
 	case len(o.Targets) > 0:
-		return refuse("target", "-changed applies all that was merged.")
+		return refuse("target", "-changed always applies every merged change, so leave out -target.")
 	case q.Commit != "":
 		return refuse("commit", "-changed applies the commit that is checked out.")
 	case o.Sandbox != "":

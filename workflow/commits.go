@@ -175,7 +175,7 @@ func renamedCursor(ctx context.Context, h *git.History, cursors map[string]journ
 
 func (m *mergeRun) labelIsTaken(by string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
-		"On this Kafka cluster, that label belongs to %s. Nothing was written. An old job that runs again needs no action.\n"+
+		"On this Kafka cluster, that label belongs to %s. Nothing was written. If this is a rerun of an old job, you can ignore this error.\n"+
 			"If the directory has moved here, commit it exactly as it was applied last, and run this job again.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
 		by, m.suggestSince("COMMIT"))

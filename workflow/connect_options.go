@@ -112,7 +112,7 @@ func findRegion(o *kafka.Options, block config.Cluster) error {
 		at = block.SASL.Source
 	}
 	return diag.FailAt(at, "region_unknown", "Unknown AWS region",
-		"AWS_MSK_IAM needs the region of the cluster, and the addresses do not contain it. "+
+		"AWS_MSK_IAM needs the cluster's AWS region, but the bootstrap addresses do not include it. "+
 			"Set AWS_REGION, or add the region to the sasl block, for instance:\n  region = \"eu-west-1\"")
 }
 
@@ -140,7 +140,7 @@ func securityOptions(f ConnectFlags, block config.Cluster) (o kafka.Options, err
 		}
 	}
 	if err != nil {
-		return o, diag.FailAt(at, "connection_file", "Cannot use the settings of the connection", "%s.", phrase.Safe(err.Error()))
+		return o, diag.FailAt(at, "connection_file", "Invalid connection settings", "%s.", phrase.Safe(err.Error()))
 	}
 	return o, nil
 }

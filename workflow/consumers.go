@@ -23,7 +23,7 @@ func Consumers(ctx context.Context, o Options, file string, globs []string) (r *
 	if err != nil {
 		return nil, false, err
 	}
-	r = &consumers.Reading{Tool: o.Tool, Before: snap, After: snap}
+	r = &consumers.Reading{Tool: o.Tool, ClusterName: ws.Loaded.Desired.Cluster.Name, Before: snap, After: snap}
 	if p != nil {
 		r.Plan = p.Digest
 		r.After = consumers.After(snap, p)

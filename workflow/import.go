@@ -80,7 +80,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	}
 	ws.warnOfHosted(whyHosted)
 	if len(r.ChangedDefaults) > 0 {
-		ws.Options.Reporter.Notice(fmt.Sprintf("Check the defaults in %s. New topics in this cluster now get: %s.",
+		ws.Options.Reporter.Notice(fmt.Sprintf("Check the defaults in %s. New topics in this cluster will now default to: %s.",
 			r.Loaded.Desired.Defaults.Source.Place(), strings.Join(r.ChangedDefaults, ", ")))
 	}
 	result := &Imported{Result: r, SavedConnection: isNew && ws.Client != nil}
@@ -101,7 +101,7 @@ func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 		ws.Options.Reporter.Notice(fmt.Sprintf("Skipped %s, %s: %s", phrase.Count(len(names), "topic"), group[0].Reason, list))
 	}
 	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return s.Glob != "" }) {
-		ws.Options.Reporter.Notice("If one of them is yours, import it with -topic NAME.")
+		ws.Options.Reporter.Notice("To manage a skipped topic with ballast anyway, import it with -topic NAME.")
 	}
 }
 
@@ -144,7 +144,7 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 	case update || slices.Contains(labels, name) || (name == "" && len(labels) > 0):
 		return false, ws.loadValid()
 	case len(labels) > 0 && !hasSource:
-		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add it, say where it is: %s",
+		return false, diag.Fail("Unknown cluster "+strconv.Quote(name), "%sTo add this cluster, pass its address: %s",
 			phrase.DidYouMeanAs("%q", name, labels), ws.Suggest("import", "-bootstrap", "HOST:PORT"))
 	case len(labels) == 0 && exists:
 		// Load without the label from -cluster. No block has that label yet, so loading would fail.
@@ -319,7 +319,7 @@ func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snaps
 func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 	d := ws.Loaded.Desired
 	if want := d.Cluster.ClusterID; want != "" && want != snap.ClusterID {
-		return diag.Fail("This is another cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
+		return diag.Fail("This is the wrong cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
 			"To add it to the same files, give it a name with -cluster NAME.", want, snap.ClusterID)
 	}
 	if other, exists := config.ReadIdentities(ws.Options.Dir, nil).WithID(snap.ClusterID); exists && other.Label != d.Cluster.Name {

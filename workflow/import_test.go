@@ -42,7 +42,7 @@ func TestWhichImportsAreRefused(t *testing.T) {
 
 		"the id is of another block":   {hcl: prod + devBlock, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
 		"the id is that of the block":  {hcl: prod, snap: snapshotOf("a")},
-		"the id is another":            {hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is another cluster"},
+		"the id is another":            {hcl: `cluster "prod" { cluster_id = "other" }`, snap: snapshotOf("a"), want: "This is the wrong cluster"},
 		"a new label has a known id":   {hcl: prod, label: "dev", snap: snapshotOf("a"), want: `This is cluster "prod"`},
 		"a new label has a new id":     {hcl: `cluster "prod" { cluster_id = "other" }`, label: "dev", snap: snapshotOf("a")},
 		"the other block has errors":   {hcl: `cluster "prod" { cluster_id = [] }`, label: "dev", snap: snapshotOf("a"), want: "would have errors"},

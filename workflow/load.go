@@ -114,7 +114,7 @@ func (ws *workspace) loadOptional() error {
 		return ws.loadValid()
 	}
 	if _, err := os.ReadDir(dir); err != nil {
-		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Use the directory of the configuration.", err)
+		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Pass the directory that has your *.hcl files.", err)
 	}
 	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster

@@ -327,13 +327,13 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 		})
 	}
 	if len(own.With(merge.Conflict)) > 0 {
-		lines = append(lines, "No job tries a conflict again. It ends once git and the cluster agree.")
+		lines = append(lines, "Later jobs do not retry a conflict. The conflict ends once git and the cluster agree.")
 	}
 	if len(own.With(merge.Pending)) > 0 {
-		lines = append(lines, "A change stays pending until its cause is gone.")
+		lines = append(lines, "Each later job retries the pending changes.")
 	}
 	if result.StoppedBy == "cancel" {
-		lines = append(lines, "No later job starts the cancelled copies again.")
+		lines = append(lines, "No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
 	}
 	if len(own.With(merge.Pending)) > 0 || !result.Finished {
 		remedies = append(remedies, diag.Remedy{Purpose: "The next run continues with the pending changes", Command: phrase.ApplyChangedCommand})

@@ -150,7 +150,7 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 			Severity: diag.SeverityWarning,
 			Code:     plans.JournalUnreadable,
 			Summary:  "Cannot read the journal",
-			Detail:   "All moves in progress count as another tool's, and apply will refuse the plan: " + err.Error(),
+			Detail:   "ballast cannot recognize its own moves, and apply will refuse the plan: " + err.Error(),
 			Remedies: diag.RemediesOf(err),
 		})
 	}

@@ -79,7 +79,7 @@ func refusalAdvice(change *plans.Change, onlyBrokersRefused bool) (string, []dia
 	if onlyBrokersRefused {
 		return "They accept it without a choice of brokers.", []diag.Remedy{plans.HostedAdvice}
 	}
-	advice := "Change the topic's block accordingly."
+	advice := "Correct the topic's block so that Kafka accepts it."
 	for _, k := range change.Config {
 		if k.Step().After == nil {
 			return advice, []diag.Remedy{{

@@ -75,7 +75,7 @@ func TestAQuotaThatTheBrokersRefuseFailsAPlan(t *testing.T) {
 
 func TestARefusalSaysWhetherOnlyTheChoiceOfBrokersIsRefused(t *testing.T) {
 	const grows, isNew = `topic "a" { partitions = 2 }`, "topic \"b\" {\n partitions = 1\n replication_factor = 1\n}"
-	const onlyBrokers, block = "They accept it without a choice of brokers", "Change the topic's block"
+	const onlyBrokers, block = "They accept it without a choice of brokers", "Correct the topic's block"
 	for name, test := range map[string]struct {
 		hcl     string
 		key     kmsg.Key

@@ -65,7 +65,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), func(d diag.Diagnostic) bool { return d.File != "" })
 	if len(merge.SharedErrors(r.ws.Loaded)) > 0 {
 		if isBaseBroken {
-			r.warn("base_unreadable", "The base has errors, too", "No merge is applied until they are fixed. Merge their fix first.")
+			r.warn("base_unreadable", "The base branch has errors, too", "No merge is applied until they are fixed. Merge their fix first.")
 		}
 		return Planned{Plan: planner.Errored(r.options, nil)}, nil
 	}
@@ -77,7 +77,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	r.checkClusterID(commit)
 	if r.lacksCluster(ctx) {
 		r.warn("no_snapshot", "This cluster has no snapshot yet",
-			"So this review shows no costs and no conflicts, and checks no policies. `ballast plan` compares with the cluster.")
+			"Without one, the review cannot show copies or conflicts, or check policies. To compare with the live cluster, run `ballast plan`.")
 		return r.planWithoutCluster(ctx)
 	}
 	lastApplied, err := r.lastApplied(ctx)
@@ -129,7 +129,7 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	common, err := r.history.CommonAncestor(ctx, commit)
 	if err == nil && common != commit {
 		r.warn("branch_behind", "The branch is behind its base",
-			"This review compares with commit %.12s, which both have. The merge can differ from it. Update the branch.", common)
+			"This review compares with commit %.12s, the last one that both branches share. The merge can have a different result. Update the branch.", common)
 	}
 	return common, err
 }

@@ -73,18 +73,18 @@ func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 		r.Notes = append(r.Notes, "The pause stops the run that holds the lock. End it after the repair.")
 	case r.Repairs && isPaused:
 		r.Command = r.Command.With("-ignore-pause")
-		r.Notes = append(r.Notes, "This command ignores the pause, so first check why copies were paused.")
+		r.Notes = append(r.Notes, "Copies are paused, and this command overrides the pause. Find out why they were paused before you run it.")
 	case isDown:
 		r.Notes = append(r.Notes, "Wait for the journal first: too few of its replicas are in sync.")
 	case isLocked:
 		r.Notes = append(r.Notes, "Wait for the run that holds the lock first.")
 	case isPaused:
-		r.Notes = append(r.Notes, "Wait for the end of the pause if that copies or balances.")
+		r.Notes = append(r.Notes, "Wait for the end of the pause if the command needs to copy or balance.")
 	}
 	return r
 }
 
-const localJournalCaution = "A local journal locks nobody out, and knows of no pause. First make sure that no other run is active."
+const localJournalCaution = "A local journal bypasses the cluster's lock and any pause. First make sure that no other run is active."
 
 // withLocalJournal makes a repair work without the journal's topic.
 func (ws *workspace) withLocalJournal(r diag.Remedy) diag.Remedy {

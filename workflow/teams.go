@@ -168,7 +168,7 @@ func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 			if slices.ContainsFunc(leftOut, plans.ACLChange{ACL: revoked, Revokes: true}.Needs) {
 				errs = append(errs, diag.FromError(diag.Fail(
 					fmt.Sprintf("Cannot revoke %s from %q while team %q has errors", revoked, revoked.Principal, a.Team),
-					"The team's ACLs must change first. Correct the errors in your files, or select other changes with -target."), "revocation_waits"))
+					"The team has a pending change to an overlapping ACL, which must be applied first. Correct the team's errors, or apply only unrelated changes with -target."), "revocation_waits"))
 			}
 		}
 	}

@@ -68,7 +68,7 @@ func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 		var err error
 		if t.window, err = units.ParseDuration(text); err != nil || t.window < minTrafficWindow || t.window > maxTrafficWindow {
 			return nil, diag.Fail("Invalid -traffic "+strconv.Quote(text),
-				"Use day for the mean of the last day, a time from 1s to 1h to measure from now on, or none.")
+				"Use `day` for the mean of the last 24 hours. To measure the current traffic, give a duration from 1s to 1h. To skip measuring, use `none`.")
 		}
 	}
 	if ws.Options.Snapshot != "" || ws.Options.Sandbox != "" {

@@ -84,7 +84,7 @@ func (v *Validation) checkTeamIsDeclared() {
 		return
 	}
 	v.Diagnostics = append(v.Diagnostics, diag.ErrorAt("file_not_read", "Team "+phrase.Quote(v.Team)+" is not declared",
-		fmt.Sprintf("ballast reads only the folders of declared teams. Add to a file in %s: team %q { topics = […] }", v.Dir, v.Team), diag.Source{}.Range()))
+		fmt.Sprintf("ballast reads only the folders of declared teams. To declare this team, add this block to a file in %s: team %q { topics = […] }", v.Dir, v.Team), diag.Source{}.Range()))
 }
 
 // topFolderOf returns the top folder and the team's name if dir is within a configuration's folder
@@ -121,5 +121,5 @@ func refuseTeamFolder(dir string) error {
 		return nil
 	}
 	return diag.FailAt(diag.Source{}, "no_configuration", fmt.Sprintf("Directory %q is a folder of team %q", dir, team),
-		"Use the configuration's top folder as DIR: %s", phrase.ShellWord(top))
+		"Pass the configuration's top folder instead: %s", phrase.ShellWord(top))
 }

@@ -79,8 +79,8 @@ func (f *file) checkPaths() error {
 		{f.request.holderPath, 0, "regular file"},
 	} {
 		if info, err := os.Lstat(expected.path); err == nil && info.Mode().Type() != expected.mode {
-			return fmt.Errorf("%s is not a %s, and the journal follows no links. "+
-				"Remove what is in its place, and keep %s out of version control", expected.path, expected.name, LocalDir)
+			return fmt.Errorf("%s is not a %s. ballast does not follow symlinks when it opens its journal. "+
+				"Delete that path, and keep %s out of version control", expected.path, expected.name, LocalDir)
 		}
 	}
 	return nil

@@ -77,7 +77,7 @@ func (f *file) Lock(_ context.Context, holder []byte) (err error) {
 	}
 	if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
 		return fmt.Errorf("cannot create the journal's directory: %w\n"+
-			"Remove what is in its place, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
+			"Delete the file at that path, or keep the journal in the cluster: journal { backend = \"kafka\" }", err)
 	}
 	ignoreInGit(filepath.Dir(f.path))
 	if requester, stands, _ := f.request.holder(); stands && !f.request.Locked() {

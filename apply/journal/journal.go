@@ -357,7 +357,7 @@ type DamagedError struct {
 
 func (e *DamagedError) Error() string {
 	line := "line"
-	remove := "move the file away"
+	remove := "rename the journal file"
 	if e.Topic != "" {
 		line = "record"
 		remove = fmt.Sprintf("delete the topic %q with kafka-topics", e.Topic)

@@ -135,7 +135,7 @@ func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 // String returns two or three sentences.
 func (r *Report) String() string {
 	s := fmt.Sprintf("Measured write delay: %s before the copies, %s on average during them, and up to %s. "+
-		"The slowest writes of producers wait longer, often ten times as long.",
+		"The slowest writes often take ten times longer.",
 		milliseconds(r.Before), milliseconds(r.Mean), milliseconds(r.Highest))
 	if len(r.Slowed) > 0 {
 		s += fmt.Sprintf(" Copies were slowed for the producers of %s, %.0f %% of the time.",

@@ -55,9 +55,9 @@ func brokerNotes(brokers []Broker, allocator Allocator) (notes []string) {
 		return list
 	}
 	if dead := ids(func(b Broker) bool { return !b.Alive }); len(dead) > 0 {
-		use := "Neither side uses them."
+		use := "Neither Kafka nor ballast uses them."
 		if allocator == Striped {
-			use = "Kafka uses them last and never as leaders. ballast does not use them."
+			use = "Kafka picks dead brokers only as a last resort, and never as leaders. ballast does not use them."
 		}
 		notes = append(notes, fmt.Sprintf("Dead brokers: %s. %s", phrase.List("%d", dead), use))
 	}

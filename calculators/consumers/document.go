@@ -17,6 +17,8 @@ type Document struct {
 	Version   int    `json:"version"`
 	Tool      string `json:"tool"`
 	ClusterID string `json:"cluster_id"`
+	// ClusterName is the label of the cluster block, or "".
+	ClusterName string `json:"-"`
 	// Plan is the digest of the plan, or "" if there is no plan.
 	Plan string `json:"plan,omitempty"`
 	// Topics has the topics whose number of partitions the plan changes.

@@ -78,7 +78,7 @@ func matchGroups(globs []string, listed []state.GroupListing) ([]state.GroupList
 		case found:
 		case strings.ContainsAny(glob, "*?"):
 			return nil, diag.Fail("No consumer group matches "+strconv.Quote(glob),
-				"You can describe %s. `ballast consumers -group '*'` shows all.", phrase.Count(len(listed), "group"))
+				"ballast has permission to see %s. `ballast consumers -group '*'` lists them.", phrase.Count(len(listed), "group"))
 		default:
 			out = append(out, state.GroupListing{Name: glob})
 		}

@@ -12,6 +12,8 @@ import (
 // Reading has everything that was read from the cluster and the plan. Make turns it into a Document.
 type Reading struct {
 	Tool string
+	// ClusterName is the label of the cluster block, or "".
+	ClusterName string
 	// Plan is the digest of the plan, or "" if there is no plan.
 	Plan string
 	// Before is the cluster now, and After is the cluster once the plan has been applied.
@@ -27,14 +29,15 @@ type Reading struct {
 // Make predicts the next rebalance of each group in a Reading, and returns the document.
 func Make(r *Reading) *Document {
 	d := &Document{
-		Format:    format,
-		Version:   version,
-		Tool:      r.Tool,
-		ClusterID: r.Before.ClusterID,
-		Plan:      r.Plan,
-		Topics:    state.NotNil(resized(r.Before, r.After)),
-		Groups:    []Group{},
-		Unread:    state.NotNil(r.Unread),
+		Format:      format,
+		Version:     version,
+		Tool:        r.Tool,
+		ClusterID:   r.Before.ClusterID,
+		ClusterName: r.ClusterName,
+		Plan:        r.Plan,
+		Topics:      state.NotNil(resized(r.Before, r.After)),
+		Groups:      []Group{},
+		Unread:      state.NotNil(r.Unread),
 	}
 	for i := range r.Groups {
 		g := Group{
@@ -111,7 +114,7 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 		out.Forecasts = append(out.Forecasts, *f)
 	}
 	if slices.ContainsFunc(out.Forecasts, func(f Forecast) bool { return !f.Own }) {
-		out.Notes = append(out.Notes, "This is not the group's own assignor. "+
+		out.Notes = append(out.Notes, "The group currently uses a different assignor. "+
 			"To change the assignor, you must restart all members. Only static members keep their partitions across that restart.")
 	}
 	var deleted []string

@@ -75,7 +75,7 @@ func TestEveryACLIsImportedAndGoesWithItsBlock(t *testing.T) {
 		dir := t.TempDir()
 		run := func(box *sandbox.Sandbox, args ...string) {
 			t.Helper()
-			if code, out, errOut := ballast(append(args, "-bootstrap", box.Bootstrap()[0], dir)...); code != exitDone || strings.Contains(errOut, "Left alone") {
+			if code, out, errOut := ballast(append(args, "-bootstrap", box.Bootstrap()[0], dir)...); code != exitDone || strings.Contains(errOut, "Not imported") {
 				t.Fatalf("%d ACLs, %s exits with %d:\n%.2000s%.2000s", n, args, code, out, errOut)
 			}
 		}

@@ -19,9 +19,9 @@ func allocateCommand() *cli.Command {
 		Name:      "allocate",
 		Usage:     "compare ballast's placement of partitions with Kafka's own",
 		UsageText: "ballast allocate -partitions N [flags] [-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
-		Description: "Shows where Kafka would put a new topic or added partitions, and where ballast would, under the\n" +
-			"rules that DIR declares. It changes nothing. Kafka places replicas at random. To choose one of its\n" +
-			"placements, use -seed, -start-index and -shift.\n\n" +
+		Description: "Compares where Kafka and ballast would put a new topic or added partitions. ballast follows the\n" +
+			"placement rules in DIR. The command changes nothing. Kafka places replicas at random. To see a\n" +
+			"different random placement, use -seed, -start-index or -shift.\n\n" +
 			"Examples:\n" +
 			"  ballast allocate -topic orders -partitions 24 prod\tadd partitions to an existing topic\n" +
 			"  ballast allocate -brokers 6 -racks 3 -partitions 9\twithout a cluster",
@@ -70,7 +70,7 @@ func runAllocate(c *cli.Context) error {
 	}
 	switch {
 	case d.Refused != "":
-		return fail(fmt.Sprintf("Kafka's %s allocator refuses this", d.Allocator), "%s.", d.Refused)
+		return fail(fmt.Sprintf("Kafka's %s allocator cannot place these partitions", d.Allocator), "%s.", d.Refused)
 	case len(d.Diagnostics) > 0:
 		return exit(exitError)
 	}
@@ -101,7 +101,7 @@ func allocationRequest(c *cli.Context) (allocation.Request, error) {
 	for _, name := range unused {
 		if given(c, name) {
 			return r, fail("-"+name+" has no effect with -allocator "+string(r.Allocator),
-				"Use -seed with striped, and -start-index and -shift with classic.")
+				"The striped allocator takes -seed. The classic allocator takes -start-index and -shift.")
 		}
 	}
 	return r, nil
@@ -143,7 +143,7 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
 			"-partitions is the new total. Use a larger number.")
 	case added < 1, added > maxRequested:
-		return t, fail(fmt.Sprintf("Cannot place %d partitions", added), "Kafka accepts 1 to %d in one request.", maxRequested)
+		return t, fail(fmt.Sprintf("Cannot place %d partitions", added), "Kafka accepts 1 to %d partitions in one request.", maxRequested)
 	}
 	return t, nil
 }

@@ -26,12 +26,12 @@ func applyCommand() *cli.Command {
 		Name:      "apply",
 		Usage:     "change the cluster as planned",
 		UsageText: "ballast apply [flags] [DIR|PLAN_FILE]",
-		Description: "Plans, asks for confirmation and applies the plan. With a PLAN_FILE it applies exactly that plan.\n" +
-			"With -changed it applies what git shows as changed since its last run, and never asks. It exits\n" +
-			"with 3 if one of these changes conflicts with a change by hand, or must wait for a later run.\n\n" +
-			"After Ctrl-C it starts nothing new and exits with 3. Moves in progress continue, throttled. The\n" +
-			"journal in DIR/.ballast lets -resume and `ballast cancel` find the run. A journal block can keep it\n" +
-			"in the cluster.\n\n" +
+		Description: "Plans, asks for confirmation and applies the plan. With a PLAN_FILE, it applies exactly that plan.\n\n" +
+			"With -changed, it applies the git commits that are new since the last such run, without asking. It\n" +
+			"exits with 3 if a change must wait for a later run, or conflicts with a manual change.\n\n" +
+			"After Ctrl-C, it starts nothing new and exits with 3. Moves in progress continue with their\n" +
+			"throttle. ballast records each run in a journal, so that you can resume or cancel the run. By\n" +
+			"default, the journal is in DIR/.ballast. To keep it in a Kafka topic, declare a journal block.\n\n" +
 			"Examples:\n" +
 			"  ballast apply\tplan, ask for confirmation, apply\n" +
 			"  ballast apply prod.plan\tapply exactly the plan that was reviewed\n" +
@@ -220,7 +220,7 @@ func checkApplyFlags(c *cli.Context, file string) error {
 		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
 	case given(c, "traffic") && (c.Bool("resume") || file != ""):
 		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
-			"The plan is already made. Leave out -traffic: apply takes its own measurements to set the throttle.")
+			"This flag affects only planning, and the plan already exists. Leave out -traffic: apply takes its own measurements to set the throttle.")
 	}
 	return nil
 }

@@ -446,7 +446,7 @@ func TestSmallMergesOvertakeADrain(t *testing.T) {
 	b.checkConfig("b", segment, "")
 	b.checkText(b.box.Snapshot().Topic("b").HasReplicasOn(1), "false")
 	b.ballast(exitError, "Nothing to resume", "apply", "-resume")
-	b.merge(exitDone, "removes the cordon of broker 1", topicA+topicWith("b", segmentOf("1h"))+topicC)
+	b.merge(exitDone, "removes the cordon from broker 1", topicA+topicWith("b", segmentOf("1h"))+topicC)
 }
 
 func TestAResumeClosesTheKeysOfAMerge(t *testing.T) {

@@ -67,7 +67,7 @@ func reorderArgs(app *cli.App, args []string) []string {
 func requireCommandFirst(args []string) cli.BeforeFunc {
 	return func(c *cli.Context) error {
 		if c.NArg() > 0 && c.Args().First() != args[1] {
-			return fail(strconv.Quote(args[1])+" comes before the command", "Usage: ballast COMMAND [flags] [DIR]")
+			return fail(strconv.Quote(args[1])+" must come after the command", "Usage: ballast COMMAND [flags] [DIR]")
 		}
 		return nil
 	}
@@ -181,7 +181,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 		return unknownFlag(command, strings.TrimPrefix(name, "-"), inCommand)
 	}
 	if name, missing := strings.CutPrefix(err.Error(), "flag needs an argument: "); missing {
-		return fail("Flag "+name+" needs a value", "`ballast help %s` shows which.", command.Name)
+		return fail("Flag "+name+" needs a value", "`ballast help %s` describes the flag.", command.Name)
 	}
 	m := invalidValue.FindStringSubmatch(err.Error())
 	if m == nil {
@@ -213,7 +213,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 		if hint := habits.Hint(habits.Flag, name); hint != "" {
 			return fail("ballast has no flag "+strconv.Quote("-"+name), "%s", hint)
 		}
-		return fail("Flag -"+name+" comes before the command",
+		return fail("Flag -"+name+" must come after the command",
 			"Flags follow the command: ballast COMMAND [flags] [DIR]. `ballast help` lists the commands.")
 	}
 	var names []string
@@ -258,7 +258,7 @@ func planArgument(c *cli.Context) (dir, file string, err error) {
 	switch {
 	case errors.Is(err, os.ErrNotExist):
 		return "", "", fail("File or directory "+strconv.Quote(target)+" not found",
-			"Use a DIR with *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
+			"Pass a directory that contains *.hcl files, or save a plan first: ballast plan -out PLAN_FILE")
 	case err != nil:
 		return "", "", fail("Cannot read "+strconv.Quote(target), "%v", err)
 	case !info.IsDir():

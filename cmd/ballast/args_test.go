@@ -44,7 +44,7 @@ func TestTyposGetSuggestions(t *testing.T) {
 		"plan D --detailed": "has no flag \"-detailed\"",
 		"apply -auto-aprov": "Did you mean -auto-approve?",
 		"plan -out":         "needs a value",
-		"-json plan":        "before the command",
+		"-json plan":        "after the command",
 		"help applly":       `Did you mean "apply"?`,
 		"zzzzzzzzz":         "`ballast help` lists the commands",
 	} {

@@ -19,16 +19,17 @@ func cancelCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "cancel",
 		Usage: "cancel moves in progress",
-		Description: "Cancels the moves that ballast started and restores the throttles. The journal in DIR lists\n" +
-			"the moves. Incomplete copies are deleted. Finished moves are not undone. If it stops the copies\n" +
-			"of a merged change, that change shows as drift, and `apply -changed` does not start it again.\n" +
-			"Repairs of partitions that refuse writes continue, unless you pass -all.\n" +
-			"If a run holds the lock, cancel asks it to stop, and waits up to 2 minutes for that.\n\n" +
+		Description: "Cancels the moves that ballast started, and restores the throttles. Incomplete copies are deleted.\n" +
+			"Finished moves are not undone. A repair continues if its partition refuses writes, unless you pass\n" +
+			"-all.\n\n" +
+			"If an apply is running, cancel asks it to stop, and waits for up to 2 minutes. `apply -changed` does\n" +
+			"not restart cancelled moves. `ballast drift` reports their change as not applied.\n\n" +
 			"Examples:\n" +
 			"  ballast cancel prod\tcancel the moves of ballast\n" +
 			"  ballast cancel -all prod\tcancel moves of other tools, too",
 		Flags: writeFlags(
 			boolFlag("all", "also cancel urgent repairs, and moves of other tools"),
+			fullFlag(),
 		),
 		Action: runCancel,
 	}
@@ -73,12 +74,12 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	holder, holderErr := cluster.Journal.HeldBy(c.Context)
 	if holder != nil {
-		fmt.Fprintf(c.App.ErrWriter, "This run will be stopped: %s\n", phrase.Safe(holder.String()))
+		printNotice(c, "This run will be stopped: %s", holder)
 	}
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
 		if holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0 {
-			return confirm(c, "No move is in progress. Stop the run that holds the lock, and cancel the moves that it starts until then?")
+			return confirm(c, "No move is in progress. Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
 		}
 		return nil
 	}
@@ -92,11 +93,11 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 		if ours || c.Bool("all") {
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s)\n", render.LogDirMoveWords(m), render.Initiator(ours))
+		printNotice(c, "  %s (started by %s)", render.LogDirMoveWords(m), render.Initiator(ours))
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	if len(repairs) > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "After the cancel, writes to %s keep failing, and the repair must copy everything again.\n", phrase.List("%s", repairs))
+		printNotice(c, "After the cancel, writes to %s keep failing, and the repair must copy everything again.", phrase.List("%s", repairs))
 	}
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), cluster))
 }
@@ -112,7 +113,7 @@ func listMoves(c *cli.Context, moves []state.OngoingReassignment, snap *state.Sn
 		note := ""
 		switch {
 		case inherited[m.TopicPartition] != nil:
-			note = "; continues, because it has got a new target"
+			note = "; continues, because it was given a new target"
 		case isRepair && c.Bool("all"):
 			repairs = append(repairs, m.TopicPartition)
 			chosen++
@@ -121,7 +122,7 @@ func listMoves(c *cli.Context, moves []state.OngoingReassignment, snap *state.Sn
 		case ours || c.Bool("all"):
 			chosen++
 		}
-		fmt.Fprintf(c.App.ErrWriter, "  %s (started by %s%s)\n", render.MoveWords(m), render.Initiator(ours), note)
+		printNotice(c, "  %s (started by %s%s)", render.MoveWords(m), render.Initiator(ours), note)
 	}
 	return chosen, repairs
 }

@@ -12,9 +12,11 @@ func checkCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "check",
 		Usage: "check that the cluster is healthy, or that a broker can restart",
-		Description: "Exits with 0 if no partition is, or would be, offline or unable to take acks=all writes. Otherwise\n" +
-			"it shows the reasons and exits with 2. Replicas out of sync, unknown state, another broker that is\n" +
-			"down and a lost KRaft majority are reasons, too. It changes nothing.\n\n" +
+		Description: "Exits with 0 if every partition is online and accepts acks=all writes. With a -without flag, that\n" +
+			"must also be true while those brokers are stopped. Otherwise it shows the problems and exits with 2.\n\n" +
+			"The check also fails if a replica is out of sync, another broker is down, or KRaft would lose its\n" +
+			"majority. If ballast cannot read a fact that it needs, the check fails, too. The command changes\n" +
+			"nothing.\n\n" +
 			"Examples:\n" +
 			"  ballast check -without-broker 3 prod\tbefore a restart\n" +
 			"  ballast check -wait 10m prod\tafter it: wait until all replicas are in sync\n" +
@@ -27,7 +29,7 @@ func checkCommand() *cli.Command {
 			},
 			listFlag("without-rack", "check that all brokers in `RACK` can restart (repeatable)"),
 			listFlag("without-site", "check that all brokers in `SITE` can restart (repeatable)"),
-			listFlag("accept", "let topics that match `GLOB` pass if they can never survive the restart (repeatable)"),
+			listFlag("accept", "accept an outage of topics that match `GLOB` if they have too few replicas for the restart (repeatable)"),
 			durationFlag("wait", "check again until it passes, for up to `TIME`, such as 10m"),
 			trafficFlag(),
 			snapshotFlag(),

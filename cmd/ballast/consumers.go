@@ -13,10 +13,11 @@ func consumersCommand() *cli.Command {
 		Name:      "consumers",
 		Usage:     "show which consumer reads which partitions, before and after a plan",
 		UsageText: "ballast consumers [flags] [DIR|PLAN_FILE]",
-		Description: "Predicts the next rebalance of each group that the plan affects: who reads what, which partitions\n" +
-			"move to another member, and who is idle. A PLAN_FILE is compared with the present cluster.\n\n" +
-			"The prediction follows Kafka's own assignors. Other clients can differ. Groups whose coordinator\n" +
-			"assigns partitions (KIP-848) are predicted with -assignor only.\n\n" +
+		Description: "Predicts the next rebalance of each consumer group that the plan affects. It shows each member's\n" +
+			"partitions, which partitions move, and which members are idle. With a PLAN_FILE, the prediction\n" +
+			"starts from the cluster as it is now.\n\n" +
+			"The prediction follows the assignors of Kafka's Java client. Other clients can differ. For a group\n" +
+			"that uses the new consumer protocol (KIP-848), you must choose an assignor with -assignor.\n\n" +
 			"Examples:\n" +
 			"  ballast consumers prod\tthe groups that the plan affects\n" +
 			"  ballast consumers -group 'etl-*' prod.plan\tsome groups, after a saved plan\n" +

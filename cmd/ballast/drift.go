@@ -18,16 +18,18 @@ func driftCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "drift",
 		Usage: "report differences between the cluster and its configuration",
-		Description: "Exits with 0 if the cluster matches, 2 if it differs or a team has errors, and 1 on other errors.\n" +
-			"Temporary differences, such as a broker that is down, and harmless leftovers, such as a rate\n" +
-			"without a move, count only with -include transient. So do merged changes that need only time.\n\n" +
+		Description: "Exits with 0 if the cluster matches your files. Exits with 2 if it differs, or if a team's files\n" +
+			"have errors. Other errors exit with 1.\n\n" +
+			"Temporary or harmless differences do not count as drift, unless you pass -include transient.\n" +
+			"Examples are a broker that is down, an unused throttle rate, and a merged change that is only\n" +
+			"waiting to be applied.\n\n" +
 			"Examples:\n" +
 			"  ballast drift prod\n" +
 			"  ballast drift -metrics ballast.prom prod\texport metrics from cron",
 		Flags: clusterFlags(
 			jsonFlag(),
 			stringFlag("metrics", "write Prometheus metrics to `FILE`"),
-			oneOf(stringFlag("include", "count `transient` differences and leftovers, too"), "transient"),
+			oneOf(stringFlag("include", "with `transient`, also count temporary differences and unused throttles or cordons as drift"), "transient"),
 			targetFlag(),
 			trafficFlag(),
 			snapshotFlag(),

@@ -20,8 +20,8 @@ func electCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "elect",
 		Usage: "give partitions back to their preferred leaders",
-		Description: "Elects the preferred leader of every partition that another replica leads, if it is in sync. No data\n" +
-			"is copied. The elections setting of the apply block limits the rate.\n\n" +
+		Description: "Makes the preferred leader lead each partition again, if that replica is in sync. No data is copied.\n" +
+			"To limit the rate of elections, set `elections` in the apply block.\n\n" +
 			"Examples:\n" +
 			"  ballast elect prod\tall topics\n" +
 			"  ballast elect -topic 'orders*' prod\tsome topics",
@@ -71,7 +71,7 @@ func runElect(c *cli.Context) error {
 func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID) (int, error) {
 	electable, blocked, kept := render.Elections(snap, chosen, demoted)
 	if lines := slices.Concat(electable, blocked, kept); len(lines) > 0 {
-		fmt.Fprintln(c.App.ErrWriter, phrase.Lines(lines, 20))
+		printNotice(c, "%s", phrase.Lines(lines, 20))
 	}
 	switch {
 	case len(electable)+len(blocked) == 0 && len(kept) > 0:
@@ -83,7 +83,7 @@ func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Sna
 	case len(electable) == 0:
 		return 0, diag.WithRemedies(fail("No preferred leader can be elected now",
 			"Nothing was written. Start the brokers that are down, and wait until their replicas are in sync."),
-			diag.Remedy{Purpose: "Then elect again", Command: phrase.ElectCommand})
+			diag.Remedy{Purpose: "Then retry the election", Command: phrase.ElectCommand})
 	case c.Bool("auto-approve"):
 		return len(electable), nil
 	}

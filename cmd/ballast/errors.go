@@ -40,11 +40,8 @@ func printError(app *cli.App, err error) int {
 		return exitError
 	}
 	d := diag.FromError(err, "")
-	o := hclfile.PrintOptions{Color: usesColor(app, app.ErrWriter)}
-	// Only errors about the command line are wrapped. Later ones can contain long commands to copy.
-	if app.Metadata[invocationKey] == nil {
-		o.Width = terminalWidth(app.ErrWriter)
-	}
+	width := terminalWidth(app.ErrWriter)
+	o := hclfile.PrintOptions{Color: usesColor(app, app.ErrWriter), Width: width, WrapsSummary: width > 0}
 	invocationOf(app).Loaded.Print(app.ErrWriter, completed(app, d), o)
 	return exitError
 }

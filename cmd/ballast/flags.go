@@ -136,7 +136,7 @@ func between(least, most int, f *cli.IntFlag) cli.Flag {
 func configFlags(flags ...cli.Flag) []cli.Flag {
 	return append(flags,
 		stringFlag("cluster", "use the cluster block with the label `NAME`, if there are several"),
-		listFlag("var", "set a variable of the configuration: `NAME=VALUE` (repeatable)"),
+		listFlag("var", "set a configuration variable, as `NAME=VALUE` (repeatable)"),
 		listFlag("var-file", "read variables from `FILE` (repeatable)"))
 }
 
@@ -151,12 +151,12 @@ func writeFlags(flags ...cli.Flag) []cli.Flag {
 	return clusterFlags(append(flags,
 		boolFlag("auto-approve", "write to the cluster without asking for confirmation"),
 		localJournalFlag(),
-		durationFlag("lock-timeout", "wait up to `TIME` for another run to end, such as 10m"),
+		durationFlag("lock-timeout", "wait up to `TIME` (such as 10m) for another run to end"),
 		oneOf(withDefault(formatText, stringFlag("log-format", "write progress to standard error as `FORMAT`: text or json")),
 			formatText, formatJSON))...)
 }
 
-func fullFlag() cli.Flag { return boolFlag("full", "show full lists") }
+func fullFlag() cli.Flag { return boolFlag("full", "show full lists and tables") }
 
 func jsonFlag() cli.Flag {
 	f := boolFlag("json", "print JSON")
@@ -253,13 +253,13 @@ func checkSource(c *cli.Context) error {
 	case c.String("snapshot") != "" && given(c, "command-config"):
 		return fail("-snapshot and -command-config cannot be used together", "Use one of them: a snapshot replaces the live cluster.")
 	case given(c, "max-snapshot-age") && c.String("snapshot") == "":
-		return fail("-max-snapshot-age needs -snapshot", "A live cluster is always up to date.")
+		return fail("-max-snapshot-age needs -snapshot", "The age limit applies only to a snapshot file. Add -snapshot FILE, or leave out the limit.")
 	}
 	return nil
 }
 
 func commandConfigFlag() cli.Flag {
-	return stringFlag("command-config", "connect with Kafka's client properties in `FILE`")
+	return stringFlag("command-config", "connect using the Kafka client properties in `FILE`")
 }
 
 func localJournalFlag() cli.Flag {
@@ -267,5 +267,5 @@ func localJournalFlag() cli.Flag {
 }
 
 func trafficFlag() cli.Flag {
-	return stringFlag("traffic", "measure traffic over `PERIOD`: day (the last one), a time from now such as 60s, or none")
+	return stringFlag("traffic", "measure traffic over `PERIOD`: \"day\" (the last 24 hours), a duration such as 60s (a live sample), or \"none\"")
 }

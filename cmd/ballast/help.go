@@ -59,7 +59,7 @@ func runHelp(c *cli.Context) error {
 		names := append(sectionNames(), lists.Map(c.App.Commands, func(c *cli.Command) string { return c.Name })...)
 		guess := phrase.DidYouMeanAs("%q", name, append(names, diag.WarningCodes()...))
 		return fail("Unknown command or block "+phrase.Quote(name),
-			"%s`ballast help` lists the commands, and `ballast help language` the blocks.",
+			"%s`ballast help` lists the commands. `ballast help language` lists the blocks.",
 			hintOr(habits.Command, name, hintOr(habits.Name, name, guess)))
 	}
 	flags := command.VisibleFlags()

@@ -44,7 +44,7 @@ func showSection(c *cli.Context, section docs.Section) error {
 	})
 	text := section.Markdown
 	if len(below) > 0 {
-		text += "\n\n`ballast help NAME` also explains: " + strings.Join(below, ", ")
+		text += "\n\nRelated blocks (see `ballast help NAME`): " + strings.Join(below, ", ")
 	}
 	return render.Reference(c.App.Writer, "In *.hcl files: "+section.Name, text, helpOptions(c.App.Writer))
 }
@@ -54,7 +54,7 @@ func showWarning(c *cli.Context, code string) error {
 	off := map[diag.Switch]string{
 		diag.Never:      "It cannot be turned off.",
 		diag.Everywhere: "To turn it off:\n```\nignore_warning \"" + code + "\" {}\n```",
-		diag.ByTopic:    "To turn it off for some topics:\n```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
+		diag.ByTopic:    "To turn off this warning for some topics:\n```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
 	}
 	return render.Reference(c.App.Writer, "Warning "+code, docs.Warning(code)+"\n\n"+off[diag.Lookup(code).Off], helpOptions(c.App.Writer))
 }

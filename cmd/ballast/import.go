@@ -17,11 +17,12 @@ func importCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "import",
 		Usage: "write existing topics and ACLs into configuration files",
-		Description: "The result matches the cluster: the next plan has no changes. Topics that are already declared are\n" +
-			"left out, and so are those of Kafka Streams, Kafka Connect and the like. With one cluster, only\n" +
-			"-update changes existing files.\n\n" +
-			"With -cluster and a new name, it adds a cluster to the files. With several clusters, it always\n" +
-			"writes the differences into the existing blocks, as `on` and `clusters`.\n\n" +
+		Description: "The written files match the cluster, so the next plan has no changes. Import skips topics that are\n" +
+			"already declared. It also skips the internal topics of tools such as Kafka Streams and Kafka\n" +
+			"Connect.\n\n" +
+			"If your files describe one cluster, import edits existing blocks only with -update. To add another\n" +
+			"cluster, pass a new name with -cluster. Import then records how the clusters differ, with `on`\n" +
+			"blocks and `clusters` attributes.\n\n" +
 			"Examples:\n" +
 			"  ballast import -bootstrap kafka-1:9092 prod\timport a cluster with all its topics\n" +
 			"  ballast import -cluster dev -bootstrap dev-1:9092\tadd a cluster to an existing configuration\n" +
@@ -32,7 +33,7 @@ func importCommand() *cli.Command {
 			stringFlag("team", "import only what belongs to team `NAME`"),
 			boolFlag("update", "write live values into existing blocks instead of adding blocks"),
 			boolFlag("internal", "import the topics that Kafka and applications manage, too"),
-			stringFlag("separator", "write one file per name prefix before `SEP`"),
+			stringFlag("separator", "group topics into files by the part of their name before `SEP`"),
 			snapshotFlag(),
 		),
 		Action: runImport,
@@ -73,16 +74,16 @@ func runImport(c *cli.Context) error {
 	if o.Update {
 		done = fmt.Sprintf("Updated %s in %s.", blocks, files)
 	} else if r.AddedCluster != "" {
-		done = fmt.Sprintf("Added cluster %s. It differs in %s, which changed %s.", phrase.Quote(r.AddedCluster), blocks, files)
+		done = fmt.Sprintf("Added cluster %s. Updated %s in %s.", phrase.Quote(r.AddedCluster), blocks, files)
 	}
-	next := "shows what still differs"
+	next := "shows the remaining differences"
 	if r.Matches {
-		next = "has no changes"
+		next = "should show no changes"
 	}
 	in := invocationOf(c.App)
 	if r.SavedConnection {
 		in.Options.Connect = workflow.ConnectFlags{}
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%s\nNext: `%s`, which %s.\n", done, in.Suggest("plan"), next)
+	printNotice(c, "%s\nNext: `%s`, which %s.", done, in.Suggest("plan"), next)
 	return nil
 }

@@ -178,7 +178,7 @@ func TestImportDoesNotPromiseAnEmptyPlanIfSomethingDiffers(t *testing.T) {
 		t.Fatal(err)
 	}
 	code, _, errOut := ballast("import", "-snapshot", snapshotOfSingleReplicas(t, "orders"), dir)
-	if code != exitDone || !strings.Contains(errOut, "which shows what still differs") {
+	if code != exitDone || !strings.Contains(errOut, "which shows the remaining differences") {
 		t.Errorf("exit %d: %s", code, errOut)
 	}
 }

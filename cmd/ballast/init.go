@@ -13,8 +13,8 @@ func initCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "init",
 		Usage: "create a starter configuration",
-		Description: "Writes cluster.hcl with comments. With -bootstrap, its defaults fit the number of brokers.\n" +
-			"An existing file is not changed.\n\n" +
+		Description: "Writes a commented cluster.hcl. With -bootstrap, it chooses topic defaults that suit the number of\n" +
+			"brokers. An existing file is not changed.\n\n" +
 			"Examples:\n" +
 			"  ballast init -bootstrap kafka-1:9092 prod\tcreate prod/cluster.hcl for this cluster",
 		Flags: []cli.Flag{
@@ -34,12 +34,12 @@ func runInit(c *cli.Context) error {
 	fmt.Fprintln(c.App.Writer, phrase.Safe(result.File))
 	in := invocationOf(c.App)
 	if !in.Options.Connect.SpecifiesCluster() {
-		fmt.Fprintln(c.App.ErrWriter, "Without -bootstrap, the file assumes three brokers and localhost:9092. Check its bootstrap and defaults.")
+		printNotice(c, "You did not pass -bootstrap, so the new file assumes a three-broker cluster at localhost:9092. Check the bootstrap address and the defaults block.")
 	}
 	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings.
-	fmt.Fprintf(c.App.ErrWriter, "Next: declare topics in it, then run `%s`.\n", in.Suggest("plan"))
+	printNotice(c, "Next: declare topics in that file, then run `%s`.", in.Suggest("plan"))
 	if result.Topics > 0 {
-		fmt.Fprintf(c.App.ErrWriter, "To declare the cluster's %s, run `%s`.\n", phrase.Count(result.Topics, "existing topic"), in.Suggest("import"))
+		printNotice(c, "To declare the cluster's %s, run `%s`.", phrase.Count(result.Topics, "existing topic"), in.Suggest("import"))
 	}
 	return nil
 }

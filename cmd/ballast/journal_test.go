@@ -135,7 +135,7 @@ func journalOutlivesItsBrokers(t *testing.T, bootstrap []string, stop func(state
 	awaitInSync(5)
 	const dead = "broker \"3\" { dead = true }\nbroker \"4\" { dead = true }\n"
 	out := applyWith(exitError, dead, "-throttle", "1MB/s", "-max-duration", "1h0m0s")
-	if !strings.Contains(out, "ballast apply -local-journal "+dir+" -target broker.3 -target broker.4") || !strings.Contains(out, "locks nobody out") {
+	if !strings.Contains(out, "ballast apply -local-journal "+dir+" -target broker.3 -target broker.4") || !strings.Contains(out, "bypasses the cluster's lock") {
 		t.Errorf("got %v, want a repair of brokers 3 and 4 with a local journal, which locks nobody out", out)
 	}
 	if !strings.Contains(out, "-max-duration 1h0m0s -auto-approve -throttle 1MB/s") {

@@ -96,8 +96,8 @@ func TestEveryACLOnRealKafka(t *testing.T) {
 	realkafka.RequireAll(t)
 	s := &accessStory{story: newStoryOn(t, realkafka.Options{Brokers: 1, Authorizer: true})}
 	s.createACLs(randomACLs(rand.New(rand.NewPCG(1, 0)), 300))
-	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Left alone") {
-		t.Errorf("got %v, want no %q in it", out, "Left alone")
+	if out := s.ballast(exitDone, "import", "-bootstrap", s.kafka.Bootstrap()[0]); strings.Contains(out, "Not imported") {
+		t.Errorf("got %v, want no %q in it", out, "Not imported")
 	}
 	s.ballast(exitDone, "plan", "-detailed-exitcode")
 	emptyPrincipals(t, s.dir)

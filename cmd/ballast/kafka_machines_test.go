@@ -38,7 +38,7 @@ func anotherMachineFinishes(t *testing.T, s *story) {
 	}
 	// The dead run holds the lock until its session has expired.
 	status := s.ballast(exitDone, "status")
-	if told := strings.Contains(status, "An apply is running") || strings.Contains(status, "An apply stopped before its end"); !told || !strings.Contains(status, " ballast\n") {
+	if told := strings.Contains(status, "An apply is running") || strings.Contains(status, "An apply stopped before it finished"); !told || !strings.Contains(status, " ballast\n") {
 		t.Errorf("status says:\n%s", status)
 	}
 	again := s.ballast(exitDone, "apply", "-auto-approve", "-lock-timeout", "2m")

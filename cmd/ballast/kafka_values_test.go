@@ -53,7 +53,7 @@ func TestQuotasAndDefaultsOnRealKafka(t *testing.T) {
 	b.ballast(exitDone, "No drift", "drift")
 
 	b.write("main.hcl", topic+defaultsWith(defaultOfOneDay+"\n\"num.io.threads\" = 1000"))
-	b.ballast(exitError, "The brokers refuse the change of broker_defaults", "plan")
+	b.ballast(exitError, "The brokers refuse the change to broker_defaults", "plan")
 
 	own := state.AlterConfigs{
 		Resource: state.ConfigResource{Type: state.BrokerResource, Name: "1"},

@@ -9,7 +9,7 @@ import (
 func TestTheBrokersKeepClusterActionUntilSomebodyConsents(t *testing.T) {
 	node := state.ACL{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"}
 	b := newBranch(t, `principal "User:app" {}`, node)
-	b.ballast(exitDone, "(do not retire them)", "drift")
+	b.ballast(exitDone, "Undeclared ACLs that you should keep", "drift")
 
 	b.reviewOf(exitError, "can lock the brokers out", `absent_principal "User:node" {}`)
 	b.job(exitPartWay, "can lock the brokers out")

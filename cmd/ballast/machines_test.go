@@ -141,7 +141,7 @@ func TestAllCommandsUseTheSharedJournal(t *testing.T) {
 	if left, _ := filepath.Glob(filepath.Join(cmd.Dir, ".ballast")); left != nil {
 		t.Error("there is a journal where it ran")
 	}
-	b.checkContains(b.ballast(exitDone, "status"), "An apply stopped before its end", " ballast\n")
+	b.checkContains(b.ballast(exitDone, "status"), "An apply stopped before it finished", " ballast\n")
 	b.checkContains(b.ballast(exitDone, "plan", "-json"), `"ours":true`)
 	b.checkContains(b.ballast(exitDone, "cancel", "-auto-approve"), "Cancelled ")
 	if b.moving() > 0 || b.throttles() > 0 {

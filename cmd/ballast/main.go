@@ -87,9 +87,9 @@ func newApp() *cli.App {
 		Name:      "ballast",
 		Usage:     "plan and apply changes to Kafka topics, ACLs and brokers",
 		UsageText: "ballast COMMAND [flags] [DIR]\n\nDIR has the configuration in *.hcl files. It defaults to the current directory.",
-		Description: "`ballast help COMMAND` has examples and flags; -full adds the flags for tests.\n" +
+		Description: "`ballast help COMMAND` shows examples and flags. With -full, it also lists flags meant for testing.\n" +
 			"`ballast help topic` explains a block, and `ballast help language` lists all blocks.\n\n" +
-			"Every flag can also be set by an environment variable: -lock-timeout by BALLAST_LOCK_TIMEOUT.\n" +
+			"Every flag can also be set by an environment variable, such as BALLAST_LOCK_TIMEOUT for -lock-timeout.\n" +
 			"Every command takes -no-color. BALLAST_LOG=debug logs requests and gates.\n\n" +
 			"Exit codes:\n" +
 			"  0\tdone, or nothing to do\n" +

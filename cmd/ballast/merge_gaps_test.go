@@ -96,7 +96,7 @@ func TestDriftCountsAMergeWithoutAJobAsPending(t *testing.T) {
 	b.takeSnapshot()
 	b.ballast(exitDone, "No drift, 2 pending changes", "drift", "-snapshot", b.snapshotFile())
 	b.setByHand("a", segment, "60000")
-	b.ballast(exitChanges, "1 lasting difference, 1 blocked change, 1 pending change", "drift")
+	b.ballast(exitChanges, "1 difference, 1 blocked change, 1 pending change", "drift")
 	b.makeShallow()
 	b.ballast(exitChanges, "Cannot compare the checkout", "drift")
 }
@@ -138,7 +138,7 @@ func TestAGrantByHandAcrossTeamsIsDriftButIsNotPlanned(t *testing.T) {
 	b.write(folderOne, appReadsA)
 	b.merge(exitDone, "Granted", twoTeams)
 	b.ballast(exitChanges, `principal "User:app" (team two): Read on topic "b" is allowed, but not declared`, "drift")
-	b.ballast(exitChanges, "1 lasting difference", "drift")
+	b.ballast(exitChanges, "1 difference", "drift")
 	b.ballast(exitDone, "No drift", "drift", "-target", "team.one")
 	b.ballast(exitDone, "No changes", "plan", "-detailed-exitcode")
 }
@@ -193,7 +193,7 @@ func TestOldFailuresOfAPolicyStopOnlyRelatedChanges(t *testing.T) {
 	b.propose(exitDone, failure, topicWith("a", segmentOf("1h"))+wide())
 	b.job(exitDone, "1 config changed")
 	b.setByHand("a", segment, "60000")
-	if out := b.ballast(exitChanges, "Drift: 1 lasting difference", "drift"); !strings.Contains(out, `Policy "wide" fails for topic "a"`) {
+	if out := b.ballast(exitChanges, "Drift: 1 difference", "drift"); !strings.Contains(out, `Policy "wide" fails for topic "a"`) {
 		t.Errorf("drift does not name the policy:\n%s", out)
 	}
 	b.ballast(exitDone, "1 config changed", "apply", "-auto-approve")
@@ -235,7 +235,7 @@ func TestAWideGrantByHandIsDriftOfTheTeamsThatItReaches(t *testing.T) {
 	if out := b.ballast(exitChanges, "declare it in the top folder", "drift"); strings.Contains(out, "absent_principal") {
 		t.Errorf("drift advises retiring a principal that a team declares:\n%s", out)
 	}
-	b.ballast(exitChanges, "1 lasting difference", "drift", "-target", "team.two")
+	b.ballast(exitChanges, "1 difference", "drift", "-target", "team.two")
 	b.ballast(exitDone, "No drift", "drift", "-target", "team.one")
 }
 

@@ -58,7 +58,7 @@ func TestAReviewNamesAnOlderConsentToAnyLoss(t *testing.T) {
 func TestAFixByHandComesBackWithoutConsent(t *testing.T) {
 	b := newBranch(t, topicA)
 	b.setByHand("a", "retention.ms", anHour)
-	b.propose(exitDone, "needs no write", topicWith("a", retentionOf("1h")))
+	b.propose(exitDone, "already matched", topicWith("a", retentionOf("1h")))
 	b.job(exitDone, "Nothing to do")
 
 	// The snapshot still shows an hour, but is older than the merge that this reverts.

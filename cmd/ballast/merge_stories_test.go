@@ -191,7 +191,7 @@ func TestANewIDIsANewCluster(t *testing.T) {
 	b.declareLabels(map[string]string{"lab": "rebuilt"}, "lab")
 	b.commit(twoTeams)
 	b.review(exitDone, "makes this a new cluster")
-	b.job(exitError, "This is another cluster")
+	b.job(exitError, "This is the wrong cluster")
 }
 
 // declareLabels writes one cluster block per label. All of them point to the branch's embedded cluster. ids

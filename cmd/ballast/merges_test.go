@@ -399,7 +399,7 @@ func (d *day) checkFinalState() {
 			d.Errorf("the fix of %s was reverted to %s", topic, got)
 		}
 	}
-	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "2 lasting differences")
+	d.checkContains(d.must(exitChanges, job{name: "drift"}), "team payments", "2 differences")
 	d.checkContains(d.pushedMetrics("prod"), `kind="config",team="payments",topic="payments.events"} 1`)
 }
 

@@ -276,7 +276,7 @@ func TestAReviewSaysThatItsMergeStopsLaterOnes(t *testing.T) {
 	b.review(exitError, "stops later merges", "-cluster", "lab", "-format", "markdown")
 	b.write("cluster.hcl", strings.Replace(b.read("cluster.hcl"), `"local"`, `"kafka"`, 1))
 	b.commit("")
-	b.review(exitDone, "The new journal lacks the last applied commit", "-cluster", "lab")
+	b.review(exitDone, "This merge switches to a journal that has no record of the last applied commit", "-cluster", "lab")
 }
 
 func TestARebuiltClusterGetsAllThatItLacks(t *testing.T) {

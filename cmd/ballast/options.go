@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"net"
 	"os"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/urfave/cli/v2"
 
 	"ballast/cmd/ballast/internal/render"
-	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/internal/lists"
@@ -93,7 +91,7 @@ type view struct{ c *cli.Context }
 
 func (v view) Loaded(in workflow.Invocation) { v.c.App.Metadata[invocationKey] = in }
 
-func (v view) Notice(text string) { fmt.Fprintln(v.c.App.ErrWriter, text) }
+func (v view) Notice(text string) { printNotice(v.c, "%s", text) }
 
 func (v view) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
 	loaded.Print(v.c.App.ErrWriter, completed(v.c.App, diags...), diagnosticOptions(v.c))
@@ -104,9 +102,7 @@ func (v view) GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic)
 }
 
 func (v view) Resuming(p *plans.Plan) {
-	_ = layout.Write(v.c.App.ErrWriter, streamOptions(v.c, v.c.App.ErrWriter), func(t *layout.Writer) {
-		t.Line("Resuming the plan from %s: %s", p.Cluster.TakenAt, render.Changes(p))
-	})
+	printNotice(v.c, "Resuming the plan from %s: %s", p.Cluster.TakenAt, render.Changes(p))
 }
 
 func (v view) Wait(ctx context.Context, why string, length time.Duration) error {

@@ -28,15 +28,17 @@ func pauseCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "pause",
 		Usage: "stop the running apply, and hold back copies and balancing",
-		Description: "Asks the run that holds the lock to stop, and slows its copies. It asks for no confirmation.\n" +
-			"Until `ballast unpause` or the end of -for, no run starts a copy or balances. Other changes still\n" +
-			"apply, and so does the repair of partitions that refuse writes. Only `ballast cancel` stops a copy.\n\n" +
+		Description: "Stops the running apply, and throttles the copies that it has started. It asks for no confirmation.\n" +
+			"To stop those copies completely, use `ballast cancel`.\n\n" +
+			"During the pause, ballast starts no copies and no balancing. It still applies other changes, and\n" +
+			"repairs partitions that refuse writes. The pause ends with `ballast unpause`, or after the time\n" +
+			"given with -for.\n\n" +
 			"Examples:\n" +
 			"  ballast pause prod\n" +
 			"  ballast pause -for 8h -reason 'slow disks' prod",
 		Flags: writeFlags(
 			durationFlag("for", "end the pause after `TIME` (default: 4h)"),
-			stringFlag("reason", "show `TEXT` to everybody whom the pause holds back"),
+			stringFlag("reason", "record `TEXT` as the reason, which status and paused runs show"),
 		),
 		Action: runPause,
 	}
@@ -84,8 +86,8 @@ func unpauseCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "unpause",
 		Usage: "allow copies and balancing again",
-		Description: "Ends the pause, and starts nothing. The next apply continues, and gives slowed copies their rate\n" +
-			"back. If a run holds the lock, unpause waits up to 2 minutes for it.\n\n" +
+		Description: "Ends the pause, but does not start any work. The next apply continues the work, and restores the\n" +
+			"speed of the copies. If an apply is running, unpause waits up to 2 minutes for it to end.\n\n" +
 			"Examples:\n" +
 			"  ballast unpause prod",
 		Flags:  writeFlags(),

@@ -88,9 +88,9 @@ func runPlan(c *cli.Context) error {
 		printErrors(c, in.Loaded, planned.Plan)
 	}
 	if out != "" && planned.Snapshot != nil {
-		fmt.Fprintf(c.App.ErrWriter, "\nSaved to %s. %s\n", strconv.Quote(out), nextAfterSaving(in, planned.Plan, out))
+		printNotice(c, "\nSaved to %s. %s", strconv.Quote(out), nextAfterSaving(in, planned.Plan, out))
 	} else if out != "" {
-		fmt.Fprintf(c.App.ErrWriter, "\nNo plan was made, so %s was not written.\n", strconv.Quote(out))
+		printNotice(c, "\nNo plan was made, so %s was not written.", strconv.Quote(out))
 	}
 	switch {
 	case planned.Plan.Errored:

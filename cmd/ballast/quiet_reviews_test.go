@@ -8,7 +8,7 @@ import (
 	"ballast/state/sandbox"
 )
 
-// The cluster has standing risks: a topic with two replicas, a grant without its topic, and a config without effect.
+// The cluster has general warnings: a topic with two replicas, a grant without its topic, and a config without effect.
 // No review of another change repeats them.
 func TestTwentyHarmlessPullRequestsShowNoWarning(t *testing.T) {
 	t.Parallel()
@@ -29,7 +29,7 @@ principal "User:shop" { writes = ["orders", "long-gone"] }
 	b.commit(files)
 	b.ballast(exitDone, "Warning:", "apply", "-auto-approve")
 	b.job(exitDone, "", "-since", "HEAD")
-	if out := b.ballast(exitDone, "standing risks. See `ballast status", "drift"); strings.Contains(out, "Warning:") {
+	if out := b.ballast(exitDone, "unrelated to drift. See `ballast status", "drift"); strings.Contains(out, "Warning:") {
 		t.Errorf("drift shows a warning, want only their count:\n%s", out)
 	}
 	add := func(block string) [2]string { return [2]string{"# more", block + "\n# more"} }

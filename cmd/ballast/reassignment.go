@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"fmt"
 	"strconv"
 
 	"github.com/urfave/cli/v2"
@@ -41,11 +40,11 @@ func runReassignment(c *cli.Context) error {
 		return err
 	}
 	if p.Errored {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: the plan has errors, so moves can be missing.")
+		printNotice(c, "Warning: the plan has errors, so moves can be missing.")
 	}
 	if len(p.LogDirMoves) > 0 {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: log_dirs has only the targets of copies between brokers. "+
-			"The plan's moves between log dirs are left out: use `ballast apply` for them.")
+		printNotice(c, "Warning: this output sets log_dirs only for replicas that move to another broker. "+
+			"It omits moves between log dirs on the same broker. To make those moves, use `ballast apply`.")
 	}
 	return plans.ReassignmentOf(p).Encode(c.App.Writer)
 }
@@ -67,7 +66,7 @@ func printPins(c *cli.Context, file string) error {
 		}
 	}
 	if d.ChoosesLogDirs() {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: pins cannot keep log_dirs. ballast chooses the log dir of each copy by free space.")
+		printNotice(c, "Warning: pins cannot keep log_dirs. ballast chooses the log dir of each copy by free space.")
 	}
 	var b bytes.Buffer
 	if err := d.WritePins(&b); err != nil {

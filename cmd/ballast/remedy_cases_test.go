@@ -50,7 +50,7 @@ var remedyCases = []remedyCase{
 		setup:   steps(stopping(3, 4)),
 	},
 	{
-		purpose: "To rebuild them on other brokers instead", command: "status",
+		purpose: "To rebuild the offline replicas on other brokers instead", command: "status",
 		cluster: edits(twoLogDirs),
 		setup:   steps(func(r *remote) { r.must(r.FailLogDir(4, "/a")) }),
 	},
@@ -68,12 +68,12 @@ var remedyCases = []remedyCase{
 		onlyCalm: "the first run must use up the fault",
 	},
 	{
-		purpose: "To move its replicas away while it runs", command: "plan", in: `broker "4"`,
+		purpose: "To empty the broker while it runs", command: "plan", in: `broker "4"`,
 		hcl:    `broker "4" { dead = true }`,
 		byHand: steps(declaring(`broker "4"`, "dead = null")),
 	},
 	{
-		purpose: "To move its replicas away", command: "plan", in: logDirBlock,
+		purpose: "To empty the log dir", command: "plan", in: logDirBlock,
 		cluster: edits(twoLogDirs),
 		setup:   steps(declaring(logDirBlock, "dead = true")),
 		byHand:  steps(declaring(logDirBlock, "dead = null")),
@@ -115,13 +115,13 @@ var remedyCases = []remedyCase{
 
 	// Leaders and balance
 	{
-		purpose: "Then elect again", command: "elect -auto-approve", onlyCalm: "it is for a later time",
+		purpose: "Then retry the election", command: "elect -auto-approve", onlyCalm: "it is for a later time",
 		setup:  steps(stopping(3), starting(3), stopping(4)),
 		byHand: steps(starting(4)),
 	},
 	{purpose: "To elect those that are in sync", command: "status", setup: steps(stopping(4), starting(4))},
 	{purpose: "To demote it again", command: "status", hcl: `broker "4" { leaders = false }`, setup: steps(stopping(4), starting(4))},
-	{purpose: "Then elect again", command: "elect -auto-approve", onlyCalm: "it is for a later time", setup: steps(stopping(4)), byHand: steps(starting(4))},
+	{purpose: "Then retry the election", command: "elect -auto-approve", onlyCalm: "it is for a later time", setup: steps(stopping(4)), byHand: steps(starting(4))},
 	{
 		purpose: "To move leaders there", command: "status", in: ordersBlock,
 		cluster: edits(withTopic("other", on{1, 2, 3}, on{1, 2, 3}, on{1, 2, 3})),
@@ -133,14 +133,14 @@ var remedyCases = []remedyCase{
 		cluster: edits(withTopic("other", slices.Repeat([]on{{1, 2, 3}}, 20)...)),
 		hcl:     `topic "other" {}`,
 	},
-	{purpose: "To copy replicas for it", command: "plan", in: ordersBlock, hcl: inOrders("leaders { brokers = [4] }")},
+	{purpose: "To copy replicas there", command: "plan", in: ordersBlock, hcl: inOrders("leaders { brokers = [4] }")},
 	{
-		purpose: "To only prefer that place", command: "plan", in: ordersBlock,
+		purpose: "To make the topic's rule for leaders a preference", command: "plan", in: ordersBlock,
 		cluster: edits(inRacks("a", "a", "a", "b")),
 		hcl:     inOrders("leaders {\nracks = [\"b\"]\nrequired = true\n}") + `broker "4" { drain = true }`,
 	},
 	{
-		purpose: "To balance those that are not excluded", command: "plan",
+		purpose: "To balance undeclared topics, too", command: "plan",
 		cluster: edits(withTopic("other", on{1}, on{1}, on{1}, on{1}), withSizes("other", 1e11, 1e11, 1e11, 1e11)),
 		hcl:     balancesDisks,
 	},
@@ -158,13 +158,13 @@ var remedyCases = []remedyCase{
 
 	// Topics
 	{
-		purpose: "To delete its remote records", command: "plan", in: `absent_topic "old"`,
+		purpose: "To delete the topic's remote records", command: "plan", in: `absent_topic "old"`,
 		cluster: edits(withTopic("old", on{1}), withConfig("old", state.RemoteStorage, "true"), withSizes("old", 0), func(o *sandbox.Options) {
 			o.Snapshot.Topic("old").Partitions[0].Offsets = &state.Positions{Offsets: state.Offsets{Earliest: 4000, Latest: 4000}}
 		}),
 		hcl: `absent_topic "old" { allow_remote = true }`,
 	},
-	{purpose: "If its records have no keys", command: "plan", in: ordersBlock, hcl: inOrders("partitions = 5")},
+	{purpose: "If the topic's records have no keys", command: "plan", in: ordersBlock, hcl: inOrders("partitions = 5")},
 	{
 		purpose: "To place them in fewer racks for now", command: "plan", in: ordersBlock,
 		cluster: edits(inRacks("a", "b", "a", "c", "c"), withSizes("orders", 1e9, 1e9, 1e9, 1e9)),
@@ -173,11 +173,11 @@ var remedyCases = []remedyCase{
 	},
 	{purpose: "To keep this topic", command: "plan", in: ordersBlock, hcl: inOrders("partitions = 2")},
 	{
-		purpose: "To keep its partitions", command: "plan", in: `topic "__consumer_offsets"`,
+		purpose: "To keep the topic's partitions", command: "plan", in: `topic "__consumer_offsets"`,
 		cluster: edits(withTopic("__consumer_offsets", on{1, 2, 3})),
 		hcl:     `topic "__consumer_offsets" { partitions = 2 }`,
 	},
-	{purpose: "To give it exactly one partition", command: "plan", in: `topic "connect-configs"`, hcl: newTopic("connect-configs", 3)},
+	{purpose: "To give the topic exactly one partition", command: "plan", in: `topic "connect-configs"`, hcl: newTopic("connect-configs", 3)},
 	{purpose: "To turn off this warning", command: "status", cluster: edits(withTopic("other", on{1})), hcl: `topic "other" {}`},
 	{purpose: "To accept fewer copies of each record instead", command: "plan", in: ordersBlock, hcl: inOrders("replication_factor = 1\nmin_insync_replicas = null"),
 		setup: steps(defaultMinISR)},
@@ -218,14 +218,14 @@ var remedyCases = []remedyCase{
 		purpose: "If the cluster places replicas itself", command: applyAll, in: `cluster "lab"`,
 		cluster: edits(behaving(sandbox.HideReplicas)),
 	},
-	{purpose: "To keep its replicas", command: "plan", in: ordersBlock, hcl: isHosted + inOrders("replication_factor = 2")},
+	{purpose: "To keep the topic's replicas", command: "plan", in: ordersBlock, hcl: isHosted + inOrders("replication_factor = 2")},
 	{
 		purpose: "To accept that", command: applyAll, setup: steps(withoutTrials), in: `topic "new"`,
 		cluster: edits(behaving(sandbox.ReplaceFactor)),
 		hcl:     isHosted + newTopic("new", 2),
 	},
 	{
-		purpose: "To delete it with all its records", command: "plan", in: `absent_topic "old"`,
+		purpose: "To delete the topic with all its records", command: "plan", in: `absent_topic "old"`,
 		cluster: edits(withTopic("old", on{1}), behaving(sandbox.LackLogDirs)),
 		hcl:     isHosted + `absent_topic "old" {}`,
 	},
@@ -267,7 +267,7 @@ var remedyCases = []remedyCase{
 		byHand: steps(unstalling),
 	},
 	{
-		purpose: "If nobody has it", command: applyAll, verify: noChanges,
+		purpose: "If no run holds the lock", command: applyAll, verify: noChanges,
 		hcl:   movesOrders,
 		setup: steps(stalling, later(10*time.Second, failingOnce(kmsg.OffsetCommit, kerr.UnknownMemberID), unstalling)),
 	},
@@ -357,7 +357,7 @@ var remedyCases = []remedyCase{
 		setup: steps(merging(inOrders(shortRetention))),
 	},
 	{
-		purpose: "If no broker depends on it", command: "plan", in: `absent_principal "User:node"`,
+		purpose: "If no broker needs this permission", command: "plan", in: `absent_principal "User:node"`,
 		cluster: edits(withACLs(state.ACL{Principal: "User:node", Resource: state.WholeCluster, Operation: state.OpClusterAction, Host: "*"})),
 		hcl:     `absent_principal "User:node" {}`,
 	},

@@ -38,7 +38,7 @@ func sandboxCommand() *cli.Command {
 			intFlag("racks", "put the brokers into `N` racks; 0 for no racks", 3),
 			floatFlag("speed", "run the cluster at `X` times real speed", 1),
 			hidden(linkFlag()),
-			hidden(listFlag("behave", "imitate a hosted cluster in the way called `NAME` (repeatable):"+behaviorNames())),
+			hidden(listFlag("behave", "imitate the restriction `NAME` of a hosted Kafka service (repeatable):"+behaviorNames())),
 		},
 		Before: requireArgs(0, 0),
 		Action: runSandbox,
@@ -58,7 +58,7 @@ func linkFlag() cli.Flag {
 	return withCheck(stringFlag("link", usage), func(text string) error {
 		rate, err := units.ParseRate(text)
 		if err == nil && rate == 0 {
-			return errors.New(`nothing passes such a link; use a rate such as "125MB/s"`)
+			return errors.New(`the rate must be above 0; use a rate such as "125MB/s"`)
 		}
 		return err
 	})
@@ -87,7 +87,7 @@ func runSandbox(c *cli.Context) error {
 	}
 	defer box.Close()
 	link := cmp.Or(linkOf(c), box.WideLink(0))
-	fmt.Fprintf(c.App.ErrWriter, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.\n", phrase.Bytes(link))
+	printNotice(c, "The sandbox is ready, with network links of %s/s. Press Ctrl-C to stop it.", phrase.Bytes(link))
 	fmt.Fprintln(c.App.Writer, strings.Join(box.Bootstrap(), ","))
 	<-c.Done()
 	return nil
@@ -107,7 +107,7 @@ func checkLoopback(listen string) error {
 // sandboxSnapshot returns the state in which the sandbox starts.
 func sandboxSnapshot(c *cli.Context) (*state.Snapshot, error) {
 	if speed := c.Float64("speed"); !(speed > 0 && speed <= workflow.MaxSpeed) {
-		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. 1 is real time.", workflow.MaxSpeed)
+		return nil, fail("Invalid -speed", "Use a number above 0 and up to %d. A speed of 1 is real time.", workflow.MaxSpeed)
 	}
 	file := c.String("snapshot")
 	if file == "" {

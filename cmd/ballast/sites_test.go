@@ -22,9 +22,9 @@ func TestAMergeFollowsSites(t *testing.T) {
 	b.commit(topic)
 	b.job(exitDone, "", "-since", "HEAD")
 
-	// Rack r4 is in no site. That stops the placement, but not the change of the config.
+	// Rack r4 does not belong to any site. That stops the placement, but not the change of the config.
 	const withConfig = "topic \"a\" {\n config = { \"segment.ms\" = \"1d\" }\n}\n"
-	b.merge(exitPartWay, `Rack "r4" is in no site`, withConfig+east+`site "west" { racks = ["r3"] }`)
+	b.merge(exitPartWay, `Rack "r4" does not belong to any site`, withConfig+east+`site "west" { racks = ["r3"] }`)
 	b.checkConfig("a", "segment.ms", "86400000")
 
 	b.merge(exitDone, "1 replica copied", withConfig+east+`site "west" { racks = ["r3", "r4"] }`)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"math"
 	"time"
 
@@ -20,8 +19,8 @@ func sizeCommand() *cli.Command {
 		Name:      "size",
 		Usage:     "calculate how many partitions a throughput needs",
 		UsageText: "ballast size -throughput RATE [flags] [-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
-		Description: "Checks the result against the limits of the brokers, also with one broker dead: replicas, network and\n" +
-			"disk. Exits with 1 if a limit is exceeded. Measure the rates of a partition with\n" +
+		Description: "Also checks that the topic fits the brokers' limits for replicas, network and disk, even if one\n" +
+			"broker fails. Exits with 1 if a limit is exceeded. To measure how much one partition can handle, use\n" +
 			"kafka-producer-perf-test and kafka-consumer-perf-test.\n\n" +
 			"Examples:\n" +
 			"  ballast size -throughput 200MB/s -producer-rate 12MB/s prod\n" +
@@ -33,7 +32,7 @@ func sizeCommand() *cli.Command {
 			between(0, sizing.MaxPartitions, intFlag("consumer-groups", "expect `N` consumer groups that read everything", 1)),
 			between(0, sizing.MaxPartitions,
 				intFlag("consumers", "expect `N` members in the largest group (default: as many as needed)", 0)),
-			stringFlag("topic", "size the existing topic `NAME`, which keeps at least its partitions (default: a new topic)"),
+			stringFlag("topic", "size the existing topic `NAME`, without going below its current partition count (default: a new topic)"),
 			between(1, sizing.MaxReplicationFactor,
 				intFlag("replication-factor", "give each partition `N` replicas (default: as declared or as now, else 3)", 0)),
 			durationFlag("retention", "keep records for `TIME` (default: 7d, like Kafka)"),
@@ -41,9 +40,10 @@ func sizeCommand() *cli.Command {
 			between(1, sizing.MaxPartitions,
 				intFlag("multiple", "round up to a multiple of `N` (default: the number of brokers, or of racks for a small topic)", 0)),
 			between(1, math.MaxInt32, intFlag("max-replicas", "allow up to `N` replicas per broker", sizing.DefaultMaxReplicas)),
-			rateFlag("broker-network", "check the network of a broker, which carries `RATE` each way, such as 1250MB/s", ""),
+			rateFlag("broker-network", "check against a network capacity of `RATE` per broker and direction, such as 1250MB/s", ""),
 			between(0, sizing.MaxHeadroom, intFlag("headroom", "keep `PERCENT` of the network free", 20)),
 			jsonFlag(),
+			fullFlag(),
 		}, brokerFlags()...),
 		Action: runSize,
 	}
@@ -70,7 +70,7 @@ func runSize(c *cli.Context) error {
 		return err
 	}
 	if !c.IsSet("producer-rate") || !c.IsSet("consumer-rate") {
-		fmt.Fprintln(c.App.ErrWriter, "Warning: 10MB/s per partition is a cautious guess. "+
+		printNotice(c, "Warning: ballast assumed that clients handle 10MB/s per partition, which is a cautious guess. "+
 			"Measure your clients, then set -producer-rate and -consumer-rate.")
 	}
 	if r.Broken > 0 {
@@ -90,9 +90,9 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	case c.String("throughput") == "":
 		return in, fail("-throughput is missing", "Use a rate such as 200MB/s. Usage: %s", c.Command.UsageText)
 	case given(c, "headroom") && c.String("broker-network") == "":
-		return in, fail("-headroom needs -broker-network", "The headroom is a share of the rate that you pass with -broker-network.")
+		return in, fail("-headroom needs -broker-network", "The headroom is a percentage of the rate that you pass with -broker-network.")
 	case !(growth >= 1 && growth <= sizing.MaxGrowth):
-		return in, fail("Invalid -growth", "Use a number from 1 to %d, such as 1.5 for 50 %% more.", sizing.MaxGrowth)
+		return in, fail("Invalid -growth", "Use a number from 1 to %d, such as 1.5 for 50 %% growth.", sizing.MaxGrowth)
 	case retention < time.Second:
 		return in, fail("Invalid -retention", "Use at least 1s, not %s.", retention)
 	}

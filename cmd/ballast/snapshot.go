@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"io"
 	"strconv"
 
@@ -18,7 +17,8 @@ func snapshotCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "snapshot",
 		Usage: "save the state of a cluster to a file",
-		Description: "Commands such as `plan` and `drift` read it with -snapshot FILE, and `apply` with -sandbox FILE.\n\n" +
+		Description: "To use the file in place of a cluster, pass -snapshot FILE to commands such as `plan` and `drift`.\n" +
+			"To rehearse on it, run `ballast apply -sandbox FILE`.\n\n" +
 			"Examples:\n" +
 			"  ballast snapshot -out prod.json prod\n" +
 			"  ballast snapshot -traffic 60s -out prod.json prod\twith the traffic of this minute, not of the last day\n" +
@@ -46,7 +46,7 @@ func runSnapshot(c *cli.Context) error {
 		return err
 	}
 	if out != files.StandardOutput {
-		fmt.Fprintf(c.App.ErrWriter, "Saved to %s: %s, %s.\n",
+		printNotice(c, "Saved to %s: %s, %s.",
 			strconv.Quote(out), phrase.Count(len(snap.Brokers), "broker"), phrase.Count(len(snap.Topics), "topic"))
 	}
 	return nil

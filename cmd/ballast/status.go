@@ -10,7 +10,6 @@ import (
 
 	"ballast/cmd/ballast/internal/render"
 	"ballast/cmd/ballast/internal/render/layout"
-	"ballast/internal/phrase"
 	"ballast/workflow"
 	"ballast/workflow/report/status"
 )
@@ -106,7 +105,7 @@ func watchStatus(c *cli.Context, from status.Source) error {
 		case c.Err() != nil:
 			return nil
 		case err != nil:
-			fmt.Fprintf(c.App.ErrWriter, "Cannot read the cluster: %s\n", phrase.Safe(err.Error()))
+			printNotice(c, "Cannot read the cluster: %v", err)
 		default:
 			if clearsScreen {
 				fmt.Fprint(c.App.Writer, "\x1b[H\x1b[2J")

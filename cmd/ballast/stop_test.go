@@ -158,7 +158,7 @@ func TestInterruptedRunsCanBeResumed(t *testing.T) {
 	if s.throttles() == 0 {
 		t.Error("the moves that continue are not throttled")
 	}
-	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before its end") || strings.Contains(status, "is running") {
+	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before it finished") || strings.Contains(status, "is running") {
 		t.Errorf("status says:\n%s", status)
 	}
 	s.runSuggested(out, "To continue: ", "-throttle", fastThrottle)
@@ -293,7 +293,7 @@ func TestAnotherMachineResumesWithTheSharedJournal(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.dir = elsewhere
-	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before its end") || !strings.Contains(status, " ballast\n") {
+	if status := s.ballast(exitDone, "status"); !strings.Contains(status, "An apply stopped before it finished") || !strings.Contains(status, " ballast\n") {
 		t.Errorf("status says:\n%s", status)
 	}
 	file := filepath.Join(s.dir, "report.md")

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/urfave/cli/v2"
 
@@ -12,7 +13,6 @@ import (
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/config/hclfile"
-	"ballast/internal/phrase"
 )
 
 // This file derives the options for printing from the flags and the terminal. It also asks for confirmation.
@@ -33,7 +33,17 @@ func streamOptions(c *cli.Context, stream io.Writer) layout.Options {
 // diagnosticOptions returns the options for diagnostics on standard error.
 func diagnosticOptions(c *cli.Context) hclfile.PrintOptions {
 	o := streamOptions(c, c.App.ErrWriter)
-	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, layout.DefaultWidth)}
+	return hclfile.PrintOptions{Color: o.Color, Width: cmp.Or(o.Width, layout.DefaultWidth), WrapsSummary: o.Width > 0}
+}
+
+// printNotice prints a message and a line break on standard error. It escapes control characters, and wraps long
+// lines on a terminal.
+func printNotice(c *cli.Context, format string, args ...any) {
+	_ = layout.Write(c.App.ErrWriter, streamOptions(c, c.App.ErrWriter), func(t *layout.Writer) {
+		for line := range strings.SplitSeq(fmt.Sprintf(format, args...), "\n") {
+			t.Line("%s", line)
+		}
+	})
 }
 
 // eventOptions returns the options for a run's events on standard error.
@@ -60,12 +70,13 @@ func ask(c *cli.Context, question string) (bool, error) {
 	if !isTerminal(c.App.Reader) {
 		instead := "-auto-approve"
 		if findFlag(c.Command, "changed") != nil {
-			instead += ", or -changed to apply what was merged"
+			instead += ". To apply only merged changes, add -changed instead"
 		}
 		return false, fail("`ballast "+c.Command.Name+"` needs confirmation, but has no terminal",
 			"To go ahead without asking, add %s.", instead)
 	}
-	fmt.Fprintf(c.App.ErrWriter, "%s\n  Enter \"yes\" to continue: ", phrase.Safe(question))
+	printNotice(c, "%s", question)
+	fmt.Fprint(c.App.ErrWriter, `  Enter "yes" to continue: `)
 	defer fmt.Fprintln(c.App.ErrWriter)
 	answered := make(chan bool, 1)
 	go func() {

@@ -18,15 +18,16 @@ func throttleCommand() *cli.Command {
 		Name:      "throttle",
 		Usage:     "remove leftover replication throttles",
 		UsageText: "ballast throttle clear [flags] [DIR]",
-		Description: "clear asks before it removes each throttle, except with -auto-approve. It keeps the throttles of an\n" +
-			"unfinished apply (resume or cancel it first), and those that a move or a refilling broker needs.\n" +
-			"`ballast status -full` lists all throttles.\n\n" +
+		Description: "Asks for confirmation before it removes each throttle, unless you pass -auto-approve. It keeps a\n" +
+			"throttle if a move still needs it, or if a broker needs it while refilling its disk. It also keeps the\n" +
+			"throttles of an unfinished apply, so resume or cancel that apply first. `ballast status -full` lists\n" +
+			"all throttles.\n\n" +
 			"Examples:\n" +
-			"  ballast throttle clear prod\tconfirm each removal",
+			"  ballast throttle clear prod",
 		Flags: writeFlags(),
 		Before: func(c *cli.Context) error {
 			if c.Args().First() != "clear" || c.NArg() > 2 {
-				return fail("`ballast throttle` needs clear", "Usage: %s\nTo list throttles: ballast status -full", c.Command.UsageText)
+				return fail("`ballast throttle` needs the subcommand `clear`", "Usage: %s\nTo list throttles: ballast status -full", c.Command.UsageText)
 			}
 			return nil
 		},
@@ -49,10 +50,7 @@ func runThrottle(c *cli.Context) error {
 
 // clearThrottles removes the throttles that the user chooses.
 func clearThrottles(c *cli.Context, cluster *workflow.Cluster) error {
-	o := eventOptions(c)
-	// In a text log, the events would only repeat the result.
-	o.Quiet = o.Quiet || !o.JSON
-	removed, err := runOn(c, cluster, o, func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
+	removed, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
 		return apply.ClearThrottles(ctx, env, func(t temporary.Throttle) (bool, error) {
 			if c.Bool("auto-approve") {
 				return true, nil

@@ -16,13 +16,13 @@ func topicsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "topics",
 		Usage: "list topics with their size, traffic and users, or describe one",
-		Description: "Groups are those with committed offsets. Writers and readers are those that ACLs allow.\n\n" +
+		Description: "It lists the consumer groups with committed offsets, and the principals that ACLs allow to write or read.\n\n" +
 			"Examples:\n" +
 			"  ballast topics -topic orders prod\tits partitions and configs\n" +
 			"  ballast topics -topic 'orders.*' prod\twho uses these topics?\n" +
 			"  ballast topics -broker 4 prod\twhat is on this broker?\n" +
 			"  ballast topics -by team prod\twhich team stores most?\n" +
-			"  ballast topics -idle prod\twhat has nobody written for a day?",
+			"  ballast topics -idle prod\twhich topics had no traffic for a day?",
 		Flags: clusterFlags(
 			listFlag("topic", "list only topics that match `GLOB` (repeatable)"),
 			stringFlag("team", "list only the topics of team `NAME`"),

@@ -41,7 +41,7 @@ func TestACommandWaitsOnlyForLogsThatNeedASample(t *testing.T) {
 		"it is tiered":     {writtenAt(1e6, state.RemoteStorage, "true"), 4 * time.Second, "~4.0 MB/s ~8.0 MB/s"},
 	} {
 		onRemote(t, test.scene, func(r *remote) {
-			if o := r.expect(exitDone, "topics", test.says, "Traffic is the mean of the last 24h."); o.took != test.took {
+			if o := r.expect(exitDone, "topics", test.says, "Traffic is averaged over the last 24h."); o.took != test.took {
 				t.Errorf("%s: got %s, want o.took = %v", name, o, test.took)
 			}
 		})
@@ -89,7 +89,7 @@ func TestAPlanThatRaisesARetentionReadsTheDay(t *testing.T) {
 		o.Snapshot.Topics = append(o.Snapshot.Topics, orders)
 	}
 	onRemote(t, s, func(r *remote) {
-		r.expect(exitDone, "plan -target topic.clicks", "fill up", "the mean rates of the last day")
+		r.expect(exitDone, "plan -target topic.clicks", "fill up", "the mean write rates of the last day")
 		if o := r.expect(exitDone, "plan -target topic.clicks -traffic none", "fill up"); !strings.Contains(o.out, "guess") {
 			t.Errorf("got %+v, want %q in o.out", o, "guess")
 		}

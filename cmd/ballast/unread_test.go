@@ -366,7 +366,7 @@ func TestDriftFailsOnlyIfItNeedsTheBrokerBehindAFirewall(t *testing.T) {
 		code int
 		says string
 	}{
-		"":                             {exitDone, "No drift in what could be read"},
+		"":                             {exitDone, "No drift in the parts that could be read"},
 		`broker "2" { drain = false }`: {exitError, "Cannot compare the cordon of broker 2 with drain = false"},
 		`broker "2" { drain = true }`:  {exitError, "Cannot compare the cordon of broker 2 with drain = true"},
 		`broker "4" { drain = false }`: {exitDone, "Cannot read the configs, the log dirs and the consumer groups of broker 2"},
@@ -405,7 +405,7 @@ func TestAVerdictSaysWhichFactItLacks(t *testing.T) {
 	}{
 		"a failed log dir":        {failedDir, hang(logDirs, 3), "drift", exitError, "Cannot read the log dirs of broker 3"},
 		"a leftover throttle":     {throttled, hang(moves), "drift", exitError, "Cannot read the moves in progress"},
-		"moves, and nothing lags": {scene{}, hang(moves), "drift", exitDone, "No drift in what could be read"},
+		"moves, and nothing lags": {scene{}, hang(moves), "drift", exitDone, "No drift in the parts that could be read"},
 		"a move":                  {moving, hang(moves), "drift", exitError, `Moves can be in progress for topic "orders"`},
 		"the end of a drain":      {drained, hang(configs, 5), "plan", exitError, "Cannot compare the cordon of broker 5"},
 		"the brokers' policies":   {newTopic, hang(kmsg.CreateTopics.Int16()), "plan", exitDone, "Cannot read which changes the brokers accept"},

@@ -17,8 +17,8 @@ func validateCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "validate",
 		Usage: "check the configuration without a cluster",
-		Description: "Prints all errors at once, each with its line, and exits with 1 if there are any. It checks policies\n" +
-			"as far as the files state their values. `ballast plan` checks the rest, such as whether the racks\n" +
+		Description: "Prints all errors at once, each with its line, and exits with 1 if there are any. Checks that need\n" +
+			"data from the cluster are left to `ballast plan`. That includes some policies, and whether the racks\n" +
 			"have enough brokers. Without -cluster, it checks the files for each cluster.\n\n" +
 			"Examples:\n" +
 			"  ballast validate kafka\n" +

@@ -110,7 +110,7 @@ func TestConsentToADefaultSparesTheTopicsThatDeclareTheirOwnValue(t *testing.T) 
 	b.merge(exitPartWay, `would delete records of topic "a"`, keeps+defaultsWith(defaultOfOneDay, withConsent))
 	b.checkValue(defaultKey, "")
 	// The checker fails the test if apply writes the default before the override.
-	b.ballast(exitDone, "deletes data of 1 topic", "apply", "-auto-approve")
+	b.ballast(exitDone, "deletes data from 1 topic", "apply", "-auto-approve")
 	b.checkValue(defaultKey, aDay)
 }
 

@@ -99,7 +99,7 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b := newBranch(t, keeps("3d"))
 	b.setByHand("a", "retention.ms", ninetyDays)
 	for _, targets := range [][]string{nil, {"topic.a"}, {"topic.*:retention.ms"}, {"topic.a:*"}} {
-		b.apply(exitError, "no merge asks for that", targets...)
+		b.apply(exitError, "no merged commit asks for that", targets...)
 	}
 	b.setByHand("a", "retention.bytes", "1000000000")
 	b.apply(exitError, "retention.bytes is not as declared", "topic.a:retention.ms")
@@ -110,9 +110,9 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 	b.commit(keeps("2d"))
 	b.apply(exitDone, "1 config changed")
 	b.setByHand("a", "retention.ms", ninetyDays)
-	b.apply(exitError, "no merge asks for that")
+	b.apply(exitError, "no merged commit asks for that")
 	b.job(exitPartWay, "Conflict")
-	b.apply(exitError, "no merge asks for that")
+	b.apply(exitError, "no merged commit asks for that")
 	file := b.TempDir() + "/saved.plan"
 	b.ballast(exitDone, "", "plan", "-out", file)
 	code, _, _ := ballast("apply", "-auto-approve", "-config", b.dir, file)
@@ -122,7 +122,7 @@ func TestAnOldConsentUndoesAFixByHandOnlyOnPurpose(t *testing.T) {
 func TestATargetCanNameOneBrokerDefault(t *testing.T) {
 	b := newBranch(t, "broker_defaults {\n allow_data_loss = true\n"+
 		`config = { "log.retention.ms" = "1d", "log.retention.bytes" = "1GB", "min.insync.replicas" = 1, "message.max.bytes" = "2MB" }`+"\n}")
-	b.apply(exitError, "no merge asks for that", "broker_defaults")
+	b.apply(exitError, "no merged commit asks for that", "broker_defaults")
 	b.apply(exitError, "log.retention.bytes is not as declared", "broker_defaults:log.retention.ms")
 	b.apply(exitDone, "2 values changed", "broker_defaults:log.retention.ms", "broker_defaults:log.retention.bytes")
 }

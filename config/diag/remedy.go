@@ -56,7 +56,7 @@ func (r Remedy) Lines(width int) (lines []string) {
 	}
 	label := r.Purpose
 	if r.Declare != "" {
-		add(label+strings.TrimSuffix(", declare in "+r.In, " in ")+":", r.Declare)
+		add(label+strings.TrimSuffix(", declare this in "+r.In, " this in ")+":", r.Declare)
 		label = "Then run"
 	}
 	if len(r.First) > 0 {

@@ -131,11 +131,11 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		}
 		file = path.Join(path.Dir(head), filepath.ToSlash(target), strings.TrimPrefix(file, head))
 		if filepath.IsAbs(target) || !isVisibleWithin(folder, file) {
-			return "", 0, fmt.Errorf("%s is a link that is absolute, or leads to a file that is hidden or outside of its folder. "+
-				"Replace it by a copy", phrase.Quote(name))
+			return "", 0, fmt.Errorf("%s is a symlink that ballast does not follow. A symlink must be relative and must point to a non-hidden file inside its folder. "+
+				"Replace the link with a copy of the file", phrase.Quote(name))
 		}
 	}
-	return "", 0, fmt.Errorf("%s leads through too many links. Replace it by a copy", phrase.Quote(name))
+	return "", 0, fmt.Errorf("%s leads through too many links. Replace the link with a copy of the file", phrase.Quote(name))
 }
 
 // firstLink returns the shortest leading part of a path that is a symbolic link, with its entry. If there is

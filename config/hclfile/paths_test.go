@@ -29,7 +29,7 @@ func diskWith(t *testing.T, files map[string]string) Disk {
 }
 
 func TestNoPathOrLinkLeavesItsFolder(t *testing.T) {
-	const team, escapes = "teams/a/", "is a link that is absolute, or leads to"
+	const team, escapes = "teams/a/", "is a symlink that ballast does not follow"
 	dir := diskWith(t, map[string]string{
 		"top": "content", ".git/config": "content", "..data/mounted": "content", "pointer": lfsPointer + "v1", "large": "",
 		"teams/a/own": "content", "teams/a/.hidden": "content", "teams/b/other": "content",

@@ -18,6 +18,8 @@ type PrintOptions struct {
 	Color bool
 	// Width is the number of columns at which lines are wrapped. With 0, they are not wrapped.
 	Width int
+	// WrapsSummary also wraps the first line of a diagnostic. Leave it off for a pipe, so that grep finds whole lines.
+	WrapsSummary bool
 }
 
 // Print writes diagnostics with the source lines that they point at. The map of files is keyed by
@@ -103,7 +105,11 @@ func printHeadline(out io.Writer, d diag.Diagnostic, o PrintOptions) {
 	if d.Severity == diag.SeverityWarning && diag.Lookup(d.Code).Kind != 0 {
 		summary += " [" + strings.Join(d.Codes(), ", ") + "]"
 	}
-	fmt.Fprintln(out, severity, o.styled(ansiBold, phrase.Safe(summary)))
+	summary = phrase.Safe(summary)
+	if o.WrapsSummary {
+		summary = strings.Join(phrase.Wrap(summary, o.Width-len("Warning: ")), "\n  ")
+	}
+	fmt.Fprintln(out, severity, o.styled(ansiBold, summary))
 }
 
 // printSource writes a line of the source with its marked part, and the values
@@ -155,7 +161,7 @@ func printValues(out io.Writer, d diag.Diagnostic, f *File) {
 			continue
 		}
 		value := strings.Join(strings.Fields(ValueText(v)), " ")
-		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.Src), runewidth.Truncate(value, 60, "…"))
+		line := fmt.Sprintf("with %s as %s", t.SourceRange().SliceBytes(f.Src), runewidth.Truncate(value, 45, "…"))
 		if !written[line] {
 			fmt.Fprintf(out, "         %s\n", phrase.Safe(line))
 		}

@@ -34,9 +34,9 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 		return diag.ErrorAt("invalid_config_value", "Invalid value for "+name, phrase.Sentence(err), at)
 	case IsVendorKey(key):
 		return diag.WarningAt("vendor_config_key", "Vendor "+name,
-			"Apache Kafka does not have it, so only the vendor's brokers can check it.", at)
+			"This config is not part of Apache Kafka, so only the vendor's brokers can check it.", at)
 	case !known && !IsRemovedKey(key):
-		detail := fmt.Sprintf("Kafka %s does not have it.%s", KafkaVersion, phrase.Suggestion(SuggestKey(key)))
+		detail := fmt.Sprintf("Kafka %s does not have this config.%s", KafkaVersion, phrase.Suggestion(SuggestKey(key)))
 		return diag.WarningAt("unknown_config_key", "Unknown "+name, detail, at)
 	}
 	return diag.Diagnostic{}

@@ -7,10 +7,11 @@ import (
 	"github.com/mitchellh/go-wordwrap"
 )
 
-// unbreakable matches an example of HCL that follows a colon and ends its line, and text in backticks. A single
-// expression for both would take quadratic time on a long word with many backticks.
+// unbreakable matches text to copy: HCL or a command at the end of a line, and text in backticks. A single
+// expression for all would take quadratic time on a long word with many backticks.
 var unbreakable = []*regexp.Regexp{
 	regexp.MustCompile(`\S*: [a-z_]+( "[^"]*")? (= .*[^.\n]|\{.*\})(\n|$)`),
+	regexp.MustCompile(`(?m)(\S*: |^ +)(ballast (apply|import|init|plan|show|snapshot|status)|kafka-\S+|git|mkdir)\b(.*([^.\n]|[ ./]\.))?$`),
 	regexp.MustCompile("`[^`\n]*`"),
 }
 

@@ -42,7 +42,7 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		return nil
 	}
 	return aboutAccess("first_acl", t.Cause(closed[0]), "This plan adds the first ACL to "+resourceList(closed),
-		"If the brokers have allow.everyone.if.no.acl.found=true, that locks out all other clients, including ballast, unless they are super users.",
+		"If the brokers have allow.everyone.if.no.acl.found=true, the first ACL locks out all other clients, including ballast. Only super users are exempt.",
 		sentenceIf(closed[0] == state.WholeCluster, "Brokers that are left without ClusterAction take all partitions offline."),
 		"Declare every principal that needs access.")
 }
@@ -56,8 +56,8 @@ func lastACLs(c *cluster, t *plans.AccessTransition) []Finding {
 		return nil
 	}
 	return aboutAccess("last_acl", t.Cause(opened[0]), "This plan removes the last ACL of "+resourceList(opened),
-		"Everybody then has full access, unless the brokers have allow.everyone.if.no.acl.found=false.",
-		sentenceIf(t.SeemsOpen, "That config seems to be set to true, since clients use resources that have no ACLs."),
+		"Without any ACL, everybody has full access, unless the brokers have allow.everyone.if.no.acl.found=false.",
+		sentenceIf(t.SeemsOpen, "That setting seems to be true here, because clients are using resources that have no ACLs."),
 		"To keep access restricted, keep one ACL, such as a grant to ballast's principal.")
 }
 
@@ -79,7 +79,7 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 	}
 	operations := lists.SortedUnique(lists.Map(wide, func(acl state.ACL) string { return string(acl.Operation) }))
 	return aboutAccess("wide_access", change, fmt.Sprintf("Principal %q gets %s on every topic", change.Principal, phrase.List("%s", operations)),
-		"That includes the topics of Kafka and ballast. If you meant a prefix, check that it is not empty.")
+		"That includes Kafka's internal topics and ballast's journal. To limit the access, put a prefix before the *.")
 }
 
 // remainingAccess names the revocations that have no effect, because an existing ACL allows the same access.

@@ -62,7 +62,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 	}
 	if ids := b.UnknownCapacity; len(ids) > 0 {
 		add("balance_unknown", "The disk capacity is unknown for broker "+phrase.List("%d", ids),
-			fmt.Sprintf(`This plan does not balance disk. Declare the capacity, for instance: broker "%d" { disk = "4TB" }`, ids[0]))
+			fmt.Sprintf(`This plan does not balance the disk load. Declare the capacity, for instance: broker "%d" { disk = "4TB" }`, ids[0]))
 	}
 	for _, load := range b.Unmeasured {
 		summary, detail := load.describe()
@@ -70,7 +70,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 	}
 	if len(b.Down) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s is down", phrase.List("%d", b.Down)),
-			"Until the broker is back, it only relieves disks that are nearly full.",
+			"Until the broker is back, ballast only moves data off disks that are nearly full.",
 			plans.ReplaceBroker(b.Down[0]))
 	} else if len(b.Refilling) > 0 {
 		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling)),
@@ -81,7 +81,7 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 		words := b.describeObstacle(block, same[0])
 		var remedies []diag.Remedy
 		if same[0].Obstacle == placement.ImmovableLoad && len(b.UndeclaredTopics) > 0 {
-			remedies = append(remedies, diag.Remedy{Purpose: "To balance those that are not excluded", Declare: `unmanaged { replicas = "place" }`})
+			remedies = append(remedies, diag.Remedy{Purpose: "To balance undeclared topics, too", Declare: `unmanaged { replicas = "place" }`})
 		}
 		add(words.code, words.summary, strings.Join(lists.Map(same, Imbalance.sentence), " ")+"\n"+words.advice, remedies...)
 	}
@@ -90,10 +90,10 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 
 func (u UnmeasuredLoad) describe() (summary, detail string) {
 	what, skipped := "traffic", string(config.ByNetwork)
-	fix := "ballast needs a live leader, and Describe on the topics. Take snapshots without -traffic none."
+	fix := "To measure traffic, ballast needs a live leader for each partition, and Describe permission on the topics. A snapshot taken with -traffic none has no traffic data."
 	if u.Measure == plans.DiskUse {
 		what, skipped = "size", string(config.ByDisk)
-		fix = "ballast needs a live leader, and Describe on the cluster (DescribeLogDirs)."
+		fix = "To read sizes, ballast needs a live leader for each partition, and Describe permission on the cluster (DescribeLogDirs)."
 	} else if u.Measure == plans.NetworkOut {
 		what, skipped = "consumer traffic", u.Measure.Words()
 		fix = "ballast needs Describe on all consumer groups."
@@ -102,7 +102,7 @@ func (u UnmeasuredLoad) describe() (summary, detail string) {
 	if u.IsBalanced {
 		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", u.Partitions), fix)
 	}
-	return summary, fmt.Sprintf("This plan does not balance %s. %s", skipped, fix)
+	return summary, fmt.Sprintf("This plan does not balance the %s load. %s", skipped, fix)
 }
 
 func (m Imbalance) sentence() string {
@@ -154,6 +154,6 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 	case placement.NoUsefulStep:
 	}
 	return outOfReach("no further move gains enough",
-		"Partitions are too large for a finer split, or the measures conflict. Raise tolerance, or list fewer measures in by.",
+		"Partitions are too large for a finer split, or the measures conflict. In the balance block, raise `tolerance` or shorten the list `by`.",
 		sentenceIf(b.EvensTopics, `balance = "topic" also limits the possible moves.`))
 }

@@ -63,6 +63,13 @@ func brokersDown(c *cluster) (found []Finding) {
 	return found
 }
 
+// spareBrokerAdvice returns a sentence if a lost replica of one of the partitions has no live broker to go to.
+func spareBrokerAdvice(c *cluster, partitions []state.TopicPartition) string {
+	live := len(c.snapshot.LiveBrokers())
+	needsMore := func(tp state.TopicPartition) bool { return len(c.snapshot.Partition(tp).Target()) > live }
+	return sentenceIf(slices.ContainsFunc(partitions, needsMore), "Too few brokers are left to rebuild all replicas: add a broker before a rebuild.")
+}
+
 func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.TopicPartition) (string, []diag.Remedy) {
 	has := fmt.Sprintf("It has replicas of %s.", phrase.Count(len(partitions), "partition"))
 	switch latest := c.withLatestRecordsOn(id, partitions); {
@@ -71,10 +78,11 @@ func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.Topic
 	case len(partitions) == 0:
 		has = "It gets no new replicas."
 	case len(latest) > 0:
-		has += fmt.Sprintf(" Start it first: no live broker has all records of %s. Only the other partitions can be rebuilt.", phrase.List("%s", latest))
-		return has, []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
+		has += fmt.Sprintf(" Try to start it first, because no live broker has a complete copy of %s. "+
+			"ballast can rebuild only partitions that still have a complete copy.", phrase.List("%s", latest))
+		return joinSentences(has, spareBrokerAdvice(c, partitions)), []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
 	}
-	return has + " Start it.", []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
+	return joinSentences(has, "Start it.", spareBrokerAdvice(c, partitions)), []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
 }
 
 // withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
@@ -137,7 +145,7 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	default:
 		detail += "Repair the disk, and restart the broker."
 		remedies = append(remedies, diag.Remedy{
-			Purpose: "To rebuild them on other brokers instead",
+			Purpose: "To rebuild the offline replicas on other brokers instead",
 			Declare: fmt.Sprintf("broker \"%d\" {\n  log_dir %q { dead = true }\n}", id, path),
 			Command: phrase.ApplyBrokersCommand(id),
 			Repairs: true,
@@ -161,10 +169,10 @@ func lostPartitions(c *cluster) (found []Finding) {
 	// The tests in cmd/ballast/kafka_lost_test.go follow this advice on real Kafka. The election comes last,
 	// because Kafka 4.4 elects the empty broker by itself only if it reports its new log dir before it is
 	// unfenced.
-	const keepTheRest = "To lose only these partitions:\n" +
-		"  1. If a partition has a live, out-of-sync replica, keep its records with an unclean election.\n" +
-		"  2. Start a broker with the same id and an empty disk, and remove dead = true.\n" +
-		"  3. Run that election for each partition that still has no leader."
+	const keepTheRest = "To bring these partitions back online, at the cost of lost records:\n" +
+		"  1. Run an unclean election for each partition that has a live replica.\n" +
+		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
+		"  3. Run an unclean election for each partition that still has no leader."
 	advice := map[string]string{"": keepTheRest}
 	// The key is the name of a special topic, or "" for all ordinary topics.
 	lost := map[string][]state.TopicPartition{}
@@ -313,9 +321,9 @@ func brokersWithoutLeaders(c *cluster) (found []Finding) {
 			found = append(found, Finding{
 				Code:     "leaders_away",
 				Address:  plans.BrokerAddress(b.ID),
-				Summary:  fmt.Sprintf("Broker %d is the preferred leader of no partition", b.ID),
-				Detail:   "A preferred leader election will not give it any.",
-				Remedies: []diag.Remedy{{Purpose: "To move leaders there", In: "topics or defaults", Declare: `leaders { balance = "topic" }`}},
+				Summary:  fmt.Sprintf("Broker %d is not the preferred leader of any partition", b.ID),
+				Detail:   "Even after a preferred leader election, this broker will lead nothing.",
+				Remedies: []diag.Remedy{{Purpose: "To move leaders there", In: "a topic block or a defaults block", Declare: `leaders { balance = "topic" }`}},
 				subject:  fmt.Sprint(b.ID),
 			})
 		}

@@ -116,8 +116,8 @@ func TestLostPartitionsOfASpecialTopicAreNamedApart(t *testing.T) {
 		t.Fatalf("got %+v, want %q", got, want)
 	}
 	expectLocation(t, found[0], diag.Broken, "", diag.Source{})
-	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To lose only these")
-	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To lose only these")
+	expect(t, found[0].Summary+found[0].Detail, "2 partitions cannot be recovered: a-0, b-0", "comes back. To bring these")
+	expect(t, found[1].Detail, "Keep the topic: Kafka needs its other partitions. To bring these")
 }
 
 // repeatedPartitions returns a cluster whose topic "a" has n partitions on each replica list.

@@ -122,7 +122,8 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 		f.Detail = joinSentences(
 			fmt.Sprintf("These brokers have replicas of %s.", phrase.Count(len(f.Partitions), "partition")),
 			sentenceIf(!c.config.Cluster.Hosted, "Start them."),
-			sentenceIf(len(first) > 0, "The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(first)))
+			sentenceIf(len(first) > 0, "The offline partitions need %s, and cannot be rebuilt.", phrase.Brokers(first)),
+			sentenceIf(!c.config.Cluster.Hosted, "%s", spareBrokerAdvice(c, f.Partitions)))
 		joined = append(joined, f)
 	}
 	return append(joined, slices.DeleteFunc(slices.Clone(found), isDown)...)
@@ -165,6 +166,7 @@ func brokersNotRebuilt(c *cluster) []Finding {
 		Source:  blocks[0].Source,
 		Summary: fmt.Sprintf("%s %s replicas of %s", phrase.Capitalize(phrase.Brokers(dead)),
 			english.PluralWord(len(dead), "is dead, and still has", "are dead, and still have"), phrase.Count(len(left), "partition")),
+		Detail:     spareBrokerAdvice(c, left),
 		Remedies:   []diag.Remedy{{Purpose: "If no run is rebuilding them", Command: phrase.ApplyBrokersCommand(dead...), Repairs: true}},
 		Partitions: left,
 	}}
@@ -179,7 +181,7 @@ func returnedBrokers(c *cluster) (found []Finding) {
 				Address: plans.BrokerAddress(b.ID),
 				Source:  b.Source,
 				Summary: fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
-				Detail:  "Plans for it fail until you remove dead = true, or stop the broker. To empty it while it runs, drain it instead.",
+				Detail:  "Plans that include this broker fail until you remove dead = true, or stop the broker. To empty it while it runs, drain it instead.",
 			})
 		}
 	}

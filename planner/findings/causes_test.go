@@ -1,6 +1,7 @@
 package findings_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -16,9 +17,20 @@ func TestTriageNamesTheBrokerToStartFirst(t *testing.T) {
 	)), 1, 2)
 	causes, others := findings.Triage(declaring(), s)
 	equal(t, each(causes, summary), "Broker 2 is down; Broker 1 is down")
-	expect(t, causes[0].Detail, "Clients cannot read or write a-0.", "Start it first")
+	expect(t, causes[0].Detail, "Clients cannot read or write a-0.", "Try to start it first")
 	expect(t, causes[1].Warning().FullDetail(), "Producers with acks=all fail on a-1.", "ballast apply -target broker.1")
 	equal(t, others[0].Code, findings.Offline)
+}
+
+func TestTriageSaysIfARebuildNeedsANewBroker(t *testing.T) {
+	all := cluster().LiveBrokers()
+	for _, replicas := range []ids{all, all[:2]} {
+		for _, isDead := range []bool{false, true} {
+			s := down(cluster(topicWith("", state.Partition{Replicas: replicas, ISR: replicas[1:], Leader: 2})), 1)
+			causes, _ := findings.Triage(declaring(config.Broker{ID: 1, Dead: isDead}), s)
+			equal(t, strings.Contains(causes[0].Detail, "add a broker"), len(replicas) == len(all))
+		}
+	}
 }
 
 func TestTriageNamesEachKindOfCause(t *testing.T) {

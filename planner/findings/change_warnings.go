@@ -182,7 +182,7 @@ func harmToOwner(t *topicChange) {
 		f := t.describe("special_topic", strings.TrimSuffix(harm[0], "."), harm[1:]...)
 		f.edit, f.Source = t.editOf(attribute), t.cluster.source(t.Topic, attribute)
 		if attribute == "partitions" && kind.SinglePartition {
-			f.Remedies = []diag.Remedy{{Purpose: "To give it exactly one partition", In: "its block", Declare: "partitions = 1"}}
+			f.Remedies = []diag.Remedy{{Purpose: "To give the topic exactly one partition", In: "its block", Declare: "partitions = 1"}}
 		}
 	}
 }
@@ -203,13 +203,13 @@ func remappedKeys(t *topicChange) {
 	}
 	compacted := state.Compacts(t.cluster.value(t.after, state.CleanupPolicy))
 	f := t.describe("keys_remapped",
-		fmt.Sprintf("With %d instead of %d partitions, existing keys map to different partitions", t.Partitions.After, t.Partitions.Before),
-		"Per-key ordering breaks at the change, and stateful consumers may lose track of keys.",
+		fmt.Sprintf("With %d partitions instead of %d, existing keys map to different partitions", t.Partitions.After, t.Partitions.Before),
+		"A key's new records can be read before its older ones, and stateful consumers may lose track of keys.",
 		sentenceIf(compacted, "The topic is compacted, so the old partitions also keep the last value of each of these keys."),
 		partitionsStay)
 	f.edit = "partitions"
 	if !compacted && !t.isKeyed() {
-		f.Remedies = append(f.Remedies, diag.Remedy{Purpose: "If its records have no keys", In: "its block", Declare: "keyed = false"})
+		f.Remedies = append(f.Remedies, diag.Remedy{Purpose: "If the topic's records have no keys", In: "its block", Declare: "keyed = false"})
 	}
 }
 
@@ -244,7 +244,7 @@ func dataLoss(t *topicChange) {
 			effective := t.configs.Describe(k.Name)
 			t.describe(lossCode(k), fmt.Sprintf("Deletes %s: %s", k.DataLoss, effective.Words()),
 				sentenceIf(t.before.HasRemoteData() && t.before.Size().Known, "The topic has %s%s.", phrase.Bytes(t.before.Size().Bytes), remoteWords(t.before)),
-				sentenceIf(!t.AllowDataLoss, "apply refuses this until the topic's block has %s.", t.NeededConsent().Line()))
+				sentenceIf(!t.AllowDataLoss, "To allow this, add this line to the topic's block: %s", t.NeededConsent().Line()))
 		}
 	}
 }
@@ -278,7 +278,7 @@ func deletion(t *topicChange) {
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
 	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", SizeWords(t.before)),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
-		sentenceIf(*t.MaxBytes > size.Bytes, "max_bytes allows up to %s%s.", phrase.Bytes(*t.MaxBytes), sentenceIf(t.before.HasRemoteData(), " on the brokers")))
+		sentenceIf(*t.MaxBytes > size.Bytes, "Your max_bytes allows deleting up to %s%s.", phrase.Bytes(*t.MaxBytes), sentenceIf(t.before.HasRemoteData(), " on the brokers")))
 }
 
 // lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.
@@ -380,7 +380,7 @@ func otherFactorOfNewPartitions(t *topicChange) {
 	usual, added := (&state.Topic{Partitions: t.after.Partitions[:existing]}).UsualFactor(), len(t.after.Partitions[existing].Target())
 	if usual > 0 && added != usual {
 		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
-			"Kafka uses the number of partition 0. Declare replication_factor to make all equal.")
+			"Kafka gives new partitions as many replicas as partition 0. To give all partitions the same number, declare replication_factor.")
 		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d", t.Topic, phrase.Count(added, "replica"), usual)
 		t.found = append(t.found, *f)
 	}

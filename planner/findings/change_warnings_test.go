@@ -143,7 +143,7 @@ func TestEachConfigThatDeletesRecordsIsNamed(t *testing.T) {
 		for _, change.AllowDataLoss = range []bool{false, true} {
 			found := consequences(findingsOfChanges(&config.Desired{}, s, s, change))
 			equal(t, each(found, code), test.want)
-			equal(t, strings.Contains(each(found, message), "apply refuses this"), test.want != "" && !change.AllowDataLoss)
+			equal(t, strings.Contains(each(found, message), "To allow this"), test.want != "" && !change.AllowDataLoss)
 		}
 	}
 }

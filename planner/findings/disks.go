@@ -92,7 +92,7 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	// The cause is the topic that grows most. A topic that the plan changes comes before all others.
 	topics := d.Growing(state.ForecastPeriod)
 	cause := topics[max(0, slices.IndexFunc(topics, func(t state.TopicGrowth) bool { return t.Changed }))]
-	why := fmt.Sprintf("%s has %s, and needs %s within a year. Topic %q adds %s of that.",
+	why := fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
 		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
 	untilFull := d.Growing(max(left, time.Second))
 	if left < state.Day && !cause.Changed && len(untilFull) > 0 {
@@ -138,11 +138,11 @@ func basisOf(topics []state.TopicGrowth, period time.Duration) string {
 	case basis == state.SizesOnly:
 		return "This is a guess from sizes and their limits, without rates."
 	case period >= state.Day:
-		return "This assumes the mean rates of the last day, as far as the logs show it."
+		return "This forecast uses the mean write rates of the last day, or less if the logs are shorter."
 	case period > 0:
-		return fmt.Sprintf("This assumes the rates of only %s.", period)
+		return fmt.Sprintf("This forecast uses write rates that were measured over only %s.", period)
 	}
-	return "This assumes the measured rates."
+	return "This forecast assumes that the measured write rates continue."
 }
 
 // spaceAdvice says how a topic can need less space on the brokers.
@@ -177,7 +177,7 @@ func nearlyFullLogDirs(c *cluster) []Finding {
 		Code:       "log_dir_nearly_full",
 		isImminent: true,
 		Summary:    phrase.Count(len(full), "nearly full log dir"),
-		Detail: phrase.List("%s", full) + ". A full log dir goes offline. " +
+		Detail: phrase.List("%s", full) + ". If a log dir fills up, it goes offline. " +
 			"Free some space, or even out the disks with a balance block.",
 	}}
 }

@@ -67,7 +67,7 @@ func TestTheTopicThatFillsADisk(t *testing.T) {
 	}
 	f := only(t, willFill, findings.Diagnose(d, limited(200, 500, 300)))
 	expectLocation(t, f, diag.Risky, "", diag.Source{})
-	expect(t, f.Detail, `Broker 2 has 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of that. This assumes the measured rates.`)
+	expect(t, f.Detail, `Broker 2 has a capacity of 1.0 TB, and needs 1.3 TB within a year. Topic "b" adds 400 GB of the growth. This forecast assumes that the measured write rates continue.`)
 
 	f = only(t, willFill, findingsOfPlan(d, limited(500, 100, 600), limited(500, 200, 600)))
 	expectLocation(t, f, diag.Risky, "topic.b", line(5))
@@ -80,7 +80,7 @@ func TestTheTopicThatFillsADisk(t *testing.T) {
 		"the larger change":           {limited(100, 100, 100), limited(200, 500, 300), `Topic "b" adds 400 GB`},
 		"the first of equal ones":     {limited(100, 100, 100), limited(400, 400, 400), `Topic "a" adds 300 GB`},
 		"not a change without growth": {cluster(growingTopic("a", 200, ids{2}), growingTopic("b", 600, ids{1})), cluster(growingTopic("a", 100, ids{2}), growingTopic("b", 600, ids{2})), `Topic "b" adds 500 GB`},
-		"only what is on that broker": {cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2})), cluster(growingTopic("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
+		"only what is on that broker": {cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2})), cluster(growingTopic("a", 600, ids{1}, ids{2}, ids{2})), `Broker 2 has a capacity of 1.0 TB, and needs 1.6 TB within a year. Topic "a" adds 1.0 TB`},
 		"the first of equal brokers":  {cluster(growingTopic("a", 100, ids{2, 3})), cluster(growingTopic("a", 600, ids{2, 3})), "Broker 2 has"},
 		"more partitions":             {cluster(growingTopic("a", 100, ids{1})), cluster(growingTopic("a", 100, ids{1}, ids{2}, ids{2}, ids{2})), `Topic "a" adds 300 GB`},
 	} {
@@ -106,7 +106,7 @@ func TestAnIdleTopicDoesNotMakeAForecastAGuess(t *testing.T) {
 		return topicWith(configs, state.Partition{Replicas: ids{1}, ISR: ids{1}, Leader: 1, Size: state.KnownSize(0)})
 	}
 	before, after := cluster(empty("retention.ms 1"), growingTopic("b", 100, ids{1})), cluster(empty("retention.ms 2"), growingTopic("b", 600, ids{1}))
-	expect(t, textOfPlan(&config.Desired{}, before, after), "in 5 days", "measured rates")
+	expect(t, textOfPlan(&config.Desired{}, before, after), "in 5 days", "measured write rates")
 }
 
 func TestARiseThatDoesNotShowIsNotWorse(t *testing.T) {
@@ -198,7 +198,7 @@ func TestWhichRatesTheForecastBelieves(t *testing.T) {
 }
 
 func TestAForecastNamesThePeriodOfItsRates(t *testing.T) {
-	for period, want := range map[time.Duration]string{0: "the measured rates", time.Minute: "the rates of only 1m0s", state.Day: "the mean rates of the last day"} {
+	for period, want := range map[time.Duration]string{0: "the measured write rates", time.Minute: "measured over only 1m0s", state.Day: "the mean write rates of the last day"} {
 		s := cluster(withWriteRate(topic("a", "retention.ms -1", ids{1}), gb))
 		s.TrafficPeriod = period
 		expect(t, only(t, willFill, findings.Diagnose(&config.Desired{}, s)).Detail, want)
@@ -210,7 +210,7 @@ func TestARateOfAShortRetentionForecastsALongerOne(t *testing.T) {
 		before := cluster(withWriteRate(topic("a", limit, ids{1}), 10e6))
 		p := &before.Topics[0].Partitions[0]
 		p.Offsets, p.TrafficPeriod = &state.Positions{Offsets: state.Offsets{Earliest: 5, Latest: 9}}, 10000*time.Second
-		expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured rates")
+		expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "retention.ms "+day, ids{1}))), "in 11 hours", "measured write rates")
 	}
 }
 

@@ -257,7 +257,7 @@ func exposedTopics(list []exposure) []string {
 
 func (r *failureRisk) detail(list []exposure) string {
 	topics := exposedTopics(list)
-	return fmt.Sprintf("The worst is %s. Topics at risk: %s. %s", r.name(r.worst()), fewNames(topics), r.advice(topics))
+	return fmt.Sprintf("The worst case is a failure of %s. Topics at risk: %s. %s", r.name(r.worst()), fewNames(topics), r.advice(topics))
 }
 
 // markIfWorse is Finding.markIfWorse for the risk of a failure. The risk is worse if the worst failure harms more
@@ -289,7 +289,7 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 // different fixes, the advice is for the first topic that needs more than a better placement.
 func (r *failureRisk) advice(topics []string) string {
 	if r.noun == "site" {
-		return "Whichever site fails, each partition must keep min.insync.replicas replicas in sync. For example, put 2 replicas in each of two sites."
+		return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. For example, put 2 replicas in each of two sites."
 	}
 	sizes := r.usableBrokers()
 	for _, name := range topics {
@@ -301,12 +301,12 @@ func (r *failureRisk) advice(topics []string) string {
 		case needed == 0:
 			return fmt.Sprintf("The cluster is too small to prevent that. Add a %s%s.", r.noun, sentenceIf(survivors > 1, ", or lower min_insync_replicas"))
 		case needed > t.ReplicationFactor() && r.noun == "rack":
-			return fmt.Sprintf("With %s, min.insync.replicas = %d needs %d replicas. Raise replication_factor, or add a rack.",
+			return fmt.Sprintf("With %s, min.insync.replicas = %d needs %d replicas to survive a rack failure. Raise replication_factor, or add a rack.",
 				phrase.Count(len(sizes), "rack"), survivors, needed)
 		}
 	}
 	if r.noun == "broker" {
-		return "Give them more replicas, and keep these in sync."
+		return "These topics need more in-sync replicas."
 	}
 	return "Spread their replicas evenly over the racks."
 }

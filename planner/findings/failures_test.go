@@ -88,7 +88,7 @@ func TestAFailureNamesTheWorstBrokerAndAFewTopics(t *testing.T) {
 	f := only(t, "broker_failure", findings.Diagnose(&config.Desired{}, s))
 	expectLocation(t, f, diag.Risky, "", diag.Source{})
 	equal(t, f.Summary, "If a broker fails, up to 2 partitions go offline")
-	expect(t, f.Detail, `The worst is broker 2. Topics at risk: "a", "b", "c" and 1 more. Give them more replicas`)
+	expect(t, f.Detail, `The worst case is a failure of broker 2. Topics at risk: "a", "b", "c" and 1 more. These topics need more`)
 	equal(t, len(f.Partitions), 5)
 }
 
@@ -103,7 +103,7 @@ func TestNewPartitionsAreExposedOnlyToRacks(t *testing.T) {
 	before := cluster(topic("a", "", ids{1}))
 	expect(t, textOfPlan(&config.Desired{}, before, cluster(topic("a", "", ids{1}, ids{1}))))
 	expect(t, each(besidesWeakTopics(findingsOfPlan(&config.Desired{}, cluster(), before)), summary))
-	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topic("a", "", ids{1, 4}))), `The worst is rack "a"`, "Spread their replicas")
+	expect(t, textOfPlan(&config.Desired{}, cluster(), cluster(topic("a", "", ids{1, 4}))), `The worst case is a failure of rack "a"`, "Spread their replicas")
 }
 
 func TestEachEffectOfAFailureIsComparedWithItself(t *testing.T) {
@@ -114,7 +114,7 @@ func TestEachEffectOfAFailureIsComparedWithItself(t *testing.T) {
 
 func TestTheWorstRackIsNamed(t *testing.T) {
 	found := findings.Diagnose(&config.Desired{}, cluster(topic("orders", "", ids{1, 4})))
-	expect(t, only(t, "rack_failure", found).Detail, `The worst is rack "a".`)
+	expect(t, only(t, "rack_failure", found).Detail, `The worst case is a failure of rack "a".`)
 }
 
 // inTwoRacks puts brokers 1 and 2 into rack a, and brokers 3 and 4 into rack b.

@@ -304,7 +304,7 @@ func TestADrainingBrokerCanBeDownOnlyOnceItIsEmpty(t *testing.T) {
 
 func TestABrokerLeadsNothingOnlyIfThatIsDeclared(t *testing.T) {
 	s := cluster(topic("a", "", slices.Repeat([]ids{{1, 4}, {2, 4}, {3, 4}}, 3)...))
-	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 is the preferred leader of no partition")
+	expect(t, diagnosed(&config.Desired{}, s, "leaders_away"), "Broker 4 is not the preferred leader of any partition")
 	expect(t, diagnosed(&config.Desired{Brokers: []config.Broker{{ID: 4, NoLeaders: true}}}, s, "leaders_away"))
 }
 
@@ -406,8 +406,8 @@ func TestAnOldFindingDoesNotHideANewOneWithItsCode(t *testing.T) {
 }
 
 func TestARiskIsAWarningWithTheSummaryAndTheDetail(t *testing.T) {
-	f := findings.Finding{Code: "topic_deleted", Summary: "Deletes all records", Detail: "No way back."}
-	equal(t, f.Warning().Message(), "Deletes all records. No way back.")
+	f := findings.Finding{Code: "topic_deleted", Summary: "Deletes all records", Detail: "This cannot be undone."}
+	equal(t, f.Warning().Message(), "Deletes all records. This cannot be undone.")
 }
 
 // findingsOutsideThePlan returns the findings of a plan whose only target is another topic.

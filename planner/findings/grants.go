@@ -51,7 +51,7 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 			if c.lacksTopicOf(acl) {
 				why, advice := "does not exist and is not declared", ""
 				if c.live.Topic(acl.Name) != nil {
-					why, advice = "will be deleted", "The access would apply to any later topic of that name. Remove it from the block."
+					why, advice = "will be deleted", "The ACL would also apply to a future topic with that name. Remove the topic from the principal block."
 				}
 				add("grant_without_topic", acl.Principal+" "+acl.Name, acl, acl.Name,
 					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
@@ -91,7 +91,7 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 			Address: plans.AccessAddress(c.config.GranteeOf(read)),
 			Source:  block.Source,
 			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
-			Detail:  "A consumer fails when it joins a group or commits offsets. Add its group to groups.",
+			Detail:  "Its consumers will fail when they join a group or commit offsets. Add the group's name to `groups` in the principal block.",
 			subject: block.Name,
 		})
 	}
@@ -193,7 +193,7 @@ func removedDenials(c *cluster) (found []Finding) {
 				Code:    "wide_access",
 				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
 				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
-				Detail:  "Grants that this rule has blocked will take effect. To keep the rule, declare it in the principal's block.",
+				Detail:  "This DENY rule will no longer override any ALLOW rules. To keep the DENY rule, declare it in the principal's block.",
 				subject: acl.Principal + " " + acl.String(),
 			})
 		}

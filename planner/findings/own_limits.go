@@ -36,7 +36,7 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 			if limit := loweredOwnLimit(c, change.Entity, &v); limit.limit() < least {
 				words := plans.ValueWords(change.Entity, v.Name, limit.value)
 				found = append(found, c.aboutValue("limits_ballast", change.Entity, v.Name,
-					fmt.Sprintf("%s = %s hits ballast, too", v.Name, words),
+					fmt.Sprintf("%s = %s also limits ballast", v.Name, words),
 					"Its requests can then time out, also those that would undo this change. Use a higher value"+
 						sentenceIf(change.Kind() == state.Quotas, ", or give ballast a higher quota of its own")+"."))
 			}

@@ -26,7 +26,7 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 		found = append(found, Finding{
 			Code:    "disk_will_fill",
 			Summary: "These disks could fill during the pause: " + phrase.List("%s", filling),
-			Detail:  "No run guards them, and a pause holds back the moves that would free space. Watch them, and cancel any copies to them.",
+			Detail:  "ballast does not watch them during a pause, and a pause holds back the moves that would free space. Watch them, and cancel any copies to them.",
 		})
 	}
 	var unknown []state.BrokerID
@@ -37,7 +37,7 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 		found = append(found, Finding{
 			Code:    "disk_unchecked",
 			Summary: "Copies continue to " + phrase.Brokers(unknown) + ", whose free space is unknown",
-			Detail:  "No run guards the disks during the pause. Watch them, or cancel the copies.",
+			Detail:  "ballast does not check the disks during the pause. Watch them, or cancel the copies.",
 		})
 	}
 	return found

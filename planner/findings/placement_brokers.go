@@ -26,9 +26,9 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
 		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), joinSentences(
-			fmt.Sprintf("This plan does not move these topics away from it: %s.", phrase.List("%q", remaining.All)),
+			fmt.Sprintf("These topics will still have replicas on the broker: %s.", phrase.List("%q", remaining.All)),
 			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
-			sentenceIf(remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0, "Topics in unmanaged.exclude stay until you remove them there."),
+			sentenceIf(remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0, "Topics in unmanaged.exclude stay until you remove them from that list."),
 			widenScope)))
 		if remaining.HasUndeclared && p.config.Unmanaged.Keeps() {
 			found[len(found)-1].Remedies = []diag.Remedy{drainUndeclared}
@@ -229,9 +229,9 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
 			named = append(named, growing...)
 			found = append(found, aboutPlan("small_rack",
-				fmt.Sprintf("Broker %s will hold %.1f times the replicas of brokers in other %ss", phrase.List("%d", growing), ratio, d.Kind),
-				fmt.Sprintf("The rack rule puts %s in %s %q, which has few brokers (%s). "+
-					"Add brokers to the %[2]s first, or keep topics out of it with replicas.racks.",
+				fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss", phrase.List("%d", growing), ratio, d.Kind),
+				fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
+					"Add brokers to the %[2]s first, or set replicas.racks so that topics avoid it.",
 					phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack)))
 		}
 	}

@@ -138,7 +138,7 @@ func unknownDiskSpace(p *placedPlan) []Finding {
 		return nil
 	}
 	return []Finding{aboutPlan("disk_unchecked", "Unknown free disk space on "+phrase.Brokers(unknown),
-		"The snapshot does not have their log dirs, so ballast cannot check whether there is enough space.")}
+		"ballast has no data about the log dirs, so it cannot check whether the copies fit.")}
 }
 
 // fixedLogDirs warns if a plan would choose log dirs, but the cluster does not allow that. The message

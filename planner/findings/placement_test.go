@@ -67,10 +67,10 @@ func TestWhatAnUnmeasuredLoadMeansForTheBalance(t *testing.T) {
 		isBalanced bool
 		want, fix  string
 	}{
-		{plans.DiskUse, false, "The size of 1 partition is unknown. This plan does not balance disk.", "DescribeLogDirs"},
+		{plans.DiskUse, false, "The size of 1 partition is unknown. This plan does not balance the disk load.", "DescribeLogDirs"},
 		{plans.DiskUse, true, "Balance neither counts their size nor moves them: a-0.", "DescribeLogDirs"},
-		{plans.NetworkIn, false, "The traffic of 1 partition is unknown. This plan does not balance network.", "Describe on the topics"},
-		{plans.NetworkOut, false, "The consumer traffic of 1 partition is unknown. This plan does not balance network out.", "all consumer groups"},
+		{plans.NetworkIn, false, "The traffic of 1 partition is unknown. This plan does not balance the network load.", "Describe permission on the topics"},
+		{plans.NetworkOut, false, "The consumer traffic of 1 partition is unknown. This plan does not balance the network out load.", "all consumer groups"},
 	} {
 		load := findings.UnmeasuredLoad{Measure: test.measure, Partitions: []state.TopicPartition{{Topic: "a"}}, IsBalanced: test.isBalanced}
 		found := findings.DiagnoseBalance(&config.ClusterBalance{}, &findings.Balance{Unmeasured: []findings.UnmeasuredLoad{load}})
@@ -120,7 +120,7 @@ func TestTheAdviceForAnIncompleteDrain(t *testing.T) {
 			p.Brokers[1].Remaining, p.plan.Scope.ByKeys = test.remaining, test.byKeys
 			f := only(t, "drain_incomplete", p.diagnose())
 			expectLocation(t, f, diag.Limitation, "broker.2", line(2))
-			equal(t, strings.ReplaceAll(f.Warning().FullDetail(), "\n", " "), `This plan does not move these topics away from it: "a". `+test.advice)
+			equal(t, strings.ReplaceAll(f.Warning().FullDetail(), "\n", " "), `These topics will still have replicas on the broker: "a". `+test.advice)
 		})
 	}
 }
@@ -176,7 +176,7 @@ func TestWhichRacksAndSitesAreTooSmall(t *testing.T) {
 		return findings.Domain{Kind: kind, Name: "x", Brokers: brokers, RequiredReplicas: replicas}
 	}
 	type domains = []findings.Domain
-	const twice = "Broker 1 will hold 2.0 times the replicas of brokers in other "
+	const twice = "Broker 1 will hold 2.0 times as many replicas as a broker in other "
 	for name, test := range map[string]struct {
 		domains domains
 		want    string

@@ -23,9 +23,9 @@ func misplacedLeaders(p *placedPlan) (found []Finding) {
 				attribute = "leaders.racks"
 			}
 			found = append(found, t.about("leaders_no_replica", attribute, "%s without a replica in the preferred place for leaders", list,
-				fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. A preference copies no data.",
+				fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. ballast does not copy data just to meet a preference.",
 					t.Rules.Leaders.Words(), phrase.List("%s", list))).
-				with(diag.Remedy{Purpose: "To copy replicas for it", In: "its block", Declare: "leaders { required = true }"}))
+				with(diag.Remedy{Purpose: "To copy replicas there", In: "its block", Declare: "leaders { required = true }"}))
 		}
 		if list := t.LosingLeaderPlace; len(list) > 0 {
 			found = append(found, t.about("leaders_no_replica", "leaders.required", "%s will have no replica where leaders are required", list,
@@ -85,5 +85,5 @@ func unknownMoves(p *placedPlan) []Finding {
 		return nil
 	}
 	return []Finding{aboutPlan(plans.MovesUnknown, "Moves can be in progress for "+phrase.NounAndList("topic", "%q", names),
-		"Some replicas are out of sync, and the list of moves could not be read. The plan takes the present replicas as final.")}
+		"Some replicas are out of sync, and the list of moves could not be read. The plan assumes that no move is in progress.")}
 }

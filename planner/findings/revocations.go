@@ -54,7 +54,7 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 			if u.Writes.BytesPerSecond > 0 {
 				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
 			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), principal) {
-				add(principal, fmt.Sprintf("is the last that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
+				add(principal, fmt.Sprintf("is the last principal that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
 			}
 		}
 		for _, principal := range lostTransactions {

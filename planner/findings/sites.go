@@ -37,8 +37,8 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 		f := Finding{
 			Code:    "rack_without_site",
 			Source:  sites[0].Source,
-			Summary: fmt.Sprintf("Rack %q is in no site", rack),
-			Detail: fmt.Sprintf("It has %s. ballast places no replicas until it knows the site of every rack. "+
+			Summary: fmt.Sprintf("Rack %q does not belong to any site", rack),
+			Detail: fmt.Sprintf("The rack contains %s. ballast places no replicas until it knows the site of every rack. "+
 				"Add the rack to one of the site blocks: %s.", phrase.Brokers(byRack[rack]), phrase.List("%q", sites.Names())),
 			subject: rack,
 		}

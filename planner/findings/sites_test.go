@@ -34,7 +34,7 @@ func TestWhatTheLossOfASiteDoes(t *testing.T) {
 	expect(t, diagnosed(inSites(), cluster(topic("a", "", ids{1}, ids{1, 4})), "site_failure"))
 
 	even, uneven := cluster(topic("a", "", ids{1, 3})), cluster(topic("a", "", ids{1, 2}))
-	expect(t, textOfPlan(inSites(), even, uneven), `(0 without this plan). The worst is site "east"`)
+	expect(t, textOfPlan(inSites(), even, uneven), `(0 without this plan). The worst case is a failure of site "east"`)
 	expect(t, textOfPlan(inSites(), uneven, even))
 }
 
@@ -46,7 +46,7 @@ func TestEveryBrokerThatMattersNeedsASite(t *testing.T) {
 		want     []string
 	}{
 		"in a site":              {fifth: state.Broker{Rack: "d", Alive: true}},
-		"in another rack":        {fifth: state.Broker{Rack: "x", Alive: true}, want: []string{`Rack "x" is in no site`}},
+		"in another rack":        {fifth: state.Broker{Rack: "x", Alive: true}, want: []string{`Rack "x" does not belong to any site`}},
 		"without a rack":         {fifth: state.Broker{Alive: true}, want: []string{"Brokers without a rack are in no site: 5"}},
 		"the cluster wins":       {fifth: state.Broker{Rack: "x", Alive: true}, declared: "d", want: []string{`Rack "x"`}},
 		"down and empty":         {fifth: state.Broker{Rack: "x"}},

@@ -54,10 +54,10 @@ func fewReplicas(c *cluster, t *state.Topic, factor int) *Finding {
 		return nil
 	}
 	problem := "has fewer than three replicas"
-	effect := "One broker failure leaves a single copy."
+	effect := "If one broker fails, only one replica is left."
 	if factor == 1 {
 		problem += ": only 1"
-		effect = "It is unavailable whenever a broker with a replica is down."
+		effect = "Each partition is unavailable whenever its only broker is down."
 	}
 	f := c.aboutTopic("few_replicas", t.Name, "replication_factor", problem, effect)
 	f.Remedies = howToTurnOff(f.Code)

@@ -59,7 +59,7 @@ func TestAPlanShowsOnlyTheTopicsThatGetWeaker(t *testing.T) {
 	expect(t, textOfPlan(d, cluster(one), cluster(two)))
 	f := only(t, "few_replicas", findingsOfPlan(d, cluster(one), cluster(one, topic("b", "", ids{2}))))
 	equal(t, f.Summary, `Topic "b" has fewer than three replicas: only 1`)
-	expect(t, f.Detail, "It is unavailable")
+	expect(t, f.Detail, "Each partition is unavailable")
 	equal(t, each(weaknesses(d, cluster(two)), summary), `Topic "a" has fewer than three replicas`)
 }
 

@@ -141,7 +141,7 @@ func (l lostRight) sentence(who string) string {
 	case l.cause.Deny:
 		return fmt.Sprintf("With %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
 	case l.cause.String() == right.String():
-		return fmt.Sprintf("This plan takes %s from %s", right, who)
+		return fmt.Sprintf("This plan revokes %s from %s", right, who)
 	}
 	return fmt.Sprintf("Without %s for %q, %s loses %s", l.cause, l.cause.Principal, who, right)
 }

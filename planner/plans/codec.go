@@ -67,7 +67,7 @@ func decode(r io.Reader) (*Plan, error) {
 	case err == io.ErrUnexpectedEOF:
 		return nil, fmt.Errorf("the plan is truncated after %d bytes", len(src))
 	case errors.As(err, &syntax):
-		return nil, fmt.Errorf("this is not JSON at byte %d: %w", syntax.Offset, err)
+		return nil, fmt.Errorf("invalid JSON at byte %d: %w", syntax.Offset, err)
 	case p.Format != Format:
 		return nil, fmt.Errorf("this is not a plan: its format is %q, a plan's is %q", p.Format, Format)
 	case p.Version != Version:

@@ -44,7 +44,7 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 	}
 	for _, same := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
 		names := slices.Compact(lists.Map(same, func(l lostRight) string { return l.Principal }))
-		why := same[0].sentence(fmt.Sprintf("%q", names[0])) + ". Brokers that log in as this principal need this right, unless they are super users."
+		why := same[0].sentence(fmt.Sprintf("%q", names[0])) + ". Brokers that log in as this principal need that permission, unless they are super users."
 		if len(names) > 1 {
 			why += " The same goes for " + phrase.List("%q", names[1:]) + "."
 		}
@@ -77,22 +77,22 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 // Kafka 4.4.
 func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
 	const code, summary = ClusterLockout, "This plan can lock the brokers out"
-	why += " Without ClusterAction, all partitions go offline, and no broker can restore the grant."
+	why += " Without ClusterAction, all partitions go offline, and you cannot restore the ACL through any broker."
 	if c.AllowClusterLockout {
 		return c.diagnostic(diag.SeverityWarning, code, summary, why+" allow_cluster_lockout permits this.")
 	}
 	return c.diagnostic(diag.SeverityError, code, summary, why+" Remove that change.", diag.Remedy{
-		Purpose: "If no broker depends on it",
-		In:      fmt.Sprintf("the top folder's block of %q", c.Principal),
+		Purpose: "If no broker needs this permission",
+		In:      fmt.Sprintf("principal %q (not in a team's folder)", c.Principal),
 		Declare: "allow_cluster_lockout = true",
 	})
 }
 
 func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
-	const advice = " Remove that change, or first grant ballast's principal the right."
+	const advice = " Remove that change, or first grant ballast this permission through another ACL."
 	needed := t.neededRights()
 	for _, lost := range t.lostByBallast() {
-		c, why := t.changeOf[lost.cause], lost.sentence(fmt.Sprintf("ballast as %q", lost.Principal))+"."
+		c, why := t.changeOf[lost.cause], lost.sentence(fmt.Sprintf("ballast's own principal %q", lost.Principal))+"."
 		switch isNeeded := slices.Contains(needed[lost.resource], lost.Operation); {
 		case t.bansUnknownHost(lost):
 			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
@@ -101,7 +101,7 @@ func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (
 			found = append(found, c.diagnostic(diag.SeverityError, "locks_out_ballast", "This plan would lock ballast out", why+advice))
 		default:
 			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
-				why+" Later plans that need this right will fail, unless ballast is a super user."))
+				why+" Later plans that need this permission will fail, unless ballast is a super user."))
 		}
 	}
 	return found

@@ -89,7 +89,7 @@ func DecodeReassignment(r io.Reader) (ReassignmentFile, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&d); err != nil {
-		return d, fmt.Errorf("this is not the JSON of kafka-reassign-partitions: %w", err)
+		return d, fmt.Errorf("this file is not in the JSON format of kafka-reassign-partitions: %w", err)
 	}
 	if _, err := dec.Token(); err != io.EOF {
 		return d, errors.New("there is more text after the document")

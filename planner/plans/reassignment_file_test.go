@@ -8,7 +8,7 @@ import (
 
 func TestWhatKafkaRefusesIsRefused(t *testing.T) {
 	for document, want := range map[string]string{
-		``:                              "not the JSON",
+		``:                              "not in the JSON",
 		`{"version":2,"partitions":[]}`: "version 2",
 		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[]}]}`:                                             "a-0 has no replicas",
 		`{"version":1,"partitions":[{"topic":"a","partition":0,"replicas":[1,1]}]}`:                                          "listed once",

@@ -70,7 +70,7 @@ type staleCheck struct {
 // compare records a difference if the planned and the live description of a subject differ.
 func (s *staleCheck) compare(subject, planned, live string) {
 	if planned != live {
-		s.found = append(s.found, fmt.Sprintf("%s: planned from %s, is now %s", subject, planned, live))
+		s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, planned, live))
 	}
 }
 

@@ -64,16 +64,18 @@ func BenchmarkClusterLoad(b *testing.B) {
 }
 
 // BenchmarkRehearsal measures the CPU time of a whole rehearsal, including that of the embedded cluster. The
-// plan drains 1 of 30 brokers in a cluster of 20,000 partitions.
+// plan drains 1 of 30 brokers in a cluster of 20,000 partitions. The limit is a multiple of the CPU time that it
+// takes to start that cluster and to plan.
 func BenchmarkRehearsal(b *testing.B) {
-	const most = time.Minute
+	const maxRatio = 75
 	for b.Loop() {
 		before := cpuTime()
 		box, options := drainOneBroker(b, Cluster{Racks: []int{10, 10, 10}, Topics: 1000, Partitions: 20, RF: 3, Striped: true})
+		start := cpuTime() - before
 		options.Foresee = box.UntilNextEvent
 		ctx, kill := context.WithCancel(b.Context())
 		options.Events = func(event.Event) {
-			if cpuTime()-before > most {
+			if cpuTime()-before > maxRatio*start {
 				kill()
 			}
 		}
@@ -83,6 +85,7 @@ func BenchmarkRehearsal(b *testing.B) {
 			b.Fatalf("%d of %d moves are done after %s of CPU time: %v", result.Moves.Done, result.Moves.All, cpuTime()-before, err)
 		}
 		b.ReportMetric((cpuTime() - before).Seconds(), "CPU-s")
+		b.ReportMetric(float64(cpuTime()-before)/float64(start), "run/start")
 		b.ReportMetric(result.Elapsed/3600, "rehearsed-h")
 		b.ReportMetric(float64(options.Plan.Estimate.Seconds)/3600, "estimated-h")
 	}

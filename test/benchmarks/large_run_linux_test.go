@@ -14,10 +14,11 @@ import (
 	"ballast/state/sandbox"
 )
 
-// BenchmarkLargeRun measures the process of an apply that replaces all of 30 brokers, with 100,000 moves. The
-// CPU time is that of two minutes after its first report of progress.
+// BenchmarkLargeRun measures the process of an apply that replaces all of 30 brokers, with 100,000 moves. It
+// compares the CPU time of two minutes of copying with the CPU time up to the first report of progress, most of
+// which is planning.
 func BenchmarkLargeRun(b *testing.B) {
-	const period, mostCores, mostMB = 2 * time.Minute, 0.2, 500
+	const period, maxRatio, mostMB = 2 * time.Minute, 2, 500
 	binary := build(b)
 	for b.Loop() {
 		cmd := exec.CommandContext(b.Context(), binary, "apply", "-auto-approve", replaceAllBrokers(b))
@@ -44,10 +45,12 @@ func BenchmarkLargeRun(b *testing.B) {
 		cmd.Process.Kill()
 		cmd.Wait()
 		cores, megabytes := (after.CPU-before.CPU).Seconds()/now.Sub(began).Seconds(), float64(after.MiB<<20)/1e6
+		ratio := cores * period.Seconds() / before.CPU.Seconds()
 		b.ReportMetric(cores, "cores")
+		b.ReportMetric(ratio, "run/start")
 		b.ReportMetric(megabytes, "MB")
-		if cores > mostCores || megabytes > mostMB {
-			b.Errorf("%.2f cores and %.0f MB; the limits are %g and %d", cores, megabytes, mostCores, mostMB)
+		if ratio > maxRatio || megabytes > mostMB {
+			b.Errorf("%.1f times the CPU time of the start, and %.0f MB; the limits are %d and %d", ratio, megabytes, maxRatio, mostMB)
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (o Output) Check(file string) error {
 	case file == "-":
 		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
 	case ext == ".hcl" || ext == ".hclvars":
-		return diag.Fail(name+" would overwrite configuration", "Nothing was written. The file name of %s must not end in %s.", o.kind, ext)
+		return diag.Fail(name+" would overwrite configuration", "Nothing was written. The name of %s must not end in %s.", o.kind, ext)
 	case exists && info.IsDir():
 		return diag.Fail(name+" is a directory", "Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
 	case exists && !info.Mode().IsRegular():
@@ -83,7 +83,7 @@ func (o Output) Check(file string) error {
 		if same, err := o.matchesFile(file); err != nil {
 			return o.cannotWrite(file, err)
 		} else if !same {
-			return diag.Fail(name+" already exists and is not "+o.kind, "It was not changed. Use another name, or remove it first.")
+			return diag.Fail(name+" already exists and is not "+o.kind, "The file was not changed. Use another name, or remove the file first.")
 		}
 	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // Write starts with a temporary file in the same directory.
@@ -120,7 +120,7 @@ func (o Output) Write(stdout io.Writer, file string, encode func(io.Writer) erro
 
 func (o Output) cannotWrite(file string, err error) error {
 	if dir := filepath.Dir(file); errors.Is(err, fs.ErrNotExist) {
-		return diag.Fail("Directory "+strconv.Quote(dir)+" of "+o.flag+" not found",
+		return diag.Fail("The "+o.flag+" directory "+strconv.Quote(dir)+" does not exist",
 			"Nothing was written. Create it with: mkdir -p %s", phrase.ShellWord(dir))
 	}
 	if cause, ok := errors.AsType[*os.PathError](err); ok {

@@ -64,7 +64,7 @@ func (im *importer) topicBlocks() (added []newBlock) {
 		}))
 	default:
 		im.warn(d.Unmanaged.Source, "Topics that applications manage were not imported",
-			"Add them to expected, or drift names them: "+hclfile.ValueText(stringList(expected)))
+			"Drift reports these topics until you add them to unmanaged.expected: "+hclfile.ValueText(stringList(expected)))
 	}
 	for _, t := range topics {
 		file := folderOf(d.TeamOf(t.name)) + fileOf(t.name, im.options.Separator)
@@ -95,7 +95,7 @@ func (im *importer) warnOfLateTeams() {
 	}
 	again := "run import again"
 	if im.hasOtherClusters() {
-		again += " for each cluster"
+		again += " for each cluster that has these topics"
 	}
 	im.warn(diag.Source{}, "The top folder has the topics of "+phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(teams))),
 		fmt.Sprintf("Import moves no blocks into the folders of teams. Move them by hand, or start again: "+
@@ -124,7 +124,7 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 		case d.Expects(t):
 			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "expected by the unmanaged block"})
 		case manager.Glob != "":
-			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "named like those of " + manager.Name, Glob: manager.Glob})
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "apparently managed by " + manager.Name, Glob: manager.Glob})
 		default:
 			topics = append(topics, describe(t))
 		}

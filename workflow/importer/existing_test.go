@@ -407,7 +407,7 @@ func TestWhereNewTopicsGo(t *testing.T) {
 		},
 		{
 			name: "the journal is expected, not declared", clusters: onlyDev, main: "unmanaged {}", topics: smallTopics(config.DefaultJournalTopic),
-			warnings: []string{fmt.Sprintf("Add them to expected, or drift names them: [%q]", config.DefaultJournalTopic)},
+			warnings: []string{fmt.Sprintf("Drift reports these topics until you add them to unmanaged.expected: [%q]", config.DefaultJournalTopic)},
 		},
 		{
 			name: "a team that was declared late is named", clusters: onlyDev, main: late, topics: smallTopics("shop.a", "shop.b"),
@@ -415,7 +415,7 @@ func TestWhereNewTopicsGo(t *testing.T) {
 		},
 		{
 			name: "all clusters must start again for a late team", clusters: devAndProd + `principal "User:app" { reads = ["shop.a"] }`, main: late,
-			topics: smallTopics("shop.a"), warnings: []string{"blocks in clusters.hcl, main.hcl, and run import again for each cluster."},
+			topics: smallTopics("shop.a"), warnings: []string{"blocks in clusters.hcl, main.hcl, and run import again for each cluster that has these topics."},
 		},
 		{
 			name: "other principals need not start again", clusters: onlyDev + `principal "User:app" { reads = ["other"] }`, main: late,
@@ -510,7 +510,7 @@ func TestWhichACLsAreImported(t *testing.T) {
 		},
 		{
 			name: "an absent principal stays absent", clusters: onlyDev, main: absent, access: readers("User:app a"),
-			warnings: []string{`main.hcl:1 Left alone: the ACLs of absent principal "User:app"`},
+			warnings: []string{`main.hcl:1 Not imported: the ACLs of absent principal "User:app"`},
 		},
 		{name: "an absent principal without ACLs needs no warning", clusters: onlyDev, main: absent, access: readers()},
 		{name: "an update leaves the block of an absent principal alone", clusters: onlyDev, main: absent + "\n" + readsA, access: readers("User:app b"), options: update},
@@ -587,7 +587,7 @@ func TestWhichPlainValuesAreImported(t *testing.T) {
 		{name: "a team leaves no shared block", clusters: devAndProd, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop"}},
 		{name: "a team updates no values", clusters: onlyDev, main: shopTeam + quota, values: percent("7"), options: Options{Team: "shop", Update: true}},
 		{name: "an absent principal gets no quota", clusters: onlyDev, main: `absent_principal "User:app" {}`, values: percent("50")},
-		{name: "an invalid value gets no block", clusters: onlyDev, values: percent("many"), warnings: []string{`Left alone: quota "User:app"`}},
+		{name: "an invalid value gets no block", clusters: onlyDev, values: percent("many"), warnings: []string{`Not imported: quota "User:app"`}},
 		{
 			name: "an update writes no invalid value", clusters: onlyDev, main: quota, values: percent("many"), options: update,
 			warnings: []string{`Cannot update request_percentage of quota "User:app": No block can have its value, "many".`},
@@ -717,7 +717,7 @@ topic "a" { replication_factor = 1 on "dev" { replication_factor = 3 replicas { 
 		{
 			name: "a policy that a new cluster fails", clusters: onlyProd, main: policy + "}\ntopic \"a\" {}\ntopic \"b\" {}", topics: smallTopics("a", "b"),
 			want:     `main.hcl: policy "copies" { clusters = ["prod"] condition = topic.replication_factor > 1 error_message = "too few" } topic "a" {} topic "b" {}`,
-			warnings: []string{`Cluster "dev" is left out of policy "copies"`},
+			warnings: []string{`Cluster "dev" is now exempt from policy "copies"`},
 		},
 		{name: "a policy that only warns stays", clusters: onlyProd, main: policy + " severity = \"warning\"\n}\ntopic \"a\" {}", topics: smallTopics("a")},
 		{
@@ -903,7 +903,7 @@ func TestOnlyItsNameMakesAnImportSkipATopic(t *testing.T) {
 	s.Access = &state.Access{Authorizer: true, ACLs: []state.ACL{owner}}
 	r := directory{t: t, path: t.TempDir()}.importAs("dev", s, Options{})
 	got := lists.Map(r.Skipped, func(s Skipped) string { return s.Topic + ": " + s.Reason })
-	want := []string{"__consumer_offsets: internal to Kafka", "shop.store-changelog: named like those of Kafka Streams"}
+	want := []string{"__consumer_offsets: internal to Kafka", "shop.store-changelog: apparently managed by Kafka Streams"}
 	if r.Topics != 1 || !slices.Equal(got, want) {
 		t.Errorf("imported %d topics and skipped %q, want 1 and %q", r.Topics, got, want)
 	}

@@ -110,7 +110,7 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	if o.Team != "" {
 		var err error
 		if im.team, err = im.desired().Team(o.Team); err != nil {
-			return Result{}, diag.Fail("Invalid -team", "Cannot use it, because %v", err)
+			return Result{}, diag.Fail("Invalid -team", "This value cannot be used, because %v", err)
 		}
 	}
 	im.addClusterID()

@@ -98,7 +98,7 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	for _, a := range d.Access(s.ACLs()) {
 		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
 		if surplus := a.Surplus(); len(surplus) > 0 && a.IsAbsent {
-			im.warn(a.Block.Source, "Left alone: the ACLs of absent principal "+phrase.Quote(a.Principal), "To import them, remove its block.")
+			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal), "To import them, remove its block.")
 		} else if len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
 			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
 		}
@@ -140,7 +140,7 @@ func writeACLs(body *hclwrite.Body, acls []state.ACL) {
 
 func (im *importer) listACLs(lines []string, which string) {
 	if len(lines) > 0 {
-		im.warn(diag.Source{}, "Left alone: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
+		im.warn(diag.Source{}, "Not imported: "+phrase.Count(len(lines), "ACL")+" "+which, strings.Join(lines, "\n"))
 	}
 }
 

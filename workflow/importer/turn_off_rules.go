@@ -184,7 +184,7 @@ func (im *importer) turnOffPolicies() {
 			continue
 		}
 		if edits[b] = im.exclusionEdits(b); edits[b] != nil {
-			im.notice(fmt.Sprintf("Cluster %q is left out of %s", im.inputs.Cluster, b.header()),
+			im.notice(fmt.Sprintf("Cluster %q is now exempt from %s", im.inputs.Cluster, b.header()),
 				fmt.Sprintf("The cluster fails this policy: %s\nTo enforce the policy, remove its `clusters` attribute in %s.", phrase.Safe(d.Detail), b.file()))
 		}
 	}

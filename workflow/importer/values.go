@@ -104,7 +104,7 @@ func (im *importer) valueBlocks() (added []newBlock) {
 			switch {
 			case d.ValueBlock(e) != nil, d.AbsentPrincipal(e.Principal()) != nil, im.options.Update && !im.declaredBefore[e]:
 			case slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid):
-				im.warn(diag.Source{}, "Left alone: "+e.Words(), "No block can have its name or its values.")
+				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
 			default:
 				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
 				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, func(body *hclwrite.Body) { writeValues(body, e, live) }))

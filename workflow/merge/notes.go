@@ -106,7 +106,7 @@ func errorNotes(base, head *Version) (n Notes) {
 // unknownNotes returns a conflict for each team, topic or principal that is valid in the head, but has errors in
 // every applied commit. There is no old declaration to compare it with.
 func unknownNotes(addresses []plans.Address) Notes {
-	const reason = "no applied commit can read it, so this run only creates its missing topics"
+	const reason = "it has errors in all applied commits, so this run only creates its missing topics"
 	return lists.Map(addresses, func(a plans.Address) Note {
 		return Note{Key: plans.Key{Address: a}, Label: Conflict, Reason: reason, Own: true}
 	})

@@ -217,7 +217,7 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 			r.warn(name, "awaits_repair", "The merge cannot change "+c.Words()+" yet",
 				"It deletes records of a topic whose block or folder has errors. The change is pending until a merge fixes them.")
 		case c.Field == plans.FieldExists && !c.target.isDeclared() && !r.isNew(c):
-			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, stays in the cluster", name),
+			r.warn(name, "no_longer_declared", fmt.Sprintf("Topic %q is no longer declared, but stays in the cluster", name),
 				"To delete it, declare it with an absent_topic block.")
 		}
 	}
@@ -238,13 +238,13 @@ func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
 	case len(pr.Base) == 0:
 		r.warn("", "base_unreadable", "This configuration cannot be read in the base commit", withSnapshot)
 	case len(unknown) > 0:
-		r.warn("", "base_unreadable", "The base cannot read "+phrase.List("%s", unknown), withSnapshot)
+		r.warn("", "base_unreadable", "In the base branch, ballast cannot read "+phrase.List("%s", unknown), withSnapshot)
 	case pr.Base[0] != pr.Target:
 		commits = append(commits, pr.Base[0].Commit)
 	}
 	if len(commits) > 0 {
 		r.warn("", "base_replaced", "This review also shows earlier merges that are not applied yet",
-			"The base cannot read all of the configuration. For those parts, it compares with the last applied commit: "+
+			"Parts of the base branch have errors. For those parts, the review compares with the last applied commit: "+
 				phrase.List("%.12s", lists.SortedUnique(commits))+".")
 	}
 }
@@ -263,8 +263,8 @@ func (r *reviewer) checkNextJob(pr *PullRequest) {
 		r.plan.Diagnostics = append(r.plan.Diagnostics, d)
 	}
 	if hasJobs && journalTopic(base.Desired) != journalTopic(head) {
-		r.warn("", "stops_merges", "The new journal lacks the last applied commit", fmt.Sprintf(
-			"It also lacks the open changes. Let running jobs finish before the merge. Then run the next job with -since %.12s.", base.Commit))
+		r.warn("", "stops_merges", "This merge switches to a journal that has no record of the last applied commit", fmt.Sprintf(
+			"The list of pending changes is not carried over either. Before you merge, wait for any running CI jobs to finish. Then run the next job with -since %.12s.", base.Commit))
 	}
 }
 

@@ -63,7 +63,7 @@ func TestNewSitesCanCopyNothingInAClusterWithoutTopics(t *testing.T) {
 }
 
 func TestAReviewShowsARackWithoutASiteOnce(t *testing.T) {
-	const missing = `Rack "e2" is in no site`
+	const missing = `Rack "e2" does not belong to any site`
 	live := &state.Snapshot{Brokers: []state.Broker{{ID: 1, Rack: "e2", Alive: true}}}
 	for planned, want := range map[string][]string{missing: {missing}, "Another error": {"Another error", missing}} {
 		p := pullRequest(t, sitesOf("east:e1,e2 west:w1"), sitesOf("east:e1 west:w1"), live).Review(func(*config.Desired, plans.Scope) *plans.Plan {

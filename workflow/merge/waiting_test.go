@@ -163,7 +163,7 @@ func TestAHiddenReplicationFactorIsNoConflict(t *testing.T) {
 }
 
 func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
-	const unknown = `Conflict: topic "a": no applied commit can read it, so this run only creates its missing topics.`
+	const unknown = `Conflict: topic "a": it has errors in all applied commits, so this run only creates its missing topics.`
 	expectEqual(t, "it is as declared", outcome(decide(t, brokenTopic, withSegment(2), cluster("2"), acceptAll)), unknown)
 	expectEqual(t, "it differs", len(decide(t, brokenTopic, withSegment(2), cluster("1"), acceptAll).Notes.With(Conflict)), 2)
 }

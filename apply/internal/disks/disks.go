@@ -325,7 +325,7 @@ func (d *Disks) AssignLogDirs(choices []state.AlterLogDir) (map[state.TopicParti
 			d.failures[id]++
 			if !d.CanChoose(id) {
 				d.session.Warn("Broker %d does not let ballast choose log dirs: %v. "+
-					"Copies to it now start only if they fit into each of them", id, e)
+					"A copy to this broker now starts only if every log dir has space for it", id, e)
 			}
 		}
 	}

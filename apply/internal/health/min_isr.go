@@ -125,7 +125,7 @@ func (h *Health) eligibleLeadersGate(tp state.TopicPartition) *event.Blocker {
 			"it has no leader, and its eligible leader replicas are unknown")
 	case len(p.ELR) > 0:
 		return event.PartitionBlocker(minISRChangeGate, tp, p.ELR[0], "Start its brokers.",
-			"it has no leader. To change min.insync.replicas now would rule out brokers %v as leaders", p.ELR).
+			"it has no leader. Changing min.insync.replicas now would rule out brokers %v as leaders", p.ELR).
 			LastingIf(h.WasOffline[tp])
 	}
 	return nil

@@ -52,7 +52,7 @@ func (k *ChangeACLs) Info() step.Info {
 		return step.Info{
 			Kind:        plans.Revoke,
 			Noun:        "revocation for",
-			Done:        "Revoked access of",
+			Done:        "Revoked access for",
 			WhyReverted: "somebody has added its ACLs again",
 		}
 	}

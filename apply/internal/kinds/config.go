@@ -98,10 +98,10 @@ func configsUnknown(topic string) step.Observation {
 func droppedConfig(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
-			"Unless somebody has set it again, the cluster keeps it: add it to ignore_config", c.Name, state.QuoteValue(own))
+			"Either somebody has set it again, or the cluster enforces it. If the cluster does, add it to ignore_config", c.Name, state.QuoteValue(own))
 	}
 	return step.Altered("the cluster accepted %s = %q, but it is %s. "+
-		"Unless somebody has changed it since, the cluster has dropped it: remove it from the declaration", c.Name, *c.After, state.QuoteValue(own))
+		"Either somebody has changed it, or the cluster ignores it. If the cluster does, remove it from the declaration", c.Name, *c.After, state.QuoteValue(own))
 }
 
 // wasRead reports whether this round has read the configs of a task.

@@ -9,7 +9,7 @@ import (
 
 var _ step.Batcher = (*Reassign)(nil)
 
-// DescribeBatch implements step.Batcher. It leaves out the gates that Gate has skipped.
+// DescribeBatch implements step.Batcher. It leaves out the gates that were skipped, or lacked their facts.
 func (k *Reassign) DescribeBatch(tasks []*step.Task) (batch event.Batch) {
 	checked := map[plans.Gate]bool{}
 	for _, t := range tasks {
@@ -20,7 +20,7 @@ func (k *Reassign) DescribeBatch(tasks []*step.Task) (batch event.Batch) {
 		if receivers := m.newReceivers(); len(receivers) > 0 {
 			batch.Bytes += k.space.sizeOf(m.Partition()) * int64(len(receivers))
 			checked[plans.GateBrokersAlive] = true
-			if !k.space.plannedUnchecked(m) {
+			if k.space.knowsFreeSpace(receivers) {
 				checked[plans.GateDiskSpace] = true
 			}
 		}

@@ -30,7 +30,7 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
-			refused = append(refused, refusedCancel(m, "its move has got a new target, so Kafka's cancel would leave too many replicas. Let it finish"))
+			refused = append(refused, refusedCancel(m, "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"))
 			continue
 		}
 		minISR := shown[temporary.MinISRKey(m.Topic)].Number()

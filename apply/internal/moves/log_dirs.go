@@ -413,7 +413,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 		}
 		if len(refused) > 0 {
 			m.stuck = event.PartitionBlocker(disks.Gate, m.Partition(), m.replica.Broker,
-				"Act now: the move is throttled to a minimum, but not stopped.",
+				"Act now: the move is throttled to the lowest rate, but not stopped.",
 				"%s, and %s", why, refused[0].Why).LastingIf(true)
 		}
 	}

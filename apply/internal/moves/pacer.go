@@ -87,10 +87,10 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	case errors.Is(err, delay.ErrNoFollowers):
 		p.session.Emit(event.Event{
 			Kind:    event.Skipped,
-			Message: "Copies use the fixed throttle. The write delay cannot be measured: " + err.Error(),
+			Message: "The throttle stays at a fixed rate, because ballast cannot measure the write delay: " + err.Error(),
 		})
 	case err != nil:
-		p.session.Warn("Copies use the fixed throttle, even if writes slow down. The write delay cannot be measured: %v", err)
+		p.session.Warn("The throttle stays at a fixed rate, even if writes slow down. ballast cannot measure the write delay: %v", err)
 	default:
 		p.monitor = monitor
 		p.measured = p.session.Clock.Now()

@@ -89,7 +89,7 @@ func TestCopiesStartSlowlyOnlyBesideProducersThatCanBeMeasured(t *testing.T) {
 		"the move has ended":   {change: func(f *pacerFixture) { f.move.Status = step.Succeeded }},
 		"nothing to copy":      {change: func(f *pacerFixture) { f.move.receivers = nil }},
 		"the run has to stop":  {change: func(f *pacerFixture) { f.MaxDuration = 1 }},
-		"no follower in sync":  {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed throttle"},
+		"no follower in sync":  {change: func(f *pacerFixture) { f.SetPartitions("1,2 isr=1") }, skipped: "fixed rate"},
 		"no right for offsets": {change: func(f *pacerFixture) { f.producers.err = errors.New("denied") }, warning: "denied"},
 	} {
 		f := newPacerFixture(t)

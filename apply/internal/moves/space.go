@@ -155,6 +155,16 @@ func (g *spaceGuard) plannedUnchecked(m *move) bool {
 	return len(g.disks.Dirs) == 0 && g.job.Assignment(m.Partition()).Bytes == nil
 }
 
+// knowsFreeSpace reports whether each of the brokers reports the free space of a log dir. Before Kafka 3.3, none does.
+func (g *spaceGuard) knowsFreeSpace(brokers []state.BrokerID) bool {
+	for _, id := range brokers {
+		if !slices.ContainsFunc(g.disks.Dirs[id], func(dir *disks.LogDir) bool { return dir.Usable.Known }) {
+			return false
+		}
+	}
+	return true
+}
+
 // reserve claims space for moves that are about to start, and assigns their log dirs. It
 // returns the moves for which both worked.
 func (g *spaceGuard) reserve(moves []*move) ([]*move, error) {
@@ -225,7 +235,7 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 func (g *spaceGuard) warnOfInherited(r disks.Replica, why string) {
 	if dir := g.disks.Claims[r].Dir; !g.warned[dir] {
 		g.warned[dir] = true
-		g.session.Warn("Free space now: %s. Kafka cannot cancel the copy of %s, because its move has got a new target", why, r.TopicPartition)
+		g.session.Warn("Free space now: %s. Kafka cannot cancel the copy of %s, because its move was given a new target", why, r.TopicPartition)
 	}
 }
 

@@ -131,7 +131,7 @@ func (s *Session) StopReason() error {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
-		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, by)
+		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, journal.Holder{Command: by.Command, User: by.User, Host: by.Host})
 	}
 	return errInterrupted
 }

@@ -50,7 +50,7 @@ func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 			s.session.Emit(event.Event{
 				Kind:    event.Skipped,
 				Brokers: []state.BrokerID{id},
-				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. The next run after its return removes it", id),
+				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. Once the broker is back, the next run removes the throttle", id),
 			})
 		}
 		return s.reachable(record)
@@ -219,7 +219,7 @@ func (s *Settings) ReportRestored(records []temporary.Setting) {
 		s.session.Emit(event.Event{
 			Kind:      event.ThrottleRestored,
 			Throttles: throttles,
-			Message:   "Restored " + phrase.Count(len(throttles), "throttle value"),
+			Message:   "Restored " + phrase.Count(len(throttles), "throttle config"),
 		})
 	}
 }

@@ -161,7 +161,7 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 		return event.ClusterBlocker(name, event.NoBroker, "",
 			"the cluster accepted %s, and has dropped it. No copy starts without it", key).With(plans.HostedAdvice).LastingIf(true)
 	}
-	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s does not show yet. No copy starts without it", key)
+	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s is not in effect yet. No copy starts without it", key)
 }
 
 // Prior returns the override that a config would have without ballast's temporary value. The argument own
@@ -411,7 +411,7 @@ func (s *Settings) write(values []temporary.Setting) error {
 			v.giveUp("Kafka refuses to lower %s, so a copy would stop its producers: %v", value.Key, errs[i])
 		case value.Type == state.TopicResource && !v.lost && (v.Awaited || v.attempt.Confirmed):
 			v.refusedUntil = s.Written.Add(refusedFor)
-			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Correct what Kafka objects to, and apply again.",
+			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
 				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v", value.Of, errs[i]).LastingIf(true)
 		default:
 			return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, errs[i])

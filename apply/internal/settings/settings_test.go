@@ -214,8 +214,8 @@ func TestThrottlesAreRestoredOnLiveBrokers(t *testing.T) {
 	f.Stub.Effect = func() { clear(f.View.Broker(1).Config) }
 	f.Must(f.Settings.ReleaseAll(nil))
 	Expect(t, "restored", len(f.Settings.Restored), 1)
-	Expect(t, "report", f.Said(event.ThrottleRestored), "Restored 1 throttle value")
-	Expect(t, "skipped", f.Said(event.Skipped), "Broker 2 is down and keeps its throttle. The next run after its return removes it")
+	Expect(t, "report", f.Said(event.ThrottleRestored), "Restored 1 throttle config")
+	Expect(t, "skipped", f.Said(event.Skipped), "Broker 2 is down and keeps its throttle. Once the broker is back, the next run removes the throttle")
 	Expect(t, "records", len(f.Recorded.Settings), 1)
 }
 

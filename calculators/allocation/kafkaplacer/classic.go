@@ -67,7 +67,7 @@ func (c Classic) check() error {
 	case c.Partitions < 1:
 		return errNoPartitions
 	case c.RF < 1 || c.RF > len(c.Brokers):
-		return fmt.Errorf("replication factor %d is not between 1 and the number of brokers, %d", c.RF, len(c.Brokers))
+		return fmt.Errorf("replication factor %d must be between 1 and the number of brokers (%d)", c.RF, len(c.Brokers))
 	case c.Start < 0 || c.Shift < 0 || c.First < 0:
 		return errors.New("start index, shift and first partition must not be negative")
 	}

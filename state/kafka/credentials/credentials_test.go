@@ -242,6 +242,11 @@ func TestTokensComeFromClientCredentials(t *testing.T) {
 	if token, err := strimzi.Token(t.Context()); token != "token-2" || strimzi.Extensions["pool"] != "q" {
 		t.Errorf("got %+v, %+v, %v, want token = %q and strimzi.Extensions[pool] = %q", token, strimzi.Extensions, err, "token-2", "q")
 	}
+	s.put("token", "beside")
+	strimzi = must(s.read(loginHandler+"="+strimziHandler, oauth+`oauth.access.token.location="token";`)).SASL
+	if token, err := strimzi.Token(t.Context()); token != "beside" {
+		t.Errorf("got %q, %v, want the token from the file beside the properties", token, err)
+	}
 	if _, err := login("hunter").Token(t.Context()); err == nil || !strings.Contains(err.Error(), "401") || strings.Contains(err.Error(), "hunter") {
 		t.Errorf("got %v, want an error, %q in the error and no %q in the error", err, "401", "hunter")
 	}

@@ -50,7 +50,7 @@ func strimziTokenSource(login *settings) (TokenSource, error) {
 		own.values[strings.TrimPrefix(name, strimziPrefix)] = value
 	}
 	if path := own.values["access.token.location"]; path != "" {
-		return TokenFile("oauth.access.token.location", path), nil
+		return TokenFile("oauth.access.token.location", own.path(path)), nil
 	}
 	if token := own.values["access.token"]; token != "" {
 		return func(context.Context) (string, error) { return token, nil }, nil

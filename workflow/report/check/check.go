@@ -378,8 +378,8 @@ func (c checker) notChecked(o Options) []Finding {
 	}
 	return []Finding{{
 		Code:    Unknown,
-		Summary: "Kafka does not report the racks of controllers: " + phrase.List("%d", controllers),
-		Detail:  "If one of them stops with the brokers, add its id with -without-broker.",
+		Summary: "Kafka does not report the racks of these controllers: " + phrase.List("%d", controllers),
+		Detail:  "If you will also stop one of these controllers, pass its id with -without-broker.",
 		Brokers: controllers,
 	}}
 }

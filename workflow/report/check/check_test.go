@@ -194,7 +194,7 @@ func TestABrokerInNoSitePreventsTheCheckOfASiteOnlyWhileItIsUp(t *testing.T) {
 			down(1)(s)
 		}
 		_, err := check.Make(s.Observation, check.Options{WithoutSites: []string{"west"}, Config: &config.Desired{Sites: sites}})
-		if isUp != (err != nil) || (isUp && !strings.Contains(err.Error(), "broker 1 is in no site")) {
+		if isUp != (err != nil) || (isUp && !strings.Contains(err.Error(), "broker 1 has no known site")) {
 			t.Errorf("up: %t, error: %v", isUp, err)
 		}
 	}
@@ -238,7 +238,7 @@ func TestWhatDoesNotFailACheckIsAWarning(t *testing.T) {
 		"an accepted outage":   {[]edit{on(1), isr(1), stop(1), accept("orders")}, check.Accepted, "1 accepted partition"},
 		"unread quotas":        {[]edit{unread(state.Quotas.Part(), "")}, check.Unknown, "Cannot read"},
 		"a snapshot":           {[]edit{func(s *scenario) { s.FromFile = true }}, check.Unknown, "does not show the KRaft quorum"},
-		"racks of controllers": {[]edit{voters(true, 7, 8, 9), stopRack("b")}, check.Unknown, "racks of controllers: 7, 8, 9"},
+		"racks of controllers": {[]edit{voters(true, 7, 8, 9), stopRack("b")}, check.Unknown, "racks of these controllers: 7, 8, 9"},
 	} {
 		s := newScenario()
 		for _, change := range test.edits {

@@ -50,9 +50,9 @@ var partitionWords = []struct {
 		detail: "ballast needs an answer to DescribeConfigs for each topic.",
 	}, {
 		code:   CannotSurvive,
-		one:    "partition can never survive this stop",
-		many:   "partitions can never survive this stop",
-		detail: "Too few replicas are on the brokers that keep running. Add replicas, or accept the outage: -accept TOPIC",
+		one:    "partition cannot stay available without these brokers",
+		many:   "partitions cannot stay available without these brokers",
+		detail: "The remaining brokers hold too few replicas. Add replicas, or accept the outage with -accept TOPIC.",
 	}, {
 		code: Accepted,
 		one:  "accepted partition will be offline or refuse acks=all writes",

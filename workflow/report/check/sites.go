@@ -25,7 +25,7 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 				racks = append(racks, b.rack)
 			case "":
 				if b.alive {
-					return nil, fmt.Errorf("broker %d is in no site, so it may stop with site %q\nGive it a rack that a site block lists", id, name)
+					return nil, fmt.Errorf("broker %d has no known site, so ballast cannot tell whether it is part of site %q\nAdd the broker's rack to a site block", id, name)
 				}
 			}
 		}

@@ -23,11 +23,11 @@ const (
 
 func aclDifference(e *plans.Edit) Item {
 	item := Item{Kind: ACLMissing, Principal: e.Access.Principal, Team: e.Access.Team, acl: *e.ACL}
-	item.Detail = e.Item + " is declared, but has no ACL"
+	item.Detail = e.Item + " is declared, but the cluster does not have this ACL"
 	if e.After == plans.Absent {
 		item.Kind, item.Detail = ACLSurplus, e.Item+" is allowed, but not declared"
 		if e.ACL.Deny {
-			item.Detail = e.Item + " exists, but not declared"
+			item.Detail = e.Item + " exists, but is not declared"
 		}
 	}
 	return item

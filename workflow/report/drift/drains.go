@@ -67,7 +67,7 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		if b.Drains {
 			problem = "is not drained"
 		}
-		detail := fmt.Sprintf("broker %d %s: %s%s of %s must still change", b.ID, problem,
+		detail := fmt.Sprintf("broker %d %s: %s%s in %s must still be reassigned", b.ID, problem,
 			phrase.Count(w.partitions, "partition"), size, phrase.Count(len(w.topics), "topic"))
 		remedies := toFinish(phrase.ApplyBrokersCommand(b.ID))
 		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, isTemporary: !w.isLasting, Detail: detail, Remedies: remedies})

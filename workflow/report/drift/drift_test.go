@@ -18,7 +18,7 @@ import (
 
 func list(ids ...state.BrokerID) []state.BrokerID { return ids }
 
-// driftedPlan returns a plan with each kind of lasting difference.
+// driftedPlan returns a plan with each kind of difference.
 func driftedPlan() *plans.Plan {
 	return &plans.Plan{
 		Cluster: plans.Cluster{ID: "abc", Name: "lab", TakenAt: "2026-01-02T00:00:00Z"},
@@ -186,9 +186,9 @@ func TestOnePartitionWithTooFewReplicasIsDrift(t *testing.T) {
 
 func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
 	for want, c := range map[string]plans.ConfigChange{
-		`k is "1", declared "2"`:                                {After: new("2"), AfterSource: state.SourceTopic},
-		`k is "1" only by inheritance, declared as an override`: {After: new("1"), AfterSource: state.SourceTopic, Pins: true},
-		`k is set to "1", but not declared`:                     {After: new("1"), AfterSource: state.SourceDefault},
+		`k is "1", declared "2"`: {After: new("2"), AfterSource: state.SourceTopic},
+		`k is "1" only by inheritance, but your files set it on the topic`: {After: new("1"), AfterSource: state.SourceTopic, Pins: true},
+		`k is set to "1", but not declared`:                                {After: new("1"), AfterSource: state.SourceDefault},
 	} {
 		c.Name = "k"
 		c.Before = new("1")
@@ -209,7 +209,7 @@ func TestAStoppedDrainIsOneDifferenceThatCanBeResumed(t *testing.T) {
 		t.Errorf("got %+v, want length = 1, Durable[0].Count = 2 and the command %q", r.Durable, "ballast apply -target broker.4")
 	}
 	r.SuggestResume(p)
-	const want = "broker 4 is not drained: 2 partitions (2.0 kB) of 2 topics must still change"
+	const want = "broker 4 is not drained: 2 partitions (2.0 kB) in 2 topics must still be reassigned"
 	if len(r.Durable) != 1 || r.Durable[0].Detail != want || r.Durable[0].Remedies[0].Command.String() != "ballast apply -resume" {
 		t.Errorf("got %+v, want length = 1, Durable[0].Detail = %v and the command %q", r.Durable, want, "ballast apply -resume")
 	}

@@ -88,12 +88,12 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldConfig:
 		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
 	case e.Field == plans.FieldCordon && adds:
-		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, declared drain = true"
+		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, although its block has drain = true"
 		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
 		// that is reported as a separate difference.
 		item.isTemporary = true
 	case e.Field == plans.FieldCordon:
-		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, declared drain = false"
+		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, although its block has drain = false"
 	case e.Field == plans.FieldACL:
 		item = aclDifference(e)
 	case e.Field == plans.FieldValue:
@@ -126,7 +126,7 @@ func describeConfig(c plans.ConfigChange) string {
 	}
 	switch {
 	case c.Pins:
-		return fmt.Sprintf("%s is %s only by inheritance, declared as an override", c.Name, words(c.Before))
+		return fmt.Sprintf("%s is %s only by inheritance, but your files set it on the topic", c.Name, words(c.Before))
 	case c.AfterSource != state.SourceTopic:
 		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, words(c.Before))
 	}

@@ -37,7 +37,7 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 		switch declared := d.DeclaredBroker(b.ID); {
 		case declared.Drain || declared.Undrain:
 		case b.Cordoned && len(declared.LogDirs) == 0:
-			detail := fmt.Sprintf("broker %d is cordoned, but not declared to drain", b.ID)
+			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
 			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail, Remedies: []diag.Remedy{findings.Uncordon(b.ID)}})
 		default:
 			for _, dir := range b.LogDirs {
@@ -72,10 +72,10 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 		item := Item{Kind: Throttle, Name: key.Name}
 		if id, ofBroker := key.Broker(); ofBroker {
 			item.Broker = &id
-			item.Detail = fmt.Sprintf("broker %d has %s = %s, but nothing moves", id, key.Name, s.Broker(id).Config[key.Name].Value)
+			item.Detail = fmt.Sprintf("broker %d has %s = %s, but no move is in progress", id, key.Name, s.Broker(id).Config[key.Name].Value)
 		} else {
 			item.Topic = key.Of
-			item.Detail = key.Name + " is set, but nothing moves"
+			item.Detail = key.Name + " is set, but no move is in progress"
 			item.harmful = s.Topic(key.Of).Config[key.Name].Value != "*"
 		}
 		items = append(items, item)

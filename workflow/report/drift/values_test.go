@@ -18,7 +18,7 @@ var (
 	surplusACL = state.ACL{Principal: "User:app", Resource: state.Resource{Kind: state.OnTopic, Name: "a"}, Operation: state.OpRead, Host: state.Wildcard}
 )
 
-// planWithoutTopics returns a plan that removes the cordon of broker 1, and the ACL and the quota of an absent
+// planWithoutTopics returns a plan that removes the cordon from broker 1, and the ACL and the quota of an absent
 // principal.
 func planWithoutTopics() *plans.Plan {
 	rate := plans.ValueEdit{StepConfig: plans.StepConfig{Name: "producer_byte_rate", Before: new("5")}}

@@ -123,7 +123,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 		}
 	}
 	if r.Unmeasured > 0 && !hasRates(s) {
-		return nil, errors.New("the traffic is unknown, so no topic is known to be idle\nRead the cluster without -traffic none")
+		return nil, errors.New("the traffic is unknown, so ballast cannot find idle topics\nMeasure it with -traffic day")
 	}
 	slices.SortStableFunc(r.Topics, func(a, b Topic) int { return largestFirst(a.Load, b.Load) })
 	if o.ByTeam {

@@ -115,9 +115,9 @@ func figureFacts(f *allocation.Figures) []layout.Fact {
 	return []layout.Fact{
 		{Label: "replicas of the topic per broker", Text: rangeWords(&f.Replicas)},
 		{Label: "leaders of the topic per broker", Text: rangeWords(&f.Leaders)},
-		{Label: "replicas above a broker's share, at most", Text: fmt.Sprintf("%.1f", f.AboveShare)},
+		{Label: "largest excess over an even share", Text: fmt.Sprintf("%.1f", f.AboveShare)},
 		{Label: "brokers without a replica", Text: strconv.Itoa(f.Unused)},
-		{Label: "partitions not even over racks", Text: uneven},
+		{Label: "partitions spread unevenly over racks", Text: uneven},
 		{Label: "replicas on dead brokers", Text: ifAny(f.Dead)},
 		{Label: "replicas on draining brokers", Text: ifAny(f.Draining)},
 		{Label: "replicas outside the topic's rules", Text: ifAny(f.Outside)},
@@ -131,7 +131,7 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if d.Kafka == nil && d.Ballast == nil {
 		return
 	}
-	rows := layout.NewTable(layout.Left("over eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
+	rows := layout.NewTable(layout.Left("across eligible brokers"), layout.Right("Kafka"), layout.Right("ballast"))
 	none := &allocation.Figures{}
 	kafka := figureFacts(cmp.Or(d.Kafka, none))
 	ballast := figureFacts(cmp.Or(d.Ballast, none))
@@ -150,8 +150,9 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 	t.Table("  ", rows)
 	t.Blank()
 	if x := d.Draws; x != nil {
-		t.Wrapped("", fmt.Sprintf("Kafka places replicas at random. In %s of %s the leaders are even. The busiest broker leads %s and holds %s.",
-			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "try"), rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
+		t.Wrapped("", fmt.Sprintf("Kafka spread the leaders evenly in %s of %s. "+
+			"In those placements, the highest leader count on a broker was %s, and the highest replica count was %s.",
+			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "random placement"), rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
 		t.Blank()
 	}
 }

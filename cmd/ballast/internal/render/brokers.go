@@ -70,7 +70,7 @@ func relativeChange(b plans.Broker) float64 {
 // smaller changes".
 func writeFoldedBrokers(t *layout.Writer, n int, which string) {
 	if n > 0 {
-		t.Line("  … %s %s; -full shows all", more(n, "broker"), which)
+		t.Line("  … %s %s; use -full to see all", more(n, "broker"), which)
 	}
 }
 
@@ -268,7 +268,10 @@ func usageNote(usages []state.Usage) string {
 	if known < 0 {
 		return ""
 	}
-	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, func(u state.Usage) bool { return u.Approximate }))
+	showsEstimate := func(u state.Usage) bool {
+		return slices.ContainsFunc(measures, func(m measure) bool { return strings.HasPrefix(m.text(u), approximately(true)) })
+	}
+	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, showsEstimate))
 }
 
 // trafficNote returns a sentence that says which period the traffic rates cover, or "" if that is unknown.
@@ -276,9 +279,9 @@ func trafficNote(seconds int64, hasApproximate bool) string {
 	if seconds == 0 {
 		return ""
 	}
-	note := "Traffic is the mean of the last " + formatSeconds(seconds) + "."
+	note := "Traffic is averaged over the last " + formatSeconds(seconds) + "."
 	if hasApproximate {
-		note += " ~ marks an estimate."
+		note += " Rates with ~ are estimates."
 	}
 	return note
 }

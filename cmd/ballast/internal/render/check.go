@@ -22,7 +22,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		for _, f := range r.Warnings {
 			writeFinding(t, layout.Yellow, "Warning: ", f)
 		}
-		reasons := phrase.Count(len(r.Reasons), "reason")
+		reasons := phrase.Count(len(r.Reasons), "problem")
 		writeLeaderChanges(t, r.Leaders)
 		if p := r.Busiest; p != nil {
 			t.Wrapped("", fmt.Sprintf("The busiest would be broker %d, which would send %s.", p.Broker, perSecond(p.NetworkOut)))
@@ -36,7 +36,7 @@ func Check(w io.Writer, r *check.Report, o layout.Options) error {
 		case r.OK && slices.ContainsFunc(r.Warnings, func(f check.Finding) bool { return f.Code == check.Accepted }):
 			t.Paragraph(layout.Green, "Healthy, except for the accepted partitions.")
 		case r.OK:
-			t.Paragraph(layout.Green, "Healthy: every partition has a leader and takes acks=all writes.")
+			t.Paragraph(layout.Green, "Healthy: every partition has a leader and accepts acks=all writes.")
 		case stops:
 			t.Paragraph(layout.BoldRed, "Not safe to restart "+phrase.Brokers(r.Without)+": "+reasons+".")
 		default:
@@ -73,7 +73,7 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 		layout.AddColumn(&rows, busiest[:n],
 			layout.Left("sends"), func(b row) any { return arrow(perSecond(*b.OutBefore), perSecond(*b.OutAfter)) })
 	}
-	t.Line("These brokers would take over:")
+	t.Line("These brokers would take over as leaders:")
 	t.Table("  ", rows)
 	t.Folded("  ", len(busiest)-n, "broker")
 	t.Blank()

@@ -2,6 +2,7 @@ package render
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -29,7 +30,7 @@ const (
 // and after a plan.
 func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 	return layout.Write(w, o, func(t *layout.Writer) {
-		t.Line("Cluster %s", quoteIfNeeded(d.ClusterID))
+		t.Line("Cluster %s", quoteIfNeeded(cmp.Or(d.ClusterName, d.ClusterID)))
 		writeResized(t, d)
 		for _, n := range findings.Unread(d.Unread) {
 			writeNotice(t, n)
@@ -37,9 +38,9 @@ func Consumers(w io.Writer, d *consumers.Document, o layout.Options) error {
 		switch {
 		case len(d.Groups) > 0:
 		case d.Plan == "":
-			t.Line("No consumer groups found that you can describe.")
+			t.Line("No consumer groups found that ballast has permission to see.")
 		case len(d.Topics) > 0:
-			t.Line("No consumer group that you can describe is affected.")
+			t.Line("The plan affects none of the consumer groups that ballast has permission to see.")
 		}
 		for i := range d.Groups {
 			t.Blank()
@@ -62,13 +63,13 @@ func ConsumersMarkdown(w io.Writer, d *consumers.Document) error {
 func writeResized(t *layout.Writer, d *consumers.Document) {
 	switch {
 	case d.Plan == "":
-		t.Line("No plan: this predicts the next rebalance for the topics as they are now.")
+		t.Line("There is no plan, so this report predicts the next rebalance for the topics as they are now.")
 	case len(d.Topics) == 0 && len(d.Groups) == 0:
 		t.Line("The plan adds or deletes no partitions. To see a group anyway: -group NAME")
 	case len(d.Topics) == 0:
 		t.Line("The plan adds or deletes no partitions.")
 	default:
-		t.Line("The plan changes the partitions of:")
+		t.Line("The plan changes these partition counts:")
 	}
 	for _, x := range d.Topics {
 		switch {
@@ -141,7 +142,7 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 		t.Line("  No member is affected.")
 	// This assignor rebalances incrementally (KIP-429).
 	case f.Assignor == "cooperative-sticky":
-		t.Line("  Only partitions that move pause during the rebalance (%s).", phrase.Count(f.Rebalances, "rebalance"))
+		t.Line("  The rebalance pauses only the partitions that move (%s).", phrase.Count(f.Rebalances, "rebalance"))
 	default:
 		t.Line("  All members pause during the rebalance, because this assignor is eager.")
 	}

@@ -29,14 +29,14 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", lists.Filter(temporary, drift.Item.IsOutage), layout.Red)
 		urgent, standing := r.SplitWarnings()
 		writeBriefNotices(t, urgent)
-		writeDifferences(t, "Lasting differences", r.Durable, layout.Yellow)
+		writeDifferences(t, "Differences", r.Durable, layout.Yellow)
 		writeBlocked(t, r.Blocked)
 		writePending(t, r.Pending)
 		for _, same := range lists.GroupBy(r.Leftovers, func(i drift.Item) drift.Kind { return i.Kind }) {
 			writeDifferences(t, leftoverTitles[same[0].Kind], same, layout.Yellow)
 		}
 		writeDifferences(t, "Temporary differences", slices.DeleteFunc(temporary, drift.Item.IsOutage), layout.Dim)
-		writeDifferences(t, "Left as it is", r.Exempt, layout.Dim)
+		writeDifferences(t, "Left unchanged", r.Exempt, layout.Dim)
 		writeUndeclared(t, r.Undeclared)
 		for _, alike := range lists.GroupBy(r.Principals, func(p drift.UndeclaredPrincipal) bool { return p.Vital }) {
 			writeUndeclaredPrincipals(t, alike)
@@ -52,9 +52,9 @@ func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
 		writeBriefNotices(t, list)
 		return
 	}
-	line := "Not shown: " + phrase.Count(len(diag.Group(list)), "standing risk") + ". See " + t.Mention(phrase.StatusCommand)
+	line := "Not shown: " + phrase.Count(len(diag.Group(list)), "warning") + " unrelated to drift. See " + t.Mention(phrase.StatusCommand)
 	if slices.ContainsFunc(list, func(d diag.Diagnostic) bool { return diag.Needs(d.Code)&diag.ACLs != 0 }) {
-		line += ", or add -full, which also shows ACL risks" // status reads no ACLs.
+		line += ". To see the warnings about ACLs as well, use -full" // status reads no ACLs.
 	}
 	t.Line("%s.", line)
 	t.Blank()
@@ -110,7 +110,7 @@ func writeUndeclared(t *layout.Writer, topics []drift.UndeclaredTopic) {
 // come first. The list must not be empty, and either all or none of them must be vital.
 func writeUndeclaredPrincipals(t *layout.Writer, list []drift.UndeclaredPrincipal) {
 	if list[0].Vital {
-		t.Line("Undeclared ACLs of principals that brokers, ballast or applications may depend on (do not retire them):")
+		t.Line("Undeclared ACLs that you should keep, because brokers, ballast or applications may depend on them:")
 	} else {
 		t.Line("Undeclared principals (import them, or revoke their ACLs with an absent_principal block):")
 	}
@@ -183,10 +183,10 @@ func driftSummary(r *drift.Report) string {
 	} else if r.Errored {
 		line = "No drift found"
 	} else if len(r.Unread) > 0 {
-		line = "No drift in what could be read"
+		line = "No drift in the parts that could be read"
 	}
 	if r.Drifted {
-		line = "Drift: " + phrase.Count(len(r.Durable), "lasting difference")
+		line = "Drift: " + phrase.Count(len(r.Durable), "difference")
 	}
 	if n := len(r.Blocked); n > 0 {
 		line += ", " + phrase.Count(n, "blocked change")
@@ -198,7 +198,7 @@ func driftSummary(r *drift.Report) string {
 		line += ", " + phrase.Count(n, "temporary difference")
 	}
 	if n := len(r.Leftovers); n > 0 {
-		line += ", " + phrase.Count(n, "leftover")
+		line += ", " + phrase.Count(n, "leftover setting")
 	}
 	line += "."
 	if slices.ContainsFunc(r.Transient, drift.Item.IsOutage) {
@@ -212,9 +212,9 @@ func driftSummary(r *drift.Report) string {
 		line += " " + english.Plural(len(names), "principal has", "principals have") + " undeclared ACLs."
 	}
 	if r.Failed() {
-		line += " The errors can hide differences."
+		line += " Because of the errors, ballast may have missed some differences."
 	} else if r.Errored {
-		line += " The errors of " + teams + " can hide differences."
+		line += " Because of errors in the files of " + teams + ", ballast may have missed some differences."
 	}
 	return line
 }

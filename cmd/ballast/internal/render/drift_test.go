@@ -17,11 +17,11 @@ import (
 
 func TestDriftSaysWhatDiffersAndWhatIsUnknown(t *testing.T) {
 	for want, r := range map[string]drift.Report{
-		"No drift.":                       {},
-		"No drift in what could be read.": {Unread: []state.Unread{{What: state.PartTopicConfig}}},
-		"Drift is unknown.":               {Errored: true},
-		`quota "User:app": differs`:       {Drifted: true, Durable: []drift.Item{{Address: "quota.User:app", Detail: "differs"}}},
-		`principal "User:app": differs`:   {Drifted: true, Durable: []drift.Item{{Principal: "User:app", Detail: "differs"}}},
+		"No drift.": {},
+		"No drift in the parts that could be read.": {Unread: []state.Unread{{What: state.PartTopicConfig}}},
+		"Drift is unknown.":                         {Errored: true},
+		`quota "User:app": differs`:                 {Drifted: true, Durable: []drift.Item{{Address: "quota.User:app", Detail: "differs"}}},
+		`principal "User:app": differs`:             {Drifted: true, Durable: []drift.Item{{Principal: "User:app", Detail: "differs"}}},
 	} {
 		var b strings.Builder
 		if err := Drift(&b, &r, layout.Options{}); err != nil {
@@ -58,7 +58,7 @@ func TestDriftBeginsWithOutages(t *testing.T) {
 	}
 	var out strings.Builder
 	err := Drift(&out, r, layout.Options{})
-	want := "`ballast status`): offline Lasting differences: a config Temporary differences: a leader No drift"
+	want := "`ballast status`): offline Differences: a config Temporary differences: a leader No drift"
 	if got := strings.Join(strings.Fields(out.String()), " "); err != nil || !strings.Contains(got, want) {
 		t.Errorf("got %q, %v; want %q in it", got, err, want)
 	}

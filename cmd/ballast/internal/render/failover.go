@@ -25,7 +25,7 @@ func failoverWords(t *plans.FailoverImpact) string {
 		if math.Abs(float64(t.MostLeadersAfter-t.MostLeadersBefore)) <= noticeable*float64(t.MostLeadersBefore) {
 			return ""
 		}
-		return fmt.Sprintf("If a broker fails, no other leads more than %s (%d without this plan)",
+		return fmt.Sprintf("After the worst broker failure, the busiest broker would lead %s (%d without this plan)",
 			phrase.Count(t.MostLeadersAfter, "partition"), t.MostLeadersBefore)
 	}
 	changes := false
@@ -47,7 +47,7 @@ func failoverWords(t *plans.FailoverImpact) string {
 	if last := len(cases) - 1; last > 0 {
 		cases[last] = "and " + cases[last]
 	}
-	return "The busiest broker sends " + strings.Join(cases, ", ")
+	return "Outgoing traffic of the busiest broker, before and after: " + strings.Join(cases, ", ")
 }
 
 // failoverTable returns a table with the worst failure of a broker, a rack and a site. It returns no table if

@@ -12,7 +12,7 @@ import (
 
 func TestAPlanNamesTheFailuresWhoseLoadIsKnownBeforeAndAfter(t *testing.T) {
 	low, high := &state.Peak{NetworkOut: 10e6}, &state.Peak{NetworkOut: 20e6}
-	const broker = "The busiest broker sends 20 MB/s -> 10 MB/s if a broker fails"
+	const broker = "Outgoing traffic of the busiest broker, before and after: 20 MB/s -> 10 MB/s if a broker fails"
 	for _, c := range []struct {
 		before, after state.Failover
 		want          string

@@ -37,7 +37,7 @@ var hashTail = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{28,}`)
 func writeRun(t *layout.Writer, r journal.Run) {
 	result := string(r.Result)
 	if r.Ended.After(r.Started) {
-		result += " after " + elapsed(r.Ended.Sub(r.Started).Seconds())
+		result += ", took " + elapsed(r.Ended.Sub(r.Started).Seconds())
 	}
 	who := quoteIfNeeded(r.User) + " on " + quoteIfNeeded(r.Host)
 	t.Line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.Paint(resultColours[r.Result], result))
@@ -45,7 +45,7 @@ func writeRun(t *layout.Writer, r journal.Run) {
 		t.Wrapped("  reason:  ", r.Reason)
 	}
 	if len(r.Plan.LeftOut) > 0 {
-		t.Wrapped("  without: ", phrase.List("%s", r.Plan.LeftOut))
+		t.Wrapped("  skipped: ", phrase.List("%s", r.Plan.LeftOut))
 	}
 	source := "plan " + r.Plan.Digest
 	if r.Commit != "" {

@@ -24,7 +24,7 @@ func MergeNotes(w io.Writer, notes merge.Notes, o layout.Options) error {
 		slices.SortStableFunc(earlier, func(a, b merge.Note) int { return b.Opened.Compare(a.Opened) })
 		shown := t.ShownCount(len(earlier), layout.FoldTopics)
 		for _, note := range append(slices.DeleteFunc(slices.Clone(notes), isOfEarlierMerge), earlier[:shown]...) {
-			t.Line("%s", layout.OneLine(note.String()))
+			t.Line("%s", phrase.OneLine(note.String()))
 		}
 		t.Folded("", len(earlier)-shown, "open change")
 		if len(earlier) > 0 {
@@ -83,10 +83,10 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 		} else if k.Loss != "" {
 			line = "-" + line[1:] + "; deletes " + k.Loss
 		}
-		text := shorten(layout.OneLine(line), maxDiffLine)
+		text := shorten(phrase.OneLine(line), maxDiffLine)
 		lines = append(lines, changeLine{text: text, keys: alike, isCut: text != line})
 		if k.Conflict != "" {
-			lines = append(lines, changeLine{text: shorten(layout.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine)})
+			lines = append(lines, changeLine{text: shorten(phrase.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine)})
 		}
 	}
 	return lines
@@ -124,7 +124,7 @@ func groupAlike(o layout.Options, keys []plans.KeyChange) [][]plans.KeyChange {
 func keyLine(k *plans.KeyChange) string {
 	switch {
 	case k.Field == plans.FieldAbsent && k.Revokes():
-		return "- " + k.Words() + " is declared absent: all its ALLOW rules and quotas go, but not its password"
+		return "- " + k.Words() + " is declared absent: it loses all ALLOW rules and quotas, but keeps its password"
 	case k.Field == plans.FieldAbsent:
 		return "~ " + k.Words() + " is no longer declared absent"
 	case k.Deny && k.Revokes():

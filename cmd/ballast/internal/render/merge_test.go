@@ -50,7 +50,7 @@ func TestAReviewSaysWhichSettingsDeleteDataOrRevokeAccess(t *testing.T) {
 		{plans.KeyChange{Key: consent, After: "true", Loss: "records"}, "deletes data", `- topic "a": allow_data_loss = true; lets a pending change delete records`},
 		{
 			plans.KeyChange{Key: absent, After: plans.Present}, "revokes access",
-			`- principal "User:app" is declared absent: all its ALLOW rules and quotas go, but not its password`,
+			`- principal "User:app" is declared absent: it loses all ALLOW rules and quotas, but keeps its password`,
 		},
 		{plans.KeyChange{Key: absent, Before: plans.Present}, "change 1 setting", `~ principal "User:app" is no longer declared absent`},
 		{plans.KeyChange{Key: acl, Before: plans.Present}, "revokes access", `- principal "User:app": Read is revoked`},

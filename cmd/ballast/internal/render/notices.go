@@ -134,7 +134,7 @@ func writeBriefNotices(t *layout.Writer, list []diag.Diagnostic) {
 		t.Painted(layout.Plain, t.Paint(layout.Yellow, "Warning: "), "  ", line+codeSuffix(g.Diagnostic))
 	}
 	if len(list) > 0 {
-		t.Line("  %s", t.Paint(layout.Dim, "-full explains them"))
+		t.Line("  %s", t.Paint(layout.Dim, "Use -full for details on each warning."))
 		t.Blank()
 	}
 }

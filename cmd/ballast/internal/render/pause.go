@@ -17,7 +17,7 @@ func PauseResult(w io.Writer, r apply.PauseResult, localJournal string, o layout
 	return layout.Write(w, o, func(t *layout.Writer) {
 		t.Line("%s", t.Paint(layout.Bold, pauseWords(r.Pause)))
 		if localJournal != "" {
-			t.Wrapped("  ", "This holds only for runs that use the journal "+localJournal+".")
+			t.Wrapped("  ", "The pause applies only to runs that use the journal "+localJournal+".")
 		}
 		writeMoves := func(what string, moves []state.TopicPartition) {
 			if len(moves) > 0 {

@@ -187,7 +187,7 @@ func changeWords(alike ...plans.Change) string {
 	moves := workWords(n, sizeSuffix(n.BytesToCopy))
 	words := strings.Join(append(valueWords(alike[0]), moves...), ", ")
 	if len(alike) > 1 && len(moves) > 0 {
-		words += " in all"
+		words += " in total"
 	}
 	if len(alike) == 1 && alike[0].InEffect != "" {
 		words += "; " + inEffectWords(alike[0].InEffect)
@@ -247,7 +247,7 @@ func reasonWord(r plans.Reason) string {
 // assignmentWords describes the change of a partition: the size of its copies, its new leader, and the reasons
 // that are not obvious from the rest of the output.
 func assignmentWords(c plans.Change, a plans.Assignment) string {
-	var parts []string
+	var parts, reasons []string
 	if a.Bytes != nil && *a.Bytes > 0 {
 		parts = append(parts, "copies "+phrase.Bytes(*a.Bytes)+" to "+phrase.Brokers(state.Without(a.After, a.Before)))
 	}
@@ -258,8 +258,11 @@ func assignmentWords(c plans.Change, a plans.Assignment) string {
 		shownByTopic := r == plans.ReasonReplicationFactor && c.ReplicationFactor != nil
 		shownByLeader := r == plans.ReasonLeader && a.LeaderBefore != a.LeaderAfter
 		if r != plans.ReasonNew && !shownByTopic && !shownByLeader {
-			parts = append(parts, reasonWord(r))
+			reasons = append(reasons, reasonWord(r))
 		}
+	}
+	if len(reasons) > 0 {
+		parts = append(parts, "reason: "+strings.Join(reasons, ", "))
 	}
 	return strings.Join(parts, ", ")
 }

@@ -33,10 +33,10 @@ func accessLists(p *plans.Plan) (revocations, grants []accessList) {
 		}
 		lost, undenied := plans.SplitDenials(c.Revocations)
 		granted, denied := plans.SplitDenials(c.Grants)
-		add(&revocations, "will lose", lost)
-		add(&revocations, "will be restricted by", denied)
-		add(&grants, "will get", granted)
-		add(&grants, "will get wider access, without", undenied)
+		add(&revocations, "will lose these ACLs", lost)
+		add(&revocations, "will be restricted by these rules", denied)
+		add(&grants, "will get these ACLs", granted)
+		add(&grants, "will get wider access, because the plan removes these rules", undenied)
 	}
 	return revocations, grants
 }
@@ -98,7 +98,7 @@ func (b *markdown) access(verb string, lists []accessList) {
 		}
 		acls := truncateMessage(phrase.List("%s", list.acls))
 		if list.acls[0].Deny {
-			b.line("- **%s** %s %s", truncateMessage(list.who), list.verb, acls)
+			b.line("- **%s** %s: %s", truncateMessage(list.who), list.verb, acls)
 		} else {
 			b.line("- **%s** %s: %s", verb, truncateMessage(list.who), acls)
 		}

@@ -43,8 +43,8 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 		add("Takeover", words)
 	}
 	if n := reorderings(p); n > 0 {
-		add("Order", fmt.Sprintf("The followers of %s are reordered, to choose who leads after a failure. "+
-			"That copies nothing and moves no leader", phrase.Count(n, "partition")))
+		add("Order", fmt.Sprintf("The followers of %s are reordered. Their order decides which broker leads after a failure. "+
+			"This copies no data", phrase.Count(n, "partition")))
 	}
 	if p.Balance != nil && len(p.Balance.Measures) > 0 {
 		add("Balance", balanceWords(p.Balance))
@@ -126,7 +126,7 @@ func lowerBoundWords(a plans.BoundedCount) string {
 	case a.LowerBound == a.Planned:
 		return ", the fewest possible"
 	case a.LowerBound > 0:
-		return fmt.Sprintf(", at least %d needed", a.LowerBound)
+		return fmt.Sprintf(", and any plan would need at least %d", a.LowerBound)
 	}
 	return ""
 }
@@ -259,10 +259,10 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s += fmt.Sprintf("; broker %d is the busiest", *e.BottleneckBroker)
 	}
 	if e.WriteRate > 0 {
-		s += fmt.Sprintf(". Copies also fetch the %s that producers write to these partitions", perSecond(e.WriteRate))
+		s += fmt.Sprintf(". The new replicas must also keep up with the %s that producers write to these partitions", perSecond(e.WriteRate))
 	}
 	if e.RestoredSeconds > 0 {
-		s += fmt.Sprintf(". Partitions that lost replicas have all of them again after %s", formatSeconds(e.RestoredSeconds))
+		s += fmt.Sprintf(". Rebuilding the lost replicas takes %s", formatSeconds(e.RestoredSeconds))
 	}
 	return s
 }
@@ -275,13 +275,13 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	var what string
 	switch limit {
 	case plans.LimitLink:
-		return "the link and the disks of the busiest broker. No setting lifts it"
+		return "the link and the disks of the busiest broker. No setting can speed this up"
 	case plans.LimitController:
-		return "the number of moves, since Kafka needs time for each. No setting lifts it"
+		return "the number of moves, since Kafka needs time for each. No setting can speed this up"
 	case plans.LimitExistingThrottle:
 		return "a throttle that is already set on the brokers. `ballast status` shows it"
 	case plans.LimitThrottle:
-		what = "the busiest broker's link"
+		what = "the throttle on the busiest broker"
 	case plans.LimitElections:
 		what = fmt.Sprintf("the pace of elections, %d every %s", a.Elections.Count, phrase.Round(a.Elections.Every.Duration()))
 	case plans.LimitMovesPerBroker:
@@ -300,7 +300,7 @@ func crossRackWords(e plans.Estimate) string {
 	if e.CrossRackBytes < 1e9 {
 		return ""
 	}
-	return "; " + phrase.Bytes(e.CrossRackBytes) + " cross racks"
+	return "; " + phrase.Bytes(e.CrossRackBytes) + " between racks"
 }
 
 // writableWords says when the partitions that refuse writes accept them again.
@@ -334,7 +334,7 @@ func balanceWords(b *plans.Balance) string {
 		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
-	words := fmt.Sprintf("Largest distance of a broker from its share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
+	words := fmt.Sprintf("Largest deviation of a broker from its even share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
 	if names := negligibleMeasures(b); len(names) > 0 {
 		words += ". The remaining amounts are too small to balance: " + strings.Join(names, ", ")
 	}

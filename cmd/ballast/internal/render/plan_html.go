@@ -5,8 +5,8 @@ import (
 	"io"
 	"slices"
 
-	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -53,7 +53,7 @@ func planData(p *plans.Plan) *pageData {
 	d := newPageData(list)
 	byTopic := noticesByTopic(p)
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
-		t := pageTopic{Name: layout.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: changedSettings(c)}
+		t := pageTopic{Name: phrase.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: changedSettings(c)}
 		for _, n := range byTopic[c.Topic] {
 			t.Notices = append(t.Notices, topicNotice{Loss: n.Kind() == diag.Loss, Text: n.Message()})
 		}

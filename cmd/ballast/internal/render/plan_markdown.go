@@ -101,7 +101,7 @@ func (b *markdown) line(format string, args ...any) {
 // reviewedBlocks writes the blocks that a pull request changes.
 func (b *markdown) reviewedBlocks(p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
-		b.line("**This changes how ballast works:**\n")
+		b.line("**This merge changes ballast's own settings:**\n")
 		b.WriteString(layout.Fenced("diff", strings.Join(blockDiff(blocks), "\n"), markdownDiffBytes) + "\n")
 	}
 }

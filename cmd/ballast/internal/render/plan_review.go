@@ -64,7 +64,7 @@ func blockDiff(blocks []config.BlockChange) []string {
 		before, after, lines := differ.DiffLinesToRunes(b.Before, b.After)
 		for _, part := range differ.DiffCharsToLines(differ.DiffMainRunes(before, after, false), lines) {
 			for line := range strings.Lines(part.Text) {
-				line = layout.OneLine(strings.TrimSuffix(line, "\n"))
+				line = phrase.OneLine(strings.TrimSuffix(line, "\n"))
 				out = append(out, signs[part.Type]+runewidth.Truncate(line, maxDiffLine, " … (cut for length)"))
 			}
 		}
@@ -79,14 +79,14 @@ func outsideWords(p *plans.Plan, o layout.Options) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "Outside the scope, and left alone: " + strings.Join(found, " and ") + ". For details: " + o.Complete(diag.Remedy{Command: phrase.DriftCommand}).Command.String()
+	return "Outside the scope of this plan, and left alone: " + strings.Join(found, " and ") + ". For details: " + o.Complete(diag.Remedy{Command: phrase.DriftCommand}).Command.String()
 }
 
 // writeReview writes the blocks and the settings that a pull request changes. It writes nothing for other
 // plans.
 func writeReview(t *layout.Writer, p *plans.Plan) {
 	if blocks := changedBlocks(p); len(blocks) > 0 {
-		t.Line("%s", t.Paint(layout.Bold, "This changes how ballast works:"))
+		t.Line("%s", t.Paint(layout.Bold, "This merge changes ballast's own settings:"))
 		t.Blank()
 		for _, line := range blockDiff(blocks) {
 			t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, ' ': layout.Plain}[line[0]], line))

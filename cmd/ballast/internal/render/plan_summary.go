@@ -10,7 +10,6 @@ import (
 	"github.com/dustin/go-humanize"
 	"github.com/dustin/go-humanize/english"
 
-	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
@@ -24,7 +23,7 @@ func clusterWords(c plans.Cluster) string { return quoteIfNeeded(cmp.Or(c.Name, 
 
 // heading returns the title of a plan with a capital first letter.
 func heading(p *plans.Plan) string {
-	words := layout.OneLine(planTitle(p))
+	words := phrase.OneLine(planTitle(p))
 	// A title always begins with an ASCII word, so its first byte is a whole letter.
 	return strings.ToUpper(words[:1]) + words[1:]
 }
@@ -34,7 +33,7 @@ func heading(p *plans.Plan) string {
 func summary(p *plans.Plan, withWork bool) string {
 	line := "No changes. " + unchangedWords(p.Summary)
 	if p.HasUnread() {
-		line = "No changes in what could be read."
+		line = "No changes in the parts that could be read."
 	}
 	switch {
 	case !p.Empty():
@@ -48,13 +47,13 @@ func summary(p *plans.Plan, withWork bool) string {
 	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
 		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + "."
 	case len(shownKeys(p)) > 0:
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The cluster needs no write, unless it has changed since it was read."
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The cluster already matched when it was read."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:
 		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.IsIncomplete():
-		line = "No changes for now."
+		line = "No changes are possible now."
 	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
 		line = "No changes."
 	}
@@ -62,7 +61,7 @@ func summary(p *plans.Plan, withWork bool) string {
 		line += " It moves the " + phrase.NounAndList("undeclared topic", "%q", names) + "."
 	}
 	if p.CreatesJournal {
-		line += fmt.Sprintf(" Apply creates topic %q for its journal.", p.Journal.Topic)
+		line += fmt.Sprintf(" The run will create topic %q for the journal.", p.Journal.Topic)
 	}
 	return line + outlook(p)
 }
@@ -79,7 +78,7 @@ func outlook(p *plans.Plan) string {
 		leftOut := slices.Concat(p.LeftOut, lists.Map(p.Scope.Unmoved, plans.TopicAddress))
 		return " Left out because of errors: " + phrase.List("%s", leftOut) + "."
 	case p.IsIncomplete():
-		return " Apply cannot finish " + phrase.List("%s", lists.Map(p.UnmetAddresses(), plans.Address.Words)) + "."
+		return " Apply cannot make all the declared changes to " + phrase.List("%s", lists.Map(p.UnmetAddresses(), plans.Address.Words)) + "."
 	}
 	return ""
 }
@@ -102,7 +101,7 @@ func totals(p *plans.Plan, withWork bool) string {
 			}
 		}
 	}
-	does := NonEmpty(CountIfAny("deletes data of %s", len(losing), "topic"))
+	does := NonEmpty(CountIfAny("deletes data from %s", len(losing), "topic"))
 	if withWork {
 		does = append(does, workWords(s, " ("+copySizeWords(p)+")")...)
 		does = append(does, NonEmpty(CountIfAny("reorders the followers of %s", reorderings(p), "partition"))...)
@@ -112,7 +111,7 @@ func totals(p *plans.Plan, withWork bool) string {
 		if b.Cordons != nil && *b.Cordons {
 			does = append(does, fmt.Sprintf("cordons broker %d", b.ID))
 		} else if b.Cordons != nil {
-			does = append(does, fmt.Sprintf("removes the cordon of broker %d", b.ID))
+			does = append(does, fmt.Sprintf("removes the cordon from broker %d", b.ID))
 		}
 	}
 	does = append(does, accessWork(p)...)

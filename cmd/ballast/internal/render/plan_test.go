@@ -112,18 +112,18 @@ const sampleText = `Plan for cluster prod as of 2026-01-01T00:00:00Z
 This plan deletes data:
 
   - topic "old" will be deleted
-      Deletes all records (5 GB). No way back.
+      Deletes all records (5 GB). This cannot be undone.
       partitions 4
 
   ~ topic "users" will be changed
-      Deletes records older than 7 days. No way back.
+      Deletes records older than 7 days. This cannot be undone.
       cleanup.policy  compact -> delete (default)
 
   ~ topic "orders" will be changed (topics.hcl:3)
       replication factor   2 -> 3
       min.insync.replicas  1 (default) -> 2
       partition 9   [1 2]   -> [1 2 5]  copies 1.2 GB to broker 5
-      partition 10  [1 2 3] -> [2 1]    leader 1 -> 2, drain
+      partition 10  [1 2 3] -> [2 1]    leader 1 -> 2, reason: drain
 
   + topic "audit" will be created (topics.hcl:12)
       partitions 1, replication factor 3, retention.ms 1000 (1 second)
@@ -139,7 +139,7 @@ Warning: Topic "orders": One broker down stops producers (topics.hcl:3) [min_isr
 Warning: Broker 4 is dead (cluster.hcl:7) [x]
   Its replicas stay where they are.
 
-Plan: 1 to create, 2 to change, 1 to delete. It deletes data of 2 topics. Without allow_data_loss, apply will refuse.
+Plan: 1 to create, 2 to change, 1 to delete. It deletes data from 2 topics. Without allow_data_loss, apply will refuse.
 `
 
 func TestPlanShowsDataLossThenChangesThenWarnings(t *testing.T) {
@@ -150,7 +150,7 @@ func TestPlanShowsDataLossThenChangesThenWarnings(t *testing.T) {
 
 func TestColourAddsNothingElse(t *testing.T) {
 	coloured := draw(t, sample(), layout.Options{Color: true})
-	for _, want := range []string{"\x1b[32m5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). No way back.\x1b[0m"} {
+	for _, want := range []string{"\x1b[32m5\x1b[0m", "\x1b[1;31mDeletes all records (5 GB). This cannot be undone.\x1b[0m"} {
 		if !strings.Contains(coloured, want) {
 			t.Errorf("%q is missing", want)
 		}
@@ -162,9 +162,9 @@ func TestColourAddsNothingElse(t *testing.T) {
 
 func TestQuietShowsWarningsAndSummary(t *testing.T) {
 	got := draw(t, sample(), layout.Options{Quiet: true})
-	if !strings.Contains(got, "No way back.") || !strings.Contains(got, "Warning: Broker 4") || strings.Contains(got, "audit") || strings.Contains(got, "Brokers:") {
+	if !strings.Contains(got, "This cannot be undone.") || !strings.Contains(got, "Warning: Broker 4") || strings.Contains(got, "audit") || strings.Contains(got, "Brokers:") {
 		t.Errorf("got: got %s, want %q in it, %q in it, no %q in it and no %q in it",
-			got, "No way back.", "Warning: Broker 4", "audit", "Brokers:")
+			got, "This cannot be undone.", "Warning: Broker 4", "audit", "Brokers:")
 	}
 }
 
@@ -353,8 +353,8 @@ func TestEveryKindOfStepHasAVerb(t *testing.T) {
 
 func TestAPlanThatWaitsDoesNotClaimThatAllMatches(t *testing.T) {
 	p := &plans.Plan{Unmet: []plans.Unmet{{Key: plans.Key{Address: "topic.a"}, State: plans.Waiting}}}
-	if line := summary(p, false); !strings.HasPrefix(line, "No changes for now") {
-		t.Errorf("got %+v, want %q at the start of it", line, "No changes for now")
+	if line := summary(p, false); !strings.HasPrefix(line, "No changes are possible now") {
+		t.Errorf("got %+v, want %q at the start of it", line, "No changes are possible now")
 	}
 }
 
@@ -363,12 +363,12 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 	unread := []diag.Diagnostic{{Severity: diag.SeverityWarning, Code: plans.Unread}}
 	review := &plans.Review{Keys: []plans.KeyChange{{Key: plans.TopicKey("a", plans.FieldPartitions, ""), After: "2"}}}
 	for want, p := range map[string]*plans.Plan{
-		"No changes. No topics are declared.":          {},
-		"No changes.":                                  {Scope: limited},
-		"No changes. 1 topic matches its declaration.": {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
-		"No changes in what could be read.":            {Scope: limited, Diagnostics: unread},
-		"Plan: change 1 setting.":                      {Review: review},
-		"Plan: change 1 setting. The cluster needs no write, unless it has changed since it was read.": {Review: review, Cluster: read},
+		"No changes. No topics are declared.":                                   {},
+		"No changes.":                                                           {Scope: limited},
+		"No changes. 1 topic matches its declaration.":                          {Scope: limited, Summary: plans.Summary{TopicsUnchanged: 1}},
+		"No changes in the parts that could be read.":                           {Scope: limited, Diagnostics: unread},
+		"Plan: change 1 setting.":                                               {Review: review},
+		"Plan: change 1 setting. The cluster already matched when it was read.": {Review: review, Cluster: read},
 	} {
 		if got := summary(p, false); got != want {
 			t.Errorf("got %q, want %q", got, want)
@@ -411,7 +411,7 @@ func TestAPlanExplainsTheTrafficOfBrokers(t *testing.T) {
 		p := longSample()
 		p.Brokers[0].Before.Usage, p.Brokers[0].After.Usage = u, u
 		for _, output := range []string{draw(t, p, layout.Options{}), pageOf(t, p)} {
-			checkShown(t, output, u.NetworkIn != nil, "Traffic is the mean of the last 1h.")
+			checkShown(t, output, u.NetworkIn != nil, "Traffic is averaged over the last 1h.")
 		}
 	}
 }

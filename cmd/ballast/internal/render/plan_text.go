@@ -114,7 +114,7 @@ func writeChanges(t *layout.Writer, list []plans.Change) {
 	groups := lists.GroupBy(rest, similarityKey)
 	for i, g := range groups {
 		if i == layout.FoldKinds {
-			t.Line("  … %s; -full shows all", moreTopics(slices.Concat(groups[i:]...)))
+			t.Line("  … %s; use -full to see all", moreTopics(slices.Concat(groups[i:]...)))
 			t.Blank()
 			return
 		}
@@ -149,7 +149,7 @@ func writeHeading(t *layout.Writer, alike ...plans.Change) {
 func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isLargePlan bool) {
 	writeHeading(t, c)
 	for _, d := range losses {
-		t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(d.Effect+". No way back. "+d.Detail))
+		t.Painted(layout.BoldRed, "      ", "      ", strings.TrimSpace(d.Effect+". This cannot be undone. "+d.Detail))
 		t.Remedies("      ", d.Remedies...)
 	}
 	if c.Action == plans.Delete {
@@ -166,7 +166,7 @@ func writeChange(t *layout.Writer, c plans.Change, losses []diag.Diagnostic, isL
 		t.Wrapped("        ", inEffectWords(c.InEffect))
 	}
 	if bytes := copiedBytes(c.Assignments); bytes > 0 && len(c.Assignments) > 1 && isLargePlan {
-		t.Line("      copies %s in all", phrase.Bytes(bytes))
+		t.Line("      copies %s in total", phrase.Bytes(bytes))
 	}
 	writeAssignments(t, c)
 	t.Blank()
@@ -198,7 +198,7 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
-		t.Line("      … %s%s; -full shows all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+		t.Line("      … %s%s; use -full to see all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
 	}
 }
 

@@ -57,14 +57,14 @@ func writeValues(t *layout.Writer, p *plans.Plan, losing bool) {
 				t.Wrapped("        ", inEffectWords(v.InEffect))
 			}
 			if len(v.Losses) > 0 {
-				t.Painted(layout.BoldRed, "        ", "        ", "Deletes "+v.LossWords()+". No way back.")
+				t.Painted(layout.BoldRed, "        ", "        ", "Deletes "+v.LossWords()+". This cannot be undone.")
 			}
 			if len(v.Topics) > 0 {
 				t.Wrapped("        ", "inherited by "+phrase.Count(len(v.Topics), "topic")+": "+t.List(v.Topics))
 			}
 		}
 		if losing && !c.AllowDataLoss {
-			t.Painted(layout.BoldRed, "      ", "      ", "apply refuses this until the block has "+c.NeededConsent().Line()+".")
+			t.Painted(layout.BoldRed, "      ", "      ", "To allow this, add this line to the block: "+c.NeededConsent().Line())
 		}
 		t.Blank()
 	}

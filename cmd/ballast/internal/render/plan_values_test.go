@@ -23,7 +23,7 @@ func TestEveryFormatWarnsOfADefaultThatDeletesRecords(t *testing.T) {
 	for _, losesData := range []bool{true, false} {
 		p := planChangingRetention(losesData)
 		text, markdown, page := draw(t, p, layout.Options{}), comment(t, p), pageOf(t, p)
-		checkShown(t, text, losesData, "This plan deletes data:", "Deletes "+lost, "apply refuses this", "deletes data of 1 topic")
+		checkShown(t, text, losesData, "This plan deletes data:", "Deletes "+lost, "To allow this", "deletes data from 1 topic")
 		checkShown(t, text, true, "inherited by 1 topic: orders", "changes the broker defaults.")
 		checkShown(t, markdown, losesData, ": deletes data, change", "; deletes "+lost)
 		checkShown(t, markdown, !losesData, "; inherited by topic")
@@ -35,8 +35,8 @@ func TestALossThatIsAllowedIsNotCalledRefused(t *testing.T) {
 	p := planChangingRetention(true)
 	p.Values[0].AllowDataLoss = true
 	text := draw(t, p, layout.Options{Quiet: true})
-	checkShown(t, text, true, "No way back.")
-	checkShown(t, text, false, "apply refuses this")
+	checkShown(t, text, true, "This cannot be undone.")
+	checkShown(t, text, false, "To allow this")
 }
 
 func TestValuesAreShownBesideOtherChanges(t *testing.T) {

@@ -83,7 +83,7 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 	}
 	writeRemainder(t, "", r.Remainder)
 	if r.Exit != apply.ExitDone && !r.Plan.Scope.ByKeys { // A merge has its own advice.
-		t.Command("To see what helps", phrase.PlanCommand)
+		t.Command("To see how to fix this", phrase.PlanCommand)
 	}
 }
 
@@ -99,7 +99,7 @@ func verifiedWords(v apply.Verified) string {
 		sentences = append(sentences, english.WordSeries(others, "and")+english.PluralWord(n, " is", " are")+" as planned.")
 	}
 	if v.ThrottlesRemoved {
-		sentences = append(sentences, "No throttle of this run is left.")
+		sentences = append(sentences, "The run removed its throttles.")
 	}
 	return strings.Join(sentences, " ")
 }
@@ -110,7 +110,7 @@ var remainderTitles = []struct {
 	state plans.UnmetState
 	title string
 }{
-	{plans.Exempt, "Left as it is"},
+	{plans.Exempt, "Left unchanged"},
 	{plans.Temporary, "Temporary differences"},
 	{plans.Unverified, "Not verified"},
 	{plans.Waiting, "Left for a later run"},
@@ -196,7 +196,7 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		t.Wrapped("  ", "Moves between log dirs that continue: "+moves)
 	}
 	if n := len(r.Throttles); n > 0 {
-		t.Line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle value stays", "throttle values stay"))
+		t.Line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle config stays", "throttle configs stay"))
 	}
 	writeHeldMinISR(t, r.HeldMinISR)
 	writeNotStarted(t, r.Left)
@@ -218,7 +218,7 @@ func writeNextCommands(t *layout.Writer, r apply.Result) {
 	case !r.CanResume:
 	case r.JournalLost:
 		t.Command("To check the lock", phrase.StatusCommand)
-		t.Command("If nobody has it", phrase.ResumeCommand)
+		t.Command("If no run holds the lock", phrase.ResumeCommand)
 	case r.StoppedBy == "pause":
 		t.Command("After the pause", phrase.ResumeCommand)
 	case r.Outdated:
@@ -323,12 +323,12 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 			names = " (" + t.List(partitionNames(r.Canceled)) + ")"
 		}
 		t.Wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.",
-			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle value")))
+			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle config")))
 		if len(r.Repairs) > 0 {
 			t.Wrapped("", fmt.Sprintf("The repair of %s continues, because writes fail without it. -all cancels that, too.", t.List(partitionNames(r.Repairs))))
 		}
 		if n := len(r.Throttles); n > 0 {
-			t.Wrapped("", english.Plural(n, "throttle value stays", "throttle values stay")+
+			t.Wrapped("", english.Plural(n, "throttle config stays", "throttle configs stay")+
 				", because a move continues or a broker is down.")
 			t.Command("Afterwards, run again", phrase.CancelCommand)
 		}
@@ -353,7 +353,7 @@ func ElectResult(w io.Writer, r apply.ElectResult, o layout.Options) error {
 		writeNotDone(t, "Not elected", r.Left, nil)
 		if len(r.Left) > 0 {
 			t.Wrapped("", "Start the brokers that are down, and wait until their replicas are in sync.")
-			t.Command("Then elect again", phrase.ElectCommand)
+			t.Command("Then retry the election", phrase.ElectCommand)
 		}
 		writeReason(t, r.Reason)
 	})

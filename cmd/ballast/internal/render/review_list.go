@@ -10,6 +10,7 @@ import (
 
 	"ballast/cmd/ballast/internal/render/layout"
 	"ballast/internal/lists"
+	"ballast/internal/phrase"
 	"ballast/planner/plans"
 )
 
@@ -83,7 +84,7 @@ func withCosts(lines []changeLine, p *plans.Plan) (out []changeLine) {
 		}
 		out = append(out, line)
 		if len(words) > 0 {
-			out = append(out, changeLine{text: "    " + truncateMessage(layout.OneLine(strings.Join(words, ", ")))})
+			out = append(out, changeLine{text: "    " + truncateMessage(phrase.OneLine(strings.Join(words, ", ")))})
 		}
 	}
 	return out

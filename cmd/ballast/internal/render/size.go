@@ -42,11 +42,11 @@ func Size(w io.Writer, r *sizing.Report, o layout.Options) error {
 // writeSizeNotes writes the assumptions behind the figures.
 func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 	if r.Brokers > 1 {
-		t.Wrapped("- ", "One dead: the load after the worst broker failure, with its replicas moved to other brokers.")
+		t.Wrapped("- ", "The column 'one dead' shows the highest load after a broker fails and the others take over its replicas.")
 	}
 	for _, c := range r.Checks {
 		if c.Code == "network_in" && c.Unchecked == "" {
-			t.Wrapped("- ", "Network: the load of this topic only.")
+			t.Wrapped("- ", "The network figures include only this topic.")
 		}
 	}
 	if r.Existing > 0 && r.Partitions > r.Existing {
@@ -74,7 +74,7 @@ var needWords = map[string]string{
 }
 
 func writeNeeds(t *layout.Writer, r *sizing.Report) {
-	rows := layout.NewTable(layout.Left("partitions needed for"), layout.Right("at least"))
+	rows := layout.NewTable(layout.Left("needed by"), layout.Right("minimum partitions"))
 	for _, n := range r.Needs {
 		words := needWords[n.Code]
 		if n.Rate > 0 {
@@ -92,11 +92,11 @@ func writeNeeds(t *layout.Writer, r *sizing.Report) {
 func multipleWords(r *sizing.Report) string {
 	switch r.MultipleOf {
 	case sizing.OfBrokers:
-		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number", phrase.Count(r.Multiple, "broker"))
+		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number of partitions", phrase.Count(r.Multiple, "broker"))
 	case sizing.OfWeights:
 		return fmt.Sprintf(": a multiple of %d, the sum of the broker weights, so that each leads its share", r.Multiple)
 	case sizing.OfRacks:
-		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number", phrase.Count(r.Multiple, "rack"))
+		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number of partitions", phrase.Count(r.Multiple, "rack"))
 	case sizing.OfGiven:
 		return fmt.Sprintf(": a multiple of %d, as asked", r.Multiple)
 	case sizing.OfNothing:
@@ -115,11 +115,11 @@ var sizeChecks = map[string]struct{ name, remedy string }{
 		remedy: "Use more brokers, or faster clients that need fewer partitions. -max-replicas changes the limit.",
 	},
 	"network_in": {
-		name:   "network into a broker",
+		name:   "inbound traffic per broker",
 		remedy: "Use more brokers or fewer replicas.",
 	},
 	"network_out": {
-		name:   "network out of a broker",
+		name:   "outbound traffic per broker",
 		remedy: "Use more brokers or fewer consumer groups, or let consumers fetch from followers.",
 	},
 	"disk": {
@@ -127,8 +127,8 @@ var sizeChecks = map[string]struct{ name, remedy string }{
 		remedy: "Use a shorter -retention, more brokers or larger log dirs.",
 	},
 	"consumers": {
-		name:   "read by one member",
-		remedy: "Use more or faster members.",
+		name:   "read rate per consumer",
+		remedy: "Add consumers to the group, or make them faster.",
 	},
 	"request": {
 		name:   "partitions in one request",
@@ -197,7 +197,7 @@ func BrokenLimits(r *sizing.Report) string {
 		when := ""
 		if m == nil || m.Value <= m.Limit {
 			m = c.Dead
-			when = fmt.Sprintf(" with broker %d dead", *c.Dead.Failed)
+			when = fmt.Sprintf(" if broker %d fails", *c.Dead.Failed)
 		}
 		lines = append(lines, fmt.Sprintf("%s%s: %s, but the limit is %s. %s",
 			sizeChecks[c.Code].name, when, inUnit(m.Value, c.Unit), inUnit(m.Limit, c.Unit), sizeChecks[c.Code].remedy))

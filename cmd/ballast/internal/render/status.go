@@ -80,7 +80,7 @@ func writeCauses(t *layout.Writer, d *status.Report) {
 		writeNotice(t, cause)
 	}
 	if symptoms := lists.Filter(d.Findings, isSymptom); len(symptoms) > 0 && !t.Full {
-		t.Wrapped("", strings.Join(lists.Map(symptoms, func(s diag.Diagnostic) string { return s.Summary + ". " }), "")+"-full lists them.")
+		t.Wrapped("", strings.Join(lists.Map(symptoms, func(s diag.Diagnostic) string { return s.Summary + ". " }), "")+"Use -full to list them.")
 		t.Blank()
 	}
 }
@@ -164,7 +164,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 	if d.IsUnread(state.PartLock) {
 		warn("An apply has not finished, and may still be running")
 	} else if d.Unfinished && d.Holder == nil && d.Pause == nil {
-		summary := "An apply stopped before its end" + strings.TrimSuffix(": "+d.Note, ": ")
+		summary := "An apply stopped before it finished" + strings.TrimSuffix(": "+d.Note, ": ")
 		warn(summary)
 		out[len(out)-1].Remedies = []diag.Remedy{
 			{Purpose: "To continue", Command: d.Next, Continues: true},
@@ -176,7 +176,7 @@ func journalNotices(d *status.Report, o layout.Options) (out []diag.Diagnostic) 
 			o.List(d.HeldMinISR), "It restores the value when the copy has ended, or is cancelled.")
 	}
 	if d.JournalError != "" {
-		warn("Cannot read the journal, so all moves and throttles count as another tool's", d.JournalError)
+		warn("Cannot read the journal, so ballast cannot recognize its own moves and throttles", d.JournalError)
 	}
 	return out
 }

@@ -78,7 +78,7 @@ func TestStatusNamesCopiesThatFallBehind(t *testing.T) {
 func TestStatusClaimsNothingThatItCouldNotRead(t *testing.T) {
 	unread := func(part state.Part) []status.Unread { return []status.Unread{{What: part}} }
 	for want, r := range map[string]*status.Report{
-		"An apply stopped before its end":                     {Unfinished: true, Next: phrase.ResumeCommand},
+		"An apply stopped before it finished":                 {Unfinished: true, Next: phrase.ResumeCommand},
 		"An apply has not finished, and may still be running": {Unfinished: true, Unread: unread(state.PartLock)},
 		", 0 moves in progress":                               {},
 		", unknown moves in progress":                         {Unread: unread(state.PartReassignments)},
@@ -92,8 +92,8 @@ func TestStatusExplainsTheTrafficOfBrokers(t *testing.T) {
 	for _, u := range []state.Usage{{}, {Seconds: 3600}, {Seconds: 3600, Approximate: true}} {
 		u.NetworkIn = new(int64(1e6))
 		text := statusText(t, &status.Report{Brokers: []status.Broker{{ID: 1, Alive: true, Usage: u}}})
-		checkShown(t, text, u.Seconds > 0, "Traffic is the mean of the last")
-		checkShown(t, text, u.Approximate, "~ marks an estimate", "~1.0")
+		checkShown(t, text, u.Seconds > 0, "Traffic is averaged over the last")
+		checkShown(t, text, u.Approximate, "with ~ are estimates", "~1.0")
 	}
 }
 

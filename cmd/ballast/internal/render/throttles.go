@@ -22,7 +22,7 @@ func writeThrottles(t *layout.Writer, list []temporary.Throttle) {
 	rows := throttleTable(t.Options, list)
 	t.Table("  ", rows)
 	if !t.Full && len(rows.Rows) < len(list) {
-		t.Line("  %s", t.Paint(layout.Dim, "-full shows all"))
+		t.Line("  %s", t.Paint(layout.Dim, "use -full to see all"))
 	}
 	t.Blank()
 }

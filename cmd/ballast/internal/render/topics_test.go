@@ -10,9 +10,9 @@ import (
 
 func TestTopicsSayWhichPeriodTheirTrafficCovers(t *testing.T) {
 	for want, list := range map[string][]topics.Topic{
-		"Traffic is the mean of the last 1h.": {{Name: "orders", Load: topics.Load{Writes: new(int64(1))}}},
-		"Traffic is unknown.":                 {{Name: "orders"}},
-		"0 topics":                            nil,
+		"Traffic is averaged over the last 1h.": {{Name: "orders", Load: topics.Load{Writes: new(int64(1))}}},
+		"Traffic is unknown.":                   {{Name: "orders"}},
+		"0 topics":                              nil,
 	} {
 		var b strings.Builder
 		if err := Topics(&b, &topics.Report{TrafficSeconds: 3600, Topics: list}, layout.Options{}); err != nil {

@@ -34,13 +34,10 @@ func FormatEscaped(escape func(string) string, format string, args []any) string
 	return fmt.Sprintf(format, safe...)
 }
 
-// OneLine is [phrase.Safe] for text on a single line: a line feed becomes \n.
-func OneLine(text string) string { return strings.ReplaceAll(phrase.Safe(text), "\n", `\n`) }
-
 // EscapeMarkdown escapes text so that Markdown shows it literally on one line. The text cannot produce markup,
 // HTML, mentions, issue references or links.
 func EscapeMarkdown(text string) string {
-	text = OneLine(strings.ReplaceAll(text, "\n", " "))
+	text = phrase.OneLine(strings.ReplaceAll(text, "\n", " "))
 	link := strings.Contains(strings.ToLower(text), "www.")
 	var b strings.Builder
 	for _, r := range text {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"ballast/internal/phrase"
+
 	"github.com/mattn/go-runewidth"
 )
 
@@ -70,7 +72,7 @@ func (t *Writer) Table(indent string, x Table) {
 	for r, row := range x.Rows {
 		cells[r] = make([]string, len(row))
 		for i, cell := range row {
-			cells[r][i] = FormatEscaped(OneLine, "%v", []any{cell})
+			cells[r][i] = FormatEscaped(phrase.OneLine, "%v", []any{cell})
 			widths[i] = max(widths[i], Width(cells[r][i]))
 		}
 	}
@@ -101,7 +103,7 @@ func (t *Writer) Table(indent string, x Table) {
 		t.row(indent+line(row), row[shown[len(shown)-1]])
 	}
 	if len(hidden) > 0 {
-		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+strings.Join(slices.Compact(hidden), ", ")+"; -full shows all"))
+		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+strings.Join(slices.Compact(hidden), ", ")+"; use -full to see all"))
 	}
 }
 

@@ -93,7 +93,7 @@ const (
 
 // Paint escapes text and colours it.
 func (o Options) Paint(s Style, text string) Raw {
-	text = OneLine(text)
+	text = phrase.OneLine(text)
 	if !o.Color || s == Plain || text == "" {
 		return Raw(text)
 	}
@@ -120,7 +120,7 @@ func Write(w io.Writer, o Options, draw func(*Writer)) error {
 // Line formats a line and escapes its arguments. On a terminal, it wraps a long line between words and indents
 // the rest. In a pipe, it does not wrap, so that grep finds whole lines.
 func (t *Writer) Line(format string, args ...any) {
-	line := FormatEscaped(OneLine, format, args)
+	line := FormatEscaped(phrase.OneLine, format, args)
 	if t.Width <= 0 || Width(line) <= t.LineWidth() {
 		t.w.WriteString(line + "\n")
 		return
@@ -136,7 +136,7 @@ func (t *Writer) Blank() { t.w.WriteByte('\n') }
 
 // Verbatim is like Line, but never wraps. It is for text such as a command to copy.
 func (t *Writer) Verbatim(format string, args ...any) {
-	t.w.WriteString(FormatEscaped(OneLine, format, args) + "\n")
+	t.w.WriteString(FormatEscaped(phrase.OneLine, format, args) + "\n")
 }
 
 // Remedies completes remedies, and writes them. Several problems can share a repair, which is written only once.
@@ -164,7 +164,7 @@ func (t *Writer) Command(purpose string, command phrase.Command) {
 // Wrapped writes a message after a prefix such as an indent or a bullet. It wraps the message, and aligns the
 // further lines with its start.
 func (t *Writer) Wrapped(mark, message string) {
-	t.Painted(Plain, Raw(OneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
+	t.Painted(Plain, Raw(phrase.OneLine(mark)), strings.Repeat(" ", runewidth.StringWidth(mark)), message)
 }
 
 // Paragraph writes a wrapped message in a colour.
@@ -196,6 +196,6 @@ func (o Options) List(names []string) string {
 // Folded writes a line that says that n items were left out. It writes nothing if n is 0.
 func (t *Writer) Folded(indent string, n int, noun string) {
 	if n > 0 {
-		t.Line("%s… %s; -full shows all", indent, phrase.Count(n, "more "+noun))
+		t.Line("%s… %s; use -full to see all", indent, phrase.Count(n, "more "+noun))
 	}
 }
