@@ -10,9 +10,9 @@ import (
 // This file has the rules for hosted clusters, which are declared with place_replicas = false. Such a cluster
 // chooses brokers and leaders itself, so a declaration that asks for a placement is an error.
 
-// View returns the snapshot that plans and reports should use. For a hosted cluster that is
+// EffectiveSnapshot returns the snapshot that plans and reports should use. For a hosted cluster that is
 // state.Snapshot.Hosted, and for any other it is s itself.
-func (c *Cluster) View(s *state.Snapshot) *state.Snapshot {
+func (c *Cluster) EffectiveSnapshot(s *state.Snapshot) *state.Snapshot {
 	if c.Hosted {
 		return s.Hosted()
 	}

@@ -34,7 +34,7 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 func makeOnce(d *config.Desired, s *state.Snapshot, o Options) *plans.Plan {
 	p := newPlan(d, s, o)
 	r := &diagnostics{}
-	s = withInheritedCopies(d.Cluster.View(s), o.InheritedCopies)
+	s = withInheritedCopies(d.Cluster.EffectiveSnapshot(s), o.InheritedCopies)
 	if o.WhatIf {
 		s, p.WhatIf = withFutureBrokers(d, s)
 	}

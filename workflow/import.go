@@ -63,7 +63,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID
 	}
-	if err := ws.checkUnreadForImport(ctx, cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster).View(snap)); err != nil {
+	if err := ws.checkUnreadForImport(ctx, cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster).EffectiveSnapshot(snap)); err != nil {
 		return nil, err
 	}
 	r, err := importer.Import(ws.Options.Dir, inputs, snap, o)

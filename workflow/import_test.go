@@ -168,10 +168,10 @@ func TestAnImportWarnsOfWhatItCouldNotRead(t *testing.T) {
 	ws, snap := workspaceIn(t, t.TempDir()), snapshotOf("a")
 	snap.AddUnread(state.Unread{What: state.PartQuorum, Reason: "why", Cause: state.CauseTimeout})
 	useSnapshot(t, ws, snap)
-	view := record(ws)
+	reporter := record(ws)
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	must(t, err)
-	expectText(t, "shown", view.shown, "quorum")
+	expectText(t, "shown", reporter.shown, "quorum")
 }
 
 func TestAnImportComparesIDsWithoutTheSecretsAndBlocksOfOtherClusters(t *testing.T) {
@@ -188,11 +188,11 @@ func TestAnImportOfAHostedClusterDoesNotWarnOfItsDeniedMoves(t *testing.T) {
 	ws.Options.Config.Cluster = "prod"
 	snap.AddUnread(state.Unread{What: state.PartReassignments, Reason: "why", Cause: state.CauseRejected})
 	useSnapshot(t, ws, snap)
-	view := record(ws)
+	reporter := record(ws)
 	_, err := Import(t.Context(), ws.Options, importer.Options{}, func(string) {})
 	must(t, err)
-	if !strings.Contains(view.shown, "place_replicas = false") || strings.Contains(view.shown, findings.Unread(snap.Unread)[0].Summary) {
-		t.Errorf("got %q, want %q in it and no %q in it", view.shown, "place_replicas = false", findings.Unread(snap.Unread)[0].Summary)
+	if !strings.Contains(reporter.shown, "place_replicas = false") || strings.Contains(reporter.shown, findings.Unread(snap.Unread)[0].Summary) {
+		t.Errorf("got %q, want %q in it and no %q in it", reporter.shown, "place_replicas = false", findings.Unread(snap.Unread)[0].Summary)
 	}
 }
 

@@ -97,7 +97,7 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 	if err != nil {
 		return observation{}, err
 	}
-	seen.snapshot = ws.Loaded.Desired.Cluster.View(seen.snapshot)
+	seen.snapshot = ws.Loaded.Desired.Cluster.EffectiveSnapshot(seen.snapshot)
 	journal := ws.Loaded.Desired.Journal
 	seen.lacksJournal = journal.Backend == config.KafkaJournal && ws.Options.LocalJournal == "" && seen.snapshot.Topic(journal.Topic) == nil
 	return seen, nil

@@ -51,9 +51,9 @@ func TestARehearsalSaysWhichSpeedsItAssumes(t *testing.T) {
 		"links of 5.0 MB/s.\nIt runs 2 times as fast as real time.": {Link: 5e6, Speed: 2},
 	} {
 		ws := workspaceOf(t, prodBlock)
-		view := record(ws)
+		reporter := record(ws)
 		_, err := rehearse(t, ws, snapshotOf(), request)
 		must(t, err)
-		expectText(t, "the notice", view.shown, want)
+		expectText(t, "the notice", reporter.shown, want)
 	}
 }

@@ -39,8 +39,8 @@ const (
 
 // trafficMeter adds the rates of producers and consumers to the snapshots of one cluster.
 type trafficMeter struct {
-	view Reporter
-	isOn bool
+	reporter Reporter
+	isOn     bool
 	// window is the time between the two readings that are compared. 0 means the mean of the last day.
 	window         time.Duration
 	sampleInterval time.Duration
@@ -60,7 +60,7 @@ type trafficMeter struct {
 // of the last day if byDefault is set, and otherwise measures nothing.
 func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
-	t := &trafficMeter{view: ws.Options.Reporter, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
+	t := &trafficMeter{reporter: ws.Options.Reporter, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
 	if text == "" || text == NoTraffic {
 		return t, nil
 	}
@@ -158,7 +158,7 @@ func (t *trafficMeter) readWindow(ctx context.Context, client *kafka.Client) (*s
 		}
 		var sampling sync.WaitGroup
 		sampling.Go(func() { t.samples = t.sample(ctx, client, first, first.CompactedQueries()) })
-		err = t.view.Wait(ctx, "Measuring traffic", t.window)
+		err = t.reporter.Wait(ctx, "Measuring traffic", t.window)
 		sampling.Wait()
 		if err != nil {
 			return nil, err

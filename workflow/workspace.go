@@ -172,7 +172,7 @@ func (ws *workspace) takeSnapshot(ctx context.Context) (*state.Snapshot, error) 
 	ws.Client.AddFixedOverrides(ctx, snap)
 	ws.Client.AddVoters(ctx, snap)
 	snap.ClusterName = ws.Loaded.Desired.Cluster.Name
-	return ws.Loaded.Desired.Cluster.View(snap), nil
+	return ws.Loaded.Desired.Cluster.EffectiveSnapshot(snap), nil
 }
 
 // describeCluster names the connected cluster for a confirmation prompt: `cluster "prod" (id "4L6g")`.

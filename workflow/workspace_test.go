@@ -17,30 +17,30 @@ import (
 	"ballast/state/sandbox"
 )
 
-// recordingView is a Reporter that keeps the notices, and the summaries of the diagnostics.
-type recordingView struct {
+// recordingReporter is a Reporter that keeps the notices, and the summaries of the diagnostics.
+type recordingReporter struct {
 	silentReporter
 	shown  string
 	loaded *config.Loaded
 }
 
-func (v *recordingView) Loaded(in Invocation) { v.loaded = in.Loaded }
+func (v *recordingReporter) Loaded(in Invocation) { v.loaded = in.Loaded }
 
-func (v *recordingView) Notice(text string) { v.shown += text + "\n" }
+func (v *recordingReporter) Notice(text string) { v.shown += text + "\n" }
 
-func (v *recordingView) Diagnostics(_ *config.Loaded, diags []diag.Diagnostic) {
+func (v *recordingReporter) Diagnostics(_ *config.Loaded, diags []diag.Diagnostic) {
 	for _, d := range diags {
 		v.Notice(d.Summary)
 	}
 }
 
-func (v *recordingView) GroupedDiagnostics(l *config.Loaded, diags []diag.Diagnostic) {
+func (v *recordingReporter) GroupedDiagnostics(l *config.Loaded, diags []diag.Diagnostic) {
 	v.Diagnostics(l, diags)
 }
 
 // record makes a workspace keep what it shows.
-func record(ws *workspace) *recordingView {
-	v := &recordingView{}
+func record(ws *workspace) *recordingReporter {
+	v := &recordingReporter{}
 	ws.Options.Reporter = v
 	return v
 }

@@ -38,7 +38,7 @@ var lockSession time.Duration
 // optionsOf returns the options for the configuration in a directory.
 func optionsOf(c *cli.Context, dir string) workflow.Options {
 	o := workflow.Options{
-		Reporter: view{c},
+		Reporter: stderrReporter{c},
 		Tool:     toolName(),
 		Dir:      dir,
 		Config: config.Options{
@@ -86,25 +86,25 @@ func completed(app *cli.App, diags ...diag.Diagnostic) []diag.Diagnostic {
 	})
 }
 
-// view implements workflow.Reporter by writing to standard error.
-type view struct{ c *cli.Context }
+// stderrReporter implements workflow.Reporter by writing to standard error.
+type stderrReporter struct{ c *cli.Context }
 
-func (v view) Loaded(in workflow.Invocation) { v.c.App.Metadata[invocationKey] = in }
+func (r stderrReporter) Loaded(in workflow.Invocation) { r.c.App.Metadata[invocationKey] = in }
 
-func (v view) Notice(text string) { printNotice(v.c, "%s", text) }
+func (r stderrReporter) Notice(text string) { printNotice(r.c, "%s", text) }
 
-func (v view) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
-	loaded.Print(v.c.App.ErrWriter, completed(v.c.App, diags...), diagnosticOptions(v.c))
+func (r stderrReporter) Diagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
+	loaded.Print(r.c.App.ErrWriter, completed(r.c.App, diags...), diagnosticOptions(r.c))
 }
 
-func (v view) GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
-	printWithSource(v.c, loaded, diags)
+func (r stderrReporter) GroupedDiagnostics(loaded *config.Loaded, diags []diag.Diagnostic) {
+	printWithSource(r.c, loaded, diags)
 }
 
-func (v view) Resuming(p *plans.Plan) {
-	printNotice(v.c, "Resuming the plan from %s: %s", p.Cluster.TakenAt, render.Changes(p))
+func (r stderrReporter) Resuming(p *plans.Plan) {
+	printNotice(r.c, "Resuming the plan from %s: %s", p.Cluster.TakenAt, render.Changes(p))
 }
 
-func (v view) Wait(ctx context.Context, why string, length time.Duration) error {
-	return render.Wait(ctx, v.c.App.ErrWriter, why, length, eventOptions(v.c))
+func (r stderrReporter) Wait(ctx context.Context, why string, length time.Duration) error {
+	return render.Wait(ctx, r.c.App.ErrWriter, why, length, eventOptions(r.c))
 }

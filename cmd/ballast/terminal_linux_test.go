@@ -252,7 +252,7 @@ func TestCancelAsksAboutMovesBetweenLogDirs(t *testing.T) {
 func TestCommandsInTheOutputGetTheDirectoryOfTheWorkspace(t *testing.T) {
 	c := cli.NewContext(newApp(), flag.NewFlagSet("plan", flag.ContinueOnError), nil)
 	c.App.Metadata = map[string]any{}
-	view{c}.Loaded(workflow.Invocation{Options: optionsOf(c, "prod"), Loaded: config.Empty()})
+	stderrReporter{c}.Loaded(workflow.Invocation{Options: optionsOf(c, "prod"), Loaded: config.Empty()})
 	if got := textOptions(c).Complete(diag.Remedy{Command: phrase.CancelCommand}).Command.String(); got != "ballast cancel prod" {
 		t.Errorf("got %q, want %q", got, "ballast cancel prod")
 	}

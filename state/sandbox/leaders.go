@@ -41,7 +41,7 @@ func (c *cluster) updateFollowers(p *partition, bytes float64) {
 // stays out and must catch up again.
 func (c *cluster) joinISR(f *follower) {
 	p := f.p
-	c.saveView(p)
+	c.saveMetadata(p)
 	if !c.canCopy(f) {
 		f.caughtUp = false
 		f.bytes = float64(p.size)
@@ -90,7 +90,7 @@ func (c *cluster) leaveISR(p *partition, id int32) {
 	if !slices.Contains(p.isr, id) {
 		return
 	}
-	c.saveView(p)
+	c.saveMetadata(p)
 	p.elr = with(without(p.elr, []int32{id}), id)
 	p.isr = without(p.isr, []int32{id})
 	c.clearELR(p)
@@ -127,7 +127,7 @@ func (c *cluster) ensureLeader(p *partition) {
 // electOutsideISR makes a replica from outside the ISR the only member of the ISR, before it
 // becomes the leader. The partition and the other replicas are truncated to its log.
 func (c *cluster) electOutsideISR(p *partition, id int32) {
-	c.saveView(p)
+	c.saveMetadata(p)
 	size := p.bytesAt(id)
 	for _, other := range p.replicas {
 		if f := p.follower(other); f != nil {
@@ -148,7 +148,7 @@ func (c *cluster) electOutsideISR(p *partition, id int32) {
 
 func (c *cluster) setLeader(p *partition, id int32) {
 	if p.leader != id {
-		c.saveView(p)
+		c.saveMetadata(p)
 		p.leader = id
 		p.epoch++
 		c.ratesStale = true

@@ -63,7 +63,7 @@ func (c *call) showTopic(t *topic, out *kmsg.MetadataResponseTopic) {
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(t.partitions))
 	for i, p := range t.partitions {
 		m := &out.Partitions[i]
-		v := c.laggingView(p)
+		v := c.laggingMetadata(p)
 		m.Partition = p.id
 		m.Leader = v.leader
 		m.LeaderEpoch = v.epoch
@@ -175,7 +175,7 @@ func describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest, 
 }
 
 func (c *call) describePartition(p *partition) kmsg.DescribeTopicPartitionsResponseTopicPartition {
-	v := c.laggingView(p)
+	v := c.laggingMetadata(p)
 	out := kmsg.DescribeTopicPartitionsResponseTopicPartition{
 		Partition:              p.id,
 		LeaderID:               v.leader,

@@ -114,7 +114,7 @@ type partition struct {
 	// pending has the writes that are not committed yet, oldest first.
 	pending []write
 	// The field past has the earlier states that the metadata still shows; see Options.MetadataLag.
-	past []pastView
+	past []pastMetadata
 }
 
 // follower is a replica that is out of sync, and copies from its leader whenever it can. Replicas

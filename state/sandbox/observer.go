@@ -123,7 +123,7 @@ func (v View) Replication(tp state.TopicPartition) (Replication, bool) {
 		Leader:   state.BrokerID(p.leader),
 		Replicas: len(p.replicas),
 		InSync:   len(p.isr),
-		Shown:    len(v.cluster.laggingView(p).isr),
+		Shown:    len(v.cluster.laggingMetadata(p).isr),
 		Required: v.cluster.effectiveMinISR(p),
 		InFlight: p.inFlight(),
 		Bytes:    p.size,

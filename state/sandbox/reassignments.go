@@ -111,7 +111,7 @@ func (c *cluster) reassign(p *partition, target []int32) error {
 	slices.Sort(adding)
 	c.moved = append(c.moved, p)
 	c.createLogs(p, adding)
-	c.saveView(p)
+	c.saveMetadata(p)
 	p.replicas = append(slices.Clone(target), removing...)
 	if len(removing) > 0 {
 		p.removing = removing
@@ -147,7 +147,7 @@ func (c *cluster) completeMove(p *partition) {
 
 // setAssignment sets a partition's replicas and ISR, and ends any move in flight.
 func (c *cluster) setAssignment(p *partition, replicas, isr []int32) {
-	c.saveView(p)
+	c.saveMetadata(p)
 	before := p.replicas
 	leader := p.leader
 	for _, id := range without(p.replicas, replicas) {

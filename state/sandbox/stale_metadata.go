@@ -68,37 +68,37 @@ func (s *Sandbox) Reconnect(id state.BrokerID) {
 	c.byID[int32(id)].outdated = nil
 }
 
-// view is a partition as a broker's metadata shows it.
-type view struct {
+// partitionMetadata is a partition as a broker's metadata shows it.
+type partitionMetadata struct {
 	leader, epoch      int32
 	replicas, isr, elr []int32
 }
 
-func (p *partition) view() view {
-	return view{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
+func (p *partition) metadata() partitionMetadata {
+	return partitionMetadata{leader: p.leader, epoch: p.epoch, replicas: p.replicas, isr: p.isr, elr: p.elr}
 }
 
-// pastView is an earlier state of a partition, which the metadata shows until the given time.
-type pastView struct {
-	view
+// pastMetadata is an earlier state of a partition, which the metadata shows until the given time.
+type pastMetadata struct {
+	partitionMetadata
 	until time.Time
 }
 
-// laggingView returns a partition as metadata shows it, MetadataLag ago.
-func (c *cluster) laggingView(p *partition) view {
+// laggingMetadata returns a partition as metadata shows it, MetadataLag ago.
+func (c *cluster) laggingMetadata(p *partition) partitionMetadata {
 	for len(p.past) > 0 && !c.now.Before(p.past[0].until) {
 		p.past = p.past[1:]
 	}
 	if len(p.past) > 0 {
-		return p.past[0].view
+		return p.past[0].partitionMetadata
 	}
-	return p.view()
+	return p.metadata()
 }
 
-// saveView keeps the present view of a partition for MetadataLag. Call it before a change.
-func (c *cluster) saveView(p *partition) {
+// saveMetadata keeps the present metadata of a partition for MetadataLag. Call it before a change.
+func (c *cluster) saveMetadata(p *partition) {
 	until := c.now.Add(c.MetadataLag)
 	if c.MetadataLag > 0 && (len(p.past) == 0 || p.past[len(p.past)-1].until.Before(until)) {
-		p.past = append(p.past, pastView{view: p.view(), until: until})
+		p.past = append(p.past, pastMetadata{partitionMetadata: p.metadata(), until: until})
 	}
 }

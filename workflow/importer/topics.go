@@ -46,7 +46,7 @@ func (t *importedTopic) note(format string, args ...any) {
 // only once.
 func (im *importer) topicDescriber() func(*state.Topic) *importedTopic {
 	cluster := &im.desired().Cluster
-	s := cluster.View(im.snapshot)
+	s := cluster.EffectiveSnapshot(im.snapshot)
 	racks := racksOf(s, im.desired().Sites)
 	return func(live *state.Topic) *importedTopic {
 		t := &importedTopic{name: live.Name, partitions: len(live.Partitions), config: map[string]string{}}

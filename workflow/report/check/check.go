@@ -45,7 +45,7 @@ type Observation struct {
 // that the cluster does not have.
 func Make(seen Observation, o Options) (*Report, error) {
 	d := cmp.Or(o.Config, &config.Desired{})
-	seen.Snapshot = d.Cluster.View(seen.Snapshot)
+	seen.Snapshot = d.Cluster.EffectiveSnapshot(seen.Snapshot)
 	unread := seen.Snapshot.UnexpectedUnread()
 	all := newBrokers(seen.Snapshot, d.Brokers)
 	ofSites, err := all.racksOfSites(d.Sites, o.WithoutSites)

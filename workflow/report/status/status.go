@@ -201,7 +201,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 		return nil, err
 	}
 	d := cmp.Or(from.Config, &config.Desired{})
-	snap = d.Cluster.View(snap)
+	snap = d.Cluster.EffectiveSnapshot(snap)
 	rep := newReport(snap, from.Now())
 	recorded := rep.readJournal(ctx, from.Journal, began)
 	if rep.Holder == nil {
@@ -220,7 +220,7 @@ func Read(ctx context.Context, from Source, previous *Report) (*Report, error) {
 // OfSnapshot returns the report for a snapshot file. A snapshot has no journal, and does not show the speed of
 // copies.
 func OfSnapshot(snap *state.Snapshot, d *config.Desired) *Report {
-	snap = d.Cluster.View(snap)
+	snap = d.Cluster.EffectiveSnapshot(snap)
 	rep := newReport(snap, snap.TakenAt)
 	rep.describe(snap, d, journal.Empty(), savedSizes(snap))
 	if len(rep.Moves)+len(rep.LogDirMoves)+len(rep.Throttles) > 0 {
