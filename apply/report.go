@@ -52,7 +52,7 @@ func reportSent(s *session.Session, info step.Info, tasks []*step.Task, transien
 type Batches struct {
 	Count int `json:"count"`
 	// Gates has the gates that at least one batch has passed.
-	Gates []plans.Gate `json:"gates"`
+	Gates []string `json:"gates"`
 }
 
 // add counts a batch, and returns it with its number.
@@ -60,7 +60,7 @@ func (b *Batches) add(batch event.Batch) *event.Batch {
 	b.Count++
 	batch.Number = b.Count
 	passed := lists.Set(slices.Concat(b.Gates, batch.Gates))
-	b.Gates = lists.Filter(plans.GatesBeforeMoves, func(g plans.Gate) bool { return passed[g] })
+	b.Gates = lists.Filter(plans.GatesBeforeMoves, func(g string) bool { return passed[g] })
 	return &batch
 }
 

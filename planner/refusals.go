@@ -93,7 +93,7 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 // checkRefusal reports the reason for which the brokers have refused a topic's change, if any.
 func checkRefusal(t *topicModel, refusal error) {
 	if refusal != nil {
-		t.reject("refused_by_kafka", t.source(""), fmt.Sprintf("Kafka would refuse the change to topic %q", t.name),
+		t.reject(plans.RefusedByKafka, t.source(""), fmt.Sprintf("Kafka would refuse the change to topic %q", t.name),
 			"The brokers answered a validate-only request with "+refusal.Error(), diag.RemediesOf(refusal)...)
 	}
 }

@@ -233,7 +233,7 @@ func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *pl
 	if !p.Errored {
 		refusal := refusalByCluster(ctx, ws, snap, p)
 		for i := range refusal {
-			refusal[i].Code = merge.RefusedByKafka
+			refusal[i].Code = plans.RefusedByKafka
 		}
 		p.Diagnostics, p.Errored = append(p.Diagnostics, refusal...), len(refusal) > 0
 	}

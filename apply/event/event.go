@@ -70,7 +70,7 @@ type Batch struct {
 	// Bytes is the size of its copies, as far as it is known.
 	Bytes int64 `json:"bytes"`
 	// Gates lists the gates that at least one move of the batch has passed.
-	Gates []plans.Gate `json:"gates"`
+	Gates []string `json:"gates"`
 }
 
 // Progress is how far the moves of a plan have come.

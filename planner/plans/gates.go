@@ -6,23 +6,21 @@ import (
 	"ballast/config/diag"
 )
 
-// Gate names a check that apply makes before or during moves. A run uses the name when it waits.
-type Gate string
-
+// A gate is a check that apply makes before or during moves. A run uses its name when it waits.
 // These are the gates that plans and reports name. docs/gates.md also has the rarer ones.
 const (
-	GateBrokersAlive Gate = "targets_alive" // The brokers that get replicas are up.
-	GateInSync       Gate = "in_sync"       // The replicas of a move are in sync.
-	GateDiskSpace    Gate = "disk"          // A copy fits on its disk.
-	GateWriteDelay   Gate = "write_delay"   // Copies delay writes by less than max_write_delay.
+	GateBrokersAlive = "targets_alive" // The brokers that get replicas are up.
+	GateInSync       = "in_sync"       // The replicas of a move are in sync.
+	GateDiskSpace    = "disk"          // A copy fits on its disk.
+	GateWriteDelay   = "write_delay"   // Copies delay writes by less than max_write_delay.
 )
 
 // GatesBeforeMoves lists the gates that a batch must pass, in the order of their checks.
-var GatesBeforeMoves = []Gate{GateBrokersAlive, GateInSync, GateDiskSpace}
+var GatesBeforeMoves = []string{GateBrokersAlive, GateInSync, GateDiskSpace}
 
 // Gates returns the gates that guard the moves of a plan. It leaves out those that are turned off, or that lack
 // the facts to check every move.
-func (p *Plan) Gates() (gates []Gate) {
+func (p *Plan) Gates() (gates []string) {
 	copies := p.Summary.ReplicasAdded > 0 || len(p.LogDirMoves) > 0
 	lacksFacts := p.Estimate.UnknownSizes > 0 ||
 		slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "disk_unchecked" })

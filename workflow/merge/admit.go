@@ -22,9 +22,6 @@ import (
 // can call it many times.
 type Planner func(d *config.Desired, scope plans.Scope) *plans.Plan
 
-// RefusedByKafka is the code of an error that only the live brokers can cause, such as a missing right.
-const RefusedByKafka = "refused_by_kafka"
-
 // unit is a group of changes that are applied together or not at all.
 type unit struct {
 	// address is the address under which a plan reports errors about the unit.
@@ -309,7 +306,7 @@ func (a *admission) errorsOf(p *plans.Plan) map[plans.Address]string {
 		if d.Severity == diag.SeverityError {
 			errs[plans.Address(d.Address)] = reasonOf(d)
 		}
-		if d.Code == RefusedByKafka || d.Code == plans.ValueRefused {
+		if d.Code == plans.RefusedByKafka || d.Code == plans.ValueRefused {
 			a.byKafka = append(a.byKafka, reasonOf(d))
 		}
 	}

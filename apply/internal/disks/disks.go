@@ -74,9 +74,6 @@ type Claim struct {
 	Left int64
 }
 
-// Gate is the name of the gate that waits for space.
-const Gate = "disk"
-
 // New returns the Disks of a run, with the log dirs and replica sizes in the session's view.
 func New(s *session.Session, job *step.Job) *Disks {
 	d := &Disks{
@@ -266,7 +263,7 @@ func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event
 	if dir.refill > 0 {
 		afterRefill = fmt.Sprintf(" once it has fetched %s for replicas out of sync", phrase.Bytes(dir.refill))
 	}
-	return event.ClusterBlocker(Gate, dir.Broker, "Free space on it.",
+	return event.ClusterBlocker(plans.GateDiskSpace, dir.Broker, "Free space on it.",
 		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
 		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
 }

@@ -41,7 +41,7 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	// it can end with fewer live replicas than it began with.
 	kept := state.Without(m.After, added)
 	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
-		return event.PartitionBlocker("in_sync", tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).
+		return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).
 			LastingIf(h.IsLost(p, behind[0]))
 	}
 	if h.Unhealthy != nil || len(added) == 0 {
@@ -67,7 +67,7 @@ func (h *Health) NeedsSync(m plans.Move) bool {
 func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
 	for _, id := range brokers {
 		if !h.View.Alive[id] {
-			return event.ClusterBlocker("targets_alive", id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
+			return event.ClusterBlocker(plans.GateBrokersAlive, id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
 				LastingIf(h.WasDead[id])
 		}
 	}

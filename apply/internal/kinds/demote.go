@@ -94,7 +94,7 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	case isMoved, !state.SameSet(p.Target(), t.Move.After):
 		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.", "its replicas have changed").LastingIf(true)
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
-		return event.PartitionBlocker("in_sync", tp, leader, event.CheckReplica, "its new leader, broker %d, is out of sync", leader).
+		return event.PartitionBlocker(plans.GateInSync, tp, leader, event.CheckReplica, "its new leader, broker %d, is out of sync", leader).
 			LastingIf(true)
 	case k.isHandover(t):
 		return k.handoverGate(t)

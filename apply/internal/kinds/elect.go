@@ -70,7 +70,7 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 		return k.health.RunningMove(t.Partition())
 	}
 	if !slices.Contains(p.ISR, preferred) || !k.session.View.Alive[preferred] {
-		return event.PartitionBlocker("in_sync", t.Partition(), preferred, event.CheckReplica,
+		return event.PartitionBlocker(plans.GateInSync, t.Partition(), preferred, event.CheckReplica,
 			"its preferred leader, broker %d, is out of sync", preferred).
 			LastingIf(k.health.IsLost(p, preferred))
 	}

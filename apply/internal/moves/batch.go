@@ -11,7 +11,7 @@ var _ step.Batcher = (*Reassign)(nil)
 
 // DescribeBatch implements step.Batcher. It leaves out the gates that were skipped, or lacked their facts.
 func (k *Reassign) DescribeBatch(tasks []*step.Task) (batch event.Batch) {
-	checked := map[plans.Gate]bool{}
+	checked := map[string]bool{}
 	for _, t := range tasks {
 		m := k.byTask[t]
 		if k.health.NeedsSync(k.submitted(m)) {
@@ -25,6 +25,6 @@ func (k *Reassign) DescribeBatch(tasks []*step.Task) (batch event.Batch) {
 			}
 		}
 	}
-	batch.Gates = lists.Filter(plans.GatesBeforeMoves, func(g plans.Gate) bool { return checked[g] })
+	batch.Gates = lists.Filter(plans.GatesBeforeMoves, func(g string) bool { return checked[g] })
 	return batch
 }

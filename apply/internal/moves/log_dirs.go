@@ -306,7 +306,7 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case p.InFlight():
 		return k.health.RunningMove(t.Partition())
 	case to.Cordoned:
-		return event.ClusterBlocker(disks.Gate, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
+		return event.ClusterBlocker(plans.GateDiskSpace, id, "Remove the cordon, or plan again.", "%s is cordoned", to)
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
@@ -412,7 +412,7 @@ func (k *MoveLogDir) CancelUnsafe() (tried bool, err error) {
 			m.Fail(why + ", so its move was cancelled")
 		}
 		if len(refused) > 0 {
-			m.stuck = event.PartitionBlocker(disks.Gate, m.Partition(), m.replica.Broker,
+			m.stuck = event.PartitionBlocker(plans.GateDiskSpace, m.Partition(), m.replica.Broker,
 				"Act now: the move is throttled to the lowest rate, but not stopped.",
 				"%s, and %s", why, refused[0].Why).LastingIf(true)
 		}

@@ -209,7 +209,7 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case k.hasArrived(t, p):
 		k.completeRetarget(m, p)
 		if behind := k.session.View.CatchingUp(p); len(behind) > 0 && t.Status == step.Submitted && !t.Move.OnlyReordersFollowers() {
-			return step.InProgress(event.PartitionBlocker("in_sync", t.Partition(), behind[0], event.WaitForReplica,
+			return step.InProgress(event.PartitionBlocker(plans.GateInSync, t.Partition(), behind[0], event.WaitForReplica,
 				"its replica on broker %d is not in sync yet", behind[0]))
 		}
 		return step.Completed

@@ -136,7 +136,7 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 			return nil, false, event.PartitionBlocker("unknown", m.Partition(), g.session.View.Leader(m.Partition()), "Check that it answers.",
 				"its leader does not report its size")
 		case dir == nil:
-			return nil, false, event.ClusterBlocker(disks.Gate, id, "Repair it, or plan again.",
+			return nil, false, event.ClusterBlocker(plans.GateDiskSpace, id, "Repair it, or plan again.",
 				"all log dirs of broker %d are offline, cordoned or draining", id)
 		case !g.disks.Fits(dir, size):
 			return nil, false, g.disks.NoSpace(dir, m.Partition(), size)

@@ -86,14 +86,14 @@ func batchWords(a config.Apply) string {
 }
 
 // gateWords lists what gates require.
-func gateWords(gates []plans.Gate, a config.Apply) string {
-	words := map[plans.Gate]string{
+func gateWords(gates []string, a config.Apply) string {
+	words := map[string]string{
 		plans.GateBrokersAlive: "brokers alive",
 		plans.GateInSync:       "replicas in sync",
 		plans.GateDiskSpace:    "disk space",
 		plans.GateWriteDelay:   "write delay under " + a.MaxWriteDelay.Duration().String(),
 	}
-	return strings.Join(lists.Map(gates, func(g plans.Gate) string { return words[g] }), ", ")
+	return strings.Join(lists.Map(gates, func(g string) string { return words[g] }), ", ")
 }
 
 // handoverWords returns a suffix that counts the leaders that move before their partition is copied, or "".
