@@ -124,7 +124,7 @@ func (res *Result) endPlan(l *loop, o Options) error {
 		return fmt.Errorf("%s could not be restored", phrase.List("%s", settings.KeysOf(left)))
 	}
 	copies := res.Counts.ReplicasAdded + res.Counts.LogDirMoves
-	res.Verified.ThrottlesRemoved = copies > 0 && len(l.session.Recorded.SortedSettings()) == 0
+	res.Verified.ThrottlesRemoved = copies > 0 && len(l.session.Recorded.Settings) == 0
 	if l.session.Recorded.Begin == nil || l.session.Recorded.Complete() {
 		return nil
 	}

@@ -50,7 +50,7 @@ func (r *applyRun) checkPlan() error {
 	if want := r.request.ExpectDigest; want != "" && want != p.Digest && want != r.digestAsDeclared() {
 		return diag.Fail("This is not the expected plan",
 			"The plan's digest is %s, but -expect-digest is %s.\nNothing was written. To review this plan: %s",
-			p.Digest, phrase.Safe(want), r.ws.Suggest("plan", targetFlags(p.Targets)...))
+			p.Digest, phrase.Safe(want), r.ws.Suggest("plan", phrase.TargetFlags(p.Targets)...))
 	}
 	return apply.CheckPlan(p)
 }
@@ -179,6 +179,6 @@ func (r *applyRun) planAgain(file string) phrase.Command {
 	if r.Plan.Review != nil {
 		flags = append(flags, "-base", "COMMIT")
 	}
-	flags = append(flags, targetFlags(r.Plan.Targets)...)
+	flags = append(flags, phrase.TargetFlags(r.Plan.Targets)...)
 	return phrase.PlanCommand.With(append(flags, "-out", file)...)
 }

@@ -335,7 +335,7 @@ func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
 	switch {
 	case diag.HasErrors(r.Diagnostics):
-		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, isError)]
+		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, diag.IsError)]
 		return diag.Fail("The configuration would have errors", "The first is: %s. %s\n"+
 			"No file was changed. Edit the blocks by hand, or select other topics with -topic.", first.Summary, first.Detail)
 	case o.Update || (len(r.Files) > 0 && !onlyConnects):

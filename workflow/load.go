@@ -84,7 +84,7 @@ func (ws *workspace) checkLoaded(scope plans.Scope) error {
 // shownError returns an error that matches diag.ErrShown. Its text is the first error among the diagnostics, for
 // a caller without a reporter.
 func shownError(diags []diag.Diagnostic) error {
-	if i := slices.IndexFunc(diags, isError); i >= 0 {
+	if i := slices.IndexFunc(diags, diag.IsError); i >= 0 {
 		return shownFailure{&diag.Failure{Diagnostic: diags[i]}}
 	}
 	return diag.ErrShown

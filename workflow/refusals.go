@@ -33,7 +33,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	trial := trialOf(p)
 	refusals, noAnswer := seen.client.Refusals(ctx, trial)
 	maps.DeleteFunc(refusals, func(topic string, err error) bool {
-		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, changeOf(p, topic))
+		return errors.Is(err, kerr.InvalidReplicaAssignment) && mustWait(seen.snapshot, p.ChangeOf(topic))
 	})
 	// A second trial without replica assignments shows whether the cluster only refuses the choice of brokers.
 	// The result only affects the advice.
@@ -49,7 +49,7 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 	}
 	reasons := map[string]error{}
 	for topic, err := range refusals {
-		advice, remedies := refusalAdvice(changeOf(p, topic), withoutBrokers[topic] == nil)
+		advice, remedies := refusalAdvice(p.ChangeOf(topic), withoutBrokers[topic] == nil)
 		reasons[topic] = diag.WithRemedies(fmt.Errorf("%s\n%s", phrase.Safe(err.Error()), advice), remedies...)
 	}
 	return reasons, noAnswer
@@ -66,12 +66,6 @@ func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (_ m
 		reasons[e] = phrase.Safe(err.Error())
 	}
 	return reasons, noAnswer
-}
-
-// changeOf returns the change of a topic. The plan must have one.
-func changeOf(p *plans.Plan, topic string) *plans.Change {
-	at, _ := slices.BinarySearchFunc(p.Changes, topic, func(c plans.Change, name string) int { return strings.Compare(c.Topic, name) })
-	return &p.Changes[at]
 }
 
 // refusalAdvice says what to do about a change that the brokers refuse.

@@ -247,7 +247,7 @@ func (r *review) connectForReview(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(h.Latest.Diagnostics, isError); i >= 0 {
+	if i := slices.IndexFunc(h.Latest.Diagnostics, diag.IsError); i >= 0 {
 		return &diag.Failure{Diagnostic: h.Latest.Diagnostics[i]}
 	}
 	r.ws.Loaded.Desired.Cluster = h.Latest.Desired.Cluster

@@ -88,7 +88,7 @@ const localJournalCaution = "A local journal bypasses the cluster's lock and any
 
 // withLocalJournal makes a repair work without the journal's topic.
 func (ws *workspace) withLocalJournal(r diag.Remedy) diag.Remedy {
-	r.Command = phrase.ApplyCommand.With("-local-journal", ws.Options.Dir).With(targetFlags(r.Command.Targets())...).With(ws.repairFlags...)
+	r.Command = phrase.ApplyCommand.With("-local-journal", ws.Options.Dir).With(phrase.TargetFlags(r.Command.Targets())...).With(ws.repairFlags...)
 	r.Notes = append(r.Notes, localJournalCaution)
 	return r
 }
@@ -131,8 +131,7 @@ func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 // canResume reports whether -resume would finish the work that the files ask for. It would not if the plan had to
 // leave partitions out, for instance during a restart.
 func canResume(d *config.Desired, p *plans.Plan, live *state.Snapshot) bool {
-	isWhole := !slices.ContainsFunc(p.Unmet, func(u plans.Unmet) bool { return u.Fails() })
-	return isWhole && !plans.HasStaleReplicas(p, live) && !isWithdrawn(d, p) && len(deadBrokersInTheWay(d, p)) == 0
+	return !p.IsIncomplete() && !plans.HasStaleReplicas(p, live) && !isWithdrawn(d, p) && len(deadBrokersInTheWay(d, p)) == 0
 }
 
 // isWithdrawn reports whether a plan does something that the files no longer ask for.

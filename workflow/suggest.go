@@ -84,14 +84,6 @@ func (in Invocation) inheritedFlags(command string) (words []string) {
 	return words
 }
 
-// targetFlags returns a -target flag for each address.
-func targetFlags(addresses []string) (words []string) {
-	for _, address := range addresses {
-		words = append(words, "-target", address)
-	}
-	return words
-}
-
 func (o Options) hasFlag(command, flag string) bool {
 	return o.HasFlag == nil || o.HasFlag(command, flag)
 }

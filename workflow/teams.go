@@ -50,11 +50,9 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 		return
 	}
 	if s := (&teamFilter{seen: seen, desired: d, objections: errorsOf}); s.separate(ctx, p) != nil {
-		p.Diagnostics = slices.Concat(s.errors, slices.DeleteFunc(p.Diagnostics, isError))
+		p.Diagnostics = slices.Concat(s.errors, slices.DeleteFunc(p.Diagnostics, diag.IsError))
 	}
 }
-
-func isError(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError }
 
 // errorsOf returns the errors that keep a plan from being applied.
 func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnostics, p.IsBlockedBy) }

@@ -141,12 +141,12 @@ func (s *State) NextCommand(live *state.Snapshot) phrase.Command {
 	case live == nil || !plans.HasStaleReplicas(p, live):
 		return phrase.ResumeCommand
 	case len(p.Scope.Keys) > 0: // Targeting whole addresses would also reset other settings.
-		return phrase.ApplyTargetsCommand(p.Targets)
+		return phrase.ApplyCommand.With(phrase.TargetFlags(p.Targets)...)
 	}
 	const maxTargets = 10
 	targets := slices.Sorted(maps.Keys(p.Work()))
 	if len(targets) > 0 && len(targets) <= maxTargets {
-		return phrase.ApplyTargetsCommand(targets)
+		return phrase.ApplyCommand.With(phrase.TargetFlags(targets)...)
 	}
 	return phrase.PlanCommand
 }

@@ -8,7 +8,6 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/planner"
-	"ballast/planner/plans"
 	"ballast/state"
 )
 
@@ -133,8 +132,8 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	if len(d.Diagnostics) > 0 {
 		return existing
 	}
-	change := slices.IndexFunc(p.Changes, func(c plans.Change) bool { return c.Topic == t.Name })
-	if change < 0 {
+	change := p.ChangeOf(t.Name)
+	if change == nil {
 		d.Diagnostics = append(d.Diagnostics, diag.Diagnostic{
 			Severity: diag.SeverityError,
 			Code:     "not_planned",
@@ -146,7 +145,7 @@ func placeByBallast(r *Request, d *Document, existing replicas) replicas {
 	}
 	out := make(replicas, d.Partitions)
 	copy(out, existing)
-	for _, a := range p.Changes[change].Assignments {
+	for _, a := range change.Assignments {
 		out[a.Partition] = a.After
 	}
 	return out

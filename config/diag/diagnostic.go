@@ -109,9 +109,12 @@ func (d Diagnostic) Message() string {
 	return strings.TrimSpace(cmp.Or(d.Effect, d.Summary) + ". " + d.FullDetail())
 }
 
+// IsError reports whether a diagnostic is an error.
+func IsError(d Diagnostic) bool { return d.Severity == SeverityError }
+
 // HasErrors reports whether any of the diagnostics is an error.
 func HasErrors(diags []Diagnostic) bool {
-	return slices.ContainsFunc(diags, func(d Diagnostic) bool { return d.Severity == SeverityError })
+	return slices.ContainsFunc(diags, IsError)
 }
 
 // ErrorAt returns an error that points at a part of a file.

@@ -47,13 +47,12 @@ func ApplyBrokersCommand[ID ~int32](ids ...ID) Command {
 	return command
 }
 
-// ApplyTargetsCommand returns the command that applies only the given addresses. Without any, it applies everything.
-func ApplyTargetsCommand[Address ~string](addresses []Address) Command {
-	command := ApplyCommand
+// TargetFlags returns a -target flag for each address.
+func TargetFlags[Address ~string](addresses []Address) (words []string) {
 	for _, address := range addresses {
-		command = command.With("-target", string(address))
+		words = append(words, "-target", string(address))
 	}
-	return command
+	return words
 }
 
 // With returns a copy of the command with more arguments.

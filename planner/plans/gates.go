@@ -27,7 +27,7 @@ func (p *Plan) Gates() (gates []string) {
 	if copies {
 		gates = append(gates, GateBrokersAlive)
 	}
-	if p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0 {
+	if p.MovesReplicasOrLeaders() {
 		gates = append(gates, GateInSync)
 	}
 	if copies && !lacksFacts {

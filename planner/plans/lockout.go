@@ -27,7 +27,7 @@ func Lockouts(p *Plan, live *state.Snapshot, isByTeam func(config.Grantee) bool)
 	all := slices.Concat(t.ballastLockouts(isByTeam), t.brokerLockouts(), t.firstClusterACLLockouts())
 	for _, same := range lists.GroupBy(all, func(d diag.Diagnostic) string { return d.Address }) {
 		if diag.HasErrors(same) {
-			same = lists.Filter(same, func(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError })
+			same = lists.Filter(same, diag.IsError)
 		}
 		found = append(found, slices.CompactFunc(same, func(a, b diag.Diagnostic) bool { return a.Code == b.Code })...)
 	}

@@ -1,6 +1,8 @@
 package plans
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"ballast/config"
@@ -272,6 +274,15 @@ func (p *Plan) Drains() []Address {
 		}
 	}
 	return drains
+}
+
+// ChangeOf returns the change of a topic, or nil if the plan has none.
+func (p *Plan) ChangeOf(topic string) *Change {
+	at, found := slices.BinarySearchFunc(p.Changes, topic, func(c Change, name string) int { return cmp.Compare(c.Topic, name) })
+	if !found {
+		return nil
+	}
+	return &p.Changes[at]
 }
 
 // Hosted reports whether the plan changes topics in a cluster that places replicas itself. It is

@@ -61,8 +61,8 @@ func (p *Plan) asksForTopic(e *Edit) bool {
 
 // assigns reports whether the plan has an assignment for a partition.
 func (p *Plan) assigns(tp state.TopicPartition) bool {
-	at, found := slices.BinarySearchFunc(p.Changes, tp.Topic, func(c Change, name string) int { return cmp.Compare(c.Topic, name) })
-	return found && p.Changes[at].Assignment(tp.Partition) != nil
+	c := p.ChangeOf(tp.Topic)
+	return c != nil && c.Assignment(tp.Partition) != nil
 }
 
 // checkDrain corrects a remainder if a draining broker is empty after all, or keeps more replicas than planned.

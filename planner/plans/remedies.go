@@ -62,7 +62,7 @@ var HostedAdvice = diag.Remedy{
 func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag.Remedy {
 	file := ReassignmentFile{Version: 1}
 	for _, tp := range moves {
-		if p := s.Partition(tp); len(state.Without(p.ISR, p.Adding)) > 0 {
+		if p := s.Partition(tp); state.CountWithout(p.ISR, p.Adding) > 0 {
 			file.Partitions = append(file.Partitions, ReassignedPartition{Topic: tp.Topic, Partition: tp.Partition, Replicas: p.Target()})
 		}
 	}

@@ -22,6 +22,11 @@ const RefusedByKafka = "refused_by_kafka"
 // RepairIncomplete is the code of the warning about lost replicas that fit on no other disk.
 const RepairIncomplete = "repair_incomplete"
 
+// MovesReplicasOrLeaders reports whether the plan adds or removes a replica, or moves a leader.
+func (p *Plan) MovesReplicasOrLeaders() bool {
+	return p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0
+}
+
 // LeavesLostReplicas reports whether some lost replicas are not rebuilt for lack of disk space. The cluster then
 // differs from the files even if the plan is empty, or has been applied.
 func (p *Plan) LeavesLostReplicas() bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
+	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -71,7 +72,7 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 	scope := plans.OnlyKeys(lists.Map(rules, func(c *change) plans.Key { return c.Key }))
 	p := planner.Make(desiredFor(rules, &head.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
-	w, hasError := workOf(p), lists.Set(lists.Map(lists.Filter(p.Diagnostics, isError), addressOf))
+	w, hasError := workOf(p), lists.Set(lists.Map(lists.Filter(p.Diagnostics, diag.IsError), addressOf))
 	for _, c := range rules {
 		if !w.byAddress[c.Address] && w.unfinished[c.Key] == "" && !hasError[c.Address] && !hasError[""] {
 			c.verdict = done

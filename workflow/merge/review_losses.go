@@ -54,9 +54,8 @@ func (r *reviewer) mayHaveRecords(c *change) bool {
 // compares the declarations in the base and the head.
 func (r *reviewer) configLoss(c *change) string {
 	name := topicOf(c.Key)
-	i, planned := slices.BinarySearchFunc(r.plan.Changes, name, func(c plans.Change, name string) int { return cmp.Compare(c.Topic, name) })
-	if planned {
-		if k := r.plan.Changes[i].Changed(c.Item); k != nil && k.LosesData() {
+	if planned := r.plan.ChangeOf(name); planned != nil {
+		if k := planned.Changed(c.Item); k != nil && k.LosesData() {
 			return k.DataLoss
 		}
 	}

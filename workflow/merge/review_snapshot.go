@@ -55,7 +55,7 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	after.unplanned = lists.Set(lists.Map(uncertain, addressOf))
 	p = after.Review(afterJob)
 	p.Diagnostics = slices.DeleteFunc(p.Diagnostics, func(d diag.Diagnostic) bool {
-		return isError(d) && d.Code == "data_loss" && after.unplanned[addressOf(d)]
+		return diag.IsError(d) && d.Code == "data_loss" && after.unplanned[addressOf(d)]
 	})
 	for _, d := range uncertain {
 		d.Severity, d.Code = diag.SeverityWarning, "may_stay_pending"
@@ -75,14 +75,12 @@ func (pr *PullRequest) assumedErrors(p *plans.Plan, beforeJob Planner) []diag.Di
 	}
 	together := *pr
 	together.Base = applied.versions
-	isCertain := lists.Set(lists.Map(lists.Filter(together.Review(beforeJob).Diagnostics, isError), addressOf))
+	isCertain := lists.Set(lists.Map(lists.Filter(together.Review(beforeJob).Diagnostics, diag.IsError), addressOf))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
 		isCertain[k.Address] = isCertain[k.Address] || (k.Loss != "" && differs(k.Key, applied, head))
 	}
-	return lists.Filter(p.Diagnostics, func(d diag.Diagnostic) bool { return isError(d) && d.Address != "" && !isCertain[addressOf(d)] })
+	return lists.Filter(p.Diagnostics, func(d diag.Diagnostic) bool { return diag.IsError(d) && d.Address != "" && !isCertain[addressOf(d)] })
 }
-
-func isError(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError }
 
 func addressOf(d diag.Diagnostic) plans.Address { return plans.Address(d.Address) }

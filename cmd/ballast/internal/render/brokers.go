@@ -20,11 +20,6 @@ import (
 
 // This file builds the tables of brokers that plans and status reports show.
 
-// movesSomething reports whether a plan moves replicas or leaders.
-func movesSomething(p *plans.Plan) bool {
-	return p.Summary.ReplicasAdded+p.Summary.ReplicasRemoved+p.Summary.LeadersMoved > 0
-}
-
 // concernsBrokers reports whether the load of brokers matters to a plan's reader: the plan drains, repairs or balances,
 // or it takes at least longPlanSeconds.
 func concernsBrokers(p *plans.Plan) bool {
@@ -40,7 +35,7 @@ func concernsBrokers(p *plans.Plan) bool {
 // change most, and adds a line with the highest usage of any broker.
 func writeBrokers(t *layout.Writer, p *plans.Plan) {
 	list := slices.DeleteFunc(slices.Clone(p.Brokers), isUnaffected)
-	if !movesSomething(p) || len(list) == 0 || !(t.Full || concernsBrokers(p)) {
+	if !p.MovesReplicasOrLeaders() || len(list) == 0 || !(t.Full || concernsBrokers(p)) {
 		return
 	}
 	shown := highest(list, t.ShownCount(len(list), layout.FoldBrokers), relativeChange)

@@ -64,7 +64,7 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 	if e := p.Estimate; e.Unwritable > 0 {
 		add("Writes", writableWords(e))
 	}
-	if p.Failover != nil && (movesSomething(p) || reorderings(p) > 0) && (isFull || concernsBrokers(p)) {
+	if p.Failover != nil && (p.MovesReplicasOrLeaders() || reorderings(p) > 0) && (isFull || concernsBrokers(p)) {
 		if words := failoverWords(p.Failover); words != "" {
 			add("Failover", words)
 		}

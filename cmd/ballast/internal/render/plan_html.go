@@ -29,7 +29,7 @@ func HTML(w io.Writer, p *plans.Plan) error {
 		v.Tone = "loss"
 	}
 	v.Tables = slices.Concat(keyTable(p), valueTable(p), planLogDirs(p), planSiteTable(p))
-	if movesSomething(p) {
+	if p.MovesReplicasOrLeaders() {
 		v.Brokers = brokerTable(p.Brokers)
 		v.BrokersNote = usageNote(planUsages(p.Brokers))
 	}

@@ -70,7 +70,7 @@ func summary(p *plans.Plan, withWork bool) string {
 func outlook(p *plans.Plan) string {
 	switch {
 	case !p.CanApply():
-		errors := len(lists.Filter(notices(p), func(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError }))
+		errors := len(lists.Filter(notices(p), diag.IsError))
 		return " " + phrase.Count(errors, "error") + ": this plan cannot be applied."
 	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return " Without allow_data_loss, apply will refuse."
