@@ -246,15 +246,7 @@ func TestATakeoverIsKilledAnywhereAndRunAgain(t *testing.T) {
 		t.Skip("a sweep of faults")
 	}
 	t.Parallel()
-	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
-		for more := true; more; {
-			k.at++
-			t.Run(fmt.Sprintf("%+v", k), func(t *testing.T) {
-				more = false
-				more = takeoverKilledAt(t, k)
-			})
-		}
-	}
+	atEachKillPoint(t, takeoverKilledAt)
 }
 
 func takeoverKilledAt(t *testing.T, k killPoint) (wasKilled bool) {

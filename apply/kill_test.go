@@ -37,6 +37,19 @@ type killPoint struct {
 	before bool
 }
 
+// atEachKillPoint runs a subtest before and after each write, and after each journal record. The function try
+// reports whether later points are worth trying.
+func atEachKillPoint(t *testing.T, try func(t *testing.T, k killPoint) (more bool)) {
+	t.Helper()
+	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
+		for more := true; more; {
+			k.at++
+			more = false // A subtest that fails or is not selected must end the loop.
+			t.Run(fmt.Sprintf("%+v", k), func(t *testing.T) { more = try(t, k) })
+		}
+	}
+}
+
 var errDead = errors.New("killed")
 
 // step performs one cluster write or journal record by calling do. At the kill point, it kills the
@@ -185,19 +198,17 @@ func killedAndRunAgain(t *testing.T, k killPoint) bool {
 // A cancel that was killed at any point finishes when it is run again.
 func TestACancelIsKilledAnywhereAndRunAgain(t *testing.T) {
 	t.Parallel()
-	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
-		for more := true; more; {
-			k.at++
-			l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
-			l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
-			l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
-				_, _ = harness.Cancel(ctx, l.checker, e, false)
-				more = ctx.Err() != nil
-			})
-			l.cancel(false)
-			if p := l.partition("orders", 0); fmt.Sprint(p.Replicas) != "[1 3]" || l.throttles() != "" {
-				t.Errorf("killed at %+v: %+v, throttles %s\n%s", k, p, l.throttles(), l.eventLog())
-			}
+	atEachKillPoint(t, func(t *testing.T, k killPoint) (more bool) {
+		l := newLab(t, liveTopic("orders", 100*mb, list(1, 3)))
+		l.applyInterrupted(l.plan(desiredState(5*mb, pinnedTopic("orders", list(5, 3)))))
+		l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
+			_, _ = harness.Cancel(ctx, l.checker, e, false)
+			more = ctx.Err() != nil
+		})
+		l.cancel(false)
+		if p := l.partition("orders", 0); fmt.Sprint(p.Replicas) != "[1 3]" || l.throttles() != "" {
+			t.Errorf("killed at %+v: %+v, throttles %s\n%s", k, p, l.throttles(), l.eventLog())
 		}
-	}
+		return more
+	})
 }

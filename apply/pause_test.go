@@ -162,22 +162,20 @@ func TestAPauseHoldsBackTheBalanceOfLeaders(t *testing.T) {
 
 func TestAPauseIsKilledAnywhere(t *testing.T) {
 	t.Parallel()
-	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
-		for more := true; more; {
-			k.at++
-			l, d := newStoppedLab(t)
-			l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
-				_, _ = harness.Pause(ctx, l.checker, e, time.Hour)
-				more = ctx.Err() != nil
-			})
-			if got := l.throttles(); !strings.Contains(got, "broker 5 follower") || !strings.Contains(got, "follower.replication.throttled.replicas=0:5") {
-				t.Errorf("killed at %+v: throttles:\n%s\nwant one for the copy to broker 5", k, got)
-			}
-			l.expectStopped(nil)
-			l.expectThrottles(slowedOrders)
-			l.unpause()
-			l.expectDone(nil)
-			l.expectConverged(d, "")
+	atEachKillPoint(t, func(t *testing.T, k killPoint) (more bool) {
+		l, d := newStoppedLab(t)
+		l.inKillableProcess(k, func(ctx context.Context, e apply.Env) {
+			_, _ = harness.Pause(ctx, l.checker, e, time.Hour)
+			more = ctx.Err() != nil
+		})
+		if got := l.throttles(); !strings.Contains(got, "broker 5 follower") || !strings.Contains(got, "follower.replication.throttled.replicas=0:5") {
+			t.Errorf("killed at %+v: throttles:\n%s\nwant one for the copy to broker 5", k, got)
 		}
-	}
+		l.expectStopped(nil)
+		l.expectThrottles(slowedOrders)
+		l.unpause()
+		l.expectDone(nil)
+		l.expectConverged(d, "")
+		return more
+	})
 }

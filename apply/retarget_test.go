@@ -166,16 +166,10 @@ func TestARetargetIsKilledAnywhereAndRunAgain(t *testing.T) {
 		t.Skip("a sweep of faults")
 	}
 	t.Parallel()
-	for _, k := range []killPoint{{write: true, before: true}, {write: true}, {}} {
-		for more := true; more; {
-			k.at++
-			for _, next := range []string{"resume", "apply", "revert"} {
-				t.Run(fmt.Sprintf("%+v %s", k, next), func(t *testing.T) {
-					more = false
-					more = retargetKilledAt(t, k, next)
-				})
-			}
-		}
+	for _, next := range []string{"resume", "apply", "revert"} {
+		t.Run(next, func(t *testing.T) {
+			atEachKillPoint(t, func(t *testing.T, k killPoint) bool { return retargetKilledAt(t, k, next) })
+		})
 	}
 }
 
