@@ -61,7 +61,7 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		canWait := isTemporary && (c.wasQuick || time.Now().Before(deadline))
 		if passedTwice || !canWait {
 			if err == nil && slices.ContainsFunc(r.Reasons, func(f check.Finding) bool { return f.Remedies != nil }) {
-				ws.lastSeen = c.failed
+				ws.noteJournalHealth(c.failed)
 				ws.readObstacles(ctx)
 			}
 			return r, err

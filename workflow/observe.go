@@ -154,7 +154,8 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 			Remedies: diag.RemediesOf(err),
 		})
 	}
-	seen.client, seen.live, ws.lastSeen = ws.Client, snap, snap
+	seen.client, seen.live = ws.Client, snap
+	ws.noteJournalHealth(snap)
 	if err == nil && !extra.onlyEdits {
 		ws.readObstacles(ctx)
 	}

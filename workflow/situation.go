@@ -12,6 +12,7 @@ import (
 	"ballast/planner"
 	"ballast/planner/plans"
 	"ballast/state"
+	"ballast/state/kafka"
 )
 
 // This file fits a remedy to the situation in which it is shown. It uses only what the command has already read.
@@ -33,6 +34,12 @@ func (in Invocation) Complete(r diag.Remedy) diag.Remedy {
 	}
 	r.First, r.Command = in.withFlags(r.First), in.withFlags(r.Command)
 	return r
+}
+
+// noteJournalHealth sets isJournalDown from a snapshot, which can be nil. The workspace does not keep the snapshot,
+// because it is large, and a run can last for days.
+func (ws *workspace) noteJournalHealth(s *state.Snapshot) {
+	ws.isJournalDown = s != nil && kafka.IsLogUnwritable(s, ws.Loaded.Desired.Journal.Topic)
 }
 
 // readObstacles reads the pause and the lock, for a command that does not need them otherwise. A failed read only
@@ -60,7 +67,7 @@ func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 	if !needsJournal || ws.Journal == nil || slices.Contains(r.Command, "-local-journal") {
 		return r
 	}
-	isDown := ws.topicLog != nil && ws.lastSeen != nil && ws.topicLog.IsUnwritable(ws.lastSeen)
+	isDown := ws.topicLog != nil && ws.isJournalDown
 	isLocked := waitsForLock && ws.Journal.WasHeldByAnother()
 	isPaused := name == "apply" && ws.Journal.PauseAt(time.Now()) != nil
 	switch {

@@ -205,7 +205,7 @@ func (m measuredCluster) Snapshot(ctx context.Context) (*state.Snapshot, error) 
 	}
 	if err == nil {
 		m.AddVoters(ctx, snap)
-		m.ws.lastSeen = snap
+		m.ws.noteJournalHealth(snap)
 	}
 	return snap, err
 }

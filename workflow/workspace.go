@@ -25,8 +25,8 @@ type workspace struct {
 
 	// topicLog is the log behind Journal if the journal is a Kafka topic, and nil otherwise.
 	topicLog *kafka.Log
-	// lastSeen is the last reading of the live cluster, or nil.
-	lastSeen *state.Snapshot
+	// isJournalDown is true if a journal in Kafka could not be written or locked when the cluster was last read.
+	isJournalDown bool
 	// declared caches the result of declarations.
 	declared *config.Desired
 	// scope decides which errors in the configuration stop loadValid. Errors at addresses outside of it are

@@ -182,15 +182,15 @@ func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 	return nil
 }
 
-// IsUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
+// IsLogUnwritable reports whether a snapshot shows that the journal refuses writes. It checks the topic, and the
 // partition of __consumer_offsets that stores the lock.
-func (l *Log) IsUnwritable(s *state.Snapshot) bool {
+func IsLogUnwritable(s *state.Snapshot, topic string) bool {
 	// Kafka chooses that partition by Java's String.hashCode of the group's name.
 	var hash int32
-	for _, r := range l.opts.Topic {
+	for _, r := range topic {
 		hash = 31*hash + r
 	}
-	return slices.ContainsFunc([]string{l.opts.Topic, "__consumer_offsets"}, func(name string) bool {
+	return slices.ContainsFunc([]string{topic, "__consumer_offsets"}, func(name string) bool {
 		t := s.Topic(name)
 		if t == nil || len(t.Partitions) == 0 {
 			return false

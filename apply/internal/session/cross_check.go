@@ -8,6 +8,9 @@ import (
 	"ballast/state"
 )
 
+// maxCrossCheckTopics limits the topics per request, and so the memory that the two answers take.
+const maxCrossCheckTopics = 500
+
 // ConfirmedByOthers double-checks the session's view right before a write. It asks two brokers about the
 // items' topics, and returns the items for which neither contradicts the view's ISRs. The caller leaves
 // the other items for a later round. An item whose topic is not in the view always passes.
@@ -16,17 +19,19 @@ import (
 // have lost contact with the controller, or the ISRs may have changed during a slow request.
 func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T {
 	topics := lists.Filter(lists.Map(items, topicOf), func(name string) bool { return s.View.Topic(name) != nil })
-	if len(topics) == 0 {
-		return items
-	}
-	topics = lists.SortedUnique(topics)
-	answers := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics)
-	unconfirmed := map[string]bool{}
-	for _, name := range topics {
-		contradicts := func(answer *state.Snapshot) bool { return contradictsISRs(s.View.Topic(name), answer.Topic(name)) }
-		if len(answers) == 0 || slices.ContainsFunc(answers, contradicts) {
-			unconfirmed[name] = true
-			slog.Debug("two brokers do not confirm the ISRs", "topic", name, "answers", len(answers))
+	unconfirmed := lists.Set(topics)
+	for chunk := range slices.Chunk(lists.SortedUnique(topics), maxCrossCheckTopics) {
+		answers := s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), chunk)
+		if len(answers) == 0 {
+			slog.Debug("two brokers do not confirm the ISRs", "answers", 0)
+			unconfirmed = lists.Set(topics) // The wait for an answer has made the earlier ones stale.
+			break
+		}
+		for _, name := range chunk {
+			contradicts := func(answer *state.Snapshot) bool { return contradictsISRs(s.View.Topic(name), answer.Topic(name)) }
+			if unconfirmed[name] = slices.ContainsFunc(answers, contradicts); unconfirmed[name] {
+				slog.Debug("two brokers do not confirm the ISRs", "topic", name)
+			}
 		}
 	}
 	return lists.Filter(items, func(item T) bool { return !unconfirmed[topicOf(item)] })

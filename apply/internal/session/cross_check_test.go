@@ -1,6 +1,8 @@
 package session_test
 
 import (
+	"fmt"
+	"slices"
 	"testing"
 
 	. "ballast/apply/internal/fixture"
@@ -39,4 +41,17 @@ func TestNoWriteReliesOnAnOutdatedViewOfItsTopic(t *testing.T) {
 		confirmed := session.ConfirmedByOthers(f.Session, []string{"orders"}, func(topic string) string { return topic })
 		Expect(t, name, len(confirmed), 0)
 	}
+}
+
+func TestEachOfManyTopicsIsConfirmed(t *testing.T) {
+	f := NewFixture(t, "1,2")
+	f.Session.View.Topics, f.Stub.Live = nil, &state.Snapshot{}
+	var names []string
+	for i := range 1200 {
+		names = append(names, fmt.Sprintf("t%04d", i))
+		f.Session.View.Topics = append(f.Session.View.Topics, state.Topic{Name: names[i]})
+	}
+	f.Stub.Live.Topics = f.Session.View.Topics[1:1199]
+	confirmed := session.ConfirmedByOthers(f.Session, names, func(topic string) string { return topic })
+	Expect(t, "all but the first and the last", slices.Equal(confirmed, names[1:1199]), true)
 }
