@@ -89,7 +89,7 @@ func (ws *workspace) assessOpenChanges(ctx context.Context, cursor journal.Curso
 			return nil, err
 		}
 	}
-	open, err := m.Assess(planner.Options{Ours: seen.options.Ours, OursInLogDir: seen.options.OursInLogDir})
+	open, err := m.Assess(planner.Options{Ours: seen.options.Ours, OursInLogDir: seen.options.OursInLogDir, InheritedCopies: seen.options.InheritedCopies})
 	for i := range open {
 		if len(merged) > 0 && open[i].Opened.Equal(m.Now) { // No job has seen the change.
 			open[i].Opened = merged[0].At
