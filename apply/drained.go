@@ -79,7 +79,8 @@ func describeDrained(s *session.Session, b state.BrokerID) (message string, empt
 	}
 	left := lists.Map(dirs[0].Replicas, func(r state.ReplicaSize) state.TopicPartition { return r.TopicPartition })
 	if len(left) > 0 {
-		return fmt.Sprintf("Broker %d can be removed. Its log dirs have directories that no partition uses: %s",
+		return fmt.Sprintf("Broker %d can be removed, unless it has topics that ballast cannot see. "+
+			"Its log dirs have directories that no visible partition uses: %s",
 			b, phrase.List("%s", left)), false
 	}
 	return fmt.Sprintf("Broker %d is empty, and can be removed", b), true
