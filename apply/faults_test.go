@@ -152,7 +152,7 @@ func TestWhatSomebodyElseChanges(t *testing.T) {
 		topic, why string
 		change     func(*lab) error
 	}{
-		{"orders", `retention.ms is now "7"`, func(l *lab) error { return l.ForeignConfig(topic("orders"), "retention.ms", ptr("7")) }},
+		{"orders", `retention.ms is now 7 ms`, func(l *lab) error { return l.ForeignConfig(topic("orders"), "retention.ms", ptr("7")) }},
 		{"orders", "it no longer exists", func(l *lab) error { return l.ForeignDelete("orders") }},
 		{"orders", "it already exists, but it has 5 partitions", func(l *lab) error { return l.ForeignPartitions("orders", 5) }},
 		{"orders", "its replicas are now [4]", func(l *lab) error {

@@ -116,7 +116,7 @@ func TestAMergeDoesNotRepeatARequestThatWasSentLongAgo(t *testing.T) {
 	r := newRepository(t)
 	since := r.commit(configs{"kafka": prodBlock + `topic "a" {}`})
 	head := r.commit(configs{"kafka": prodBlock + `topic "a" { config = { "segment.ms" = "1d" } }`})
-	key := journal.OpenChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: since, SinceDir: "kafka", Expected: []string{plans.Absent}}
+	key := journal.OpenChange{Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: since, SinceDir: "kafka", Expected: []plans.OwnValue{plans.Absent}}
 	for _, sent := range [][]journal.Sent{nil, {{At: time.Now().Add(-time.Hour)}}} {
 		key.Sent = sent
 		planned, m := r.planMerge(snapshotOf("a"), journal.Cursor{Commit: head, Open: []journal.OpenChange{key}})

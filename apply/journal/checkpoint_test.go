@@ -90,7 +90,7 @@ func drawRecords(t *rapid.T) []Record {
 	request := MoveRequest(plans.Reassign, "a", n)
 	setting := temporary.Setting{Key: temporary.BrokerKey(state.BrokerID(n), state.LeaderRate), Ours: []string{"1"}}
 	holder := &Holder{PID: int(n)}
-	key := OpenChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []string{"1"}, Awaits: []Request{request}}
+	key := OpenChange{Key: plans.TopicKey("a", plans.FieldReplicationFactor, ""), Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
 	r := rapid.SampledFrom([]Record{
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{Plan: []byte("{}"), Outline: &Outline{Digest: "d"}, Waiting: n == 0}},
 		{Kind: KindBegin, Holder: holder, Begin: &Begin{}},
@@ -201,7 +201,7 @@ func TestSmallMergesDoNotWritePendingChangesAgain(t *testing.T) {
 	var pending []OpenChange
 	for i := range 2000 {
 		key := plans.TopicKey(fmt.Sprintf("t%04d", i), plans.FieldExists, "")
-		pending = append(pending, OpenChange{Key: key, Since: "first", Opened: noon, Expected: []string{}, Reason: "it is not empty"})
+		pending = append(pending, OpenChange{Key: key, Since: "first", Opened: noon, Expected: []plans.OwnValue{}, Reason: "it is not empty"})
 	}
 	must(t, Open(log, "c1").SaveCursor(t.Context(), "prod", Cursor{Commit: "first", Open: pending}, noon))
 	once := log.written

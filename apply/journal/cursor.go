@@ -82,7 +82,7 @@ type OpenChange struct {
 	Opened time.Time `json:"opened_at"`
 	// Expected lists the live values that the change is allowed to overwrite. It is empty until such a
 	// value is known.
-	Expected []string `json:"expected,omitempty"`
+	Expected []plans.OwnValue `json:"expected,omitempty"`
 	// Reason says why the last run did not apply the change.
 	Reason string `json:"reason,omitempty"`
 

@@ -18,7 +18,7 @@ func TestOnlyAnAnswerEndsARequestForAKey(t *testing.T) {
 		"refused":    {Answer{Refused: map[int]string{0: "no"}}, 1, 0},
 		"unanswered": {Answer{Unknown: map[int]string{0: "timeout"}}, 1, 1},
 	} {
-		key := OpenChange{Expected: []string{"1"}, Awaits: []Request{request}}
+		key := OpenChange{Expected: []plans.OwnValue{"1"}, Awaits: []Request{request}}
 		s := &State{Begin: &Begin{Outline: &Outline{Digest: "d"}}, cursors: map[string]Cursor{"prod": {Plan: "d", Open: []OpenChange{key}}}}
 		s.Last.Write = &Write{Op: request.Op, Items: []Item{request.Item}}
 		s.addCursors(s.Last)

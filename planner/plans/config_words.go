@@ -9,6 +9,7 @@ import (
 
 	"ballast/config/topicconfig"
 	"ballast/internal/phrase"
+	"ballast/state"
 )
 
 // ConfigWords returns a config's value as a person would say it: "7 days" for a
@@ -54,7 +55,30 @@ func (c *ConfigChange) Words() string {
 		}
 		return ConfigWords(c.Name, *value)
 	}
-	return fmt.Sprintf("%s changes from %s to %s", c.Name, words(c.Before), words(c.After))
+	before, after := words(c.Before), words(c.After)
+	if before == after && c.Before != nil && c.After != nil && *c.Before != *c.After {
+		before, after = *c.Before, *c.After // Rounding would hide the change.
+	}
+	return fmt.Sprintf("%s changes from %s to %s", c.Name, before, after)
+}
+
+// DescribeDrift describes the difference that the change removes, such as "retention.ms is 1000 (1 second),
+// declared 2000 (2 seconds)". It gives the values in effect, exactly, so that they can be copied into a file.
+func (c *ConfigChange) DescribeDrift() string {
+	words := func(value *string) string {
+		if value != nil && ConfigWords(c.Name, *value) != *value {
+			return *value + " (" + ConfigWords(c.Name, *value) + ")"
+		}
+		return state.QuoteValue(value)
+	}
+	live := words(c.Before)
+	switch {
+	case c.Pins:
+		return fmt.Sprintf("%s is %s only by inheritance, but your files set it on the topic", c.Name, live)
+	case c.AfterSource != state.SourceTopic:
+		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, live)
+	}
+	return fmt.Sprintf("%s is %s, declared %s", c.Name, live, words(c.After))
 }
 
 // Values returns the values before and after the change. In place of an unknown value it returns

@@ -48,11 +48,11 @@ func (c *ValueChange) NeededConsent() config.Consent {
 // RetentionLeftDifferent returns the name of a retention config that the change leaves alone, although its live value
 // differs from the declaration. It returns "" if there is none.
 func (c *Change) RetentionLeftDifferent(want *config.Topic, live *state.Topic) string {
-	overrides := live.Overrides()
-	for _, name := range keysOf(overrides, want.Config) {
-		_, isDeclared := want.Config[name]
-		isManaged := isDeclared || !topicconfig.IsForeignKey(name, want.IgnoreConfig)
-		if isManaged && state.IsRetentionKey(name) && c.Changed(name) == nil && !haveSameOverride(overrides, want.Config, name) {
+	for _, name := range keysOf(live.Overrides(), want.Config) {
+		declared := SetOrAbsent(ValueIn(want.Config, name))
+		isManaged := declared != Absent || !topicconfig.IsForeignKey(name, want.IgnoreConfig)
+		isLeftAlone := isManaged && state.IsRetentionKey(name) && c.Changed(name) == nil
+		if isLeftAlone && !ConfigKey(c.Topic, name).Same(Override(live, name), declared) {
 			return name
 		}
 	}
@@ -102,9 +102,6 @@ func UnconsentedLosses(c *Change, live *state.Snapshot) []string {
 
 // isAppliedTo reports whether a topic is known to have the override that the change leads to.
 func (c *ConfigChange) isAppliedTo(topic *state.Topic) bool {
-	live := topic.Config[c.Name]
-	if override := c.Step().After; override != nil {
-		return live.Source == state.SourceTopic && topicconfig.SameValue(c.Name, live.Value, *override)
-	}
-	return topic.Config != nil && live.Source != state.SourceTopic
+	_, after := c.Step().Own()
+	return topic.Config != nil && ConfigKey(topic.Name, c.Name).Same(Override(topic, c.Name), after)
 }

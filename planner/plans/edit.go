@@ -29,7 +29,8 @@ var (
 	ThrottleKey = Key{Address: "apply", Field: FieldThrottle}
 )
 
-// An edit has these values in place of a number, a replica list or the value of a config.
+// An Edit has these values in place of a number, a replica list or the value of a config. An OwnValue can be Absent
+// or Present, but never Unknown.
 const (
 	Absent  = "absent"
 	Present = "present"
@@ -41,6 +42,9 @@ const (
 func TopicKey(topic string, field Field, item string) Key {
 	return Key{Address: TopicAddress(topic), Field: field, Item: item}
 }
+
+// ConfigKey returns the key of a config of a topic.
+func ConfigKey(topic, name string) Key { return TopicKey(topic, FieldConfig, name) }
 
 // BrokerKey returns the key of a value of a broker, or of one of its log dirs.
 func BrokerKey(id state.BrokerID, field Field, logDir string) Key {
@@ -76,6 +80,8 @@ func (k Key) Compare(other Key) int {
 // Edit is one value that a plan changes.
 type Edit struct {
 	Key
+	// Before and After are the values in effect, as policies see them. For a topic's config they can be inherited or
+	// Unknown. To compare an edit with a cluster, use Own.
 	Before, After string
 	// Causes has the addresses of the declarations that ask for the edit, and is never empty. If the
 	// edit copies replicas, Causes[i] is the cause of copy i. Further causes can follow.

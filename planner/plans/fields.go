@@ -19,7 +19,7 @@ const (
 	FieldPartitions Field = "partitions"
 	// FieldReplicationFactor is a topic's number of replicas per partition.
 	FieldReplicationFactor Field = "replication_factor"
-	// FieldConfig is the effective value of a topic's config. The item is the name of the config.
+	// FieldConfig is a config of a topic. The item is the name of the config.
 	FieldConfig Field = "config"
 	// FieldReplicas is a replica list such as "1,2,3". The item is the number of the partition.
 	FieldReplicas Field = "replicas"

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"ballast/config"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -95,52 +94,59 @@ func unmetIf(condition bool, s UnmetState, format string, args ...any) Unmet {
 	return Unmet{State: s, Reason: fmt.Sprintf(format, args...)}
 }
 
-// compareWith returns the state and the reason of an edit that a cluster does not show, and otherwise the zero value.
+// compareWith returns the state and the reason of an edit that a cluster does not show. Otherwise it returns the
+// zero value.
 func (e *Edit) compareWith(live *state.Snapshot) Unmet {
-	switch {
-	case e.Change != nil:
-		return e.compareTopic(live)
-	case e.ACL != nil && live.Access != nil && live.Access.Unreadable == "":
-		_, exists := slices.BinarySearchFunc(live.ACLs(), *e.ACL, state.ACL.Compare)
-		return unmetIf(exists != (e.After == Present), Conflict, "it is %s again", e.Before)
-	case e.Value != nil && live.Values[e.Values.Block].IsKnown():
-		values, _ := live.ValuesOf(e.Values.Entity)
-		now := ValueIn(values, e.Item)
-		differs := !config.SameValue(e.Values.Kind().Key(e.Item), now, e.Value.After)
-		return unmetIf(differs, Conflict, "it is now %s", ValueWords(e.Values.Entity, e.Item, now))
-	case e.Broker != nil, e.LogDirMove != nil:
+	if e.Broker != nil || e.LogDirMove != nil {
 		return e.compareBroker(live)
 	}
-	return unreadable
-}
-
-var unreadable = Unmet{State: Unverified, Reason: "it cannot be read"}
-
-func (e *Edit) compareTopic(live *state.Snapshot) Unmet {
-	t := live.Topic(e.Change.Topic)
-	_, isHidden := live.FindUnread(state.PartTopic, e.Change.Topic)
+	now := e.read(live)
+	_, planned := e.Own()
 	switch {
-	case isHidden:
-		return unreadable
-	case e.Change.Action == Delete:
-		return unmetIf(t != nil, Conflict, "it exists again")
-	case t == nil:
+	case now.IsUnknown():
+		return Unmet{State: Unverified, Reason: "it cannot be read"}
+	case e.Same(now.Value, planned):
+		return Unmet{}
+	case e.Change != nil && live.Topic(e.Change.Topic) == nil:
 		return Unmet{State: Conflict, Reason: "the topic no longer exists"}
-	case e.Field == FieldPartitions:
-		return unmetIf(len(t.Partitions) != e.Change.Partitions.After, Conflict, "it now has %s", phrase.Count(len(t.Partitions), "partition"))
-	case e.Field == FieldConfig && t.Config == nil:
-		return unreadable
-	case e.Field == FieldConfig:
-		return unmetIf(!e.Config.isAppliedTo(t), Conflict, "it is now %s", ConfigWords(e.Item, t.Config[e.Item].Value))
-	case e.Assignment == nil: // A new topic and a replication factor are checked per partition.
+	case e.Assignment != nil:
+		return e.compareAssignment(live)
+	case e.Field == FieldReplicationFactor: // The assignments check it, for each partition.
 		return Unmet{}
 	}
+	return Unmet{State: Conflict, Reason: e.describeUndone(now.Value, planned)}
+}
+
+// read returns what a cluster shows for the key of the edit.
+func (e *Edit) read(live *state.Snapshot) Reading {
+	if e.ACL != nil {
+		return ReadACL(live, *e.ACL)
+	}
+	return e.Read(live)
+}
+
+// describeUndone says which value a key has instead of the planned one.
+func (k Key) describeUndone(now, planned OwnValue) string {
+	switch {
+	case k.Field == FieldExists:
+		return "it exists again"
+	case k.Field == FieldACL:
+		return "it is " + k.Show(now) + " again"
+	case k.Field == FieldPartitions:
+		return "it now has " + phrase.Count(int(now.Int()), "partition")
+	}
+	return "it is now " + k.ShowApart(now, planned)[0]
+}
+
+// compareAssignment is compareWith for the replicas or the leader of a partition.
+func (e *Edit) compareAssignment(live *state.Snapshot) Unmet {
 	a := e.Assignment
-	tp := state.TopicPartition{Topic: t.Name, Partition: a.Partition}
+	tp := state.TopicPartition{Topic: e.Change.Topic, Partition: a.Partition}
 	ofReplicas := compareReplicas(live, tp, a.After)
 	switch onlyElects := slices.Equal(a.Before, a.After); {
 	case e.Field == FieldLeaders && ofReplicas.State == "":
-		return unmetIf(live.Partition(tp).Leader != a.After[0], Temporary, "%s is not led by its preferred leader", tp)
+		hasOtherLeader := live.Partition(tp).Leader != a.After[0]
+		return unmetIf(hasOtherLeader, Temporary, "%s is not led by its preferred leader", tp)
 	case e.Field == FieldReplicas, onlyElects:
 		return ofReplicas
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"ballast/config/topicconfig"
+	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
 )
@@ -70,8 +71,12 @@ type staleCheck struct {
 // compare records a difference if the planned and the live description of a subject differ.
 func (s *staleCheck) compare(subject, planned, live string) {
 	if planned != live {
-		s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, planned, live))
+		s.report(subject, planned, live)
 	}
+}
+
+func (s *staleCheck) report(subject, planned, live string) {
+	s.found = append(s.found, fmt.Sprintf("%s: was %s when the plan was made, but is now %s", subject, planned, live))
 }
 
 func (s *staleCheck) checkTopic(c *Change) {
@@ -132,48 +137,36 @@ func (s *staleCheck) checkConfigs(subject string, c *Change, t *state.Topic) {
 		}
 		return
 	}
-	after := overridesAfter(before, c.Config)
-	live := t.Overrides()
-	managed := maps.Clone(live)
-	maps.DeleteFunc(managed, func(key, _ string) bool {
-		return c.Action != Update || topicconfig.IsForeignKey(key, s.plan.Assumptions.Ignored[c.Topic])
-	})
-	for _, key := range keysOf(before, after, managed) {
+	for _, name := range s.comparedConfigs(c, t) {
+		key, now := ConfigKey(c.Topic, name), Override(t, name)
+		old := SetOrAbsent(ValueIn(before, name))
+		planned := old
+		if k := c.Changed(name); k != nil {
+			_, planned = k.Step().Own()
+		}
 		switch {
-		case haveSameOverride(live, after, key):
-		case c.Action == Create && t.Config != nil:
-			// Somebody else has created the topic, with other configs.
-			s.compare(subject+", "+key, "no topic", "a topic with "+describeOverride(live, key))
-		case !haveSameOverride(live, before, key):
-			s.compare(subject+", "+key, describeOverride(before, key), describeOverride(live, key))
+		case key.Same(now, planned):
+		case c.Action == Create && t.Config != nil: // Somebody else has created the topic, with other configs.
+			s.report(subject+", "+name, "no topic", "a topic where it is "+key.ShowApart(now, planned)[0])
+		case !key.Same(now, old):
+			words := key.ShowApart(old, now)
+			s.report(subject+", "+name, words[0], words[1])
 		}
 	}
 }
 
-func overridesAfter(before map[string]string, changes []ConfigChange) map[string]string {
-	after := map[string]string{}
-	maps.Copy(after, before)
-	for _, k := range changes {
-		if value := k.Step().After; value != nil {
-			after[k.Name] = *value
-		} else {
-			delete(after, k.Name)
+// comparedConfigs returns the sorted names of the configs that checkConfigs compares for a topic.
+func (s *staleCheck) comparedConfigs(c *Change, t *state.Topic) []string {
+	names := keysOf(s.plan.Assumptions.Overrides[c.Topic])
+	for _, k := range c.Config {
+		names = append(names, k.Name)
+	}
+	for name := range t.Overrides() {
+		if c.Action == Update && !topicconfig.IsForeignKey(name, s.plan.Assumptions.Ignored[c.Topic]) {
+			names = append(names, name)
 		}
 	}
-	return after
-}
-
-func haveSameOverride(a, b map[string]string, key string) bool {
-	valueA, inA := a[key]
-	valueB, inB := b[key]
-	return inA == inB && topicconfig.SameValue(key, valueA, valueB)
-}
-
-func describeOverride(overrides map[string]string, key string) string {
-	if value, ok := overrides[key]; ok {
-		return strconv.Quote(value)
-	}
-	return "no override"
+	return lists.SortedUnique(names)
 }
 
 // checkLogDirs checks that each replica that moves between log dirs is in its source or its

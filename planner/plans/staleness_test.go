@@ -107,8 +107,8 @@ func TestAResetNeedsReadableConfigs(t *testing.T) {
 	}{
 		"not reset yet":      {read, overrides("retention.ms=1"), ""},
 		"reset":              {read, overrides(""), ""},
-		"set to the default": {read, overrides("retention.ms=2"), `was "1" when the plan was made, but is now "2"`},
-		"another override":   {read, overrides("flush.ms=2"), "was no override when the plan was made"},
+		"set to the default": {read, overrides("retention.ms=2"), "was 1 ms when the plan was made, but is now 2 ms"},
+		"another override":   {read, overrides("flush.ms=2"), "was unset when the plan was made"},
 		"unreadable now":     {read, nil, "unreadable"},
 		"unreadable before":  {nil, overrides(""), "unreadable"},
 	} {

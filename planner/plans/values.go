@@ -3,7 +3,6 @@ package plans
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -90,7 +89,7 @@ func AbsentKey(principal string) Key {
 // returns "unset" for nil.
 func ValueWords(e state.Entity, name string, value *string) string {
 	if value == nil {
-		return "unset"
+		return unset
 	}
 	n, err := strconv.ParseInt(*value, 10, 64)
 	switch key := e.Kind().Key(name); {
@@ -108,14 +107,10 @@ func ValueWords(e state.Entity, name string, value *string) string {
 	return ConfigWords(name, *value)
 }
 
-// Words returns the values before and after one of the change's edits, as ValueWords does. If
-// rounding would make the two look the same, it returns the exact values.
+// Words returns the values before and after one of the change's edits, as Key.ShowApart does.
 func (c *ValueChange) Words(v *ValueEdit) (before, after string) {
-	before, after = ValueWords(c.Entity, v.Name, v.Before), ValueWords(c.Entity, v.Name, v.After)
-	if before == after && v.Before != nil && v.After != nil {
-		return *v.Before, *v.After
-	}
-	return before, after
+	words := ValueKey(c.Entity, v.Name).ShowApart(v.Own())
+	return words[0], words[1]
 }
 
 // Alteration returns the request that carries out the change.
@@ -145,12 +140,10 @@ func ValueIn(values map[string]string, key string) *string {
 // Conflict describes the first of the entity's live values that is neither as before the change nor
 // as after it. Somebody else has changed such a value. It returns "" if there is none.
 func (c *ValueChange) Conflict(live map[string]string) string {
-	for i := range c.Values {
-		v := &c.Values[i]
-		key, now := c.Kind().Key(v.Name), ValueIn(live, v.Name)
-		if !config.SameValue(key, now, v.Before) && !config.SameValue(key, now, v.After) {
-			before, after := c.Words(v)
-			return fmt.Sprintf("%s is now %s, but the plan changes it from %s to %s", v.Name, ValueWords(c.Entity, v.Name, now), before, after)
+	for _, v := range c.Values {
+		now := SetOrAbsent(ValueIn(live, v.Name))
+		if conflict := ValueKey(c.Entity, v.Name).DescribeConflict(now, v.StepConfig); conflict != "" {
+			return conflict
 		}
 	}
 	return ""
@@ -160,7 +153,8 @@ func (c *ValueChange) Conflict(live map[string]string) string {
 // them, Before is replaced with the live value.
 func (c *ValueChange) Pending(live map[string]string) (pending []ValueEdit) {
 	for _, v := range c.Values {
-		if v.Before = ValueIn(live, v.Name); !config.SameValue(c.Kind().Key(v.Name), v.Before, v.After) {
+		v.Before = ValueIn(live, v.Name)
+		if !ValueKey(c.Entity, v.Name).Same(v.Own()) {
 			pending = append(pending, v)
 		}
 	}

@@ -323,10 +323,11 @@ func (a *admission) whyLossIsRefused(c *plans.Change) string {
 	if !c.AllowDataLoss {
 		return "it deletes records, and the topic's block does not have " + c.NeededConsent().Line()
 	}
-	t := a.live.Topic(c.Topic)
-	if name := c.RetentionLeftDifferent(a.desired.Topic(c.Topic), t); name != "" {
-		live := formatValue(plans.TopicKey(c.Topic, plans.FieldConfig, name), liveConfig(t, name))
-		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, live)
+	t, block := a.live.Topic(c.Topic), a.desired.Topic(c.Topic)
+	if name := c.RetentionLeftDifferent(block, t); name != "" {
+		declared := plans.SetOrAbsent(plans.ValueIn(block.Config, name))
+		words := plans.ConfigKey(c.Topic, name).ShowApart(plans.Override(t, name), declared)
+		return fmt.Sprintf("it deletes records, and %s is %s, not as declared", name, words[0])
 	}
 	return ""
 }

@@ -30,8 +30,8 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		t, block := live.Topic(name), head.Topic(name)
 		switch {
 		case isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle:
-			if values, _ := live.ValuesOf(entityOf(c.Key)); plans.ValueIn(values, c.Item) != nil {
-				c.refuseAdoption("it is already set to " + formatValue(c.Key, strconv.Quote(values[c.Item])))
+			if now := c.Read(live).Value; now != plans.Absent {
+				c.refuseAdoption("it is already set to " + c.showLive(now))
 			}
 		case t != nil && block != nil && (c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]):
 			if found := c.harmedSetting(t, block); found != "" {
@@ -54,8 +54,8 @@ func (c *change) harmedSetting(t *state.Topic, block *config.Topic) string {
 	case c.Field == plans.FieldReplicationFactor, c.Field == plans.FieldReplicas:
 		return describeFactors(t, c.shrinkingPartitions(t, block))
 	case c.Field != plans.FieldConfig:
-	case !c.before.isDeclared() && liveConfig(t, c.Item) != plans.Absent:
-		return "the config is " + formatValue(c.Key, liveConfig(t, c.Item))
+	case !c.before.isDeclared() && plans.Override(t, c.Item) != plans.Absent:
+		return "the config is " + c.showLive(plans.Override(t, c.Item))
 	case c.Item == state.MinISRConfig:
 		declared, _ := strconv.Atoi(block.Config[c.Item]) // A reset counts as the lowest value.
 		if minISR, isKnown := t.MinISR(); isKnown && declared < minISR {

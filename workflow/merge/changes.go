@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"ballast/apply/journal"
@@ -129,11 +128,11 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 		switch {
 		case !key.CanConflict():
 		case c.before.isDeclared():
-			c.Expected = []string{c.before.text}
+			c.Expected = []plans.OwnValue{c.before.own}
 		case key.Field == plans.FieldACL:
-			c.Expected = []string{plans.Absent}
+			c.Expected = []plans.OwnValue{plans.Absent}
 		}
-		if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && c.target.text == plans.Absent {
+		if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && c.target.own == plans.Absent {
 			c.TopicID = t.ID
 		}
 		return c
@@ -151,7 +150,7 @@ func HasChanges(base Versions, head *Version, live *state.Snapshot) bool {
 // applied, so c takes over the values that it expected.
 func (c *change) continueFrom(earlier journal.OpenChange) {
 	c.Opened = earlier.Opened
-	c.Copying = earlier.Copying && c.before.text == c.target.text
+	c.Copying = earlier.Copying && c.before.own == c.target.own
 	// Some partitions already have the earlier target, which is the old value of c. So c expects that
 	// value as well.
 	if len(earlier.Closed) > 0 {
@@ -180,8 +179,13 @@ func expiredRequestsOf(k journal.OpenChange, now time.Time) []journal.Sent {
 }
 
 // expects reports whether the change is allowed to overwrite a live value.
-func (c *change) expects(live string) bool {
-	return slices.ContainsFunc(c.Expected, func(expected string) bool { return sameValue(c.Key, expected, live) })
+func (c *change) expects(live plans.OwnValue) bool {
+	return slices.ContainsFunc(c.Expected, func(expected plans.OwnValue) bool { return c.Same(expected, live) })
+}
+
+// showLive words a live value so that it cannot be mistaken for the change's target.
+func (c *change) showLive(live plans.OwnValue) string {
+	return c.ShowApart(live, cmp.Or(c.target.own, plans.Absent))[0]
 }
 
 // acl returns the ACL that the change grants or revokes. Its key must be that of an ACL.
@@ -193,4 +197,4 @@ func (c *change) acl() state.ACL {
 }
 
 // factorOf returns the replication factor that a partition has once its move has ended.
-func factorOf(p *state.Partition) string { return strconv.Itoa(len(p.Target())) }
+func factorOf(p *state.Partition) plans.OwnValue { return plans.Number(len(p.Target())) }

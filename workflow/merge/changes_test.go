@@ -24,7 +24,7 @@ func TestAnOpenKeyCountsOnlyIfGitConfirmsIt(t *testing.T) {
 	const dropped = `Dropped: topic "a": segment.ms: the journal has it as open, but git shows no change of it.`
 	const unknown = `Conflict: topic "a": segment.ms: it is not as declared, and no applied commit shows whether a merge or a person has caused that.`
 	for since, want := range map[string]string{withSegment(1): "topic.a config segment.ms", withSegment(2): dropped, "{": dropped, brokenTopic: unknown} {
-		key := journal.OpenChange{Key: segmentKey, Since: since, Expected: []string{`"1"`}}
+		key := journal.OpenChange{Key: segmentKey, Since: since, Expected: []plans.OwnValue{`"1"`}}
 		expectEqual(t, since, outcome(decide(t, withSegment(2), withSegment(2), cluster("1"), acceptAll, key)), want)
 	}
 }
@@ -58,7 +58,7 @@ func TestOpenKeysNeedOnlyTheFoldersOfTheirTeams(t *testing.T) {
 func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 	const others = "topic \"other\" {\n for_each = [\"b\", \"c\"]\n name = each.value\n}\n"
 	since, head := withSegment(1)+"\n"+others, withSegment(2)
-	open := []journal.OpenChange{{Key: segmentKey, Since: since, Expected: []string{`"1"`}}}
+	open := []journal.OpenChange{{Key: segmentKey, Since: since, Expected: []plans.OwnValue{`"1"`}}}
 	m := mergeOf(t, head, journal.Cursor{Commit: head, Open: open}, cluster("1"))
 	topics := 0
 	m.Read = func(commit, _ string, only config.Part) (*Version, error) {
@@ -72,14 +72,14 @@ func TestOpenKeysNeedOnlyTheirTopics(t *testing.T) {
 
 func TestAKeyIsAsOldAsItsFirstMerge(t *testing.T) {
 	now := time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
-	earlier := journal.OpenChange{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []string{`"0"`}}
+	earlier := journal.OpenChange{Key: segmentKey, Opened: now.Add(-time.Hour), Expected: []plans.OwnValue{`"0"`}}
 	for _, test := range []struct {
 		live string
 		open []journal.OpenChange
 		want journal.OpenChange
 	}{
-		{"1", nil, journal.OpenChange{Opened: now, Expected: []string{`"1"`, `"2"`}}},
-		{"0", []journal.OpenChange{earlier}, journal.OpenChange{Opened: earlier.Opened, Expected: []string{`"0"`, `"2"`}}},
+		{"1", nil, journal.OpenChange{Opened: now, Expected: []plans.OwnValue{`"1"`, `"2"`}}},
+		{"0", []journal.OpenChange{earlier}, journal.OpenChange{Opened: earlier.Opened, Expected: []plans.OwnValue{`"0"`, `"2"`}}},
 	} {
 		m := mergeOf(t, withSegment(2), journal.Cursor{Commit: withSegment(1), Open: test.open}, cluster(test.live))
 		m.Now = now

@@ -229,7 +229,7 @@ func TestARequestWithoutAnAnswerIsRepeatedOnlyAtOnce(t *testing.T) {
 	commits := map[string]string{"base": `topic "a" {}`, "head": `topic "a" { config = { "segment.ms" = 2 } }`}
 	sent := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	key := journal.OpenChange{
-		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: commits["base"], Expected: []string{plans.Absent}, Sent: []journal.Sent{{At: sent}},
+		Key: plans.TopicKey("a", plans.FieldConfig, "segment.ms"), Since: commits["base"], Expected: []plans.OwnValue{plans.Absent}, Sent: []journal.Sent{{At: sent}},
 	}
 	for after, repeats := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
 		m := mergeOf(t, commits["head"], journal.Cursor{Commit: commits["head"], Open: []journal.OpenChange{key}}, cluster(""))
@@ -311,14 +311,14 @@ func TestAFactorStaysOpenUntilItsMovesHaveEnded(t *testing.T) {
 func TestAnotherFactorAlsoReachesThePartitionsThatWereDone(t *testing.T) {
 	live := cluster("")
 	live.Topics[0].Partitions = append(live.Topics[0].Partitions, state.Partition{ID: 1, Replicas: []state.BrokerID{1}})
-	earlier := journal.OpenChange{Key: factorKey, Since: withFactor(1), Expected: []string{"1"}, Closed: []int32{0}}
+	earlier := journal.OpenChange{Key: factorKey, Since: withFactor(1), Expected: []plans.OwnValue{"1"}, Closed: []int32{0}}
 	if d := decide(t, withFactor(2), withFactor(3), live, acceptAll, earlier); len(d.Notes.With(Conflict)) > 0 || !d.Plan.Scope.HasKey(factorKey) {
 		t.Errorf("got %+v, want Conflicts empty and Plan.Scope.HasKey(factorKey) = true", d)
 	}
 }
 
 func TestAnUnfinishedKeyStaysOpenAndFailsOnlyTheRunsThatWorkOnIt(t *testing.T) {
-	earlier := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	earlier := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}}
 	for own, steps := range [][]plans.Step{nil, {{Kind: plans.Reassign, Topic: "a", Moves: []plans.Move{{Topic: "a", After: []state.BrokerID{1, 2, 3}}}}}} {
 		d := decide(t, withFactor(3), withFactor(3), cluster(""), func(_ *config.Desired, scope plans.Scope) *plans.Plan {
 			unmet := []plans.Unmet{{Key: factorKey, State: plans.Waiting, Reason: "a broker is down"}}
@@ -368,7 +368,7 @@ func TestOnlyAChangedThrottleIsSet(t *testing.T) {
 }
 
 func TestAConflictFailsOnlyTheRunThatOpensItsKey(t *testing.T) {
-	earlier := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}, Started: true}
+	earlier := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []plans.OwnValue{`"1"`}, Started: true}
 	for base, own := range map[string]bool{withSegment(1): true, withSegment(2): false} {
 		d := decide(t, base, withSegment(2), cluster("3"), acceptAll, earlier)
 		if len(d.Notes.With(Conflict)) != 1 || d.Notes.With(Conflict)[0].Own != own || d.Cursor.Open[0].IsPending() {

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 
 	"ballast/config"
 	"ballast/config/topicconfig"
@@ -20,9 +19,9 @@ import (
 
 // value is what a configuration declares for a key. The zero value means that the key is not declared.
 type value struct {
-	// text is the value in a form that can be compared with the cluster's. For a config or a plain value such
-	// as a quota, it is a quoted string, or plans.Absent if the config must not be set.
-	text string
+	// own is the value in the form that plans.Key.Read returns. It is plans.Absent for a config that must not be
+	// set. For a rule, it is the rule as JSON.
+	own plans.OwnValue
 	// context describes other declarations that affect what the value does. If they change, the key counts
 	// as changed.
 	context string
@@ -34,7 +33,7 @@ type value struct {
 	block config.Grantee
 }
 
-func (v value) isDeclared() bool { return v.text != "" }
+func (v value) isDeclared() bool { return v.own != "" }
 
 // values maps keys to their declared values.
 type values map[plans.Key]value
@@ -57,14 +56,14 @@ func declare(versions Versions) *declarations {
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
 			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // If several versions declare the ACL, the latest one counts.
-				d.values[key] = value{text: plans.Present, acl: &acl, block: blockOf(p)}
+				d.values[key] = value{own: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
 	}
 	d.addBalance()
 	d.addLockoutConsent()
 	d.addValues()
-	d.values[plans.ThrottleKey] = value{text: asJSON(d.Apply.Throttle)}
+	d.values[plans.ThrottleKey] = value{own: asJSON(d.Apply.Throttle)}
 	return d
 }
 
@@ -93,6 +92,9 @@ func consentKey(address plans.Address) plans.Key {
 	return plans.Key{Address: address, Field: plans.FieldConsent, Item: allowDataLoss}
 }
 
+// consentValue returns the value of a block's allow_data_loss.
+func consentValue(c config.Consent) value { return value{own: plans.OwnValue(c.String())} }
+
 // consentAt returns the allow_data_loss of the block at an address.
 func (d *declarations) consentAt(address plans.Address) config.Consent {
 	key := consentKey(address)
@@ -113,9 +115,9 @@ func (d *declarations) consentAt(address plans.Address) config.Consent {
 // changes.
 func (d *declarations) topicValues(name string) values {
 	all := values{}
-	setIf := func(isDeclared bool, field plans.Field, item, text string) {
+	setIf := func(isDeclared bool, field plans.Field, item string, text plans.OwnValue) {
 		if isDeclared {
-			all[plans.TopicKey(name, field, item)] = value{text: text}
+			all[plans.TopicKey(name, field, item)] = value{own: text}
 		}
 	}
 	source := d.versions.ofTopic(name)
@@ -128,7 +130,7 @@ func (d *declarations) topicValues(name string) values {
 	setIf(isAbsent, plans.FieldExists, "", plans.Absent)
 	if isAbsent {
 		a := &d.Absent[i]
-		setIf(a.MaxBytes > 0, plans.FieldConsent, "max_bytes", strconv.FormatInt(a.MaxBytes, 10))
+		setIf(a.MaxBytes > 0, plans.FieldConsent, "max_bytes", plans.Number(a.MaxBytes))
 		setIf(a.AllowRemote, plans.FieldConsent, "allow_remote", on)
 		setIf(a.AllowUnknownSize, plans.FieldConsent, "allow_unknown_size", on)
 	}
@@ -139,12 +141,12 @@ func (d *declarations) topicValues(name string) values {
 		return all
 	}
 	if t.AllowDataLoss.IsGiven() {
-		all[consentKey(plans.TopicAddress(name))] = value{text: t.AllowDataLoss.String()}
+		all[consentKey(plans.TopicAddress(name))] = consentValue(t.AllowDataLoss)
 	}
-	setIf(t.Partitions > 0, plans.FieldPartitions, "", strconv.Itoa(t.Partitions))
-	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", strconv.Itoa(t.ReplicationFactor))
+	setIf(t.Partitions > 0, plans.FieldPartitions, "", plans.Number(t.Partitions))
+	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", plans.Number(t.ReplicationFactor))
 	for item, text := range t.Config {
-		setIf(true, plans.FieldConfig, item, strconv.Quote(text))
+		setIf(true, plans.FieldConfig, item, plans.SetTo(text))
 	}
 	all[plans.TopicKey(name, plans.FieldReplicas, "")], all[plans.TopicKey(name, plans.FieldLeaders, "")] = placementOf(t, source.Desired)
 	return all
@@ -165,7 +167,7 @@ func placementOf(t *config.Topic, from *config.Desired) (ofReplicas, ofLeaders v
 			rules += " with " + asJSON(config.Replicas{Brokers: class.Brokers, Racks: class.Racks})
 		}
 	}
-	ofReplicas.text, ofLeaders.text = rules, asJSON(leaders)
+	ofReplicas.own, ofLeaders.own = rules, asJSON(leaders)
 	if followsSites(&replicas) {
 		ofReplicas.sites = from.Sites
 	}
@@ -187,15 +189,15 @@ func (d *declarations) addBroker(b config.Broker) {
 			d.values[plans.BrokerKey(b.ID, field, logDir)] = v
 		}
 	}
-	drains := value{text: on, context: d.movableTopics()}
+	drains := value{own: on, context: d.movableTopics()}
 	setIf(b.Drain, plans.FieldDrain, "", drains)
-	setIf(b.Undrain, plans.FieldDrain, "", value{text: off})
-	setIf(b.Dead, plans.FieldDead, "", value{text: on})
-	setIf(b.NoLeaders, plans.FieldLeaders, "", value{text: off})
-	setIf(b.Leads, plans.FieldLeaders, "", value{text: on})
+	setIf(b.Undrain, plans.FieldDrain, "", value{own: off})
+	setIf(b.Dead, plans.FieldDead, "", value{own: on})
+	setIf(b.NoLeaders, plans.FieldLeaders, "", value{own: off})
+	setIf(b.Leads, plans.FieldLeaders, "", value{own: on})
 	for _, dir := range b.LogDirs {
 		setIf(dir.Drain, plans.FieldDrain, dir.Path, drains)
-		setIf(dir.Dead, plans.FieldDead, dir.Path, value{text: on})
+		setIf(dir.Dead, plans.FieldDead, dir.Path, value{own: on})
 	}
 }
 
@@ -203,7 +205,7 @@ func (d *declarations) addBroker(b config.Broker) {
 func (d *declarations) addLockoutConsent() {
 	addIf := func(allows bool, principal string) {
 		if allows {
-			d.values[plans.Key{Address: plans.AbsentKey(principal).Address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}] = value{text: on}
+			d.values[plans.Key{Address: plans.AbsentKey(principal).Address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}] = value{own: on}
 		}
 	}
 	for _, p := range d.Principals {
@@ -224,7 +226,7 @@ func (d *declarations) addBalance() {
 	for _, b := range d.Brokers {
 		context += fmt.Sprint(";", b.ID, max(1, b.Weight), b.Disk, b.NoLeaders)
 	}
-	d.values[plans.BalanceKey] = value{text: asJSON(d.Balance), context: context}
+	d.values[plans.BalanceKey] = value{own: asJSON(d.Balance), context: context}
 }
 
 // movableTopics describes which undeclared topics a drain or the balance block can move. The result goes into
@@ -236,16 +238,17 @@ func (d *declarations) movableTopics() string {
 	return fmt.Sprint(d.Unmanaged.Replicas, d.Unmanaged.Exclude)
 }
 
-func asJSON(v any) string {
-	text, _ := json.Marshal(v) // Encoding cannot fail for lists, maps, strings and finite numbers.
-	return string(text)
+// asJSON returns the value of a rule.
+func asJSON(rule any) plans.OwnValue {
+	text, _ := json.Marshal(rule) // Encoding cannot fail for lists, maps, strings and finite numbers.
+	return plans.OwnValue(text)
 }
 
 // value returns what is declared for a key. A topic's block declares all configs of the topic, so a config
 // that it does not name has the value plans.Absent. The same is true for a block of plain values.
 func (d *declarations) value(key plans.Key) value {
 	if !d.values[key].isDeclared() && d.declaresAbsent(key) {
-		return value{text: plans.Absent}
+		return value{own: plans.Absent}
 	}
 	if topicOf(key) == "" {
 		return d.values[key]
@@ -255,7 +258,7 @@ func (d *declarations) value(key plans.Key) value {
 		return v
 	}
 	if t := d.Topic(topicOf(key)); t != nil && !topicconfig.IsForeignKey(key.Item, t.IgnoreConfig) {
-		return value{text: plans.Absent}
+		return value{own: plans.Absent}
 	}
 	return value{}
 }
@@ -266,7 +269,9 @@ func differs(key plans.Key, a, b *declarations) bool {
 }
 
 func valuesDiffer(key plans.Key, before, after value) bool {
-	return !sameValue(key, before.text, after.text) || before.context != after.context || regroupsRacks(before.sites, after.sites)
+	return !key.Same(before.own, after.own) ||
+		before.context != after.context ||
+		regroupsRacks(before.sites, after.sites)
 }
 
 // diff returns the sorted keys whose values differ between two configurations. It also compares the live
@@ -313,25 +318,6 @@ func hasSameBlock(name string, a, b *declarations) bool {
 func (d *declarations) leavesAlone(key plans.Key, base *declarations) bool {
 	acl := base.value(key).acl
 	return !d.value(key).isDeclared() && acl != nil && acl.Deny && d.isOfAbsentPrincipal(key)
-}
-
-// sameValue reports whether two values of a key mean the same, such as "0.5" and "0.50".
-func sameValue(key plans.Key, a, b string) bool {
-	if isKnownValue(key) && valueOrNil(a) != nil {
-		return config.SameValue(entityOf(key).Kind().Key(key.Item), valueOrNil(a), valueOrNil(b))
-	}
-	if a == b || key.Field != plans.FieldConfig {
-		return a == b
-	}
-	first, isSet := unquote(a)
-	second, isAlsoSet := unquote(b)
-	return isSet && isAlsoSet && topicconfig.SameValue(key.Item, first, second)
-}
-
-// unquote returns the text of a config's value. It returns false for a config that is not set.
-func unquote(value string) (string, bool) {
-	text, err := strconv.Unquote(value)
-	return text, err == nil
 }
 
 // topicOf returns the topic that a key belongs to, or "" if it is not a topic's key.

@@ -31,8 +31,8 @@
 // review.go uses the same parts for a pull request. review_snapshot.go first adds the merges that its snapshot
 // lacks. review_losses.go and review_pending.go find the records that its merge can delete.
 //
-// A new kind of key needs a row in plans.Fields,
-// its declared value in declarations.go, its live value in judge.go, and its request in work.go.
+// A new kind of key needs a row in plans.Fields, its live value in plans.Key.Read, its declared value in
+// declarations.go, and its request in work.go.
 //
 // This package reads no files, no clock and no cluster. Package workflow/internal/git reads the repository.
 package merge

@@ -3,7 +3,6 @@ package merge
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/dustin/go-humanize/english"
@@ -40,7 +39,7 @@ func judge(changes []*change, head *declarations, live *state.Snapshot) {
 	for _, c := range changes {
 		if c.Field == plans.FieldExists {
 			c.judge(head, live)
-			created[c.Address] = c.verdict == writes && c.target.text == plans.Present
+			created[c.Address] = c.verdict == writes && c.target.own == plans.Present
 		}
 	}
 	for _, c := range changes {
@@ -60,7 +59,7 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 	c.verdict = done
 	switch {
 	case c.Field == plans.FieldACL:
-		c.judgeACL(head, live.Access)
+		c.judgeACL(head, live)
 	case isKnownValue(c.Key):
 		c.judgeValue(live)
 	case c.Field == plans.FieldAbsent:
@@ -78,75 +77,70 @@ func (c *change) judge(head *declarations, live *state.Snapshot) {
 
 // stopsDrain reports whether the change removes drain = true from a broker.
 func (c *change) stopsDrain() bool {
-	return c.Field == plans.FieldDrain && c.Item == "" && c.before.text == on && !c.target.isDeclared()
+	return c.Field == plans.FieldDrain && c.Item == "" && c.before.own == on && !c.target.isDeclared()
 }
 
 // endsDemotion reports whether the change removes leaders = false from a broker.
 func (c *change) endsDemotion() bool {
-	return c.Field == plans.FieldLeaders && c.Address.IsBroker() && c.before.text == off && !c.target.isDeclared()
+	return c.Field == plans.FieldLeaders && c.Address.IsBroker() && c.before.own == off && !c.target.isDeclared()
 }
 
 func (c *change) judgeTopic(head *declarations, live *state.Snapshot) {
 	name := topicOf(c.Key)
-	t := live.Topic(name)
-	isHidden := func(u state.Unread) bool { return u.What == state.PartTopic && u.Name == name }
+	t, now := live.Topic(name), c.Read(live)
 	switch {
-	case t == nil && slices.ContainsFunc(live.Unread, isHidden):
-		c.wait("ballast has no permission to describe the topic")
-	case c.Field == plans.FieldExists:
-		c.judgeExistence(t)
-	case t == nil && c.CanConflict() && c.target.text != plans.Absent:
+	case now.IsUnknown():
+		c.wait(now.WhyUnknown)
+	case c.deletesOtherTopic(t):
+		c.refuse("the topic was deleted and created again since the merge")
+	case now.Value != "":
+		c.compare(now.Value, c.target.own)
+	case t == nil && c.CanConflict() && c.target.own != plans.Absent:
 		c.refuse("the topic does not exist")
 	case t == nil:
-	case c.Field == plans.FieldPartitions:
-		c.compare(strconv.Itoa(len(t.Partitions)), c.target.text)
 	case c.Field == plans.FieldReplicationFactor && live.NotOffered.Replicas:
 		c.wait("the cluster does not show the replication factor")
 	case c.Field == plans.FieldReplicationFactor:
 		c.judgeFactor(t, head.Topic(name))
-	case c.Field == plans.FieldConfig && t.Config == nil:
-		c.wait("the configs of the topic cannot be read")
-	case c.Field == plans.FieldConfig:
-		c.compare(liveConfig(t, c.Item), c.target.text)
 	default: // Placement rules have no live value to compare with.
 		c.verdict = writes
 	}
 }
 
-// liveConfig returns a topic's override of a config in the form of value.text.
-func liveConfig(t *state.Topic, name string) string {
-	if v := t.Config[name]; v.Source == state.SourceTopic {
-		return strconv.Quote(v.Value)
-	}
-	return plans.Absent
+// deletesTopic reports whether the change declares a topic absent.
+func (c *change) deletesTopic() bool {
+	return c.Field == plans.FieldExists && c.target.own == plans.Absent
 }
 
-func (c *change) judgeExistence(t *state.Topic) {
-	switch {
-	case t == nil:
-		c.compare(plans.Absent, c.target.text)
-	case c.target.text == plans.Absent && c.TopicID != "" && t.ID != "" && c.TopicID != t.ID:
-		c.refuse("the topic was deleted and created again since the merge")
-	default:
-		c.compare(plans.Present, c.target.text)
-	}
+// deletesOtherTopic reports whether the change would delete t, although it was merged for an earlier topic of
+// that name. t can be nil.
+func (c *change) deletesOtherTopic(t *state.Topic) bool {
+	areIDsKnown := t != nil && t.ID != "" && c.TopicID != ""
+	return c.deletesTopic() && areIDsKnown && c.TopicID != t.ID
 }
 
 // compare judges a change whose key has a single live value. The change is done if the cluster already has
 // the target, and is written if the cluster has an expected value. Otherwise it conflicts.
-func (c *change) compare(live, target string) {
+func (c *change) compare(live, target plans.OwnValue) {
 	c.expectIfNew(live)
 	switch {
-	case sameValue(c.Key, live, target):
+	case c.Same(live, target):
 	case !c.IsPending():
-		c.refuse(fmt.Sprintf("it is %s, declared %s", formatValue(c.Key, live), formatValue(c.Key, target)))
+		c.refuse(c.DescribeDifference(live, target))
 	case !c.expects(live):
-		c.refuse(fmt.Sprintf("it is %s, not %s as expected", formatValue(c.Key, live), c.expectedWords()))
+		words := c.ShowApart(append([]plans.OwnValue{live}, c.Expected...)...)
+		c.refuseUnexpected("it is "+words[0], words[1:])
 	case len(c.expiredRequests) > 0:
-		c.markPossiblyReverted("it is " + formatValue(c.Key, live))
+		c.markPossiblyReverted("it is " + c.showLive(live))
 	default:
 		c.verdict = writes
 	}
+}
+
+// refuseUnexpected makes a change conflict because the cluster has none of the expected values. The argument live
+// describes the value in the cluster.
+func (c *change) refuseUnexpected(live string, expected []string) {
+	c.refuse(fmt.Sprintf("%s, not %s as expected", live, strings.Join(expected, " or ")))
 }
 
 // markPossiblyReverted makes a change conflict because the cluster has the old value, although an earlier run
@@ -157,25 +151,17 @@ func (c *change) markPossiblyReverted(live string) {
 
 // expectIfNew makes a change expect the current live values, if it expects no value yet. That is the
 // case for a key that was not declared before.
-func (c *change) expectIfNew(live ...string) {
+func (c *change) expectIfNew(live ...plans.OwnValue) {
 	if len(c.Expected) == 0 && c.CanConflict() {
 		c.Expected = slices.Compact(slices.Sorted(slices.Values(live)))
 	}
-}
-
-func (c *change) expectedWords() string {
-	words := make([]string, len(c.Expected))
-	for i, expected := range c.Expected {
-		words[i] = formatValue(c.Key, expected)
-	}
-	return strings.Join(words, " or ")
 }
 
 // judgeFactor judges a change of the replication factor for each partition separately. Partitions that are
 // done or that conflict go into c.Closed, and the others into c.partitions. The argument block is the topic's
 // declaration, or nil if it has none.
 func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
-	var factors []string
+	var factors []plans.OwnValue
 	for i := range t.Partitions {
 		factors = append(factors, factorOf(&t.Partitions[i]))
 	}
@@ -187,15 +173,15 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // A pin decides the number of replicas by itself.
-		isDone := isPinned || (factor == c.target.text && (wasClosed || !p.InFlight()))
+		isDone := isPinned || (factor == c.target.own && (wasClosed || !p.InFlight()))
 		move := journal.MoveRequest(plans.Reassign, t.Name, p.ID)
 		switch {
 		case isDone:
-		case wasClosed, factor != c.target.text && !c.IsPending():
+		case wasClosed, factor != c.target.own && !c.IsPending():
 			differing = append(differing, p.ID)
-		case factor != c.target.text && !c.expects(factor):
+		case factor != c.target.own && !c.expects(factor):
 			conflicting = append(conflicting, p.ID)
-		case factor != c.target.text && slices.ContainsFunc(c.expiredRequests, func(s journal.Sent) bool { return s.Request == move }):
+		case factor != c.target.own && slices.ContainsFunc(c.expiredRequests, func(s journal.Sent) bool { return s.Request == move }):
 			possiblyReverted = append(possiblyReverted, p.ID)
 		default:
 			c.partitions = append(c.partitions, p.ID)
@@ -204,13 +190,13 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		c.Closed = append(c.Closed, p.ID)
 	}
 	if len(differing) > 0 {
-		c.refuse(describeFactors(t, differing) + ", declared " + c.target.text)
+		c.refuse(describeFactors(t, differing) + ", declared " + c.Show(c.target.own))
 	}
 	if len(possiblyReverted) > 0 {
 		c.markPossiblyReverted(describeFactors(t, possiblyReverted))
 	}
 	if len(conflicting) > 0 {
-		c.refuse(fmt.Sprintf("%s, not %s as expected", describeFactors(t, slices.Concat(conflicting, possiblyReverted)), c.expectedWords()))
+		c.refuseUnexpected(describeFactors(t, slices.Concat(conflicting, possiblyReverted)), c.ShowApart(c.Expected...))
 	}
 	if len(c.partitions) > 0 {
 		c.verdict = writes
@@ -227,24 +213,19 @@ func describeFactors(t *state.Topic, partitions []int32) string {
 	}), " and ")
 }
 
-func (c *change) judgeACL(head *declarations, access *state.Access) {
-	if access == nil || access.Unreadable != "" {
-		c.wait("the ACLs cannot be read")
-		return
-	}
-	live := plans.Absent
-	if _, found := slices.BinarySearchFunc(access.ACLs, c.acl(), state.ACL.Compare); found {
-		live = plans.Present
-	}
+func (c *change) judgeACL(head *declarations, live *state.Snapshot) {
+	now := plans.ReadACL(live, c.acl())
 	switch {
+	case now.IsUnknown():
+		c.wait(now.WhyUnknown)
 	case c.target.isDeclared():
-		c.compare(live, plans.Present)
-	case live == plans.Absent && c.expects(plans.Present) && len(c.implied(access)) > 0:
+		c.compare(now.Value, plans.Present)
+	case now.Value == plans.Absent && c.expects(plans.Present) && len(c.implied(live.Access)) > 0:
 		c.verdict = writes // The ACL is gone, but the ACLs that it implied still have to be revoked.
 	case !head.implies(c.acl()):
-		c.compare(live, plans.Absent)
+		c.compare(now.Value, plans.Absent)
 	default:
-		c.isImplied = live == plans.Present
+		c.isImplied = now.Value == plans.Present
 	}
 }
 
@@ -278,21 +259,4 @@ func (c *change) refuse(conflict string) {
 func (c *change) wait(reason string) {
 	c.verdict = waits
 	c.Reason = reason
-}
-
-// formatValue formats the value of a key for messages.
-func formatValue(key plans.Key, value string) string {
-	if bytes, err := strconv.ParseInt(value, 10, 64); err == nil && key.Field == plans.FieldConsent {
-		return phrase.Bytes(bytes)
-	}
-	if isKnownValue(key) {
-		return plans.ValueWords(entityOf(key), key.Item, valueOrNil(value))
-	}
-	if key.Field != plans.FieldConfig {
-		return value
-	}
-	if text, isSet := unquote(value); isSet {
-		return plans.ConfigWords(key.Item, text)
-	}
-	return "unset"
 }

@@ -115,8 +115,8 @@ func TestTheVerdictsOfTopicsAndBrokers(t *testing.T) {
 
 func TestTheValuesOfANewTopicExpectToBeAbsent(t *testing.T) {
 	d := decide(t, "", withSegment(2), &state.Snapshot{}, acceptAll)
-	if got := d.Cursor.Open[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []string{plans.Absent, `"2"`}) {
-		t.Errorf("got %+v, want Key = %v and Expected = %+v", got, segmentKey, []string{plans.Absent, `"2"`})
+	if got := d.Cursor.Open[0]; got.Key != segmentKey || !slices.Equal(got.Expected, []plans.OwnValue{plans.Absent, `"2"`}) {
+		t.Errorf("got %+v, want Key = %v and Expected = %+v", got, segmentKey, []plans.OwnValue{plans.Absent, `"2"`})
 	}
 	if got := d.Cursor.Open[2]; got.Field != plans.FieldLeaders || got.Expected != nil {
 		t.Errorf("a rule has no live value, but got %+v", got)
@@ -130,8 +130,8 @@ func TestANewTopicDoesNotGetWhatIsNoLongerDeclared(t *testing.T) {
 }
 
 func TestAnEmptyConfigIsNotUnset(t *testing.T) {
-	expectEqual(t, "set", sameValue(segmentKey, plans.Absent, `""`), false)
-	expectEqual(t, "reset", sameValue(segmentKey, `""`, plans.Absent), false)
+	expectEqual(t, "set", segmentKey.Same(plans.Absent, `""`), false)
+	expectEqual(t, "reset", segmentKey.Same(`""`, plans.Absent), false)
 }
 
 func TestADeletionIsBoundToTheIDOfItsTopic(t *testing.T) {
@@ -189,7 +189,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 		if test.head == "" {
 			test.head = withFactor(3)
 		}
-		test.key.Key, test.key.Since, test.key.Expected = factorKey, withFactor(2), []string{"2"}
+		test.key.Key, test.key.Since, test.key.Expected = factorKey, withFactor(2), []plans.OwnValue{"2"}
 		d := decide(t, test.head, test.head, test.live, acceptAll, test.key)
 		if got := outcome(d); got != test.want {
 			t.Errorf("%s: got %q, want %q", name, got, test.want)
@@ -201,7 +201,7 @@ func TestAFactorIsJudgedPerPartition(t *testing.T) {
 
 func TestANewFactorExpectsEachLiveOne(t *testing.T) {
 	d := decide(t, `topic "a" {}`, withFactor(3), clusterWithFactors(2, 1, 2), acceptAll)
-	if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []string{"1", "2", "3"}) {
+	if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []plans.OwnValue{"1", "2", "3"}) {
 		t.Fatalf("got %q, want %+v", got, []string{"1", "2", "3"})
 	}
 	d = decide(t, withFactor(3), withFactor(3), clusterWithFactors(4), acceptAll, d.Cursor.Open...)
@@ -243,7 +243,7 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 		d := decide(t, "", allows("Read"), &state.Snapshot{Access: access}, acceptAll)
 		if got := outcome(d); got != `Pending: principal "User:app": Read on topic "a": the ACLs cannot be read.` {
 			t.Errorf("with %+v: %s", access, got)
-		} else if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []string{plans.Absent}) {
+		} else if got := d.Cursor.Open[0].Expected; !slices.Equal(got, []plans.OwnValue{plans.Absent}) {
 			t.Errorf("with %+v, it expects %q", access, got)
 		}
 	}
@@ -251,7 +251,7 @@ func TestAGrantExpectsNoACLEvenIfItHasToWait(t *testing.T) {
 
 func TestAConflictOfAFactorAlsoNamesThePartitionsThatMayHaveBeenTakenBack(t *testing.T) {
 	longAgo := []journal.Sent{{Request: journal.MoveRequest(plans.Reassign, "a", 1), At: time.Time{}.Add(-time.Hour)}}
-	key := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}, Sent: longAgo}
+	key := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}, Sent: longAgo}
 	got := outcome(decide(t, withFactor(3), withFactor(3), clusterWithFactors(4, 2, 4), acceptAll, key))
 	if want := "partitions 0, 2 have 4 replicas and partition 1 has 2 replicas"; !strings.Contains(got, want) {
 		t.Errorf("got %+v, want %q in it", got, want)

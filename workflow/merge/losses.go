@@ -2,7 +2,6 @@ package merge
 
 import (
 	"slices"
-	"strconv"
 
 	"ballast/config/topicconfig"
 	"ballast/internal/lists"
@@ -46,15 +45,15 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 		}
 		transition := plans.NewConfigTransition(t, lists.Map(limits, (*change).configChange), inheritance)
 		for _, c := range limits {
-			loss, override := transition.Loss(c.Item).String(), liveConfig(t, c.Item)
-			inherits := override == plans.Absent || c.target.text == plans.Absent
+			loss, override := transition.Loss(c.Item).String(), plans.Override(t, c.Item)
+			inherits := override == plans.Absent || c.target.own == plans.Absent
 			switch {
 			case loss == "":
-			case !c.before.isDeclared(), isNewBlock[c.Address] && !sameValue(c.Key, override, c.before.text):
-				c.refuseLoss("the topic already exists, and the config is "+formatValue(c.Key, override), loss)
+			case !c.before.isDeclared(), isNewBlock[c.Address] && !c.Same(override, c.before.own):
+				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
 			case inherits && isDefaultUnexpected(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)
-			case c.target.text == plans.Absent && isDefaultUndeclared(c.Item, head, inheritance):
+			case c.target.own == plans.Absent && isDefaultUndeclared(c.Item, head, inheritance):
 				c.refuseLoss("the cluster has a default that broker_defaults does not declare", loss)
 			}
 		}
@@ -66,7 +65,7 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 func refuseUnexpectedDefaults(limits []*change, live *state.Snapshot) {
 	for i, edit := range inheritedEdits(limits, live) {
 		if c := limits[i]; len(edit.Losses) > 0 && !c.before.isDeclared() && edit.Before != nil {
-			c.refuseLoss("it is "+formatValue(c.Key, strconv.Quote(*edit.Before))+", which no commit declares", edit.LossWords())
+			c.refuseLoss("it is "+c.showLive(plans.SetTo(*edit.Before))+", which no commit declares", edit.LossWords())
 		}
 	}
 }
@@ -80,27 +79,25 @@ func (c *change) refuseLoss(found, loss string) {
 // isDefaultUnexpected reports whether git declares the default of a topic config, and the cluster has a
 // different default.
 func isDefaultUnexpected(name string, base, head *declarations, live *state.Snapshot) bool {
-	info, _ := topicconfig.KnownKey(name)
-	defaults := state.Entity{Block: state.BrokerDefaults.Block}
-	key := plans.ValueKey(defaults, info.Broker)
-	values, known := live.ValuesOf(defaults)
-	if !known || !base.value(key).isDeclared() {
+	key := defaultKey(name)
+	now := key.Read(live)
+	if now.IsUnknown() || !base.value(key).isDeclared() {
 		return false
 	}
-	found := plans.Absent
-	if text, isSet := values[info.Broker]; isSet {
-		found = strconv.Quote(text)
-	}
-	return !sameValue(key, found, base.value(key).text) && !sameValue(key, found, head.value(key).text)
+	return !key.Same(now.Value, base.value(key).own) && !key.Same(now.Value, head.value(key).own)
+}
+
+// defaultKey returns the key of the broker default that a topic config inherits.
+func defaultKey(name string) plans.Key {
+	info, _ := topicconfig.KnownKey(name)
+	return plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
 }
 
 // isDefaultUndeclared reports whether somebody has set the cluster's default of a topic config by hand. That
 // default may have changed since the review, so a reset could delete more records than the review showed.
 func isDefaultUndeclared(name string, head *declarations, inheritance *state.Inheritance) bool {
-	info, _ := topicconfig.KnownKey(name)
 	inherited, _ := inheritance.Inherited(name)
-	key := plans.ValueKey(state.Entity{Block: state.BrokerDefaults.Block}, info.Broker)
-	return inherited.Source == state.SourceCluster && !head.Cluster.Hosted && !head.value(key).isDeclared()
+	return inherited.Source == state.SourceCluster && !head.Cluster.Hosted && !head.value(defaultKey(name)).isDeclared()
 }
 
 const inheritorHasErrors = "it deletes records of a topic whose declaration, or the folder of its team, has errors"
@@ -124,7 +121,7 @@ func deferUnreadableLosses(changes []*change, head *Version, live *state.Snapsho
 
 // configChange returns the override that the change of a topic's config writes or removes.
 func (c *change) configChange() plans.ConfigChange {
-	if after := valueOrNil(c.target.text); after != nil {
+	if after := c.target.own.Text(); after != nil {
 		return plans.ConfigChange{Name: c.Item, After: after, AfterSource: state.SourceTopic}
 	}
 	return plans.ConfigChange{Name: c.Item, AfterSource: state.SourceDefault}
@@ -135,7 +132,7 @@ func inheritedEdits(changes []*change, live *state.Snapshot) []plans.ValueEdit {
 	all := plans.ValueChange{Entity: entityOf(changes[0].Key)}
 	values, _ := live.ValuesOf(all.Entity)
 	for _, c := range changes {
-		step := plans.StepConfig{Name: c.Item, Before: plans.ValueIn(values, c.Item), After: valueOrNil(c.target.text)}
+		step := plans.StepConfig{Name: c.Item, Before: plans.ValueIn(values, c.Item), After: c.target.own.Text()}
 		all.Values = append(all.Values, plans.ValueEdit{StepConfig: step})
 	}
 	all.FindInheritingTopics(live, nil)

@@ -3,7 +3,6 @@ package merge
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"ballast/apply/journal"
@@ -71,7 +70,7 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 
 // removesPartitions reports whether the change declares fewer partitions than its topic has. Kafka cannot remove any.
 func (c *change) removesPartitions(live *state.Snapshot) bool {
-	declared, _ := strconv.Atoi(c.target.text)
+	declared := int(c.target.own.Int())
 	t := live.Topic(topicOf(c.Key))
 	return c.Field == plans.FieldPartitions && t != nil && declared < len(t.Partitions)
 }
@@ -121,7 +120,7 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 		noted[note.Key] = note.Label != Dropped
 	}
 	for e := range drift.Edits() {
-		note := Note{Key: e.Key, Label: Drift, Reason: fmt.Sprintf("it is %s, declared %s", e.Before, e.After)}
+		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
 		isSurplus := e.ACL != nil && e.After == plans.Absent
 		switch {
 		case p.Scope.Covers(&e), !all && (!isSurplus || !p.Scope.Has(e.Address)):

@@ -37,7 +37,9 @@ func TestWhichDriftARunNames(t *testing.T) {
 	app := config.Grantee{Principal: "User:app"}
 	byHand := plans.Plan{Access: []plans.AccessChange{{Grantee: app, Revocations: acls[1:]}}}
 	missing := plans.Plan{Access: []plans.AccessChange{{Grantee: app, Grants: acls[1:]}}}
-	segment := plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{{Name: "segment.ms", Before: new("1"), After: new("2")}}}}}
+	segment := plans.Plan{Changes: []plans.Change{{Topic: "a", Config: []plans.ConfigChange{
+		{Name: "segment.ms", Before: new("1"), BeforeSource: state.SourceTopic, After: new("2"), AfterSource: state.SourceTopic},
+	}}}}
 	created := plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Create, Partitions: &plans.BeforeAfter{After: 1}}}}
 	deleted := plans.Plan{Changes: []plans.Change{{Topic: "a", Action: plans.Delete}}}
 	moved := plans.Plan{
@@ -57,7 +59,7 @@ func TestWhichDriftARunNames(t *testing.T) {
 		"one that the run revokes":   {drift: byHand, written: writeKey, all: true},
 		"a missing ACL":              {drift: missing, written: readKey},
 		"a config":                   {drift: segment, written: factorKey},
-		"a config, with all":         {drift: segment, all: true, want: []string{`Drift: topic "a": segment.ms: it is 1, declared 2.`}},
+		"a config, with all":         {drift: segment, all: true, want: []string{`Drift: topic "a": segment.ms: it is 1 ms, declared 2 ms.`}},
 		"a config that conflicts":    {drift: segment, all: true, notes: Notes{{Label: Conflict, Key: segmentKey}}},
 		"a config that waits":        {drift: segment, all: true, notes: Notes{{Label: Pending, Key: segmentKey}}},
 		"a missing topic":            {drift: created, all: true, want: []string{`Drift: topic "a": it is absent, declared present.`}},

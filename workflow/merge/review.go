@@ -126,11 +126,9 @@ func (r *reviewer) listKeys(changes []*change) {
 	var keys []plans.KeyChange
 	r.losses = map[plans.Address][]string{}
 	for _, c := range changes {
-		k := plans.KeyChange{Key: c.Key, Before: r.words(c.Key, c.before), After: r.words(c.Key, c.target), Loss: r.lossOf(c), Conflict: c.conflict}
+		k := plans.KeyChange{Key: c.Key, Loss: r.lossOf(c), Conflict: c.conflict}
+		k.Before, k.After = c.declaredWords()
 		k.Deny = c.Field == plans.FieldACL && c.acl().Deny
-		if c.isRemovedWithBlock() {
-			k.After = formatValue(c.Key, plans.Absent)
-		}
 		if r.isListed(c, whole[c.Address], k.Loss != "") {
 			keys = append(keys, k)
 		}
@@ -160,7 +158,7 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	case r.followsUnmanagedBlock(c):
 		return false
 	case isWhole && c.Field != plans.FieldExists:
-		return c.verdict == writes && !r.isNew(c) && c.target.text != "{}"
+		return c.verdict == writes && !r.isNew(c) && c.target.own != "{}"
 	}
 	return true
 }
@@ -177,11 +175,19 @@ func (r *reviewer) followsUnmanagedBlock(c *change) bool {
 // isNew reports whether the snapshot lacks the topic of a key.
 func (r *reviewer) isNew(c *change) bool { return r.live.Topic(topicOf(c.Key)) == nil }
 
-func (r *reviewer) words(key plans.Key, v value) string {
-	if !v.isDeclared() {
-		return ""
+// declaredWords words the old and the new declaration of a change. A side on which the key is not declared is "".
+func (c *change) declaredWords() (before, after string) {
+	if c.before.isDeclared() && c.target.isDeclared() {
+		words := c.ShowApart(c.before.own, c.target.own)
+		return words[0], words[1]
 	}
-	return formatValue(key, v.text)
+	if c.before.isDeclared() {
+		before = c.Show(c.before.own)
+	}
+	if c.target.isDeclared() || c.isRemovedWithBlock() {
+		after = c.Show(cmp.Or(c.target.own, plans.Absent))
+	}
+	return before, after
 }
 
 // rank returns the position of a change in the review: revocations come first, then losses of records,

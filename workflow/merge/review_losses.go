@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"ballast/config"
@@ -28,7 +27,7 @@ func (r *reviewer) lossOf(c *change) string {
 		return ""
 	case isEntity:
 		return r.inheritedLoss(c)
-	case c.Field == plans.FieldExists && c.target.text == plans.Absent && r.mayHaveRecords(c):
+	case c.Field == plans.FieldExists && c.target.own == plans.Absent && r.mayHaveRecords(c):
 		return "all of its records"
 	case c.Field == plans.FieldConsent && topicOf(c.Key) != "":
 		return r.allowedLoss(c)
@@ -77,8 +76,7 @@ func (r *reviewer) configLoss(c *change) string {
 func (r *reviewer) allowedLoss(c *change) string {
 	name := topicOf(c.Key)
 	live, want := r.live.Topic(name), r.head.Topic(name)
-	before, _ := strconv.ParseInt(c.before.text, 10, 64) // Only max_bytes is a number. Other consent parses as 0.
-	after, _ := strconv.ParseInt(c.target.text, 10, 64)
+	before, after := c.before.own.Int(), c.target.own.Int() // Only max_bytes is a number. Other consent gives 0.
 	switch {
 	case !c.target.isDeclared(), after < before:
 		return ""
@@ -158,10 +156,10 @@ func (r *reviewer) inheritedLoss(c *change) string {
 	for _, k := range e.Kind().Keys {
 		key := plans.ValueKey(e, k.Name)
 		was, target := r.base.value(key), r.head.value(key)
-		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: valueOrNil(target.text)}
-		isChanged[k.Name] = (valueOrNil(was.text) != nil || v.After != nil) && differs(key, r.base, r.head)
-		if isChanged[k.Name] && valueOrNil(was.text) != nil {
-			v.Before = valueOrNil(was.text)
+		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: target.own.Text()}
+		isChanged[k.Name] = (was.own.Text() != nil || v.After != nil) && differs(key, r.base, r.head)
+		if isChanged[k.Name] && was.own.Text() != nil {
+			v.Before = was.own.Text()
 		}
 		if target.isDeclared() && (isChanged[k.Name] || c.Field == plans.FieldConsent) && !config.SameValue(&k, v.Before, v.After) {
 			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
@@ -187,7 +185,7 @@ func (r *reviewer) withLaterTopics() *state.Snapshot {
 
 // isAllowed reports whether the head lets the change of a config or a default delete records.
 func (r *reviewer) isAllowed(c *change) bool {
-	return r.head.consentAt(c.Address).Allows(c.Item, valueOrNil(c.target.text))
+	return r.head.consentAt(c.Address).Allows(c.Item, c.target.own.Text())
 }
 
 // recordsFixByHand reports whether a change only declares a value that somebody has already set by hand. The
@@ -215,7 +213,7 @@ func (r *reviewer) checkConsent() {
 	for _, keys := range lists.GroupBy(losing, func(k plans.KeyChange) plans.Address { return k.Address }) {
 		needed := config.Consent{Values: map[string]*string{}}
 		for _, k := range keys {
-			needed.Values[k.Item] = valueOrNil(r.head.value(k.Key).text)
+			needed.Values[k.Item] = r.head.value(k.Key).own.Text()
 		}
 		address := keys[0].Address
 		given := r.head.consentAt(address)

@@ -121,6 +121,17 @@ func TestWhichKeysAReviewListsAndPlans(t *testing.T) {
 	}
 }
 
+func TestAReviewShowsExactValuesIfRoundingHidesADifference(t *testing.T) {
+	const name = "max.message.bytes"
+	withSize := func(bytes string) string { return `topic "a" { config = { "` + name + `" = ` + bytes + ` } }` }
+	live := cluster("")
+	live.Topics[0].Config[name] = state.ConfigValue{Value: "1048576", Source: state.SourceTopic}
+	expectEqual(t, "the keys", review(t, withSize("1000000"), withSize("1000001"), live).Review.Keys, []plans.KeyChange{{
+		Key:    plans.ConfigKey("a", name),
+		Before: "1000000", After: "1000001", Conflict: "it is 1048576, not 1000000 as expected",
+	}})
+}
+
 func TestAReviewListsRevocationsThenLossesThenConflicts(t *testing.T) {
 	base := allows("Read") + `topic "b" { partitions = 1 }` + "\n" + `topic "c" {}`
 	head := `broker "1" { drain = true }` + "\n" + `topic "b" { partitions = 2 }` + "\n" + `absent_topic "c" {}`

@@ -130,7 +130,7 @@ func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snap
 	note := Note{Key: key, Own: true}
 	// The change expects exactly the live value. A live value that no skipped commit declares is ordinary drift.
 	isLive := func(st step) bool {
-		return c.expects(cmp.Or(st.before.text, plans.Absent)) && (st.before.isDeclared() || key.Field == plans.FieldACL)
+		return c.expects(cmp.Or(st.before.own, plans.Absent)) && (st.before.isDeclared() || key.Field == plans.FieldACL)
 	}
 	isOfAbsent := head.isOfAbsentPrincipal(key) || (isKnownValue(key) && head.AbsentPrincipal(entityOf(key).Principal()) != nil)
 	switch {
@@ -153,8 +153,8 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 	steps := s.steps[key]
 	isDeclared := s.last.value(key).isDeclared()
 	for _, st := range slices.Backward(steps) {
-		isDeletion := key.Field == plans.FieldExists && st.after.text == plans.Absent
-		if !st.after.isDeclared() || (isDeclared && (!isDeletion || s.last.value(key).text == plans.Absent)) {
+		isDeletion := key.Field == plans.FieldExists && st.after.own == plans.Absent
+		if !st.after.isDeclared() || (isDeclared && (!isDeletion || s.last.value(key).own == plans.Absent)) {
 			continue
 		}
 		if !st.isOutstanding(key, s.last, covered, live) {
@@ -186,7 +186,7 @@ func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plan
 	case key.Field == plans.FieldAbsent:
 		return keepsAccess(key, head, covered, live)
 	case key.Address.IsBroker():
-		return st.after.text == on && slices.ContainsFunc(live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(id) })
+		return st.after.own == on && slices.ContainsFunc(live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(id) })
 	}
 	return key.CanConflict() && st.judged(key, head, live).isDue()
 }
@@ -222,7 +222,7 @@ func isCordoned(key plans.Key, live *state.Snapshot) bool {
 func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*change) {
 	isPending := lists.Set(lists.Map(lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending), func(k journal.OpenChange) plans.Key { return k.Key }))
 	for _, c := range changes {
-		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.text == plans.Absent)
+		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.own == plans.Absent)
 		if wasRemoval && isPending[c.Key] && !c.target.isDeclared() && (step{after: c.before}).isOutstanding(c.Key, head, nil, m.Live) {
 			note := Note{Reason: "its removal was still pending, and is no longer declared. If it is still needed, merge it again"}
 			skipped = append(skipped, skippedChange(c.OpenChange, note, false))

@@ -3,7 +3,6 @@ package merge
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"ballast/config"
 	"ballast/internal/lists"
@@ -19,14 +18,14 @@ import (
 func (d *declarations) addValues() {
 	for _, b := range d.Values {
 		for name, text := range b.Values {
-			d.values[plans.ValueKey(b.Entity, name)] = value{text: strconv.Quote(text)}
+			d.values[plans.ValueKey(b.Entity, name)] = value{own: plans.SetTo(text)}
 		}
 		if b.AllowDataLoss.IsGiven() {
-			d.values[consentKey(plans.EntityAddress(b.Entity))] = value{text: b.AllowDataLoss.String()}
+			d.values[consentKey(plans.EntityAddress(b.Entity))] = consentValue(b.AllowDataLoss)
 		}
 	}
 	for _, absent := range d.AbsentPrincipals {
-		d.values[plans.AbsentKey(absent.Name)] = value{text: on}
+		d.values[plans.AbsentKey(absent.Name)] = value{own: on}
 	}
 }
 
@@ -51,29 +50,15 @@ func (c *change) isRemovedWithBlock() bool {
 	return isKnownValue(c.Key) && !c.target.isDeclared() && !entityOf(c.Key).Kind().IsSingle
 }
 
-// valueOrNil is like unquote, but returns nil for a value that is not set.
-func valueOrNil(value string) *string {
-	if text, isSet := unquote(value); isSet {
-		return &text
-	}
-	return nil
-}
-
 func (c *change) judgeValue(live *state.Snapshot) {
-	e := entityOf(c.Key)
-	target := cmp.Or(c.target.text, plans.Absent)
-	values, known := live.ValuesOf(e)
-	switch set := live.Values[e.Block]; {
+	now, target := c.Read(live), cmp.Or(c.target.own, plans.Absent)
+	switch {
 	case !c.target.isDeclared() && !c.isRemovedWithBlock(): // The value is no longer declared, and stays as it is.
-	case set != nil && set.NotOffered && target == plans.Absent:
-	case set != nil && set.NotOffered:
-		c.wait("the cluster does not offer " + e.Kind().Noun)
-	case !known:
-		c.wait("the " + e.Kind().Noun + " cannot be read")
-	case plans.ValueIn(values, c.Item) == nil:
-		c.compare(plans.Absent, target)
+	case now.NotOffered && target == plans.Absent:
+	case now.IsUnknown():
+		c.wait(now.WhyUnknown)
 	default:
-		c.compare(strconv.Quote(values[c.Item]), target)
+		c.compare(now.Value, target)
 	}
 	// Without a block, `apply -target` cannot overwrite the value.
 	if c.conflict != "" && c.isRemovedWithBlock() {

@@ -169,14 +169,14 @@ func TestWithoutAnOldValueOnlyWhatCanBeOverwrittenConflicts(t *testing.T) {
 }
 
 func TestAnAppliedChangeClosesAlthoughItsTopicHasErrorsNow(t *testing.T) {
-	pending := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []string{`"1"`}}
+	pending := journal.OpenChange{Key: segmentKey, Since: withSegment(1), Expected: []plans.OwnValue{`"1"`}}
 	for live, want := range map[string]int{"1": 1, "2": 0} {
 		expectEqual(t, "pending with "+live, len(decide(t, withSegment(2), brokenTopic, cluster(live), acceptAll, pending).Cursor.Open), want)
 	}
 }
 
 func TestAChangeThatWaitsForAFixIsNoConflictYet(t *testing.T) {
-	pending := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []string{"2"}}
+	pending := journal.OpenChange{Key: factorKey, Since: withFactor(2), Expected: []plans.OwnValue{"2"}}
 	for head, want := range map[string]int{withFactor(3): 1, brokenTopic: 0} {
 		expectEqual(t, head, len(decide(t, withFactor(3), head, clusterWithFactors(2, 4), acceptAll, pending).Notes.With(Conflict)), want)
 	}

@@ -2,7 +2,6 @@ package merge
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"ballast/apply/journal"
@@ -127,7 +126,8 @@ func (c *change) start(w *work, head *declarations) {
 	if c.Partial && c.Field == plans.FieldReplicationFactor {
 		// A partition whose replication factor must wait can still move for another reason. That move must
 		// not count as completing the change.
-		c.Awaits = lists.Filter(c.Awaits, func(r journal.Request) bool { return strconv.Itoa(w.factorAfter[r]) == c.target.text })
+		reachesTarget := func(r journal.Request) bool { return plans.Number(w.factorAfter[r]) == c.target.own }
+		c.Awaits = lists.Filter(c.Awaits, reachesTarget)
 	}
 	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
@@ -138,7 +138,7 @@ func (c *change) start(w *work, head *declarations) {
 	if c.Key == plans.BalanceKey {
 		c.Copies = w.balance
 	}
-	target := c.target.text
+	target := c.target.own
 	if !c.target.isDeclared() {
 		target = plans.Absent
 	}

@@ -87,7 +87,7 @@ func TestARevocationAlsoExpectsItsACLToBeGone(t *testing.T) {
 	var open []journal.OpenChange
 	for _, base := range []string{allows("Read"), ""} {
 		open = decide(t, base, "", clusterAllowing(t, "Read"), acceptAll, open...).Cursor.Open
-		expectEqual(t, "expected", open[0].Expected, []string{plans.Present, plans.Absent})
+		expectEqual(t, "expected", open[0].Expected, []plans.OwnValue{plans.Present, plans.Absent})
 	}
 }
 
@@ -112,7 +112,7 @@ func TestAMoveThatDoesNotReachTheFactorLeavesItsPartitionPending(t *testing.T) {
 		Steps: []plans.Step{{Kind: plans.Reassign, Topic: "a", Moves: moves}},
 		Unmet: []plans.Unmet{{Key: factorKey, State: plans.Waiting, Reason: "broker 1 is down"}},
 	}
-	c := &change{OpenChange: journal.OpenChange{Key: factorKey}, target: value{text: "2"}}
+	c := &change{OpenChange: journal.OpenChange{Key: factorKey}, target: value{own: "2"}}
 	c.start(workOf(p), nil)
 	if len(c.Awaits) != 1 || c.Awaits[0].Partition != 1 {
 		t.Errorf("it awaits %v, want only the move of partition 1", c.Awaits)

@@ -81,12 +81,14 @@ func configKeys(tasks []*step.Task) (keys []temporary.Key) {
 	return keys
 }
 
-// sameValue reports whether two overrides mean the same, such as 0.50 and 0.5. nil stands for no override.
-func sameValue(key string, a, b *string) bool {
-	if a == nil || b == nil {
-		return a == b
-	}
-	return topicconfig.SameValue(key, *a, *b)
+// sameOverride reports whether two overrides of a config mean the same. nil stands for no override.
+func sameOverride(key plans.Key, a, b *string) bool {
+	return key.Same(plans.SetOrAbsent(a), plans.SetOrAbsent(b))
+}
+
+// showOverride words the override that a topic has instead of the planned one. nil stands for no override.
+func showOverride(key plans.Key, own, planned *string) string {
+	return key.ShowApart(plans.SetOrAbsent(own), plans.SetOrAbsent(planned))[0]
 }
 
 func configsUnknown(topic string) step.Observation {
@@ -121,10 +123,10 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 	}
 	result := step.Completed
 	for _, c := range t.Step.Config {
-		key := temporary.TopicKey(t.Topic, c.Name)
-		shown := k.shown[key]
+		key, setting := plans.ConfigKey(t.Topic, c.Name), temporary.TopicKey(t.Topic, c.Name)
+		shown := k.shown[setting]
 		has := func(value *string) bool {
-			return sameValue(key.Name, shown.Own, value) || sameValue(key.Name, k.settings.Prior(key, shown.Own), value)
+			return sameOverride(key, shown.Own, value) || sameOverride(key, k.settings.Prior(setting, shown.Own), value)
 		}
 		switch {
 		case !shown.Known, shown.Deleted:
@@ -135,8 +137,7 @@ func (k *SetConfig) Check(t *step.Task) step.Observation {
 		case has(c.Before):
 			result = step.NotStarted
 		default:
-			return step.Conflict("%s is now %s, but the plan changes it from %s to %s",
-				c.Name, state.QuoteValue(shown.Own), state.QuoteValue(c.Before), state.QuoteValue(c.After))
+			return step.Conflict("%s", key.DescribeConflict(plans.SetOrAbsent(shown.Own), c))
 		}
 	}
 	return result
@@ -205,7 +206,10 @@ func (k *SetConfig) Ended(tasks []*step.Task) error {
 	for _, t := range tasks {
 		key := temporary.MinISRKey(t.Topic)
 		change := t.Step.Changed(key.Name)
-		if t.Status == step.Succeeded && change != nil && sameValue(key.Name, k.shown[key].Own, change.After) {
+		if t.Status != step.Succeeded || change == nil {
+			continue
+		}
+		if sameOverride(plans.ConfigKey(t.Topic, key.Name), k.shown[key].Own, change.After) {
 			k.health.MinISR[t.Topic] = k.shown[key].Number()
 			replaced = append(replaced, key)
 		}

@@ -73,12 +73,13 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 		if !shown.Known || shown.Deleted {
 			return configsUnknown(t.Topic)
 		}
+		key := plans.ConfigKey(t.Topic, c.Name)
 		switch {
-		case sameValue(c.Name, shown.Own, c.After):
+		case sameOverride(key, shown.Own, c.After):
 		case t.Reply == step.CarriedOut:
 			return droppedConfig(c, shown.Own)
 		default:
-			return step.Conflict("it already exists, but %s is %s", c.Name, state.QuoteValue(shown.Own))
+			return step.Conflict("it already exists, but %s is %s", c.Name, showOverride(key, shown.Own, c.After))
 		}
 	}
 	return awaitLeaders(topic, t.Step)

@@ -86,7 +86,7 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldReplicationFactor:
 		item.Kind, item.Detail = ReplicationFactor, fmt.Sprintf("replication factor %s, declared %s", e.Before, e.After)
 	case e.Field == plans.FieldConfig:
-		item.Kind, item.Name, item.Detail = Config, e.Item, describeConfig(*e.Config)
+		item.Kind, item.Name, item.Detail = Config, e.Item, e.Config.DescribeDrift()
 	case e.Field == plans.FieldCordon && adds:
 		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, although its block has drain = true"
 		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
@@ -115,22 +115,6 @@ func valueDifference(e *plans.Edit) Item {
 		item.Detail += "; inherited by " + phrase.NounAndList("topic", "%q", topics)
 	}
 	return item
-}
-
-func describeConfig(c plans.ConfigChange) string {
-	words := func(value *string) string {
-		if value != nil && plans.ConfigWords(c.Name, *value) != *value {
-			return *value + " (" + plans.ConfigWords(c.Name, *value) + ")"
-		}
-		return state.QuoteValue(value)
-	}
-	switch {
-	case c.Pins:
-		return fmt.Sprintf("%s is %s only by inheritance, but your files set it on the topic", c.Name, words(c.Before))
-	case c.AfterSource != state.SourceTopic:
-		return fmt.Sprintf("%s is set to %s, but not declared", c.Name, words(c.Before))
-	}
-	return fmt.Sprintf("%s is %s, declared %s", c.Name, words(c.Before), words(c.After))
 }
 
 // topicMoves collects the partitions of one topic that are on the wrong brokers, and those whose

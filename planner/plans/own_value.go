@@ -1,0 +1,234 @@
+package plans
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"ballast/config"
+	"ballast/config/topicconfig"
+	"ballast/internal/lists"
+	"ballast/internal/phrase"
+	"ballast/state"
+)
+
+// This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
+// Staleness, the steps of a run, its verification, merges and drift all use it, so they cannot disagree.
+
+// OwnValue is the value that is set at a key's own address. It is never inherited: a topic without an override has
+// the own value Absent, whichever value is in effect. Values in effect are plain strings, so the two cannot be
+// compared by mistake.
+//
+// An OwnValue is Absent, Present, a Number, or the result of SetTo. Journals store it in this form.
+type OwnValue string
+
+// SetTo returns the own value of a config or a plain value that is set to a text. The text is quoted, so that no text
+// can be mistaken for Absent.
+func SetTo(text string) OwnValue { return OwnValue(strconv.Quote(text)) }
+
+// SetOrAbsent is like SetTo, but returns Absent for nil.
+func SetOrAbsent(text *string) OwnValue {
+	if text == nil {
+		return Absent
+	}
+	return SetTo(*text)
+}
+
+// Number returns the own value of a count, such as the number of partitions.
+func Number[N int | int64](n N) OwnValue { return OwnValue(strconv.FormatInt(int64(n), 10)) }
+
+// Text returns the text that was passed to SetTo. It returns nil for any other value, such as Absent.
+func (v OwnValue) Text() *string {
+	text, err := strconv.Unquote(string(v))
+	if err != nil {
+		return nil
+	}
+	return &text
+}
+
+// Int returns the count that was passed to Number. It returns 0 for any other value.
+func (v OwnValue) Int() int64 {
+	n, _ := strconv.ParseInt(string(v), 10, 64)
+	return n
+}
+
+// Override returns a topic's own value of a config. The topic's configs must have been read.
+func Override(t *state.Topic, name string) OwnValue {
+	if v := t.Config[name]; v.Source == state.SourceTopic {
+		return SetTo(v.Value)
+	}
+	return Absent
+}
+
+// Own returns the own values before and after the change.
+func (c StepConfig) Own() (before, after OwnValue) {
+	return SetOrAbsent(c.Before), SetOrAbsent(c.After)
+}
+
+// Own returns the own values before and after the edit. For a topic's config, they can differ from the fields Before
+// and After, which have the values in effect.
+func (e *Edit) Own() (before, after OwnValue) {
+	switch {
+	case e.Config != nil:
+		return e.Config.Step().Own()
+	case e.Value != nil:
+		return e.Value.Own()
+	}
+	return OwnValue(e.Before), OwnValue(e.After)
+}
+
+// Reading is what a cluster shows for a key.
+type Reading struct {
+	// Value is "" if the value is unknown. It is also "" for a setting of a topic that does not exist, and for a key
+	// that has no single value in the cluster, such as a replication factor or a placement rule.
+	Value OwnValue
+	// WhyUnknown is a sentence without a full stop if the value could not be read. Otherwise it is "".
+	WhyUnknown string
+	// NotOffered is true if the cluster does not have this kind of value at all. WhyUnknown is then set, too.
+	NotOffered bool
+}
+
+// IsUnknown reports whether the value could not be read.
+func (r Reading) IsUnknown() bool { return r.WhyUnknown != "" }
+
+// Read returns what a cluster shows for the key of a topic or a plain value. For an ACL, use ReadACL.
+func (k Key) Read(live *state.Snapshot) Reading {
+	if name, isTopic := k.Address.Topic(); isTopic {
+		return k.readTopic(live, name)
+	}
+	if entity, isEntity := k.Address.Entity(); isEntity && k.Field == FieldValue {
+		return readPlainValue(live, entity, k.Item)
+	}
+	return Reading{}
+}
+
+func (k Key) readTopic(live *state.Snapshot, name string) Reading {
+	t := live.Topic(name)
+	_, isHidden := live.FindUnread(state.PartTopic, name)
+	switch {
+	case t == nil && isHidden:
+		return Reading{WhyUnknown: "ballast has no permission to describe the topic"}
+	case k.Field == FieldExists:
+		return presentIf(t != nil)
+	case t == nil:
+		return Reading{}
+	case k.Field == FieldPartitions:
+		return Reading{Value: Number(len(t.Partitions))}
+	case k.Field == FieldConfig && t.Config == nil:
+		return Reading{WhyUnknown: "the configs of the topic cannot be read"}
+	case k.Field == FieldConfig:
+		return Reading{Value: Override(t, k.Item)}
+	}
+	return Reading{}
+}
+
+func readPlainValue(live *state.Snapshot, entity state.Entity, name string) Reading {
+	if set := live.Values[entity.Block]; set != nil && set.NotOffered {
+		return Reading{WhyUnknown: "the cluster does not offer " + entity.Kind().Noun, NotOffered: true}
+	}
+	values, isKnown := live.ValuesOf(entity)
+	if !isKnown {
+		return Reading{WhyUnknown: "the " + entity.Kind().Noun + " cannot be read"}
+	}
+	return Reading{Value: SetOrAbsent(ValueIn(values, name))}
+}
+
+// ReadACL returns whether a cluster has an ACL. Key.Read cannot do that, because a key has its ACL only as text.
+func ReadACL(live *state.Snapshot, acl state.ACL) Reading {
+	if live.Access == nil || live.Access.Unreadable != "" {
+		return Reading{WhyUnknown: "the ACLs cannot be read"}
+	}
+	_, exists := slices.BinarySearchFunc(live.Access.ACLs, acl, state.ACL.Compare)
+	return presentIf(exists)
+}
+
+func presentIf(exists bool) Reading {
+	if exists {
+		return Reading{Value: Present}
+	}
+	return Reading{Value: Absent}
+}
+
+// Same reports whether two values of the key mean the same to Kafka, such as "0.5" and "0.50".
+func (k Key) Same(a, b OwnValue) bool {
+	if a == b {
+		return true
+	}
+	first, second := a.Text(), b.Text()
+	switch {
+	case first == nil, second == nil:
+		return false
+	case k.Field == FieldConfig:
+		return topicconfig.SameValue(k.Item, *first, *second)
+	case k.Field == FieldValue && k.IsKnown():
+		entity, _ := k.Address.Entity()
+		return config.SameValue(entity.Kind().Key(k.Item), first, second)
+	}
+	return false
+}
+
+// Show returns a value of the key as a person would say it, such as "7 days" or "unset". It rounds, so use ShowApart
+// if a sentence has several values.
+func (k Key) Show(v OwnValue) string {
+	entity, isEntity := k.Address.Entity()
+	text := v.Text()
+	switch {
+	case k.Field == FieldConsent && v.Int() > 0: // The only consent that is a number is max_bytes.
+		return phrase.Bytes(v.Int())
+	case k.Field != FieldConfig && k.Field != FieldValue:
+		return string(v)
+	case text == nil:
+		return unset
+	case needsQuotes(*text):
+		return string(v)
+	case isEntity:
+		return ValueWords(entity, k.Item, text)
+	}
+	return ConfigWords(k.Item, *text)
+}
+
+// unset is the word for a config or a plain value that is Absent.
+const unset = "unset"
+
+// needsQuotes reports whether a text would be invisible or misleading in a sentence.
+func needsQuotes(text string) bool {
+	return text == "" || text == unset || phrase.OneLine(text) != text
+}
+
+// ShowApart is Show for the values of one sentence. If rounding would make two different values look the same, it
+// returns all values exactly.
+func (k Key) ShowApart(values ...OwnValue) []string {
+	rounded := lists.Map(values, k.Show)
+	if len(lists.Set(rounded)) == len(lists.Set(values)) {
+		return rounded
+	}
+	return lists.Map(values, k.showExactly)
+}
+
+func (k Key) showExactly(v OwnValue) string {
+	text := v.Text()
+	switch {
+	case v == Absent:
+		return k.Show(v)
+	case text == nil, needsQuotes(*text):
+		return string(v)
+	}
+	return *text
+}
+
+// DescribeDifference returns a sentence without a full stop, such as "it is 30 days, declared 7 days".
+func (k Key) DescribeDifference(live, declared OwnValue) string {
+	words := k.ShowApart(live, declared)
+	return fmt.Sprintf("it is %s, declared %s", words[0], words[1])
+}
+
+// DescribeConflict describes a live value that is neither as before a planned change nor as after it. Somebody else
+// has set such a value. For any other value, it returns "".
+func (k Key) DescribeConflict(live OwnValue, planned StepConfig) string {
+	before, after := planned.Own()
+	if k.Same(live, before) || k.Same(live, after) {
+		return ""
+	}
+	words := k.ShowApart(live, before, after)
+	return fmt.Sprintf("%s is now %s, but the plan changes it from %s to %s", k.Item, words[0], words[1], words[2])
+}
