@@ -22,7 +22,8 @@ type AbsentPrincipal struct {
 
 // AbsentPrincipal returns the absent_principal block with the given name, or nil.
 func (d *Desired) AbsentPrincipal(name string) *AbsentPrincipal {
-	i, found := slices.BinarySearchFunc(d.AbsentPrincipals, name, func(a AbsentPrincipal, name string) int { return strings.Compare(a.Name, name) })
+	compareName := func(a AbsentPrincipal, name string) int { return strings.Compare(a.Name, name) }
+	i, found := slices.BinarySearchFunc(d.AbsentPrincipals, name, compareName)
 	if !found {
 		return nil
 	}
@@ -43,12 +44,14 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 		case in.nameUnknown:
 		case !isName(in.name, principalName) || strings.HasSuffix(in.name, ":*"):
 			b.fail("invalid_name", "Invalid name for absent_principal "+phrase.Quote(in.name),
-				`Name one principal, such as "User:app". To revoke access that is granted to everybody, use a principal block for "User:*".`, in.nameAt)
+				`Name one principal, such as "User:app". `+
+					`To revoke access that is granted to everybody, use a principal block for "User:*".`, in.nameAt)
 		case in.name == l.ownPrincipal:
 			b.fail("locks_out_ballast", "Principal "+phrase.Quote(in.name)+" is ballast's own",
 				"Give ballast other credentials first, or remove the block.", in.nameAt)
 		case isRepeated:
-			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name), in.duplicateAdvice(earlier), in.nameAt)
+			b.fail("duplicate_block", "Duplicate absent_principal "+phrase.Quote(in.name),
+				in.duplicateAdvice(earlier), in.nameAt)
 		}
 		if !*b.failed {
 			first[in.name] = in
@@ -64,8 +67,9 @@ func (l *loader) readAbsentPrincipals() (absent []AbsentPrincipal) {
 // team prevent the removal of a principal.
 func (l *loader) ignoreAbsentPrincipals(d *Desired) {
 	warn := func(absent *AbsentPrincipal, what string, at diag.Source) {
-		warning := diag.WarningAt("principal_absent", fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what),
-			fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place()), at.Range())
+		summary := fmt.Sprintf("Principal %s is declared absent, so it gets no %s", phrase.Quote(absent.Name), what)
+		detail := fmt.Sprintf("Remove this block, or the absent_principal block at %s.", absent.Source.Place())
+		warning := diag.WarningAt("principal_absent", summary, detail, at.Range())
 		warning.Address = Grantee{Principal: absent.Name}.Address() // Otherwise every team's pull request would show it.
 		l.Set.Add(warning)
 	}

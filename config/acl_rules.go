@@ -61,7 +61,8 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 	kindText, name, _ := strings.Cut(text, ":")
 	kind, err := asOneOf(state.ResourceKinds...)(cty.StringVal(kindText))
 	if name == "" {
-		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`, phrase.Quote(text))
+		return state.Resource{}, fmt.Errorf(`write %s as KIND:NAME, such as "topic:orders.*", or use "cluster"`,
+			phrase.Quote(text))
 	}
 	if err != nil {
 		return state.Resource{}, fmt.Errorf("%s is not a kind of resource; %w", phrase.Quote(kindText), err)
@@ -72,8 +73,8 @@ func parseResource(text string, pattern PatternType) (state.Resource, error) {
 	}
 	r.Name, r.Prefixed = strings.CutSuffix(name, "*")
 	if strings.Contains(r.Name, "*") {
-		return r, fmt.Errorf("ACLs have only whole names, and prefixes that end in *. If the name %s really has a *, set pattern_type",
-			phrase.Quote(name))
+		return r, fmt.Errorf("ACLs have only whole names, and prefixes that end in *. "+
+			"If the name %s really has a *, set pattern_type", phrase.Quote(name))
 	}
 	return r, nil
 }
@@ -93,7 +94,8 @@ func readRule(b *block, principal string, team *Team) (acls []state.ACL) {
 	denies := b.path == "principal.deny"
 	if denies && team != nil {
 		b.fail("not_allowed_in_team", "A team cannot declare a DENY",
-			"A DENY would override the grants of other teams. Move the block out of the team's folder, into the top folder.", b.at)
+			"A DENY would override the grants of other teams. "+
+				"Move the block out of the team's folder, into the top folder.", b.at)
 		return nil
 	}
 	r := readRuleAttributes(b)
@@ -137,8 +139,9 @@ func checkReadable(b *block, team *Team, principal string, hosts []string) {
 	const summary = "A name in this block is empty or has control characters"
 	const detail = `Such an ACL is unlikely to match a client. Correct the principal or the hosts. For any host, use "*".`
 	_, name, _ := strings.Cut(principal, ":")
+	isReadable := !isOdd(principal) && name != "" && !slices.ContainsFunc(hosts, isOdd)
 	switch {
-	case !isOdd(principal) && name != "" && !slices.ContainsFunc(hosts, isOdd):
+	case isReadable:
 	case team != nil:
 		b.fail("invalid_value", summary, detail, b.at)
 	default:
@@ -157,7 +160,9 @@ func readRuleAttributes(b *block) aclRule {
 	r := aclRule{hosts: []string{state.Wildcard}}
 	var pattern PatternType
 	read(b, "pattern_type", &pattern, asOneOf(literalPattern, prefixedPattern))
-	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) { return parseResource(text, pattern) }))
+	read(b, "resources", &r.resources, asEach(func(text string) (state.Resource, error) {
+		return parseResource(text, pattern)
+	}))
 	read(b, "operations", &r.operations, asEach(func(text string) (state.Operation, error) {
 		return asOneOf(state.Operations...)(cty.StringVal(text))
 	}))

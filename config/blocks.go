@@ -62,7 +62,8 @@ func (l *loader) readBrokers() []Broker {
 				"Use the broker's number, for instance: broker \"3\" { … }", in.nameAt)
 		}
 		if earlier, isRepeated := first[in.name]; isValid && isRepeated {
-			b.fail("duplicate_broker", "Duplicate broker "+phrase.Quote(in.name), in.duplicateAdvice(earlier), in.syntax.DefRange)
+			b.fail("duplicate_broker", "Duplicate broker "+phrase.Quote(in.name),
+				in.duplicateAdvice(earlier), in.syntax.DefRange)
 			continue
 		}
 		first[in.name] = in
@@ -98,7 +99,8 @@ func (l *loader) readClasses() []BrokerClass {
 		read(b, "brokers", &c.Brokers, asBrokers)
 		read(b, "racks", &c.Racks, asNames)
 		if b.isSet("brokers") == b.isSet("racks") {
-			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name), "Set either brokers or racks.", syntax.DefRange)
+			b.fail("invalid_broker_class", "Invalid broker_class "+phrase.Quote(c.Name),
+				"Set either brokers or racks.", syntax.DefRange)
 		}
 		if *b.failed {
 			c.Brokers = nil
@@ -126,7 +128,8 @@ func asJournalTopic(v cty.Value) (string, error) {
 		return "", err
 	}
 	if kind, _ := specialtopics.Of(name); kind != nil {
-		return "", fmt.Errorf("this topic belongs to %s and is not a journal; use another name, such as %q", kind.Owner, DefaultJournalTopic)
+		return "", fmt.Errorf("this topic belongs to %s and is not a journal; use another name, such as %q",
+			kind.Owner, DefaultJournalTopic)
 	}
 	return name, CheckTopicName(name)
 }
@@ -176,7 +179,8 @@ func ParseThrottle(s string) (Throttle, error) {
 		return Throttle{}, fmt.Errorf(`invalid throttle %s; use a rate such as "50MB/s", or "none"`, phrase.Quote(s))
 	}
 	if n < lowestRate {
-		return Throttle{}, fmt.Errorf("throttle %s is too low: copies would never finish. The minimum is 1kB/s", phrase.Quote(s))
+		return Throttle{}, fmt.Errorf("throttle %s is too low: copies would never finish. The minimum is 1kB/s",
+			phrase.Quote(s))
 	}
 	return Throttle{BytesPerSecond: n}, nil
 }

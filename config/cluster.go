@@ -36,7 +36,8 @@ func (l *loader) readCluster() Cluster {
 	// Reviews of pull requests need place_replicas too, and cannot read the environment. So it is
 	// read in a scope without env().
 	read(b, "place_replicas", &placeReplicas, asBool)
-	if c.Hosted = !placeReplicas; c.Hosted {
+	c.Hosted = !placeReplicas
+	if c.Hosted {
 		c.HostedSource = b.lines["place_replicas"]
 	}
 
@@ -101,7 +102,8 @@ func (l *loader) readTLS(b *block) *TLS {
 		text := part + "_pem"
 		has[part] = b.isSet(file) || b.isSet(text)
 		if b.isSet(file) && b.isSet(text) {
-			b.fail("unused_attribute", file+" and "+text+" cannot be used together", "Remove one of them.", b.expression(text).Range())
+			b.fail("unused_attribute", file+" and "+text+" cannot be used together",
+				"Remove one of them.", b.expression(text).Range())
 		}
 	}
 	if has["cert"] != has["key"] || (b.isSet("key_password") && !has["key"]) {
@@ -137,7 +139,8 @@ var saslAttributes = map[string][]string{
 func (l *loader) readSASL(b *block) *SASL {
 	b.useOwnLines()
 	s := &SASL{Source: sourceOf(b.at), Lines: b.lines}
-	read(b, "mechanism", &s.Mechanism, asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLKerberos, SASLMSKIAM))
+	asMechanism := asOneOf(SASLPlain, SASLScram256, SASLScram512, SASLOAuthBearer, SASLKerberos, SASLMSKIAM)
+	read(b, "mechanism", &s.Mechanism, asMechanism)
 	read(b, "username", &s.Username, asNonEmptyText)
 	readSecret(b, "password", &s.Password)
 	readSecret(b, "token", &s.Token)
@@ -164,7 +167,8 @@ func checkSASLAttributes(b *block, mechanism string) {
 		uses = []string{"token_file"}
 	}
 	areOptional := mechanism == SASLKerberos || mechanism == SASLMSKIAM
-	for _, name := range append([]string{"username", "password", "token", "token_file", "region"}, saslAttributes[SASLKerberos]...) {
+	withoutKerberos := []string{"username", "password", "token", "token_file", "region"}
+	for _, name := range append(withoutKerberos, saslAttributes[SASLKerberos]...) {
 		switch needed := slices.Contains(uses, name); {
 		case needed && !b.isSet(name) && !areOptional:
 			b.fail("missing_attribute", "Missing attribute "+name,

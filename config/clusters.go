@@ -55,8 +55,9 @@ func (l *loader) chooseCluster() bool {
 	case needsNoName:
 		l.cluster = blocks[0]
 	case slices.Contains(l.clusters, ""):
-		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster", "With several clusters, each needs a name for -cluster.",
-			blocks[slices.Index(l.clusters, "")].DefRange))
+		unnamed := blocks[slices.Index(l.clusters, "")]
+		l.add(diag.ErrorAt("invalid_name", "Empty name of a cluster",
+			"With several clusters, each needs a name for -cluster.", unnamed.DefRange))
 		return false
 	case i >= 0:
 		l.cluster = blocks[i]
@@ -125,9 +126,9 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 	var names []string
 	read(b, "clusters", &names, asClusterNames)
 	if !b.isSet("clusters") && len(l.clusters) > 1 && schema.NeedsClusters(syntax.Type) {
-		b.fail("missing_attribute", "Missing attribute clusters",
-			fmt.Sprintf("With several clusters, each %s block must say which ones it is for. Add: clusters = [\"NAME\"]", syntax.Type),
-			syntax.DefRange)
+		detail := fmt.Sprintf("With several clusters, each %s block must say which ones it is for. "+
+			`Add: clusters = ["NAME"]`, syntax.Type)
+		b.fail("missing_attribute", "Missing attribute clusters", detail, syntax.DefRange)
 	}
 	if i := slices.IndexFunc(names, func(name string) bool { return !slices.Contains(l.clusters, name) }); i >= 0 {
 		l.reportUnknownCluster(names[i], b.expression("clusters").Range())
@@ -143,16 +144,18 @@ func (l *loader) existsInCluster(syntax *hcl.Block, ctx *hcl.EvalContext) bool {
 func (b *block) warnOfUnusedOverrides(clusters []string) {
 	for _, on := range b.onBlocks() {
 		if name := on.Labels[0]; slices.Contains(b.loader.clusters, name) && !slices.Contains(clusters, name) {
-			b.loader.add(diag.WarningAt("unused_attribute", "This on block has no effect",
-				fmt.Sprintf("The clusters of the %s block do not include %s. Add it there, or remove the on block.", b.path, phrase.Quote(name)),
-				on.DefRange()))
+			detail := fmt.Sprintf("The clusters of the %s block do not include %s. Add it there, or remove the on block.",
+				b.path, phrase.Quote(name))
+			b.loader.add(diag.WarningAt("unused_attribute", "This on block has no effect", detail, on.DefRange()))
 		}
 	}
 }
 
 // onBlocks returns the on blocks that have one label. checkNames reports the others.
 func (b *block) onBlocks() []*hclsyntax.Block {
-	return lists.Filter(b.body.Blocks, func(inner *hclsyntax.Block) bool { return inner.Type == "on" && len(inner.Labels) == 1 })
+	return lists.Filter(b.body.Blocks, func(inner *hclsyntax.Block) bool {
+		return inner.Type == "on" && len(inner.Labels) == 1
+	})
 }
 
 // asClusterNames accepts a list of names that is not empty.

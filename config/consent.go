@@ -104,7 +104,8 @@ func asConsent(nameOf func(state.TopicConfig) string) func(cty.Value) (Consent, 
 			if !slices.Contains(names, name) {
 				return c, fmt.Errorf("%s is not a config of this block. Use %s", phrase.Quote(name), use)
 			}
-			if c.Values[name], err = asAllowedValue(asTopicConfig(name), given); err != nil {
+			c.Values[name], err = asAllowedValue(asTopicConfig(name), given)
+			if err != nil {
 				return c, fmt.Errorf("for %q: %w", name, err)
 			}
 		}

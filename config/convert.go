@@ -176,14 +176,15 @@ func joinFirstErrors(errs []error) error {
 // asFields accepts an object whose attributes all have one of the given names. It returns the
 // values that are not null, as text.
 func asFields(v cty.Value, names ...string) (map[string]string, error) {
-	out, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+english.WordSeries(names, "and"))
+	fields := english.WordSeries(names, "and")
+	out, err := convertValue[map[string]*string](v, cty.Map(cty.String), "an object with "+fields)
 	if err != nil {
 		return nil, err
 	}
 	texts := map[string]string{}
 	for _, name := range slices.Sorted(maps.Keys(out)) {
 		if !slices.Contains(names, name) {
-			return nil, fmt.Errorf("the object can have only %s.%s", english.WordSeries(names, "and"), phrase.DidYouMean(name, names))
+			return nil, fmt.Errorf("the object can have only %s.%s", fields, phrase.DidYouMean(name, names))
 		}
 		if text := out[name]; text != nil {
 			texts[name] = *text

@@ -65,7 +65,8 @@ type Desired struct {
 
 // Topic returns the declared topic with the given name, or nil.
 func (d *Desired) Topic(name string) *Topic {
-	i, ok := slices.BinarySearchFunc(d.Topics, name, func(t Topic, name string) int { return strings.Compare(t.Name, name) })
+	compareName := func(t Topic, name string) int { return strings.Compare(t.Name, name) }
+	i, ok := slices.BinarySearchFunc(d.Topics, name, compareName)
 	if !ok {
 		return nil
 	}

@@ -113,7 +113,8 @@ func unknownName[V any](names map[string]V, what, block, name string, at hcl.Ran
 	if _, ok := names[name]; ok {
 		return nil
 	}
-	detail := cmp.Or(phrase.DidYouMean(name, slices.Collect(maps.Keys(names))), fmt.Sprintf("Declare it in a %s block.", block))
+	suggestion := phrase.DidYouMean(name, slices.Collect(maps.Keys(names)))
+	detail := cmp.Or(suggestion, fmt.Sprintf("Declare it in a %s block.", block))
 	d := diag.ErrorAt("unknown_variable", fmt.Sprintf("Unknown %s %s", what, phrase.Quote(name)), detail, at)
 	return &d
 }
@@ -152,7 +153,8 @@ func (l *loader) isFalse(condition hclsyntax.Expression, in scope) bool {
 	}
 	holds, err := convert.Convert(v, cty.Bool)
 	if err != nil || holds.IsNull() {
-		l.add(diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range()).About(in.topic))
+		problem := diag.ErrorAt("invalid_value", "Invalid condition", "A condition must be true or false.", condition.Range())
+		l.add(problem.About(in.topic))
 		return false
 	}
 	return holds.RawEquals(cty.False)
@@ -206,7 +208,8 @@ func (l *loader) fileFunction(folder string, r secretAccess) function.Function {
 				return cty.NilVal, err
 			}
 			if r != allSecrets && credentialText.Match(src) {
-				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read", phrase.Quote(args[0].AsString()))
+				return cty.NilVal, fmt.Errorf("%s has credentials, which only the cluster block can read",
+					phrase.Quote(args[0].AsString()))
 			}
 			if r == noSecrets {
 				l.noteInput(args[0].AsString(), src)

@@ -21,7 +21,8 @@ import (
 // so a call that is too expensive never runs.
 var functionCosts = map[string]func(args []cty.Value) int{
 	"replace": func(args []cty.Value) int {
-		return strings.Count(budget.TextOf(args[0]), budget.TextOf(args[1])) * len(budget.TextOf(args[2])) / budget.BytesPerUnit
+		text, search, replacement := budget.TextOf(args[0]), budget.TextOf(args[1]), budget.TextOf(args[2])
+		return strings.Count(text, search) * len(replacement) / budget.BytesPerUnit
 	},
 	"split": func(args []cty.Value) int {
 		return budget.ExpressionCost * strings.Count(budget.TextOf(args[1]), budget.TextOf(args[0]))

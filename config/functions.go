@@ -80,8 +80,13 @@ var standardFunctions = map[string]function.Function{
 	"formatlist": withCheck(stdlib.FormatListFunc, checkFormat),
 	"indent":     withCheck(stdlib.IndentFunc, checkIndent),
 	"jsondecode": withCheck(stdlib.JSONDecodeFunc, checkJSON),
-	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), func(args []cty.Value) error { return budget.CheckText(budget.TextOf(args[0])) }),
+	"tonumber":   withCheck(stdlib.MakeToFunc(cty.Number), checkNumberText),
 	"setproduct": withCheck(stdlib.SetProductFunc, checkProduct),
+}
+
+// checkNumberText applies the limits for texts to the argument of tonumber.
+func checkNumberText(args []cty.Value) error {
+	return budget.CheckText(budget.TextOf(args[0]))
 }
 
 // pureFunctions returns all functions of the language except file() and env(). Expensive calls are

@@ -33,8 +33,9 @@ const NotHostedAdvice = "If the cluster lets ballast place replicas, remove that
 
 // needsPlacement returns the error for a declaration that needs a move, an election or a cordon.
 func (c *Cluster) needsPlacement(what string, at diag.Source) diag.Diagnostic {
-	return diag.ErrorAt("needs_placement", what+" needs ballast to place replicas",
-		"With "+c.HostedLine()+", the cluster chooses brokers and leaders. Remove this declaration. "+NotHostedAdvice, at.Range())
+	detail := "With " + c.HostedLine() + ", the cluster chooses brokers and leaders. " +
+		"Remove this declaration. " + NotHostedAdvice
+	return diag.ErrorAt("needs_placement", what+" needs ballast to place replicas", detail, at.Range())
 }
 
 // checkHosted reports the top-level blocks that ask for placement.

@@ -139,7 +139,8 @@ func (l *loader) checkIdentity(d *Desired) {
 	}
 	same := lists.Filter(d.Identities, func(block Identity) bool { return own.ID != "" && block.ID == own.ID })
 	if len(same) > 1 {
-		second := l.blocks["cluster"][slices.IndexFunc(l.blocks["cluster"], func(b *hcl.Block) bool { return b.Labels[0] == same[1].Label })]
+		blocks := l.blocks["cluster"]
+		second := blocks[slices.IndexFunc(blocks, func(b *hcl.Block) bool { return b.Labels[0] == same[1].Label })]
 		l.add(diag.ErrorAt("duplicate_cluster",
 			fmt.Sprintf("Clusters %s and %s have the same cluster_id", phrase.Quote(same[0].Label), phrase.Quote(same[1].Label)),
 			"Each block would ignore the rules of the other. "+OneBlockAdvice, idAttribute(second).Range()))

@@ -27,7 +27,8 @@ var settings = []setting{
 	newSetting("partitions", asInteger(1, maxPartitions), func(t *Topic) *int { return &t.Partitions }),
 	newSetting("replication_factor", asInteger(1, maxReplicas), func(t *Topic) *int { return &t.ReplicationFactor }),
 	newSetting("keyed", asBool, func(t *Topic) *bool { return &t.Keyed }),
-	newSetting("allow_data_loss", asTopicConsent, func(t *Topic) *Consent { return &t.AllowDataLoss }), // Package schema forbids it in defaults.
+	// Package schema forbids allow_data_loss in defaults.
+	newSetting("allow_data_loss", asTopicConsent, func(t *Topic) *Consent { return &t.AllowDataLoss }),
 	newSetting("ignore_config", asStrings, func(t *Topic) *[]string { return &t.IgnoreConfig }),
 
 	newSetting("replicas.racks", asNames, func(t *Topic) *[]string { return &t.Replicas.Racks }),

@@ -127,7 +127,8 @@ func Load(dir string, o Options) *Loaded {
 	}
 	if len(names) == 0 {
 		l.add(diag.ErrorAt("no_configuration", "No configuration in "+phrase.Quote(dir),
-			"It has no *.hcl files. Pass the directory that contains them, or create a configuration with `ballast init`.", hcl.Range{}))
+			"It has no *.hcl files. Pass the directory that contains them, or create a configuration with `ballast init`.",
+			hcl.Range{}))
 		return &Loaded{Diagnostics: l.All}
 	}
 	var files []*hclfile.File
@@ -356,7 +357,9 @@ func (l *loader) onlyNeeded(files []*hclfile.File) []*hclfile.File {
 			switch {
 			case b.Type == "locals":
 				b.Body.Blocks = nil
-				maps.DeleteFunc(b.Body.Attributes, func(name string, _ *hclsyntax.Attribute) bool { return !used.Has("local", name) })
+				maps.DeleteFunc(b.Body.Attributes, func(name string, _ *hclsyntax.Attribute) bool {
+					return !used.Has("local", name)
+				})
 				return false
 			case b.Type == "variable" && len(b.Labels) == 1 && used.Has("var", b.Labels[0]):
 				return false

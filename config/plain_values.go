@@ -128,8 +128,10 @@ func appendValueBlock(blocks []ValueBlock, b *block, e state.Entity) []ValueBloc
 func warnOfBareRate(b *block, e state.Entity, attribute string, given cty.Value) {
 	const lowestUsual = 1000 // bytes per second
 	if n, err := asInteger(1, lowestUsual-1)(given); err == nil {
-		warning := diag.WarningAt("suspicious_unit", fmt.Sprintf("Very small %s in %s", attribute, e.Words()),
-			fmt.Sprintf(`%d bytes per second would almost stop a client. If you meant megabytes per second, write "%[1]dMB/s".`, n), b.expression(attribute).Range())
+		summary := fmt.Sprintf("Very small %s in %s", attribute, e.Words())
+		detail := fmt.Sprintf("%d bytes per second would almost stop a client. "+
+			`If you meant megabytes per second, write "%[1]dMB/s".`, n)
+		warning := diag.WarningAt("suspicious_unit", summary, detail, b.expression(attribute).Range())
 		warning.Address = e.Address()
 		b.loader.add(warning)
 	}
@@ -179,7 +181,8 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 		return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(name, word) })
 	}
 	meant := phrase.Nearest(name, lists.Map(kind.Keys, func(k state.ValueKey) string { return k.Name }))
-	if known, isTopics := topicconfig.KnownKey(cmp.Or(topicconfig.SuggestKey(name), name)); isTopics && kind.Key(known.Broker) != nil {
+	known, isTopicConfig := topicconfig.KnownKey(cmp.Or(topicconfig.SuggestKey(name), name))
+	if isTopicConfig && kind.Key(known.Broker) != nil {
 		meant = cmp.Or(meant, known.Broker)
 	}
 	if inMs := strings.NewReplacer(".hours", ".ms", ".minutes", ".ms").Replace(name); kind.Key(inMs) != nil {
@@ -196,7 +199,8 @@ func adviceForKey(kind *state.ValueKind, name string) string {
 		return "Throttles and cordons are managed by ballast during an apply. Remove the line."
 	}
 	return fmt.Sprintf("In Kafka %s, this is not a cluster-wide dynamic config. "+
-		"Kafka would either reject it as read-only or ignore it as unknown.%s", topicconfig.KafkaVersion, phrase.Suggestion(meant))
+		"Kafka would either reject it as read-only or ignore it as unknown.%s",
+		topicconfig.KafkaVersion, phrase.Suggestion(meant))
 }
 
 // asValue accepts the value of a key, with or without a unit, and returns it in the form that Kafka expects.
@@ -221,10 +225,12 @@ func asValue(kind *state.ValueKind, key *state.ValueKey, given cty.Value) (strin
 	case slices.Contains(state.ThreadCounts, key.Name) && number < 1:
 		return "", errors.New("use 1 or more")
 	case (key.Name == "max.connections" || key.Name == "max.connection.creation.rate") && number < 1:
-		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. For no limit, use 2147483647")
+		return "", errors.New("use 1 or more. With 0, Kafka refuses all connections, so nobody could undo the change. " +
+			"For no limit, use 2147483647")
 	case key.Type == state.TypeDouble:
 		// Kafka is written in Java, which does not accept Go's spelling of infinity.
-		canonical = strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity").Replace(strconv.FormatFloat(number, 'f', -1, 64))
+		javaInfinity := strings.NewReplacer("+Inf", "Infinity", "-Inf", "-Infinity")
+		canonical = javaInfinity.Replace(strconv.FormatFloat(number, 'f', -1, 64))
 	}
 	return canonical, topicconfig.CheckValue(key.Topic, canonical)
 }
@@ -279,7 +285,8 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 	selectors := map[string]string{}
 	for _, attribute := range state.Quotas.Selectors {
 		var name string
-		if read(b, attribute, &name, asNonEmptyText); name != "" {
+		read(b, attribute, &name, asNonEmptyText)
+		if name != "" {
 			selectors[attribute] = name
 		}
 	}
@@ -290,11 +297,13 @@ func readQuotaEntity(b *block, in instance) state.QuotaEntity {
 		selectors[state.QuotaPrincipal] = in.name
 	}
 	entity, attribute, err := quotaEntityOf(selectors)
-	if at := in.nameAt; err != nil {
+	if err != nil {
+		at := in.nameAt
 		if b.isSet(attribute) {
 			at = b.expression(attribute).Range()
 		}
-		b.fail("invalid_name", fmt.Sprintf("Invalid %s %s in a quota block", attribute, phrase.Quote(selectors[attribute])), phrase.Sentence(err), at)
+		summary := fmt.Sprintf("Invalid %s %s in a quota block", attribute, phrase.Quote(selectors[attribute]))
+		b.fail("invalid_name", summary, phrase.Sentence(err), at)
 	}
 	return entity
 }
@@ -308,11 +317,14 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 		name := selectors[attribute]
 		if attribute == state.QuotaPrincipal && name != state.Wildcard {
 			var isUser bool
-			if name, isUser = strings.CutPrefix(name, "User:"); !isUser {
-				return nil, attribute, errors.New(`write it as "User:NAME". To select clients in another way, set client_id, ip, or principal = "*"`)
+			name, isUser = strings.CutPrefix(name, "User:")
+			if !isUser {
+				return nil, attribute, errors.New(`write it as "User:NAME". ` +
+					`To select clients in another way, set client_id, ip, or principal = "*"`)
 			}
 		}
 		_, notAnAddress := netip.ParseAddr(name)
+		isWholeName := name != "" && name == strings.TrimSpace(name) && !strings.HasSuffix(name, state.Wildcard)
 		switch {
 		case attribute == state.QuotaIP && len(selectors) > 1:
 			return nil, attribute, errors.New("a quota for an address cannot have a principal or a client_id. Write two blocks")
@@ -321,8 +333,9 @@ func quotaEntityOf(selectors map[string]string) (_ state.QuotaEntity, invalid st
 		case attribute == state.QuotaIP && notAnAddress != nil:
 			return nil, attribute, errors.New(`use one IP address, or "*" for each address`)
 		case name == "<default>":
-			return nil, attribute, errors.New(`this value would match only a client with exactly that name. For the default entity, write "*"`)
-		case name == "" || name != strings.TrimSpace(name) || !isRepresentable(name) || strings.HasSuffix(name, state.Wildcard):
+			return nil, attribute, errors.New("this value would match only a client with exactly that name. " +
+				`For the default entity, write "*"`)
+		case !isWholeName || !isRepresentable(name):
 			return nil, attribute, errors.New(`use a whole name, or "*" for the default entity. Quotas have no other patterns`)
 		default:
 			entity[attribute] = &name
@@ -337,7 +350,8 @@ func checkQuotaKeys(b *block, v *ValueBlock) {
 	for _, key := range slices.Sorted(maps.Keys(v.Values)) {
 		if isAddress != (key == state.ConnectionRate) {
 			b.fail("invalid_value", fmt.Sprintf("The %s cannot have %s", v.Words(), key),
-				"An IP quota can set only "+state.ConnectionRate+". Other quotas cannot set that attribute. Remove the line.", b.attribute(key).SrcRange)
+				"An IP quota can set only "+state.ConnectionRate+". Other quotas cannot set that attribute. Remove the line.",
+				b.attribute(key).SrcRange)
 		}
 	}
 }

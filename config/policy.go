@@ -54,7 +54,12 @@ func (l *loader) readPolicies() []Policy {
 	var out []Policy
 	for _, syntax := range l.uniqueBlocks("policy") {
 		b := l.open(syntax, l.ctx)
-		p := Policy{Name: syntax.Labels[0], Topics: []string{"*"}, Severity: diag.SeverityError, Source: sourceOf(syntax.DefRange)}
+		p := Policy{
+			Name:     syntax.Labels[0],
+			Topics:   []string{"*"},
+			Severity: diag.SeverityError,
+			Source:   sourceOf(syntax.DefRange),
+		}
 		read(b, "topics", &p.Topics, asTopicGlobs)
 		read(b, "severity", &p.Severity, asOneOf(diag.SeverityError, diag.SeverityWarning))
 		condition := b.expression("condition")

@@ -28,7 +28,9 @@ func (d *Desired) CheckDeclared() (failures []diag.Diagnostic) {
 			}
 			in := PolicyInput{Topic: PolicyTopic{Name: t.Name, Team: d.TeamOf(t.Name)}}
 			in.declared = map[string]cty.Value{
-				"topic": p.declaredTopic(t, in.Topic.Team, unknown["topic"].Type()), "change": unknown["change"], "plan": unknown["plan"],
+				"topic":  p.declaredTopic(t, in.Topic.Team, unknown["topic"].Type()),
+				"change": unknown["change"],
+				"plan":   unknown["plan"],
 			}
 			failures = append(failures, p.certainFailures(in)...)
 		}
@@ -44,7 +46,10 @@ func (p *Policy) certainFailures(in PolicyInput) []diag.Diagnostic {
 		v, _ := r.path.TraverseAbs(ctx) // After an error, the value is unknown.
 		return !v.IsWhollyKnown()
 	}
-	return lists.Filter(p.Evaluate(in), func(d diag.Diagnostic) bool { return d.Code == "policy" || !slices.ContainsFunc(p.reads, isUnknown) })
+	if slices.ContainsFunc(p.reads, isUnknown) {
+		return lists.Filter(p.Evaluate(in), func(d diag.Diagnostic) bool { return d.Code == "policy" })
+	}
+	return p.Evaluate(in)
 }
 
 // unknownPolicyValues returns the variables of a policy, with their types but without values.
@@ -85,13 +90,19 @@ func (p *Policy) declaredConfig(t *Topic) cty.Value {
 	unknown := cty.UnknownVal(cty.Map(cty.String))
 	values := map[string]cty.Value{}
 	for _, r := range p.reads {
-		switch names := namesIn(r.path); {
-		case names[0] != "topic", len(names) > 1 && names[1] != "config":
-		case len(names) < 3, r.asksForKey && t.Config[names[2]] == "":
-			return unknown
-		default:
-			values[names[2]] = cty.UnknownVal(cty.String)
+		names := namesIn(r.path)
+		readsConfig := names[0] == "topic" && (len(names) == 1 || names[1] == "config")
+		if !readsConfig {
+			continue
 		}
+		if len(names) < 3 { // The policy reads the whole map.
+			return unknown
+		}
+		key := names[2]
+		if r.asksForKey && t.Config[key] == "" {
+			return unknown
+		}
+		values[key] = cty.UnknownVal(cty.String)
 	}
 	for key, value := range t.Config {
 		values[key] = cty.StringVal(value)

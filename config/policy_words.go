@@ -20,7 +20,9 @@ import (
 var policyActions = []string{"create", "update", "delete", "none"}
 
 // editFields are the values that the attribute field has in plan.edits.
-var editFields = []string{"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value"}
+var editFields = []string{
+	"exists", "partitions", "replication_factor", "config", "replicas", "leaders", "cordon", "log_dir", "acl", "value",
+}
 
 // checkPolicyWords reports unknown warning codes, actions and parts of plan.edits in an expression.
 func (l *loader) checkPolicyWords(e hclsyntax.Expression) {
@@ -118,7 +120,8 @@ func pathOf(expression hclsyntax.Expression, loops []*hclsyntax.ForExpr) []strin
 		return pathOf(e.ValExpr, append(slices.Clip(loops), e))
 	case *hclsyntax.SplatExpr:
 		if each, isPath := hcl.UnwrapExpression(e.Each).(*hclsyntax.RelativeTraversalExpr); isPath {
-			return append(elementOf(pathOf(e.Source, loops)), namesIn(append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...))[1:]...)
+			attributes := namesIn(append(hcl.Traversal{hcl.TraverseRoot{}}, each.Traversal...))[1:]
+			return append(elementOf(pathOf(e.Source, loops)), attributes...)
 		}
 	}
 	return nil
@@ -131,8 +134,8 @@ func (l *loader) checkFields(attribute string, words hclsyntax.Expression) {
 		return
 	}
 	for _, word := range l.wordsOutside(words, editFields) {
-		l.add(diag.ErrorAt("invalid_value", "Unknown field "+phrase.Quote(word),
-			"No edit has this field. `ballast help policy` lists the fields."+phrase.DidYouMean(word, editFields), words.Range()))
+		detail := "No edit has this field. `ballast help policy` lists the fields." + phrase.DidYouMean(word, editFields)
+		l.add(diag.ErrorAt("invalid_value", "Unknown field "+phrase.Quote(word), detail, words.Range()))
 	}
 }
 
@@ -150,8 +153,8 @@ func (l *loader) checkWords(subject, words hclsyntax.Expression) {
 		}
 	case "change.risks", "plan.risks":
 		for _, word := range l.wordsOutside(words, diag.WarningCodes()) {
-			l.add(diag.ErrorAt("unknown_warning", "Unknown warning "+phrase.Quote(word),
-				"No plan has this code. docs/warnings.md lists the codes."+phrase.DidYouMean(word, diag.WarningCodes()), words.Range()))
+			detail := "No plan has this code. docs/warnings.md lists the codes." + phrase.DidYouMean(word, diag.WarningCodes())
+			l.add(diag.ErrorAt("unknown_warning", "Unknown warning "+phrase.Quote(word), detail, words.Range()))
 		}
 	}
 }

@@ -37,7 +37,9 @@ func (d *Desired) AllowsClusterLockout(name string) bool {
 	if absent := d.AbsentPrincipal(name); absent != nil && absent.AllowClusterLockout {
 		return true
 	}
-	return slices.ContainsFunc(d.Principals, func(p Principal) bool { return p.Name == name && p.Folder == "" && p.AllowClusterLockout })
+	return slices.ContainsFunc(d.Principals, func(p Principal) bool {
+		return p.Name == name && p.Folder == "" && p.AllowClusterLockout
+	})
 }
 
 // Activity is an attribute of a principal block, such as "writes". Each name in its list grants one
@@ -73,14 +75,17 @@ func (a Activity) acl(principal, name string) (state.ACL, bool) {
 	if a.Kind == state.OnTopic {
 		syntax = topicOrPrefix
 	}
-	return state.ACL{Principal: principal, Resource: resource, Operation: a.Operation, Host: state.Wildcard}, isName(name, syntax)
+	acl := state.ACL{Principal: principal, Resource: resource, Operation: a.Operation, Host: state.Wildcard}
+	return acl, isName(name, syntax)
 }
 
 // isName reports whether a name matches the given pattern, is not too long, and stays the same when
 // HCL reads it.
 func isName(name string, syntax *regexp.Regexp) bool {
 	const longest = 1000
-	return name != "" && len(name) <= longest && name == strings.TrimSpace(name) && isRepresentable(name) && syntax.MatchString(name)
+	hasValidLength := name != "" && len(name) <= longest
+	isTrimmed := name == strings.TrimSpace(name)
+	return hasValidLength && isTrimmed && isRepresentable(name) && syntax.MatchString(name)
 }
 
 // isRepresentable reports whether a text can be written in HCL and read back unchanged. HCL normalizes
@@ -141,7 +146,8 @@ func checkPrincipal(b *block, p *Principal, label hcl.Range) {
 		b.fail("invalid_name", "Invalid principal "+phrase.Quote(p.Name),
 			`Write it as TYPE:NAME, such as "User:app". The only wildcard is "User:*".`, label)
 	case p.Folder != "" && p.AllowClusterLockout:
-		b.fail("not_allowed_in_team", "A team cannot set allow_cluster_lockout", "Remove the line. A team's blocks change no ACL of the cluster.", label)
+		b.fail("not_allowed_in_team", "A team cannot set allow_cluster_lockout",
+			"Remove the line. A team's blocks change no ACL of the cluster.", label)
 	case p.Folder != "" && strings.HasSuffix(p.Name, ":*"):
 		b.fail("not_allowed_in_team", "A team cannot declare principal "+phrase.Quote(p.Name),
 			"This principal matches every client. Move the block out of the team's folder, into the top folder.", label)

@@ -79,7 +79,8 @@ func (l *loader) uniqueBlocks(name string) []*hcl.Block {
 	first := map[string]*hcl.Block{}
 	for _, syntax := range l.blocks[name] {
 		if before := first[syntax.Labels[0]]; before != nil {
-			l.add(duplicateError(syntax.Type+" "+phrase.Quote(syntax.Labels[0]), "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
+			what := syntax.Type + " " + phrase.Quote(syntax.Labels[0])
+			l.add(duplicateError(what, "duplicate_"+syntax.Type, before.DefRange, syntax.DefRange))
 			continue
 		}
 		first[syntax.Labels[0]] = syntax
@@ -90,7 +91,8 @@ func (l *loader) uniqueBlocks(name string) []*hcl.Block {
 
 // duplicateError returns the error for something that is declared twice.
 func duplicateError(what, code string, first, second hcl.Range) diag.Diagnostic {
-	return diag.ErrorAt(code, "Duplicate "+what, fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first)), second)
+	detail := fmt.Sprintf("It is already declared at %s. Remove one of the two declarations.", place(first))
+	return diag.ErrorAt(code, "Duplicate "+what, detail, second)
 }
 
 // innerBlock opens the inner block of a type that can occur only once, and reports further ones. If there is
@@ -234,12 +236,15 @@ func (l *loader) withHint(d diag.Diagnostic, path string) diag.Diagnostic {
 	case name == "on" && schema.HasName(path, "clusters") && !schema.HasName(path, name):
 		d.Detail = fmt.Sprintf(`A %s block cannot have on. Write one block for each cluster, with clusters = ["NAME"].`, path)
 	case path == "broker" && (name == "config" || name == "configs"):
-		d.Detail = "ballast does not manage the configs of single brokers. For all brokers, use a broker_defaults block. For one, use kafka-configs."
+		d.Detail = "ballast does not manage the configs of single brokers. " +
+			"For all brokers, use a broker_defaults block. For one, use kafka-configs."
 	case path == "cluster" && (name == "config" || name == "configs"):
-		d.Detail = "The cluster block only says how to connect. Move config to a broker_defaults block for the brokers, or to a defaults block for your topics."
+		d.Detail = "The cluster block only says how to connect. " +
+			"Move config to a broker_defaults block for the brokers, or to a defaults block for your topics."
 	case path == "cluster" && schema.HasName("cluster.sasl", name):
 		d.Detail = fmt.Sprintf("Move it into a sasl block: sasl { %s = … }", name)
-	case strings.HasPrefix(path, "cluster."): // The message of hcl already suggests the right name, such as username for user.
+	case strings.HasPrefix(path, "cluster."):
+		// The message of hcl already suggests the right name, such as username for user.
 	case hint != "":
 		d.Detail = hint
 	case hasConfig && state.ValueKindOf(path) != nil:

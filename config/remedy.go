@@ -36,7 +36,8 @@ func (d *Desired) FitRemedy(r diag.Remedy) diag.Remedy {
 	}
 	r.Declare = strings.Join(declarations, "\n")
 	if len(existing) > 0 {
-		r.Notes = append(r.Notes, "Edit the blocks that already exist, instead of adding them: "+strings.Join(existing, ", ")+".")
+		note := "Edit the blocks that already exist, instead of adding them: " + strings.Join(existing, ", ") + "."
+		r.Notes = append(r.Notes, note)
 	}
 	return r
 }

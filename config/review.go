@@ -19,7 +19,9 @@ import (
 
 // reviewedBlocks are the types of blocks that decide where and how changes are applied, or which changes are
 // allowed.
-var reviewedBlocks = []string{"cluster", "journal", "apply", "policy", "ignore_warning", "team", "unmanaged", "balance", "site"}
+var reviewedBlocks = []string{
+	"cluster", "journal", "apply", "policy", "ignore_warning", "team", "unmanaged", "balance", "site",
+}
 
 // BlockChange is a block before and after a pull request, as HCL with evaluated values and
 // without secrets.
@@ -119,7 +121,9 @@ func (l *loader) describeBody(header string, body *hclsyntax.Body, indent string
 }
 
 // publicAttributes are the attributes of the cluster block that are neither secrets nor files.
-var publicAttributes = []string{"bootstrap", "cluster_id", "mechanism", "username", "principal", "service_name", "region", "server_name"}
+var publicAttributes = []string{
+	"bootstrap", "cluster_id", "mechanism", "username", "principal", "service_name", "region", "server_name",
+}
 
 // maxShownPath is the longest path that a review shows. A longer one could be a key that was pasted by
 // mistake.
@@ -207,6 +211,8 @@ func callsOf(node hclsyntax.Node, function string) []*hclsyntax.FunctionCallExpr
 		}
 		return nil
 	})
-	slices.SortFunc(calls, func(a, b *hclsyntax.FunctionCallExpr) int { return a.NameRange.Start.Byte - b.NameRange.Start.Byte })
+	slices.SortFunc(calls, func(a, b *hclsyntax.FunctionCallExpr) int {
+		return a.NameRange.Start.Byte - b.NameRange.Start.Byte
+	})
 	return slices.Compact(calls)
 }

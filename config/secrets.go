@@ -37,7 +37,8 @@ const (
 )
 
 // credentialText matches files with credentials: keys, keytabs, ticket caches, and Kafka's client properties.
-var credentialText = regexp.MustCompile(`^\x05[\x01-\x04]|PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
+var credentialText = regexp.MustCompile(
+	`^\x05[\x01-\x04]|PRIVATE KEY-----|sasl\.jaas\.config|ssl\.\w+\.password|\.client\.secret`)
 
 // credentialName matches the usual names of variables with credentials.
 var credentialName = regexp.MustCompile(`(?i)(PASSWORD|PASSWD|SECRET|TOKEN|ACCESS_KEY|API_KEY|PRIVATE_KEY)$`)
@@ -72,12 +73,18 @@ func (l *loader) clusterScopes() (shown, private scope) {
 			return nil
 		}),
 	}
-	shown = scope{ctx: l.ctx.NewChild(), secrets: environmentOnly, seesOutsideValues: true, allowsUnknown: l.options.Offline}
+	shown = scope{
+		ctx:               l.ctx.NewChild(),
+		secrets:           environmentOnly,
+		seesOutsideValues: true,
+		allowsUnknown:     l.options.Offline,
+	}
 	shown.ctx.Variables = l.publicVariables()
 	shown.ctx.Functions = map[string]function.Function{
 		"env": l.envFunction(func(name string) error {
 			if isCredential[name] || credentialName.MatchString(name) {
-				return fmt.Errorf("%s holds credentials, but messages show this attribute. Use another variable", phrase.Quote(name))
+				return fmt.Errorf("%s holds credentials, but messages show this attribute. Use another variable",
+					phrase.Quote(name))
 			}
 			return nil
 		}),
@@ -130,7 +137,8 @@ func (l *loader) checkSecretAccess(e hclsyntax.Expression, references []hcl.Trav
 	for _, call := range callsOf(e, "env") {
 		if in.secrets == noSecrets {
 			refuse("env_not_allowed", "env() works only in the cluster block",
-				"Other blocks cannot read the environment, because it can contain credentials. Use a variable instead: declare it with a variable block, and set it in a -var-file.",
+				"Other blocks cannot read the environment, because it can contain credentials. "+
+					"Use a variable instead: declare it with a variable block, and set it in a -var-file.",
 				call.Range())
 		}
 	}

@@ -55,19 +55,21 @@ func (l *loader) readSites() (sites Sites) {
 		b := l.open(syntax, l.ctx)
 		site := &Site{Name: syntax.Labels[0], Source: sourceOf(syntax.DefRange)}
 		if site.Name == "" {
-			b.fail("invalid_name", "Empty name of a site", `Give it a name, for instance: site "east" { … }`, syntax.LabelRanges[0])
+			b.fail("invalid_name", "Empty name of a site",
+				`Give it a name, for instance: site "east" { … }`, syntax.LabelRanges[0])
 			continue
 		}
 		read(b, "racks", &site.Racks, asNames)
 		if site.Racks == nil && !*b.failed {
-			b.fail("missing_attribute", "Site "+phrase.Quote(site.Name)+" has no racks", `List them, for instance: racks = ["e1", "e2"]`, syntax.DefRange)
+			b.fail("missing_attribute", "Site "+phrase.Quote(site.Name)+" has no racks",
+				`List them, for instance: racks = ["e1", "e2"]`, syntax.DefRange)
 		}
 		slices.Sort(site.Racks)
 		for _, rack := range site.Racks {
 			if first := siteOf[rack]; first != nil {
-				b.fail("rack_in_two_sites", "Rack "+phrase.Quote(rack)+" is in two sites",
-					fmt.Sprintf("Site %s (%s) already lists this rack. Remove the rack from one of the two sites.", phrase.Quote(first.Name), first.Source.Place()),
-					b.expression("racks").Range())
+				detail := fmt.Sprintf("Site %s (%s) already lists this rack. Remove the rack from one of the two sites.",
+					phrase.Quote(first.Name), first.Source.Place())
+				b.fail("rack_in_two_sites", "Rack "+phrase.Quote(rack)+" is in two sites", detail, b.expression("racks").Range())
 				break
 			}
 			siteOf[rack] = site

@@ -36,7 +36,8 @@ func Starter(c Cluster, brokers int, hasGroups bool) []byte {
 	}
 	journal := starterJournal
 	if !hasGroups {
-		journal = "# The backend \"kafka\" lets all machines share one lock, but needs consumer groups.\njournal {\nbackend = \"local\"\n}"
+		journal = "# The backend \"kafka\" lets all machines share one lock, but needs consumer groups.\n" +
+			"journal {\nbackend = \"local\"\n}"
 	}
 	out, _ := hclfile.Format("cluster.hcl", []byte(strings.NewReplacer(
 		"NAME", text(cmp.Or(c.Name, "main")),

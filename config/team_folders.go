@@ -149,9 +149,10 @@ func (l *loader) addTeamFiles(team *Team) (names []string) {
 			continue
 		}
 		for _, syntax := range blocks {
-			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. Move this block to the configuration's top folder.",
-				phrase.Quote(team.Name), strings.Join(teamBlocks, ", "))
-			l.add(diag.ErrorAt("not_allowed_in_team", "The "+syntax.Type+" block is not allowed in a team's folder", detail, syntax.DefRange))
+			summary := "The " + syntax.Type + " block is not allowed in a team's folder"
+			detail := fmt.Sprintf("Files of team %s can have only these blocks: %s. "+
+				"Move this block to the configuration's top folder.", phrase.Quote(team.Name), strings.Join(teamBlocks, ", "))
+			l.add(diag.ErrorAt("not_allowed_in_team", summary, detail, syntax.DefRange))
 		}
 	}
 	return names
@@ -170,8 +171,10 @@ func (l *loader) checkTeamFolder(folder string) {
 			l.add(diag.ErrorAt("unreadable", fmt.Sprintf(summary, phrase.Quote(names[i])), detail, hcl.Range{}))
 		}
 	}
-	refuse(l.subfolders.Skipped, "Cannot read the folder %s", "The folders of teams must be readable directories, not submodules.")
-	refuse(l.subfolders.Links, "%s is a symbolic link", "The folders of teams cannot have links. Replace the link with a copy of its target.")
+	refuse(l.subfolders.Skipped, "Cannot read the folder %s",
+		"The folders of teams must be readable directories, not submodules.")
+	refuse(l.subfolders.Links, "%s is a symbolic link",
+		"The folders of teams cannot have links. Replace the link with a copy of its target.")
 	refuse(l.subfolders.Attributes, "%s is not allowed in a team's folder",
 		"It changes how git checks out files. Remove it, or move its lines to the top of the repository.")
 }
@@ -187,7 +190,8 @@ func (l *loader) checkOwner(d *Desired, team *Team, t *declaration) bool {
 	if t.nameUnknown || team.OwnsTopic(t.name) {
 		return true
 	}
-	detail := fmt.Sprintf("Files in %s can declare only %s (%s).", team.Folder(), strings.Join(team.Topics, ", "), team.Source.Place())
+	detail := fmt.Sprintf("Files in %s can declare only %s (%s).",
+		team.Folder(), strings.Join(team.Topics, ", "), team.Source.Place())
 	switch owner := d.TeamOf(t.name); {
 	case owner != "":
 		detail += fmt.Sprintf(" Move the block to the folder of team %s.", phrase.Quote(owner))
@@ -234,7 +238,8 @@ func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 	warned := min(len(unread), maxWarnings)
 	others := unread[warned:]
 	for i, name := range unread[:warned] {
-		detail := "Its declarations have no effect. ballast reads a subfolder only if its path is teams/NAME/ and NAME is a declared team. " +
+		detail := "Its declarations have no effect. " +
+			"ballast reads a subfolder only if its path is teams/NAME/ and NAME is a declared team. " +
 			"Move the file, or declare the team."
 		if i == warned-1 && len(others) > 0 {
 			detail += " The same applies to " + phrase.List("%q", others) + "."
@@ -244,7 +249,8 @@ func (l *loader) warnOfUnreadFiles(teamFolders []string) {
 }
 
 // ownBlock matches the start of a block that ballast has, and that Terraform does not have.
-var ownBlock = regexp.MustCompile(`(?m)^(topic|absent_topic|principal|absent_principal|quota|broker|broker_defaults|defaults|balance|policy)\s*["{]`)
+var ownBlock = regexp.MustCompile(
+	`(?m)^(topic|absent_topic|principal|absent_principal|quota|broker|broker_defaults|defaults|balance|policy)\s*["{]`)
 
 // warnOfMisnamedFiles warns of files such as main.tf that have ballast's blocks.
 func (l *loader) warnOfMisnamedFiles() {
@@ -255,7 +261,8 @@ func (l *loader) warnOfMisnamedFiles() {
 	for _, name := range names[:min(len(names), maxReads)] {
 		if text, err := hclfile.ReadConfiguration(l.source, name); err == nil && ownBlock.Match(text) {
 			l.add(diag.WarningAt("file_not_read", "File "+phrase.Quote(name)+" is not read",
-				"Its declarations have no effect, because ballast reads only *.hcl files. Rename the file.", hcl.Range{Filename: name}))
+				"Its declarations have no effect, because ballast reads only *.hcl files. Rename the file.",
+				hcl.Range{Filename: name}))
 		}
 	}
 }

@@ -47,7 +47,8 @@ func (t *Team) owns(r state.Resource) bool {
 	matches := slices.ContainsFunc(t.Topics, func(glob string) bool {
 		return wildcard.Match(glob, name) && (!isPrefix || strings.HasSuffix(glob, "*"))
 	})
-	return matches && slices.Contains([]state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}, r.Kind) && !t.reachesJournal(r)
+	ownableKinds := []state.ResourceKind{state.OnTopic, state.OnGroup, state.OnTransactionalID}
+	return matches && slices.Contains(ownableKinds, r.Kind) && !t.reachesJournal(r)
 }
 
 // reachesJournal reports whether a resource covers the topic of a journal, or the group of its lock.
@@ -150,7 +151,8 @@ func readTopicGlobs(b *block) []string {
 	var globs []string
 	read(b, "topics", &globs, asValidTopicGlobs)
 	if !b.isSet("topics") {
-		b.fail("missing_attribute", "Missing attribute topics", `Say which topics the block is for, such as topics = ["payments.*"].`, b.at)
+		b.fail("missing_attribute", "Missing attribute topics",
+			`Say which topics the block is for, such as topics = ["payments.*"].`, b.at)
 	}
 	return globs
 }

@@ -74,8 +74,10 @@ func (c *topicCheck) checkValues() {
 	// acks=all cannot write.
 	rf := c.ReplicationFactor
 	if n, _ := strconv.Atoi(c.Config[state.MinISRConfig]); rf > 0 && n > rf {
-		c.fail("min_isr_above_replication_factor", "config."+state.MinISRConfig, "min_insync_replicas is above replication_factor",
-			"Producers with acks=all would fail: min_insync_replicas is %d, but %s is only %d. Lower min_insync_replicas or raise replication_factor.",
+		c.fail("min_isr_above_replication_factor", "config."+state.MinISRConfig,
+			"min_insync_replicas is above replication_factor",
+			"Producers with acks=all would fail: min_insync_replicas is %d, but %s is only %d. "+
+				"Lower min_insync_replicas or raise replication_factor.",
 			n, c.cite("replication_factor"), rf)
 	}
 	declared := func(key string) (string, bool) {
@@ -168,10 +170,12 @@ func (c *topicCheck) checkLeaders() {
 		c.fail("invalid_leaders", "leaders.required", "required = true without a preference",
 			"Also set leaders.sites, leaders.racks or leaders.brokers, or remove the line.")
 	}
-	if i := slices.IndexFunc(leaders.Sites, func(name string) bool { return c.desired.Sites.Named(name) == nil }); i >= 0 {
+	isUnknown := func(site string) bool { return c.desired.Sites.Named(site) == nil }
+	if i := slices.IndexFunc(leaders.Sites, isUnknown); i >= 0 {
 		name := phrase.Quote(leaders.Sites[i])
-		c.fail("unknown_site", "leaders.sites", "Unknown site "+name,
-			"%s", cmp.Or(phrase.DidYouMean(leaders.Sites[i], c.desired.Sites.Names()), "Declare it: site "+name+" { racks = […] }"))
+		suggestion := phrase.DidYouMean(leaders.Sites[i], c.desired.Sites.Names())
+		detail := cmp.Or(suggestion, "Declare it: site "+name+" { racks = […] }")
+		c.fail("unknown_site", "leaders.sites", "Unknown site "+name, "%s", detail)
 	}
 	for _, rack := range leaders.Racks {
 		if racks != nil && !slices.Contains(racks, rack) {
@@ -209,7 +213,9 @@ func (c *topicCheck) allowedBrokers() (allowed []state.BrokerID, allowedBy strin
 
 // isBrokenClass reports whether a class has errors, so that its brokers are unknown.
 func (d *Desired) isBrokenClass(class string) bool {
-	return slices.ContainsFunc(d.Classes, func(c BrokerClass) bool { return c.Name == class && c.Brokers == nil && c.Racks == nil })
+	return slices.ContainsFunc(d.Classes, func(c BrokerClass) bool {
+		return c.Name == class && c.Brokers == nil && c.Racks == nil
+	})
 }
 
 // drains reports whether a broker is declared to drain.

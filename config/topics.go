@@ -119,7 +119,9 @@ func (l *loader) readTopic(t *declaration, d *Desired) {
 	for _, problem := range errs {
 		l.add(problem.About(t.name))
 	}
-	inheritsError := l.defaults.passesErrorTo(&topic) || matches.passesErrorTo(&topic) || d.isBrokenClass(topic.Replicas.Class)
+	inheritsError := l.defaults.passesErrorTo(&topic) ||
+		matches.passesErrorTo(&topic) ||
+		d.isBrokenClass(topic.Replicas.Class)
 	t.broken = *t.block.failed || len(errs) > 0 || inheritsError
 }
 
@@ -133,7 +135,8 @@ func CheckTopicName(name string) error {
 	case name == "" || name == "." || name == "..":
 		return fmt.Errorf("%s is not a valid topic name", phrase.Quote(name))
 	case len(name) > maxTopicName:
-		return fmt.Errorf("the topic name %s has %d characters; Kafka accepts %d", phrase.QuoteShort(name, 30), len(name), maxTopicName)
+		return fmt.Errorf("the topic name %s has %d characters; Kafka accepts %d",
+			phrase.QuoteShort(name, 30), len(name), maxTopicName)
 	case !topicconfig.LegalName.MatchString(name):
 		return fmt.Errorf("the topic name %s has characters other than letters, digits, '.', '_' and '-'", phrase.Quote(name))
 	}
@@ -189,9 +192,11 @@ func (l *loader) reportCollision(d *Desired, first, second *declaration) {
 		first.broken = true
 		second.broken = true
 	}
-	detail := fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. Rename one of them.",
+	detail := fmt.Sprintf("Kafka does not allow both %s and %s (%s), because they differ only in '.' and '_'. "+
+		"Rename one of them.",
 		phrase.Quote(second.name), phrase.Quote(first.name), place(first.syntax.DefRange))
-	l.Set.Add(diag.New(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt).About(second.name))
+	collision := diag.New(severity, "topic_name_collision", "Conflicting topic names", detail, second.nameAt)
+	l.Set.Add(collision.About(second.name))
 }
 
 // comparisonCost is the cost of checking the lists of a topic against each other.
@@ -205,5 +210,8 @@ func comparisonCost(t *Topic) int {
 		brokers += len(pin)
 	}
 	const comparisonsPerUnit = 16
-	return (bytesOf(t.IgnoreConfig)*keys + racks*(bytesOf(t.Replicas.Racks)+inherited) + brokers*len(t.Replicas.Brokers)) / comparisonsPerUnit
+	keyComparisons := bytesOf(t.IgnoreConfig) * keys
+	rackComparisons := racks * (bytesOf(t.Replicas.Racks) + inherited)
+	brokerComparisons := brokers * len(t.Replicas.Brokers)
+	return (keyComparisons + rackComparisons + brokerComparisons) / comparisonsPerUnit
 }

@@ -30,12 +30,16 @@ func UnusedEdits(base, head *Loaded) (warnings []diag.Diagnostic) {
 			values := overriddenEverywhere(b, head.Desired)
 			for _, path := range slices.Sorted(maps.Keys(values)) {
 				at := values[path].Range()
-				if old := earlier[headerOf(b)]; old == nil || old[[2]string{path, string(at.SliceBytes(after))}] {
+				old := earlier[headerOf(b)]
+				isEdited := old != nil && !old[[2]string{path, string(at.SliceBytes(after))}]
+				if !isEdited {
 					continue
 				}
-				warnings = append(warnings, diag.WarningAt("unused_edit",
-					fmt.Sprintf("No cluster uses the new %s of %s", phrase.OneLine(strings.TrimPrefix(path, "config.")), headerOf(b)),
-					fmt.Sprintf("Each cluster overrides it. To change it for this cluster, edit its line inside `on %q`.", head.Desired.Cluster.Name), at))
+				name := phrase.OneLine(strings.TrimPrefix(path, "config."))
+				summary := fmt.Sprintf("No cluster uses the new %s of %s", name, headerOf(b))
+				detail := fmt.Sprintf("Each cluster overrides it. To change it for this cluster, edit its line inside `on %q`.",
+					head.Desired.Cluster.Name)
+				warnings = append(warnings, diag.WarningAt("unused_edit", summary, detail, at))
 			}
 		}
 	}

@@ -125,8 +125,9 @@ func (l *loader) evaluateVariable(v *variable) {
 
 // missing is the error for a variable without a value.
 func (v *variable) missing() diag.Diagnostic {
-	return diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name),
-		fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.", v.name, variablePrefix+v.name), v.at)
+	detail := fmt.Sprintf("Set it with -var %s=…, in a -var-file or in the environment variable %s.",
+		v.name, variablePrefix+v.name)
+	return diag.ErrorAt("missing_variable", "No value for variable "+phrase.Quote(v.name), detail, v.at)
 }
 
 // isOutsideOfCommit reports whether a commit is being loaded, and the variable's value is not in that commit.
@@ -147,7 +148,7 @@ func (l *loader) evaluateOutsideOfCommit(v *variable) (inCommit cty.Value) {
 	switch {
 	case v.input != nil && !isUsed:
 		l.add(outsideOfCommit(v, v.at))
-	case v.input != nil, isUsed && !l.options.Offline:
+	case isUsed && (v.input != nil || !l.options.Offline):
 		l.evaluateVariable(v)
 	}
 	return inCommit
@@ -159,9 +160,10 @@ func outsideOfCommit(v *variable, at hcl.Range) diag.Diagnostic {
 	if v.input != nil {
 		origin, fix = "It comes from "+v.input.from+".", "Remove that value, and make it the default."
 	}
-	return diag.ErrorAt("variable_not_in_repository", "Variable "+phrase.Quote(v.name)+" must get its value from its default",
-		origin+" In a review and a merge, only the cluster block can use values from flags or the environment, "+
-			"so that a commit means the same in every job. "+fix, at)
+	summary := "Variable " + phrase.Quote(v.name) + " must get its value from its default"
+	detail := origin + " In a review and a merge, only the cluster block can use values from flags or the environment, " +
+		"so that a commit means the same in every job. " + fix
+	return diag.ErrorAt("variable_not_in_repository", summary, detail, at)
 }
 
 // checkInCommit reports whether a block other than cluster can use a variable, and adds a diagnostic if the
@@ -201,7 +203,8 @@ func (l *loader) validateVariables() {
 		for _, b := range l.variables[name].validations {
 			condition := b.expression("condition")
 			if message := l.evaluateCondition(condition, b.expression("error_message"), in); message != "" {
-				l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(name), message, condition.Range()))
+				summary := "Invalid value for variable " + phrase.Quote(name)
+				l.add(diag.ErrorAt("invalid_variable", summary, message, condition.Range()))
 			}
 		}
 	}
@@ -295,7 +298,8 @@ func (l *loader) readVarFile(path string) []*hclsyntax.Attribute {
 // reportUndeclared reports a value for a variable that has no block.
 func (l *loader) reportUndeclared(severity diag.Severity, name string, at hcl.Range) {
 	if !l.isIncomplete && l.skippedVariables[name] == nil {
-		detail := cmp.Or(phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables))), "A value was passed for this variable, but no variable block declares it.")
+		suggestion := phrase.DidYouMean(name, slices.Sorted(maps.Keys(l.variables)))
+		detail := cmp.Or(suggestion, "A value was passed for this variable, but no variable block declares it.")
 		l.add(diag.New(severity, "undeclared_variable", "Undeclared variable "+phrase.Quote(name), detail, at))
 	}
 }
@@ -335,7 +339,8 @@ func (l *loader) evaluateInput(v *variable, in *input) cty.Value {
 	if !v.sensitive && !wanted.IsPrimitiveType() {
 		detail += ": " + err.Error()
 	}
-	l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), strings.TrimSuffix(detail, ".")+".", at))
+	detail = strings.TrimSuffix(detail, ".") + "."
+	l.add(diag.ErrorAt("invalid_variable", "Invalid value for variable "+phrase.Quote(v.name), detail, at))
 	return cty.DynamicVal
 }
 

@@ -33,12 +33,14 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 				"docs/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
 		case diag.Lookup(code).Off == diag.Never:
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
-				"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.", syntax.LabelRanges[0])
+				"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.",
+				syntax.LabelRanges[0])
 		case b.isSet("topics") && diag.Lookup(code).Off != diag.ByTopic:
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" is not about one topic",
 				"To turn it off everywhere, remove topics.", syntax.LabelRanges[0])
 		}
-		if matchesNothing := b.isSet("topics") && len(topics) == 0; !*b.failed && !matchesNothing {
+		matchesNothing := b.isSet("topics") && len(topics) == 0
+		if !*b.failed && !matchesNothing {
 			ignored[code] = topics
 		}
 	}

@@ -25,7 +25,8 @@ func Language() (sections []Section) {
 	text := strings.ReplaceAll(language, "\r\n", "\n")
 	for _, part := range regexp.MustCompile(`(?m)^##+ `).Split(text, -1) {
 		heading, body, _ := strings.Cut(part, "\n")
-		sections = append(sections, Section{Name: strings.ToLower(strings.ReplaceAll(heading, " ", "-")), Markdown: strings.TrimSpace(body)})
+		name := strings.ToLower(strings.ReplaceAll(heading, " ", "-"))
+		sections = append(sections, Section{Name: name, Markdown: strings.TrimSpace(body)})
 	}
 	sections[0].Name = "language"
 	return sections

@@ -146,7 +146,11 @@ func ResourceNameIn(rule string) string {
 
 // Compare orders ACLs by principal and resource.
 func (a ACL) Compare(b ACL) int {
-	order := cmp.Or(strings.Compare(a.Principal, b.Principal), cmp.Compare(a.Kind, b.Kind), strings.Compare(a.Name, b.Name))
+	order := cmp.Or(
+		strings.Compare(a.Principal, b.Principal),
+		cmp.Compare(a.Kind, b.Kind),
+		strings.Compare(a.Name, b.Name),
+	)
 	if order != 0 {
 		return order
 	}

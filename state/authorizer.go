@@ -134,5 +134,6 @@ func (a *Access) VitalPrincipals() []string {
 	if a == nil {
 		return nil
 	}
-	return lists.SortedUnique(append(NewAuthorizer(a.ACLs).On(WholeCluster).Principals(OpClusterAction), a.OwnPrincipals()...))
+	brokers := NewAuthorizer(a.ACLs).On(WholeCluster).Principals(OpClusterAction)
+	return lists.SortedUnique(append(brokers, a.OwnPrincipals()...))
 }

@@ -123,7 +123,8 @@ func decode(text []byte) (*Snapshot, []string, error) {
 		return nil, nil, explain(text, err)
 	}
 	if s.ClusterID == "" {
-		warnings = append(warnings, "there is no cluster_id, so ballast cannot check that a plan is applied to the same cluster")
+		warnings = append(warnings,
+			"there is no cluster_id, so ballast cannot check that a plan is applied to the same cluster")
 	}
 	return s, warnings, nil
 }

@@ -56,7 +56,8 @@ func (lookup ConfigLookup) Is(key string, want bool) bool {
 // Has reports whether a list config, such as cleanup.policy, is known to contain an item.
 func (lookup ConfigLookup) Has(key, item string) bool {
 	value, known := lookup(key)
-	return known && slices.ContainsFunc(strings.Split(value, ","), func(s string) bool { return strings.TrimSpace(s) == item })
+	isItem := func(s string) bool { return strings.TrimSpace(s) == item }
+	return known && slices.ContainsFunc(strings.Split(value, ","), isItem)
 }
 
 // MayHave reports whether a list config contains an item or is unknown.
@@ -93,7 +94,8 @@ func ConfigConflicts(configs ConfigLookup, wasTiered bool) []ConfigConflict {
 		out = append(out, ConfigConflict{
 			Key:     MinCompactionLag,
 			Problem: MinCompactionLag + " is above " + MaxCompactionLag,
-			Advice:  fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first value or raise the second.", minLag, maxLag),
+			Advice: fmt.Sprintf("Kafka refuses that: %d is above %d. Lower the first value or raise the second.",
+				minLag, maxLag),
 		})
 	}
 	if wasTiered && configs.Is(RemoteStorage, false) && configs.Is(RemoteDelete, false) {
@@ -143,7 +145,8 @@ func copyLagConflicts(configs ConfigLookup, lagKey, localKey, totalKey string) [
 	return []ConfigConflict{{
 		Key:     lagKey,
 		Problem: lagKey + " is above " + limitKey,
-		Advice:  fmt.Sprintf("Kafka refuses that with tiered storage: %d is above %d. Lower the first value or raise the second.", lag, limit),
+		Advice: fmt.Sprintf("Kafka refuses that with tiered storage: %d is above %d. "+
+			"Lower the first value or raise the second.", lag, limit),
 	}}
 }
 

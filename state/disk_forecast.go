@@ -96,7 +96,8 @@ func reportedDisk(b *Broker) *Disk {
 		sum.Capacity += dir.Total.Bytes
 		sum.Used += used
 		if len(b.LogDirs) > 1 && dir.Total.Bytes > 0 {
-			sum.LogDirs = append(sum.LogDirs, &Disk{Broker: b.ID, Path: dir.Path, Capacity: dir.Total.Bytes, Used: used, Planned: used})
+			disk := &Disk{Broker: b.ID, Path: dir.Path, Capacity: dir.Total.Bytes, Used: used, Planned: used}
+			sum.LogDirs = append(sum.LogDirs, disk)
 		}
 	}
 	if sum.Capacity <= 0 {
@@ -263,7 +264,8 @@ func (d *Disk) Growing(period time.Duration) (topics []TopicGrowth) {
 			sum.SpeedUnknown = sum.SpeedUnknown || (r.bytes > 0 && r.rate == 0)
 			sum.Basis = max(sum.Basis, basis)
 		}
-		if sum.Bytes = wholeBytes(math.Ceil(bytes)); bytes > 0 {
+		if bytes > 0 {
+			sum.Bytes = wholeBytes(math.Ceil(bytes))
 			topics = append(topics, sum)
 		}
 	}

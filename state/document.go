@@ -119,8 +119,16 @@ func convertAll[From, To any](list []From, convert func(*From) To) []To {
 }
 
 func (b *Broker) document() brokerDocument {
-	doc := brokerDocument{ID: &b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: &b.Alive, Cordoned: b.Cordoned, Config: b.Config}
-	doc.Unregistered = b.Unregistered
+	doc := brokerDocument{
+		ID:           &b.ID,
+		Rack:         b.Rack,
+		Host:         b.Host,
+		Port:         b.Port,
+		Alive:        &b.Alive,
+		Unregistered: b.Unregistered,
+		Cordoned:     b.Cordoned,
+		Config:       b.Config,
+	}
 	if b.LogDirs != nil {
 		doc.LogDirs = convertAll(b.LogDirs, (*LogDir).document)
 	}
@@ -128,7 +136,13 @@ func (b *Broker) document() brokerDocument {
 }
 
 func (d LogDir) document() logDirDocument {
-	return logDirDocument{Path: d.Path, Total: encodeSize(d.Total), Usable: encodeSize(d.Usable), Offline: d.Offline, Cordoned: d.Cordoned}
+	return logDirDocument{
+		Path:     d.Path,
+		Total:    encodeSize(d.Total),
+		Usable:   encodeSize(d.Usable),
+		Offline:  d.Offline,
+		Cordoned: d.Cordoned,
+	}
 }
 
 func (t *Topic) document() topicDocument {
@@ -206,8 +220,16 @@ func (doc *snapshotDocument[T]) withoutTopics() *Snapshot {
 }
 
 func (b *brokerDocument) broker() Broker {
-	out := Broker{ID: *b.ID, Rack: b.Rack, Host: b.Host, Port: b.Port, Alive: *b.Alive, Cordoned: b.Cordoned, Config: b.Config}
-	out.Unregistered = b.Unregistered && !out.Alive
+	out := Broker{
+		ID:           *b.ID,
+		Rack:         b.Rack,
+		Host:         b.Host,
+		Port:         b.Port,
+		Alive:        *b.Alive,
+		Unregistered: b.Unregistered && !*b.Alive,
+		Cordoned:     b.Cordoned,
+		Config:       b.Config,
+	}
 	if b.LogDirs != nil {
 		out.LogDirs = convertAll(b.LogDirs, (*logDirDocument).logDir)
 	}
@@ -215,7 +237,13 @@ func (b *brokerDocument) broker() Broker {
 }
 
 func (d *logDirDocument) logDir() LogDir {
-	return LogDir{Path: d.Path, Total: decodeSize(d.Total), Usable: decodeSize(d.Usable), Offline: d.Offline, Cordoned: d.Cordoned}
+	return LogDir{
+		Path:     d.Path,
+		Total:    decodeSize(d.Total),
+		Usable:   decodeSize(d.Usable),
+		Offline:  d.Offline,
+		Cordoned: d.Cordoned,
+	}
 }
 
 func (t *topicDocument) topic() (Topic, error) {

@@ -38,7 +38,9 @@ const MaxUnmeasuredPercent = 5
 func (s *Snapshot) hasEnoughRates() bool {
 	unmeasured, all := 0, 0
 	for _, p := range s.Partitions {
-		if all++; p.Leader != NoLeader && !(p.WriteRate.Known && p.ReadRate.Known) {
+		all++
+		isMeasured := p.WriteRate.Known && p.ReadRate.Known
+		if p.Leader != NoLeader && !isMeasured {
 			unmeasured++
 		}
 	}
@@ -114,7 +116,8 @@ func (s *Snapshot) MostLeaders(layout *Snapshot) (most int, failed BrokerID) {
 		for _, successor := range successors[at] {
 			after[successor]++
 		}
-		if after[at] = -1; slices.Max(after) > most {
+		after[at] = -1 // The failed broker cannot be the busiest.
+		if slices.Max(after) > most {
 			most, failed = slices.Max(after), b.ID
 		}
 	}
@@ -186,7 +189,11 @@ func (live *liveBrokers) partitions(measured, layout *Snapshot) iter.Seq[partiti
 				if i < len(existing) {
 					was = &existing[i]
 				}
-				s = partitionTraffic{write: was.WriteRate.BytesPerSecond, read: was.ReadRate.BytesPerSecond, replicas: s.replicas[:0]}
+				s = partitionTraffic{
+					write:    was.WriteRate.BytesPerSecond,
+					read:     was.ReadRate.BytesPerSecond,
+					replicas: s.replicas[:0],
+				}
 				live.addReplicas(&s, was, p)
 				if p.Leader != NoLeader && s.electable > 0 && !yield(s) {
 					return
@@ -230,7 +237,11 @@ type traffic struct {
 
 func newTraffic(measured, layout *Snapshot) *traffic {
 	live := newLiveBrokers(measured)
-	t := &traffic{liveBrokers: live, sends: make([]int64, len(live.brokers)), partitionsOn: make([][]*partitionTraffic, len(live.brokers))}
+	t := &traffic{
+		liveBrokers:  live,
+		sends:        make([]int64, len(live.brokers)),
+		partitionsOn: make([][]*partitionTraffic, len(live.brokers)),
+	}
 	for s := range live.partitions(measured, layout) {
 		s.replicas = slices.Clone(s.replicas)
 		t.sends[s.replicas[0]] += s.rate(len(s.replicas))
@@ -274,7 +285,8 @@ func (s *partitionTraffic) addTo(sends []int64, down []bool, sign int64) {
 		if down[at] {
 			continue
 		}
-		if left++; left == 1 && i < s.electable {
+		left++
+		if left == 1 && i < s.electable {
 			leader = at
 		}
 	}

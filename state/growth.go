@@ -114,7 +114,9 @@ func growthOf(p *Partition, was, now Retention) growth {
 	g := growth{trend: ramp{bytes: now.peakAt(rate) - size, rate: rate}}
 	if p.hasSteadyRate(was) {
 		isFirstSegment := p.Offsets != nil && p.Offsets.Earliest == 0 && size < now.Segment.Bytes
-		g.isCyclic = now.Segment.BytesAt(rate) <= was.Segment.BytesAt(rate) && !isFirstSegment && size >= 0.9*now.Local.BytesAt(rate)
+		segmentsGrow := now.Segment.BytesAt(rate) > was.Segment.BytesAt(rate)
+		isNearLimit := size >= 0.9*now.Local.BytesAt(rate)
+		g.isCyclic = isNearLimit && !isFirstSegment && !segmentsGrow
 	} else {
 		g = guessedGrowth(p, was.Local, now)
 	}

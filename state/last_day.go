@@ -217,11 +217,17 @@ func (l dayLog) writes() writes {
 // partialWrites estimates the writes of a log that covers only part of the day. Normally these are
 // the records that the log still has, over the time since the first of them.
 func (l dayLog) partialWrites() writes {
-	w := writes{records: l.Latest - l.first.Offset, recordSize: l.meanRecordSize(), period: min(l.age, Day), approximate: true}
+	w := writes{
+		records:     l.Latest - l.first.Offset,
+		recordSize:  l.meanRecordSize(),
+		period:      min(l.age, Day),
+		approximate: true,
+	}
 	isWritten := l.sample.records() > 0
 	if l.hasRemovedRecords() {
 		w.recordSize = l.growth.recordSize(l.LogReading)
 	}
+	isTrimmedAndIdle := l.hasRemovedRecords() && !l.topic.Compacted() && !isWritten
 	switch {
 	case l.needsSample() && !l.sample.isTaken():
 		return writes{}
@@ -229,7 +235,7 @@ func (l dayLog) partialWrites() writes {
 		w.period = Day // A burst that has ended must not count as if it went on all day.
 	case l.age < time.Minute && isWritten:
 		return l.sampledWrites()
-	case l.age < time.Minute, l.age < time.Hour && l.hasRemovedRecords() && !l.topic.Compacted() && !isWritten:
+	case l.age < time.Minute || (l.age < time.Hour && isTrimmedAndIdle):
 		w.period = Day // The log covers too little time to show a steady rate.
 	}
 	return w
@@ -271,22 +277,29 @@ func (l dayLog) localWrites() (writes, bool) {
 	const minSegments, maxWaitingSegments, maxSampleRatio = 10, 3, 30
 	retention := l.topic.shownRetention().Local.Seconds
 	segment := l.topic.shownRetention().Segment.Bytes
-	isAtLimit := l.topic.Tiered() && l.Earliest > 0 && retention >= 1 && retention <= maxTrafficPeriod.Seconds() && !l.isAtByteLimit()
+	hasUsableRetention := retention >= 1 && retention <= maxTrafficPeriod.Seconds()
+	isAtLimit := l.topic.Tiered() && l.Earliest > 0 && hasUsableRetention && !l.isAtByteLimit()
 	hasBacklog := l.uploaded != nil && float64(l.Size.Bytes-l.BytesBefore(*l.uploaded)) > maxWaitingSegments*segment
 	sample := l.sampledWrites()
-	isTooLarge := sample.records > 0 && float64(l.Latest-l.Earliest) > maxSampleRatio*retention*float64(sample.records)/sample.period.Seconds()
+	records := l.Latest - l.Earliest
+	mostPlausible := maxSampleRatio * retention * float64(sample.records) / sample.period.Seconds()
+	isTooLarge := sample.records > 0 && float64(records) > mostPlausible
 	if !isAtLimit || hasBacklog || isTooLarge || float64(l.Size.Bytes) < minSegments*segment {
 		return writes{}, false
 	}
-	return writes{records: l.Latest - l.Earliest, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
+	return writes{records: records, recordSize: l.meanRecordSize(), period: seconds(retention), approximate: true}, true
 }
 
 func (l dayLog) sampledWrites() writes {
 	if !l.sample.isTaken() {
 		return writes{}
 	}
-	period := l.sample.last.At.Sub(l.sample.first.At)
-	return writes{records: l.sample.records(), recordSize: l.growth.recordSize(l.LogReading), period: period, approximate: true}
+	return writes{
+		records:     l.sample.records(),
+		recordSize:  l.growth.recordSize(l.LogReading),
+		period:      l.sample.last.At.Sub(l.sample.first.At),
+		approximate: true,
+	}
 }
 
 func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }

@@ -36,7 +36,9 @@ var (
 
 // OptionalAPIs are the requests that NotOffered can list. AlterLogDirsAPI is not among them,
 // because Snapshot.FixedLogDirs records its absence.
-var OptionalAPIs = []API{AlterReassignmentsAPI, DescribeLogDirsAPI, DescribeQuorumAPI, ElectLeadersAPI, ListReassignmentsAPI}
+var OptionalAPIs = []API{
+	AlterReassignmentsAPI, DescribeLogDirsAPI, DescribeQuorumAPI, ElectLeadersAPI, ListReassignmentsAPI,
+}
 
 // OptionalConfigs are the topic configs that ballast itself uses, and that some clusters lack.
 var OptionalConfigs = []string{FollowerList, LeaderList, MinISRConfig}

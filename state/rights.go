@@ -85,8 +85,8 @@ func (r Right) GrantCommand(principal string) string {
 	if !plainName.MatchString(name) {
 		name = "'" + strings.ReplaceAll(name, "'", `'\''`) + "'"
 	}
-	return strings.TrimSpace(fmt.Sprintf("kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s --%s %s",
-		cmp.Or(principal, "User:NAME"), r.Operation, r.kind(), name))
+	const command = "kafka-acls --bootstrap-server HOST:PORT --add --allow-principal %s --operation %s --%s %s"
+	return strings.TrimSpace(fmt.Sprintf(command, cmp.Or(principal, "User:NAME"), r.Operation, r.kind(), name))
 }
 
 // MissingRightError says which right a request lacked, and how to grant it.

@@ -320,7 +320,8 @@ func (t *Topic) HasRemoteData() bool { return t.Tiered() || t.RemoteLogDir }
 
 // HasNoRecords reports whether the offsets of all partitions are known, and show no record.
 func (t *Topic) HasNoRecords() bool {
-	return !slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || t.StartOf(&p) != p.Offsets.Latest })
+	mayHaveRecords := func(p Partition) bool { return p.Offsets == nil || t.StartOf(&p) != p.Offsets.Latest }
+	return !slices.ContainsFunc(t.Partitions, mayHaveRecords)
 }
 
 // UsualFactor returns the number of replicas that most partitions have after moves in flight. In a

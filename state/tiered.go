@@ -50,7 +50,8 @@ func (t *Topic) CannotStartCopy(p *Partition, to *Broker) bool {
 
 // StartCopyAdvice says what to do if Topic.CannotStartCopy is true for a broker.
 func StartCopyAdvice(id BrokerID) string {
-	return fmt.Sprintf("Write a record to the partition, or turn off the config on the new broker until the move has ended:\n"+
+	return fmt.Sprintf("Write a record to the partition, "+
+		"or turn off the config on the new broker until the move has ended:\n"+
 		"  kafka-configs --bootstrap-server HOST:PORT --alter --broker %d --add-config %s=false", id, SkipTieredConfig)
 }
 
@@ -117,7 +118,8 @@ func (t *Topic) WholeSize(p *Partition) Size {
 // partition by the number of records that each partition has received. The result is nil if sizes or offsets are
 // unknown.
 func (t *Topic) RegrownSizes() (bytes []int64) {
-	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }) {
+	isUnread := func(p Partition) bool { return p.Offsets == nil || !p.Size.Known }
+	if len(t.Partitions) == 0 || slices.ContainsFunc(t.Partitions, isUnread) {
 		return nil
 	}
 	largest := slices.MaxFunc(t.Partitions, func(a, b Partition) int { return cmp.Compare(a.Size.Bytes, b.Size.Bytes) })

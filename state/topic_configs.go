@@ -53,7 +53,8 @@ var TopicConfigs = []TopicConfig{
 	{"cleanup.policy", TypeList, "delete", "log.cleanup.policy", words("compact", "delete")},
 	{"compression.gzip.level", TypeInt, "-1", "compression.gzip.level", ValidValues{Min: 1, Max: 9, Also: "-1"}},
 	{"compression.lz4.level", TypeInt, "9", "compression.lz4.level", between(1, 17)},
-	{"compression.type", TypeString, "producer", "compression.type", words("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")},
+	{"compression.type", TypeString, "producer", "compression.type",
+		words("uncompressed", "zstd", "lz4", "snappy", "gzip", "producer")},
 	{"compression.zstd.level", TypeInt, "3", "compression.zstd.level", between(-131072, 22)},
 	{"delete.retention.ms", TypeLong, "86400000", "log.cleaner.delete.retention.ms", atLeast(0)},
 	{"errors.deadletterqueue.group.enable", TypeBoolean, "false", "", ValidValues{}},
@@ -69,8 +70,10 @@ var TopicConfigs = []TopicConfig{
 	{"max.decompressed.message.bytes", TypeInt, "2147483639", "max.decompressed.message.bytes", between(1, 2147483639)},
 	{"max.message.bytes", TypeInt, "1048588", "message.max.bytes", atLeast(0)},
 	{"message.timestamp.after.max.ms", TypeLong, "3600000", "log.message.timestamp.after.max.ms", atLeast(0)},
-	{"message.timestamp.before.max.ms", TypeLong, "9223372036854775807", "log.message.timestamp.before.max.ms", atLeast(0)},
-	{"message.timestamp.type", TypeString, "CreateTime", "log.message.timestamp.type", words("CreateTime", "LogAppendTime")},
+	{"message.timestamp.before.max.ms", TypeLong, "9223372036854775807",
+		"log.message.timestamp.before.max.ms", atLeast(0)},
+	{"message.timestamp.type", TypeString, "CreateTime", "log.message.timestamp.type",
+		words("CreateTime", "LogAppendTime")},
 	{"min.cleanable.dirty.ratio", TypeDouble, "0.5", "log.cleaner.min.cleanable.ratio", between(0, 1)},
 	{"min.compaction.lag.ms", TypeLong, "0", "log.cleaner.min.compaction.lag.ms", atLeast(0)},
 	{MinISRConfig, TypeInt, "1", MinISRConfig, atLeast(1)},
@@ -82,7 +85,8 @@ var TopicConfigs = []TopicConfig{
 	{"remote.storage.enable", TypeBoolean, "false", "", ValidValues{}},
 	{"retention.bytes", TypeLong, "-1", "log.retention.bytes", ValidValues{}},
 	{"retention.ms", TypeLong, "604800000", "log.retention.ms", atLeast(-1)},
-	{"segment.bytes", TypeInt, "1073741824", "log.segment.bytes", ValidValues{Min: 1048576, Max: math.Inf(1), MinBefore4: 14}},
+	{"segment.bytes", TypeInt, "1073741824", "log.segment.bytes",
+		ValidValues{Min: 1048576, Max: math.Inf(1), MinBefore4: 14}},
 	{"segment.index.bytes", TypeInt, "10485760", "log.index.size.max.bytes", atLeast(4)},
 	{"segment.jitter.ms", TypeLong, "0", "log.roll.jitter.ms", atLeast(0)},
 	{"segment.ms", TypeLong, "604800000", "log.roll.ms", atLeast(1)},
@@ -95,7 +99,8 @@ const MaxConfigBytes = 32767
 // TopicConfigNamed returns the topic config with the given name, or false if Kafka does not have
 // it.
 func TopicConfigNamed(name string) (TopicConfig, bool) {
-	i, ok := slices.BinarySearchFunc(TopicConfigs, name, func(k TopicConfig, name string) int { return strings.Compare(k.Name, name) })
+	compareName := func(k TopicConfig, name string) int { return strings.Compare(k.Name, name) }
+	i, ok := slices.BinarySearchFunc(TopicConfigs, name, compareName)
 	if !ok {
 		return TopicConfig{}, false
 	}

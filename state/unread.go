@@ -121,7 +121,8 @@ func (c Cause) Advice() string {
 		return "Check that the broker runs, and that no firewall blocks its address. " +
 			"If this machine cannot reach that address, correct advertised.listeners, " + proxy
 	case CauseHandshake:
-		return "Check that advertised.listeners names a listener with the same TLS and SASL settings as the bootstrap address."
+		return "Check that advertised.listeners names a listener with the same TLS and SASL settings " +
+			"as the bootstrap address."
 	case CauseMisrouted:
 		return "Each broker needs its own address. Correct advertised.listeners or the forwarded ports, " + proxy
 	case CauseSilent:

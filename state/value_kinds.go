@@ -143,7 +143,8 @@ var dynamicConfigs = map[ConfigType][]string{
 		"group.coordinator.cached.buffer.max.bytes", "log.cleaner.io.buffer.size", "max.connection.creation.rate",
 		"max.connections", "max.connections.per.ip", "producer.id.expiration.ms", "remote.fetch.max.wait.ms",
 		"remote.log.manager.copier.thread.pool.size", "remote.log.manager.expiration.thread.pool.size",
-		"remote.log.manager.follower.thread.pool.size", "remote.log.reader.threads", "share.coordinator.cached.buffer.max.bytes",
+		"remote.log.manager.follower.thread.pool.size", "remote.log.reader.threads",
+		"share.coordinator.cached.buffer.max.bytes",
 	},
 	TypeLong: {
 		"log.cleaner.backoff.ms", "log.cleaner.dedupe.buffer.size", "log.message.timestamp.difference.max.ms",

@@ -61,7 +61,8 @@ func summarizeDraws(brokers []Broker, existing replicas, n int, random func(draw
 func defaultStart(r *Request) *int {
 	at := 0
 	if live := r.live(); live != nil && len(live.Partitions[0].Replicas) > 0 {
-		at = max(0, slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= live.Partitions[0].Replicas[0] }))
+		leader := live.Partitions[0].Replicas[0]
+		at = max(0, slices.IndexFunc(liveBrokers(r), func(b state.Broker) bool { return b.ID >= leader }))
 	}
 	return &at
 }
@@ -98,5 +99,11 @@ func classic(r *Request, d *Document, start, shift int) (replicas, error) {
 }
 
 func striped(r *Request, d *Document, seed int64) (replicas, error) {
-	return kafkaplacer.Striped{Brokers: registeredBrokers(r), Partitions: d.Partitions - d.Existing, RF: d.RF, Seed: seed}.Place()
+	placer := kafkaplacer.Striped{
+		Brokers:    registeredBrokers(r),
+		Partitions: d.Partitions - d.Existing,
+		RF:         d.RF,
+		Seed:       seed,
+	}
+	return placer.Place()
 }

@@ -16,9 +16,11 @@ func notes(r *Request, d *Document, existing, ballast replicas) []string {
 	live := r.live()
 	if live != nil {
 		if r.Allocator == Striped {
-			note("Kafka places new partitions as if the topic were new, and ignores its %d existing ones (KAFKA-14437).", d.Existing)
+			note("Kafka places new partitions as if the topic were new, and ignores its %d existing ones (KAFKA-14437).",
+				d.Existing)
 		} else {
-			note("Kafka starts at the preferred leader of partition 0, and ignores where the %d existing partitions are.", d.Existing)
+			note("Kafka starts at the preferred leader of partition 0, and ignores where the %d existing partitions are.",
+				d.Existing)
 		}
 		if first := &live.Partitions[0]; first.InFlight() {
 			note("Partition 0 is moving. Kafka would give new partitions %d replicas, as partition 0 has during the move. "+
@@ -28,7 +30,8 @@ func notes(r *Request, d *Document, existing, ballast replicas) []string {
 	if r.Allocator == Striped {
 		note("Kafka places replicas at random. This is one possible placement, for seed %d.", r.Seed)
 	} else if live == nil {
-		note("Kafka places replicas at random. This is one possible placement, for start index %d and shift %d.", *d.Start, *d.Shift)
+		note("Kafka places replicas at random. This is one possible placement, for start index %d and shift %d.",
+			*d.Start, *d.Shift)
 	}
 	out = append(out, brokerNotes(d.Brokers, r.Allocator)...)
 	moved := 0
@@ -64,12 +67,14 @@ func brokerNotes(brokers []Broker, allocator Allocator) (notes []string) {
 	hasRacks := slices.ContainsFunc(brokers, func(b Broker) bool { return b.Rack != "" })
 	rackUnknown := ids(func(b Broker) bool { return !b.Alive && b.Rack == "" })
 	if allocator == Striped && hasRacks && len(rackUnknown) > 0 {
-		notes = append(notes, fmt.Sprintf(`The racks of dead brokers are unknown: %s. Kafka's placement counts them as one more rack. `+
-			`Declare them: broker "%d" { rack = "…" }`, phrase.List("%d", rackUnknown), rackUnknown[0]))
+		note := fmt.Sprintf("The racks of dead brokers are unknown: %s. Kafka's placement counts them as one more rack. "+
+			`Declare them: broker "%d" { rack = "…" }`, phrase.List("%d", rackUnknown), rackUnknown[0])
+		notes = append(notes, note)
 	}
 	if draining := ids(func(b Broker) bool { return b.Drain }); len(draining) > 0 {
-		notes = append(notes, fmt.Sprintf("Draining brokers: %s. Kafka uses them unless they are cordoned. ballast does not use them.",
-			phrase.List("%d", draining)))
+		note := fmt.Sprintf("Draining brokers: %s. Kafka uses them unless they are cordoned. ballast does not use them.",
+			phrase.List("%d", draining))
+		notes = append(notes, note)
 	}
 	if slices.ContainsFunc(brokers, func(b Broker) bool { return b.Eligible && b.Weight != 1 }) {
 		notes = append(notes, "Brokers have weights. Kafka ignores them, ballast does not.")

@@ -16,10 +16,10 @@ func advice(g *state.Group, own Assignor, spread Spread) []string {
 		return out
 	}
 	first := subscription(&g.Members[0])
-	same := !slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), first) })
+	subscribesDifferently := func(m state.GroupMember) bool { return !slices.Equal(subscription(&m), first) }
 	uneven := own == Range && len(first) > 1 && spread.Most-spread.Least > 1
 	switch {
-	case !same:
+	case slices.ContainsFunc(g.Members, subscribesDifferently):
 		out = append(out, "Members subscribe to different topics. "+
 			"Use one group per set of topics, so that a change to one does not rebalance the others.")
 	case uneven:
@@ -29,7 +29,8 @@ func advice(g *state.Group, own Assignor, spread Spread) []string {
 		out = append(out, "Use cooperative-sticky. With it, a rebalance pauses only the partitions that move.")
 	}
 	if spread.Idle > 0 {
-		out = append(out, fmt.Sprintf("%d of %d members are idle. Run fewer members, or add partitions.", spread.Idle, len(g.Members)))
+		out = append(out, fmt.Sprintf("%d of %d members are idle. Run fewer members, or add partitions.",
+			spread.Idle, len(g.Members)))
 	}
 	return out
 }

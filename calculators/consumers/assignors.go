@@ -89,7 +89,9 @@ func (g *indexedGroup) memberOrder() []int {
 	for m := range order {
 		order[m] = m
 	}
-	slices.SortFunc(order, func(a, b int) int { return compareMembers(g.members[a].GroupMember, g.members[b].GroupMember) })
+	slices.SortFunc(order, func(a, b int) int {
+		return compareMembers(g.members[a].GroupMember, g.members[b].GroupMember)
+	})
 	return order
 }
 

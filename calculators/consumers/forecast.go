@@ -55,7 +55,13 @@ func Predict(a Assignor, g *state.Group, s *state.Snapshot) *Forecast {
 		members[i].GroupMember = m
 	}
 	after, rebalances := assign(a, members, s)
-	f := &Forecast{Assignor: a, Rebalances: rebalances, After: spreadOf(after), Moved: []state.TopicPartition{}, Members: Compare(g, after)}
+	f := &Forecast{
+		Assignor:   a,
+		Rebalances: rebalances,
+		After:      spreadOf(after),
+		Moved:      []state.TopicPartition{},
+		Members:    Compare(g, after),
+	}
 	ownedBefore := union(Present(g))
 	ownedAfter := union(after)
 	f.Added = without(ownedAfter, ownedBefore)

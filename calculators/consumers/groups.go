@@ -97,7 +97,8 @@ func explainUnread(name string, err error, listed []state.GroupListing) error {
 		for i, l := range listed {
 			names[i] = l.Name
 		}
-		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", phrase.DidYouMeanAs("%q", name, names))
+		suggestion := phrase.DidYouMeanAs("%q", name, names)
+		return fmt.Errorf("the group does not exist. %sTo list all groups: ballast consumers -group '*'", suggestion)
 	case answer.Code == kerr.GroupAuthorizationFailed.Code:
 		return errors.New("GROUP_AUTHORIZATION_FAILED: reading it needs Describe on the group")
 	}

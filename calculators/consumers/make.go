@@ -73,7 +73,8 @@ func (r *Reading) describe(out *Group, g state.Group, resized []Topic) {
 		// The members of a Streams group have tasks instead of partitions. A topic can lack a
 		// partition with the task's number, so drop the partitions that do not exist.
 		if g.Type == state.StreamsGroup {
-			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil })
+			isMissing := func(tp state.TopicPartition) bool { return r.Before.Partition(tp) == nil }
+			m.Assigned = slices.DeleteFunc(slices.Clone(m.Assigned), isMissing)
 		}
 		m.Assigned = state.NotNil(m.Assigned)
 		out.Members = append(out.Members, m)
@@ -115,7 +116,8 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	}
 	if slices.ContainsFunc(out.Forecasts, func(f Forecast) bool { return !f.Own }) {
 		out.Notes = append(out.Notes, "The group currently uses a different assignor. "+
-			"To change the assignor, you must restart all members. Only static members keep their partitions across that restart.")
+			"To change the assignor, you must restart all members. "+
+			"Only static members keep their partitions across that restart.")
 	}
 	var deleted []string
 	for _, t := range resized {
@@ -125,7 +127,8 @@ func (r *Reading) predict(out *Group, g *state.Group, resized []Topic) {
 	}
 	if len(deleted) > 0 && len(out.Forecasts) > 0 {
 		names := phrase.List("%s", deleted)
-		out.Notes = append(out.Notes, "Members still read topics that the plan deletes: "+names+". Stop or change them first.")
+		note := "Members still read topics that the plan deletes: " + names + ". Stop or change them first."
+		out.Notes = append(out.Notes, note)
 	}
 	out.Advice = advice(g, own, spread)
 }
@@ -141,8 +144,8 @@ func reads(g *state.Group, topic string) bool {
 // isAffected reports whether a change of topics can affect a group: a member reads
 // one of them, or its topics are unknown.
 func isAffected(g *state.Group, topics []Topic) bool {
-	unknown := slices.ContainsFunc(g.Members, func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" })
-	if unknown && g.ProtocolType == state.ConsumerProtocol {
+	hidesSubscription := func(m state.GroupMember) bool { return len(m.Topics) == 0 && m.Pattern == "" }
+	if g.ProtocolType == state.ConsumerProtocol && slices.ContainsFunc(g.Members, hidesSubscription) {
 		return true
 	}
 	return slices.ContainsFunc(topics, func(t Topic) bool { return reads(g, t.Topic) })

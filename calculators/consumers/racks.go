@@ -37,7 +37,9 @@ func looksAtRacks(a Assignor, g *state.Group, s *state.Snapshot) bool {
 // racksMatter reports whether a rack-aware assignment can differ for these topics. That needs two
 // things. A member must be in a rack that has a replica of the topics. And at least one partition
 // must be missing from one of the racks that the topics use.
-func racksMatter(memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string) bool {
+func racksMatter(
+	memberRacks map[string]bool, rackOf map[state.BrokerID]string, s *state.Snapshot, topics ...string,
+) bool {
 	all := map[string]bool{}
 	shared := false
 	fewest := math.MaxInt

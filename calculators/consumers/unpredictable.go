@@ -55,5 +55,6 @@ func ownAssignor(g *state.Group) (Assignor, string) {
 	if slices.Contains(Assignors, a) {
 		return a, ""
 	}
-	return "", fmt.Sprintf("Its assignor %q is not one of Kafka's four. To see what one of these would do, use -assignor NAME.", g.Assignor)
+	return "", fmt.Sprintf("Its assignor %q is not one of Kafka's four. "+
+		"To see what one of these would do, use -assignor NAME.", g.Assignor)
 }

@@ -114,7 +114,8 @@ func roundUp(f float64) int64 { return int64(math.Ceil(min(f, math.MaxInt64/2) -
 
 // checks compares the topic in the report with all limits, and returns a Check for each.
 func checks(in *Input, r *Report) []Check {
-	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}}}
+	replicas := &Measure{Value: int64(in.RF), Limit: int64(len(in.Brokers))}
+	out := []Check{{Code: "replication_factor", Unit: Brokers, Alive: replicas}}
 	for _, l := range brokerLimits(in, r) {
 		out = append(out, l.check(in, r))
 	}

@@ -7,9 +7,12 @@ package sizing
 // The rule for producers and consumers is from Confluent's "How to choose the number of topics/partitions in a
 // Kafka cluster".
 func (r *Report) countPartitions(in *Input) {
-	r.Needs = []Need{{Code: "producers", Rate: in.ProducerRate, Partitions: int(ceilDiv(r.Demand, in.ProducerRate))}}
+	needAt := func(code string, rate int64) Need {
+		return Need{Code: code, Rate: rate, Partitions: int(ceilDiv(r.Demand, rate))}
+	}
+	r.Needs = []Need{needAt("producers", in.ProducerRate)}
 	if in.Groups > 0 {
-		r.Needs = append(r.Needs, Need{Code: "consumers", Rate: in.ConsumerRate, Partitions: int(ceilDiv(r.Demand, in.ConsumerRate))})
+		r.Needs = append(r.Needs, needAt("consumers", in.ConsumerRate))
 	}
 	if in.Consumers > 0 { // A member without a partition would be idle.
 		r.Needs = append(r.Needs, Need{Code: "members", Partitions: in.Consumers})

@@ -206,7 +206,8 @@ func makeReport(in Input) (*Report, error) {
 	}
 	r.countPartitions(&in)
 	if r.Needed > MaxPartitions {
-		return nil, fmt.Errorf("it would take %d partitions, but the limit is %d: check the rates that you passed", r.Needed, MaxPartitions)
+		return nil, fmt.Errorf("it would take %d partitions, but the limit is %d: check the rates that you passed",
+			r.Needed, MaxPartitions)
 	}
 	r.Consumers = consumersNeeded(r.Partitions, r.Demand, in.ConsumerRate)
 	r.Checks = checks(&in, r)

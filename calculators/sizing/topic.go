@@ -14,7 +14,9 @@ import (
 // ForTopic is the entry point for `ballast size`. It adds the brokers that can hold the topic to the input,
 // and calls makeReport. The topic block in the report declares the retention, unless that is 0. It fails if the
 // input is invalid.
-func ForTopic(in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration) (*Report, error) {
+func ForTopic(
+	in Input, d *config.Desired, snap *state.Snapshot, t *config.Topic, retention time.Duration,
+) (*Report, error) {
 	addEligibleBrokers(&in, d, snap, t)
 	r, err := makeReport(in)
 	if err != nil {

@@ -129,7 +129,10 @@ var codes = []Code{
 	{Name: "segment_below_batch", Kind: Risky, Off: ByTopic},
 	{Name: "mirror_changed", Kind: Risky, Off: ByTopic},
 	{Name: "keys_remapped", Kind: Risky, Off: ByTopic, Plural: "get partitions, which moves their keys"},
-	{Name: "grown_topic_in_use", Kind: Risky, Off: ByTopic, Needs: Groups | Traffic | ACLs, Plural: "get partitions while they are in use"},
+	{
+		Name: "grown_topic_in_use", Kind: Risky, Off: ByTopic, Needs: Groups | Traffic | ACLs,
+		Plural: "get partitions while they are in use",
+	},
 	{Name: "copy_needs_local_record", Kind: Risky, Off: ByTopic},
 	{Name: "may_not_complete", Kind: Risky, Off: ByTopic, Plural: "have moves that may not finish"},
 	{Name: "disk_headroom", Kind: Risky, Off: ByTopic},
@@ -211,7 +214,8 @@ func Lookup(name string) Code { return codesByName[name] }
 
 // WarningCodes returns the names of the codes that policies and ignore_warning blocks can name, sorted.
 func WarningCodes() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), func(name string) bool { return Lookup(name).Kind == OfMerge })
+	isOfMerge := func(name string) bool { return Lookup(name).Kind == OfMerge }
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(codesByName)), isOfMerge)
 }
 
 // Needs returns the facts that any of the named findings needs.

@@ -192,7 +192,11 @@ func (s *Set) Add(d Diagnostic) {
 // Sorted returns the diagnostics in file order, those without a file first.
 func (s *Set) Sorted() []Diagnostic {
 	slices.SortStableFunc(s.All, func(a, b Diagnostic) int {
-		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.At.Start.Column, b.At.Start.Column))
+		return cmp.Or(
+			cmp.Compare(a.File, b.File),
+			cmp.Compare(a.Line, b.Line),
+			cmp.Compare(a.At.Start.Column, b.At.Start.Column),
+		)
 	})
 	return s.All
 }

@@ -66,5 +66,11 @@ func FromError(err error, code string) Diagnostic {
 		return d
 	}
 	summary, detail, _ := strings.Cut(strings.TrimSpace(err.Error()), "\n")
-	return Diagnostic{Severity: SeverityError, Code: code, Summary: phrase.Capitalize(summary), Detail: strings.Trim(detail, "\n"), Remedies: RemediesOf(err)}
+	return Diagnostic{
+		Severity: SeverityError,
+		Code:     code,
+		Summary:  phrase.Capitalize(summary),
+		Detail:   strings.Trim(detail, "\n"),
+		Remedies: RemediesOf(err),
+	}
 }

@@ -48,7 +48,8 @@ func (r Remedy) Lines(width int) (lines []string) {
 	width = cmp.Or(width, math.MaxInt32)
 	add := func(sentence, toCopy string) {
 		lines = append(lines, phrase.Wrap(phrase.OneLine(sentence), width)...)
-		if toCopy = phrase.Safe(toCopy); strings.Contains(toCopy, "\n") {
+		toCopy = phrase.Safe(toCopy)
+		if strings.Contains(toCopy, "\n") {
 			lines = append(lines, lists.Map(strings.Split(toCopy, "\n"), func(line string) string { return "  " + line })...)
 		} else if toCopy != "" {
 			lines[len(lines)-1] += " " + toCopy

@@ -36,7 +36,8 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 	}
 	for i, line := range bytes.Split(src, []byte("\n")) {
 		if !utf8.Valid(line) {
-			return refuse("invalid_utf8", "Not UTF-8", "Save the file as UTF-8 text.", hcl.Range{Filename: name, Start: hcl.Pos{Line: i + 1}})
+			at := hcl.Range{Filename: name, Start: hcl.Pos{Line: i + 1}}
+			return refuse("invalid_utf8", "Not UTF-8", "Save the file as UTF-8 text.", at)
 		}
 	}
 	var n nesting
@@ -55,9 +56,9 @@ func CheckLimits(name string, src []byte) *diag.Diagnostic {
 		}
 		n.add(t.Type)
 		if n.depth > maxDepth {
-			return refuse("too_deep", "Expression too deep",
-				fmt.Sprintf("Brackets and operators can be nested %d levels deep. Use locals for parts of the expression.", maxDepth),
-				t.Range)
+			detail := fmt.Sprintf("Brackets and operators can be nested %d levels deep. "+
+				"Use locals for parts of the expression.", maxDepth)
+			return refuse("too_deep", "Expression too deep", detail, t.Range)
 		}
 	}
 	return nil

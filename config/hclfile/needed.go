@@ -67,8 +67,9 @@ var (
 // are valid. If an invalid part could contain a block of one of the given kinds, it changes
 // nothing, so that the errors are still reported.
 func (f *File) RecoverBlocks(kinds []string) {
+	isNeeded := func(header [][]byte) bool { return CouldBeOneOf(kinds, string(header[1])) }
 	hasNeededBlock := func(text []byte) bool {
-		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), func(m [][]byte) bool { return CouldBeOneOf(kinds, string(m[1])) })
+		return slices.ContainsFunc(blockHeader.FindAllSubmatch(text, -1), isNeeded)
 	}
 	if f.Src == nil { // The file could not be read at all.
 		return

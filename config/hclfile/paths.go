@@ -131,11 +131,13 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 		}
 		file = path.Join(path.Dir(head), filepath.ToSlash(target), strings.TrimPrefix(file, head))
 		if filepath.IsAbs(target) || !isVisibleWithin(folder, file) {
-			return "", 0, fmt.Errorf("%s is a symlink that ballast does not follow. A symlink must be relative and must point to a non-hidden file inside its folder. "+
+			return "", 0, fmt.Errorf("%s is a symlink that ballast does not follow. "+
+				"A symlink must be relative and must point to a non-hidden file inside its folder. "+
 				"Replace the link with a copy of the file", phrase.Quote(name))
 		}
 	}
-	return "", 0, fmt.Errorf("%s leads through too many links. Replace the link with a copy of the file", phrase.Quote(name))
+	return "", 0, fmt.Errorf("%s leads through too many links. Replace the link with a copy of the file",
+		phrase.Quote(name))
 }
 
 // firstLink returns the shortest leading part of a path that is a symbolic link, with its entry. If there is
@@ -143,7 +145,8 @@ func resolve(dir Dir, folder, name string) (file string, size int64, err error) 
 func firstLink(dir Dir, name string) (head string, entry Entry, err error) {
 	for part := range strings.SplitSeq(name, "/") {
 		head = path.Join(head, part)
-		if entry, err = dir.Stat(head); err != nil || entry.Type == fs.ModeSymlink {
+		entry, err = dir.Stat(head)
+		if err != nil || entry.Type == fs.ModeSymlink {
 			break
 		}
 	}
@@ -164,7 +167,8 @@ func outsideError(folder, name string) error {
 // Kubernetes mounts files through such names.
 func isVisibleWithin(folder, name string) bool {
 	isHidden := func(part string) bool { return strings.HasPrefix(part, ".") && !strings.HasPrefix(part, "..") }
-	return filepath.IsLocal(name) && strings.HasPrefix(name, folder) && !slices.ContainsFunc(strings.Split(name, "/"), isHidden)
+	hasHiddenPart := slices.ContainsFunc(strings.Split(name, "/"), isHidden)
+	return filepath.IsLocal(name) && strings.HasPrefix(name, folder) && !hasHiddenPart
 }
 
 // Read reads a file that the user has named, which can be anywhere on the machine. It refuses pipes, devices
@@ -194,7 +198,8 @@ func readText(name string, size int64, read func() ([]byte, error)) ([]byte, err
 	}
 	text := strings.TrimPrefix(string(src), "\ufeff")
 	if strings.HasPrefix(text, lfsPointer) {
-		return nil, fmt.Errorf("%s is in Git LFS, so no commit has its content. Commit it as a plain file", phrase.Quote(name))
+		return nil, fmt.Errorf("%s is in Git LFS, so no commit has its content. Commit it as a plain file",
+			phrase.Quote(name))
 	}
 	return []byte(text), nil
 }

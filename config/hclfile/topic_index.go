@@ -40,14 +40,15 @@ func (x *TopicIndex) Filter(src []byte, keep func(topic string) bool) (filtered 
 }
 
 func (x *TopicIndex) topicOf(part []byte) (topic string, parses bool) {
-	if topic, parses = x.topics[string(part)]; parses {
+	if topic, isKnown := x.topics[string(part)]; isKnown {
 		return topic, true
 	}
 	blocks, parses := parseBlocks("", part, hcl.InitialPos)
 	if !parses {
 		return "", false
 	}
-	if len(blocks) == 1 && blocks[0].Type == "topic" && len(blocks[0].Labels) == 1 && blocks[0].Body.Attributes["name"] == nil {
+	isOneTopic := len(blocks) == 1 && blocks[0].Type == "topic" && len(blocks[0].Labels) == 1
+	if isOneTopic && blocks[0].Body.Attributes["name"] == nil {
 		topic = blocks[0].Labels[0]
 	}
 	if x.topics == nil {

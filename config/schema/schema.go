@@ -62,12 +62,15 @@ var Language = withCommonAttributes(append([]BlockSchema{
 				Name:     "sasl",
 				Required: []string{"mechanism"},
 				Optional: []string{
-					"username", "password", "token", "token_file", "region", "principal", "keytab_file", "ticket_cache_file", "service_name",
+					"username", "password", "token", "token_file", "region",
+					"principal", "keytab_file", "ticket_cache_file", "service_name",
 				},
 			},
 			{
-				Name:     "tls",
-				Optional: []string{"ca_file", "cert_file", "key_file", "ca_pem", "cert_pem", "key_pem", "key_password", "server_name"},
+				Name: "tls",
+				Optional: []string{
+					"ca_file", "cert_file", "key_file", "ca_pem", "cert_pem", "key_pem", "key_password", "server_name",
+				},
 			},
 		},
 	},
@@ -84,8 +87,18 @@ var Language = withCommonAttributes(append([]BlockSchema{
 	{Name: "broker_class", Labels: []string{"name"}, Optional: []string{"brokers", "racks"}},
 	{Name: "site", Labels: []string{"name"}, Required: []string{"racks"}, Clusters: ClustersRequired},
 	{Name: "team", Labels: []string{"name"}, Optional: []string{"topics"}},
-	{Name: "defaults", Optional: append([]string{"topics", "undeclared"}, sharedAttributes...), Blocks: withOn(sharedAttributes, sharedBlocks)},
-	{Name: "topic", Labels: []string{"name"}, Optional: topicAttributes, Blocks: withOn(topicAttributes, sharedBlocks), Named: true},
+	{
+		Name:     "defaults",
+		Optional: append([]string{"topics", "undeclared"}, sharedAttributes...),
+		Blocks:   withOn(sharedAttributes, sharedBlocks),
+	},
+	{
+		Name:     "topic",
+		Labels:   []string{"name"},
+		Optional: topicAttributes,
+		Blocks:   withOn(topicAttributes, sharedBlocks),
+		Named:    true,
+	},
 	{
 		Name:     "absent_topic",
 		Labels:   []string{"name"},
@@ -103,7 +116,13 @@ var Language = withCommonAttributes(append([]BlockSchema{
 			{Name: "deny", Required: []string{"resources", "operations"}, Optional: []string{"hosts", "pattern_type"}},
 		},
 	},
-	{Name: "absent_principal", Labels: []string{"name"}, Optional: []string{"allow_cluster_lockout"}, Named: true, Clusters: ClustersRequired},
+	{
+		Name:     "absent_principal",
+		Labels:   []string{"name"},
+		Optional: []string{"allow_cluster_lockout"},
+		Named:    true,
+		Clusters: ClustersRequired,
+	},
 	{Name: "unmanaged", Optional: []string{"replicas", "exclude", "expected"}},
 	{Name: "balance", Optional: []string{"by", "tolerance", "max_copy"}},
 	{
@@ -146,8 +165,10 @@ func valueBlocks() (blocks []BlockSchema) {
 
 // Both topic and defaults blocks have these attributes and inner blocks.
 var (
-	sharedAttributes = []string{"partitions", "replication_factor", "keyed", "ignore_config", "config", "min_insync_replicas"}
-	sharedBlocks     = []BlockSchema{
+	sharedAttributes = []string{
+		"partitions", "replication_factor", "keyed", "ignore_config", "config", "min_insync_replicas",
+	}
+	sharedBlocks = []BlockSchema{
 		{Name: "replicas", Optional: []string{"racks", "brokers", "class", "rack_spread", "per_rack", "pin", "balance"}},
 		{Name: "leaders", Optional: []string{"racks", "brokers", "sites", "required", "balance"}},
 	}
@@ -158,7 +179,8 @@ var topicAttributes = append([]string{"allow_data_loss"}, sharedAttributes...)
 // withOn returns the inner blocks of a topic or defaults block, followed by its on block. The on block can
 // override the same attributes and inner blocks for one cluster.
 func withOn(attributes []string, blocks []BlockSchema) []BlockSchema {
-	return append(slices.Clone(blocks), BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks})
+	on := BlockSchema{Name: "on", Labels: []string{"cluster"}, Optional: attributes, Blocks: blocks}
+	return append(slices.Clone(blocks), on)
 }
 
 // withCommonAttributes adds name, for_each and clusters to the top-level blocks that have them.
@@ -176,7 +198,9 @@ func withCommonAttributes(blocks []BlockSchema) []BlockSchema {
 
 // NeedsClusters reports whether a kind of top-level block has ClustersRequired.
 func NeedsClusters(kind string) bool {
-	return slices.ContainsFunc(Language, func(b BlockSchema) bool { return b.Name == kind && b.Clusters == ClustersRequired })
+	return slices.ContainsFunc(Language, func(b BlockSchema) bool {
+		return b.Name == kind && b.Clusters == ClustersRequired
+	})
 }
 
 // TopLevel is the schema of a whole file, in the form that the hcl library needs.

@@ -47,8 +47,9 @@ var specialTopics = []Kind{
 		LostRecords:    "Share groups forget which records they have acknowledged.",
 	}, {
 		Owner: ownerKafka, Globs: []string{"__remote_log_metadata"},
-		MorePartitions: "Brokers use the number of partitions to find the list of each partition's segments in tiered storage.",
-		LostRecords:    "Brokers no longer find the records in tiered storage.",
+		MorePartitions: "Brokers use the number of partitions to find the list of each partition's segments " +
+			"in tiered storage.",
+		LostRecords: "Brokers no longer find the records in tiered storage.",
 	}, {
 		Owner: "Kafka Connect", Globs: connectGlobs("configs", "config"), Compacted: true, SinglePartition: true,
 		MorePartitions: "Kafka Connect does not start if its config topic has more than one partition.",
@@ -83,14 +84,18 @@ var specialTopics = []Kind{
 
 	// These are listed only so that import leaves them to their owners.
 	{Owner: "MirrorMaker", Globs: []string{"heartbeats", "*.checkpoints.internal", "mm2-offset-syncs.*.internal"}},
-	{Owner: "Cruise Control", Globs: []string{"__CruiseControlMetrics", "__KafkaCruiseControl*", "strimzi.cruisecontrol.*"}},
+	{
+		Owner: "Cruise Control",
+		Globs: []string{"__CruiseControlMetrics", "__KafkaCruiseControl*", "strimzi.cruisecontrol.*"},
+	},
 	{Owner: "Debezium", Globs: []string{"__debezium-heartbeat.*"}},
 	{Owner: "Confluent Platform", Globs: []string{"_confluent*", "__confluent*", "*ksql_processing_log"}},
 	{Owner: "Amazon MSK", Globs: []string{"__amazon_msk_*"}},
 	{Owner: "Strimzi", Globs: []string{"__strimzi*"}},
 }
 
-const streamsPartitions = "A Kafka Streams application stops if an internal topic has a different number of partitions than it expects."
+const streamsPartitions = "A Kafka Streams application stops " +
+	"if an internal topic has a different number of partitions than it expects."
 
 // connectGlobs returns the usual names of a topic of Kafka Connect or MirrorMaker 2.
 func connectGlobs(suffix, variant string) []string {

@@ -25,9 +25,11 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 	err := CheckValue(key, value)
 	switch {
 	case !LegalName.MatchString(key):
-		return diag.ErrorAt("invalid_config_key", "Invalid config key "+phrase.Quote(key), "Use letters, digits, '.', '_' and '-'.", at)
+		return diag.ErrorAt("invalid_config_key", "Invalid config key "+phrase.Quote(key),
+			"Use letters, digits, '.', '_' and '-'.", at)
 	case IsThrottleKey(key):
-		return diag.ErrorAt("reserved_config", "Reserved "+name, "Tools that move replicas set and remove it. Remove the line.", at)
+		return diag.ErrorAt("reserved_config", "Reserved "+name,
+			"Tools that move replicas set and remove it. Remove the line.", at)
 	case value == "":
 		return diag.ErrorAt("empty_config", "Empty value for "+name, "Remove the line, or set null to undo a default.", at)
 	case err != nil:
@@ -47,7 +49,8 @@ func Check(key, value string, at hcl.Range) diag.Diagnostic {
 func CheckBareNumber(key, value string, at hcl.Range) diag.Diagnostic {
 	n, err := strconv.ParseInt(strings.TrimSpace(value), 10, 64)
 	if err == nil && n > 0 && n < smallValues[key].usual {
-		return diag.WarningAt("suspicious_unit", "Very small value for config "+phrase.Quote(key), fmt.Sprintf(smallValues[key].hint, n), at)
+		detail := fmt.Sprintf(smallValues[key].hint, n)
+		return diag.WarningAt("suspicious_unit", "Very small value for config "+phrase.Quote(key), detail, at)
 	}
 	return diag.Diagnostic{}
 }
@@ -73,18 +76,21 @@ var smallValues = map[string]struct {
 	"local.retention.ms":    {minBareMs, millisecondsHint},
 	"retention.bytes":       {minBareBytes, bytesHint},
 	"local.retention.bytes": {minBareBytes, bytesHint},
-	"segment.bytes":         {4096, "Most batches of records do not fit into a segment of %d bytes. A megabyte is \"1MiB\"."},
-	"max.message.bytes":     {1024, "Most batches of records have more than %d bytes. A megabyte is \"1MB\"."},
+	"segment.bytes":         {4096, segmentHint},
+	"max.message.bytes":     {1024, messageHint},
 }
 
 const (
 	millisecondsHint = "%d milliseconds are less than 10 seconds. A day is \"1d\"."
 	bytesHint        = "%d bytes per partition are less than 1 MB. A gigabyte is \"1GB\"."
+	segmentHint      = `Most batches of records do not fit into a segment of %d bytes. A megabyte is "1MiB".`
+	messageHint      = `Most batches of records have more than %d bytes. A megabyte is "1MB".`
 )
 
 // unitSuffixes maps the endings that people expect of config keys to those that Kafka uses.
 var unitSuffixes = map[string]string{
-	"hours": "ms", "hour": "ms", "minutes": "ms", "seconds": "ms", "secs": "ms", "days": "ms", "millis": "ms", "milliseconds": "ms",
+	"hours": "ms", "hour": "ms", "minutes": "ms",
+	"seconds": "ms", "secs": "ms", "days": "ms", "millis": "ms", "milliseconds": "ms",
 	"kb": "bytes", "mb": "bytes", "gb": "bytes", "size": "bytes",
 }
 
@@ -135,8 +141,10 @@ func InKafkaUnits(key, value string) (string, error) {
 // unchanged if no unit fits. Small numbers always get a unit, because CheckBareNumber would warn of them.
 func WithUnit(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)
-	switch t := kafkaKeys[key].Type; {
-	case err != nil, t != state.TypeInt && t != state.TypeLong:
+	t := kafkaKeys[key].Type
+	isInteger := t == state.TypeInt || t == state.TypeLong
+	switch {
+	case err != nil || !isInteger:
 	case strings.HasSuffix(key, ".bytes"):
 		return units.FormatBytes(n, minBareBytes)
 	case strings.HasSuffix(key, ".ms"):

@@ -124,7 +124,8 @@ func Canonical(t state.ConfigType, value string) (string, error) {
 		}
 		return strconv.FormatFloat(f, 'g', -1, 64), nil
 	case state.TypeBoolean:
-		if text = strings.ToLower(text); text != "true" && text != "false" {
+		text = strings.ToLower(text)
+		if text != "true" && text != "false" {
 			return "", errors.New("use true or false")
 		}
 		return text, nil
@@ -160,7 +161,11 @@ func listItems(value string) []string {
 var LegalName = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)
 
 // removedKeys were topic configs until Kafka 4.0.
-var removedKeys = []string{"message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"}
+var removedKeys = []string{
+	"message.downconversion.enable",
+	"message.format.version",
+	"message.timestamp.difference.max.ms",
+}
 
 // IsRemovedKey reports whether only releases before Kafka 4.0 have a topic config.
 func IsRemovedKey(key string) bool { return slices.Contains(removedKeys, key) }

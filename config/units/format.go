@@ -17,7 +17,8 @@ func FormatMilliseconds(n, minBare int64) string {
 // FormatBytes returns a size in the largest unit that divides it, such as "5GB". It omits the unit "B" if n
 // is at least minBare. It writes no unit if n is negative.
 func FormatBytes(n, minBare int64) string {
-	return format(n, minBare, []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}})
+	largestFirst := []unit{{"GiB", 1 << 30}, {"GB", 1e9}, {"MiB", 1 << 20}, {"MB", 1e6}, {"KiB", 1 << 10}, {"B", 1}}
+	return format(n, minBare, largestFirst)
 }
 
 type unit struct {

@@ -88,5 +88,6 @@ func checkWithoutFaults(tp state.TopicPartition, was, now sandbox.Replication) e
 }
 
 func refusesWrites(tp state.TopicPartition, r sandbox.Replication) error {
-	return fmt.Errorf("%s now refuses acks=all: %d of %d replicas are in sync, and it needs %d", tp, r.InSync, r.Replicas, r.Required)
+	return fmt.Errorf("%s now refuses acks=all: %d of %d replicas are in sync, and it needs %d",
+		tp, r.InSync, r.Replicas, r.Required)
 }

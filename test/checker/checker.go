@@ -161,7 +161,8 @@ func (c *Checker) Write(v sandbox.View, clientID string, request kmsg.Request) f
 		for _, w := range writes {
 			if w.kind == reassign || w.kind == moveLogDir {
 				c.moving[w.TopicPartition] = true
-				run.startedUnaware = run.startedUnaware || (c.copies.spaceTaken.After(run.approved) && v.Now().Sub(c.copies.spaceTaken) < readingAge)
+				missedSpaceTaken := c.copies.spaceTaken.After(run.approved) && v.Now().Sub(c.copies.spaceTaken) < readingAge
+				run.startedUnaware = run.startedUnaware || missedSpaceTaken
 			}
 			if w.kind == setConfig {
 				c.temporary.record(v, w, run.plan)

@@ -33,7 +33,8 @@ func checkConsent(before, after *state.Topic, approved change) error {
 		return nil
 	}
 	if key := weakenedConfig(before, after); key != "" {
-		return fmt.Errorf("%s of topic %q went from %s to %s", key, before.Name, before.Config[key].Value, after.Config[key].Value)
+		return fmt.Errorf("%s of topic %q went from %s to %s",
+			key, before.Name, before.Config[key].Value, after.Config[key].Value)
 	}
 	return nil
 }

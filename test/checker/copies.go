@@ -69,7 +69,8 @@ func (m *copyMeter) announce(limit int64) {
 // keepRates lets the copies of a partition continue at the rates that their brokers have now.
 func (m *copyMeter) keepRates(v sandbox.View, tp state.TopicPartition) {
 	r, _ := v.Replication(tp)
-	for key, receivers := range map[string]map[state.BrokerID]int64{state.FollowerRate: r.Copying, state.LogDirRate: r.Futures} {
+	receiversByRate := map[string]map[state.BrokerID]int64{state.FollowerRate: r.Copying, state.LogDirRate: r.Futures}
+	for key, receivers := range receiversByRate {
 		for id := range receivers {
 			rate, err := strconv.ParseInt(v.Broker(id).Config[key].Value, 10, 64)
 			if err != nil {
@@ -118,7 +119,8 @@ func (m *copyMeter) checkRate(from, to time.Time, copied map[throttle]int64) err
 			needs += s.needs * inWindow
 		}
 		if factor := needs / rateWindow.Seconds(); factor > rateTolerance {
-			return fmt.Errorf("in one minute, broker %d copied %.2f times what %.0f bytes per second allow", id.broker, factor, rate)
+			return fmt.Errorf("in one minute, broker %d copied %.2f times what %.0f bytes per second allow",
+				id.broker, factor, rate)
 		}
 	}
 	return nil

@@ -73,7 +73,8 @@ func (list *writeList) add(kind, topic string, partition int32, replicas []int32
 }
 
 func (list *writeList) addCount(kind, topic string, count int32, factor int16) {
-	*list = append(*list, write{kind: kind, TopicPartition: state.TopicPartition{Topic: topic}, count: count, factor: factor})
+	tp := state.TopicPartition{Topic: topic}
+	*list = append(*list, write{kind: kind, TopicPartition: tp, count: count, factor: factor})
 }
 
 func (list *writeList) addConfig(kind string, resource state.ConfigResource, key string, value *string) {
@@ -158,7 +159,12 @@ func (list *writeList) addOther(request kmsg.Request) {
 	}
 	for _, alter := range alters {
 		for _, change := range alter.Changes {
-			*list = append(*list, write{kind: setValues, address: alter.Address(), setting: setting{key: change.Name}, value: *cmp.Or(change.Value, new(""))})
+			*list = append(*list, write{
+				kind:    setValues,
+				address: alter.Address(),
+				setting: setting{key: change.Name},
+				value:   *cmp.Or(change.Value, new("")),
+			})
 		}
 	}
 }
@@ -171,8 +177,9 @@ func (list *writeList) addCreations(r *kmsg.CreateTopicsRequest) {
 		for _, a := range t.ReplicaAssignment {
 			list.add(createTopic, t.Topic, a.Partition, a.Replicas)
 		}
+		resource := state.ConfigResource{Type: state.TopicResource, Name: t.Topic}
 		for _, config := range t.Configs {
-			list.addConfig(createTopic, state.ConfigResource{Type: state.TopicResource, Name: t.Topic}, config.Name, config.Value)
+			list.addConfig(createTopic, resource, config.Name, config.Value)
 		}
 	}
 }

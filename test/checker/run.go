@@ -57,7 +57,13 @@ const Killed = -1
 
 // Begin starts judging the writes of ballast's client. Call End when the run is over.
 func (c *Checker) Begin(o RunOptions) *Run {
-	r := &Run{checker: c, options: o, plan: &plan{}, canceled: map[state.TopicPartition]bool{}, disturbed: map[string]bool{}}
+	r := &Run{
+		checker:   c,
+		options:   o,
+		plan:      &plan{},
+		canceled:  map[state.TopicPartition]bool{},
+		disturbed: map[string]bool{},
+	}
 	c.Sandbox.Inspect(func(v sandbox.View) {
 		c.runs = append(c.runs, r)
 		r.livenessChanged = v.Now().Sub(c.livenessChanged) < inTransit
@@ -115,7 +121,8 @@ func (r *Run) Event(document []byte) error {
 		}
 		id, _ := strconv.Atoi(t.Resource.Name)
 		rate, _ := strconv.ParseInt(t.After, 10, 64)
-		r.checker.Sandbox.Inspect(func(sandbox.View) { r.checker.copies.announced[throttle{state.BrokerID(id), t.Name}] = rate })
+		key := throttle{state.BrokerID(id), t.Name}
+		r.checker.Sandbox.Inspect(func(sandbox.View) { r.checker.copies.announced[key] = rate })
 	}
 	return nil
 }
@@ -148,8 +155,12 @@ func (r *Run) End(exit int) {
 func (r *Run) checkDone(v sandbox.View) error {
 	for _, b := range r.plan.Brokers {
 		cordon := cordonOf(b.ID)
-		if value := v.Override(cordon.resource, cordon.key); b.Cordons != nil && *b.Cordons != (value == "*" || v.Broker(b.ID).Cordoned) {
-			return fmt.Errorf("broker %d has %s = %q", b.ID, cordon.key, value)
+		if b.Cordons != nil {
+			value := v.Override(cordon.resource, cordon.key)
+			isCordoned := value == "*" || v.Broker(b.ID).Cordoned
+			if isCordoned != *b.Cordons {
+				return fmt.Errorf("broker %d has %s = %q", b.ID, cordon.key, value)
+			}
 		}
 		if earlier, wasLifted := r.checker.lifted[b.ID]; wasLifted && isReachable(v.Broker(b.ID)) {
 			delete(r.checker.lifted, b.ID)
@@ -160,7 +171,8 @@ func (r *Run) checkDone(v sandbox.View) error {
 	}
 	for _, s := range r.plan.Steps {
 		for _, k := range s.Config {
-			isOwn := s.Kind == setValues && !r.disturbed[""] // Disturb records another client's write of a plain value under the topic "".
+			// Disturb records another client's write of a plain value under the topic "".
+			isOwn := s.Kind == setValues && !r.disturbed[""]
 			if value := v.Value(s.Address, k.Name); isOwn && value != k.After {
 				return fmt.Errorf("%s of %s is %q", k.Name, s.Address, value)
 			}

@@ -58,7 +58,8 @@ func (c *Checker) checkBystanders(v sandbox.View, began time.Time, followers []s
 		}
 		c.throttledSince[key] = since
 		if held := v.Now().Sub(since); held > listTime {
-			return fmt.Errorf("%s is not moving, but its replica on broker %d has been throttled for %s", f.TopicPartition, f.Broker, held)
+			return fmt.Errorf("%s is not moving, but its replica on broker %d has been throttled for %s",
+				f.TopicPartition, f.Broker, held)
 		}
 	}
 	return nil
@@ -104,10 +105,16 @@ func (r *Run) checkEstimate(v sandbox.View, followers []sandbox.Follower) error 
 		return nil
 	}
 	isObstacle := func(f sandbox.Follower) bool { return !f.Fetches || !f.InFlight || !r.checker.moving[f.TopicPartition] }
-	r.slowed = !v.LastFault().Before(r.approved) || v.LinkDelay() > harmlessDelay || v.Hindered() || slices.ContainsFunc(followers, isObstacle)
+	r.slowed = !v.LastFault().Before(r.approved) ||
+		v.LinkDelay() > harmlessDelay ||
+		v.Hindered() ||
+		slices.ContainsFunc(followers, isObstacle)
 	estimate := time.Duration(r.plan.Estimate.Seconds) * time.Second
-	if took := v.Now().Sub(r.approved); !r.slowed && took.Seconds() > estimateFactor*estimate.Seconds()+estimateMargin.Seconds() {
-		return fmt.Errorf("nothing has slowed the run, but it has not ended after %s; its estimate is %s", took.Round(time.Second), estimate)
+	took := v.Now().Sub(r.approved)
+	isOverdue := took.Seconds() > estimateFactor*estimate.Seconds()+estimateMargin.Seconds()
+	if isOverdue && !r.slowed {
+		return fmt.Errorf("nothing has slowed the run, but it has not ended after %s; its estimate is %s",
+			took.Round(time.Second), estimate)
 	}
 	return nil
 }

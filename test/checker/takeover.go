@@ -44,7 +44,12 @@ func (r *Run) isRetarget(v sandbox.View, w write) bool {
 		return false
 	}
 	p := r.checker.movingPartition(v, w)
-	if p == nil || !r.plan.hasStep(w) || state.CountWithout(w.replicas, p.Replicas) == 0 || state.CountWithout(p.Replicas, w.replicas) == 0 {
+	if p == nil || !r.plan.hasStep(w) {
+		return false
+	}
+	addsReplica := state.CountWithout(w.replicas, p.Replicas) > 0
+	dropsReplica := state.CountWithout(p.Replicas, w.replicas) > 0
+	if !addsReplica || !dropsReplica {
 		return false
 	}
 	for _, id := range state.Without(p.Adding, p.ISR) {

@@ -51,10 +51,10 @@ func listsBroker(m *kmsg.MetadataResponse, id state.BrokerID) bool {
 func (c *Cluster) AwaitTopics(ctx context.Context, topics ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
+	isLeaderless := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }
 	return c.awaitMetadata(ctx, nil, topics, func(m *kmsg.MetadataResponse) error {
 		for _, t := range m.Topics {
-			leaderless := slices.ContainsFunc(t.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 })
-			if t.ErrorCode != 0 || leaderless {
+			if t.ErrorCode != 0 || slices.ContainsFunc(t.Partitions, isLeaderless) {
 				return fmt.Errorf("the topic %q, or a leader of it, is not known", *t.Topic)
 			}
 		}
@@ -78,7 +78,8 @@ func (c *Cluster) Reset(ctx context.Context) error {
 	}
 	admin := kadm.NewClient(c.client)
 	if c.Options.Authorizer {
-		all := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Allow().AllowHosts().Deny().DenyHosts().Operations()
+		all := kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).
+			Allow().AllowHosts().Deny().DenyHosts().Operations()
 		if _, err := admin.DeleteACLs(ctx, all); err != nil {
 			return err
 		}
@@ -108,7 +109,9 @@ type metadataCheck func(*kmsg.MetadataResponse) error
 
 // awaitMetadata waits until the metadata of every running broker passes a check. It fails at
 // once if one of the given nodes has exited.
-func (c *Cluster) awaitMetadata(ctx context.Context, nodes []state.BrokerID, topics []string, check metadataCheck) error {
+func (c *Cluster) awaitMetadata(
+	ctx context.Context, nodes []state.BrokerID, topics []string, check metadataCheck,
+) error {
 	for {
 		err := c.checkAllBrokers(ctx, topics, check)
 		if err == nil {
@@ -145,7 +148,9 @@ func (c *Cluster) checkAllBrokers(ctx context.Context, topics []string, check me
 }
 
 // metadata asks one broker for the live brokers and the named topics.
-func (c *Cluster) metadata(ctx context.Context, asked state.BrokerID, topics ...string) (*kmsg.MetadataResponse, error) {
+func (c *Cluster) metadata(
+	ctx context.Context, asked state.BrokerID, topics ...string,
+) (*kmsg.MetadataResponse, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	req := kmsg.NewPtrMetadataRequest()

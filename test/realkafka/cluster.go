@@ -107,9 +107,15 @@ func (c *Cluster) prepare() error {
 		if i == 0 {
 			id = ControllerID
 		}
-		n := &node{id: id, port: port, jars: c.jars, dir: filepath.Join(c.dir, fmt.Sprintf("node-%d", id)), class: "kafka.Kafka"}
-		n.host = c.network.host(id)
-		n.namespace = c.network[id]
+		n := &node{
+			id:        id,
+			host:      c.network.host(id),
+			port:      port,
+			namespace: c.network[id],
+			jars:      c.jars,
+			dir:       filepath.Join(c.dir, fmt.Sprintf("node-%d", id)),
+			class:     "kafka.Kafka",
+		}
 		if i == 0 && c.Options.ZooKeeper() {
 			n.class = "org.apache.zookeeper.server.quorum.QuorumPeerMain"
 		}
@@ -164,7 +170,8 @@ func (c *Cluster) format(n *node) error {
 	if c.Options.ZooKeeper() {
 		return nil
 	}
-	if out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile); err != nil {
+	out, err := RunTool(c.jars, "kafka.tools.StorageTool", "format", "-t", clusterID, "-c", n.propertiesFile)
+	if err != nil {
 		return fmt.Errorf("formatting node %d: %w\n%s", n.id, err, out)
 	}
 	return nil

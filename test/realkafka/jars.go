@@ -25,13 +25,18 @@ const pom = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 // brokerJars are the Maven dependencies for Kafka's brokers and tools, and for a logger. The
 // format's argument is Kafka's version.
 const brokerJars = `
-  <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version></dependency>
-  <dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version></dependency>
+  <dependency>
+    <groupId>org.apache.kafka</groupId><artifactId>kafka_2.13</artifactId><version>%[1]s</version>
+  </dependency>
+  <dependency>
+    <groupId>org.apache.kafka</groupId><artifactId>kafka-tools</artifactId><version>%[1]s</version>
+  </dependency>
   <dependency><groupId>org.slf4j</groupId><artifactId>slf4j-simple</artifactId><version>1.7.36</version></dependency>`
 
 // streamsJar is the Maven dependency for Kafka Streams. It excludes its own dependencies, because
 // brokerJars has all of them except RocksDB.
-const streamsJar = `<dependency><groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>%s</version>
+const streamsJar = `<dependency>
+  <groupId>org.apache.kafka</groupId><artifactId>kafka-streams</artifactId><version>%s</version>
   <exclusions><exclusion><groupId>*</groupId><artifactId>*</artifactId></exclusion></exclusions></dependency>`
 
 // tieredStorageJar is the Maven dependency for LocalTieredStorage, the plugin with which Kafka's
@@ -94,7 +99,8 @@ func fetch(ctx context.Context, cache, name, dependencies string) error {
 	out := filepath.Join(tmp, "jars")
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies", "-DoutputDirectory="+out,
+	cmd := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", file, "dependency:copy-dependencies",
+		"-DoutputDirectory="+out,
 		"-DexcludeArtifactIds=slf4j-log4j12,slf4j-reload4j") // These would compete with slf4j-simple.
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("mvn could not fetch Kafka %s: %w\n%s", name, err, output)

@@ -111,7 +111,8 @@ func (k *KDC) properties(n *node) map[string]string {
 		"listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_PLAINTEXT",
 		"sasl.kerberos.service.name":     "kafka",
 		"listener.name.secure.gssapi.sasl.jaas.config": fmt.Sprintf(
-			`com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab=%q principal="kafka/localhost@%s";`,
+			"com.sun.security.auth.module.Krb5LoginModule required "+
+				`useKeyTab=true storeKey=true keyTab=%q principal="kafka/localhost@%s";`,
 			k.Path("broker.keytab"), realm),
 	}
 }

@@ -95,7 +95,8 @@ func (ns namespace) command(ctx context.Context, program string, args ...string)
 	if ns == 0 {
 		return exec.CommandContext(ctx, program, args...)
 	}
-	return exec.CommandContext(ctx, "nsenter", append([]string{"--net", "--target", strconv.Itoa(int(ns)), program}, args...)...)
+	enter := []string{"--net", "--target", strconv.Itoa(int(ns)), program}
+	return exec.CommandContext(ctx, "nsenter", append(enter, args...)...)
 }
 
 // run runs a command line in the namespace. Spaces separate its arguments.

@@ -31,11 +31,13 @@ type Secure struct {
 func (s *Secure) properties(n *node) map[string]string {
 	line := func(pem string) string { return strings.ReplaceAll(strings.TrimSpace(pem), "\n", `\n`) }
 	const prefix = "listener.name.secure."
+	const modules = "org.apache.kafka.common.security."
+	listeners := fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,SECURE://127.0.0.1:%d", n.port, n.securePort)
 	p := map[string]string{
-		"listeners":                               fmt.Sprintf("PLAINTEXT://127.0.0.1:%d,SECURE://127.0.0.1:%d", n.port, n.securePort),
+		"listeners":                               listeners,
 		prefix + "sasl.enabled.mechanisms":        "SCRAM-SHA-512,OAUTHBEARER",
-		prefix + "scram-sha-512.sasl.jaas.config": "org.apache.kafka.common.security.scram.ScramLoginModule required;",
-		prefix + "oauthbearer.sasl.jaas.config":   "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required;",
+		prefix + "scram-sha-512.sasl.jaas.config": modules + "scram.ScramLoginModule required;",
+		prefix + "oauthbearer.sasl.jaas.config":   modules + "oauthbearer.OAuthBearerLoginModule required;",
 		prefix + "ssl.keystore.type":              "PEM",
 		prefix + "ssl.keystore.certificate.chain": line(s.Certificate),
 		prefix + "ssl.keystore.key":               line(s.Key),

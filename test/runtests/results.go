@@ -115,9 +115,9 @@ func (p *packageResult) failedOnlyOnKafka() bool {
 		return false
 	}
 	for _, test := range p.failures {
-		hasFailedSubtest := slices.ContainsFunc(p.failures, func(other string) bool { return strings.HasPrefix(other, test+"/") })
-		hasCluster := slices.ContainsFunc(p.onKafka, func(owner string) bool { return strings.HasPrefix(test+"/", owner+"/") })
-		if !hasFailedSubtest && !hasCluster {
+		isSubtest := func(other string) bool { return strings.HasPrefix(other, test+"/") }
+		ownsCluster := func(owner string) bool { return strings.HasPrefix(test+"/", owner+"/") }
+		if !slices.ContainsFunc(p.failures, isSubtest) && !slices.ContainsFunc(p.onKafka, ownsCluster) {
 			return false
 		}
 	}

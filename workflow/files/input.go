@@ -62,7 +62,8 @@ func Open(file, what, create string) (*os.File, error) {
 		return nil, diag.Fail("\"-\" is not supported", "Use /dev/stdin for standard input.")
 	}
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, diag.Fail("File "+strconv.Quote(file)+" not found", "This command needs %s. Create it with: %s", what, create)
+		return nil, diag.Fail("File "+strconv.Quote(file)+" not found",
+			"This command needs %s. Create it with: %s", what, create)
 	}
 	return nil, diag.Fail("Cannot read "+strconv.Quote(file), "%v.", errors.Unwrap(err))
 }

@@ -74,16 +74,19 @@ func (o Output) Check(file string) error {
 	case file == "-":
 		return diag.Fail(o.flag+" needs a file name", "Use a file name, or %s for standard output.", StandardOutput)
 	case ext == ".hcl" || ext == ".hclvars":
-		return diag.Fail(name+" would overwrite configuration", "Nothing was written. The name of %s must not end in %s.", o.kind, ext)
+		return diag.Fail(name+" would overwrite configuration",
+			"Nothing was written. The name of %s must not end in %s.", o.kind, ext)
 	case exists && info.IsDir():
-		return diag.Fail(name+" is a directory", "Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
+		return diag.Fail(name+" is a directory",
+			"Nothing was written. Use a file name: %s %s", o.flag, filepath.Join(file, "FILE"))
 	case exists && !info.Mode().IsRegular():
 		return nil
 	case exists && info.Size() > 0:
 		if same, err := o.matchesFile(file); err != nil {
 			return o.cannotWrite(file, err)
 		} else if !same {
-			return diag.Fail(name+" already exists and is not "+o.kind, "The file was not changed. Use another name, or remove the file first.")
+			return diag.Fail(name+" already exists and is not "+o.kind,
+				"The file was not changed. Use another name, or remove the file first.")
 		}
 	}
 	f, err := os.CreateTemp(filepath.Dir(file), ".ballast-") // Write starts with a temporary file in the same directory.
@@ -168,7 +171,8 @@ func Create(file string, text []byte) error {
 	}
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	if errors.Is(err, fs.ErrExist) {
-		return diag.Fail(strconv.Quote(file)+" already exists", "It was not changed. Move it, or use another directory: ballast init DIR")
+		return diag.Fail(strconv.Quote(file)+" already exists",
+			"It was not changed. Move it, or use another directory: ballast init DIR")
 	}
 	if err == nil {
 		_, err = f.Write(text)

@@ -68,7 +68,8 @@ func (im *importer) topicBlocks() (added []newBlock) {
 	}
 	for _, t := range topics {
 		file := folderOf(d.TeamOf(t.name)) + fileOf(t.name, im.options.Separator)
-		added = append(added, im.ownBlock(file, "topic", t.name, t.notes, func(body *hclwrite.Body) { writeAttributes(body, t.attributes(d)) }))
+		write := func(body *hclwrite.Body) { writeAttributes(body, t.attributes(d)) }
+		added = append(added, im.ownBlock(file, "topic", t.name, t.notes, write))
 	}
 	return added
 }
@@ -97,7 +98,8 @@ func (im *importer) warnOfLateTeams() {
 	if im.hasOtherClusters() {
 		again += " for each cluster that has these topics"
 	}
-	im.warn(diag.Source{}, "The top folder has the topics of "+phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(teams))),
+	teamNames := phrase.NounAndList("team", "%q", slices.Sorted(maps.Keys(teams)))
+	im.warn(diag.Source{}, "The top folder has the topics of "+teamNames,
 		fmt.Sprintf("Import moves no blocks into the folders of teams. Move them by hand, or start again: "+
 			"delete the topic and principal blocks in %s, and %s.", phrase.List("%s", slices.Sorted(maps.Keys(files))), again))
 }
@@ -124,7 +126,8 @@ func (im *importer) undeclaredTopics() (topics []*importedTopic, skipped []Skipp
 		case d.Expects(t):
 			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "expected by the unmanaged block"})
 		case manager.Glob != "":
-			skipped = append(skipped, Skipped{Topic: t.Name, Reason: "apparently managed by " + manager.Name, Glob: manager.Glob})
+			reason := "apparently managed by " + manager.Name
+			skipped = append(skipped, Skipped{Topic: t.Name, Reason: reason, Glob: manager.Glob})
 		default:
 			topics = append(topics, describe(t))
 		}

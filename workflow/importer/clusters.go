@@ -118,7 +118,8 @@ func (im *importer) shareBlocksOf(others []*config.Desired) {
 // unknown whether a block fits, the cluster is removed only if this import adds the cluster.
 func (im *importer) excludeBlocks() {
 	edits := map[*block][]edit{}
-	for _, instances := range lists.GroupBy(im.declarations(im.desired()), func(d declaration) diag.Source { return d.at }) {
+	blockOf := func(d declaration) diag.Source { return d.at }
+	for _, instances := range lists.GroupBy(im.declarations(im.desired()), blockOf) {
 		has := func(f fit) bool {
 			return slices.ContainsFunc(instances, func(d declaration) bool { return d.fit == f })
 		}
@@ -139,11 +140,13 @@ func (im *importer) excludeBlocks() {
 func (im *importer) exclusionEdits(b *block) []edit {
 	names, isKnown := im.clustersOf(b)
 	if !isKnown {
-		im.warn(b.source(), "Cannot update the clusters of "+b.header(),
-			fmt.Sprintf("It does not match cluster %s. ballast does not change expressions. Edit it by hand.", phrase.Quote(im.inputs.Cluster)))
+		detail := fmt.Sprintf("It does not match cluster %s. ballast does not change expressions. Edit it by hand.",
+			phrase.Quote(im.inputs.Cluster))
+		im.warn(b.source(), "Cannot update the clusters of "+b.header(), detail)
 		return nil
 	}
-	if names = without(names, im.inputs.Cluster); len(names) == 0 {
+	names = without(names, im.inputs.Cluster)
+	if len(names) == 0 {
 		return nil
 	}
 	return []edit{im.setClusters(b, names)}

@@ -177,11 +177,15 @@ func (im *importer) usualRedundancy(added []*importedTopic) (usual map[string]ct
 	var surviving, most int
 	for _, same := range lists.GroupBy(topics, pairOf) {
 		live := &config.Topic{Config: same[0].Overrides()}
-		values := map[string]cty.Value{"replication_factor": number(same[0].UsualFactor()), minISRPath: declaredValue(live, minISRPath)}
+		values := map[string]cty.Value{
+			"replication_factor": number(same[0].UsualFactor()),
+			minISRPath:           declaredValue(live, minISRPath),
+		}
 		if !im.survivesAStop(values) {
 			continue
 		}
-		if surviving += len(same); len(same) > most {
+		surviving += len(same)
+		if len(same) > most {
 			usual, most = values, len(same)
 		}
 	}
@@ -207,7 +211,8 @@ func (im *importer) addDefaults(others []*config.Desired) (added bool) {
 	if _, has := values[minISRPath]; has {
 		comments = append(comments, "With min_insync_replicas = null, a topic follows the brokers' setting.")
 	}
-	im.change(nil, []newBlock{makeBlock(im.sharedFile(), "defaults", "", comments, func(body *hclwrite.Body) { writeAttributes(body, values) })})
+	write := func(body *hclwrite.Body) { writeAttributes(body, values) }
+	im.change(nil, []newBlock{makeBlock(im.sharedFile(), "defaults", "", comments, write)})
 	return true
 }
 

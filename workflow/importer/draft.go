@@ -262,7 +262,8 @@ func (d *draft) change(edited map[*block]string, added []newBlock) {
 // end. It moves no line, so the line numbers of warnings stay right.
 func (d *draft) format() {
 	for file, text := range d.inputs.Edited {
-		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 { // A file that is too large to format is reported by the final load.
+		// A file that is too large to format is reported by the final load.
+		if formatted, diags := hclfile.Format(file, text); len(diags) == 0 {
 			d.inputs.Edited[file] = formatted
 		}
 	}

@@ -61,7 +61,8 @@ func (e edit) describeValue() string {
 
 // parseBlock parses a text that consists of one block.
 func parseBlock(text string) *hclsyntax.Block {
-	file, _ := hclsyntax.ParseConfig([]byte(text), "", hcl.InitialPos) // Syntax errors are reported when the draft is loaded.
+	// Syntax errors are reported when the draft is loaded.
+	file, _ := hclsyntax.ParseConfig([]byte(text), "", hcl.InitialPos)
 	return file.Body.(*hclsyntax.Body).Blocks[0]
 }
 
@@ -80,7 +81,7 @@ func (e edit) applyTo(text string) (edited string, obstacle *hclsyntax.Attribute
 		return "", attributes["for_each"]
 	case e.path == addedRules || e.path == replacedRules:
 		return e.applyRules(text, block)
-	case group == "replicas" && name != "", group == "leaders" && name != "":
+	case name != "" && (group == "replicas" || group == "leaders"):
 		e.path = name
 		return e.applyWithin(text, block, group)
 	}
@@ -143,7 +144,9 @@ func (e edit) applyToOverride(text string, block *hclsyntax.Block) (edited strin
 
 // applyWithin applies the edit to an inner block, such as replicas. It adds that block if it is missing, and
 // removes it if the edit leaves it without values and comments.
-func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labels ...string) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) applyWithin(
+	text string, outer *hclsyntax.Block, kind string, labels ...string,
+) (edited string, obstacle *hclsyntax.Attribute) {
 	existing := innerBlock(outer, kind, labels...)
 	if existing == nil {
 		header := kind
@@ -155,13 +158,16 @@ func (e edit) applyWithin(text string, outer *hclsyntax.Block, kind string, labe
 		if lines := strings.Split(added, "\n"); len(lines) == 3 && len(parseBlock(added).Body.Blocks) == 0 {
 			added = strings.Join(lines, " ")
 		}
-		if len(outer.Body.Attributes) > 0 && (len(outer.Body.Blocks) == 0 || outer.Body.Blocks[len(outer.Body.Blocks)-1].Type != kind) {
+		siblings := outer.Body.Blocks
+		followsSameKind := len(siblings) > 0 && siblings[len(siblings)-1].Type == kind
+		if len(outer.Body.Attributes) > 0 && !followsSameKind {
 			added = "\n" + added
 		}
 		return insert(text, bracesOf(outer), added), nil
 	}
 	start, end := existing.Range().Start.Byte, existing.Range().End.Byte
-	if edited, obstacle = e.applyTo(text[start:end]); obstacle != nil {
+	edited, obstacle = e.applyTo(text[start:end])
+	if obstacle != nil {
 		return "", obstacle
 	}
 	if emptyBlock.MatchString(edited) && commentsIn(edited+trailingComment.FindString(text[end:])) == "" {
@@ -183,7 +189,9 @@ func innerBlock(outer *hclsyntax.Block, kind string, labels ...string) *hclsynta
 	return nil
 }
 
-func (e edit) setAttribute(text string, block *hclsyntax.Block, name string) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) setAttribute(
+	text string, block *hclsyntax.Block, name string,
+) (edited string, obstacle *hclsyntax.Attribute) {
 	a := block.Body.Attributes[name]
 	if a == nil && name == "clusters" {
 		return insertFirst(text, block, name+" = "+hclfile.ValueText(e.value)), nil
@@ -231,7 +239,9 @@ func commentsIn(text string) (comments string) {
 func (e edit) removes() bool { return e.value.IsNull() && !e.inherited }
 
 // replace rewrites or removes the assignment NAME = VALUE. Comments inside it stay.
-func (e edit) replace(text string, name hcl.Range, value hclsyntax.Expression) (edited string, obstacle *hclsyntax.Attribute) {
+func (e edit) replace(
+	text string, name hcl.Range, value hclsyntax.Expression,
+) (edited string, obstacle *hclsyntax.Attribute) {
 	start, end := value.Range().Start.Byte, value.Range().End.Byte
 	switch list, isList := value.(*hclsyntax.TupleConsExpr); {
 	case e.removes():
@@ -276,7 +286,8 @@ func editList(text string, list *hclsyntax.TupleConsExpr, wanted []cty.Value) st
 	for len(wanted) > 0 {
 		added := hclfile.ValueText(wanted[0])
 		wanted = wanted[1:]
-		if edited += added + comma(); isMultiline {
+		edited += added + comma()
+		if isMultiline {
 			edited += "\n"
 		}
 	}
@@ -299,7 +310,9 @@ func cutComma(text string) (before, after string) {
 // line is removed if nothing is left on it.
 func remove(text string, name, value hcl.Range) string {
 	end := value.End.Byte
-	if next := end + len(trailingComment.FindString(text[end:])); strings.HasPrefix(strings.TrimLeft(text[next:], " \t"), ",") {
+	next := end + len(trailingComment.FindString(text[end:]))
+	hasComma := strings.HasPrefix(strings.TrimLeft(text[next:], " \t"), ",")
+	if hasComma {
 		end = next + strings.Index(text[next:], ",") + 1
 	}
 	before := strings.TrimRight(text[:name.Start.Byte], " \t") + commentsIn(text[name.Start.Byte:end])

@@ -115,7 +115,8 @@ func Import(dir string, inputs config.Options, s *state.Snapshot, o Options) (Re
 	}
 	im.addClusterID()
 	im.managedBefore = managedGrantees(im.desired(), s)
-	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, func(b config.ValueBlock) state.Entity { return b.Entity }))
+	entityOf := func(b config.ValueBlock) state.Entity { return b.Entity }
+	im.declaredBefore = lists.Set(lists.Map(im.desired().Values, entityOf))
 	if !o.Update {
 		_, im.skipped = im.undeclaredTopics()
 		if im.addDefaults(others) {
@@ -163,8 +164,10 @@ func (im *importer) runSteps(others []*config.Desired) (changed bool) {
 	case several && im.options.Update:
 		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks}
 	case several:
-		steps = []func(){im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks, im.turnOffPlacement, im.turnOffPolicies}
-		steps = append(steps, func() { im.shortenOverrides(others) })
+		steps = []func(){
+			im.excludeBlocks, im.updateTopics, im.updatePrincipals, im.updateValues, im.addBlocks,
+			im.turnOffPlacement, im.turnOffPolicies, func() { im.shortenOverrides(others) },
+		}
 	case im.options.Update:
 		steps = []func(){im.updateTopics, im.updatePrincipals, im.updateValues}
 	}
@@ -172,7 +175,8 @@ func (im *importer) runSteps(others []*config.Desired) (changed bool) {
 	im.warnings = diag.Set{}
 	before := im.loaded
 	for _, step := range steps {
-		if step(); im.loaded != before {
+		step()
+		if im.loaded != before {
 			return im.loaded.Desired != nil // Desired is nil if the files have become too large, which result reports.
 		}
 	}
@@ -211,7 +215,8 @@ func (im *importer) result(before []*config.Desired) (Result, error) {
 	}
 	if names := lists.SortedUnique(im.withoutRules); len(names) > 0 {
 		im.notice(fmt.Sprintf("Rules for placement are turned off in cluster %q", im.inputs.Cluster),
-			"It does not follow those of "+phrase.NounAndList("topic", "%q", names)+". To apply them, remove the nulls in replicas and leaders.")
+			"It does not follow those of "+phrase.NounAndList("topic", "%q", names)+". "+
+				"To apply them, remove the nulls in replicas and leaders.")
 	}
 	r := Result{
 		Files:       im.files(),

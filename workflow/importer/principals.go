@@ -98,15 +98,15 @@ func (im *importer) principalBlocks() (added []newBlock) {
 	for _, a := range d.Access(s.ACLs()) {
 		folder := config.Grantee{Principal: a.Principal, Team: a.Block.Folder}
 		if surplus := a.Surplus(); len(surplus) > 0 && a.IsAbsent {
-			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal), "To import them, remove its block.")
+			im.warn(a.Block.Source, "Not imported: the ACLs of absent principal "+phrase.Quote(a.Principal),
+				"To import them, remove its block.")
 		} else if len(surplus) > 0 && im.selectsAccess(a.Team) && im.unsharedBlockOf(a) == nil {
 			blocks[folder] = state.SortedACLs(append(blocks[folder], surplus...))
 		}
 	}
 	for _, g := range slices.SortedFunc(maps.Keys(blocks), config.Grantee.Compare) {
-		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, func(body *hclwrite.Body) {
-			writeACLs(body, config.WithoutImplied(blocks[g], blocks[g]))
-		}))
+		write := func(body *hclwrite.Body) { writeACLs(body, config.WithoutImplied(blocks[g], blocks[g])) }
+		added = append(added, im.ownBlock(folderOf(g.Team)+"principals.hcl", "principal", g.Principal, nil, write))
 	}
 	im.listACLs(inexpressible, "with an unknown operation or resource, or a name that HCL would change")
 	im.listACLs(ofBallast, "that ballast itself may need")
@@ -199,7 +199,8 @@ func editsOf(p *config.Principal, missing, added []state.ACL) (edits []edit) {
 		}
 	}
 	kept := state.ACLsWithout(inRules, missing)
-	if added = withoutAttribute(added); len(kept) < len(inRules) {
+	added = withoutAttribute(added)
+	if len(kept) < len(inRules) {
 		edits = append(edits, edit{subject: subject, path: replacedRules, rules: append(kept, added...), at: p.Source})
 	} else if len(added) > 0 {
 		edits = append(edits, edit{subject: subject, path: addedRules, rules: added, at: p.Source})

@@ -109,7 +109,8 @@ func (t *importedTopic) readReplicas(live *state.Topic, racks racks) int {
 		if len(racks.sites) > 0 {
 			over = "sites and their racks"
 		}
-		t.note("These partitions are not even over the %s: %s. Remove rack_spread to move them.", over, phrase.List("%d", uneven))
+		t.note("These partitions are not even over the %s: %s. Remove rack_spread to move them.",
+			over, phrase.List("%d", uneven))
 	}
 	return fewest
 }
@@ -126,10 +127,12 @@ func (t *importedTopic) readConfig(overrides map[string]string, replicas int) {
 		switch value := overrides[key]; {
 		case topicconfig.IsForeignKey(key, nil):
 		case !topicconfig.IsClean(key, value):
-			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.", key, topicconfig.KafkaVersion)
+			t.note("ballast does not manage %s: Kafka %s does not have it, or not with this value.",
+				key, topicconfig.KafkaVersion)
 			t.ignored = append(t.ignored, key)
 		case key == state.MinISRConfig && topicconfig.IntValue(value) > replicas:
-			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.", topicconfig.IntValue(value))
+			t.note("ballast does not manage min.insync.replicas: it is %d, above the replication factor.",
+				topicconfig.IntValue(value))
 			t.ignored = append(t.ignored, key)
 		default:
 			t.config[key] = value
@@ -167,8 +170,9 @@ func (r racks) uneven(t *state.Topic) []int32 {
 		return nil
 	}
 	var out []int32
+	rackOf := func(id state.BrokerID) string { return r.of[id] }
 	for i := range t.Partitions {
-		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), func(id state.BrokerID) string { return r.of[id] }), r.live, r.sites.Of) {
+		if !state.IsEvenSpread(lists.Map(t.Partitions[i].Target(), rackOf), r.live, r.sites.Of) {
 			out = append(out, t.Partitions[i].ID)
 		}
 	}
@@ -222,7 +226,9 @@ func number(n int) cty.Value {
 }
 
 // attributeOrder is the order in which the attributes and inner blocks of a topic are written.
-var attributeOrder = []string{"partitions", "replication_factor", "min_insync_replicas", "keyed", "config", "ignore_config", "replicas", "leaders"}
+var attributeOrder = []string{
+	"partitions", "replication_factor", "min_insync_replicas", "keyed", "config", "ignore_config", "replicas", "leaders",
+}
 
 // attributeRank returns the place in attributeOrder of a path as in config.Topic.Lines.
 func attributeRank(path string) int {

@@ -60,12 +60,15 @@ func (im *importer) turnOffPlacement() {
 		return
 	}
 	im.editTopics(func(t *config.Topic) []edit {
-		return slices.SortedFunc(maps.Values(byBlock[t.Source]), func(a, b edit) int { return strings.Compare(a.path, b.path) })
+		byPath := func(a, b edit) int { return strings.Compare(a.path, b.path) }
+		return slices.SortedFunc(maps.Values(byBlock[t.Source]), byPath)
 	})
 	for _, before := range losingRules {
 		after := im.desired().Topic(before.Name)
 		// A rule that is an expression stays as it is, and already has a warning.
-		keptRules := after != nil && reflect.DeepEqual(after.Replicas, before.Replicas) && reflect.DeepEqual(after.Leaders, before.Leaders)
+		keptRules := after != nil &&
+			reflect.DeepEqual(after.Replicas, before.Replicas) &&
+			reflect.DeepEqual(after.Leaders, before.Leaders)
 		if !keptRules {
 			im.withoutRules = append(im.withoutRules, before.Name)
 		}
@@ -112,7 +115,8 @@ func (im *importer) placementConflicts() map[string]conflict {
 // is. The argument spread is the rack_spread that a newly imported block for the topic would have.
 func placementEdits(want *config.Topic, spread config.RackSpread, c conflict) (edits []edit) {
 	add := func(path string, value cty.Value) {
-		edits = append(edits, edit{subject: fmt.Sprintf("topic %q", want.Name), path: path, value: value, inherited: true, at: want.At(path)})
+		subject := fmt.Sprintf("topic %q", want.Name)
+		edits = append(edits, edit{subject: subject, path: path, value: value, inherited: true, at: want.At(path)})
 	}
 	const spreadPath = "replicas.rack_spread"
 	paths := slices.Sorted(maps.Keys(want.Lines))
@@ -154,10 +158,11 @@ func (im *importer) spareUndeclaredTopics(blocks []*block) {
 		if im.editedText(b, []edit{removal}) == b.text {
 			continue // The attribute is an expression, so a copy would apply to undeclared topics, too.
 		}
-		if edited[b] = im.editedText(b, im.exclusionEdits(b)); edited[b] == b.text {
-			delete(edited, b)
+		excluded := im.editedText(b, im.exclusionEdits(b))
+		if excluded == b.text {
 			continue
 		}
+		edited[b] = excluded
 		own := []edit{im.setClusters(b, []string{im.inputs.Cluster}), removal}
 		copies = append(copies, newBlock{kind: b.Type, label: b.label(), after: b, text: im.editedText(b, own)})
 		im.notice(fmt.Sprintf("In cluster %q, %s leaves undeclared topics alone", im.inputs.Cluster, b.header()),
@@ -183,9 +188,11 @@ func (im *importer) turnOffPolicies() {
 		if d.Severity != diag.SeverityError && !isEnforced {
 			continue
 		}
-		if edits[b] = im.exclusionEdits(b); edits[b] != nil {
-			im.notice(fmt.Sprintf("Cluster %q is now exempt from %s", im.inputs.Cluster, b.header()),
-				fmt.Sprintf("The cluster fails this policy: %s\nTo enforce the policy, remove its `clusters` attribute in %s.", phrase.Safe(d.Detail), b.file()))
+		edits[b] = im.exclusionEdits(b)
+		if edits[b] != nil {
+			detail := fmt.Sprintf("The cluster fails this policy: %s\n"+
+				"To enforce the policy, remove its `clusters` attribute in %s.", phrase.Safe(d.Detail), b.file())
+			im.notice(fmt.Sprintf("Cluster %q is now exempt from %s", im.inputs.Cluster, b.header()), detail)
 		}
 	}
 	im.edit(edits)

@@ -41,14 +41,16 @@ func (im *importer) editTopics(editsOf func(*config.Topic) []edit) {
 		byTopic[d.Topics[i].Name] = editsOf(&d.Topics[i])
 	}
 	before := im.loaded
-	if im.editDefaults(byTopic); im.loaded != before {
+	im.editDefaults(byTopic)
+	if im.loaded != before {
 		return
 	}
 	edits := map[*block][]edit{}
 	for _, topics := range lists.GroupBy(d.Topics, func(t config.Topic) diag.Source { return t.Source }) {
 		b := im.blockAt(topics[0].Source)
 		first := byTopic[topics[0].Name]
-		agree := !slices.ContainsFunc(topics, func(t config.Topic) bool { return !slices.EqualFunc(byTopic[t.Name], first, edit.equal) })
+		needsOtherEdits := func(t config.Topic) bool { return !slices.EqualFunc(byTopic[t.Name], first, edit.equal) }
+		agree := !slices.ContainsFunc(topics, needsOtherEdits)
 		allSelected := !slices.ContainsFunc(topics, func(t config.Topic) bool { return !im.selects(t.Name) })
 		switch {
 		case agree:
@@ -141,13 +143,15 @@ func (im *importer) topicEdits(want *config.Topic, live *importedTopic) []edit {
 	}
 	managed := lists.Filter(live.ignored, func(glob string) bool {
 		isDeclared := func(key string) bool { return wildcard.Match(glob, key) }
-		return !wildcard.MatchAny(want.IgnoreConfig, glob) || slices.ContainsFunc(slices.Collect(maps.Keys(want.Config)), isDeclared)
+		matchesDeclaredKey := slices.ContainsFunc(slices.Collect(maps.Keys(want.Config)), isDeclared)
+		return matchesDeclaredKey || !wildcard.MatchAny(want.IgnoreConfig, glob)
 	})
 	switch {
 	case len(managed) == 0:
 	case im.options.Update:
 		im.warn(want.Source, "Cannot update all configs of "+subject,
-			"These are unreadable, unknown or invalid: "+strings.Join(managed, ", ")+". To keep them, add them to ignore_config.")
+			"These are unreadable, unknown or invalid: "+strings.Join(managed, ", ")+". "+
+				"To keep them, add them to ignore_config.")
 	default:
 		add("ignore_config", stringList(lists.SortedUnique(slices.Concat(want.IgnoreConfig, managed))))
 	}

@@ -13,7 +13,6 @@ import (
 	"ballast/config"
 	"ballast/config/diag"
 	"ballast/config/units"
-	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/planner/plans"
 	"ballast/state"
@@ -40,9 +39,11 @@ func (im *importer) valueEdits(b *config.ValueBlock) (edits []edit) {
 			e.path = "config." + key.Name
 		}
 		if value != nil && !config.CanDeclareValue(b.Entity, key.Name, *value) {
-			im.warn(b.Source, "Cannot update "+key.Name+" of "+b.Words(), "No block can have its value, "+phrase.Quote(*value)+". Change it in the cluster.")
+			im.warn(b.Source, "Cannot update "+key.Name+" of "+b.Words(),
+				"No block can have its value, "+phrase.Quote(*value)+". Change it in the cluster.")
 			continue
-		} else if value != nil {
+		}
+		if value != nil {
 			e.value = valueLiteral(key, *value)
 		}
 		edits = append(edits, e)
@@ -73,7 +74,8 @@ func (im *importer) updateValues() {
 	edits := map[*block][]edit{}
 	for i := range d.Values {
 		declared := &d.Values[i]
-		if b := im.blockAt(declared.Source); im.selectsValues() && im.snapshot.Values[declared.Block].IsKnown() && !im.isShared(b) {
+		b := im.blockAt(declared.Source)
+		if im.selectsValues() && im.snapshot.Values[declared.Block].IsKnown() && !im.isShared(b) {
 			edits[b] = append(edits[b], im.valueEdits(declared)...)
 		}
 	}
@@ -95,19 +97,26 @@ func (im *importer) valueBlocks() (added []newBlock) {
 		if set != nil && set.Unreadable != "" && !set.NotOffered && !d.Cluster.Hosted {
 			im.warn(diag.Source{}, "The "+kind.Noun+" could not be read, and are left out", set.Unreadable)
 		}
-		if single := (state.Entity{Block: kind.Block}); kind.IsSingle && set.IsKnown() {
-			entities = lists.Filter([]state.Entity{single}, func(e state.Entity) bool { return !d.Cluster.Hosted || im.declaredBefore[e] })
+		if kind.IsSingle && set.IsKnown() {
+			single := state.Entity{Block: kind.Block}
+			entities = nil
+			if !d.Cluster.Hosted || im.declaredBefore[single] {
+				entities = []state.Entity{single}
+			}
 		}
 		for _, e := range entities {
 			live, _ := s.ValuesOf(e)
 			isInvalid := func(key string) bool { return !config.CanDeclareValue(e, key, live[key]) }
 			switch {
-			case d.ValueBlock(e) != nil, d.AbsentPrincipal(e.Principal()) != nil, im.options.Update && !im.declaredBefore[e]:
+			case d.ValueBlock(e) != nil:
+			case d.AbsentPrincipal(e.Principal()) != nil:
+			case im.options.Update && !im.declaredBefore[e]:
 			case slices.ContainsFunc(slices.Collect(maps.Keys(live)), isInvalid):
 				im.warn(diag.Source{}, "Not imported: "+e.Words(), "No block can have its name or its values.")
 			default:
 				file := strings.ReplaceAll(kind.Noun, " ", "-") + ".hcl"
-				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, func(body *hclwrite.Body) { writeValues(body, e, live) }))
+				write := func(body *hclwrite.Body) { writeValues(body, e, live) }
+				added = append(added, im.ownBlock(file, kind.Block, e.Name, nil, write))
 			}
 		}
 	}

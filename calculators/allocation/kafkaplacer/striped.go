@@ -33,7 +33,8 @@ func (s Striped) Place() ([][]state.BrokerID, error) {
 	case s.Partitions < 1:
 		return nil, errNoPartitions
 	case s.RF < 1 || s.RF > len(s.Brokers):
-		return nil, fmt.Errorf("replication factor %d must be between 1 and the number of registered brokers (%d)", s.RF, len(s.Brokers))
+		return nil, fmt.Errorf("replication factor %d must be between 1 and the number of registered brokers (%d)",
+			s.RF, len(s.Brokers))
 	case alive == 0:
 		return nil, errors.New("all registered brokers are fenced")
 	}

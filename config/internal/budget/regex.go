@@ -63,7 +63,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 	if err := b.Spend(size*instructionCost + search); err != nil || !call.findsAll {
 		return err
 	}
-	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap()) // Each match is searched twice: below, and by the function itself.
+	// Each match is searched twice: below, and by the function itself.
+	perMatch := 2*search + ExpressionCost*(1+parsed.MaxCap())
 	if len(args) > 2 {
 		replacement := TextOf(args[2])
 		perMatch += (len(replacement) + strings.Count(replacement, "$")*len(text)) / BytesPerUnit
@@ -77,7 +78,8 @@ func (b *Budget) SpendOnRegex(call RegexCall, args []cty.Value) error {
 }
 
 func parsingCost(pattern string) int {
-	cost := regexCallCost + len(pattern)*instructionCost + (strings.Count(pattern, `\p`)+strings.Count(pattern, `\P`))*unicodeClassCost
+	unicodeClasses := strings.Count(pattern, `\p`) + strings.Count(pattern, `\P`)
+	cost := regexCallCost + len(pattern)*instructionCost + unicodeClasses*unicodeClassCost
 	if ignoresCase.MatchString(pattern) {
 		cost += len(wideRange.FindAllStringIndex(pattern, -1)) * foldedRangeCost
 	}

@@ -72,7 +72,8 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 	}
 	keys := keytab.New()
 	if !decodes(keys.Unmarshal, content) || len(keys.Entries) == 0 {
-		return nil, invalid(setting, "is not a valid keytab. Check it with `klist -k`. If it is stored as base64, decode it first")
+		return nil, invalid(setting, "is not a valid keytab. "+
+			"Check it with `klist -k`. If it is stored as base64, decode it first")
 	}
 	var name, realm string
 	var version uint32
@@ -99,7 +100,8 @@ func (k Kerberos) clientFromKeytab(conf *krb5Conf) (*client.Client, error) {
 	}
 	usable := lists.Filter(aesKeyTypes, func(t int32) bool { return slices.Contains(keyTypes, t) })
 	if len(usable) == 0 {
-		return nil, invalid(setting, "has no AES key for this principal. Compare the principal with the output of `klist -ke`")
+		return nil, invalid(setting, "has no AES key for this principal. "+
+			"Compare the principal with the output of `klist -ke`")
 	}
 	// The KDC encrypts its answer with the first key type that it supports, so the keytab's types come first. The KDC
 	// may need the other types for the session key.

@@ -78,7 +78,8 @@ func (p *settings) tokenSource(login *settings) (TokenSource, error) {
 	case file != "":
 		c.assertion = TokenFile(oauthAssertion, p.path(file))
 	case c.assertionIsGrant:
-		return nil, invalid(oauthAssertion, "is not set, but JwtBearerJwtRetriever needs it. Name a file with a signed assertion")
+		return nil, invalid(oauthAssertion, "is not set, but JwtBearerJwtRetriever needs it. "+
+			"Name a file with a signed assertion")
 	case c.config.ClientID == "" || c.config.ClientSecret == "":
 		return nil, invalid(jaasConfig, `needs clientId="…" and clientSecret="…" for OAUTHBEARER`)
 	}
@@ -171,11 +172,12 @@ func (c *oauthClient) RoundTrip(r *http.Request) (*http.Response, error) {
 // because both can contain secrets.
 func whyNoToken(err error) string {
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the credentials and the scope", refused.Response.StatusCode)
+		return fmt.Sprintf("answers with HTTP status %d. Check the URL, the credentials and the scope",
+			refused.Response.StatusCode)
 	}
 	if untrusted, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return fmt.Sprintf("is not trusted: %v. Set the option ssl.truststore.location (Strimzi: oauth.ssl.truststore.location) in %s",
-			untrusted.Err, jaasConfig)
+		return fmt.Sprintf("is not trusted: %v. "+
+			"Set the option ssl.truststore.location (Strimzi: oauth.ssl.truststore.location) in %s", untrusted.Err, jaasConfig)
 	}
 	if unreachable, ok := errors.AsType[*net.OpError](err); ok {
 		return fmt.Sprintf("cannot be reached: %v", unreachable)

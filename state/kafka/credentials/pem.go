@@ -25,7 +25,8 @@ import (
 // because it needs line breaks, and a value in a properties file has lost them.
 var pemBlock = regexp.MustCompile(`(?s)-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END `)
 
-var errOldEncryption = errors.New("has a key with an encryption that ballast cannot read. Convert it: openssl pkcs8 -topk8 -v2 aes256")
+var errOldEncryption = errors.New("has a key with an encryption that ballast cannot read. " +
+	"Convert it: openssl pkcs8 -topk8 -v2 aes256")
 
 func decodePEM(content []byte) (store, error) {
 	var s store

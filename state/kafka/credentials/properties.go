@@ -71,7 +71,8 @@ type settings struct {
 }
 
 // onlyTiming matches the properties that only tune the Java client's retries, timeouts and renewals.
-var onlyTiming = regexp.MustCompile(`^sasl\.(login\.(refresh|retry|connect|read)|kerberos\.(kinit|ticket\.renew|min\.time))\.`)
+var onlyTiming = regexp.MustCompile(
+	`^sasl\.(login\.(refresh|retry|connect|read)|kerberos\.(kinit|ticket\.renew|min\.time))\.`)
 
 // isIgnored reports whether a property has no effect on ballast's connections, such as acks, or a
 // setting of a mechanism that is not used.
@@ -123,7 +124,10 @@ var supportedTLS = map[string][]string{
 }
 
 func (p *settings) options() (o kafka.Options, err error) {
-	supported := map[string][]string{"bootstrap.servers": nil, "security.protocol": {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}}
+	supported := map[string][]string{
+		"bootstrap.servers": nil,
+		"security.protocol": {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"},
+	}
 	maps.Copy(supported, supportedTLS)
 	maps.Copy(supported, supportedSASL)
 	if err := p.check(supported, p.isIgnored); err != nil {
@@ -208,7 +212,11 @@ func (p *settings) text(name string) Input { return Input{Setting: name, Text: p
 // store returns the Input for "ssl.keystore" or "ssl.truststore". That is the file in the store's
 // location property, or else the PEM text in the property textName.
 func (p *settings) store(name, textName string) (Input, error) {
-	in := Input{Setting: name + ".location", File: p.path(p.values[name+".location"]), Password: p.password(name + ".password")}
+	in := Input{
+		Setting:  name + ".location",
+		File:     p.path(p.values[name+".location"]),
+		Password: p.password(name + ".password"),
+	}
 	if in.File == "" {
 		return p.text(textName), nil
 	}

@@ -68,5 +68,6 @@ func (p *settings) lookUp(property, provider, path, key string) (string, error) 
 		content, err := readFile(file, filepath.Join(path, key))
 		return strings.TrimRight(string(content), "\r\n"), err
 	}
-	return "", invalid(property, "uses %q of config.providers, which ballast does not support. Use ${env:NAME} or ${file:PATH:KEY}", provider)
+	return "", invalid(property, "uses %q of config.providers, which ballast does not support. "+
+		"Use ${env:NAME} or ${file:PATH:KEY}", provider)
 }

@@ -23,7 +23,8 @@ const (
 // names a Java class, it lists the classes whose behaviour ballast implements.
 var supportedSASL = map[string][]string{
 	"sasl.mechanism": {
-		connection.Plain, connection.ScramSHA256, connection.ScramSHA512, connection.OAuthBearer, connection.GSSAPI, connection.AWSMSKIAM,
+		connection.Plain, connection.ScramSHA256, connection.ScramSHA512,
+		connection.OAuthBearer, connection.GSSAPI, connection.AWSMSKIAM,
 	},
 	jaasConfig: nil,
 	loginHandler: {
@@ -68,7 +69,8 @@ func awsIdentity(login *settings) (connection.AWSIdentity, error) {
 		ExternalID:  login.values["awsRoleExternalId"],
 	}
 	if id.Profile != "" && id.RoleARN != "" {
-		return id, invalid(jaasConfig, "has both awsProfileName and awsRoleArn. Remove one. To assume the role with a profile, set AWS_PROFILE")
+		return id, invalid(jaasConfig, "has both awsProfileName and awsRoleArn. "+
+			"Remove one. To assume the role with a profile, set AWS_PROFILE")
 	}
 	return id, nil
 }
@@ -76,7 +78,8 @@ func awsIdentity(login *settings) (connection.AWSIdentity, error) {
 func (p *settings) sasl() (*connection.SASL, error) {
 	s := &connection.SASL{Mechanism: p.mechanism()}
 	if p.values["sasl.mechanism"] == "" && !strings.Contains(p.values[jaasConfig], "Krb5LoginModule") {
-		return nil, invalid("sasl.mechanism", "is not set, which means Kerberos, but %s has no Krb5LoginModule. Set both", jaasConfig)
+		return nil, invalid("sasl.mechanism", "is not set, which means Kerberos, but %s has no Krb5LoginModule. "+
+			"Set both", jaasConfig)
 	}
 	if s.Mechanism == connection.OAuthBearer && p.values[loginHandler] == mskOAuthHandler {
 		s.Mechanism = connection.AWSMSKIAM
@@ -116,9 +119,12 @@ func (p *settings) sasl() (*connection.SASL, error) {
 // reads it.
 const jaasOptionSyntax = `\s+([\w.$-]+)\s*=\s*("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+)`
 
+// jaasFlagSyntax matches the control flag that follows the name of a login module.
+const jaasFlagSyntax = `(?i:required|requisite|sufficient|optional)`
+
 var (
 	jaasOption  = regexp.MustCompile(jaasOptionSyntax)
-	jaasModule  = regexp.MustCompile(`^([\w.$]+)\s+(?i:required|requisite|sufficient|optional)((?:` + jaasOptionSyntax + `)*)\s*;$`)
+	jaasModule  = regexp.MustCompile(`^([\w.$]+)\s+` + jaasFlagSyntax + `((?:` + jaasOptionSyntax + `)*)\s*;$`)
 	jaasEscape  = regexp.MustCompile(`\\.`)
 	knownModule = regexp.MustCompile(`\.(Plain|Scram|OAuthBearer|Krb5|IAM)LoginModule$`)
 )
@@ -130,8 +136,8 @@ func (p *settings) loginOptions(mechanism string) (*settings, error) {
 		return nil, invalid(jaasConfig, `is missing or invalid. Write it as: MODULE required NAME="VALUE" …;`)
 	}
 	if !knownModule.MatchString(module[1]) {
-		return nil, invalid(jaasConfig, "has the login module %s, which ballast does not support. Use Kafka's own module for %s",
-			module[1], mechanism)
+		return nil, invalid(jaasConfig, "has the login module %s, which ballast does not support. "+
+			"Use Kafka's own module for %s", module[1], mechanism)
 	}
 	login := &settings{values: map[string]string{}, dir: p.dir}
 	for _, option := range jaasOption.FindAllStringSubmatch(module[2], -1) {

@@ -23,7 +23,8 @@ type store struct {
 // keyLoader returns a private key, given its password if it has one.
 type keyLoader func(Password) (crypto.PrivateKey, error)
 
-var errDamaged = errors.New("is damaged, or in a format that ballast cannot read. Use PEM, PKCS12 or JKS, with an RSA, EC or Ed25519 key")
+var errDamaged = errors.New("is damaged, or in a format that ballast cannot read. " +
+	"Use PEM, PKCS12 or JKS, with an RSA, EC or Ed25519 key")
 
 // decryptionError returns the error for a password that is missing or wrong.
 func (p Password) decryptionError() error {

@@ -59,7 +59,8 @@ func (k Kerberos) clientFromCache(conf *krb5Conf) (*client.Client, error) {
 		return nil, invalid(setting, "has no ticket-granting ticket. Run kinit")
 	}
 	if granting.EndTime.Before(time.Now()) {
-		return nil, invalid(setting, "has a ticket that expired at %s. Run kinit", granting.EndTime.UTC().Format(time.RFC3339))
+		expiry := granting.EndTime.UTC().Format(time.RFC3339)
+		return nil, invalid(setting, "has a ticket that expired at %s. Run kinit", expiry)
 	}
 	cached, err := client.NewFromCCache(&cache, conf.Config)
 	if err != nil {

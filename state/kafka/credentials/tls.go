@@ -122,11 +122,12 @@ func (t TLS) identities() ([]tls.Certificate, error) {
 	for _, key := range keys {
 		i := slices.IndexFunc(certificates, func(c *x509.Certificate) bool { return certifies(c, key) })
 		if i < 0 {
-			return nil, invalid(t.Key.Setting, "is not the key of a certificate in %s. Use a key and a certificate that belong together",
-				source.Setting)
+			return nil, invalid(t.Key.Setting, "is not the key of a certificate in %s. "+
+				"Use a key and a certificate that belong together", source.Setting)
 		}
 		leaf := certificates[i]
-		identities = append(identities, tls.Certificate{PrivateKey: key, Leaf: leaf, Certificate: chainOf(leaf, certificates)})
+		chain := chainOf(leaf, certificates)
+		identities = append(identities, tls.Certificate{PrivateKey: key, Leaf: leaf, Certificate: chain})
 	}
 	return identities, nil
 }

@@ -23,7 +23,8 @@ import (
 type Directory string
 
 func (d Directory) socket(cluster *state.Snapshot) string {
-	return filepath.Join(string(d), fmt.Sprintf("%x-%d", crc32.ChecksumIEEE([]byte(cluster.ClusterID)), cluster.Brokers[0].Port))
+	name := fmt.Sprintf("%x-%d", crc32.ChecksumIEEE([]byte(cluster.ClusterID)), cluster.Brokers[0].Port)
+	return filepath.Join(string(d), name)
 }
 
 // Serve lets other processes run under the checker, for as long as this process lives.

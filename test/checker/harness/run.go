@@ -42,14 +42,20 @@ func Cancel(ctx context.Context, c *checker.Checker, env apply.Env, all bool) (a
 func Pause(ctx context.Context, c *checker.Checker, env apply.Env, length time.Duration) (apply.PauseResult, error) {
 	defer c.Begin(checker.RunOptions{Journal: env.Journal.Name(), Recovery: true}).End(checker.Killed)
 	result, err := apply.Pause(ctx, env, length, "")
-	if recorded, readErr := env.Journal.Read(context.WithoutCancel(ctx)); readErr == nil && recorded.PauseAt(env.Clock.Now()) != nil {
+	recorded, readErr := env.Journal.Read(context.WithoutCancel(ctx))
+	if readErr == nil && recorded.PauseAt(env.Clock.Now()) != nil {
 		c.PauseFor(length)
 	}
 	return result, err
 }
 
 func runOptions(o apply.Options) checker.RunOptions {
-	return checker.RunOptions{Journal: o.Journal.Name(), Throttle: o.Throttle, IgnorePause: o.IgnorePause, OwnPace: o.Rate != nil || o.Settings != nil}
+	return checker.RunOptions{
+		Journal:     o.Journal.Name(),
+		Throttle:    o.Throttle,
+		IgnorePause: o.IgnorePause,
+		OwnPace:     o.Rate != nil || o.Settings != nil,
+	}
 }
 
 // run calls apply.Run, and passes the approved plan, the throttle events and the exit code to the

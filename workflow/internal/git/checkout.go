@@ -39,7 +39,8 @@ type Checkout struct {
 func Open(ctx context.Context, dir string) (*Checkout, error) {
 	root, below := findRoot(dir)
 	if root == "" {
-		return nil, fmt.Errorf("%q is not in a git repository\nCommit the configuration, or leave out -base and -changed", dir)
+		return nil, fmt.Errorf("%q is not in a git repository\n"+
+			"Commit the configuration, or leave out -base and -changed", dir)
 	}
 	c := &Checkout{Dir: below, root: root}
 	var err error
@@ -120,7 +121,8 @@ func (c *Checkout) entries(ctx context.Context, args ...string) ([]string, error
 // they are HCL files and not hidden. A committed .gitattributes can make this call fail, so callers must
 // be able to continue without its result.
 func (c *Checkout) Uncommitted(ctx context.Context) (changed []string, err error) {
-	entries, err := c.entries(ctx, "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
+	entries, err := c.entries(ctx,
+		"status", "--porcelain", "-z", "--no-renames", "--untracked-files=all", "--ignored", "--", c.Dir)
 	for _, entry := range entries {
 		code, name := entry[:2], entry[len("?? "):]
 		isTracked := code != "??" && code != "!!"
@@ -146,7 +148,8 @@ func (c *Checkout) Resolve(ctx context.Context, name string) (string, error) {
 	if c.IsShallow(ctx) {
 		return "", tooShallow(name)
 	}
-	return "", fmt.Errorf("the repository has no commit %q\nUse a commit, a branch or a tag, such as HEAD~1 or origin/main", name)
+	return "", fmt.Errorf("the repository has no commit %q\n"+
+		"Use a commit, a branch or a tag, such as HEAD~1 or origin/main", name)
 }
 
 // CommonAncestor returns the latest commit that both the head and another commit contain. The error wraps
@@ -300,5 +303,6 @@ func (c *Checkout) IsShallow(ctx context.Context) bool {
 
 func tooShallow(commit string) error {
 	return fmt.Errorf("the checkout is too shallow: its history ends before commit %.12s\n"+
-		"Deepen it: git fetch --unshallow\nIn GitHub Actions, set fetch-depth: 0 for actions/checkout. In GitLab CI, set GIT_DEPTH: 0", commit)
+		"Deepen it: git fetch --unshallow\n"+
+		"In GitHub Actions, set fetch-depth: 0 for actions/checkout. In GitLab CI, set GIT_DEPTH: 0", commit)
 }

@@ -31,7 +31,8 @@ func (c *Checkout) ReadHead(ctx context.Context, onDisk string, o config.Options
 		return nil, err
 	}
 	if files.isEmpty() {
-		return nil, fmt.Errorf("commit %.12s has no configuration in %q\nCommit its *.hcl files, or give the command another DIR", c.Head, c.Dir)
+		return nil, fmt.Errorf("commit %.12s has no configuration in %q\n"+
+			"Commit its *.hcl files, or give the command another DIR", c.Head, c.Dir)
 	}
 	o.Commit, o.Cache, o.FolderIDs = files, &c.Cache, files.teamFolders()
 	return &History{Checkout: c, Latest: files.version(c.Head, c.Dir, config.Load(onDisk, o))}, c.Err()
@@ -107,7 +108,8 @@ func (h *History) removedClusters(ctx context.Context, commit, dir string) (conf
 	after, err := h.clusters(ctx, h.Head, dir)
 	return lists.Filter(before, func(block config.Identity) bool {
 		_, hasID := after.WithID(block.ID)
-		return !hasID && !slices.ContainsFunc(after, func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) })
+		isSuccessor := func(later config.Identity) bool { return later.Label == block.Label && later.CouldBe(block) }
+		return !hasID && !slices.ContainsFunc(after, isSuccessor)
 	}), err
 }
 
@@ -153,8 +155,8 @@ func (h *History) Find(ctx context.Context, commit, lastApplied string) (dir str
 	case len(same) == 1 && h.Latest.Desired.Cluster.Name != "":
 		return same[0], nil
 	case len(same)+len(others) > 0:
-		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. It can be one in %q",
-			commit, slices.Concat(same, others)[0])
+		return "", merge.Unusable("it is unknown which cluster block of commit %.12s has become this one. "+
+			"It can be one in %q", commit, slices.Concat(same, others)[0])
 	case lastApplied != "" && files.isEmpty():
 		return "", merge.Unusable("commit %.12s has no configuration in %q", commit, h.Dir)
 	}
@@ -192,7 +194,8 @@ func (h *History) earlierDirs(ctx context.Context, commit string) (same, others 
 // otherChangedDirs returns the directories in which *.hcl files were modified or deleted since a commit.
 // It leaves out the head's directory and the folders of teams.
 func (h *History) otherChangedDirs(ctx context.Context, commit string) ([]string, error) {
-	changed, err := h.entries(ctx, "diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
+	changed, err := h.entries(ctx,
+		"diff-tree", "-r", "-z", "--name-only", "--no-renames", "--diff-filter=DM", commit, h.Head)
 	changed = lists.Filter(changed, func(name string) bool { return path.Ext(name) == ".hcl" })
 	dirs := lists.SortedUnique(append(lists.Map(changed, path.Dir), h.Dir))
 	return lists.Filter(dirs, func(dir string) bool {

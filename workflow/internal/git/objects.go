@@ -20,7 +20,11 @@ import (
 const modeSubmodule = "160000"
 
 // entryTypes maps git's modes of tree entries to file types. All other modes are regular files.
-var entryTypes = map[string]fs.FileMode{"040000": fs.ModeDir, "120000": fs.ModeSymlink, modeSubmodule: hclfile.Submodule}
+var entryTypes = map[string]fs.FileMode{
+	"040000":      fs.ModeDir,
+	"120000":      fs.ModeSymlink,
+	modeSubmodule: hclfile.Submodule,
+}
 
 // tree is a directory in a commit, and implements hclfile.Dir. Unlike `git archive` and `git checkout`, it
 // ignores git attributes and runs no filters, which a pull request could control. It reads a file only on
@@ -187,7 +191,8 @@ func (c *Checkout) Err() error {
 	if c.blobs.err == nil {
 		return nil
 	}
-	return fmt.Errorf("cannot read a file from git\n%w. Fetch the whole repository, and run the command again", c.blobs.err)
+	return fmt.Errorf("cannot read a file from git\n"+
+		"%w. Fetch the whole repository, and run the command again", c.blobs.err)
 }
 
 // Close ends the process that reads files, if there is one.
