@@ -77,7 +77,8 @@ test: build
 
 test-long:
 	for os in darwin windows; do GOOS=$$os $(GO) build -o /dev/null ./cmd/ballast || exit 1; done
-	$(GO) run $(ACTIONLINT) -ignore 'label "kafka" is unknown' examples/repository/.github/workflows/*.yml .github/workflows/*.yml
+	$(GO) run $(ACTIONLINT) -ignore 'label "kafka" is unknown' \
+	  examples/one-file/github.yml examples/repository/.github/workflows/*.yml .github/workflows/*.yml
 	BALLAST_TEST_STORIES=all $(RUNTESTS) -skip '$(MAIN_JOB)' ./...
 
 # The other targets use the newest version.

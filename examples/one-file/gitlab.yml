@@ -1,0 +1,40 @@
+spec:
+  inputs:
+    since: { default: "", regex: '^[\w~^]*$', description: "Only if a job asks for -since: the last applied commit" }
+---
+workflow: { auto_cancel: { on_new_commit: interruptible } }
+variables: { GIT_DEPTH: "0", KAFKA_USER: ballast-reader, KAFKA_PASSWORD: $KAFKA_READER_PASSWORD }
+
+default:
+  image: { name: "REGISTRY/ballast:v0.1.0", entrypoint: [""] }
+  tags: [kafka]
+  interruptible: true # A merge interrupts the running apply, and takes over its work.
+  after_script: # Comments on the merge request, also if the job has failed or was interrupted.
+    - |
+      if [ "$CI_PIPELINE_SOURCE" = schedule ] || [ ! -s .comment.md ]; then exit 0; fi
+      project=$CI_API_V4_URL/projects/$CI_PROJECT_ID
+      gitlab() { curl --fail --silent --show-error --header "PRIVATE-TOKEN: ${GITLAB_TOKEN:?is not set}" "$@"; }
+      find_merged() { gitlab "$project/repository/commits/$CI_COMMIT_SHA/merge_requests" | jq '.[].iid'; }
+      for number in ${CI_MERGE_REQUEST_IID:-$(find_merged)}; do
+        gitlab "$project/merge_requests/$number/notes" --data-urlencode body@.comment.md --output /dev/null
+      done
+
+review: # Plans what a merge request changes. Its Kafka user can only read.
+  rules: [{ if: $CI_PIPELINE_SOURCE == "merge_request_event" }]
+  script:
+    - test "${GITLAB_TOKEN:?is not set. Add this variable, and do not protect it.}"
+    - base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
+    - ballast plan -base "$base" -format markdown kafka > .comment.md
+
+apply: # Applies what was merged, and retries pending changes.
+  rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH }]
+  resource_group: kafka
+  timeout: 3 days # for a long drain
+  variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD }
+  script:
+    - ballast apply -changed -since '$[[ inputs.since ]]' -lock-timeout 5m -report .comment.md kafka
+
+drift: # Fails if the cluster differs from its configuration.
+  rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]
+  script:
+    - ballast drift kafka
