@@ -8,7 +8,7 @@
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
 # make fuzz     each fuzzer for TIME
 # make vulncheck  known vulnerabilities in the code that ballast calls
-# make bench    benchmarks, such as those in docs/performance.md
+# make bench    benchmarks, such as those in docs/explanations/performance.md
 # make bench-kafka  the same moves by ballast and by kafka-reassign-partitions, on real Kafka;
 #                   then what producers feel behind slow links (as root), drawn into the SVG file PICTURE;
 #                   then the traffic after a rack stops

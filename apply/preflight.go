@@ -229,7 +229,7 @@ func (p preflight) preconditions() error {
 	return nil
 }
 
-// authorized refuses a plan if ballast's principal lacks a right that a step needs. docs/rights.md
+// authorized refuses a plan if ballast's principal lacks a right that a step needs. docs/guides/connect.md
 // lists the rights.
 func (p preflight) authorized() error {
 	var needed, missing []state.Right

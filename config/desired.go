@@ -410,7 +410,7 @@ type Journal struct {
 }
 
 // Apply is the apply block, which says how a plan is carried out. A saved plan includes it under these JSON
-// names, because `apply PLAN_FILE` needs it. docs/language.md describes each attribute.
+// names, because `apply PLAN_FILE` needs it. docs/reference/language.md describes each attribute.
 type Apply struct {
 	Throttle
 	ThrottleSide ThrottleSide `json:"throttle_side"`

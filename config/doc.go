@@ -8,7 +8,7 @@
 //  1. add a field to a type in desired.go, and its name to package schema,
 //  2. read it in layers.go (for topics and defaults), or in the function for its block,
 //     such as readApply in blocks.go,
-//  3. describe it in docs/language.md, and use it in an example there. Tests compare the two.
+//  3. describe it in docs/reference/language.md, and use it in an example there. Tests compare the two.
 //
 // clusters.go chooses one of several clusters. identity.go matches the cluster blocks of two commits by
 // their ids. instances.go evaluates name and for_each. team_folders.go reads the folders of teams, and

@@ -19,7 +19,7 @@ import (
 
 func manual(t *testing.T) string {
 	t.Helper()
-	data, err := os.ReadFile("../docs/language.md")
+	data, err := os.ReadFile("../docs/reference/language.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestManualHasEveryCode(t *testing.T) {
 	if !*update {
 		t.Fatalf("the manual has\n%s\nbut the code\n%s", after, want)
 	}
-	if err := os.WriteFile("../docs/language.md", []byte(before+marker+want), 0o644); err != nil {
+	if err := os.WriteFile("../docs/reference/language.md", []byte(before+marker+want), 0o644); err != nil {
 		t.Fatal(err)
 	}
 }

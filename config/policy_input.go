@@ -8,7 +8,7 @@ import (
 )
 
 // PolicyInput is what the expressions of a policy see. The cty tags give the names that the fields have in the
-// language. docs/language.md describes them.
+// language. docs/reference/language.md describes them.
 type PolicyInput struct {
 	Topic  PolicyTopic  `cty:"topic"`
 	Change PolicyChange `cty:"change"`

@@ -153,7 +153,8 @@ func (l *loader) checkWords(subject, words hclsyntax.Expression) {
 		}
 	case "change.risks", "plan.risks":
 		for _, word := range l.wordsOutside(words, diag.WarningCodes()) {
-			detail := "No plan has this code. docs/warnings.md lists the codes." + phrase.DidYouMean(word, diag.WarningCodes())
+			detail := "No plan has this code. docs/reference/warnings.md lists the codes." +
+				phrase.DidYouMean(word, diag.WarningCodes())
 			l.add(diag.ErrorAt("unknown_warning", "Unknown warning "+phrase.Quote(word), detail, words.Range()))
 		}
 	}

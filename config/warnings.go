@@ -30,7 +30,7 @@ func (l *loader) readIgnoredWarnings() IgnoredWarnings {
 		case l.options.EarlierThan != nil: // An old commit can use the codes of an older ballast, and cannot be edited.
 		case !slices.Contains(diag.WarningCodes(), code):
 			b.fail("unknown_warning", "Unknown warning "+phrase.Quote(code),
-				"docs/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
+				"docs/reference/warnings.md lists the codes."+phrase.DidYouMean(code, diag.WarningCodes()), syntax.LabelRanges[0])
 		case diag.Lookup(code).Off == diag.Never:
 			b.fail("invalid_block", "Warning "+phrase.Quote(code)+" cannot be turned off",
 				"ballast always warns about lost records, failures, failed reads and incomplete plans. Remove the block.",

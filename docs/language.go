@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-//go:embed language.md
+//go:embed reference/language.md
 var language string
 
 // Section is the text below one heading of the reference.
@@ -32,7 +32,7 @@ func Language() (sections []Section) {
 	return sections
 }
 
-//go:embed warnings.md
+//go:embed reference/warnings.md
 var warnings string
 
 // Warning returns the meaning of a warning's code in Markdown, or "" for an unknown code.

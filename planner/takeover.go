@@ -18,6 +18,9 @@ func (c *clusterModel) ownsMove(t *topicModel, p *state.Partition) bool {
 
 // demotionOf returns the value of plans.Assignment.Interim for a partition that ends on the given replicas.
 // It is nil unless a broker with leaders = false leads the partition, or is its preferred leader.
+//
+// The demoted broker stays the leader until a move ends if another tool started that move, if none of the move's
+// targets is in sync, or if the move includes an unregistered broker.
 func demotionOf(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) []state.BrokerID {
 	if !c.broker(p.Leader).noLeaders && !prefersDemoted(c.topology, p.Target()) {
 		return nil

@@ -10,7 +10,18 @@ import (
 //
 // First it looks up the FirstRecords for DayQueries, and reads the current offsets into the
 // snapshot. Next it looks up the FirstRecords for RecentQueries, and takes Samples of the logs in
-// DaySampleQueries. Finally it calls MeasureLastDay. docs/traffic.md describes the cases.
+// DaySampleQueries. Finally it calls MeasureLastDay.
+//
+// The write rate of an unusual log is an estimate:
+//
+//   - A new log, or one with a short retention: its size divided by the age of its oldest record. If writing has
+//     stopped, the size is divided by 24 hours.
+//   - A compacted or purged log: the records per second since the day's oldest remaining record, times a sampled
+//     record size. If the time index misses the day's records, the rate is the size divided by 24 hours.
+//   - A log without a record from the last day: 0, unless a sample finds writes with old timestamps.
+//   - A tiered log: the local size divided by the local retention time. With fewer than ten segments or an upload
+//     backlog, it is sampled.
+//   - A log with a timestamp in the future, or with unreadable configs: it is sampled.
 
 // Day is the period that rates cover by default.
 const Day = 24 * time.Hour

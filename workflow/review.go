@@ -218,6 +218,7 @@ func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 }
 
 // lastApplied returns the last applied commits, from the snapshot file or else from the journal.
+// If a job has applied a newer commit since the snapshot, a review that relies on the result can miss a change.
 func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error) {
 	if r.ws.Options.Snapshot != "" {
 		if r.ws.saved.err != nil {

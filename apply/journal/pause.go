@@ -35,6 +35,8 @@ func (p *Pause) String() string {
 }
 
 // PauseAt returns the pause that is in effect at the given time, or nil.
+//
+// Each machine passes its own time. So if the clock of the machine that paused is behind, the pause ends too early.
 func (s *State) PauseAt(now time.Time) *Pause {
 	if s.pause == nil || !now.Before(s.pause.Until) {
 		return nil

@@ -9,6 +9,9 @@ import (
 )
 
 // Retarget has the extra data for a move that replaces a running move without a cancel. See plans.Retarget.
+//
+// Kafka can no longer cancel the copies of the earlier move. If one of them would fill a disk, a run can only warn.
+// If the run cancels the new move, the partition keeps the earlier copies as extra, unthrottled replicas.
 type Retarget struct {
 	state.TopicPartition
 	// Copies lists the new replicas of the earlier move.

@@ -15,7 +15,7 @@ import (
 	"ballast/test/wait"
 )
 
-// documentedRight is a row of the table of rights in docs/rights.md.
+// documentedRight is a row of the table of rights in docs/guides/connect.md.
 type documentedRight struct {
 	command, operation, kind, name string
 }
@@ -25,7 +25,7 @@ func (r documentedRight) String() string {
 }
 
 func documentedRights(t *testing.T) (rights []documentedRight) {
-	doc, err := os.ReadFile("../../docs/rights.md")
+	doc, err := os.ReadFile("../../docs/guides/connect.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -54,7 +54,7 @@ func (r documentedRight) acl(s *story) *kadm.ACLBuilder {
 }
 
 // documentedRightsAreEnoughAndNeeded runs plan, apply and drift over TLS and
-// SCRAM with exactly the rights of docs/rights.md, and with each missing in turn.
+// SCRAM with exactly the rights of docs/guides/connect.md, and with each missing in turn.
 func documentedRightsAreEnoughAndNeeded(t *testing.T, s *story) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.kafka.Bootstrap()...))
 	if err != nil {

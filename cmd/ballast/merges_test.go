@@ -263,7 +263,7 @@ func controlsOf(box *sandbox.Sandbox) controls {
 	return controls{fill: box.Fill, stop: box.StopBroker, restart: box.RestartBroker}
 }
 
-// play follows the example in docs/pull-requests.md.
+// play follows the example in docs/explanations/merges.md.
 func (d *day) play(cluster controls) {
 	// A job is still running here only if the test has failed.
 	defer func() { d.Log(d.interrupt()) }()
@@ -418,9 +418,9 @@ func TestADayOnGitHub(t *testing.T) {
 	d.must(exitDone, job{name: "apply", schedule: "balance"})
 	words := func(text string) string { return strings.Join(strings.Fields(text), " ") }
 	for _, block := range regexp.MustCompile("(?s)```(?:text|diff)\n"+
-		"(.*?)```").FindAllStringSubmatch(read("../../docs/pull-requests.md"), -1) {
+		"(.*?)```").FindAllStringSubmatch(read("../../docs/explanations/merges.md"), -1) {
 		if !strings.Contains(words(d.printed), words(block[1])) {
-			t.Errorf("docs/pull-requests.md shows what nobody sees:\n%s", block[1])
+			t.Errorf("docs/explanations/merges.md shows what nobody sees:\n%s", block[1])
 		}
 	}
 	if t.Failed() {

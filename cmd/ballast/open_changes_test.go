@@ -299,6 +299,23 @@ func TestARebuiltClusterGetsAllThatItLacks(t *testing.T) {
 	b.checkText(b.box.Snapshot().Topic("c") != nil, "true")
 }
 
+// The commands are those of "A rebuilt cluster" in docs/explanations/merges.md.
+func TestARebuiltClusterWhoseBlockHadNoIDNeedsAPlainApply(t *testing.T) {
+	b := newBranch(t, "")
+	b.declareLabels(nil, "lab")
+	b.commit(topicC)
+
+	rebuilt := sandbox.Empty(5, 1)
+	rebuilt.ClusterID = "rebuilt"
+	b.box = startChecked(t, sandbox.Options{Snapshot: rebuilt, Speed: 1000})
+	b.declareLabels(map[string]string{"lab": "rebuilt"}, "lab")
+	b.commit(topicC)
+	b.apply(exitDone, "1 topic created")
+	b.job(exitDone, "", "-since", "HEAD")
+	b.ballast(exitDone, "No drift", "drift")
+	b.merge(exitDone, "1 topic created", topicC+topicWith("d", "partitions = 1", "replication_factor = 1"))
+}
+
 func TestConsentThatFollowsAVariableIsOlderConsent(t *testing.T) {
 	keeps := func(time string) string {
 		return blockWith("locals", `keep = "`+time+`"`) +

@@ -17,11 +17,11 @@ import (
 	"ballast/state/sandbox"
 )
 
-// rollingRestart runs the shell loop from docs/maintenance.md, which restarts brokers 1 to 4. The loop calls
+// rollingRestart runs the shell loop from docs/guides/brokers.md, which restarts brokers 1 to 4. The loop calls
 // restart for each broker, and its checks get wait as the value of -wait.
 func rollingRestart(t *testing.T, bootstrap []string, wait string, restart func(state.BrokerID) error) (exit int, output string) {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/maintenance.md")
+	page, err := os.ReadFile("../../docs/guides/brokers.md")
 	if err != nil {
 		t.Fatal(err)
 	}

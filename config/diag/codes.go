@@ -55,7 +55,7 @@ const (
 	ACLs                      // The live ACLs.
 )
 
-// codes has every finding about a cluster or a change. docs/warnings.md explains each.
+// codes has every finding about a cluster or a change. docs/reference/warnings.md explains each.
 var codes = []Code{
 	{Name: "broker_down", Kind: Broken},
 	{Name: "broker_not_rebuilt", Kind: Broken},

@@ -40,7 +40,7 @@ const (
 )
 
 // Language lists the top-level blocks of the language. Tests check that the code reads each attribute, and
-// that docs/language.md describes it. A locals block is a special case: it can have any attribute.
+// that docs/reference/language.md describes it. A locals block is a special case: it can have any attribute.
 var Language = withCommonAttributes(append([]BlockSchema{
 	{
 		Name:     "variable",

@@ -520,7 +520,7 @@ func TestAConfigOfAMirrorIsUndone(t *testing.T) {
 	}
 }
 
-// A new warning needs its code in config/diag/codes.go and in docs/warnings.md.
+// A new warning needs its code in config/diag/codes.go and in docs/reference/warnings.md.
 func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 	read := func(path string) string {
 		text, err := os.ReadFile(path)
@@ -529,10 +529,10 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 		}
 		return string(text)
 	}
-	manual := read("../../docs/warnings.md")
+	manual := read("../../docs/reference/warnings.md")
 	for _, code := range diag.WarningCodes() {
 		if !strings.Contains(manual, "`"+code+"`") {
-			t.Errorf("docs/warnings.md does not list %s", code)
+			t.Errorf("docs/reference/warnings.md does not list %s", code)
 		}
 	}
 	raises := regexp.MustCompile(`(?:\b(?:Code|code): +|\b(?:warn|warnProducers|describe|about|aboutTopic|aboutBroker|aboutPlan)\(|\bwarnAbout\([^"\n]*|\b(?:r\.warn|topicWarning)\((?:""|\w+), )"([a-z_]+)",`)
@@ -543,7 +543,7 @@ func TestEveryCodeIsListedAndDocumented(t *testing.T) {
 		for _, m := range raises.FindAllStringSubmatch(read(path), -1) {
 			isListed := diag.Lookup(m[1]).Kind != 0 && strings.Contains(manual, "`"+m[1]+"`")
 			if !strings.HasSuffix(path, "_test.go") && !isListed && m[1] != "data_loss" { // That one is an error.
-				t.Errorf("%s: config/diag/codes.go or docs/warnings.md does not list %s", path, m[1])
+				t.Errorf("%s: config/diag/codes.go or docs/reference/warnings.md does not list %s", path, m[1])
 			}
 		}
 	}

@@ -10,6 +10,6 @@
 // The planner also reports facts about what it could not achieve, such as a broker that stays
 // uneven. placement.go and balance.go turn these facts into findings.
 //
-// Each code is listed in config/diag/codes.go and docs/warnings.md. Package planner keeps only the
+// Each code is listed in config/diag/codes.go and docs/reference/warnings.md. Package planner keeps only the
 // warnings about its own input, such as a declared rack that the cluster does not have.
 package findings

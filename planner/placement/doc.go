@@ -1,7 +1,7 @@
 // Package placement decides which broker holds which replica, and which replica is the
 // preferred leader: the first in a partition's replica list. The package works on indexes, not
 // on Kafka's names and ids. It always gives the same answer to the same problem.
-// docs/placement.md has examples.
+// docs/explanations/placement.md has examples.
 //
 // Read problem.go for the input and the output, then solve.go. The solver has two stages,
 // and then orders the followers. All of them share these files:

@@ -7,7 +7,7 @@ import (
 )
 
 // A gate is a check that apply makes before or during moves. A run uses its name when it waits.
-// These are the gates that plans and reports name. docs/gates.md also has the rarer ones.
+// These are the gates that plans and reports name. docs/explanations/runs.md also has the rarer ones.
 const (
 	GateBrokersAlive = "targets_alive" // The brokers that get replicas are up.
 	GateInSync       = "in_sync"       // The replicas of a move are in sync.

@@ -115,7 +115,7 @@ func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
 		!slices.ContainsFunc(t.Before.On(lost.resource), isFromThere)
 }
 
-// usedOperations are the operations that ballast uses outside of its journal. docs/rights.md lists them.
+// usedOperations are the operations that ballast uses outside of its journal. docs/guides/connect.md lists them.
 var usedOperations = map[state.ResourceKind][]state.Operation{
 	state.OnCluster: {state.OpAlter, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs},
 	state.OnTopic:   {state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete},

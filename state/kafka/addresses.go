@@ -58,6 +58,7 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 // checkIdentity returns an error if another broker answers at the address of b. Most answers do not
 // say who sent them, but a broker describes only its own configs. So if the address refused to
 // describe b's configs, checkIdentity asks the same address for the configs of the other brokers.
+// Before Kafka 4.4, a misrouted address is found only in this way, which needs DescribeConfigs on the cluster.
 func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []state.Broker, b *state.Broker) error {
 	unread, isUnread := s.FindUnread(state.PartBrokerConfig, fmt.Sprint(b.ID))
 	if !isUnread {

@@ -27,7 +27,7 @@ func build(tb testing.TB) string {
 	return binary
 }
 
-// BenchmarkPromised measures what docs/performance.md promises, prints its table, and
+// BenchmarkPromised measures what docs/explanations/performance.md promises, prints its table, and
 // fails if a promise is broken.
 func BenchmarkPromised(b *testing.B) {
 	binary := build(b)

@@ -4,7 +4,7 @@
 //
 //	go test ./test/benchmarks -run XXX -bench Promised -benchtime 1x
 //
-// prints the figures of docs/performance.md. Read scenario_test.go for what is measured,
+// prints the figures of docs/explanations/performance.md. Read scenario_test.go for what is measured,
 // cluster_test.go for the clusters, and process_test.go for how a run is measured.
 // apply_test.go measures the load that apply puts on a cluster, the cost of a rehearsal, and what a
 // long run writes.

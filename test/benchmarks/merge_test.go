@@ -15,7 +15,7 @@ import (
 
 // BenchmarkReviewAndMerge measures the review and the merge of a pull request that adds one topic, with
 // the commands of the action. The times include those of git, but not those of the cluster. It fails
-// if they need more than docs/performance.md promises.
+// if they need more than docs/explanations/performance.md promises.
 func BenchmarkReviewAndMerge(b *testing.B) {
 	binary := build(b)
 	// maxRatio limits the CPU time, as a multiple of that of `ballast validate`.

@@ -24,7 +24,7 @@ type Scenario struct {
 	MiB int
 }
 
-// Promised returns the scenarios that docs/performance.md promises a time for.
+// Promised returns the scenarios that docs/explanations/performance.md promises a time for.
 func Promised() (all []Scenario) {
 	large := Cluster{Racks: []int{100, 100, 100}, New: 10, Topics: 2000, Partitions: 100, RF: 3}
 	add := func(name, balance string, ratio float64, mib int, change func(*Cluster)) {

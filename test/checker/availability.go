@@ -44,7 +44,7 @@ func acceptsWritesWithoutFaults(r sandbox.Replication) bool {
 // fault can happen between the two given states, so the request is the cause.
 //
 // mayLackTemporaryMinISR means that a fault may have kept ballast from lowering the topic's min ISR. A move is then
-// allowed to prolong an existing outage, as docs/safety.md says.
+// allowed to prolong an existing outage, because the repair matters more.
 func checkWrite(name string, before, after topicState, mayLackTemporaryMinISR bool) error {
 	for id := range min(len(before.partitions), len(after.partitions)) {
 		tp := state.TopicPartition{Topic: name, Partition: int32(id)}

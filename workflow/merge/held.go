@@ -37,6 +37,8 @@ func splitPending(changes []*change) (pending, held []*change) {
 
 // recheck sets the verdict of each held change to done or conflicts. A change stays open if its declaration
 // or its live value cannot be read. The pending changes must already have their verdicts.
+//
+// A job with nothing to apply does not recheck, so it can list a conflict that somebody has resolved by hand.
 func (m *Merge) recheck(held, pending []*change, head *declarations) {
 	if m.IsIdle {
 		return

@@ -73,6 +73,7 @@ func (r *reviewer) configLoss(c *change) string {
 // allowedLoss describes the records that can be deleted because a change gives more consent, such as
 // allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
 // itself, but a pending change of an earlier merge can be waiting for this consent.
+// Somebody may instead have undone that change by hand. A review cannot tell, so its warning can be needless.
 func (r *reviewer) allowedLoss(c *change) string {
 	name := topicOf(c.Key)
 	live, want := r.live.Topic(name), r.head.Topic(name)

@@ -21,6 +21,7 @@ import (
 // be an unreviewed draft. For the same reason, only removals of access stay open.
 
 // maxSkipped limits how many skipped commits are evaluated, since a pull request can have any number of them.
+// A job that leaves commits unread reports them and exits with 3. Later jobs do not report them again.
 const maxSkipped = 200
 
 // Skipped has the changes of the commits for which no job has run. The zero value has none.

@@ -19,6 +19,7 @@ import (
 
 // cordonLifter lifts the cordon of a draining broker while a demotion reorders its partitions. Kafka refuses
 // every replica list that names a cordoned broker, even if that broker already has the replica.
+// While the cordon is lifted, Kafka can place new topics on the broker.
 //
 // The journal records a cordon before it is lifted, so the next run can restore it after a crash. That run's files must
 // still declare the drain: a journal alone cannot cordon a broker.

@@ -2,6 +2,7 @@ package render
 
 import (
 	"io"
+	"path"
 	"regexp"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 
 var (
 	linkWithinPage = regexp.MustCompile(`\[([^\]]+)\]\(#[^)]*\)`)
-	linkToPage     = regexp.MustCompile(`\[([^\]]+)\]\(([\w/-]+\.md)[^)]*\)`)
+	linkToPage     = regexp.MustCompile(`\[([^\]]+)\]\(([\w./-]+\.md)[^)]*\)`)
 	linkToSite     = regexp.MustCompile(`\[([^\]]+)\]\((https:[^)]*)\)`)
 )
 
@@ -72,7 +73,13 @@ func cellsOf(row string) []string {
 
 func withoutMarkup(text string) string {
 	text = linkWithinPage.ReplaceAllString(text, "$1")
-	text = linkToPage.ReplaceAllString(text, "$1 (docs/$2)")
+	text = linkToPage.ReplaceAllStringFunc(text, withPathOfPage)
 	text = linkToSite.ReplaceAllString(text, "$1 ($2)")
 	return strings.ReplaceAll(text, "**", "")
+}
+
+// withPathOfPage turns a link from the reference into its text, followed by the page's path in the repository.
+func withPathOfPage(link string) string {
+	parts := linkToPage.FindStringSubmatch(link)
+	return parts[1] + " (" + path.Join("docs/reference", parts[2]) + ")"
 }
