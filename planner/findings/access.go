@@ -41,9 +41,11 @@ func firstACLs(c *cluster, t *plans.AccessTransition) []Finding {
 	if len(closed) == 0 {
 		return nil
 	}
+	isOfCluster := closed[0] == state.WholeCluster
 	return aboutAccess("first_acl", t.Cause(closed[0]), "This plan adds the first ACL to "+resourceList(closed),
-		"If the brokers have allow.everyone.if.no.acl.found=true, the first ACL locks out all other clients, including ballast. Only super users are exempt.",
-		sentenceIf(closed[0] == state.WholeCluster, "Brokers that are left without ClusterAction take all partitions offline."),
+		"If the brokers have allow.everyone.if.no.acl.found=true, "+
+			"the first ACL locks out all other clients, including ballast. Only super users are exempt.",
+		sentenceIf(isOfCluster, "Brokers that are left without ClusterAction take all partitions offline."),
 		"Declare every principal that needs access.")
 }
 
@@ -67,8 +69,8 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 	allTopics := state.Resource{Kind: state.OnTopic, Name: state.Wildcard}
 	wide := lists.Filter(change.Grants, func(acl state.ACL) bool {
 		onlyDescribes := acl.Operation == state.OpDescribe || acl.Operation == state.OpDescribeConfigs
-		return (acl.Principal == state.AnyUser || acl.Resource == allTopics) && !onlyDescribes &&
-			!isAllowed(t.Before, acl) && isAllowed(t.After, acl)
+		isWide := acl.Principal == state.AnyUser || acl.Resource == allTopics
+		return isWide && !onlyDescribes && !isAllowed(t.Before, acl) && isAllowed(t.After, acl)
 	})
 	if len(wide) == 0 {
 		return nil
@@ -78,7 +80,8 @@ func wideGrants(t *plans.AccessTransition, change *plans.AccessChange) []Finding
 			`"User:*" also matches clients that do not log in. If you can, name the principals instead.`)
 	}
 	operations := lists.SortedUnique(lists.Map(wide, func(acl state.ACL) string { return string(acl.Operation) }))
-	return aboutAccess("wide_access", change, fmt.Sprintf("Principal %q gets %s on every topic", change.Principal, phrase.List("%s", operations)),
+	summary := fmt.Sprintf("Principal %q gets %s on every topic", change.Principal, phrase.List("%s", operations))
+	return aboutAccess("wide_access", change, summary,
 		"That includes Kafka's internal topics and ballast's journal. To limit the access, put a prefix before the *.")
 }
 
@@ -91,8 +94,9 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 		i := slices.IndexFunc(after, func(other state.ACL) bool {
 			use := revoked
 			use.Host = other.Host
-			return other.Matches(use.Attempt()) && isAllowed(t.After, use) && slices.Contains(before, other) &&
-				(other.Host == state.Wildcard || revoked.Matches(use.Attempt()))
+			sharesHost := other.Host == state.Wildcard || revoked.Matches(use.Attempt())
+			stillAllows := other.Matches(use.Attempt()) && isAllowed(t.After, use)
+			return sharesHost && stillAllows && slices.Contains(before, other)
 		})
 		if i >= 0 && !revoked.Deny {
 			kept = append(kept, revoked)
@@ -102,7 +106,8 @@ func remainingAccess(t *plans.AccessTransition, change *plans.AccessChange) []Fi
 	if len(kept) == 0 {
 		return nil
 	}
-	return aboutAccess("principal_keeps_access", change, fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, phrase.List("%s", kept)),
+	summary := fmt.Sprintf("Principal %q keeps %s through another ACL", change.Principal, phrase.List("%s", kept))
+	return aboutAccess("principal_keeps_access", change, summary,
 		phrase.List("%s", lists.SortedUnique(reasons))+". To end the access, remove that ACL, too.")
 }
 
@@ -123,5 +128,11 @@ func resourceList(resources []state.Resource) string {
 
 // aboutAccess returns one finding that points to the block of a change.
 func aboutAccess(code string, change *plans.AccessChange, summary string, detail ...string) []Finding {
-	return []Finding{{Code: code, Address: plans.AccessAddress(change.Grantee), Source: change.Source, Summary: summary, Detail: joinSentences(detail...)}}
+	return []Finding{{
+		Code:    code,
+		Address: plans.AccessAddress(change.Grantee),
+		Source:  change.Source,
+		Summary: summary,
+		Detail:  joinSentences(detail...),
+	}}
 }

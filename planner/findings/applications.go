@@ -91,7 +91,10 @@ func (u *Usage) Of(t *state.Topic) Users {
 	groups := lists.Map(users.Groups, func(g Group) string { return g.Name })
 	if users.Groups == nil {
 		// Without offsets, each group of a principal that can read the topic counts.
-		groups = lists.SortedUnique(slices.Concat(lists.Map(users.Readers, func(principal string) []string { return u.groupsOf[principal] })...))
+		for _, principal := range users.Readers {
+			groups = append(groups, u.groupsOf[principal]...)
+		}
+		groups = lists.SortedUnique(groups)
 	}
 	for _, group := range groups {
 		if internal := u.streams()[group]; internal != nil && !slices.Contains(internal, t.Name) {
@@ -159,9 +162,13 @@ func streamsTopics(s *state.Snapshot, groupsOf map[string][]string) map[string][
 	topics := map[string][]string{}
 	for i := range s.Topics {
 		name := s.Topics[i].Name
+		if !specialtopics.IsOfStreams(name) {
+			continue
+		}
+		// Try each prefix that ends before a dash, the longest first.
 		for end := strings.LastIndexByte(name, '-'); end > 0; end = strings.LastIndexByte(name[:end], '-') {
-			if groups[name[:end]] && specialtopics.IsOfStreams(name) {
-				topics[name[:end]] = append(topics[name[:end]], name)
+			if group := name[:end]; groups[group] {
+				topics[group] = append(topics[group], name)
 				break
 			}
 		}

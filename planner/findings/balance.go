@@ -58,11 +58,19 @@ type Imbalance struct {
 // DiagnoseBalance returns the findings about a balance block that a plan cannot follow completely.
 func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding) {
 	add := func(code, summary, detail string, remedies ...diag.Remedy) {
-		found = append(found, Finding{Code: code, Address: plans.BalanceAddress, Source: block.Source, Summary: summary, Detail: detail, Remedies: remedies})
+		found = append(found, Finding{
+			Code:     code,
+			Address:  plans.BalanceAddress,
+			Source:   block.Source,
+			Summary:  summary,
+			Detail:   detail,
+			Remedies: remedies,
+		})
 	}
 	if ids := b.UnknownCapacity; len(ids) > 0 {
+		example := fmt.Sprintf(`broker "%d" { disk = "4TB" }`, ids[0])
 		add("balance_unknown", "The disk capacity is unknown for broker "+phrase.List("%d", ids),
-			fmt.Sprintf(`This plan does not balance the disk load. Declare the capacity, for instance: broker "%d" { disk = "4TB" }`, ids[0]))
+			"This plan does not balance the disk load. Declare the capacity, for instance: "+example)
 	}
 	for _, load := range b.Unmeasured {
 		summary, detail := load.describe()
@@ -73,15 +81,20 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 			"Until the broker is back, ballast only moves data off disks that are nearly full.",
 			plans.ReplaceBroker(b.Down[0]))
 	} else if len(b.Refilling) > 0 {
-		add("balance_paused", fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling)),
+		summary := fmt.Sprintf("Balance is paused while broker %s refills its disks", phrase.List("%d", b.Refilling))
+		add("balance_paused", summary,
 			"It continues when the broker has fetched its replicas. To wait for that, run `ballast check -wait 1h`.")
 	}
 	// Measures with the same obstacle share one finding.
-	for _, same := range lists.GroupBy(b.Imbalances, func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }) {
-		words := b.describeObstacle(block, same[0])
+	obstacleOf := func(m Imbalance) obstacleWords { return b.describeObstacle(block, m) }
+	for _, same := range lists.GroupBy(b.Imbalances, obstacleOf) {
+		words := obstacleOf(same[0])
 		var remedies []diag.Remedy
 		if same[0].Obstacle == placement.ImmovableLoad && len(b.UndeclaredTopics) > 0 {
-			remedies = append(remedies, diag.Remedy{Purpose: "To balance undeclared topics, too", Declare: `unmanaged { replicas = "place" }`})
+			remedies = append(remedies, diag.Remedy{
+				Purpose: "To balance undeclared topics, too",
+				Declare: `unmanaged { replicas = "place" }`,
+			})
 		}
 		add(words.code, words.summary, strings.Join(lists.Map(same, Imbalance.sentence), " ")+"\n"+words.advice, remedies...)
 	}
@@ -89,18 +102,24 @@ func DiagnoseBalance(block *config.ClusterBalance, b *Balance) (found []Finding)
 }
 
 func (u UnmeasuredLoad) describe() (summary, detail string) {
-	what, skipped := "traffic", string(config.ByNetwork)
-	fix := "To measure traffic, ballast needs a live leader for each partition, and Describe permission on the topics. A snapshot taken with -traffic none has no traffic data."
-	if u.Measure == plans.DiskUse {
+	var what, skipped, fix string
+	switch u.Measure {
+	case plans.DiskUse:
 		what, skipped = "size", string(config.ByDisk)
-		fix = "To read sizes, ballast needs a live leader for each partition, and Describe permission on the cluster (DescribeLogDirs)."
-	} else if u.Measure == plans.NetworkOut {
+		fix = "To read sizes, ballast needs a live leader for each partition, " +
+			"and Describe permission on the cluster (DescribeLogDirs)."
+	case plans.NetworkOut:
 		what, skipped = "consumer traffic", u.Measure.Words()
 		fix = "ballast needs Describe on all consumer groups."
+	default:
+		what, skipped = "traffic", string(config.ByNetwork)
+		fix = "To measure traffic, ballast needs a live leader for each partition, and Describe permission on the topics. " +
+			"A snapshot taken with -traffic none has no traffic data."
 	}
 	summary = fmt.Sprintf("The %s of %s is unknown", what, phrase.Count(len(u.Partitions), "partition"))
 	if u.IsBalanced {
-		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, phrase.List("%s", u.Partitions), fix)
+		partitions := phrase.List("%s", u.Partitions)
+		return summary, fmt.Sprintf("Balance neither counts their %s nor moves them: %s. %s", what, partitions, fix)
 	}
 	return summary, fmt.Sprintf("This plan does not balance the %s load. %s", skipped, fix)
 }
@@ -110,7 +129,8 @@ func (m Imbalance) sentence() string {
 	if m.Percent < 0 {
 		side = "below"
 	}
-	return fmt.Sprintf("Broker %d remains %g %% %s its share of %s.", m.Broker, math.Abs(m.Percent), side, m.Measure.Words())
+	distance := math.Abs(m.Percent)
+	return fmt.Sprintf("Broker %d remains %g %% %s its share of %s.", m.Broker, distance, side, m.Measure.Words())
 }
 
 // obstacleWords describes a placement.Obstacle to the user.
@@ -118,7 +138,11 @@ type obstacleWords struct{ code, summary, advice string }
 
 func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) obstacleWords {
 	outOfReach := func(why string, advice ...string) obstacleWords {
-		return obstacleWords{code: "balance_out_of_reach", summary: "Balance is out of reach: " + why, advice: joinSentences(advice...)}
+		return obstacleWords{
+			code:    "balance_out_of_reach",
+			summary: "Balance is out of reach: " + why,
+			advice:  joinSentences(advice...),
+		}
 	}
 	addTo := "Add brokers to the small"
 	if m.Measure == plans.DiskUse {
@@ -148,12 +172,15 @@ func (b *Balance) describeObstacle(block *config.ClusterBalance, m Imbalance) ob
 		return outOfReach("too much load cannot move", detail)
 	case placement.TopicRules:
 		return outOfReach("rules keep load on some brokers",
-			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. Balance evens out the load within these rules.")
+			"Topics are restricted to some brokers, racks or classes, or prefer them as leaders. "+
+				"Balance evens out the load within these rules.")
 	case placement.DiskSpace:
-		return outOfReach("brokers lack the disk space for more copies", "Free some space. If this plan frees some, plan again after it is applied.")
+		return outOfReach("brokers lack the disk space for more copies",
+			"Free some space. If this plan frees some, plan again after it is applied.")
 	case placement.NoUsefulStep:
 	}
 	return outOfReach("no further move gains enough",
-		"Partitions are too large for a finer split, or the measures conflict. In the balance block, raise `tolerance` or shorten the list `by`.",
+		"Partitions are too large for a finer split, or the measures conflict. "+
+			"In the balance block, raise `tolerance` or shorten the list `by`.",
 		sentenceIf(b.EvensTopics, `balance = "topic" also limits the possible moves.`))
 }

@@ -65,15 +65,28 @@ func diagnoseChanges(c *cluster, p *plans.Plan) (found []Finding) {
 	}
 	for i := range p.Changes {
 		name := p.Changes[i].Topic
-		t := topicChange{Change: &p.Changes[i], cluster: c, before: c.live.Topic(name), after: c.snapshot.Topic(name), temporaryMinISR: lowered[name]}
+		t := topicChange{
+			Change:          &p.Changes[i],
+			cluster:         c,
+			before:          c.live.Topic(name),
+			after:           c.snapshot.Topic(name),
+			temporaryMinISR: lowered[name],
+		}
 		t.configs = plans.NewConfigTransition(t.before, t.Config, c.inheritance)
 		for _, rule := range changeRules {
 			rule(&t)
 		}
 		found = append(found, t.found...)
 	}
-	return slices.Concat(found, diagnoseInherited(c, p), throttlingQuotas(c, p), limitsOfBallast(c, p), drainedVoters(c, p),
-		revokedInUse(c, p.Access), diagnoseAccess(c, p))
+	return slices.Concat(
+		found,
+		diagnoseInherited(c, p),
+		throttlingQuotas(c, p),
+		limitsOfBallast(c, p),
+		drainedVoters(c, p),
+		revokedInUse(c, p.Access),
+		diagnoseAccess(c, p),
+	)
 }
 
 // describe adds a finding that states an effect of the change. The detail is a list of sentences, and empty ones
@@ -100,7 +113,8 @@ func aboutChange(c *plans.Change, code, effect, detail string) Finding {
 // warn is like describe, for a problem that the edit of an attribute causes. The attribute is "" for the whole block.
 func (t *topicChange) warn(code, attribute, problem string, detail ...string) *Finding {
 	f := t.cluster.aboutTopic(code, t.Topic, attribute, problem, joinSentences(detail...))
-	f.edit, f.addition = t.editOf(attribute), append([]string{"The topic " + problem + "."}, detail...)
+	f.edit = t.editOf(attribute)
+	f.addition = append([]string{"The topic " + problem + "."}, detail...)
 	t.found = append(t.found, *f)
 	return &t.found[len(t.found)-1]
 }
@@ -174,7 +188,8 @@ func harmToOwner(t *topicChange) {
 	if t.Action == plans.Delete || t.LosesData() {
 		harm = append(harm, kind.LostRecords)
 	}
-	if kind.Compacted && (isNew || t.updates(state.CleanupPolicy)) && t.cluster.value(t.after, state.CleanupPolicy) != "compact" {
+	setsPolicy := isNew || t.updates(state.CleanupPolicy)
+	if kind.Compacted && setsPolicy && t.cleanupPolicy() != "compact" {
 		harm = append(harm, kind.Owner+` does not start unless the topic's cleanup.policy is "compact".`)
 	}
 	if len(harm) > 0 {
@@ -182,17 +197,26 @@ func harmToOwner(t *topicChange) {
 		f := t.describe("special_topic", strings.TrimSuffix(harm[0], "."), harm[1:]...)
 		f.edit, f.Source = t.editOf(attribute), t.cluster.source(t.Topic, attribute)
 		if attribute == "partitions" && kind.SinglePartition {
-			f.Remedies = []diag.Remedy{{Purpose: "To give the topic exactly one partition", In: "its block", Declare: "partitions = 1"}}
+			f.Remedies = []diag.Remedy{inTopicBlock("To give the topic exactly one partition", "partitions = 1")}
 		}
 	}
 }
 
 const partitionsStay = "Partitions cannot be removed later."
 
+// inTopicBlock returns the remedy of adding a line to the block of the finding's topic.
+func inTopicBlock(purpose, line string) diag.Remedy {
+	return diag.Remedy{Purpose: purpose, In: "its block", Declare: line}
+}
+
+// cleanupPolicy returns the topic's cleanup.policy after the change. The topic must not be deleted.
+func (t *topicChange) cleanupPolicy() string { return t.cluster.value(t.after, state.CleanupPolicy) }
+
 // movesKeys reports whether a topic gets more partitions, and its records can have keys.
 func (t *topicChange) movesKeys() bool {
 	block := t.cluster.config.Topic(t.Topic)
-	return t.grows() && (block == nil || !block.IsKeyless() || state.Compacts(t.cluster.value(t.after, state.CleanupPolicy)))
+	isKeyless := block != nil && block.IsKeyless()
+	return t.grows() && (!isKeyless || state.Compacts(t.cleanupPolicy()))
 }
 
 // remappedKeys says that records with keys go to other partitions than before, because producers choose by
@@ -201,15 +225,17 @@ func remappedKeys(t *topicChange) {
 	if !t.movesKeys() {
 		return
 	}
-	compacted := state.Compacts(t.cluster.value(t.after, state.CleanupPolicy))
-	f := t.describe("keys_remapped",
-		fmt.Sprintf("With %d partitions instead of %d, existing keys map to different partitions", t.Partitions.After, t.Partitions.Before),
+	compacted := state.Compacts(t.cleanupPolicy())
+	effect := fmt.Sprintf("With %d partitions instead of %d, existing keys map to different partitions",
+		t.Partitions.After, t.Partitions.Before)
+	f := t.describe("keys_remapped", effect,
 		"A key's new records can be read before its older ones, and stateful consumers may lose track of keys.",
-		sentenceIf(compacted, "The topic is compacted, so the old partitions also keep the last value of each of these keys."),
+		sentenceIf(compacted,
+			"The topic is compacted, so the old partitions also keep the last value of each of these keys."),
 		partitionsStay)
 	f.edit = "partitions"
 	if !compacted && !t.isKeyed() {
-		f.Remedies = append(f.Remedies, diag.Remedy{Purpose: "If the topic's records have no keys", In: "its block", Declare: "keyed = false"})
+		f.Remedies = append(f.Remedies, inTopicBlock("If the topic's records have no keys", "keyed = false"))
 	}
 }
 
@@ -220,8 +246,8 @@ func lowerMinISR(t *topicChange) {
 		return
 	}
 	if before, after := t.cluster.minISR(t.before), t.cluster.minISR(t.after); after < before && after > 0 {
-		t.describe("min_isr_lowered", fmt.Sprintf(
-			"min.insync.replicas is lowered from %d to %d: Kafka then confirms writes with acks=all even if fewer replicas have them", before, after))
+		t.describe("min_isr_lowered", fmt.Sprintf("min.insync.replicas is lowered from %d to %d: "+
+			"Kafka then confirms writes with acks=all even if fewer replicas have them", before, after))
 	}
 }
 
@@ -229,7 +255,8 @@ func lowerMinISR(t *topicChange) {
 // counts a move's new replicas when it caps that config. Package clustertest tests this on real Kafka.
 func temporaryMinISR(t *topicChange) {
 	if h := t.temporaryMinISR; h != nil {
-		t.describe("min_isr_held", fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before),
+		effect := fmt.Sprintf("apply holds min.insync.replicas at %d instead of %d during the copies", h.Value, h.Before)
+		t.describe("min_isr_held", effect,
 			"Otherwise Kafka would refuse writes with acks=all until they end.",
 			sentenceIf(h.Weakened > 0, "This weakens %s with more replicas: meanwhile, writes need only %s in sync.",
 				phrase.Count(h.Weakened, "other partition"), phrase.Count(h.Value, "replica")))
@@ -242,8 +269,9 @@ func dataLoss(t *topicChange) {
 	for i := range t.Config {
 		if k := &t.Config[i]; k.LosesData() {
 			effective := t.configs.Describe(k.Name)
+			showsSize := t.before.HasRemoteData() && t.before.Size().Known
 			t.describe(lossCode(k), fmt.Sprintf("Deletes %s: %s", k.DataLoss, effective.Words()),
-				sentenceIf(t.before.HasRemoteData() && t.before.Size().Known, "The topic has %s%s.", phrase.Bytes(t.before.Size().Bytes), remoteWords(t.before)),
+				sentenceIf(showsSize, "The topic has %s.", SizeWords(t.before)),
 				sentenceIf(!t.AllowDataLoss, "To allow this, add this line to the topic's block: %s", t.NeededConsent().Line()))
 		}
 	}
@@ -276,17 +304,20 @@ func deletion(t *topicChange) {
 		return
 	}
 	isMoving := slices.ContainsFunc(t.before.Partitions, func(p state.Partition) bool { return p.InFlight() })
+	limit := phrase.Bytes(*t.MaxBytes) + sentenceIf(t.before.HasRemoteData(), " on the brokers")
 	t.describe("topic_deleted", fmt.Sprintf("Deletes all records (%s)", SizeWords(t.before)),
 		sentenceIf(isMoving, "One of its partitions is being moved."),
-		sentenceIf(*t.MaxBytes > size.Bytes, "Your max_bytes allows deleting up to %s%s.", phrase.Bytes(*t.MaxBytes), sentenceIf(t.before.HasRemoteData(), " on the brokers")))
+		sentenceIf(*t.MaxBytes > size.Bytes, "Your max_bytes allows deleting up to %s.", limit))
 }
 
 // lowerRedundancy warns of a lower replication factor. If the factor stays, it warns of pins that remove replicas.
 func lowerRedundancy(t *topicChange) {
 	if factor := t.ReplicationFactor; factor != nil {
 		if t.Action == plans.Update && factor.After < factor.Before {
-			t.describe("redundancy_lowered", fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After),
-				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too.")).edit = redundancy
+			effect := fmt.Sprintf("The replication factor is lowered from %d to %d", factor.Before, factor.After)
+			f := t.describe("redundancy_lowered", effect,
+				sentenceIf(factor.After == 1, "If a broker is lost, all of its partitions are lost, too."))
+			f.edit = redundancy
 		}
 		return
 	}
@@ -294,7 +325,8 @@ func lowerRedundancy(t *topicChange) {
 		return len(a.After) < len(a.Before) && slices.Contains(a.Reasons, plans.ReasonPin)
 	}
 	if which := t.countPartitions(shrinks); which != "" {
-		t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now").edit = redundancy
+		f := t.describe("redundancy_lowered", which+" will be pinned to fewer replicas than now")
+		f.edit = redundancy
 	}
 }
 
@@ -305,7 +337,8 @@ func (t *topicChange) countPartitions(holds func(a *plans.Assignment) bool) stri
 	first := state.TopicPartition{Topic: t.Topic}
 	for i := range t.Assignments {
 		if a := &t.Assignments[i]; len(a.Before) > 0 && holds(a) {
-			if n++; n == 1 {
+			n++
+			if n == 1 {
 				first.Partition = a.Partition
 			}
 		}
@@ -330,7 +363,8 @@ func lowerRackDiversity(t *topicChange) {
 	}
 	losesRack := func(a *plans.Assignment) bool { return countRacks(a.After) < min(countRacks(a.Before), len(a.After)) }
 	if which := t.countPartitions(losesRack); which != "" {
-		t.describe("rack_diversity_lowered", which+" will span fewer racks than now, so a rack failure takes more replicas down")
+		t.describe("rack_diversity_lowered",
+			which+" will span fewer racks than now, so a rack failure takes more replicas down")
 	}
 }
 
@@ -355,18 +389,19 @@ func mayNotComplete(t *topicChange) {
 		return lagging >= 0
 	})
 	if which != "" {
-		t.describe("may_not_complete", fmt.Sprintf("%s will keep a replica on broker %d that is dead or out of sync", which, broker),
-			"The move may not finish until that replica is in sync.")
+		effect := fmt.Sprintf("%s will keep a replica on broker %d that is dead or out of sync", which, broker)
+		t.describe("may_not_complete", effect, "The move may not finish until that replica is in sync.")
 	}
 }
 
 // copiesWithoutLeader names the partitions to copy that have no live leader. Kafka copies only from the leader,
 // as seen on Kafka 4.3.
 func copiesWithoutLeader(t *topicChange) {
-	which := t.countPartitions(func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) })
-	if which != "" {
+	lacksSource := func(a *plans.Assignment) bool { return a.Copies() > 0 && !t.cluster.alive.Get(a.LeaderBefore) }
+	if which := t.countPartitions(lacksSource); which != "" {
 		t.describe("may_not_complete", which+" without a live leader cannot be copied",
-			"The move waits until an in-sync replica is back. Moving does not rescue data that is only on brokers that are down.")
+			"The move waits until an in-sync replica is back. "+
+				"Moving does not rescue data that is only on brokers that are down.")
 	}
 }
 
@@ -377,11 +412,15 @@ func otherFactorOfNewPartitions(t *topicChange) {
 		return
 	}
 	existing := len(t.before.Partitions)
-	usual, added := (&state.Topic{Partitions: t.after.Partitions[:existing]}).UsualFactor(), len(t.after.Partitions[existing].Target())
+	oldPartitions := state.Topic{Partitions: t.after.Partitions[:existing]}
+	usual := oldPartitions.UsualFactor()
+	added := len(t.after.Partitions[existing].Target())
 	if usual > 0 && added != usual {
 		f := t.cluster.aboutTopic("growth_factor", t.Topic, "partitions", "",
-			"Kafka gives new partitions as many replicas as partition 0. To give all partitions the same number, declare replication_factor.")
-		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d", t.Topic, phrase.Count(added, "replica"), usual)
+			"Kafka gives new partitions as many replicas as partition 0. "+
+				"To give all partitions the same number, declare replication_factor.")
+		f.Summary = fmt.Sprintf("New partitions of topic %q get %s, but most have %d",
+			t.Topic, phrase.Count(added, "replica"), usual)
 		t.found = append(t.found, *f)
 	}
 }

@@ -38,8 +38,8 @@ func deletedInUse(t *topicChange) {
 	if t.Action != plans.Delete {
 		return
 	}
-	if u := t.users(); u.describeClients() != "" {
-		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", u.describeClients(), "Stop or move these clients first.")
+	if clients := t.users().describeClients(); clients != "" {
+		t.warn("deleted_topic_in_use", "", "will be deleted, but is in use", clients, "Stop or move these clients first.")
 	}
 }
 
@@ -51,22 +51,31 @@ func grownInUse(t *topicChange) {
 		return
 	}
 	u := t.users()
+	fallsShort := func(name string) bool {
+		internal := t.cluster.snapshot.Topic(name)
+		if internal == nil {
+			return false
+		}
+		partitions := len(internal.Partitions)
+		return t.Partitions.Before <= partitions && partitions < t.Partitions.After
+	}
 	for _, app := range u.Streams {
-		i := slices.IndexFunc(app.Topics, func(name string) bool {
-			internal := t.cluster.snapshot.Topic(name)
-			return internal != nil && len(internal.Partitions) >= t.Partitions.Before && len(internal.Partitions) < t.Partitions.After
-		})
-		if i >= 0 {
-			t.warn("streams_input_grows", "partitions", fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID),
-				fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.", app.ID, app.Topics[i]),
-				partitionsStay, "Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
+		if i := slices.IndexFunc(app.Topics, fallsShort); i >= 0 {
+			problem := fmt.Sprintf("gets more partitions, which stops the Kafka Streams application %q", app.ID)
+			guess := fmt.Sprintf("This is a guess from names: group %q reads the topic, and %q looks like its internal topic.",
+				app.ID, app.Topics[i])
+			t.warn("streams_input_grows", "partitions", problem, guess, partitionsStay,
+				"Stop the application first, and reset it with kafka-streams-application-reset, which deletes its state.")
 		}
 	}
 	// According to Kafka's documentation, consumers notice a new partition only after metadata.max.age.ms.
-	late := sentenceIf(len(u.Groups) > 0, "Consumers with auto.offset.reset=latest may skip the first 5 minutes of records in a new partition.")
-	if late != "" || (t.movesKeys() && u.describeClients() != "") {
-		f := t.warn("grown_topic_in_use", "partitions", "gets more partitions while it is in use", u.describeClients(), late, partitionsStay)
-		f.addition = []string{u.describeClients(), late}
+	late := sentenceIf(len(u.Groups) > 0,
+		"Consumers with auto.offset.reset=latest may skip the first 5 minutes of records in a new partition.")
+	clients := u.describeClients()
+	if late != "" || (t.movesKeys() && clients != "") {
+		const problem = "gets more partitions while it is in use"
+		f := t.warn("grown_topic_in_use", "partitions", problem, clients, late, partitionsStay)
+		f.addition = []string{clients, late}
 	}
 }
 
@@ -80,9 +89,10 @@ func unreadRecords(t *topicChange) {
 	behind := map[string]bool{}
 	for j := range t.before.Partitions {
 		if p := &t.before.Partitions[j]; p.Offsets != nil {
-			kept := t.keptShare(p)
+			records := t.before.Lag(p, 0)
+			kept := math.Round(t.keptShare(p) * float64(records))
 			for group, at := range p.Offsets.Committed {
-				if float64(t.before.Lag(p, at)) > math.Round(kept*float64(t.before.Lag(p, 0))) {
+				if unread := t.before.Lag(p, at); float64(unread) > kept {
 					behind[group] = true
 				}
 			}
@@ -115,7 +125,8 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 		if p.WriteRate.Known && !p.WriteRate.Approximate && p.WriteRate.BytesPerSecond != 1 {
 			return share
 		}
-		if oldest, known := t.configs.Before.Number(state.RetentionMs); known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
+		oldest, known := t.configs.Before.Number(state.RetentionMs)
+		if known && oldest > 0 && t.configs.Before.Has(state.CleanupPolicy, "delete") {
 			return min(share, ms/float64(oldest))
 		}
 		return 0
@@ -131,7 +142,8 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 			case plans.LossUnknown:
 				kept = 0
 			case plans.LossOfTieredStorage:
-				kept = math.Min(kept, float64(t.before.Lag(p, p.Offsets.Earliest))/float64(max(1, t.before.Lag(p, 0))))
+				local, all := t.before.Lag(p, p.Offsets.Earliest), t.before.Lag(p, 0)
+				kept = math.Min(kept, float64(local)/float64(max(1, all)))
 			case plans.LossByElection: // Catching up does not protect a consumer from an election.
 			}
 		}
@@ -142,17 +154,21 @@ func (t *topicChange) keptShare(p *state.Partition) float64 {
 // warnProducers adds a finding about records that Kafka will refuse, unless nobody seems to write the topic.
 func (t *topicChange) warnProducers(code, key, problem, advice string, remedies ...diag.Remedy) {
 	if u := t.users(); u.mayBeWritten(t.before) {
-		t.warn(code, "config."+key, problem, u.describeProducers(), sentenceIf(!u.Writes.Known, "Its traffic was not measured."), advice).Remedies = remedies
+		unmeasured := sentenceIf(!u.Writes.Known, "Its traffic was not measured.")
+		f := t.warn(code, "config."+key, problem, u.describeProducers(), unmeasured, advice)
+		f.Remedies = remedies
 	}
 }
 
 // keylessRecords warns if a topic becomes compacted. Kafka then refuses each batch that has a record
 // without a key (LogValidator).
 func keylessRecords(t *topicChange) {
-	gainsCompaction := !t.configs.Before.Has(state.CleanupPolicy, "compact") && t.configs.After.Has(state.CleanupPolicy, "compact")
+	wasCompacted := t.configs.Before.Has(state.CleanupPolicy, "compact")
+	gainsCompaction := !wasCompacted && t.configs.After.Has(state.CleanupPolicy, "compact")
 	if t.updates(state.CleanupPolicy) && gainsCompaction && !t.isKeyed() {
-		t.warnProducers("keyless_records_refused", state.CleanupPolicy, "becomes compacted, so Kafka will refuse records without a key", "",
-			diag.Remedy{Purpose: "Once you have checked that all producers set keys", In: "its block", Declare: "keyed = true"})
+		const problem = "becomes compacted, so Kafka will refuse records without a key"
+		t.warnProducers("keyless_records_refused", state.CleanupPolicy, problem, "",
+			inTopicBlock("Once you have checked that all producers set keys", "keyed = true"))
 	}
 }
 
@@ -162,8 +178,9 @@ func lowerBatchLimit(t *topicChange) {
 	for _, key := range []string{maxBatchBytes, maxDecompressedBytes} {
 		if before, after, isLower := t.lowers(key); isLower {
 			producers := t.users().describeProducers()
-			t.describe("max_message_bytes_lowered", fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after),
-				producers, sentenceIf(producers != "" && !t.before.Internal, "Lower their batch.size and max.request.size first."))
+			effect := fmt.Sprintf("%s is lowered from %s to %s: Kafka will refuse larger batches", key, before, after)
+			t.describe("max_message_bytes_lowered", effect, producers,
+				sentenceIf(producers != "" && !t.before.Internal, "Lower their batch.size and max.request.size first."))
 		}
 	}
 }
@@ -172,8 +189,10 @@ func lowerBatchLimit(t *topicChange) {
 // max.message.bytes again afterwards (UnifiedLog.append).
 func uncompressedBatches(t *topicChange) {
 	before, _ := t.configs.Before(compression)
-	if after, _ := t.configs.After(compression); t.updates(compression) && after == "uncompressed" && before != after {
-		t.warnProducers("batches_uncompressed", compression, "will refuse batches that fit max.message.bytes only while they are compressed",
+	after, _ := t.configs.After(compression)
+	if t.updates(compression) && after == "uncompressed" && before != after {
+		t.warnProducers("batches_uncompressed", compression,
+			"will refuse batches that fit max.message.bytes only while they are compressed",
 			"If producers compress, raise max.message.bytes first.")
 	}
 }
@@ -187,12 +206,15 @@ func tooFewInSync(t *topicChange) {
 	c, refusing := t.cluster, 0
 	for i := range t.before.Partitions {
 		before, after := &t.before.Partitions[i], &t.after.Partitions[i]
-		if len(before.ISR) >= c.live.RequiredISR(before, c.minISR(t.before)) && len(after.ISR) < c.snapshot.RequiredISR(after, c.minISR(t.after)) {
+		wasWritable := len(before.ISR) >= c.live.RequiredISR(before, c.minISR(t.before))
+		isWritable := len(after.ISR) >= c.snapshot.RequiredISR(after, c.minISR(t.after))
+		if wasWritable && !isWritable {
 			refusing++
 		}
 	}
 	if refusing > 0 {
-		t.warnProducers("writes_refused", state.MinISRConfig, "will refuse acks=all writes to "+phrase.Count(refusing, "partition"),
+		problem := "will refuse acks=all writes to " + phrase.Count(refusing, "partition")
+		t.warnProducers("writes_refused", state.MinISRConfig, problem,
 			"Too few replicas are in sync for the new min.insync.replicas. Wait for them, or add replicas first.")
 	}
 }
@@ -221,9 +243,12 @@ func refusedTimestamps(t *topicChange) {
 		{maxPastMs, "in the past"}, {maxFutureMs, "in the future"}, {maxDifferenceMs, "from the broker's time"},
 	} {
 		value, _ := t.configs.After(limit.key)
-		if _, _, isLower := t.lowers(limit.key); isLower || (beginsToApply && plans.ParseLimit(value) < math.MaxInt64) {
+		_, _, isLower := t.lowers(limit.key)
+		isLimited := plans.ParseLimit(value) < math.MaxInt64
+		if isLower || (beginsToApply && isLimited) {
+			distance := plans.ConfigWords(state.RetentionMs, value)
 			t.warnProducers("timestamps_refused", limit.key,
-				fmt.Sprintf("will refuse records with timestamps more than %s %s", plans.ConfigWords(state.RetentionMs, value), limit.direction),
+				fmt.Sprintf("will refuse records with timestamps more than %s %s", distance, limit.direction),
 				"Kafka Streams and MirrorMaker keep the timestamps of their input. Check the timestamps that producers send first.")
 		}
 	}

@@ -67,7 +67,10 @@ func configsWithoutEffect(c *cluster) (found []Finding) {
 			if len(keys) == 0 {
 				continue
 			}
-			if value, known := c.inheritance.Effective(t.Config, condition.on); (known || condition.on == state.RemoteStorage) && !condition.holds(value) {
+			value, known := c.inheritance.Effective(t.Config, condition.on)
+			// A cluster that does not report remote.storage.enable has no tiered storage.
+			canJudge := known || condition.on == state.RemoteStorage
+			if canJudge && !condition.holds(value) {
 				f := c.aboutTopic("config_without_effect", t.Name, "config."+keys[0],
 					fmt.Sprintf("ignores %s, because %s is %q", strings.Join(keys, " and "), condition.on, c.value(t, condition.on)),
 					condition.advice+" Otherwise remove the line.")
@@ -111,14 +114,16 @@ func smallSegment(c *cluster, t *state.Topic) *Finding {
 	// Kafka's default for max.message.bytes exceeds its smallest segment by these bytes, which must not cause a
 	// finding.
 	const batchHeader = 12
-	segment, batch := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes))), int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
+	segment := int64(topicconfig.IntValue(c.value(t, state.SegmentBytes)))
+	batch := int64(topicconfig.IntValue(c.value(t, maxBatchBytes)))
 	if segment == 0 || segment+batchHeader >= batch {
 		return nil
 	}
-	f := c.aboutTopic("segment_below_batch", t.Name, "config."+state.SegmentBytes,
-		fmt.Sprintf("has %s (%s) below %s (%s)", state.SegmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch)),
-		"Kafka refuses a batch that is larger than a segment. A new replica cannot copy such a batch either, and never gets in sync. "+
-			"Raise segment.bytes.")
+	problem := fmt.Sprintf("has %s (%s) below %s (%s)",
+		state.SegmentBytes, phrase.Bytes(segment), maxBatchBytes, phrase.Bytes(batch))
+	f := c.aboutTopic("segment_below_batch", t.Name, "config."+state.SegmentBytes, problem,
+		"Kafka refuses a batch that is larger than a segment. "+
+			"A new replica cannot copy such a batch either, and never gets in sync. Raise segment.bytes.")
 	f.figure = figure{value: batch - segment, words: phrase.Bytes(segment) + " and " + phrase.Bytes(batch)}
 	return f
 }
@@ -138,7 +143,8 @@ func configsOfKafka3(c *cluster) (found []Finding) {
 		for _, key := range slices.Sorted(maps.Keys(problems)) {
 			detail := "Kafka 4.0 has removed this config. Remove it before you upgrade."
 			if info, exists := state.TopicConfigNamed(key); exists {
-				detail = fmt.Sprintf("A broker of Kafka 4 can fail to start with it. Raise it to %.0f or more before you upgrade.", info.Valid.Min)
+				detail = fmt.Sprintf("A broker of Kafka 4 can fail to start with it. "+
+					"Raise it to %.0f or more before you upgrade.", info.Valid.Min)
 			}
 			f := c.aboutTopic("config_blocks_upgrade", t.Name, "config."+key,
 				fmt.Sprintf("has %s = %s, which Kafka 4 does not accept", key, phrase.Safe(problems[key])), detail)

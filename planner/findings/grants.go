@@ -23,44 +23,79 @@ func ineffectiveGrants(c *cluster) (found []Finding) {
 	}
 	denials := slices.DeleteFunc(slices.Clone(c.snapshot.ACLs()), func(acl state.ACL) bool { return !acl.Deny })
 	others := undeclaredPrincipals(c)
-	indexOf := map[[2]string]int{}
+	type identity struct{ code, subject string }
+	indexOf := map[identity]int{}
 	for i := range c.config.Principals {
 		block := &c.config.Principals[i]
-		add := func(code, subject string, acl state.ACL, topic, summary, detail string) {
-			key := [2]string{code, subject}
-			if _, exists := indexOf[key]; !exists {
-				indexOf[key] = len(found)
-				found = append(found, Finding{Code: code, Address: plans.AccessAddress(c.config.GranteeOf(acl)), Source: block.Source,
-					Summary: summary, Detail: detail, subject: subject, topic: topic})
-			}
-			f := &found[indexOf[key]]
-			f.settings = append(f.settings, plans.ACLKey(acl))
-		}
 		meant := usualSpelling(block.Name, others)
 		for _, acl := range block.ACLs {
-			if meant != block.Name {
-				add("principal_misspelt", block.Name, acl, "", fmt.Sprintf("Principal %q probably matches no client", block.Name),
-					fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant))
-			}
-			if advice := hostAdvice(acl.Host); advice != "" {
-				add("principal_misspelt", block.Name+" "+acl.Host, acl, "", fmt.Sprintf("Host %q of principal %q matches no client", acl.Host, block.Name), advice)
-			}
-			if acl.Deny {
-				continue
-			}
-			if c.lacksTopicOf(acl) {
-				why, advice := "does not exist and is not declared", ""
-				if c.live.Topic(acl.Name) != nil {
-					why, advice = "will be deleted", "The ACL would also apply to a future topic with that name. Remove the topic from the principal block."
+			// ACLs with the same mistake share one finding, which lists them all in its settings.
+			for _, f := range slices.Concat(misspellings(block.Name, meant, acl), c.uselessGrant(acl, denials)) {
+				id := identity{f.Code, f.subject}
+				if _, exists := indexOf[id]; !exists {
+					indexOf[id] = len(found)
+					f.Address, f.Source = plans.AccessAddress(c.config.GranteeOf(acl)), block.Source
+					found = append(found, f)
 				}
-				add("grant_without_topic", acl.Principal+" "+acl.Name, acl, acl.Name,
-					fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why), advice)
-			}
-			if j := slices.IndexFunc(denials, func(deny state.ACL) bool { return deny.Covers(acl.Resource) && deny.Matches(acl.Attempt()) }); j >= 0 {
-				add("grant_denied", acl.Principal+" "+acl.String(), acl, "", fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
-					fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", denials[j].Principal, denials[j]))
+				shared := &found[indexOf[id]]
+				shared.settings = append(shared.settings, plans.ACLKey(acl))
 			}
 		}
+	}
+	return found
+}
+
+// misspellings names the principal and the host of an ACL if they match no client. The argument meant is the usual
+// spelling of the principal. The findings have no address yet.
+func misspellings(principal, meant string, acl state.ACL) (found []Finding) {
+	if meant != principal {
+		found = append(found, Finding{
+			Code:    "principal_misspelt",
+			Summary: fmt.Sprintf("Principal %q probably matches no client", principal),
+			Detail:  fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant),
+			subject: principal,
+		})
+	}
+	if advice := hostAdvice(acl.Host); advice != "" {
+		found = append(found, Finding{
+			Code:    "principal_misspelt",
+			Summary: fmt.Sprintf("Host %q of principal %q matches no client", acl.Host, principal),
+			Detail:  advice,
+			subject: principal + " " + acl.Host,
+		})
+	}
+	return found
+}
+
+// uselessGrant names an ALLOW rule if its topic is missing, or if one of the denials overrides it. The findings
+// have no address yet.
+func (c *cluster) uselessGrant(acl state.ACL, denials []state.ACL) (found []Finding) {
+	if acl.Deny {
+		return nil
+	}
+	if c.lacksTopicOf(acl) {
+		why, advice := "does not exist and is not declared", ""
+		if c.live.Topic(acl.Name) != nil {
+			why = "will be deleted"
+			advice = "The ACL would also apply to a future topic with that name. Remove the topic from the principal block."
+		}
+		found = append(found, Finding{
+			Code:    "grant_without_topic",
+			Summary: fmt.Sprintf("Principal %q has access to topic %q, which %s", acl.Principal, acl.Name, why),
+			Detail:  advice,
+			subject: acl.Principal + " " + acl.Name,
+			topic:   acl.Name,
+		})
+	}
+	overrides := func(deny state.ACL) bool { return deny.Covers(acl.Resource) && deny.Matches(acl.Attempt()) }
+	if i := slices.IndexFunc(denials, overrides); i >= 0 {
+		deny := denials[i]
+		found = append(found, Finding{
+			Code:    "grant_denied",
+			Summary: fmt.Sprintf("Principal %q is denied %s", acl.Principal, acl),
+			Detail:  fmt.Sprintf("%q has %s, and a DENY wins over every grant. Remove one of the two.", deny.Principal, deny),
+			subject: acl.Principal + " " + acl.String(),
+		})
 	}
 	return found
 }
@@ -91,7 +126,8 @@ func readersWithoutGroup(c *cluster) (found []Finding) {
 			Address: plans.AccessAddress(c.config.GranteeOf(read)),
 			Source:  block.Source,
 			Summary: fmt.Sprintf("Principal %q can read %s, but cannot use any consumer group", block.Name, read.Words()),
-			Detail:  "Its consumers will fail when they join a group or commit offsets. Add the group's name to `groups` in the principal block.",
+			Detail: "Its consumers will fail when they join a group or commit offsets. " +
+				"Add the group's name to `groups` in the principal block.",
 			subject: block.Name,
 		})
 	}
@@ -107,12 +143,14 @@ func hostAdvice(host string) string {
 	case host == state.Wildcard, network.IsValid(), err == nil && (address.Is4() || address.Zone() != ""):
 		return ""
 	case err != nil:
-		return "Kafka compares it with the IP address of a client, and knows no names or patterns. List the addresses instead."
+		return "Kafka compares it with the IP address of a client, and knows no names or patterns. " +
+			"List the addresses instead."
 	}
 	spelling := address.Unmap().String()
 	if !address.Is4In6() {
 		groups := strings.Split(address.StringExpanded(), ":")
-		spelling = strings.Join(lists.Map(groups, func(group string) string { return cmp.Or(strings.TrimLeft(group, "0"), "0") }), ":")
+		withoutLeadingZeros := func(group string) string { return cmp.Or(strings.TrimLeft(group, "0"), "0") }
+		spelling = strings.Join(lists.Map(groups, withoutLeadingZeros), ":")
 	}
 	return sentenceIf(spelling != host, "Kafka compares addresses as text. Write it as %q.", spelling)
 }
@@ -129,8 +167,9 @@ func (c *cluster) lacksTopicOf(acl state.ACL) bool {
 		return false
 	}
 	mayBeHidden := c.snapshot.IsUnread(state.PartTopic, state.PartTopicList, state.PartReplicas)
+	createsTopic := func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) }
 	canCreate := slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
-		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a.Allows(state.OpCreate, acl.Resource) })
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, createsTopic)
 	})
 	isDeclaredAbsent := d.Mentions(acl.Name)
 	return isDeclaredAbsent || (!mayBeHidden && !canCreate)
@@ -193,7 +232,8 @@ func removedDenials(c *cluster) (found []Finding) {
 				Code:    "wide_access",
 				Address: plans.AccessAddress(c.config.GranteeOf(acl)),
 				Summary: fmt.Sprintf("Principal %q gets wider access: %s is removed", acl.Principal, acl),
-				Detail:  "This DENY rule will no longer override any ALLOW rules. To keep the DENY rule, declare it in the principal's block.",
+				Detail: "This DENY rule will no longer override any ALLOW rules. " +
+					"To keep the DENY rule, declare it in the principal's block.",
 				subject: acl.Principal + " " + acl.String(),
 			})
 		}

@@ -114,7 +114,8 @@ func electionAdvice(d *config.Desired, s *state.Snapshot, partitions []state.Top
 }
 
 // demotedAmongPreferred returns the preferred leaders of the given partitions that have leaders = false, sorted.
-func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) (demoted []state.BrokerID) {
+func demotedAmongPreferred(d *config.Desired, s *state.Snapshot, partitions []state.TopicPartition) []state.BrokerID {
+	var demoted []state.BrokerID
 	for _, tp := range partitions {
 		if p := s.Partition(tp); d.DeclaredBroker(p.Replicas[0]).NoLeaders && !d.DeclaredBroker(p.Leader).NoLeaders {
 			demoted = state.Union(demoted, p.Replicas[0])

@@ -63,7 +63,12 @@ func (r retained) String() string {
 	if r.seconds >= longestAge.Seconds() {
 		return "no limit"
 	}
-	return fmt.Sprintf("%s (%s%s)", r.age(), phrase.Bytes(int64(min(r.bytes, 1<<62))), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
+	return fmt.Sprintf("%s (%s%s)", r.age(), byteWords(r.bytes), sentenceIf(r.bySize, ", by "+state.RetentionBytes))
+}
+
+// byteWords formats a calculated size, which can be infinite or too large for an int64.
+func byteWords(bytes float64) string {
+	return phrase.Bytes(int64(min(bytes, 1<<62)))
 }
 
 // retentionLimits returns the limits of a topic before and after a plan. It returns false unless cleanup.policy is
@@ -84,8 +89,11 @@ func retentionInEffect(c *cluster, before, after *state.Topic) string {
 		return ""
 	}
 	writes := UsersOf(before).Writes
-	return sentenceIf(writes.Known && writes.BytesPerSecond > 0, "%s -> %s at %s%s/s",
-		retainedBy(was, before), retainedBy(now, before), sentenceIf(writes.Approximate, "~"), phrase.Bytes(writes.BytesPerSecond))
+	if !writes.Known || writes.BytesPerSecond <= 0 {
+		return ""
+	}
+	rate := sentenceIf(writes.Approximate, "~") + phrase.Bytes(writes.BytesPerSecond)
+	return fmt.Sprintf("%s -> %s at %s/s", retainedBy(was, before), retainedBy(now, before), rate)
 }
 
 // cappedRetention warns if retention.ms rises, but retention.bytes deletes records sooner.
@@ -95,14 +103,15 @@ func cappedRetention(t *topicChange) {
 	}
 	was, now, apply := retentionLimits(t.cluster, t.before, t.after)
 	// If an edit makes retention.ms unlimited and also changes retention.bytes, the size limit is intended.
-	if !apply || now.Seconds <= was.Seconds || (math.IsInf(now.Seconds, 1) && now.Bytes != was.Bytes) {
+	isIntended := math.IsInf(now.Seconds, 1) && now.Bytes != was.Bytes
+	if !apply || now.Seconds <= was.Seconds || isIntended {
 		return
 	}
 	isAtLimit := func(p state.Partition) bool { return !p.WriteRate.Known && now.IsReachedBy(t.before.WholeSize(&p)) }
-	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", phrase.Bytes(int64(min(now.Bytes, 1<<62))))
+	why := fmt.Sprintf("retention.bytes limits each partition to %s. Raise that limit, too.", byteWords(now.Bytes))
 	if kept := retainedBy(now, t.before); kept.seconds < 0.9*min(now.Seconds, longestAge.Seconds()) {
-		t.warn("retention_capped", "config."+state.RetentionMs, "keeps records for only "+kept.age()+", although retention.ms rises",
-			UsersOf(t.before).describeProducers(), why)
+		problem := "keeps records for only " + kept.age() + ", although retention.ms rises"
+		t.warn("retention_capped", "config."+state.RetentionMs, problem, UsersOf(t.before).describeProducers(), why)
 	} else if slices.ContainsFunc(t.before.Partitions, isAtLimit) {
 		t.warn("retention_capped", "config."+state.RetentionMs, "keeps no more records, although retention.ms rises", why)
 	}

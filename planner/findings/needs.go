@@ -103,7 +103,7 @@ func clusterCodes(d *config.Desired, p *plans.Plan) (codes []string) {
 	}
 	for _, c := range p.Values {
 		codes = append(codes, "limits_ballast")
-		if c.Cause == "" && slices.ContainsFunc(c.Values, func(v plans.ValueEdit) bool { return v.Name == state.ProducerRate || v.Name == state.ConsumerRate }) {
+		if c.Cause == "" && slices.ContainsFunc(c.Values, isByteRate) {
 			codes = append(codes, "quota_throttles")
 		}
 	}
@@ -156,7 +156,9 @@ func needsSpace(c *plans.Change, configs plans.ConfigTransition) bool {
 		value, _ := configs.After(key)
 		return plans.ParseLimit(value) < math.MaxInt64
 	}
-	if hasCopies(c) || (c.Action != plans.Delete && c.Partitions != nil && (hasLimit(state.RetentionBytes) || hasLimit(state.LocalRetentionBytes))) {
+	addsPartitions := c.Action != plans.Delete && c.Partitions != nil
+	isLimitedBySize := hasLimit(state.RetentionBytes) || hasLimit(state.LocalRetentionBytes)
+	if hasCopies(c) || (addsPartitions && isLimitedBySize) {
 		return true
 	}
 	return c.Action == plans.Update && slices.ContainsFunc(c.Config, func(k plans.ConfigChange) bool {

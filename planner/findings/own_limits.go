@@ -30,7 +30,7 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, change := range p.Values {
 		for _, v := range change.Values {
 			least := ownLimits[v.Name]
-			if c.config.Journal.Backend == config.KafkaJournal && (v.Name == state.ProducerRate || v.Name == state.ConsumerRate) {
+			if c.config.Journal.Backend == config.KafkaJournal && isByteRate(v) {
 				least = minJournalRate
 			}
 			if limit := loweredOwnLimit(c, change.Entity, &v); limit.limit() < least {
@@ -43,6 +43,11 @@ func limitsOfBallast(c *cluster, p *plans.Plan) (found []Finding) {
 		}
 	}
 	return found
+}
+
+// isByteRate reports whether an edit is about the quota for producing or for consuming.
+func isByteRate(v plans.ValueEdit) bool {
+	return v.Name == state.ProducerRate || v.Name == state.ConsumerRate
 }
 
 // loweredOwnLimit returns the limit that applies to ballast after an edit. It returns no limit unless the edit lowers

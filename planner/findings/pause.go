@@ -18,7 +18,8 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 	for _, id := range s.LiveBrokers() {
 		for _, disk := range separateDisks(forecast.Broker(id)) {
 			if *disk.Percent(max(disk.Used, disk.UsedAt(length))) >= unguardedPercent {
-				filling = append(filling, fmt.Sprintf("broker %d%s (%s free)", id, sentenceIf(disk.Path != "", " %q", disk.Path), phrase.Bytes(disk.Capacity-disk.Used)))
+				name := fmt.Sprintf("broker %d", id) + sentenceIf(disk.Path != "", " %q", disk.Path)
+				filling = append(filling, fmt.Sprintf("%s (%s free)", name, phrase.Bytes(disk.Capacity-disk.Used)))
 			}
 		}
 	}
@@ -26,12 +27,14 @@ func UnguardedDisks(d *config.Desired, s *state.Snapshot, length time.Duration) 
 		found = append(found, Finding{
 			Code:    "disk_will_fill",
 			Summary: "These disks could fill during the pause: " + phrase.List("%s", filling),
-			Detail:  "ballast does not watch them during a pause, and a pause holds back the moves that would free space. Watch them, and cancel any copies to them.",
+			Detail: "ballast does not watch them during a pause, and a pause holds back the moves that would free space. " +
+				"Watch them, and cancel any copies to them.",
 		})
 	}
 	var unknown []state.BrokerID
+	lacksForecast := func(id state.BrokerID) bool { return forecast.Broker(id) == nil }
 	for _, p := range s.Partitions {
-		unknown = state.Union(unknown, lists.Filter(p.Adding, func(id state.BrokerID) bool { return forecast.Broker(id) == nil })...)
+		unknown = state.Union(unknown, lists.Filter(p.Adding, lacksForecast)...)
 	}
 	if len(unknown) > 0 {
 		found = append(found, Finding{

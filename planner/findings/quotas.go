@@ -142,9 +142,10 @@ func throttlingQuotas(c *cluster, p *plans.Plan) (found []Finding) {
 			traffic := sentenceIf(len(throttled) > 0, "Per broker, guessed from ACLs: %s.", phrase.List("%s", throttled))
 			switch {
 			case v.After == nil && after.limit() < before.limit():
+				const advice = "Kafka takes the next quota that matches. To lift the limit, declare a high value instead."
 				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
 					fmt.Sprintf("Without %s, the limit of %s falls from %s to %s", v.Name, change.Entity.Words(), before, after),
-					joinSentences(traffic, "Kafka takes the next quota that matches. To lift the limit, declare a high value instead.")))
+					joinSentences(traffic, advice)))
 			case v.After != nil && len(throttled) > 0:
 				found = append(found, c.aboutValue("quota_throttles", change.Entity, v.Name,
 					fmt.Sprintf("%s of %s is %s, which is below the traffic", v.Name, change.Entity.Words(), after),
@@ -187,7 +188,8 @@ func commonName(principal string) string {
 
 // misspeltQuotas names the declared quotas whose principal is not spelt the way Kafka names its clients.
 func misspeltQuotas(c *cluster) (found []Finding) {
-	quotas := lists.Filter(c.config.Values, func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 })
+	limitsPrincipal := func(b config.ValueBlock) bool { return b.Principal() != "" && len(b.Values) > 0 }
+	quotas := lists.Filter(c.config.Values, limitsPrincipal)
 	if len(quotas) == 0 {
 		return nil
 	}
@@ -210,7 +212,8 @@ func misspeltQuotas(c *cluster) (found []Finding) {
 			meant = cmp.Or(spellings[commonName(meant)], meant)
 		}
 		if meant != b.Principal() && !hasACLs[b.Principal()] {
-			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", fmt.Sprintf("The %s probably limits no client", b.Words()),
+			summary := fmt.Sprintf("The %s probably limits no client", b.Words())
+			found = append(found, c.aboutValue("principal_misspelt", b.Entity, "", summary,
 				fmt.Sprintf("Kafka compares principals exactly. Did you mean %q?", meant)))
 		}
 	}

@@ -24,15 +24,18 @@ func remainsOfAbsentPrincipals(c *cluster) (found []Finding) {
 		allowed, denied := plans.SplitDenials(left)
 		f := Finding{Address: plans.AbsentKey(absent.Name).Address, Source: absent.Source, subject: absent.Name}
 		if unknown := lists.Filter(allowed, func(acl state.ACL) bool { return !config.CanDeclare(acl) }); len(unknown) > 0 {
-			f.Code, f.Summary = "principal_keeps_access", fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", unknown))
+			f.Code = "principal_keeps_access"
+			f.Summary = fmt.Sprintf("Principal %q keeps %s", absent.Name, phrase.List("%s", unknown))
 			f.Detail = "ballast does not know such rules. Remove them with kafka-acls."
 			found = append(found, f)
 		}
 		if countGrants(c.snapshot, absent.Name) == countGrants(c.live, absent.Name) {
 			continue
 		}
-		f.Code, f.Summary = "password_stays", fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
-		f.Detail = "It can still log in, and do what \"User:*\" is allowed. Remove its credentials, too: for SCRAM, use kafka-configs."
+		f.Code = "password_stays"
+		f.Summary = fmt.Sprintf("The password or certificate of principal %q stays, if it has one", absent.Name)
+		f.Detail = "It can still log in, and do what \"User:*\" is allowed. " +
+			"Remove its credentials, too: for SCRAM, use kafka-configs."
 		if len(denied) > 0 {
 			f.Detail += " Its DENY rules stay, too: " + phrase.List("%s", denied) + "."
 		}
@@ -63,12 +66,15 @@ func accessElsewhere(c *cluster) (found []Finding) {
 	loses := map[string]bool{}
 	for _, acl := range state.ACLsWithout(c.live.ACLs(), c.snapshot.ACLs()) {
 		if !acl.Deny && c.config.AbsentPrincipal(acl.Principal) == nil {
-			lost[c.config.GranteeOf(acl)], loses[acl.Principal] = true, true
+			lost[c.config.GranteeOf(acl)] = true
+			loses[acl.Principal] = true
 		}
 	}
 	for _, acl := range state.ACLsWithout(c.snapshot.ACLs(), c.live.ACLs()) {
 		// A principal that also gets new access is not being retired.
-		loses[acl.Principal] = loses[acl.Principal] && acl.Deny
+		if !acl.Deny {
+			delete(loses, acl.Principal)
+		}
 	}
 	kept := map[string][]state.ACL{}
 	for _, acl := range c.snapshot.ACLs() {

@@ -32,9 +32,15 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		}
 		topic := state.Resource{Kind: state.OnTopic, Name: t.Name}
 		add := func(principal, problem string, detail ...string) {
-			f := Finding{Code: "revoked_access_in_use", Summary: fmt.Sprintf("Principal %q %s", principal, problem), topic: t.Name,
-				Detail: joinSentences(append(detail, "The ACLs suggest that they use this principal. Stop or move them first.")...)}
-			f.edit, f.addition = "access", append([]string{f.Summary + "."}, detail...)
+			const advice = "The ACLs suggest that they use this principal. Stop or move them first."
+			f := Finding{
+				Code:    "revoked_access_in_use",
+				Summary: fmt.Sprintf("Principal %q %s", principal, problem),
+				Detail:  joinSentences(joinSentences(detail...), advice),
+				topic:   t.Name,
+				edit:    "access",
+			}
+			f.addition = append([]string{f.Summary + "."}, detail...)
 			if change := causeOf(c, changes, principal, topic); change != nil {
 				f.Address, f.Source = plans.AccessAddress(change.Grantee), change.Source
 			}
@@ -43,18 +49,21 @@ func revokedInUse(c *cluster, changes []plans.AccessChange) (found []Finding) {
 		u := UsersOf(t)
 		stopped := map[string][]Group{}
 		for _, g := range u.Groups {
-			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, state.Resource{Kind: state.OnGroup, Name: g.Name}); principal != "" {
+			group := state.Resource{Kind: state.OnGroup, Name: g.Name}
+			if principal := lockedOutPrincipal(before, after, state.OpRead, topic, group); principal != "" {
 				stopped[principal] = append(stopped[principal], g)
 			}
 		}
 		for _, principal := range slices.Sorted(maps.Keys(stopped)) {
-			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name), groupSentence(stopped[principal]))
+			add(principal, fmt.Sprintf("can no longer consume topic %q, which is in use", t.Name),
+				groupSentence(stopped[principal]))
 		}
 		if principal := lockedOutPrincipal(before, after, state.OpWrite, topic); principal != "" && u.mayBeWritten(t) {
 			if u.Writes.BytesPerSecond > 0 {
 				add(principal, fmt.Sprintf("can no longer write topic %q, which is in use", t.Name), u.describeProducers())
 			} else if slices.Contains(before.On(topic).NamedPrincipals(state.OpWrite), principal) {
-				add(principal, fmt.Sprintf("is the last principal that can write topic %q", t.Name), "Its traffic was not measured, so it can have producers.")
+				add(principal, fmt.Sprintf("is the last principal that can write topic %q", t.Name),
+					"Its traffic was not measured, so it can have producers.")
 			}
 		}
 		for _, principal := range lostTransactions {
@@ -101,12 +110,14 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 	hasAll := func(p *state.Authorizer, principal string) bool {
 		return !slices.ContainsFunc(resources, func(r state.Resource) bool { return !p.On(r).Allow(principal, op) })
 	}
-	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), func(principal string) bool { return hasAll(before, principal) })
+	hadRight := func(principal string) bool { return hasAll(before, principal) }
+	candidates := lists.Filter(slices.Sorted(maps.Keys(fit)), hadRight)
 	if len(candidates) == 0 {
 		return ""
 	}
 	likeliest := slices.MaxFunc(candidates, func(a, b string) int { return fit[a] - fit[b] })
-	if slices.ContainsFunc(candidates, func(principal string) bool { return fit[principal] == fit[likeliest] && hasAll(after, principal) }) {
+	isAlternative := func(principal string) bool { return fit[principal] == fit[likeliest] && hasAll(after, principal) }
+	if slices.ContainsFunc(candidates, isAlternative) {
 		return ""
 	}
 	return likeliest
@@ -114,7 +125,8 @@ func lockedOutPrincipal(before, after *state.Authorizer, op state.Operation, res
 
 // causeOf returns the change that takes away a principal's access to a topic. It prefers the change that
 // the topic's team has made.
-func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic state.Resource) (cause *plans.AccessChange) {
+func causeOf(c *cluster, changes []plans.AccessChange, principal string, topic state.Resource) *plans.AccessChange {
+	var cause *plans.AccessChange
 	for i := range changes {
 		switch change := &changes[i]; {
 		case change.Grantee == c.config.GranteeOf(state.ACL{Principal: principal, Resource: topic}):

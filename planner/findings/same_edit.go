@@ -27,7 +27,8 @@ func Warnings(found []Finding, ignored config.IgnoredWarnings) []diag.Diagnostic
 	var groups [][]Finding
 	byEdit := map[edit]int{}
 	// The risk of a failure comes last. If it rises for only one topic, it joins the warning about that topic.
-	found = slices.SortedStableFunc(slices.Values(found), func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) })
+	risksLast := func(a, b Finding) int { return cmp.Compare(len(a.newlyAffected), len(b.newlyAffected)) }
+	found = slices.SortedStableFunc(slices.Values(found), risksLast)
 	for _, f := range found {
 		key := edit{address: f.Address, topic: f.Topic(), name: f.edit}
 		if len(f.newlyAffected) == 1 {

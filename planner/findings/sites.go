@@ -44,7 +44,8 @@ func brokersWithoutSite(c *cluster) (found []Finding) {
 		}
 		if rack == "" {
 			f.Summary = "Brokers without a rack are in no site: " + phrase.List("%d", byRack[rack])
-			f.Detail = "ballast places no replicas until it knows the site of every broker. Set broker.rack on them, or remove the site blocks."
+			f.Detail = "ballast places no replicas until it knows the site of every broker. " +
+				"Set broker.rack on them, or remove the site blocks."
 		}
 		found = append(found, f)
 	}
@@ -69,7 +70,8 @@ func emptySites(c *cluster) (found []Finding) {
 				Source:  site.Source,
 				Summary: fmt.Sprintf("Site %q has no brokers", site.Name),
 				Detail: fmt.Sprintf("No broker is in %s. Once one joins, plans copy a share of the replicas there. "+
-					"To see that now, declare the brokers and run `ballast plan -what-if`.", phrase.NounAndList("rack", "%q", site.Racks)),
+					"To see that now, declare the brokers and run `ballast plan -what-if`.",
+					phrase.NounAndList("rack", "%q", site.Racks)),
 				subject: site.Name,
 			})
 		}

@@ -43,9 +43,10 @@ func copiesWithoutLocalRecord(t *topicChange) {
 		return len(waiting) > 0
 	})
 	if which != "" {
-		t.warn("copy_needs_local_record", "", "has "+which+" whose move will not end, because all records are in tiered storage",
-			fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.", state.SkipTieredConfig, phrase.Brokers(brokers)),
-			state.StartCopyAdvice(brokers[0]))
+		problem := "has " + which + " whose move will not end, because all records are in tiered storage"
+		why := fmt.Sprintf("With %s, a new replica waits for a local record. That affects %s.",
+			state.SkipTieredConfig, phrase.Brokers(brokers))
+		t.warn("copy_needs_local_record", "", problem, why, state.StartCopyAdvice(brokers[0]))
 	}
 }
 
@@ -60,8 +61,10 @@ func conflictingConfigs(c *cluster) (found []Finding) {
 		}
 		// If a topic's block causes the conflict, the planner has already refused it.
 		if conflicts := state.ConfigConflicts(shown, false); len(conflicts) > 0 {
-			found = append(found, *c.aboutTopic("default_conflict", t.Name, "config."+conflicts[0].Key, "has invalid configs: "+conflicts[0].Problem,
-				conflicts[0].Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle."))
+			first := conflicts[0]
+			f := c.aboutTopic("default_conflict", t.Name, "config."+first.Key, "has invalid configs: "+first.Problem,
+				first.Advice+" Until then, no other config of the topic can change, and it cannot move under a throttle.")
+			found = append(found, *f)
 		}
 	}
 	return found

@@ -23,10 +23,11 @@ func weakTopics(c *cluster) (found []Finding) {
 			continue
 		}
 		factor := t.ReplicationFactor()
-		weak := []*Finding{uncleanElection(c, t)}
+		var weak []*Finding
 		if !c.snapshot.NotOffered.Replicas {
-			weak = slices.Insert(weak, 0, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
+			weak = append(weak, fewReplicas(c, t, factor), noSpareReplica(c, t, factor))
 		}
+		weak = append(weak, uncleanElection(c, t))
 		for _, f := range weak {
 			if f != nil {
 				found = append(found, *f)
@@ -73,11 +74,11 @@ func noSpareReplica(c *cluster, t *state.Topic, factor int) *Finding {
 	const ifOneIsDown = "If one broker is down, producers with acks=all fail."
 	minISR := c.minISR(t)
 	if minISR == factor && factor > 1 {
-		f := c.aboutTopic("min_isr_equals_rf", t.Name, attribute,
-			fmt.Sprintf("has min.insync.replicas as high as the replication factor (%d)", factor),
-			ifOneIsDown)
+		asHigh := fmt.Sprintf("as high as the replication factor (%d)", factor)
+		f := c.aboutTopic("min_isr_equals_rf", t.Name, attribute, "has min.insync.replicas "+asHigh, ifOneIsDown)
 		f.Remedies = howToTurnOff(f.Code)
-		f.edit, f.addition = redundancy, []string{fmt.Sprintf("min.insync.replicas is as high as the replication factor (%d).", factor), ifOneIsDown}
+		f.edit = redundancy
+		f.addition = []string{"min.insync.replicas is " + asHigh + ".", ifOneIsDown}
 		return f
 	}
 	if minISR <= factor {
@@ -105,7 +106,8 @@ func uncleanElection(c *cluster, t *state.Topic) *Finding {
 	if !strings.EqualFold(c.value(t, state.UncleanElection), "true") {
 		return nil
 	}
-	f := c.aboutTopic("unclean_leader_election", t.Name, "config."+state.UncleanElection, "has "+state.UncleanElection+" = true",
+	f := c.aboutTopic("unclean_leader_election", t.Name, "config."+state.UncleanElection,
+		"has "+state.UncleanElection+" = true",
 		"After a failure, a replica that lacks records can become leader. Those records are then lost.")
 	f.Remedies = howToTurnOff(f.Code)
 	return f

@@ -41,7 +41,7 @@ func unevenLoad(c *cluster) []Finding {
 func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 	const maxFactor, minExcess = 1.5, 10
 	brokers = lists.Filter(brokers, func(b state.Broker) bool { return !c.config.DeclaredBroker(b.ID).NoLeaders })
-	if len(brokers) == 0 || slices.ContainsFunc(c.config.Topics, func(t config.Topic) bool { return t.Leaders.Places() > 0 }) {
+	if len(brokers) == 0 || c.hasLeaderPreference() {
 		return nil
 	}
 	counts := c.countReplicas()
@@ -52,11 +52,18 @@ func unevenLeaders(c *cluster, brokers []state.Broker) []string {
 		all += leaders(b)
 		weights += weight(b)
 	}
-	busiest := slices.MaxFunc(brokers, func(a, b state.Broker) int { return cmp.Compare(leaders(a)/weight(a), leaders(b)/weight(b)) })
-	if share := all * weight(busiest) / weights; leaders(busiest) < max(maxFactor*share, share+minExcess) {
+	load := func(b state.Broker) float64 { return leaders(b) / weight(b) }
+	busiest := slices.MaxFunc(brokers, func(a, b state.Broker) int { return cmp.Compare(load(a), load(b)) })
+	share := all * weight(busiest) / weights
+	if leaders(busiest) < max(maxFactor*share, share+minExcess) {
 		return nil
 	}
 	return []string{fmt.Sprintf("broker %d leads %.0f of %.0f partitions", busiest.ID, leaders(busiest), all)}
+}
+
+// hasLeaderPreference reports whether any declared topic says where its leaders should be.
+func (c *cluster) hasLeaderPreference() bool {
+	return slices.ContainsFunc(c.config.Topics, func(t config.Topic) bool { return t.Leaders.Places() > 0 })
 }
 
 // unevenDisks gives the range of the brokers' disk use, if it is wide.

@@ -106,7 +106,8 @@ func partWords(list []state.Unread) string {
 		}
 		nouns[owner] = append(nouns[owner], same[0].What.Noun())
 	}
-	return strings.Join(lists.Map(owners, func(owner string) string { return english.WordSeries(nouns[owner], "and") + owner }), ", and ")
+	partsOf := func(owner string) string { return english.WordSeries(nouns[owner], "and") + owner }
+	return strings.Join(lists.Map(owners, partsOf), ", and ")
 }
 
 // ownerWords says whom a part belongs to, such as " of brokers 1, 2". It returns "" for a part of the whole

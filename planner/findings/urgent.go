@@ -54,9 +54,13 @@ func incompleteRepair(p *placedPlan) []Finding {
 	if len(rest.Partitions) == 0 {
 		return nil
 	}
-	return []Finding{aboutPlan(plans.RepairIncomplete, "Too little disk space to repair "+phrase.Count(len(rest.Partitions), "partition"), joinSentences(
+	summary := "Too little disk space to repair " + phrase.Count(len(rest.Partitions), "partition")
+	unwritable := phrase.List("%s", rest.Unwritable)
+	detail := joinSentences(
 		fmt.Sprintf("The most urgent repairs get the space. These stay without their lost replicas (%s): %s.",
 			phrase.Bytes(rest.Bytes), phrase.List("%s", rest.Partitions)),
-		sentenceIf(len(rest.Unwritable) > 0, "These still refuse writes with acks=all: %s.", phrase.List("%s", rest.Unwritable)),
-		"Add brokers or free some space, and apply again.", rest.RackAdvice)).with(rest.RackRemedies...)}
+		sentenceIf(len(rest.Unwritable) > 0, "These still refuse writes with acks=all: %s.", unwritable),
+		"Add brokers or free some space, and apply again.",
+		rest.RackAdvice)
+	return []Finding{aboutPlan(plans.RepairIncomplete, summary, detail).with(rest.RackRemedies...)}
 }

@@ -61,9 +61,16 @@ func UsersOf(t *state.Topic) Users {
 	if groupsKnown {
 		u.Groups = []Group{}
 	}
-	for _, name := range lists.SortedUnique(slices.Concat(slices.Collect(maps.Keys(lags)), slices.Collect(maps.Keys(t.Members)), t.ShareGroups)) {
+	names := slices.Concat(slices.Collect(maps.Keys(lags)), slices.Collect(maps.Keys(t.Members)), t.ShareGroups)
+	for _, name := range lists.SortedUnique(names) {
 		lag, hasOffsets := lags[name]
-		u.Groups = append(u.Groups, Group{Name: name, Lag: lag, NoOffsets: !hasOffsets, Members: t.Members[name], Share: slices.Contains(t.ShareGroups, name)})
+		u.Groups = append(u.Groups, Group{
+			Name:      name,
+			Lag:       lag,
+			NoOffsets: !hasOffsets,
+			Members:   t.Members[name],
+			Share:     slices.Contains(t.ShareGroups, name),
+		})
 	}
 	slices.SortStableFunc(u.Groups, func(a, b Group) int { return cmp.Compare(b.Lag, a.Lag) })
 	return u
@@ -81,7 +88,8 @@ func sumOf(a, b state.Rate) state.Rate {
 // approximate rate of 0 can come from one quiet second, so it counts as unknown.
 func (u Users) mayBeWritten(t *state.Topic) bool {
 	hasRecords := t.Size() != state.KnownSize(0) || t.HasRemoteData()
-	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || ((!u.Writes.Known || u.Writes.Approximate) && hasRecords)
+	isRateUnknown := !u.Writes.Known || u.Writes.Approximate
+	return u.Writes.BytesPerSecond > 0 || len(u.Writers) > 0 || (isRateUnknown && hasRecords)
 }
 
 // describeClients returns a sentence for each sign that a topic is used, or "" if there is no such sign.

@@ -71,7 +71,9 @@ func overridingQuotas(e state.Entity) []state.Entity {
 			{state.QuotaPrincipal: nil},
 		}
 	}
-	return lists.Map(before, func(other state.QuotaEntity) state.Entity { return state.Entity{Block: e.Block, Name: other.String()} })
+	return lists.Map(before, func(other state.QuotaEntity) state.Entity {
+		return state.Entity{Block: e.Block, Name: other.String()}
+	})
 }
 
 // hiddenDefaults names the declared broker defaults that have no effect on a broker, because that broker has its
@@ -82,23 +84,32 @@ func hiddenDefaults(c *cluster) (found []Finding) {
 		return nil
 	}
 	for _, key := range slices.Sorted(maps.Keys(b.Values)) {
-		hiding := lists.Filter(c.snapshot.Brokers, func(broker state.Broker) bool { return broker.Config[key].Source == state.SourceBroker })
+		hasOwnValue := func(broker state.Broker) bool { return broker.Config[key].Source == state.SourceBroker }
+		hiding := lists.Filter(c.snapshot.Brokers, hasOwnValue)
 		if len(hiding) == 0 {
 			continue
 		}
 		ids := lists.Map(hiding, func(broker state.Broker) state.BrokerID { return broker.ID })
-		found = append(found, c.aboutValue("default_hidden", b.Entity, key, fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids)),
-			fmt.Sprintf("Broker %d has its own value, %s. To remove it: "+
-				"kafka-configs --bootstrap-server HOST:PORT --alter --broker %[1]d --delete-config %[3]s",
-				ids[0], plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value)), key)))
+		ownValue := plans.ValueWords(b.Entity, key, new(hiding[0].Config[key].Value))
+		summary := fmt.Sprintf("The default of %s has no effect on %s", key, phrase.Brokers(ids))
+		detail := fmt.Sprintf("Broker %d has its own value, %s. To remove it: "+
+			"kafka-configs --bootstrap-server HOST:PORT --alter --broker %[1]d --delete-config %[3]s", ids[0], ownValue, key)
+		found = append(found, c.aboutValue("default_hidden", b.Entity, key, summary, detail))
 	}
 	return found
 }
 
 // aboutValue returns a finding that points to a key of a quota or of the broker defaults.
 func (c *cluster) aboutValue(code string, e state.Entity, key, summary, detail string) Finding {
-	f := Finding{Code: code, Address: plans.EntityAddress(e), Summary: summary, Detail: detail, subject: e.Address() + " " + key}
-	f.edit, f.addition = key, []string{summary + ".", detail}
+	f := Finding{
+		Code:     code,
+		Address:  plans.EntityAddress(e),
+		Summary:  summary,
+		Detail:   detail,
+		subject:  e.Address() + " " + key,
+		edit:     key,
+		addition: []string{summary + ".", detail},
+	}
 	if b := c.config.ValueBlock(e); b != nil {
 		f.Source = b.At(key)
 	}

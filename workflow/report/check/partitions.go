@@ -26,10 +26,11 @@ var partitionWords = []struct {
 		one:  "partition refuses acks=all writes",
 		many: "partitions refuse acks=all writes",
 	}, {
-		code:   TooFewReplicas,
-		one:    "partition has fewer replicas than min.insync.replicas",
-		many:   "partitions have fewer replicas than min.insync.replicas",
-		detail: "Before Kafka 3.7, acks=all writes always fail there. Add replicas, lower the setting, or accept that: -accept TOPIC",
+		code: TooFewReplicas,
+		one:  "partition has fewer replicas than min.insync.replicas",
+		many: "partitions have fewer replicas than min.insync.replicas",
+		detail: "Before Kafka 3.7, acks=all writes always fail there. " +
+			"Add replicas, lower the setting, or accept that: -accept TOPIC",
 	}, {
 		code: WouldBeOffline,
 		one:  "partition would go offline",
@@ -83,7 +84,8 @@ func (c checker) partitionFindings() (reasons, accepted []Finding) {
 	}
 	for _, words := range partitionWords {
 		list := byCode[words.code]
-		f := Finding{Code: words.code, Summary: english.Plural(len(list), words.one, words.many), Detail: words.detail, Partitions: list}
+		summary := english.Plural(len(list), words.one, words.many)
+		f := Finding{Code: words.code, Summary: summary, Detail: words.detail, Partitions: list}
 		switch {
 		case len(list) == 0:
 		case f.Code == Accepted:
@@ -165,7 +167,8 @@ func (c checker) leaderChanges() (changes []LeaderChange) {
 	}
 	for _, b := range c.Snapshot.Brokers {
 		if gains[b.ID] > 0 {
-			changes = append(changes, LeaderChange{Broker: b.ID, Rack: b.Rack, Before: leads[b.ID], After: leads[b.ID] + gains[b.ID]})
+			before := leads[b.ID]
+			changes = append(changes, LeaderChange{Broker: b.ID, Rack: b.Rack, Before: before, After: before + gains[b.ID]})
 		}
 	}
 	return changes

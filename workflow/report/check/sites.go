@@ -16,7 +16,8 @@ import (
 func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []string, err error) {
 	for _, name := range names {
 		if declared.Named(name) == nil {
-			return nil, fmt.Errorf("the configuration has no site %q\nIts sites: %s", name, cmp.Or(phrase.List("%q", declared.Names()), "none"))
+			sites := cmp.Or(phrase.List("%q", declared.Names()), "none")
+			return nil, fmt.Errorf("the configuration has no site %q\nIts sites: %s", name, sites)
 		}
 		before := len(racks)
 		for _, id := range slices.Sorted(maps.Keys(all)) {
@@ -25,12 +26,14 @@ func (all brokers) racksOfSites(declared config.Sites, names []string) (racks []
 				racks = append(racks, b.rack)
 			case "":
 				if b.alive {
-					return nil, fmt.Errorf("broker %d has no known site, so ballast cannot tell whether it is part of site %q\nAdd the broker's rack to a site block", id, name)
+					return nil, fmt.Errorf("broker %d has no known site, so ballast cannot tell whether it is part of site %q\n"+
+						"Add the broker's rack to a site block", id, name)
 				}
 			}
 		}
 		if len(racks) == before {
-			return nil, fmt.Errorf("no broker is known to be in site %q\nIts racks: %s", name, phrase.List("%q", declared.Named(name).Racks))
+			ownRacks := phrase.List("%q", declared.Named(name).Racks)
+			return nil, fmt.Errorf("no broker is known to be in site %q\nIts racks: %s", name, ownRacks)
 		}
 	}
 	return racks, nil

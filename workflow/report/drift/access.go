@@ -38,7 +38,8 @@ func aclDifference(e *plans.Edit) Item {
 type UndeclaredPrincipal struct {
 	config.Grantee
 	ACLs []state.ACL `json:"acls"`
-	// Vital is true if the brokers, ballast or a declared application may depend on the principal, so that it must not be retired.
+	// Vital is true if the brokers, ballast or a declared application may depend on the principal. Such a principal
+	// must not be retired.
 	Vital bool `json:"-"`
 }
 
@@ -97,7 +98,8 @@ func crossTeamGrant(acl state.ACL, team, owner string) Item {
 	if owner != "" {
 		folder = (&config.Team{Name: owner}).Folder()
 	}
-	detail := fmt.Sprintf("%s is allowed, but not declared; apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folder)
+	detail := fmt.Sprintf("%s is allowed, but not declared; "+
+		"apply leaves it, so declare it in %s, or revoke it with kafka-acls", acl, folder)
 	return Item{Kind: ACLSurplus, Principal: acl.Principal, Team: team, Detail: detail, acl: acl}
 }
 

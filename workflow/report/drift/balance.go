@@ -12,7 +12,8 @@ import (
 
 // servesOnlyBalance reports whether the balance block is the only reason why a partition changes.
 func servesOnlyBalance(topic string, a *plans.Assignment) bool {
-	return !slices.ContainsFunc(a.ChargedTo(topic), func(cause plans.Address) bool { return cause != plans.BalanceAddress })
+	isOtherCause := func(cause plans.Address) bool { return cause != plans.BalanceAddress }
+	return !slices.ContainsFunc(a.ChargedTo(topic), isOtherCause)
 }
 
 // imbalance returns an Unbalanced item if the plan changes anything to even out the load, and nothing

@@ -63,7 +63,8 @@ func unplannable(d *config.Desired, s *state.Snapshot, scope plans.Scope) (items
 		t := &d.Topics[i]
 		has := func(field plans.Field) bool { return scope.HasKey(plans.TopicKey(t.Name, field, "")) }
 		if live := otherHostedFactor(d, t, s); live > 0 && has(plans.FieldReplicationFactor) {
-			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d", live, t.ReplicationFactor, live)
+			detail := fmt.Sprintf("replication factor %d, declared %d; the cluster places replicas, so declare %d",
+				live, t.ReplicationFactor, live)
 			items = append(items, Item{Kind: ReplicationFactor, Topic: t.Name, Detail: detail})
 		}
 		if hasExtraPartitions(t, s) && has(plans.FieldPartitions) {

@@ -69,8 +69,14 @@ func unfinishedDrains(p *plans.Plan) (items []Item) {
 		}
 		detail := fmt.Sprintf("broker %d %s: %s%s in %s must still be reassigned", b.ID, problem,
 			phrase.Count(w.partitions, "partition"), size, phrase.Count(len(w.topics), "topic"))
-		remedies := toFinish(phrase.ApplyBrokersCommand(b.ID))
-		items = append(items, Item{Kind: Drain, Broker: &b.ID, Count: w.partitions, isTemporary: !w.isLasting, Detail: detail, Remedies: remedies})
+		items = append(items, Item{
+			Kind:        Drain,
+			Broker:      &b.ID,
+			Count:       w.partitions,
+			Detail:      detail,
+			Remedies:    toFinish(phrase.ApplyBrokersCommand(b.ID)),
+			isTemporary: !w.isLasting,
+		})
 	}
 	return items
 }
@@ -102,7 +108,8 @@ func (r *Report) SuggestRepairs(d *config.Desired) {
 func (r *Report) SuggestResume(stopped *plans.Plan) {
 	for i, item := range r.Durable {
 		isRepair := slices.ContainsFunc(item.Remedies, func(r diag.Remedy) bool { return r.Repairs })
-		if item.Kind == Drain && !isRepair && item.state == "" && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
+		isPlainDrain := item.Kind == Drain && !isRepair && item.state == ""
+		if isPlainDrain && slices.Contains(stopped.Drains(), plans.BrokerAddress(*item.Broker)) {
 			r.Durable[i].Remedies = toFinish(phrase.ResumeCommand)
 		}
 	}

@@ -88,12 +88,14 @@ func differenceOf(e *plans.Edit) []Item {
 	case e.Field == plans.FieldConfig:
 		item.Kind, item.Name, item.Detail = Config, e.Item, e.Config.DescribeDrift()
 	case e.Field == plans.FieldCordon && adds:
-		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is not cordoned, although its block has drain = true"
+		item.Kind, item.Broker = Cordon, &e.Broker.ID
+		item.Detail = e.Address.Words() + " is not cordoned, although its block has drain = true"
 		// Operators remove cordons by hand. That does no harm by itself. If the broker then gets a replica,
 		// that is reported as a separate difference.
 		item.isTemporary = true
 	case e.Field == plans.FieldCordon:
-		item.Kind, item.Broker, item.Detail = Cordon, &e.Broker.ID, e.Address.Words()+" is cordoned, although its block has drain = false"
+		item.Kind, item.Broker = Cordon, &e.Broker.ID
+		item.Detail = e.Address.Words() + " is cordoned, although its block has drain = false"
 	case e.Field == plans.FieldACL:
 		item = aclDifference(e)
 	case e.Field == plans.FieldValue:
@@ -107,7 +109,8 @@ func differenceOf(e *plans.Edit) []Item {
 
 func valueDifference(e *plans.Edit) Item {
 	live, declared := e.Values.Words(e.Value)
-	item := Item{Kind: Value, Address: e.Address, Name: e.Item, Detail: fmt.Sprintf("%s is %s, declared %s", e.Item, live, declared), causes: e.Causes}
+	item := Item{Kind: Value, Address: e.Address, Name: e.Item, causes: e.Causes}
+	item.Detail = fmt.Sprintf("%s is %s, declared %s", e.Item, live, declared)
 	if e.Value.After == nil {
 		item.Detail = fmt.Sprintf("%s is set to %s, but not declared", e.Item, live)
 	}

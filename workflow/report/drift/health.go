@@ -32,7 +32,8 @@ var healthKinds = []struct {
 func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope plans.Scope) {
 	for _, b := range s.Brokers {
 		if !b.Alive {
-			r.Transient = append(r.Transient, Item{Kind: DeadBroker, Broker: &b.ID, Detail: fmt.Sprintf("broker %d is down", b.ID)})
+			detail := fmt.Sprintf("broker %d is down", b.ID)
+			r.Transient = append(r.Transient, Item{Kind: DeadBroker, Broker: &b.ID, Detail: detail})
 		}
 	}
 	var moving []state.TopicPartition
@@ -54,7 +55,8 @@ func (r *Report) addFindings(found []findings.Finding, s *state.Snapshot, scope 
 
 	r.isStanding = map[string]bool{}
 	for _, f := range found {
-		isItem := f.Kind() == diag.Outage || f.Kind() == diag.Degraded || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
+		isOfPartitions := f.Kind() == diag.Outage || f.Kind() == diag.Degraded
+		isItem := isOfPartitions || f.Code == findings.BrokerDown || f.Code == findings.LogDirFailed
 		if !isItem && f.Concerns(scope.Has) {
 			r.Warnings = append(r.Warnings, f.Warning())
 			r.isStanding[f.Warning().Key()] = f.IsStanding()

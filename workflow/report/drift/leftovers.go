@@ -38,7 +38,8 @@ func leftoverCordons(s *state.Snapshot, d *config.Desired) (items []Item) {
 		case declared.Drain || declared.Undrain:
 		case b.Cordoned && len(declared.LogDirs) == 0:
 			detail := fmt.Sprintf("broker %d is cordoned, but your files do not drain it", b.ID)
-			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail, Remedies: []diag.Remedy{findings.Uncordon(b.ID)}})
+			remedies := []diag.Remedy{findings.Uncordon(b.ID)}
+			items = append(items, Item{Kind: Cordon, Broker: &b.ID, Detail: detail, Remedies: remedies})
 		default:
 			for _, dir := range b.LogDirs {
 				if block := declared.LogDirs.At(dir.Path); dir.Cordoned && !block.Empties() {
@@ -72,7 +73,8 @@ func leftoverThrottles(s *state.Snapshot) (items []Item) {
 		item := Item{Kind: Throttle, Name: key.Name}
 		if id, ofBroker := key.Broker(); ofBroker {
 			item.Broker = &id
-			item.Detail = fmt.Sprintf("broker %d has %s = %s, but no move is in progress", id, key.Name, s.Broker(id).Config[key.Name].Value)
+			value := s.Broker(id).Config[key.Name].Value
+			item.Detail = fmt.Sprintf("broker %d has %s = %s, but no move is in progress", id, key.Name, value)
 		} else {
 			item.Topic = key.Of
 			item.Detail = key.Name + " is set, but no move is in progress"
@@ -91,7 +93,13 @@ func lowMinISRs(s *state.Snapshot, d *config.Desired) (items []Item) {
 	for _, t := range topics {
 		if own, _ := t.MinISR(); !d.Mentions(t.Name) {
 			detail := fmt.Sprintf("%s is %d, below the inherited %d", state.MinISRConfig, own, inherited)
-			items = append(items, Item{Kind: LowMinISR, Topic: t.Name, Name: state.MinISRConfig, Detail: detail, harmful: !d.Expects(t)})
+			items = append(items, Item{
+				Kind:    LowMinISR,
+				Topic:   t.Name,
+				Name:    state.MinISRConfig,
+				Detail:  detail,
+				harmful: !d.Expects(t),
+			})
 		}
 	}
 	return items

@@ -93,8 +93,10 @@ func (m metrics) addDrift(r *Report) {
 	}
 	m.gauge("ballast_topics_unmanaged", "Topics that are not declared.", float64(r.Unmanaged))
 
-	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.", "team", "topic", "kind")
-	acls := m.vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.", "team", "principal", "kind")
+	changes := m.vector("ballast_drift_changes", "Differences from the configuration by topic and kind.",
+		"team", "topic", "kind")
+	acls := m.vector("ballast_drift_acls", "ACLs that differ from the configuration, by principal and kind.",
+		"team", "principal", "kind")
 	for _, item := range r.Durable {
 		changes.WithLabelValues(item.Team, sanitizeLabel(item.Topic), string(item.Kind)).Add(float64(max(1, item.Count)))
 		if item.Principal != "" {
@@ -113,7 +115,8 @@ func (m metrics) addDrift(r *Report) {
 }
 
 func (m metrics) addUnread(list []state.Unread) {
-	unread := m.vector("ballast_unread", "Parts of the cluster that could not be read, by kind and cause.", "what", "cause", "broker")
+	unread := m.vector("ballast_unread", "Parts of the cluster that could not be read, by kind and cause.",
+		"what", "cause", "broker")
 	for _, u := range list {
 		broker := ""
 		if _, ofBroker := u.Broker(); ofBroker {
@@ -133,12 +136,14 @@ func (m metrics) count(name, help string, value float64, isIncomplete bool) {
 
 func (m metrics) addPending(r *Report) {
 	var oldest int64
-	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, func(c OpenChange) bool { return c.Cause == causePending }))
+	isRetried := func(c OpenChange) bool { return c.Cause == causePending }
+	pending := slices.Concat(r.Pending, lists.Filter(r.Blocked, isRetried))
 	for _, key := range pending {
 		oldest = max(oldest, key.AgeSeconds)
 	}
-	m.count("ballast_pending_keys", "Merged changes that jobs still try to apply.", float64(len(pending)), r.isUnread(state.PartJournal))
-	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), r.isUnread(state.PartJournal))
+	isIncomplete := r.isUnread(state.PartJournal)
+	m.count("ballast_pending_keys", "Merged changes that jobs still try to apply.", float64(len(pending)), isIncomplete)
+	m.count("ballast_pending_oldest_seconds", "Age of the oldest of them, or 0.", float64(oldest), isIncomplete)
 }
 
 func (m metrics) addHealth(r *Report) {
@@ -150,9 +155,11 @@ func (m metrics) addHealth(r *Report) {
 	m.count("ballast_partitions_under_min_isr", "Partitions with fewer replicas in sync than min.insync.replicas.",
 		count[UnderMinISR], r.isUnread(state.PartTopicConfig))
 	m.gauge("ballast_partitions_under_replicated", "Partitions with a replica out of sync.", count[UnderReplicated])
-	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.", count[InFlight], r.isUnread(state.PartReassignments))
+	m.count("ballast_partitions_in_flight", "Partitions that are being reassigned.",
+		count[InFlight], r.isUnread(state.PartReassignments))
 	m.gauge("ballast_partitions_not_preferred_led", "Partitions not led by their preferred leader.", count[Leader])
-	m.count("ballast_brokers_dead", "Registered brokers that are not alive.", count[DeadBroker], r.isUnread(state.PartFencedBrokers))
+	m.count("ballast_brokers_dead", "Registered brokers that are not alive.",
+		count[DeadBroker], r.isUnread(state.PartFencedBrokers))
 }
 
 func (m metrics) addLeftovers(r *Report) {
@@ -172,12 +179,13 @@ func (m metrics) addLeftovers(r *Report) {
 }
 
 func (m metrics) addBrokers(brokers []Broker) {
-	replicas := m.vector("ballast_broker_replicas", "Replicas on the broker.", "broker", "rack")
-	leaders := m.vector("ballast_broker_leaders", "Partitions that the broker leads.", "broker", "rack")
-	bytes := m.vector("ballast_broker_bytes", "Bytes of the broker's replicas, as far as known.", "broker", "rack")
-	disk := m.vector("ballast_broker_disk_percent", "How full the broker's disks are together.", "broker", "rack")
-	networkIn := m.vector("ballast_broker_network_in_bytes_per_second", "Traffic from producers and leaders.", "broker", "rack")
-	networkOut := m.vector("ballast_broker_network_out_bytes_per_second", "Traffic to consumers and followers.", "broker", "rack")
+	perBroker := func(name, help string) *prometheus.GaugeVec { return m.vector(name, help, "broker", "rack") }
+	replicas := perBroker("ballast_broker_replicas", "Replicas on the broker.")
+	leaders := perBroker("ballast_broker_leaders", "Partitions that the broker leads.")
+	bytes := perBroker("ballast_broker_bytes", "Bytes of the broker's replicas, as far as known.")
+	disk := perBroker("ballast_broker_disk_percent", "How full the broker's disks are together.")
+	networkIn := perBroker("ballast_broker_network_in_bytes_per_second", "Traffic from producers and leaders.")
+	networkOut := perBroker("ballast_broker_network_out_bytes_per_second", "Traffic to consumers and followers.")
 	for _, b := range brokers {
 		labels := prometheus.Labels{"broker": strconv.Itoa(int(b.ID)), "rack": sanitizeLabel(b.Rack)}
 		replicas.With(labels).Set(float64(b.Replicas))
@@ -199,7 +207,8 @@ func (m metrics) addFailover(f *state.Failover) {
 	if f == nil {
 		return
 	}
-	peak := m.vector("ballast_failover_network_out_bytes_per_second", "Traffic of the busiest broker after the worst failure.", "failure")
+	peak := m.vector("ballast_failover_network_out_bytes_per_second",
+		"Traffic of the busiest broker after the worst failure.", "failure")
 	peak.WithLabelValues("broker").Set(float64(f.Broker.NetworkOut))
 	if f.Rack != nil {
 		peak.WithLabelValues("rack").Set(float64(f.Rack.NetworkOut))

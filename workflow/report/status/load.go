@@ -43,7 +43,8 @@ func (rep *Report) addUsage(snap *state.Snapshot, d *config.Desired) {
 	}
 	rep.Failover = snap.Failover(snap, d.Sites.Of)
 	rep.Largest = heaviest(snap, func(p *state.Partition) int64 { return p.Size.Bytes })
-	rep.Busiest = heaviest(snap, func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond })
+	traffic := func(p *state.Partition) int64 { return p.WriteRate.BytesPerSecond + p.ReadRate.BytesPerSecond }
+	rep.Busiest = heaviest(snap, traffic)
 }
 
 // addSites adds the site of each broker, and what the loss of each site would do.

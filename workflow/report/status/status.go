@@ -253,7 +253,8 @@ func (rep *Report) describe(snap *state.Snapshot, d *config.Desired, recorded *j
 	causes, others := findings.Triage(d, snap)
 	if rep.Journal != "" && rep.JournalError == "" { // Only the journal says whose moves these are.
 		foreign := lists.Filter(rep.Moves, func(m Move) bool { return !m.Ours })
-		causes = append(findings.StuckMoves(d, snap, lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })), causes...)
+		partitions := lists.Map(foreign, func(m Move) state.TopicPartition { return m.TopicPartition })
+		causes = append(findings.StuckMoves(d, snap, partitions), causes...)
 	}
 	rep.addFindings(causes, others)
 	rep.Throttles = temporary.ListThrottles(snap, recorded.Settings)
@@ -309,7 +310,8 @@ type sizes struct {
 // snapshot, so that it does not wait for an unresponsive broker twice.
 func (rep *Report) readSizes(ctx context.Context, c Cluster, snap *state.Snapshot) (sizes, error) {
 	s := sizes{replicas: map[replica]int64{}, brokers: map[state.BrokerID]int64{}}
-	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }))
+	hasAnswered := func(id state.BrokerID) bool { return snap.Broker(id).LogDirs != nil }
+	dirs, errs, err := c.LogDirs(ctx, lists.Filter(snap.LiveBrokers(), hasAnswered))
 	for i, d := range dirs {
 		if errs[i] != nil {
 			rep.addUnread(state.PartLogDirs, fmt.Sprint(d.Broker), errs[i])

@@ -97,8 +97,15 @@ func Make(d *config.Desired, s *state.Snapshot, o Options) (*Report, error) {
 	if err := o.check(d, s); err != nil {
 		return nil, err
 	}
-	r := &Report{Format: "ballast-topics", Version: 1, Tool: o.Tool, ClusterID: s.ClusterID, TakenAt: s.TakenAt.UTC(), Topics: []Topic{}}
-	r.TrafficSeconds = int64(s.TrafficPeriod.Seconds())
+	r := &Report{
+		Format:         "ballast-topics",
+		Version:        1,
+		Tool:           o.Tool,
+		ClusterID:      s.ClusterID,
+		TakenAt:        s.TakenAt.UTC(),
+		TrafficSeconds: int64(s.TrafficPeriod.Seconds()),
+		Topics:         []Topic{},
+	}
 	var permissions *state.Authorizer
 	if a := s.Access; a != nil && a.Authorizer && a.Unreadable == "" {
 		permissions = state.NewAuthorizer(a.ACLs)
@@ -213,7 +220,12 @@ func ifKnown(n int64, known bool) *int64 {
 }
 
 // valueOf returns the figure that n points to, or -1 if it is unknown.
-func valueOf(n *int64) int64 { return *cmp.Or(n, new(int64(-1))) }
+func valueOf(n *int64) int64 {
+	if n == nil {
+		return -1
+	}
+	return *n
+}
 
 func largestFirst(a, b Load) int { return cmp.Compare(valueOf(b.Bytes), valueOf(a.Bytes)) }
 
@@ -244,6 +256,8 @@ func byTeam(topics []Topic) []Team {
 	for name, list := range members {
 		teams = append(teams, Team{Name: name, Topics: len(list), Load: Sum(list)})
 	}
-	slices.SortFunc(teams, func(a, b Team) int { return cmp.Or(largestFirst(a.Load, b.Load), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(teams, func(a, b Team) int {
+		return cmp.Or(largestFirst(a.Load, b.Load), cmp.Compare(a.Name, b.Name))
+	})
 	return teams
 }
