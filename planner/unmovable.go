@@ -70,13 +70,13 @@ func (u unmovableTopics) report(p *plans.Plan) {
 	p.Scope.Unmoved = u.names()
 	for _, name := range p.Scope.Unmoved {
 		d := u[name]
-		if p.Scope.ByKeys {
-			d.Severity, d.Code = diag.SeverityWarning, "topic_cannot_move"
-			d.Summary, d.Detail = fmt.Sprintf("Topic %q cannot move, and keeps its replicas", name), d.Summary+". "+d.Detail
-		} else {
-			p.Errored = true
-			p.Unmet = append(p.Unmet, plans.Unmet{Key: plans.TopicKey(name, plans.FieldReplicas, ""), State: plans.Blocked, Reason: d.Summary})
+		if !p.Scope.ByKeys {
+			p.LeaveOut(plans.TopicKey(name, plans.FieldReplicas, ""), d.Summary, d)
+			continue
 		}
+		d.Severity, d.Code = diag.SeverityWarning, "topic_cannot_move"
+		d.Detail = d.Summary + ". " + d.Detail
+		d.Summary = fmt.Sprintf("Topic %q cannot move, and keeps its replicas", name)
 		p.Diagnostics = append(p.Diagnostics, d)
 	}
 }

@@ -35,10 +35,9 @@ func leaveOutTeams(
 		p.Diagnostics, p.Errored = append(p.Diagnostics, early...), true
 		return p
 	}
-	rest.Diagnostics, rest.Errored = slices.Concat(s.errors, rest.Diagnostics), true
-	for _, name := range s.teams {
-		rest.LeftOut = append(rest.LeftOut, plans.TeamAddress(name))
-		rest.Unmet = append(rest.Unmet, plans.Unmet{Key: plans.Key{Address: plans.TeamAddress(name)}, State: plans.Blocked, Reason: "it has errors"})
+	for _, team := range s.teams {
+		errs := lists.Filter(s.errors, func(d diag.Diagnostic) bool { return s.teamOf(d) == team })
+		rest.LeaveOut(plans.Key{Address: plans.TeamAddress(team)}, "it has errors", errs...)
 	}
 	return rest
 }
@@ -55,7 +54,7 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 }
 
 // errorsOf returns the errors that keep a plan from being applied.
-func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnostics, p.IsBlockedBy) }
+func errorsOf(p *plans.Plan) []diag.Diagnostic { return lists.Filter(p.Diagnostics, plans.StopsPlan) }
 
 // teamFilter finds the teams that must be left out so that the rest of a plan can be applied.
 type teamFilter struct {

@@ -43,9 +43,9 @@ func TestWhichTeamsAPlanLeavesOut(t *testing.T) {
 		}
 		ws := workspaceOf(t, hcl)
 		useSnapshot(t, ws, snapshotOf(topics...))
-		if p := Plan(t.Context(), ws.Options).Plan; !slices.Equal(p.LeftOut, test.want) || p.Errored == (name == "nobody has errors") {
+		if p := Plan(t.Context(), ws.Options).Plan; !slices.Equal(p.LeftOut(), test.want) || p.Errored == (name == "nobody has errors") {
 			t.Errorf("%s: got %q, %+v, want LeftOut = %v and Errored other than %v",
-				name, p.LeftOut, errorsOf(p), test.want, (name == "nobody has errors"))
+				name, p.LeftOut(), errorsOf(p), test.want, (name == "nobody has errors"))
 		}
 	}
 }
@@ -81,8 +81,8 @@ func TestARevocationWaitsForTheOverlappingChangesOfATeamThatIsLeftOut(t *testing
 		useSnapshot(t, ws, snap)
 		p := Plan(t.Context(), ws.Options).Plan
 		waits := slices.ContainsFunc(p.Diagnostics, func(d diag.Diagnostic) bool { return d.Code == "revocation_waits" })
-		if waits != test.waits || (len(p.LeftOut) == 0) != test.waits {
-			t.Errorf("%s: got %q, %+v, want the revocation to wait: %t", name, p.LeftOut, errorsOf(p), test.waits)
+		if waits != test.waits || (len(p.LeftOut()) == 0) != test.waits {
+			t.Errorf("%s: got %q, %+v, want the revocation to wait: %t", name, p.LeftOut(), errorsOf(p), test.waits)
 		}
 	}
 }

@@ -51,6 +51,12 @@ var schemaExceptions = map[string]string{
 	"status.site_losses[].site":   "status lists only the losses of sites, so it is always set",
 	"status.site_losses[].rack":   "status lists only the losses of sites",
 	"status.site_losses[].broker": "status lists only the losses of sites",
+
+	"allocation.diagnostics[].left_out": "only a plan leaves parts out",
+	"check.findings[].left_out":         "only a plan leaves parts out",
+	"drift.diagnostics[].left_out":      "only a plan leaves parts out",
+	"drift.warnings[].left_out":         "only a plan leaves parts out",
+	"status.findings[].left_out":        "only a plan leaves parts out",
 }
 
 // typesWithOwnEncoding lists the types whose JSON does not follow from their fields.

@@ -65,6 +65,9 @@ type Diagnostic struct {
 	Address string `json:"address,omitempty"`
 	File    string `json:"file,omitempty"`
 	Line    int    `json:"line,omitempty"`
+	// LeftOut is set for an error that does not stop its plan. It is the address of the part that the plan leaves out
+	// because of the error, such as "team.payments" or "topic.orders".
+	LeftOut string `json:"left_out,omitempty"`
 
 	// Clusters has the labels of the clusters that the diagnostic applies to. It is set only if
 	// several clusters were checked, and it does not apply to all of them.

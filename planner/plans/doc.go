@@ -4,7 +4,7 @@
 // Read plan.go first, then change.go and step.go for the main parts of a plan. edit.go lists all
 // changes of a plan in one form, for code that counts or filters them. order.go derives the steps
 // from the changes, and codec.go reads and writes the document. own_value.go reads a setting from a
-// cluster, compares it and words it.
+// cluster, compares it and words it. left_out.go says whether a plan with errors can run.
 //
 // Four checks protect a cluster from a plan. consistency.go refuses a document that contradicts itself. staleness.go
 // finds out whether the cluster has changed since the plan was made. consent.go checks that the configuration allows

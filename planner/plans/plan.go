@@ -34,7 +34,7 @@ type Plan struct {
 	Tool string `json:"tool"`
 	// Digest identifies what apply would do. The function Digest computes it.
 	Digest string `json:"digest"`
-	// Errored is true if Diagnostics has an error. CanApply says whether apply then refuses the plan.
+	// Errored is true if Diagnostics has an error. Such a plan may still run: see CanApply.
 	Errored    bool       `json:"errored"`
 	Cluster    Cluster    `json:"cluster"`
 	Config     ConfigRef  `json:"config"`
@@ -60,10 +60,7 @@ type Plan struct {
 	// Targets has the values of the -target flags.
 	Targets []string `json:"targets,omitempty"`
 	Scope   Scope    `json:"scope,omitzero"`
-	// LeftOut lists the teams whose files have errors, if the plan has no other errors. The plan changes
-	// nothing that belongs to these teams, so it can still be applied for the others.
-	LeftOut []Address `json:"left_out,omitempty"`
-	Outside Outside   `json:"outside_scope,omitzero"`
+	Outside Outside  `json:"outside_scope,omitzero"`
 	// Unmet lists what the scope asks for, but the plan does not achieve. A key can have several entries.
 	Unmet []Unmet `json:"unmet,omitempty"`
 	// Review is nil unless the plan was made with -base.

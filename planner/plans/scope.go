@@ -22,8 +22,8 @@ type Scope struct {
 	// applies to the whole topic. A key of the replication factor has the item "" or one partition.
 	// Without ByKeys, Keys has the settings that -target names, and limits only their own addresses.
 	Keys []Key `json:"keys,omitempty"`
-	// Unmoved lists the topics whose partitions stay on their brokers, sorted. The planner sets it so that a
-	// topic that cannot move does not block a drain of all the others.
+	// Unmoved lists the topics whose partitions stay on their brokers, sorted. The planner narrows the scope in this
+	// way so that a topic that cannot move does not block a drain of all the others.
 	Unmoved []string `json:"unmoved,omitempty"`
 }
 

@@ -3,7 +3,6 @@ package plans
 import (
 	"slices"
 
-	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/internal/phrase"
 	"ballast/state"
@@ -60,19 +59,6 @@ func (p *Plan) IsIncomplete() bool { return slices.ContainsFunc(p.Unmet, Unmet.F
 // UnmetAddresses returns the addresses that make the plan incomplete, sorted.
 func (p *Plan) UnmetAddresses() []Address {
 	return Only(lists.Map(lists.Filter(p.Unmet, Unmet.Fails), func(u Unmet) Address { return u.Address })...).Addresses
-}
-
-// IsBlockedBy reports whether one of the plan's diagnostics keeps it from being applied. The errors of the teams in
-// LeftOut and of the topics in Scope.Unmoved do not, since the plan skips them.
-func (p *Plan) IsBlockedBy(d diag.Diagnostic) bool {
-	topic, _ := Address(d.Address).Topic()
-	return d.Severity == diag.SeverityError && len(p.LeftOut) == 0 && !p.Scope.IsUnmoved(topic)
-}
-
-// CanApply reports whether the plan has no errors, except in the teams and topics that it skips.
-func (p *Plan) CanApply() bool {
-	leavesOut := len(p.LeftOut)+len(p.Scope.Unmoved) > 0
-	return !p.Errored || (leavesOut && !slices.ContainsFunc(p.Diagnostics, p.IsBlockedBy))
 }
 
 // StillHasReplicas is the reason of an unfinished drain. It is a format for the result of PartitionWords.

@@ -202,8 +202,8 @@ func (r *Report) addDiagnostics(p *plans.Plan) {
 		switch {
 		// These errors hide nothing, because the differences are listed anyway.
 		case d.Code == plans.ValueRefused || d.Code == plans.ValueUnsafe || d.Code == plans.ClusterLockout || (d.Code == "policy" && !isOfWholeTeam),
-			d.Severity == diag.SeverityError && p.Scope.IsUnmoved(d.Topic):
-			d.Severity = diag.SeverityWarning
+			d.LeftOut != "":
+			d.Severity, d.LeftOut = diag.SeverityWarning, ""
 			r.Warnings = append(r.Warnings, d)
 		case d.Severity == diag.SeverityError || plans.HidesDifferences(d):
 			d.Severity = diag.SeverityError

@@ -75,8 +75,7 @@ func outlook(p *plans.Plan) string {
 	case len(plans.ChangesWithoutConsent(p))+len(plans.ValueChangesWithoutConsent(p)) > 0:
 		return " Without allow_data_loss, apply will refuse."
 	case p.Errored:
-		leftOut := slices.Concat(p.LeftOut, lists.Map(p.Scope.Unmoved, plans.TopicAddress))
-		return " Left out because of errors: " + phrase.List("%s", leftOut) + "."
+		return " Left out because of errors: " + phrase.List("%s", p.LeftOut()) + "."
 	case p.IsIncomplete():
 		return " Apply cannot make all the declared changes to " + phrase.List("%s", lists.Map(p.UnmetAddresses(), plans.Address.Words)) + "."
 	}

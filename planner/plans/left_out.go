@@ -1,0 +1,48 @@
+package plans
+
+import (
+	"slices"
+
+	"ballast/config/diag"
+)
+
+// This file answers two questions: can a plan run, and what does it leave out?
+//
+// An error stops a plan, unless the plan leaves out the part that has the error. Such an error names that part in its
+// field LeftOut. Nothing else records this, so the answer cannot differ between apply, the summary and drift.
+//
+// The plan's field Unmet answers another question: is the request met once the plan has run? It has each part that is
+// left out, but also work that only has to wait.
+
+// LeaveOut adds the errors of a part that the plan does not change, so that they do not stop the rest. The caller must
+// have made the plan without that part. The reason goes into Unmet, and is a sentence without a full stop.
+func (p *Plan) LeaveOut(part Key, reason string, errs ...diag.Diagnostic) {
+	for _, d := range errs {
+		d.LeftOut = string(part.Address)
+		p.Diagnostics = append(p.Diagnostics, d)
+	}
+	p.Errored = true
+	p.Unmet = append(p.Unmet, Unmet{Key: part, State: Blocked, Reason: reason})
+}
+
+// LeftOut returns the sorted addresses of the parts that the plan leaves out because of their errors.
+func (p *Plan) LeftOut() []Address {
+	var addresses []Address
+	for _, d := range p.Diagnostics {
+		if d.LeftOut != "" {
+			addresses = append(addresses, Address(d.LeftOut))
+		}
+	}
+	return Only(addresses...).Addresses
+}
+
+// StopsPlan reports whether a diagnostic keeps its plan from being applied.
+func StopsPlan(d diag.Diagnostic) bool { return diag.IsError(d) && d.LeftOut == "" }
+
+// CanApply reports whether the plan has no errors, except in the parts that it leaves out.
+func (p *Plan) CanApply() bool {
+	if !p.Errored {
+		return true
+	}
+	return len(p.LeftOut()) > 0 && !slices.ContainsFunc(p.Diagnostics, StopsPlan)
+}
