@@ -42,41 +42,49 @@ type unit struct {
 // Units with new changes come first. Otherwise old changes that keep failing could use up maxPlans, or a
 // policy's limit on the size of a plan, and so block the new ones.
 func unitsOf(changes []*change, head *declarations, live *state.Snapshot) []*unit {
-	type group struct {
-		key         plans.Key
-		since, team string
-	}
 	var units []*unit
-	groups := map[group]*unit{}
+	byID := map[unitID]*unit{}
 	for _, c := range changes {
 		if c.verdict != writes {
 			continue
 		}
-		g := group{key: c.Key}
-		switch topic := topicOf(c.Key); {
-		case topic != "" && live.Topic(topic) == nil:
-			g = group{key: plans.Key{Address: c.Address}}
-		case c.Field == plans.FieldACL, c.Field == plans.FieldValue, c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item):
-			// A revocation must not be applied without the grant that replaces it. Plain values, and
-			// retention configs, can depend on each other too.
-			g = group{key: plans.Key{Address: c.Address, Field: c.Field}, since: c.Since}
+		id := c.unitID(head, live)
+		if byID[id] == nil {
+			byID[id] = &unit{address: c.Address}
+			units = append(units, byID[id])
 		}
-		if c.Field == plans.FieldACL {
-			g.team = head.GranteeOf(c.acl()).Team
-		}
-		if groups[g] == nil {
-			groups[g] = &unit{address: c.Address}
-			units = append(units, groups[g])
-		}
-		groups[g].add(c, head, live)
+		byID[id].add(c, head, live)
 	}
+	var fresh, old []*unit
 	for _, u := range units {
 		u.team = u.address.Team(&head.Desired)
+		if slices.ContainsFunc(u.changes, func(c *change) bool { return c.isFromThisRun }) {
+			fresh = append(fresh, u)
+		} else {
+			old = append(old, u)
+		}
 	}
-	isOld := func(u *unit) bool {
-		return !slices.ContainsFunc(u.changes, func(c *change) bool { return c.isFromThisRun })
+	return slices.Concat(fresh, old)
+}
+
+// unitID is the same for all changes of one unit.
+type unitID struct {
+	key         plans.Key
+	since, team string
+}
+
+func (c *change) unitID(head *declarations, live *state.Snapshot) unitID {
+	wholeField := plans.Key{Address: c.Address, Field: c.Field}
+	isRetention := c.Field == plans.FieldConfig && state.IsRetentionKey(c.Item)
+	switch {
+	case isOfMissingTopic(c.Key, live):
+		return unitID{key: plans.Key{Address: c.Address}}
+	case c.Field == plans.FieldACL: // A revocation must not be applied without the grant that replaces it.
+		return unitID{key: wholeField, since: c.Since, team: head.GranteeOf(c.acl()).Team}
+	case c.Field == plans.FieldValue, isRetention: // These values can depend on each other.
+		return unitID{key: wholeField, since: c.Since}
 	}
-	return slices.Concat(slices.DeleteFunc(slices.Clone(units), isOld), slices.DeleteFunc(units, func(u *unit) bool { return !isOld(u) }))
+	return unitID{key: c.Key}
 }
 
 // add adds a change to the unit, with the keys that the plan needs for it. A replication factor that is
@@ -127,15 +135,23 @@ func desiredFor(changes []*change, head *config.Desired) *config.Desired {
 			d.Balance = new(*d.Balance)
 			d.Balance.MaxCopy = new(max(0, *d.Balance.MaxCopy-c.Copied))
 		}
-		if id, _ := c.Address.Broker(); c.stopsDrain() || c.endsDemotion() {
+		if c.stopsDrain() || c.endsDemotion() {
+			id, _ := c.Address.Broker()
 			block := d.DeclaredBroker(id)
 			block.Undrain = block.Undrain || c.stopsDrain()
 			block.Leads = block.Leads || c.endsDemotion()
-			d.Brokers = append(slices.DeleteFunc(slices.Clone(d.Brokers), func(b config.Broker) bool { return b.ID == id }), block)
-			slices.SortFunc(d.Brokers, func(a, b config.Broker) int { return cmp.Compare(a.ID, b.ID) })
+			d.Brokers = withBroker(d.Brokers, block)
 		}
 	}
 	return &d
+}
+
+// withBroker returns a sorted copy of the broker blocks, in which block replaces the one with the same id.
+func withBroker(blocks []config.Broker, block config.Broker) []config.Broker {
+	blocks = lists.Filter(blocks, func(b config.Broker) bool { return b.ID != block.ID })
+	blocks = append(blocks, block)
+	slices.SortFunc(blocks, func(a, b config.Broker) int { return cmp.Compare(a.ID, b.ID) })
+	return blocks
 }
 
 // maxPlans limits the search for the changes that cause an error. It is the number of failed plans per
@@ -165,7 +181,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	if len(errs) == 0 || len(units) == 0 {
 		return all
 	}
-	if a.plan = a.makePlan(a.desired, scopeOf(nil)); a.plan.Errored {
+	a.plan = a.makePlan(a.desired, scopeOf(nil))
+	if a.plan.Errored {
 		return a.plan
 	}
 	a.failures = map[string]int{}
@@ -176,7 +193,8 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 	for _, u := range a.admitted {
 		progressed[u.address] = true
 	}
-	a.admit(slices.DeleteFunc(slices.Clone(a.refused), func(u *unit) bool { return !progressed[u.address] || a.isOutOfTries(u) }))
+	deservesRetry := func(u *unit) bool { return progressed[u.address] && a.hasTriesLeft(u) }
+	a.admit(lists.Filter(a.refused, deservesRetry))
 	for _, u := range a.refused {
 		if u.reason == "" {
 			continue
@@ -192,8 +210,10 @@ func (a *admission) admitAll(units []*unit) *plans.Plan {
 // admit adds as many candidates to the plan as it can. It tries all of them together first, and splits
 // them if that fails.
 func (a *admission) admit(candidates []*unit) {
-	a.refuse(lists.Filter(candidates, a.isOutOfTries), map[plans.Address]string{"": "too many other changes have errors"})
-	if candidates = slices.DeleteFunc(slices.Clone(candidates), a.isOutOfTries); len(candidates) == 0 {
+	outOfTries := slices.DeleteFunc(slices.Clone(candidates), a.hasTriesLeft)
+	a.refuse(outOfTries, map[plans.Address]string{"": "too many other changes have errors"})
+	candidates = lists.Filter(candidates, a.hasTriesLeft)
+	if len(candidates) == 0 {
 		return
 	}
 	if errs, failed := a.admitTogether(candidates); failed {
@@ -226,8 +246,8 @@ func (a *admission) admitByTeam(candidates []*unit) {
 	}
 }
 
-// isOutOfTries reports whether a unit's team has reached maxPlans.
-func (a *admission) isOutOfTries(u *unit) bool { return a.failures[u.team] >= maxPlans }
+// hasTriesLeft reports whether a unit's team is still below maxPlans.
+func (a *admission) hasTriesLeft(u *unit) bool { return a.failures[u.team] < maxPlans }
 
 // split handles candidates whose joint plan has failed. It uses the addresses of the errors to divide them
 // into smaller groups, and calls admit for each group. It refuses the candidates if they cannot be divided

@@ -28,12 +28,14 @@ func refuseHarmfulAdoptions(changes []*change, head *declarations, live *state.S
 		}
 		name := topicOf(c.Key)
 		t, block := live.Topic(name), head.Topic(name)
+		isNewPlainValue := isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle
+		isNewBlock := c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]
 		switch {
-		case isKnownValue(c.Key) && !c.before.isDeclared() && !entityOf(c.Key).Kind().IsSingle:
+		case isNewPlainValue:
 			if now := c.Read(live).Value; now != plans.Absent {
 				c.refuseAdoption("it is already set to " + c.showLive(now))
 			}
-		case t != nil && block != nil && (c.oldVersion.Desired.Topic(name) == nil || awaitsCreation[c.Address]):
+		case t != nil && block != nil && isNewBlock:
 			if found := c.harmedSetting(t, block); found != "" {
 				c.refuseAdoption("the topic already exists, and " + found)
 			}

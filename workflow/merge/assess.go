@@ -44,13 +44,17 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		return nil, errors.New("their plan has errors")
 	}
 	m.recheck(held, pending, head)
-	w, recorded := workOf(p), map[plans.Key]journal.OpenChange{}
+	w := workOf(p)
+	awaitsBrokers := needOnlyBrokers(pending, func(waiting []*change) *plans.Plan {
+		return plan(waiting, recovered(m.Live, &head.Desired))
+	})
+	recorded := map[plans.Key]journal.OpenChange{}
 	for _, k := range m.Cursor.Open {
 		recorded[k.Key] = k
 	}
-	awaitsBrokers := needOnlyBrokers(pending, func(waiting []*change) *plans.Plan { return plan(waiting, recovered(m.Live, &head.Desired)) })
 	for _, c := range changes {
-		if c.verdict == done || (c.isDue() && shownKey(c.Key, m.Live) != c.Key) {
+		isPartOfCreation := c.isDue() && shownKey(c.Key, m.Live) != c.Key
+		if c.verdict == done || isPartOfCreation {
 			continue
 		}
 		last := recorded[c.Key]
@@ -61,9 +65,11 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 		if c.conflict != "" {
 			c.holdConflict()
 		} else if c.verdict == writes {
-			c.Reason, isBlocked = cmp.Or(w.unfinished[c.Key], reasonToWaitForJob(last)), w.blocked[c.Key] || last.Refused
+			c.Reason = cmp.Or(w.unfinished[c.Key], reasonToWaitForJob(last))
+			isBlocked = w.blocked[c.Key] || last.Refused
 		}
-		open = append(open, Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: c.note(c.Cause, c.Reason, m.Live).Target})
+		target := c.note(c.Cause, c.Reason, m.Live).Target
+		open = append(open, Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: target})
 	}
 	return open, nil
 }
@@ -102,7 +108,8 @@ func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 		t.Partitions = lists.Map(t.Partitions, func(p state.Partition) state.Partition {
 			p.Replicas, p.Adding, p.Removing = p.Target(), nil, nil
 			p.Offline = state.Without(p.Replicas, alive)
-			if p.ISR = state.Without(p.Replicas, p.Offline); len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) {
+			p.ISR = state.Without(p.Replicas, p.Offline)
+			if len(p.ISR) > 0 && !slices.Contains(p.ISR, p.Leader) {
 				p.Leader = p.ISR[0]
 			}
 			return p
@@ -114,7 +121,10 @@ func recovered(live *state.Snapshot, d *config.Desired) *state.Snapshot {
 
 // AsRecorded returns the open changes as the last job has left them. It is for callers that cannot read git.
 func AsRecorded(c journal.Cursor, live *state.Snapshot) []Open {
-	shown := lists.Filter(c.Open, func(k journal.OpenChange) bool { return !k.IsPending() || shownKey(k.Key, live) == k.Key })
+	shown := lists.Filter(c.Open, func(k journal.OpenChange) bool {
+		isPartOfCreation := k.IsPending() && shownKey(k.Key, live) != k.Key
+		return !isPartOfCreation
+	})
 	return lists.Map(shown, func(k journal.OpenChange) Open {
 		return Open{OpenChange: k, IsBlocked: !k.Started || k.Partial || k.Refused}
 	})

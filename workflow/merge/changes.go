@@ -54,7 +54,8 @@ type change struct {
 // commit in its field Since. The keys of the other open changes are returned as unconfirmed.
 func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unconfirmed []plans.Key, err error) {
 	if m.IsIdle {
-		return lists.Map(m.Cursor.Open, func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }), nil, nil
+		asHeld := func(k journal.OpenChange) *change { return &change{OpenChange: k, verdict: conflicts} }
+		return lists.Map(m.Cursor.Open, asHeld), nil, nil
 	}
 	all := map[plans.Key]*change{}
 	for _, c := range m.newChanges(base, head) {
@@ -68,7 +69,8 @@ func (m *Merge) collectChanges(base, head *declarations) (changes []*change, unc
 			c.continueFrom(key)
 		}
 	}
-	for _, keys := range lists.GroupBy(earlier, func(k journal.OpenChange) [2]string { return [2]string{k.Since, k.SinceDir} }) {
+	oldCommit := func(k journal.OpenChange) [2]string { return [2]string{k.Since, k.SinceDir} }
+	for _, keys := range lists.GroupBy(earlier, oldCommit) {
 		old, err := m.declarationsBefore(keys)
 		if err != nil {
 			return nil, nil, err
@@ -132,7 +134,7 @@ func (m *Merge) newChanges(base, head *declarations) []*change {
 		case key.Field == plans.FieldACL:
 			c.Expected = []plans.OwnValue{plans.Absent}
 		}
-		if t := m.Live.Topic(topicOf(key)); t != nil && key.Field == plans.FieldExists && c.target.own == plans.Absent {
+		if t := m.Live.Topic(topicOf(key)); t != nil && c.deletesTopic() {
 			c.TopicID = t.ID
 		}
 		return c

@@ -21,8 +21,11 @@ func (m *Merge) nextCursor(head *declarations) journal.Cursor {
 	if c.Commit != m.Head.Commit && c.Commit != "" {
 		c.Earlier = slices.Concat([]string{c.Commit}, c.Earlier[:min(len(c.Earlier), maxEarlier-1)])
 	}
-	c.Commit, c.Dir, c.Cluster, c.Behind = m.Head.Commit, m.Head.Dir, head.Cluster.Name, head.fallbackCommits()
-	c.Stale, c.Trees = false, map[string]string{m.Head.Commit: m.Head.Tree}
+	c.Commit, c.Dir = m.Head.Commit, m.Head.Dir
+	c.Cluster = head.Cluster.Name
+	c.Behind = head.fallbackCommits()
+	c.Stale = false
+	c.Trees = map[string]string{m.Head.Commit: m.Head.Tree}
 	for v := range head.used {
 		c.Trees[v.Commit] = v.Tree
 	}
@@ -54,20 +57,24 @@ func Done(c journal.Cursor) journal.Cursor {
 // Reopen takes the result of Done, and reopens the changes that failed the final check. The argument planned has the
 // open changes from before the run. A change that somebody has reverted becomes a conflict, so no job repeats it.
 func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Unmet) journal.Cursor {
-	undone := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Conflict || u.State == plans.Unverified })
+	undone := lists.Filter(remainder, func(u plans.Unmet) bool {
+		return u.State == plans.Conflict || u.State == plans.Unverified
+	})
+	stillWaiting := lists.Filter(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting })
 	for _, key := range planned {
 		if !key.Started || key.Key == plans.BalanceKey {
 			continue
 		}
 		reverted := slices.IndexFunc(undone, func(u plans.Unmet) bool { return asksFor(key.Key, u) })
-		waiting := slices.IndexFunc(remainder, func(u plans.Unmet) bool { return u.State == plans.Waiting && u.Key == key.Key })
+		waiting := slices.IndexFunc(stillWaiting, func(u plans.Unmet) bool { return u.Key == key.Key })
 		switch {
 		case reverted >= 0 && key.Field == plans.FieldDead: // A replica on a dead broker or disk is never intended.
 			key = leftPending(key, undone[reverted].Reason)
 		case reverted >= 0:
-			key, c.Stale = hold(key, journal.CauseConflict, undone[reverted].Reason), true
+			key = hold(key, journal.CauseConflict, undone[reverted].Reason)
+			c.Stale = true
 		case waiting >= 0 && !key.Partial: // A draining broker has received new replicas.
-			key = leftPending(key, remainder[waiting].Reason)
+			key = leftPending(key, stillWaiting[waiting].Reason)
 		default:
 			continue
 		}
@@ -78,8 +85,12 @@ func Reopen(c journal.Cursor, planned []journal.OpenChange, remainder []plans.Un
 
 // asksFor reports whether the change of a key can have requested the unmet edit u.
 func asksFor(key plans.Key, u plans.Unmet) bool {
+	if key == u.Key {
+		return true
+	}
 	isPlacement := u.CanMove() || u.Address.IsBroker()
-	return key == u.Key || (slices.Contains(u.Causes, key.Address) && (key.Field == plans.FieldAbsent || (key.CanMove() && isPlacement)))
+	canCause := key.Field == plans.FieldAbsent || (key.CanMove() && isPlacement)
+	return canCause && slices.Contains(u.Causes, key.Address)
 }
 
 // leftPending returns the record of a change that stays pending, with the given reason. Its plan and all of

@@ -69,13 +69,17 @@ func (m *Merge) Decide(makePlan Planner) (*Decision, error) {
 		}
 	}
 	m.recheck(held, pending, head)
-	for _, c := range slices.Concat(changes, m.Skipped.changes(changes, head, m.Live, m.Now), m.abandoned(pending, head)) {
+	skipped := m.Skipped.changes(changes, head, m.Live, m.Now)
+	for _, c := range slices.Concat(changes, skipped, m.abandoned(pending, head)) {
 		d.add(c, m.Live)
 	}
-	d.Notes = slices.Concat(d.Notes, m.Skipped.unreadNotes(), errorNotes(m.Base[0], m.Head), unknownNotes(base.unknownIn(m.Head)))
-	for _, key := range unconfirmed {
-		d.Notes = append(d.Notes, Note{Key: key, Label: Dropped, Reason: "the journal has it as open, but git shows no change of it"})
-	}
+	d.Notes = slices.Concat(
+		d.Notes,
+		m.Skipped.unreadNotes(),
+		errorNotes(m.Base[0], m.Head),
+		unknownNotes(base.unknownIn(m.Head)),
+		droppedNotes(unconfirmed),
+	)
 	return d, nil
 }
 
@@ -92,7 +96,8 @@ func planChanges(changes []*change, base, head *declarations, live *state.Snapsh
 	// more changes are deferred.
 	for deferACLs(changes) || p == nil {
 		a := &admission{makePlan: makePlan, desired: desiredFor(changes, &head.Desired), live: live}
-		if p = a.admitAll(unitsOf(changes, head, live)); p.Errored {
+		p = a.admitAll(unitsOf(changes, head, live))
+		if p.Errored {
 			break
 		}
 	}
@@ -130,10 +135,16 @@ func (d *Decision) add(c *change, live *state.Snapshot) {
 // shownKey returns the key under which a change is reported. All changes of a topic that does not exist
 // yet are reported as one, under the key of its existence.
 func shownKey(key plans.Key, live *state.Snapshot) plans.Key {
-	if topic := topicOf(key); topic != "" && live.Topic(topic) == nil {
-		return plans.TopicKey(topic, plans.FieldExists, "")
+	if isOfMissingTopic(key, live) {
+		return plans.TopicKey(topicOf(key), plans.FieldExists, "")
 	}
 	return key
+}
+
+// isOfMissingTopic reports whether a key belongs to a topic that the snapshot does not have.
+func isOfMissingTopic(key plans.Key, live *state.Snapshot) bool {
+	topic := topicOf(key)
+	return topic != "" && live.Topic(topic) == nil
 }
 
 // Balances reports whether a run from base to head may rebalance the cluster. Only such a run needs to

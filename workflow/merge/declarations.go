@@ -55,7 +55,8 @@ func declare(versions Versions) *declarations {
 	}
 	for _, p := range d.Principals {
 		for _, acl := range p.ACLs {
-			if key := plans.ACLKey(acl); !d.values[key].isDeclared() { // If several versions declare the ACL, the latest one counts.
+			// If several versions declare the ACL, the latest one counts.
+			if key := plans.ACLKey(acl); !d.values[key].isDeclared() {
 				d.values[key] = value{own: plans.Present, acl: &acl, block: blockOf(p)}
 			}
 		}
@@ -125,7 +126,9 @@ func (d *declarations) topicValues(name string) values {
 		return nil
 	}
 	t := d.Topic(name)
-	i, isAbsent := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int { return cmp.Compare(a.Name, name) })
+	i, isAbsent := slices.BinarySearchFunc(d.Absent, name, func(a config.AbsentTopic, name string) int {
+		return cmp.Compare(a.Name, name)
+	})
 	setIf(t != nil, plans.FieldExists, "", plans.Present)
 	setIf(isAbsent, plans.FieldExists, "", plans.Absent)
 	if isAbsent {
@@ -146,9 +149,11 @@ func (d *declarations) topicValues(name string) values {
 	setIf(t.Partitions > 0, plans.FieldPartitions, "", plans.Number(t.Partitions))
 	setIf(t.ReplicationFactor > 0, plans.FieldReplicationFactor, "", plans.Number(t.ReplicationFactor))
 	for item, text := range t.Config {
-		setIf(true, plans.FieldConfig, item, plans.SetTo(text))
+		all[plans.ConfigKey(name, item)] = value{own: plans.SetTo(text)}
 	}
-	all[plans.TopicKey(name, plans.FieldReplicas, "")], all[plans.TopicKey(name, plans.FieldLeaders, "")] = placementOf(t, source.Desired)
+	ofReplicas, ofLeaders := placementOf(t, source.Desired)
+	all[plans.TopicKey(name, plans.FieldReplicas, "")] = ofReplicas
+	all[plans.TopicKey(name, plans.FieldLeaders, "")] = ofLeaders
 	return all
 }
 
@@ -205,7 +210,9 @@ func (d *declarations) addBroker(b config.Broker) {
 func (d *declarations) addLockoutConsent() {
 	addIf := func(allows bool, principal string) {
 		if allows {
-			d.values[plans.Key{Address: plans.AbsentKey(principal).Address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}] = value{own: on}
+			address := plans.AccessAddress(config.Grantee{Principal: principal})
+			key := plans.Key{Address: address, Field: plans.FieldConsent, Item: "allow_cluster_lockout"}
+			d.values[key] = value{own: on}
 		}
 	}
 	for _, p := range d.Principals {

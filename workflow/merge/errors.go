@@ -14,13 +14,22 @@ import (
 // IsIsolated reports whether a diagnostic is an error that affects only one topic, one principal or one
 // team's folder. The rest of the configuration can be applied in spite of it.
 func IsIsolated(d diag.Diagnostic) bool {
-	return d.Severity == diag.SeverityError && slices.Contains([]string{"topic", "principal", "team"}, plans.Address(d.Address).Block())
+	return diag.IsError(d) && slices.Contains([]string{"topic", "principal", "team"}, addressOf(d).Block())
+}
+
+func addressOf(d diag.Diagnostic) plans.Address { return plans.Address(d.Address) }
+
+// addressesWithErrors returns the addresses of a plan's errors. An error of the whole plan has the address "".
+func addressesWithErrors(p *plans.Plan) map[plans.Address]bool {
+	errs := lists.Filter(p.Diagnostics, diag.IsError)
+	return lists.Set(lists.Map(errs, addressOf))
 }
 
 // SharedErrors returns the errors that make a whole configuration unusable.
 func SharedErrors(l *config.Loaded) []diag.Diagnostic {
 	return slices.DeleteFunc(slices.Clone(l.Diagnostics), func(d diag.Diagnostic) bool {
-		return d.Severity != diag.SeverityError || (IsIsolated(d) && l.Desired != nil)
+		affectsOnlyOnePart := IsIsolated(d) && l.Desired != nil
+		return !diag.IsError(d) || affectsOnlyOnePart
 	})
 }
 
@@ -50,7 +59,8 @@ func newWarnings(base, head *Version, scope plans.Scope, shown []diag.Diagnostic
 	identify := func(d diag.Diagnostic) [3]string { return [3]string{d.Address, d.File, d.Summary} }
 	isKnown := lists.Set(lists.Map(slices.Concat(base.Diagnostics, shown), identify))
 	return lists.Filter(head.Diagnostics, func(d diag.Diagnostic) bool {
-		return d.Severity == diag.SeverityWarning && d.Address != "" && !scope.Has(plans.Address(d.Address)) && !isKnown[identify(d)]
+		isOutsideScope := d.Address != "" && !scope.Has(addressOf(d))
+		return d.Severity == diag.SeverityWarning && isOutsideScope && !isKnown[identify(d)]
 	})
 }
 
@@ -63,5 +73,6 @@ func reasonOf(d diag.Diagnostic) string {
 func isOldUnreadFile(d diag.Diagnostic, base, head *Version) bool {
 	folder, _, _ := strings.Cut(strings.TrimPrefix(d.File, hclfile.TeamsFolder), "/")
 	isSame := func(old diag.Diagnostic) bool { return old.Code == d.Code && old.File == d.File }
-	return d.Code == "file_not_read" && base.folders[folder] == head.folders[folder] && slices.ContainsFunc(base.Diagnostics, isSame)
+	isUntouched := base.folders[folder] == head.folders[folder]
+	return d.Code == "file_not_read" && isUntouched && slices.ContainsFunc(base.Diagnostics, isSame)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"ballast/apply/journal"
-	"ballast/config/diag"
 	"ballast/internal/lists"
 	"ballast/planner"
 	"ballast/planner/plans"
@@ -55,7 +54,11 @@ func (m *Merge) recheck(held, pending []*change, head *declarations) {
 			if !keepsAccess(c.Key, head, covered, m.Live) {
 				c.verdict = done
 			}
-		case fresh.verdict == done, c.isRemovedWithBlock(), c.revokes() && head.isOfAbsentPrincipal(c.Key):
+		case fresh.verdict == done:
+			c.verdict = done
+		case c.isRemovedWithBlock(): // The value is no longer managed.
+			c.verdict = done
+		case c.revokes() && head.isOfAbsentPrincipal(c.Key): // The absent_principal block has a change of its own.
 			c.verdict = done
 		case !c.CanConflict():
 			rules = append(rules, c)
@@ -74,9 +77,10 @@ func (m *Merge) recheckRules(rules []*change, head *declarations) {
 	}
 	scope := plans.OnlyKeys(lists.Map(rules, func(c *change) plans.Key { return c.Key }))
 	p := planner.Make(desiredFor(rules, &head.Desired), m.Live, planner.Options{Scope: scope, OnlyEdits: true})
-	w, hasError := workOf(p), lists.Set(lists.Map(lists.Filter(p.Diagnostics, diag.IsError), addressOf))
+	w, hasError := workOf(p), addressesWithErrors(p)
 	for _, c := range rules {
-		if !w.byAddress[c.Address] && w.unfinished[c.Key] == "" && !hasError[c.Address] && !hasError[""] {
+		needsWork := w.byAddress[c.Address] || w.unfinished[c.Key] != ""
+		if !needsWork && !hasError[c.Address] && !hasError[""] {
 			c.verdict = done
 		}
 	}

@@ -173,15 +173,15 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 		p := &t.Partitions[i]
 		_, wasClosed := slices.BinarySearch(closed, p.ID)
 		isPinned := block != nil && block.Replicas.Pin[p.ID] != nil // A pin decides the number of replicas by itself.
-		isDone := isPinned || (factor == c.target.own && (wasClosed || !p.InFlight()))
-		move := journal.MoveRequest(plans.Reassign, t.Name, p.ID)
+		hasTarget := factor == c.target.own
+		isDone := isPinned || (hasTarget && (wasClosed || !p.InFlight()))
 		switch {
 		case isDone:
-		case wasClosed, factor != c.target.own && !c.IsPending():
+		case wasClosed, !hasTarget && !c.IsPending():
 			differing = append(differing, p.ID)
-		case factor != c.target.own && !c.expects(factor):
+		case !hasTarget && !c.expects(factor):
 			conflicting = append(conflicting, p.ID)
-		case factor != c.target.own && slices.ContainsFunc(c.expiredRequests, func(s journal.Sent) bool { return s.Request == move }):
+		case !hasTarget && c.hasExpired(journal.MoveRequest(plans.Reassign, t.Name, p.ID)):
 			possiblyReverted = append(possiblyReverted, p.ID)
 		default:
 			c.partitions = append(c.partitions, p.ID)
@@ -203,13 +203,19 @@ func (c *change) judgeFactor(t *state.Topic, block *config.Topic) {
 	}
 }
 
+// hasExpired reports whether an earlier run has sent a request too long ago to send it again.
+func (c *change) hasExpired(request journal.Request) bool {
+	return slices.ContainsFunc(c.expiredRequests, func(s journal.Sent) bool { return s.Request == request })
+}
+
 // describeFactors says how many replicas the given partitions have, such as "partitions 0, 2 have 4 replicas
 // and partition 1 has 2 replicas".
 func describeFactors(t *state.Topic, partitions []int32) string {
 	factor := func(id int32) int { return len(t.Partitions[id].Target()) }
 	return strings.Join(lists.Map(lists.GroupBy(partitions, factor), func(ids []int32) string {
+		subject := phrase.NounAndList("partition", "%d", ids)
 		verb := english.PluralWord(len(ids), "has", "have")
-		return fmt.Sprintf("%s %s %s", phrase.NounAndList("partition", "%d", ids), verb, phrase.Count(factor(ids[0]), "replica"))
+		return fmt.Sprintf("%s %s %s", subject, verb, phrase.Count(factor(ids[0]), "replica"))
 	}), " and ")
 }
 
@@ -246,8 +252,9 @@ func (c *change) implied(access *state.Access) (implied []state.ACL) {
 
 // implies reports whether the configuration declares or implies an ACL.
 func (d *declarations) implies(acl state.ACL) bool {
+	covers := func(declared state.ACL) bool { return declared == acl || config.Implies(declared, acl) }
 	return slices.ContainsFunc(d.Principals, func(p config.Principal) bool {
-		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, func(a state.ACL) bool { return a == acl || config.Implies(a, acl) })
+		return p.Name == acl.Principal && slices.ContainsFunc(p.ACLs, covers)
 	})
 }
 

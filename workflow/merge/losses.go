@@ -47,9 +47,10 @@ func refuseUnexpectedLosses(changes []*change, base, head *declarations, live *s
 		for _, c := range limits {
 			loss, override := transition.Loss(c.Item).String(), plans.Override(t, c.Item)
 			inherits := override == plans.Absent || c.target.own == plans.Absent
+			adoptsOtherValue := isNewBlock[c.Address] && !c.Same(override, c.before.own)
 			switch {
 			case loss == "":
-			case !c.before.isDeclared(), isNewBlock[c.Address] && !c.Same(override, c.before.own):
+			case !c.before.isDeclared(), adoptsOtherValue:
 				c.refuseLoss("the topic already exists, and the config is "+c.showLive(override), loss)
 			case inherits && isDefaultUnexpected(c.Item, base, head, live):
 				c.refuseLoss("its default is not as broker_defaults declares", loss)

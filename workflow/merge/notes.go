@@ -61,7 +61,8 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 		n.Opened = c.Opened
 	}
 	if cause == journal.CausePending {
-		n.Key, n.Own = shownKey(c.Key, live), n.Own || c.Started
+		n.Key = shownKey(c.Key, live)
+		n.Own = n.Own || c.Started
 	} else if c.target.isDeclared() && !c.removesPartitions(live) {
 		n.Target = shownKey(c.Key, live).Target()
 	}
@@ -96,7 +97,8 @@ func errorNotes(base, head *Version) (n Notes) {
 				reason += " (" + diag.Source{File: d.File, Line: d.Line}.Place() + ")"
 			}
 			reason += ". Its changes wait until a merge fixes that"
-			n = append(n, Note{Key: plans.Key{Address: plans.Address(d.Address)}, Label: Unreadable, Reason: reason, Own: added[d.Address]})
+			key := plans.Key{Address: addressOf(d)}
+			n = append(n, Note{Key: key, Label: Unreadable, Reason: reason, Own: added[d.Address]})
 		}
 	}
 	return n
@@ -111,6 +113,13 @@ func unknownNotes(addresses []plans.Address) Notes {
 	})
 }
 
+// droppedNotes returns a note for each open change that git does not confirm.
+func droppedNotes(keys []plans.Key) Notes {
+	return lists.Map(keys, func(key plans.Key) Note {
+		return Note{Key: key, Label: Dropped, Reason: "the journal has it as open, but git shows no change of it"}
+	})
+}
+
 // AddDrift adds notes about the differences that the plan p leaves alone. The argument drift is a plan for
 // the whole configuration. If the argument all is false, it adds only the undeclared ACLs of the principals
 // that p changes.
@@ -122,8 +131,9 @@ func (n *Notes) AddDrift(p, drift *plans.Plan, all bool) {
 	for e := range drift.Edits() {
 		note := Note{Key: e.Key, Label: Drift, Reason: e.DescribeDifference(e.Own())}
 		isSurplus := e.ACL != nil && e.After == plans.Absent
+		isWanted := all || (isSurplus && p.Scope.Has(e.Address))
 		switch {
-		case p.Scope.Covers(&e), !all && (!isSurplus || !p.Scope.Has(e.Address)):
+		case p.Scope.Covers(&e), !isWanted:
 			continue
 		case isSurplus:
 			note.Reason = "no merge has declared it, so only a plain apply revokes it"

@@ -55,11 +55,9 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	deferUnreadable(changes, r.head)
 	units := slices.DeleteFunc(unitsOf(changes, r.head, live), func(u *unit) bool { return pr.unplanned[u.address] })
 	r.plan = makePlan(desiredFor(changes, &r.head.Desired), scopeOf(units))
-	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(cmp.Or(pr.Base.latest(), pr.Target).Loaded, pr.Head.Loaded)}
-	r.plan.Diagnostics = slices.Concat(
-		ownErrors(pr.Target, pr.Head), r.plan.Diagnostics, newWarnings(pr.Target, pr.Head, r.plan.Scope, r.plan.Diagnostics))
-	r.plan.Diagnostics = append(r.plan.Diagnostics, config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded)...)
-	r.plan.Diagnostics = slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isOldUnreadFile(d, pr.Target, pr.Head) })
+	comparedWith := cmp.Or(pr.Base.latest(), pr.Target)
+	r.plan.Review = &plans.Review{Blocks: config.ChangedBlocks(comparedWith.Loaded, pr.Head.Loaded)}
+	r.plan.Diagnostics = pr.withDiagnosticsOfFiles(r.plan)
 	deferUnreadableLosses(changes, pr.Head, live)
 	r.listKeys(slices.Concat(changes, r.releasedLosses(pr, changes, makePlan)))
 	r.warnOfClients(makePlan)
@@ -74,6 +72,17 @@ func (pr *PullRequest) Review(makePlan Planner) *plans.Plan {
 	}
 	r.plan.Errored = diag.HasErrors(r.plan.Diagnostics)
 	return r.plan
+}
+
+// withDiagnosticsOfFiles returns a plan's diagnostics, together with those that the pull request adds to the files.
+func (pr *PullRequest) withDiagnosticsOfFiles(p *plans.Plan) []diag.Diagnostic {
+	all := slices.Concat(
+		ownErrors(pr.Target, pr.Head),
+		p.Diagnostics,
+		newWarnings(pr.Target, pr.Head, p.Scope, p.Diagnostics),
+		config.UnusedEdits(pr.Target.Loaded, pr.Head.Loaded),
+	)
+	return slices.DeleteFunc(all, func(d diag.Diagnostic) bool { return isOldUnreadFile(d, pr.Target, pr.Head) })
 }
 
 // appliedDeclarations returns what the last applied commits declare, or nil if that is unknown.
@@ -110,7 +119,9 @@ func (r *reviewer) planAnyway(c *change) {
 		return
 	}
 	exists := r.live.Topic(topicOf(c.Key)) != nil || c.Field == plans.FieldValue
-	if (c.verdict == waits && (c.target.isDeclared() || exists)) || (c.conflict != "" && exists && c.Field != plans.FieldExists) {
+	mayStopWaiting := c.verdict == waits && (c.target.isDeclared() || exists)
+	mayStopConflicting := c.conflict != "" && exists && c.Field != plans.FieldExists
+	if mayStopWaiting || mayStopConflicting {
 		c.verdict = writes
 		c.Closed = nil
 	}
@@ -133,7 +144,7 @@ func (r *reviewer) listKeys(changes []*change) {
 			keys = append(keys, k)
 		}
 		if k.Loss != "" {
-			// isListed and allowedLoss read this list for keys such as allow_data_loss. It is complete by
+			// isListed and lossByNewConsent read this list for keys such as allow_data_loss. It is complete by
 			// then, because the keys of configs are sorted first.
 			r.losses[c.Address] = append(r.losses[c.Address], c.Item)
 		}
@@ -148,7 +159,8 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	switch {
 	case c.Field == plans.FieldConsent:
 		isImplicit := isWhole || (c.Item == allowDataLoss && len(r.losses[c.Address]) > 0)
-		return !isImplicit || (loses && (c.oldVersion == nil || c.Item == allowDataLoss))
+		isOnlySignOfLoss := loses && (c.oldVersion == nil || c.Item == allowDataLoss)
+		return !isImplicit || isOnlySignOfLoss
 	case c.isUnexpectedLoss, c.isHarmfulAdoption:
 		return true
 	case c.Field == plans.FieldACL && !c.target.isDeclared() && r.head.implies(c.acl()):
@@ -158,7 +170,8 @@ func (r *reviewer) isListed(c *change, isWhole, loses bool) bool {
 	case r.followsUnmanagedBlock(c):
 		return false
 	case isWhole && c.Field != plans.FieldExists:
-		return c.verdict == writes && !r.isNew(c) && c.target.own != "{}"
+		isEmptyRule := c.target.own == "{}"
+		return c.verdict == writes && !r.isNew(c) && !isEmptyRule
 	}
 	return true
 }
@@ -190,10 +203,25 @@ func (c *change) declaredWords() (before, after string) {
 	return before, after
 }
 
-// rank returns the position of a change in the review: revocations come first, then losses of records,
-// then likely conflicts, then the rest.
+// A review lists its changes in this order.
+const (
+	rankRevocation = iota
+	rankLoss
+	rankConflict
+	rankOther
+)
+
+// rank returns the position of a change in the review.
 func rank(k *plans.KeyChange) int {
-	return slices.Index([]bool{k.Revokes(), k.Loss != "", k.Conflict != "", true}, true)
+	switch {
+	case k.Revokes():
+		return rankRevocation
+	case k.Loss != "":
+		return rankLoss
+	case k.Conflict != "":
+		return rankConflict
+	}
+	return rankOther
 }
 
 // topicWarning returns a warning about a topic, or about the whole plan if topic is "".
@@ -232,7 +260,8 @@ func (r *reviewer) warnOfChanges(changes []*change) {
 // warnOfBase warns if some part of the head was not compared with the target commit, and says what it was
 // compared with instead.
 func (r *reviewer) warnOfBase(pr *PullRequest, changes []*change) {
-	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, so this review compares with the snapshot. " +
+	const withSnapshot = "The snapshot names no applied commit that ballast can use instead, " +
+		"so this review compares with the snapshot. " +
 		"Removals are not shown: the merge can also revoke ACLs and reset configs."
 	var commits []string
 	for _, c := range changes {
@@ -260,7 +289,8 @@ func (r *reviewer) checkNextJob(pr *PullRequest) {
 	lacksID := func(d *config.Desired) bool { return len(d.Identities) > 1 && d.Identity().ID == "" }
 	base, head := pr.Base.latest(), pr.Head.Desired
 	hasJobs := base != nil && !base.IsEmpty()
-	if lacksID(head) && !(hasJobs && lacksID(base.Desired)) {
+	alreadyLackedID := hasJobs && lacksID(base.Desired)
+	if lacksID(head) && !alreadyLackedID {
 		d := topicWarning("", "stops_merges", fmt.Sprintf("Cluster %q needs its cluster_id", head.Cluster.Name),
 			"With several clusters, every job refuses to run without it. Add it to the cluster block.")
 		if hasJobs {
@@ -269,8 +299,11 @@ func (r *reviewer) checkNextJob(pr *PullRequest) {
 		r.plan.Diagnostics = append(r.plan.Diagnostics, d)
 	}
 	if hasJobs && journalTopic(base.Desired) != journalTopic(head) {
-		r.warn("", "stops_merges", "This merge switches to a journal that has no record of the last applied commit", fmt.Sprintf(
-			"The list of pending changes is not carried over either. Before you merge, wait for any running CI jobs to finish. Then run the next job with -since %.12s.", base.Commit))
+		const summary = "This merge switches to a journal that has no record of the last applied commit"
+		detail := "The list of pending changes is not carried over either. " +
+			"Before you merge, wait for any running CI jobs to finish. " +
+			fmt.Sprintf("Then run the next job with -since %.12s.", base.Commit)
+		r.warn("", "stops_merges", summary, detail)
 	}
 }
 
@@ -294,6 +327,7 @@ func Outside(p, drift *plans.Plan) plans.Outside {
 	type message struct{ address, summary, detail string }
 	messageOf := func(d diag.Diagnostic) message { return message{d.Address, d.Summary, d.Detail} }
 	shown := lists.Set(lists.Map(p.Diagnostics, messageOf))
-	others := lists.Filter(drift.Diagnostics, func(d diag.Diagnostic) bool { return d.Severity == diag.SeverityError && !shown[messageOf(d)] })
+	isOtherError := func(d diag.Diagnostic) bool { return diag.IsError(d) && !shown[messageOf(d)] }
+	others := lists.Filter(drift.Diagnostics, isOtherError)
 	return plans.Outside{Drifted: len(drifted), Errors: len(others)}
 }

@@ -20,17 +20,25 @@ import (
 // cluster can change between the snapshot and the merge. So if a block gives consent, the review shows every
 // loss that the merge could then cause. losses.go prevents all other losses.
 
+// allRecords is the loss of a topic that is deleted.
+const allRecords = "all of its records"
+
 // lossOf describes the records that a change deletes, or returns "" if it deletes none.
 func (r *reviewer) lossOf(c *change) string {
-	switch _, isEntity := c.Address.Entity(); {
-	case c.isUnexpectedLoss, !r.isAllowed(c) && r.recordsFixByHand(c):
+	if c.isUnexpectedLoss { // The merge will refuse the change.
 		return ""
-	case isEntity:
+	}
+	if !r.isAllowed(c) && r.recordsFixByHand(c) { // The cluster has the value already.
+		return ""
+	}
+	_, isPlainValue := c.Address.Entity()
+	switch {
+	case isPlainValue:
 		return r.inheritedLoss(c)
-	case c.Field == plans.FieldExists && c.target.own == plans.Absent && r.mayHaveRecords(c):
-		return "all of its records"
+	case c.deletesTopic() && r.mayHaveRecords(c):
+		return allRecords
 	case c.Field == plans.FieldConsent && topicOf(c.Key) != "":
-		return r.allowedLoss(c)
+		return r.lossByNewConsent(c)
 	case c.setsLimit():
 		return r.configLoss(c)
 	}
@@ -59,40 +67,57 @@ func (r *reviewer) configLoss(c *change) string {
 		}
 	}
 	before, after := r.base.Topic(name), r.head.Topic(name)
-	if before == nil || after == nil || !c.before.isDeclared() || !c.target.isDeclared() {
+	hasBothBlocks := before != nil && after != nil
+	if !hasBothBlocks || !c.before.isDeclared() || !c.target.isDeclared() {
 		return ""
 	}
 	transition := r.transition(before, after)
 	loss := transition.Loss(c.Item).String()
-	if c.Item == state.UncleanElection && r.isAllowed(c) && !transition.After.Is(c.Item, false) {
+	mayElectUncleanly := c.Item == state.UncleanElection && !transition.After.Is(c.Item, false)
+	if mayElectUncleanly && r.isAllowed(c) {
 		return cmp.Or(loss, "the newest records of partitions that are offline at the merge")
 	}
 	return loss
 }
 
-// allowedLoss describes the records that can be deleted because a change gives more consent, such as
+// lossByNewConsent describes the records that can be deleted because a change gives more consent, such as
 // allow_data_loss or a higher max_bytes. It returns "" if there are none. Such a change deletes nothing by
 // itself, but a pending change of an earlier merge can be waiting for this consent.
 // Somebody may instead have undone that change by hand. A review cannot tell, so its warning can be needless.
-func (r *reviewer) allowedLoss(c *change) string {
-	name := topicOf(c.Key)
-	live, want := r.live.Topic(name), r.head.Topic(name)
-	before, after := c.before.own.Int(), c.target.own.Int() // Only max_bytes is a number. Other consent gives 0.
-	switch {
-	case !c.target.isDeclared(), after < before:
-		return ""
-	case want == nil && live != nil && live.Size().Known:
-		return "all of its records (" + findings.SizeWords(live) + ")"
-	case want == nil:
-		return "all of its records"
-	case live == nil, r.base.Topic(name) == nil && c.oldVersion != nil: // A new block has no pending changes.
+func (r *reviewer) lossByNewConsent(c *change) string {
+	lowersMaxBytes := c.target.own.Int() < c.before.own.Int() // No other consent is a number.
+	if !c.target.isDeclared() || lowersMaxBytes {
 		return ""
 	}
-	transition := r.transition(&config.Topic{Name: name, Config: live.Overrides()}, want)
+	name := topicOf(c.Key)
+	live, block := r.live.Topic(name), r.head.Topic(name)
+	isDeclaredAbsent := block == nil
+	isNewBlock := r.base.Topic(name) == nil && c.oldVersion != nil
+	switch {
+	case isDeclaredAbsent && live != nil && live.Size().Known:
+		return allRecords + " (" + findings.SizeWords(live) + ")"
+	case isDeclaredAbsent:
+		return allRecords
+	case live == nil: // There are no records yet.
+		return ""
+	case isNewBlock: // No earlier merge can have left a change pending.
+		return ""
+	}
+	return r.pendingConfigLosses(live, block)
+}
+
+// pendingConfigLosses describes the records that a live topic loses once it has the configs of its block. It counts
+// only the configs that the block's consent allows, and that the review does not list already.
+func (r *reviewer) pendingConfigLosses(live *state.Topic, block *config.Topic) string {
+	overrides := live.Overrides()
+	transition := r.transition(&config.Topic{Name: live.Name, Config: overrides}, block)
+	names := slices.Collect(maps.Keys(overrides))
+	names = slices.AppendSeq(names, maps.Keys(block.Config))
 	var losses []string
-	for _, key := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(want.Config)), maps.Keys(live.Overrides()))) {
-		isAllowed := want.AllowDataLoss.Allows(key, plans.ValueIn(want.Config, key))
-		if loss := transition.Loss(key); len(loss) > 0 && isAllowed && !slices.Contains(r.losses[c.Address], key) {
+	for _, name := range lists.SortedUnique(names) {
+		isAllowed := block.AllowDataLoss.Allows(name, plans.ValueIn(block.Config, name))
+		isListed := slices.Contains(r.losses[plans.TopicAddress(live.Name)], name)
+		if loss := transition.Loss(name); len(loss) > 0 && isAllowed && !isListed {
 			losses = append(losses, loss.String())
 		}
 	}
@@ -114,7 +139,8 @@ func (r *reviewer) transition(before, after *config.Topic) plans.ConfigTransitio
 	var changes []plans.ConfigChange
 	for name, text := range before.Config {
 		t.Config[name] = state.ConfigValue{Value: text, Source: state.SourceTopic}
-		if _, stays := after.Config[name]; !stays && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
+		_, isStillDeclared := after.Config[name]
+		if !isStillDeclared && !topicconfig.IsForeignKey(name, after.IgnoreConfig) {
 			changes = append(changes, r.reset(name))
 		}
 	}
@@ -140,41 +166,61 @@ func (r *reviewer) reset(name string) plans.ConfigChange {
 // The change c is about either a plain value or allow_data_loss in its block.
 //
 // If c is about a value, the result is the loss from that value, with the block's other changes also applied.
-// The old value is the one in the base, because the merge expects to find it in the cluster. If the base sets
-// none, the old value is the one in the snapshot.
 //
 // If c adds allow_data_loss, the result is the loss from the values that the pull request does not edit, but
 // that the cluster does not have yet. An earlier merge may have left them pending until this consent is given.
 func (r *reviewer) inheritedLoss(c *change) string {
-	e := entityOf(c.Key)
-	b := r.head.ValueBlock(e)
-	if b == nil || !e.Kind().IsInherited() || !c.target.isDeclared() {
+	entity := entityOf(c.Key)
+	block := r.head.ValueBlock(entity)
+	if block == nil || !entity.Kind().IsInherited() || !c.target.isDeclared() {
 		return ""
 	}
-	live, _ := r.live.ValuesOf(e)
-	merged := plans.ValueChange{Entity: e}
-	isChanged := map[string]bool{}
-	for _, k := range e.Kind().Keys {
-		key := plans.ValueKey(e, k.Name)
-		was, target := r.base.value(key), r.head.value(key)
-		v := plans.StepConfig{Name: k.Name, Before: plans.ValueIn(live, k.Name), After: target.own.Text()}
-		isChanged[k.Name] = (was.own.Text() != nil || v.After != nil) && differs(key, r.base, r.head)
-		if isChanged[k.Name] && was.own.Text() != nil {
-			v.Before = was.own.Text()
-		}
-		if target.isDeclared() && (isChanged[k.Name] || c.Field == plans.FieldConsent) && !config.SameValue(&k, v.Before, v.After) {
-			merged.Values = append(merged.Values, plans.ValueEdit{StepConfig: v})
+	givesConsent := c.Field == plans.FieldConsent
+	written := r.writtenDefaults(entity, givesConsent)
+	written.FindInheritingTopics(r.live, r.plan.Changes)
+	if !written.LosesData() && r.isAllowed(c) {
+		written.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	}
+	var losses []string
+	for _, v := range written.Values {
+		wasPending := !r.editsDefault(plans.ValueKey(entity, v.Name))
+		isReleased := givesConsent && wasPending && block.AllowDataLoss.Allows(v.Name, v.After)
+		if len(v.Losses) > 0 && (v.Name == c.Item || isReleased) {
+			losses = append(losses, v.LossWords())
 		}
 	}
-	merged.FindInheritingTopics(r.live, r.plan.Changes)
-	if !merged.LosesData() && r.isAllowed(c) {
-		merged.FindInheritingTopics(r.withLaterTopics(), r.plan.Changes)
+	return strings.Join(losses, ", and ")
+}
+
+// writtenDefaults returns the defaults that the merge writes. Those are the ones that the pull request edits. If
+// withPending is true, they also include the ones that the cluster does not have yet.
+//
+// The old value of an edited default is the one in the base, because the merge expects to find it in the cluster.
+// If the base sets none, the old value is the one in the snapshot.
+func (r *reviewer) writtenDefaults(entity state.Entity, withPending bool) plans.ValueChange {
+	written := plans.ValueChange{Entity: entity}
+	live, _ := r.live.ValuesOf(entity)
+	for _, info := range entity.Kind().Keys {
+		key := plans.ValueKey(entity, info.Name)
+		target, isEdited := r.head.value(key), r.editsDefault(key)
+		if !target.isDeclared() || (!isEdited && !withPending) {
+			continue
+		}
+		edit := plans.StepConfig{Name: info.Name, Before: plans.ValueIn(live, info.Name), After: target.own.Text()}
+		if inBase := r.base.value(key).own.Text(); isEdited && inBase != nil {
+			edit.Before = inBase
+		}
+		if !key.Same(edit.Own()) {
+			written.Values = append(written.Values, plans.ValueEdit{StepConfig: edit})
+		}
 	}
-	counted := lists.Filter(merged.Values, func(v plans.ValueEdit) bool {
-		isReleased := c.Field == plans.FieldConsent && !isChanged[v.Name] && b.AllowDataLoss.Allows(v.Name, v.After)
-		return len(v.Losses) > 0 && (v.Name == c.Item || isReleased)
-	})
-	return strings.Join(lists.Map(counted, func(v plans.ValueEdit) string { return v.LossWords() }), ", and ")
+	return written
+}
+
+// editsDefault reports whether the pull request sets, changes or removes a default.
+func (r *reviewer) editsDefault(key plans.Key) bool {
+	isEverSet := r.base.value(key).own.Text() != nil || r.head.value(key).own.Text() != nil
+	return isEverSet && differs(key, r.base, r.head)
 }
 
 // withLaterTopics returns the snapshot, with a placeholder for the topics that are created after it was taken.
@@ -210,7 +256,7 @@ func (r *reviewer) checkConsent() {
 	losing := lists.Filter(r.plan.Review.Keys, func(k plans.KeyChange) bool {
 		return k.Loss != "" && (k.Field == plans.FieldConfig || k.Field == plans.FieldValue)
 	})
-	before, after := r.base.consentTexts(), r.head.consentTexts()
+	lineInBase, lineInHead := r.base.consentTexts(), r.head.consentTexts()
 	for _, keys := range lists.GroupBy(losing, func(k plans.KeyChange) plans.Address { return k.Address }) {
 		needed := config.Consent{Values: map[string]*string{}}
 		for _, k := range keys {
@@ -223,28 +269,38 @@ func (r *reviewer) checkConsent() {
 				r.refuseLoss(k, needed)
 			}
 		}
-		if given.Covers(needed) && (before(address) == after(address) || (given.Any && r.base.consentAt(address).Any)) {
-			r.report(consentKey(address), diag.Diagnostic{
-				Severity: diag.SeverityWarning,
-				Code:     "consent_reused",
-				Summary:  "An older allow_data_loss lets " + address.Words() + " delete records",
-				Detail:   "This pull request does not add that line.",
-				Remedies: []diag.Remedy{{Purpose: "To agree to only this change", In: "its block", Declare: needed.Line()}},
-			})
+		if !given.Covers(needed) {
+			continue
+		}
+		alwaysAllowedAll := given.Any && r.base.consentAt(address).Any
+		if alwaysAllowedAll || lineInBase(address) == lineInHead(address) {
+			r.warnOfReusedConsent(address, needed)
 		}
 	}
+}
+
+// warnOfReusedConsent warns that a block deletes records with a consent that the base already had.
+func (r *reviewer) warnOfReusedConsent(address plans.Address, needed config.Consent) {
+	r.report(consentKey(address), diag.Diagnostic{
+		Severity: diag.SeverityWarning,
+		Code:     "consent_reused",
+		Summary:  "An older allow_data_loss lets " + address.Words() + " delete records",
+		Detail:   "This pull request does not add that line.",
+		Remedies: []diag.Remedy{{Purpose: "To agree to only this change", In: "its block", Declare: needed.Line()}},
+	})
 }
 
 // checkUnexpectedLosses adds an error for each change that conflicts because it would delete records, and has no
 // consent either. Its author did not know of the loss, and consent alone would not help.
 func (r *reviewer) checkUnexpectedLosses(changes []*change) {
+	const advice = "Declare the live value first. Then change it, with allow_data_loss."
 	for _, c := range changes {
 		if c.isUnexpectedLoss && !r.isAllowed(c) {
 			r.report(c.Key, diag.Diagnostic{
 				Severity: diag.SeverityError,
 				Code:     "data_loss",
 				Summary:  "The merge would not change " + c.Words(),
-				Detail:   "In the snapshot, " + c.conflict + ". Declare the live value first. Then change it, with allow_data_loss.",
+				Detail:   "In the snapshot, " + c.conflict + ". " + advice,
 			})
 		}
 	}
@@ -268,13 +324,15 @@ func (r *reviewer) refuseLoss(k plans.KeyChange, needed config.Consent) {
 // report adds a diagnostic at the line that declares a key.
 func (r *reviewer) report(key plans.Key, d diag.Diagnostic) {
 	at := r.head.lineOf(key)
-	d.Address, d.Topic, d.File, d.Line = string(key.Address), topicOf(key), at.File, at.Line
+	d.Address, d.Topic = string(key.Address), topicOf(key)
+	d.File, d.Line = at.File, at.Line
 	r.plan.Diagnostics = append(r.plan.Diagnostics, d)
 }
 
 // lineOf returns where a config, a plain value or consent is declared.
 func (d *declarations) lineOf(key plans.Key) diag.Source {
-	switch t, b := d.Topic(topicOf(key)), d.ValueBlock(entityOf(key)); {
+	t, b := d.Topic(topicOf(key)), d.ValueBlock(entityOf(key))
+	switch {
 	case t != nil && key.Field == plans.FieldConfig:
 		return t.At("config." + key.Item)
 	case t != nil:
@@ -287,16 +345,19 @@ func (d *declarations) lineOf(key plans.Key) diag.Source {
 
 // consentTexts returns a function that gives the source text of a block's allow_data_loss, or "".
 func (d *declarations) consentTexts() func(plans.Address) string {
-	byFile := map[[2]string]map[int]string{}
+	type file struct{ commit, name string }
+	textsByLine := map[file]map[int]string{} // Each file is parsed once.
 	return func(address plans.Address) string {
-		v, at := d.source(consentKey(address), value{}), d.lineOf(consentKey(address))
-		if v == nil {
+		key := consentKey(address)
+		version := d.source(key, value{})
+		if version == nil {
 			return ""
 		}
-		file := [2]string{v.Commit, at.File}
-		if byFile[file] == nil {
-			byFile[file] = v.ConsentTexts(at.File)
+		at := d.lineOf(key)
+		f := file{commit: version.Commit, name: at.File}
+		if textsByLine[f] == nil {
+			textsByLine[f] = version.ConsentTexts(at.File)
 		}
-		return byFile[file][at.Line]
+		return textsByLine[f][at.Line]
 	}
 }

@@ -20,7 +20,9 @@ import (
 func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan Planner) []*change {
 	isShown := map[plans.Address]bool{} // The review already lists the losses of a changed consent.
 	for _, c := range changes {
-		isShown[c.Address] = isShown[c.Address] || (c.Field == plans.FieldConsent && r.lossOf(c) != "")
+		if c.Field == plans.FieldConsent && r.lossOf(c) != "" {
+			isShown[c.Address] = true
+		}
 	}
 	outstanding := slices.DeleteFunc(r.outstandingLosses(pr), func(c *change) bool { return isShown[c.Address] })
 	if len(outstanding) == 0 || len(pr.Base) == 0 {
@@ -32,11 +34,14 @@ func (r *reviewer) releasedLosses(pr *PullRequest, changes []*change, makePlan P
 		remains := lists.Set(r.head.obstacles(makePlan, scope))
 		corrected = slices.DeleteFunc(corrected, func(o obstacle) bool { return remains[o] })
 	}
-	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool { return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name) })
+	repaired := lists.Filter(r.live.Topics, func(t state.Topic) bool {
+		return !pr.Target.canReadTopic(t.Name) && pr.Head.canReadTopic(t.Name)
+	})
 	return lists.Filter(outstanding, func(c *change) bool {
 		name := topicOf(c.Key) // The name is "" for the broker defaults, which any topic can inherit.
-		return slices.ContainsFunc(repaired, func(t state.Topic) bool { return name == "" || name == t.Name }) ||
-			slices.ContainsFunc(corrected, func(o obstacle) bool { return o.address == "" || o.address == c.Address })
+		isAffected := func(t state.Topic) bool { return name == "" || name == t.Name }
+		wasInTheWay := func(o obstacle) bool { return o.address == "" || o.address == c.Address }
+		return slices.ContainsFunc(repaired, isAffected) || slices.ContainsFunc(corrected, wasInTheWay)
 	})
 }
 
@@ -106,7 +111,7 @@ func (r *reviewer) warnOfClients(makePlan Planner) {
 		released := []plans.Key{plans.TopicKey(name, plans.FieldExists, "")}
 		if r.head.Topic(name) != nil {
 			limits := lists.Filter(slices.Sorted(maps.Keys(r.live.Topic(name).Config)), plans.CanDeleteRecords)
-			released = lists.Map(limits, func(limit string) plans.Key { return plans.TopicKey(name, plans.FieldConfig, limit) })
+			released = lists.Map(limits, func(limit string) plans.Key { return plans.ConfigKey(name, limit) })
 		}
 		keys = append(keys, slices.DeleteFunc(released, r.plan.Scope.HasKey)...)
 		addresses = append(addresses, k.Address)

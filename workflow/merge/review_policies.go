@@ -22,14 +22,16 @@ func (r *reviewer) checkPolicies() {
 	before := planner.FailuresAsDeclared(&r.base.Desired, r.live, checks)
 	var added []diag.Diagnostic
 	for _, check := range checks {
-		if len(before[check]) == 0 || (diag.HasErrors(after[check]) && !diag.HasErrors(before[check])) {
+		becomesError := diag.HasErrors(after[check]) && !diag.HasErrors(before[check])
+		if len(before[check]) == 0 || becomesError {
 			added = append(added, after[check]...)
 		}
 	}
 	// The plan can have the same failures, perhaps only as warnings.
 	identify := func(d diag.Diagnostic) [2]string { return [2]string{d.Topic, d.Summary} }
 	isAdded := lists.Set(lists.Map(added, identify))
-	r.plan.Diagnostics = append(slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isAdded[identify(d)] }), added...)
+	others := slices.DeleteFunc(r.plan.Diagnostics, func(d diag.Diagnostic) bool { return isAdded[identify(d)] })
+	r.plan.Diagnostics = append(others, added...)
 }
 
 // changedPolicyChecks returns the pairs of policies and topics whose result can change without a write to the cluster.
@@ -39,11 +41,15 @@ func (r *reviewer) changedPolicyChecks() (checks []planner.PolicyCheck) {
 	for i := range r.head.Topics {
 		t := &r.head.Topics[i]
 		old := r.base.Topic(t.Name)
-		isRedeclared := hasKey[t.Name] || old == nil || old.Keyed != t.Keyed || r.base.TeamOf(t.Name) != r.head.TeamOf(t.Name)
+		changesTeam := r.base.TeamOf(t.Name) != r.head.TeamOf(t.Name)
+		isRedeclared := hasKey[t.Name] || old == nil || old.Keyed != t.Keyed || changesTeam
 		// The plan itself checks a new topic.
 		isRedeclared = isRedeclared && r.live.Topic(t.Name) != nil
 		for _, policy := range r.head.Policies {
-			if !policy.OfPlan && policy.Applies(t.Name) && (isRedeclared || isChanged["policy "+strconv.Quote(policy.Name)]) {
+			if policy.OfPlan || !policy.Applies(t.Name) {
+				continue
+			}
+			if isRedeclared || isChanged["policy "+strconv.Quote(policy.Name)] {
 				checks = append(checks, planner.PolicyCheck{Policy: policy.Name, Topic: t.Name})
 			}
 		}

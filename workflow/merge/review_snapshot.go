@@ -59,7 +59,8 @@ func (pr *PullRequest) ReviewAfterJob(assumed *state.Snapshot, afterJob, beforeJ
 	})
 	for _, d := range uncertain {
 		d.Severity, d.Code = diag.SeverityWarning, "may_stay_pending"
-		d.Detail = "That holds only if the job for an earlier merge has run since the snapshot. This change then stays pending. " + d.Detail
+		d.Detail = "That holds only if the job for an earlier merge has run since the snapshot. " +
+			"This change then stays pending. " + d.Detail
 		p.Diagnostics = append(p.Diagnostics, d)
 	}
 	p.Errored = diag.HasErrors(p.Diagnostics)
@@ -75,12 +76,14 @@ func (pr *PullRequest) assumedErrors(p *plans.Plan, beforeJob Planner) []diag.Di
 	}
 	together := *pr
 	together.Base = applied.versions
-	isCertain := lists.Set(lists.Map(lists.Filter(together.Review(beforeJob).Diagnostics, diag.IsError), addressOf))
+	isCertain := addressesWithErrors(together.Review(beforeJob))
 	head := declare(Versions{pr.Head})
 	for _, k := range p.Review.Keys {
-		isCertain[k.Address] = isCertain[k.Address] || (k.Loss != "" && differs(k.Key, applied, head))
+		if k.Loss != "" && differs(k.Key, applied, head) {
+			isCertain[k.Address] = true
+		}
 	}
-	return lists.Filter(p.Diagnostics, func(d diag.Diagnostic) bool { return diag.IsError(d) && d.Address != "" && !isCertain[addressOf(d)] })
+	return lists.Filter(p.Diagnostics, func(d diag.Diagnostic) bool {
+		return diag.IsError(d) && d.Address != "" && !isCertain[addressOf(d)]
+	})
 }
-
-func addressOf(d diag.Diagnostic) plans.Address { return plans.Address(d.Address) }

@@ -46,7 +46,8 @@ func (r *reviewer) checkSites() {
 	for _, f := range findings.BrokersWithoutSite(&r.head.Desired, r.live) {
 		d := f.Warning()
 		d.Severity = diag.SeverityError
-		if !slices.ContainsFunc(r.plan.Diagnostics, func(other diag.Diagnostic) bool { return other.Summary == d.Summary }) {
+		isSame := func(other diag.Diagnostic) bool { return other.Summary == d.Summary }
+		if !slices.ContainsFunc(r.plan.Diagnostics, isSame) {
 			r.plan.Diagnostics = append(r.plan.Diagnostics, d)
 		}
 	}
@@ -54,23 +55,36 @@ func (r *reviewer) checkSites() {
 	for _, site := range after {
 		racks = append(racks, site.Racks...)
 	}
-	if !regroupsRacks(before, after) {
-		if added := lists.Filter(racks, func(rack string) bool { return before.Of(rack) == "" }); len(added) > 0 {
-			r.warn("", "racks_added", "The merge moves no replicas to "+phrase.NounAndList("rack", "%q", added),
-				"Later changes can use new racks.",
-				diag.Remedy{
-					Purpose: "To spread existing topics there once their brokers have joined, and to correct all other drift",
-					Command: phrase.ApplyCommand,
-				})
-		}
+	if regroupsRacks(before, after) {
+		r.warnOfRacksWithoutBrokers(racks)
+	} else {
+		r.warnOfAddedRacks(racks)
+	}
+}
+
+// warnOfAddedRacks warns that the merge moves nothing to the racks that the base does not have.
+func (r *reviewer) warnOfAddedRacks(racks []string) {
+	added := lists.Filter(racks, func(rack string) bool { return r.base.Sites.Of(rack) == "" })
+	if len(added) == 0 {
 		return
 	}
+	summary := "The merge moves no replicas to " + phrase.NounAndList("rack", "%q", added)
+	r.warn("", "racks_added", summary, "Later changes can use new racks.", diag.Remedy{
+		Purpose: "To spread existing topics there once their brokers have joined, and to correct all other drift",
+		Command: phrase.ApplyCommand,
+	})
+}
+
+// warnOfRacksWithoutBrokers warns that the review cannot show the copies to racks that the snapshot does not have.
+func (r *reviewer) warnOfRacksWithoutBrokers(racks []string) {
 	inSnapshot := map[string]bool{}
 	for _, b := range r.live.Brokers {
 		inSnapshot[b.Rack] = true
 	}
-	if missing := lists.Filter(racks, func(rack string) bool { return !inSnapshot[rack] }); len(missing) > 0 && len(r.live.Topics) > 0 {
+	missing := lists.Filter(racks, func(rack string) bool { return !inSnapshot[rack] })
+	if len(missing) > 0 && len(r.live.Topics) > 0 {
 		r.warn("", "racks_not_reviewed", "The snapshot has no brokers in "+phrase.NounAndList("rack", "%q", missing),
-			"If some join before the merge, it can copy more than this review shows. Add such racks in a later pull request.")
+			"If some join before the merge, it can copy more than this review shows. "+
+				"Add such racks in a later pull request.")
 	}
 }

@@ -47,7 +47,9 @@ type step struct {
 //
 // It stops as soon as canContinue returns false, even between two teams of a commit. The budgets of package
 // config are not enough, because an unreviewed commit can declare any number of teams.
-func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, read Reader, canContinue func() bool) (Skipped, error) {
+func ReadSkipped(
+	base Versions, commits []state.AppliedCommit, head *Version, read Reader, canContinue func() bool,
+) (Skipped, error) {
 	if len(commits) == 0 {
 		return Skipped{}, nil
 	}
@@ -71,11 +73,14 @@ func ReadSkipped(base Versions, commits []state.AppliedCommit, head *Version, re
 
 // advanceTo adds the steps of the next commit. It keeps only those earlier versions that are still needed.
 func (s *Skipped) advanceTo(v *Version) {
-	needed := lists.Filter(s.last.versions, func(old *Version) bool { return old == s.last.versions[0] || s.last.used[old] != nil })
+	needed := lists.Filter(s.last.versions, func(old *Version) bool {
+		return old == s.last.versions.latest() || s.last.used[old] != nil
+	})
 	next := declare(slices.Concat(Versions{v}, needed))
 	for _, key := range diff(s.last, next, &state.Snapshot{}) {
 		c := newChange(journal.OpenChange{Key: key}, s.last, next)
-		s.steps[key] = append(s.steps[key], step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange})
+		st := step{before: c.before, after: c.target, commit: v.Commit, record: c.OpenChange}
+		s.steps[key] = append(s.steps[key], st)
 	}
 	s.last = next
 }
@@ -85,7 +90,8 @@ func (s *Skipped) HasChanges() bool { return len(s.steps) > 0 }
 
 // changes returns a held change for each key whose steps have not taken effect. It skips the keys that the
 // run's other changes already apply or report.
-func (s *Skipped) changes(others []*change, head *declarations, live *state.Snapshot, now time.Time) (skipped []*change) {
+func (s *Skipped) changes(others []*change, head *declarations, live *state.Snapshot, now time.Time) []*change {
+	var skipped []*change
 	covered := coveredKeys(others)
 	for _, key := range slices.SortedFunc(maps.Keys(s.steps), plans.Key.Compare) {
 		// If the key's block has errors in the head, the merge that corrects them will apply this step.
@@ -128,25 +134,30 @@ func (s *Skipped) unreadNotes() Notes {
 func (s *Skipped) missedUndo(key plans.Key, head *declarations, live *state.Snapshot) Note {
 	last := s.steps[key][len(s.steps[key])-1]
 	c := last.judged(key, s.last, live)
-	note := Note{Key: key, Own: true}
-	// The change expects exactly the live value. A live value that no skipped commit declares is ordinary drift.
-	isLive := func(st step) bool {
-		return c.expects(cmp.Or(st.before.own, plans.Absent)) && (st.before.isDeclared() || key.Field == plans.FieldACL)
-	}
-	isOfAbsent := head.isOfAbsentPrincipal(key) || (isKnownValue(key) && head.AbsentPrincipal(entityOf(key).Principal()) != nil)
-	switch {
-	case !c.isDue(), differs(key, s.last, head), isOfAbsent:
+	if !c.isDue() || differs(key, s.last, head) || head.isCoveredByAbsentPrincipal(key) {
 		return Note{}
-	case c.revokes(), c.isRemovedWithBlock(), c.stopsDrain() && isCordoned(key, live):
-		note.Reason = fmt.Sprintf("commit %.12s removes it, but it stays, because no applied commit declares it. "+
-			"Declare it again, and remove it after that job has run", last.commit)
-	case head.value(key).isDeclared() && slices.ContainsFunc(s.steps[key], isLive):
-		note.Reason = fmt.Sprintf("commit %.12s changes it back, but the cluster has the value from before. That is drift now", last.commit)
+	}
+	// The change expects exactly the live value. A live value that no skipped commit declares is ordinary drift.
+	startsFromLiveValue := func(st step) bool {
+		hasOldValue := st.before.isDeclared() || key.Field == plans.FieldACL
+		return hasOldValue && c.expects(cmp.Or(st.before.own, plans.Absent))
+	}
+	isRemoval := c.revokes() || c.isRemovedWithBlock() || (c.stopsDrain() && isCordoned(key, live))
+	var format string
+	switch {
+	case isRemoval:
+		format = "commit %.12s removes it, but it stays, because no applied commit declares it. " +
+			"Declare it again, and remove it after that job has run"
+	case head.value(key).isDeclared() && slices.ContainsFunc(s.steps[key], startsFromLiveValue):
+		format = "commit %.12s changes it back, but the cluster has the value from before. That is drift now"
 	default:
 		return Note{}
 	}
-	return note
+	return Note{Key: key, Own: true, Reason: fmt.Sprintf(format, last.commit)}
 }
+
+// mergeAgain is the advice for a declaration that was removed before it took effect.
+const mergeAgain = "If it is still needed, merge it again"
 
 // withdrawn returns a note if a step was never applied, and its declaration was removed. An example is an
 // absent_principal block that was cleaned up too early. Otherwise it returns the zero Note.
@@ -155,7 +166,9 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 	isDeclared := s.last.value(key).isDeclared()
 	for _, st := range slices.Backward(steps) {
 		isDeletion := key.Field == plans.FieldExists && st.after.own == plans.Absent
-		if !st.after.isDeclared() || (isDeclared && (!isDeletion || s.last.value(key).own == plans.Absent)) {
+		isRevived := isDeletion && s.last.value(key).own != plans.Absent
+		isWithdrawn := st.after.isDeclared() && (!isDeclared || isRevived)
+		if !isWithdrawn {
 			continue
 		}
 		if !st.isOutstanding(key, s.last, covered, live) {
@@ -166,9 +179,9 @@ func (s *Skipped) withdrawn(key plans.Key, covered map[plans.Key]bool, live *sta
 		if isRemoval {
 			declares = "declares it absent"
 		}
+		reason := fmt.Sprintf("commit %.12s %s, and was undone before a job applied it", st.commit, declares)
 		// Only a missed removal fails the job, and only if the head does not declare the key again.
-		return Note{Key: key, Own: isRemoval && !isDeclared,
-			Reason: fmt.Sprintf("commit %.12s %s, and was undone before a job applied it. If it is still needed, merge it again", st.commit, declares)}
+		return Note{Key: key, Own: isRemoval && !isDeclared, Reason: reason + ". " + mergeAgain}
 	}
 	return Note{}
 }
@@ -183,11 +196,13 @@ func (st step) judged(key plans.Key, head *declarations, live *state.Snapshot) *
 // isOutstanding reports whether applying the step would still change the cluster after this run. The map has the
 // keys that the run applies or reports.
 func (st step) isOutstanding(key plans.Key, head *declarations, covered map[plans.Key]bool, live *state.Snapshot) bool {
-	switch id, _ := key.Address.Broker(); {
+	id, isBroker := key.Address.Broker()
+	switch {
 	case key.Field == plans.FieldAbsent:
 		return keepsAccess(key, head, covered, live)
-	case key.Address.IsBroker():
-		return st.after.own == on && slices.ContainsFunc(live.Topics, func(t state.Topic) bool { return t.HasReplicasOn(id) })
+	case isBroker:
+		isOnBroker := func(t state.Topic) bool { return t.HasReplicasOn(id) }
+		return st.after.own == on && slices.ContainsFunc(live.Topics, isOnBroker)
 	}
 	return key.CanConflict() && st.judged(key, head, live).isDue()
 }
@@ -221,11 +236,18 @@ func isCordoned(key plans.Key, live *state.Snapshot) bool {
 // abandoned returns a held change for each pending removal whose absent_topic or absent_principal block was
 // deleted. The job for that removal may have been killed before it reported anything.
 func (m *Merge) abandoned(changes []*change, head *declarations) (skipped []*change) {
-	isPending := lists.Set(lists.Map(lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending), func(k journal.OpenChange) plans.Key { return k.Key }))
+	wasPending := map[plans.Key]bool{}
+	for _, k := range lists.Filter(m.Cursor.Open, journal.OpenChange.IsPending) {
+		wasPending[k.Key] = true
+	}
 	for _, c := range changes {
 		wasRemoval := c.Field == plans.FieldAbsent || (c.Field == plans.FieldExists && c.before.own == plans.Absent)
-		if wasRemoval && isPending[c.Key] && !c.target.isDeclared() && (step{after: c.before}).isOutstanding(c.Key, head, nil, m.Live) {
-			note := Note{Reason: "its removal was still pending, and is no longer declared. If it is still needed, merge it again"}
+		if !wasRemoval || !wasPending[c.Key] || c.target.isDeclared() {
+			continue
+		}
+		removal := step{after: c.before}
+		if removal.isOutstanding(c.Key, head, nil, m.Live) {
+			note := Note{Reason: "its removal was still pending, and is no longer declared. " + mergeAgain}
 			skipped = append(skipped, skippedChange(c.OpenChange, note, false))
 		}
 	}

@@ -84,11 +84,21 @@ func (d *declarations) isOfAbsentPrincipal(key plans.Key) bool {
 	return key.Field == plans.FieldACL && d.AbsentPrincipal(g.Principal) != nil
 }
 
+// isCoveredByAbsentPrincipal reports whether a key is an ACL or a quota of a principal that is declared absent.
+func (d *declarations) isCoveredByAbsentPrincipal(key plans.Key) bool {
+	if isKnownValue(key) {
+		return d.AbsentPrincipal(entityOf(key).Principal()) != nil
+	}
+	return d.isOfAbsentPrincipal(key)
+}
+
 // withRemovedBlocks returns the blocks of plain values, plus an empty block for each one that a change has
 // removed. An empty block makes the planner remove the entity's values.
 func withRemovedBlocks(blocks []config.ValueBlock, changes []*change) []config.ValueBlock {
-	removed := lists.Filter(changes, (*change).isRemovedWithBlock)
-	blocks = slices.Concat(blocks, lists.Map(removed, func(c *change) config.ValueBlock { return config.ValueBlock{Entity: entityOf(c.Key)} }))
+	blocks = slices.Clone(blocks)
+	for _, c := range lists.Filter(changes, (*change).isRemovedWithBlock) {
+		blocks = append(blocks, config.ValueBlock{Entity: entityOf(c.Key)})
+	}
 	slices.SortStableFunc(blocks, func(a, b config.ValueBlock) int { return a.Compare(b.Entity) })
 	return slices.CompactFunc(blocks, func(a, b config.ValueBlock) bool { return a.Entity == b.Entity })
 }

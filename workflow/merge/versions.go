@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"ballast/config"
@@ -57,7 +56,8 @@ func NewVersion(commit, dir string, loaded *config.Loaded, folders map[string]st
 	if d := loaded.Desired; d != nil {
 		v.brokenTeams.Teams = lists.Filter(d.Teams, func(t config.Team) bool { return t.Broken })
 		v.brokenTopics = lists.Set(d.Broken)
-		v.brokenBlocks = lists.Set(lists.Map(lists.Filter(d.Principals, func(p config.Principal) bool { return p.Broken }), blockOf))
+		brokenPrincipals := lists.Filter(d.Principals, func(p config.Principal) bool { return p.Broken })
+		v.brokenBlocks = lists.Set(lists.Map(brokenPrincipals, blockOf))
 	}
 	return v
 }
@@ -130,8 +130,12 @@ func isRelated(a, b *config.Team) bool {
 // needsTeam reports whether a team of an earlier version may declare something that v cannot read. Only
 // the folders of such teams have to be evaluated in the earlier version.
 func (v *Version) needsTeam(team *config.Team) bool {
-	hasBlock := slices.ContainsFunc(slices.Collect(maps.Keys(v.brokenBlocks)), func(g config.Grantee) bool { return g.Team == team.Name })
-	return !v.canReadTeam(team) || hasBlock || slices.ContainsFunc(v.Desired.Broken, team.OwnsTopic)
+	for block := range v.brokenBlocks {
+		if block.Team == team.Name {
+			return true
+		}
+	}
+	return !v.canReadTeam(team) || slices.ContainsFunc(v.Desired.Broken, team.OwnsTopic)
 }
 
 // Versions is a configuration followed by the earlier versions that fill in for its parts with errors,
@@ -194,7 +198,12 @@ func (vs Versions) find(canRead func(*Version) bool) *Version {
 }
 
 // latest returns the first version, or nil if the list is empty.
-func (vs Versions) latest() *Version { return vs.find(func(*Version) bool { return true }) }
+func (vs Versions) latest() *Version {
+	if len(vs) == 0 {
+		return nil
+	}
+	return vs[0]
+}
 
 func (vs Versions) ofTopic(name string) *Version {
 	return vs.find(func(v *Version) bool { return v.canReadTopic(name) })
@@ -234,13 +243,11 @@ func (vs Versions) combine() *combination {
 	return c
 }
 
-// use records that v fills in for a team's folder, unless v is the latest version. It returns false if v is
-// nil.
-func (c *combination) use(v *Version, team string) bool {
-	if v != nil && v != c.versions[0] && !slices.Contains(c.used[v], team) {
+// use records that v fills in for a team's folder. It does nothing if v is the latest version.
+func (c *combination) use(v *Version, team string) {
+	if v != c.versions.latest() && !slices.Contains(c.used[v], team) {
 		c.used[v] = append(c.used[v], team)
 	}
-	return v != nil
 }
 
 // addTeams finds an earlier version for each team with errors, and clears the team's Broken if there is one.
@@ -259,7 +266,10 @@ func (c *combination) addTeams() {
 					c.use(v, earlier.Name)
 				}
 			}
-			team.Broken = !v.canReadTeam(team) || !c.use(v, "")
+			if v.canReadTeam(team) {
+				team.Broken = false
+				c.use(v, "")
+			}
 		}
 	}
 }
@@ -268,16 +278,23 @@ func (c *combination) addTeams() {
 func (c *combination) addTopics() {
 	c.Topics, c.Absent, c.Broken = nil, nil, nil
 	for _, v := range c.versions {
-		counts := func(name string) bool {
-			return c.versions.ofTopic(name) == v && (v == c.versions[0] || c.use(v, v.Desired.TeamOf(name)))
+		for _, t := range v.Desired.Topics {
+			if c.versions.ofTopic(t.Name) == v {
+				c.Topics = append(c.Topics, t)
+				c.useForTopic(v, t.Name)
+			}
 		}
-		c.Topics = append(c.Topics, lists.Filter(v.Desired.Topics, func(t config.Topic) bool { return counts(t.Name) })...)
-		c.Absent = append(c.Absent, lists.Filter(v.Desired.Absent, func(t config.AbsentTopic) bool { return counts(t.Name) })...)
+		for _, t := range v.Desired.Absent {
+			if c.versions.ofTopic(t.Name) == v {
+				c.Absent = append(c.Absent, t)
+				c.useForTopic(v, t.Name)
+			}
+		}
 		for _, name := range v.Desired.Broken {
 			if source := c.versions.ofTopic(name); source == nil {
 				c.Broken = append(c.Broken, name)
 			} else {
-				c.use(source, source.Desired.TeamOf(name))
+				c.useForTopic(source, name)
 			}
 		}
 	}
@@ -285,7 +302,15 @@ func (c *combination) addTopics() {
 	slices.SortFunc(c.Absent, func(a, b config.AbsentTopic) int { return cmp.Compare(a.Name, b.Name) })
 	// A new block with errors has no earlier declaration. It stays Broken, so that the rules for
 	// undeclared topics are not applied to its topic.
-	c.Broken = lists.SortedUnique(append(c.Broken, lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })...))
+	newlyBroken := lists.Filter(c.versions[0].Desired.Broken, func(name string) bool { return !c.Declares(name) })
+	c.Broken = lists.SortedUnique(append(c.Broken, newlyBroken...))
+}
+
+// useForTopic is use for the team that owns a topic in v.
+func (c *combination) useForTopic(v *Version, name string) {
+	if v != c.versions.latest() { // This saves looking up the team of most topics.
+		c.use(v, v.Desired.TeamOf(name))
+	}
 }
 
 // addPrincipals takes each ACL from the latest version that can read it. For an absent principal, it keeps
@@ -294,16 +319,30 @@ func (c *combination) addPrincipals() {
 	c.Principals = nil
 	for _, v := range c.versions {
 		for _, p := range v.Desired.Principals {
-			block := blockOf(p)
-			isAbsent := c.AbsentPrincipal(p.Name) != nil
-			p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool { return c.versions.ofGrant(acl, block) == v && (acl.Deny || !isAbsent) })
-			switch {
-			case p.Broken && c.use(c.versions.ofBlock(block), block.Team):
-			case p.Broken, v == c.versions[0], len(p.ACLs) > 0 && c.use(v, block.Team):
-				c.Principals = append(c.Principals, p)
-			}
+			c.addPrincipal(v, p)
 		}
 	}
+}
+
+// addPrincipal adds one principal block of v, with only the ACLs that are taken from v.
+func (c *combination) addPrincipal(v *Version, p config.Principal) {
+	block := blockOf(p)
+	isAbsent := c.AbsentPrincipal(p.Name) != nil
+	p.ACLs = lists.Filter(p.ACLs, func(acl state.ACL) bool {
+		return c.versions.ofGrant(acl, block) == v && (acl.Deny || !isAbsent)
+	})
+	switch {
+	case p.Broken:
+		if readable := c.versions.ofBlock(block); readable != nil {
+			c.use(readable, block.Team)
+			return
+		}
+	case len(p.ACLs) > 0:
+		c.use(v, block.Team)
+	case v != c.versions.latest(): // An earlier block that fills in nothing is not needed.
+		return
+	}
+	c.Principals = append(c.Principals, p)
 }
 
 // fallbackCommits returns the earlier versions that are still in use, for journal.Cursor.Behind.

@@ -19,7 +19,9 @@ import (
 func deferUnreadable(changes []*change, head *declarations) {
 	for _, c := range changes {
 		source := head.source(c.Key, c.before)
-		if source == nil || (c.verdict == writes && (source != head.versions[0] || c.awaitsRepair(head))) {
+		isFromEarlierCommit := source != head.versions.latest()
+		mustWait := c.verdict == writes && (isFromEarlierCommit || c.awaitsRepair(head))
+		if source == nil || mustWait {
 			c.conflict = ""
 			c.wait(hasErrors)
 		}
@@ -67,7 +69,7 @@ func (v *Version) mentions(g config.Grantee) bool {
 // yet are kept, since there is nothing to overwrite.
 func closeWithoutOldValue(changes []*change, live *state.Snapshot) {
 	for _, c := range changes {
-		if isNewTopic := topicOf(c.Key) != "" && live.Topic(topicOf(c.Key)) == nil; c.oldVersion != nil || c.verdict != writes || isNewTopic {
+		if c.oldVersion != nil || c.verdict != writes || isOfMissingTopic(c.Key, live) {
 			continue
 		}
 		c.verdict = done

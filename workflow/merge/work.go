@@ -30,9 +30,14 @@ type work struct {
 }
 
 func workOf(p *plans.Plan) *work {
-	w := &work{requests: map[plans.Key][]journal.Request{}, byAddress: map[plans.Address]bool{}, unfinished: map[plans.Key]string{}}
-	w.copying, w.blocked = map[plans.Address]bool{}, map[plans.Key]bool{}
-	w.factorAfter = map[journal.Request]int{}
+	w := &work{
+		requests:    map[plans.Key][]journal.Request{},
+		factorAfter: map[journal.Request]int{},
+		byAddress:   map[plans.Address]bool{},
+		copying:     map[plans.Address]bool{},
+		unfinished:  map[plans.Key]string{},
+		blocked:     map[plans.Key]bool{},
+	}
 	for _, u := range p.Unmet {
 		if u.State != plans.Exempt {
 			w.unfinished[u.Key] = strings.TrimPrefix(w.unfinished[u.Key]+"; "+u.Reason, "; ")
@@ -132,7 +137,8 @@ func (c *change) start(w *work, head *declarations) {
 	if c.Awaits == nil { // A new topic gets all of its values from the request that creates it.
 		c.Awaits = w.requests[plans.Key{Address: c.Address, Field: plans.FieldExists}]
 	}
-	c.Started = !c.Partial || len(c.Awaits) > 0 || (topicOf(c.Key) == "" && w.byAddress[c.Address])
+	causesEdits := topicOf(c.Key) == "" && w.byAddress[c.Address]
+	c.Started = !c.Partial || len(c.Awaits) > 0 || causesEdits
 	c.Partial = c.Partial || c.conflict != "" // The partitions that conflict keep the change open.
 	c.Copying = c.Copying || (w.copying[c.Address] && c.canCopy(head))
 	if c.Key == plans.BalanceKey {
