@@ -65,8 +65,10 @@ func ChangedACLs(changes []AccessChange) (grants, revocations []state.ACL) {
 func checkAccess(changes []AccessChange) error {
 	for _, c := range changes {
 		for _, acl := range slices.Concat(c.Grants, c.Revocations) {
-			if acl.Principal != c.Principal || !config.CanDeclare(acl) || (acl.Deny && c.Team != "") {
-				return fmt.Errorf("the plan was edited: it has an ACL that a block of principal %q cannot have", c.Principal)
+			isDenialOfTeam := acl.Deny && c.Team != ""
+			if acl.Principal != c.Principal || !config.CanDeclare(acl) || isDenialOfTeam {
+				const format = "the plan was edited: it has an ACL that a block of principal %q cannot have"
+				return fmt.Errorf(format, c.Principal)
 			}
 		}
 	}
@@ -172,7 +174,8 @@ func (o *stepBuilder) stepsOf(kind Kind) (steps []Step) {
 func aclStep(kind Kind, g config.Grantee, acls []state.ACL, earlier []Step) Step {
 	s := Step{Kind: kind, Address: AccessAddress(g), ACLs: acls}
 	for i := range earlier {
-		if other := earlier[i].ACLs[0].Principal; other == g.Principal || other == state.AnyUser || g.Principal == state.AnyUser {
+		other := earlier[i].ACLs[0].Principal
+		if other == g.Principal || other == state.AnyUser || g.Principal == state.AnyUser {
 			s.need(earlier[i].ID)
 		}
 	}

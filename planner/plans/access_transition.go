@@ -109,27 +109,38 @@ type lostRight struct {
 // lostRights returns the given operations that a principal loses on a resource, once for each host and cause. The first
 // ACL of a resource removes a right only if isOpen is true, or if it denies that right. The loss of the last ACL always
 // counts, because it is never certain that the cluster is open by default.
-func (t *AccessTransition) lostRights(principal string, r state.Resource, isOpen bool, operations ...state.Operation) (lost []lostRight) {
+func (t *AccessTransition) lostRights(
+	principal string, r state.Resource, isOpen bool, operations ...state.Operation,
+) (lost []lostRight) {
 	before, after, changed := t.Before.On(r), t.After.On(r), t.changed.On(r)
 	hosts := lists.Map(slices.Concat(before, after), func(acl state.ACL) string { return acl.Host })
 	for _, host := range lists.SortedUnique(append(hosts, state.Wildcard)) {
-		// Older brokers do not support address ranges, so a grant for a range cannot safely replace another grant.
-		certain := state.ResourceACLs(lists.Filter(after, func(acl state.ACL) bool { return acl.Deny || acl.Host == host || acl.Host == state.Wildcard }))
+		certain := certainFor(host, after)
 		for _, op := range operations {
 			try := state.Attempt{Principal: principal, Host: host, Operation: op}
 			was, will := before.Decide(try), certain.Decide(try)
 			if was == state.Denied || will == state.Allowed {
 				continue
 			}
+			endsOpenAccess := was == state.Unprotected && isOpen
 			for _, acl := range changed {
 				isNew := slices.Contains(after, acl)
-				if (acl.Matches(try) && acl.Deny == isNew) || (was == state.Unprotected && isOpen) {
+				restricts := acl.Deny == isNew // A DENY is added, or an ALLOW is revoked.
+				if (restricts && acl.Matches(try)) || endsOpenAccess {
 					lost = append(lost, lostRight{Attempt: try, resource: r, cause: acl})
 				}
 			}
 		}
 	}
 	return lost
+}
+
+// certainFor returns the ACLs without the grants that might not work for a host. Older brokers do not support address
+// ranges, so a grant for a range cannot safely replace another grant.
+func certainFor(host string, acls state.ResourceACLs) state.ResourceACLs {
+	return lists.Filter(acls, func(acl state.ACL) bool {
+		return acl.Deny || acl.Host == host || acl.Host == state.Wildcard
+	})
 }
 
 // sentence describes the loss for somebody, such as "ballast". It has no final full stop.

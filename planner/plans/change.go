@@ -166,7 +166,8 @@ func (c *Change) Changed(key string) *ConfigChange {
 
 // Assignment returns the assignment of a partition, or nil.
 func (c *Change) Assignment(partition int32) *Assignment {
-	at, found := slices.BinarySearchFunc(c.Assignments, partition, func(a Assignment, id int32) int { return cmp.Compare(a.Partition, id) })
+	byPartition := func(a Assignment, id int32) int { return cmp.Compare(a.Partition, id) }
+	at, found := slices.BinarySearchFunc(c.Assignments, partition, byPartition)
 	if !found {
 		return nil
 	}

@@ -17,7 +17,9 @@ import (
 //     Kafka can refuse the request or delete records that neither set would delete.
 //   - Turning on unclean leader election, unless partitions are offline.
 func splitConfigs(changes []ConfigChange, reclaimFirst bool) (early, late []StepConfig) {
-	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool { return state.IsRetentionKey(c.Name) && c.LosesData() })
+	retentionDeletes := slices.ContainsFunc(changes, func(c ConfigChange) bool {
+		return state.IsRetentionKey(c.Name) && c.LosesData()
+	})
 	for i := range changes {
 		c := &changes[i]
 		before, after := c.Values()

@@ -47,7 +47,8 @@ func (c *Change) checkAction() error {
 func (c *Change) checkAssignments() error {
 	count := cmp.Or(c.Partitions, &BeforeAfter{})
 	if c.Hosted {
-		if len(c.Assignments) > 0 || (c.Action != Delete && c.Partitions != nil && count.After <= count.Before) {
+		failsToGrow := c.Action != Delete && c.Partitions != nil && count.After <= count.Before
+		if len(c.Assignments) > 0 || failsToGrow {
 			return errors.New("it does more than add partitions, but the cluster places its replicas")
 		}
 		return nil
@@ -62,7 +63,7 @@ func (c *Change) checkAssignments() error {
 			return fmt.Errorf("partition %d is out of order", a.Partition)
 		case len(a.After) == 0:
 			return fmt.Errorf("partition %d has no replicas", a.Partition)
-		case a.Interim != nil && (isNew || !slices.Equal(slices.Sorted(slices.Values(a.Interim)), slices.Sorted(slices.Values(a.Before)))):
+		case a.Interim != nil && (isNew || !isReordering(a.Interim, a.Before)):
 			return fmt.Errorf("the demotion of partition %d changes its replicas", a.Partition)
 		case a.Origin != nil && (isNew || state.SameSet(a.Before, a.After)):
 			return fmt.Errorf("partition %d cancels a move without replacing it", a.Partition)
@@ -77,6 +78,11 @@ func (c *Change) checkAssignments() error {
 		return errors.New("its new partitions do not match its number of partitions")
 	}
 	return nil
+}
+
+// isReordering reports whether two lists have the same brokers, each equally often.
+func isReordering(a, b []state.BrokerID) bool {
+	return slices.Equal(slices.Sorted(slices.Values(a)), slices.Sorted(slices.Values(b)))
 }
 
 // checkLosses checks that a config change has a description of lost records if and only if it loses

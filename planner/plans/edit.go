@@ -74,7 +74,11 @@ func ACLKey(acl state.ACL) Key {
 
 // Compare orders keys by address, field and item.
 func (k Key) Compare(other Key) int {
-	return cmp.Or(cmp.Compare(k.Address, other.Address), cmp.Compare(k.Field, other.Field), cmp.Compare(k.Item, other.Item))
+	return cmp.Or(
+		cmp.Compare(k.Address, other.Address),
+		cmp.Compare(k.Field, other.Field),
+		cmp.Compare(k.Item, other.Item),
+	)
 }
 
 // Edit is one value that a plan changes.
@@ -189,10 +193,10 @@ func (c *Change) edits(yield func(Edit) bool) bool {
 	if c.Action == Create && !yield(own.with(FieldExists, "", Absent, Present)) {
 		return false
 	}
-	if n := c.Partitions; n != nil && !yield(own.with(FieldPartitions, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+	if c.Partitions != nil && !yield(own.withCount(FieldPartitions, *c.Partitions)) {
 		return false
 	}
-	if n := c.ReplicationFactor; n != nil && !yield(own.with(FieldReplicationFactor, "", strconv.Itoa(n.Before), strconv.Itoa(n.After))) {
+	if c.ReplicationFactor != nil && !yield(own.withCount(FieldReplicationFactor, *c.ReplicationFactor)) {
 		return false
 	}
 	for i := range c.Config {
@@ -212,6 +216,11 @@ func (c *Change) edits(yield func(Edit) bool) bool {
 func (e Edit) with(field Field, item, before, after string) Edit {
 	e.Field, e.Item, e.Before, e.After = field, item, before, after
 	return e
+}
+
+// withCount returns a copy of a topic's edit for a count that changes.
+func (e Edit) withCount(field Field, count BeforeAfter) Edit {
+	return e.with(field, "", strconv.Itoa(count.Before), strconv.Itoa(count.After))
 }
 
 // withConfig returns a copy of a topic's edit for one config change.
@@ -294,7 +303,8 @@ func (c *AccessChange) edits(yield func(Edit) bool) bool {
 	causes := []Address{AccessAddress(c.Grantee)}
 	each := func(acls []state.ACL, before, after string) bool {
 		for i := range acls {
-			if !yield(Edit{Key: ACLKey(acls[i]), Before: before, After: after, Causes: causes, Access: c, ACL: &acls[i]}) {
+			e := Edit{Key: ACLKey(acls[i]), Before: before, After: after, Causes: causes, Access: c, ACL: &acls[i]}
+			if !yield(e) {
 				return false
 			}
 		}

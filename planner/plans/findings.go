@@ -34,7 +34,8 @@ func (p *Plan) AddFindings(found []diag.Diagnostic, ignored config.IgnoredWarnin
 		}
 		if change := changes[d.Topic]; change != nil && isFinding {
 			for _, code := range d.Codes() {
-				change.Risks = append(change.Risks, Risk{Code: code, Severity: d.Severity, Message: d.Message(), Ignored: isIgnored})
+				risk := Risk{Code: code, Severity: d.Severity, Message: d.Message(), Ignored: isIgnored}
+				change.Risks = append(change.Risks, risk)
 			}
 		}
 	}

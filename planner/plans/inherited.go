@@ -1,7 +1,6 @@
 package plans
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -126,19 +125,25 @@ func (c *ValueChange) addInheritingTopic(t *state.Topic, own *Change, inheritanc
 	unchanged := NewConfigTransition(t, own.Config, inheritance).After
 	transition := ConfigTransition{topic: t}
 	transition.Before = func(key string) (string, bool) {
-		if v := inherited(key); v != nil && v.Before != nil {
+		v := inherited(key)
+		switch {
+		case v != nil && v.Before != nil:
 			return *v.Before, true
-		} else if v != nil && t.Config == nil {
+		case v != nil && t.Config == nil:
 			value, known := inheritance.Inherited(key)
 			return value.Value, known
 		}
 		return unchanged(key)
 	}
 	transition.After = func(key string) (string, bool) {
-		if v := inherited(key); v != nil {
-			return *cmp.Or(v.After, new("")), v.After != nil
+		v := inherited(key)
+		switch {
+		case v == nil:
+			return unchanged(key)
+		case v.After == nil:
+			return "", false
 		}
-		return unchanged(key)
+		return *v.After, true
 	}
 	for i := range c.Values {
 		key := c.Kind().Key(c.Values[i].Name).Topic
@@ -156,7 +161,8 @@ func (v *ValueEdit) addLoss(topic string, loss RecordLoss) {
 	}
 	i := slices.IndexFunc(v.Losses, func(l InheritedLoss) bool { return reflect.DeepEqual(l.Loss, loss) })
 	if i < 0 {
-		i, v.Losses = len(v.Losses), append(v.Losses, InheritedLoss{Loss: loss})
+		i = len(v.Losses)
+		v.Losses = append(v.Losses, InheritedLoss{Loss: loss})
 	}
 	v.Losses[i].Topics = append(v.Losses[i].Topics, topic)
 }
@@ -173,7 +179,10 @@ func (c *ValueChange) UnconsentedLosses(live *state.Snapshot, topicChanges []Cha
 	now.FindInheritingTopics(live, topicChanges)
 	for i, v := range now.Values {
 		for _, lost := range v.Losses {
-			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool { return !c.AllowDataLoss || !shown[i].showsLoss(topic, lost.Loss) })
+			lost.Topics = lists.Filter(lost.Topics, func(topic string) bool {
+				hasConsent := c.AllowDataLoss && shown[i].showsLoss(topic, lost.Loss)
+				return !hasConsent
+			})
 			if len(lost.Topics) > 0 {
 				sentences = append(sentences, fmt.Sprintf("%s of %s deletes %s", v.Name, c.Entity.Words(), lost))
 			}

@@ -44,7 +44,8 @@ func (t *AccessTransition) brokerLockouts() (found []diag.Diagnostic) {
 	}
 	for _, same := range lists.GroupBy(all, func(l lostRight) state.ACL { return l.cause }) {
 		names := slices.Compact(lists.Map(same, func(l lostRight) string { return l.Principal }))
-		why := same[0].sentence(fmt.Sprintf("%q", names[0])) + ". Brokers that log in as this principal need that permission, unless they are super users."
+		why := same[0].sentence(fmt.Sprintf("%q", names[0])) +
+			". Brokers that log in as this principal need that permission, unless they are super users."
 		if len(names) > 1 {
 			why += " The same goes for " + phrase.List("%q", names[1:]) + "."
 		}
@@ -66,9 +67,11 @@ func (t *AccessTransition) firstClusterACLLockouts() (found []diag.Diagnostic) {
 	if _, denials := SplitDenials(grants); servesBrokers && servesBallast && len(denials) == 0 {
 		return nil
 	}
+	const why = "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. " +
+		"Unless they are super users, this plan must also grant ClusterAction to the brokers and Alter to ballast, " +
+		"and add no DENY."
 	for _, acl := range after {
-		found = append(found, clusterLockout(t.changeOf[acl], "It adds the cluster's first ACL, and allow.everyone.if.no.acl.found seems to be true. "+
-			"Unless they are super users, this plan must also grant ClusterAction to the brokers and Alter to ballast, and add no DENY."))
+		found = append(found, clusterLockout(t.changeOf[acl], why))
 	}
 	return found
 }
@@ -89,22 +92,31 @@ func clusterLockout(c *AccessChange, why string) diag.Diagnostic {
 }
 
 func (t *AccessTransition) ballastLockouts(isByTeam func(config.Grantee) bool) (found []diag.Diagnostic) {
-	const advice = " Remove that change, or first grant ballast this permission through another ACL."
 	needed := t.neededRights()
 	for _, lost := range t.lostByBallast() {
-		c, why := t.changeOf[lost.cause], lost.sentence(fmt.Sprintf("ballast's own principal %q", lost.Principal))+"."
-		switch isNeeded := slices.Contains(needed[lost.resource], lost.Operation); {
+		c := t.changeOf[lost.cause]
+		why := lost.sentence(fmt.Sprintf("ballast's own principal %q", lost.Principal)) + ". "
+		isNeeded := slices.Contains(needed[lost.resource], lost.Operation)
+		switch {
 		case t.bansUnknownHost(lost):
-			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
-				why+" Check that ballast never runs on that host."))
+			found = append(found, c.limitsBallast(why+"Check that ballast never runs on that host."))
 		case isNeeded || isByTeam(c.Grantee):
-			found = append(found, c.diagnostic(diag.SeverityError, "locks_out_ballast", "This plan would lock ballast out", why+advice))
+			const advice = "Remove that change, or first grant ballast this permission through another ACL."
+			found = append(found, c.locksOutBallast(why+advice))
 		default:
-			found = append(found, c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself",
-				why+" Later plans that need this permission will fail, unless ballast is a super user."))
+			const effect = "Later plans that need this permission will fail, unless ballast is a super user."
+			found = append(found, c.limitsBallast(why+effect))
 		}
 	}
 	return found
+}
+
+func (c *AccessChange) limitsBallast(detail string) diag.Diagnostic {
+	return c.diagnostic(diag.SeverityWarning, "limits_ballast", "This plan limits ballast itself", detail)
+}
+
+func (c *AccessChange) locksOutBallast(detail string) diag.Diagnostic {
+	return c.diagnostic(diag.SeverityError, "locks_out_ballast", "This plan would lock ballast out", detail)
 }
 
 // bansUnknownHost reports whether a right is lost to a DENY rule for everybody on one host, and no ACL suggests that
@@ -118,8 +130,10 @@ func (t *AccessTransition) bansUnknownHost(lost lostRight) bool {
 // usedOperations are the operations that ballast uses outside of its journal. docs/guides/connect.md lists them.
 var usedOperations = map[state.ResourceKind][]state.Operation{
 	state.OnCluster: {state.OpAlter, state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs},
-	state.OnTopic:   {state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete},
 	state.OnGroup:   {state.OpDescribe},
+	state.OnTopic: {
+		state.OpDescribe, state.OpDescribeConfigs, state.OpAlterConfigs, state.OpAlter, state.OpCreate, state.OpDelete,
+	},
 }
 
 // lostByBallast returns the rights that ballast uses and loses, also on topics and groups that do not exist yet.
@@ -138,13 +152,16 @@ func (t *AccessTransition) lostByBallast() (lost []lostRight) {
 		// If access is allowed by default and the cluster resource has no ACL, ballast may rely on that default.
 		mayRelyOnOpen := t.SeemsOpen && len(t.Before.On(state.WholeCluster)) == 0
 		counts := func(l lostRight) bool {
-			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && (l.cause.Deny || !l.cause.Matches(l.Attempt)))
+			endsOpenAccess := l.cause.Deny || !l.cause.Matches(l.Attempt)
+			return isAdmin || l.cause.Principal == principal || (mayRelyOnOpen && endsOpenAccess)
 		}
 		for _, r := range resources {
-			lost = append(lost, lists.Filter(t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...), counts)...)
+			onResource := t.lostRights(principal, r, isOpen, usedOperations[r.Kind]...)
+			lost = append(lost, lists.Filter(onResource, counts)...)
 		}
 		for _, right := range journalRights(t.plan.Journal) {
-			lost = append(lost, lists.Filter(t.lostRights(principal, right.Resource, isOpen || mayRelyOnOpen, right.Operation), counts)...)
+			onJournal := t.lostRights(principal, right.Resource, isOpen || mayRelyOnOpen, right.Operation)
+			lost = append(lost, lists.Filter(onJournal, counts)...)
 		}
 	}
 	return lost
@@ -194,7 +211,9 @@ func (t *AccessTransition) neededRights() map[state.Resource][]state.Operation {
 	return needed
 }
 
-func (c *AccessChange) diagnostic(severity diag.Severity, code, summary, detail string, remedies ...diag.Remedy) diag.Diagnostic {
+func (c *AccessChange) diagnostic(
+	severity diag.Severity, code, summary, detail string, remedies ...diag.Remedy,
+) diag.Diagnostic {
 	return diag.Diagnostic{
 		Severity: severity,
 		Code:     code,

@@ -45,7 +45,8 @@ func CompareLogDirMoves(a, b LogDirMove) int {
 func LogDirMovesInFlight(s *state.Snapshot) (moves []LogDirMove) {
 	for tp, p := range s.Partitions {
 		for id, future := range p.Future {
-			moves = append(moves, LogDirMove{TopicPartition: tp, Broker: id, From: p.LogDirs.On(id), To: future.Path, InFlight: true})
+			m := LogDirMove{TopicPartition: tp, Broker: id, From: p.LogDirs.On(id), To: future.Path, InFlight: true}
+			moves = append(moves, m)
 		}
 	}
 	slices.SortFunc(moves, CompareLogDirMoves)

@@ -59,10 +59,14 @@ func (l RecordLoss) covers(other RecordLoss) bool {
 
 // isPartOf reports whether every record that r describes is also part of the given loss.
 func (r LostRecords) isPartOf(all LostRecords) bool {
+	if all.Rule == LossUnknown {
+		return true
+	}
 	startsWithin := all.From == nil || (r.From != nil && *r.From <= *all.From)
+	endsWithin := r.To >= all.To
 	isElsewhere := slices.ContainsFunc(r.Partitions, func(p int32) bool { return !slices.Contains(all.Partitions, p) })
-	isWithin := r.Rule == all.Rule && startsWithin && r.To >= all.To && !isElsewhere && (all.EvenLatest || !r.EvenLatest)
-	return isWithin || all.Rule == LossUnknown
+	addsLatest := r.EvenLatest && !all.EvenLatest
+	return r.Rule == all.Rule && startsWithin && endsWithin && !isElsewhere && !addsLatest
 }
 
 // String returns the loss as the object of a sentence, such as "records older than 7 days", or "".
@@ -95,7 +99,8 @@ func (r LostRecords) words() string {
 	case LossOfTieredStorage:
 		return "all records in tiered storage"
 	case LossByElection:
-		return fmt.Sprintf("the newest records of %s (%s)", phrase.Count(len(r.Partitions), "offline partition"), phrase.List("%d", r.Partitions))
+		count := phrase.Count(len(r.Partitions), "offline partition")
+		return fmt.Sprintf("the newest records of %s (%s)", count, phrase.List("%d", r.Partitions))
 	case LossUnknown:
 	}
 	return "an unknown number of records"

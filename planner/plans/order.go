@@ -259,7 +259,8 @@ func (c *Change) AwaitsMoves(settings config.Apply) bool {
 // addReassign adds the step that moves a topic's partitions. If configID is not 0, the new step waits for the
 // step with that id. The result is the id of the new step, or 0 if nothing moves.
 func (o *stepBuilder) addReassign(c *Change, moving []*InFlight, configID int) int {
-	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond, Moves: make([]Move, 0, len(c.Assignments))}
+	s := Step{Kind: Reassign, Topic: c.Topic, Throttle: o.settings.BytesPerSecond}
+	s.Moves = make([]Move, 0, len(c.Assignments))
 	for _, f := range moving {
 		if a := c.Assignment(f.Partition); f.Wanted && (a == nil || a.Interim == nil) {
 			s.Moves = append(s.Moves, Move{Topic: c.Topic, Partition: f.Partition, Before: f.Target, After: f.Target})

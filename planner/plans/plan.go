@@ -275,7 +275,8 @@ func (p *Plan) Drains() []Address {
 
 // ChangeOf returns the change of a topic, or nil if the plan has none.
 func (p *Plan) ChangeOf(topic string) *Change {
-	at, found := slices.BinarySearchFunc(p.Changes, topic, func(c Change, name string) int { return cmp.Compare(c.Topic, name) })
+	byTopic := func(c Change, name string) int { return cmp.Compare(c.Topic, name) }
+	at, found := slices.BinarySearchFunc(p.Changes, topic, byTopic)
 	if !found {
 		return nil
 	}

@@ -34,8 +34,10 @@ func (p *Plan) Remainder(live *state.Snapshot) []Unmet {
 		add(u, e.Key, e.Causes...)
 	}
 	for _, m := range p.InFlight {
-		if tp := (state.TopicPartition{Topic: m.Topic, Partition: m.Partition}); m.Wanted && !p.assigns(tp) {
-			add(compareReplicas(live, tp, m.Target), TopicKey(m.Topic, FieldReplicas, fmt.Sprint(m.Partition)), m.Cause)
+		tp := state.TopicPartition{Topic: m.Topic, Partition: m.Partition}
+		if m.Wanted && !p.assigns(tp) {
+			key := TopicKey(m.Topic, FieldReplicas, fmt.Sprint(m.Partition))
+			add(compareReplicas(live, tp, m.Target), key, m.Cause)
 		}
 	}
 	remainder = append(remainder, p.Unmet...)
@@ -74,11 +76,11 @@ func (b *Broker) checkDrain(live *state.Snapshot, remainder []Unmet) []Unmet {
 			staying = append(staying, tp)
 		}
 	}
-	drain := BrokerKey(b.ID, FieldDrain, "")
+	drain, dead := BrokerKey(b.ID, FieldDrain, ""), BrokerKey(b.ID, FieldDead, "")
 	isUndone := func(u Unmet) bool { return u.Fails() && slices.Contains(u.Causes, drain.Address) }
 	switch {
 	case isEmpty:
-		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == BrokerKey(b.ID, FieldDead, "") })
+		return slices.DeleteFunc(remainder, func(u Unmet) bool { return u.Key == drain || u.Key == dead })
 	case len(staying) > b.After.Replicas && !slices.ContainsFunc(remainder, isUndone):
 		reason := fmt.Sprintf(StillHasReplicas, PartitionWords(staying)) + ", because it got new ones after the plan was made"
 		return append(remainder, Unmet{Key: drain, State: Waiting, Reason: reason})

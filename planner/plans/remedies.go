@@ -63,7 +63,8 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 	file := ReassignmentFile{Version: 1}
 	for _, tp := range moves {
 		if p := s.Partition(tp); state.CountWithout(p.ISR, p.Adding) > 0 {
-			file.Partitions = append(file.Partitions, ReassignedPartition{Topic: tp.Topic, Partition: tp.Partition, Replicas: p.Target()})
+			move := ReassignedPartition{Topic: tp.Topic, Partition: tp.Partition, Replicas: p.Target()}
+			file.Partitions = append(file.Partitions, move)
 		}
 	}
 	input, err := json.Marshal(file)
@@ -72,7 +73,8 @@ func CancelForeignMoves(s *state.Snapshot, moves ...state.TopicPartition) []diag
 	}
 	return []diag.Remedy{{
 		Purpose: "To cancel only that",
-		Command: phrase.KafkaTool("kafka-reassign-partitions", "--cancel", "--preserve-throttles", "--reassignment-json-file", "/dev/stdin"),
-		Input:   string(input),
+		Command: phrase.KafkaTool("kafka-reassign-partitions",
+			"--cancel", "--preserve-throttles", "--reassignment-json-file", "/dev/stdin"),
+		Input: string(input),
 	}}
 }

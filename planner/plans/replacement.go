@@ -43,7 +43,8 @@ func (m RunningMove) ReplacementBy(after []state.BrokerID) Replacement {
 	kept := lists.Filter(added, func(id state.BrokerID) bool { return slices.Contains(after, id) })
 	keepsResult := len(kept) == len(added) && state.CountWithout(m.Removing, after) == len(m.Removing)
 	canCancel := len(m.Inherited) == 0 && state.CountWithout(kept, m.ISR) == len(kept)
-	isRepairing := m.allOnline(added) && state.CountWithout(kept, m.ISR) > 0 && !slices.ContainsFunc(m.Removing, m.IsOnline)
+	isCopyingKept := state.CountWithout(kept, m.ISR) > 0
+	isRepairing := isCopyingKept && m.allOnline(added) && !slices.ContainsFunc(m.Removing, m.IsOnline)
 	switch {
 	case keepsResult && m.allOnline(state.Without(target, after)):
 		return FinishFirst // Finishing wastes no copy, and delays no repair.
@@ -74,7 +75,8 @@ func WithCopies(s *state.Snapshot, copies map[state.TopicPartition][]state.Broke
 	isCloned := map[string]bool{}
 	for tp, brokers := range copies {
 		if t := out.Topic(tp.Topic); !isCloned[tp.Topic] {
-			t.Partitions, isCloned[tp.Topic] = slices.Clone(t.Partitions), true
+			t.Partitions = slices.Clone(t.Partitions)
+			isCloned[tp.Topic] = true
 		}
 		p := out.Partition(tp)
 		p.Adding = slices.Sorted(slices.Values(slices.Concat(brokers, state.Without(p.Adding, brokers))))

@@ -82,9 +82,9 @@ func (s Scope) Covers(e *Edit) bool {
 	if e.Assignment == nil && e.Change != nil {
 		return s.HasKey(e.Key) || s.HasKey(Key{Address: e.Address, Field: FieldExists})
 	}
-	return s.HasKey(e.Key) || slices.ContainsFunc(e.Causes, func(cause Address) bool {
-		return slices.ContainsFunc(s.KeysOf(cause), func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue })
-	})
+	mayCauseMoves := func(k Key) bool { return k.Field != FieldConfig && k.Field != FieldACL && k.Field != FieldValue }
+	isCovered := func(cause Address) bool { return slices.ContainsFunc(s.KeysOf(cause), mayCauseMoves) }
+	return s.HasKey(e.Key) || slices.ContainsFunc(e.Causes, isCovered)
 }
 
 // Only returns the scope of exactly these addresses. Without arguments, it returns a scope in which a plan
@@ -132,7 +132,14 @@ type KeyChange struct {
 
 // Revokes reports whether the change takes access away: by a removed grant, a new DENY rule, or an absent principal.
 func (k *KeyChange) Revokes() bool {
-	return (k.Field == FieldACL && (k.After == "") != k.Deny) || (k.Field == FieldAbsent && k.After != "")
+	isDeclared := k.After != ""
+	switch {
+	case k.Field == FieldAbsent, k.Field == FieldACL && k.Deny:
+		return isDeclared
+	case k.Field == FieldACL:
+		return !isDeclared
+	}
+	return false
 }
 
 // ReviewedKeys returns the keys that a pull request changes, or nil for any other plan.

@@ -122,7 +122,8 @@ func (c *ValueChange) Alteration() state.AlterValues {
 
 // ValueChangeAt returns the change of the plain values at an address, or nil.
 func (p *Plan) ValueChangeAt(a Address) *ValueChange {
-	i, found := slices.BinarySearchFunc(p.Values, a, func(c ValueChange, a Address) int { return strings.Compare(c.Address(), string(a)) })
+	byAddress := func(c ValueChange, a Address) int { return strings.Compare(c.Address(), string(a)) }
+	i, found := slices.BinarySearchFunc(p.Values, a, byAddress)
 	if !found {
 		return nil
 	}
@@ -167,7 +168,9 @@ func (c *ValueChange) edits(yield func(Edit) bool) bool {
 	text := func(value *string) string { return *cmp.Or(value, new(Absent)) }
 	for i := range c.Values {
 		v := &c.Values[i]
-		if !yield(Edit{Key: ValueKey(c.Entity, v.Name), Before: text(v.Before), After: text(v.After), Causes: causes, Values: c, Value: v}) {
+		e := Edit{Key: ValueKey(c.Entity, v.Name), Causes: causes, Values: c, Value: v}
+		e.Before, e.After = text(v.Before), text(v.After)
+		if !yield(e) {
 			return false
 		}
 	}
@@ -188,21 +191,35 @@ func (c ValueChange) withoutExplanations() ValueChange {
 // the brokers' listeners. Only an edited plan has such a change. It also checks that entities and
 // their values are sorted and unique.
 func checkValues(changes []ValueChange) error {
-	for i, c := range changes {
-		isValid := func(j int) bool {
-			v := c.Values[j]
-			canSet := v.After == nil || config.CanDeclareValue(c.Entity, v.Name, *v.After)
-			return c.Kind().Key(v.Name) != nil && canSet && (j == 0 || c.Values[j-1].Name < v.Name)
-		}
-		valid := c.Kind() != nil && len(c.Values) > 0 && c.Kind().IsSingle == (c.Name == "") && (i == 0 || changes[i-1].Compare(c.Entity) < 0)
-		for j := 0; j < len(c.Values) && valid; j++ {
-			valid = isValid(j)
-		}
-		if !valid {
-			return errors.New("the plan was edited, or made by another version of ballast: no block can have its values of " + phrase.Quote(c.Address()))
+	for i := range changes {
+		c := &changes[i]
+		isInOrder := i == 0 || changes[i-1].Compare(c.Entity) < 0
+		if !isInOrder || !c.canBeDeclared() {
+			return errors.New("the plan was edited, or made by another version of ballast: " +
+				"no block can have its values of " + phrase.Quote(c.Address()))
 		}
 	}
 	return nil
+}
+
+// canBeDeclared reports whether a block can ask for the change, and whether its values are sorted and unique.
+func (c *ValueChange) canBeDeclared() bool {
+	kind := c.Kind()
+	if kind == nil || len(c.Values) == 0 {
+		return false
+	}
+	hasName := c.Name != ""
+	if hasName == kind.IsSingle { // Only a kind with several blocks has names.
+		return false
+	}
+	for i, v := range c.Values {
+		isInOrder := i == 0 || c.Values[i-1].Name < v.Name
+		canSet := v.After == nil || config.CanDeclareValue(c.Entity, v.Name, *v.After)
+		if kind.Key(v.Name) == nil || !canSet || !isInOrder {
+			return false
+		}
+	}
+	return true
 }
 
 // addValues adds one step per entity. If the entity has defaults that topics inherit, its step
@@ -218,16 +235,30 @@ func (o *stepBuilder) addValues(changes []ValueChange) {
 	ofTopics := o.steps
 	for i := range changes {
 		c := &changes[i]
-		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity), Config: lists.Map(c.Values, func(v ValueEdit) StepConfig { return v.StepConfig })}
+		s := Step{Kind: SetValues, Address: EntityAddress(c.Entity)}
+		s.Config = lists.Map(c.Values, func(v ValueEdit) StepConfig { return v.StepConfig })
 		var after []int
-		for j := 0; j < len(ofTopics) && c.Kind().IsInherited(); j++ {
-			switch other := &ofTopics[j]; {
-			case other.Kind == SetConfig && slices.ContainsFunc(other.Config, func(k StepConfig) bool { return c.InheritedAs(k.Name) != nil }):
-				s.need(other.ID)
-			case other.Kind == SetConfig, other.Kind == DeleteTopic, other.Topic != "" && c.InheritedAs(state.MinISRConfig) != nil:
-				after = append(after, other.ID)
-			}
+		if c.Kind().IsInherited() {
+			s.Needs, after = c.stepsBefore(ofTopics)
 		}
 		o.add(s, after...)
 	}
+}
+
+// stepsBefore returns the ids of the steps that must succeed before the defaults change, and of those that only have
+// to end. See addValues.
+func (c *ValueChange) stepsBefore(steps []Step) (needed, awaited []int) {
+	hasNewDefault := func(k StepConfig) bool { return c.InheritedAs(k.Name) != nil }
+	for i := range steps {
+		s := &steps[i]
+		switch {
+		case s.Kind == SetConfig && slices.ContainsFunc(s.Config, hasNewDefault):
+			needed = append(needed, s.ID)
+		case s.Kind == SetConfig, s.Kind == DeleteTopic:
+			awaited = append(awaited, s.ID)
+		case s.Topic != "" && c.InheritedAs(state.MinISRConfig) != nil:
+			awaited = append(awaited, s.ID)
+		}
+	}
+	return needed, awaited
 }
