@@ -99,7 +99,8 @@ func (r *applyRun) apply(ctx context.Context) (Applied, error) {
 		commit = r.ws.commit(ctx)
 	}
 	result, err := r.run(ctx, apply.Options{Env: r.env(commit)})
-	if refusal, ok := errors.AsType[*apply.Refusal](err); ok && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
+	refusal, isRefused := errors.AsType[*apply.Refusal](err)
+	if isRefused && refusal.Code == "stale_plan" && r.request.PlanFile != "" {
 		refusal.Remedies[0].Command = r.planAgain(r.request.PlanFile)
 	}
 	if err != nil {
@@ -176,7 +177,8 @@ func (r *applyRun) checkDirOfPlan() error {
 			in.Options.Config.Cluster = r.Plan.Cluster.Name
 		}
 	}
-	return diag.Fail("A saved plan needs its configuration", "The current directory has no *.hcl files. Name the directory with -config: %s",
+	return diag.Fail("A saved plan needs its configuration",
+		"The current directory has no *.hcl files. Name the directory with -config: %s",
 		in.SuggestApplyOf(r.request.PlanFile))
 }
 
@@ -199,7 +201,13 @@ func (r *applyRun) openJournal(ctx context.Context) error {
 func (r *applyRun) env(commit string) apply.Env {
 	holder := Holder("apply")
 	holder.Commit = commit
-	return apply.Env{Cluster: r.ws.Client, Journal: r.ws.Journal, Events: r.request.Events, Holder: holder, LockTimeout: r.request.LockTimeout}
+	return apply.Env{
+		Cluster:     r.ws.Client,
+		Journal:     r.ws.Journal,
+		Events:      r.request.Events,
+		Holder:      holder,
+		LockTimeout: r.request.LockTimeout,
+	}
 }
 
 // run applies the plan. It completes o with the options that follow from the request and the configuration. An

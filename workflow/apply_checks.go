@@ -32,7 +32,8 @@ func (r *applyRun) approve(ctx context.Context, p *plans.Plan, live *state.Snaps
 		// while this process waited for confirmation or for the lock.
 		return r.checkCheckout(ctx, false)
 	}
-	if err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared()); err != nil {
+	err := cmp.Or(r.ws.checkLabel("plan", p.Cluster.Name), r.checkPlan(), r.checkDeclarationErrors(), r.checkDeclared())
+	if err != nil {
 		return err
 	}
 	if !r.request.Resume {
@@ -70,7 +71,8 @@ func (r *applyRun) checkUnattendedLosses(ctx context.Context, live *state.Snapsh
 	}
 	if len(unnamed) > 0 {
 		// After an error, no change counts as pending.
-		open, _ := r.ws.assessOpenChanges(ctx, r.ws.cursorIn(ctx, r.ws.Journal.LastRead()), observation{snapshot: live})
+		cursor := r.ws.cursorIn(ctx, r.ws.Journal.LastRead())
+		open, _ := r.ws.assessOpenChanges(ctx, cursor, observation{snapshot: live})
 		for _, change := range lists.Filter(open, merge.Open.IsPending) {
 			unnamed = slices.DeleteFunc(unnamed, func(key plans.Key) bool { return key == change.Key })
 		}
@@ -105,8 +107,9 @@ func (r *applyRun) checkDeclarationErrors() error {
 	if !diag.HasErrors(diags) {
 		return nil
 	}
-	r.ws.Options.Reporter.Diagnostics(r.ws.Loaded, diags)
-	return diag.Fail("The configuration for this plan has errors", "Nothing was written. Fix the errors, and run the command again.")
+	r.ws.show(diags...)
+	return diag.Fail("The configuration for this plan has errors",
+		"Nothing was written. Fix the errors, and run the command again.")
 }
 
 // checkDeclared refuses a resumed plan that makes a change which the configuration does not declare. Otherwise
@@ -117,21 +120,25 @@ func (r *applyRun) checkDeclared() error {
 	if len(d.Files) == 0 {
 		return nil
 	}
-	name := "The journal's plan "
-	p := r.Plan
+	name, p := "The journal's plan ", r.Plan
 	if r.request.PlanFile != "" {
-		name = "The plan "
-		p = &plans.Plan{Assumptions: p.Assumptions, Values: lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() })}
-		for _, c := range r.Plan.Changes {
-			if c.Action == plans.Delete || c.LosesData() {
-				p.Changes = append(p.Changes, c)
-			}
-		}
+		name, p = "The plan ", destructivePart(r.Plan)
 	}
 	if what := planner.Undeclared(d, p); what != "" {
-		return diag.Fail(name+what+", but the configuration does not", "Nothing was written. To make a new plan: %s", r.ws.Suggest("plan"))
+		return diag.Fail(name+what+", but the configuration does not",
+			"Nothing was written. To make a new plan: %s", r.ws.Suggest("plan"))
 	}
 	return nil
+}
+
+// destructivePart returns a plan with only the changes of p that delete records.
+func destructivePart(p *plans.Plan) *plans.Plan {
+	deletesRecords := func(c plans.Change) bool { return c.Action == plans.Delete || c.LosesData() }
+	return &plans.Plan{
+		Assumptions: p.Assumptions,
+		Changes:     lists.Filter(p.Changes, deletesRecords),
+		Values:      lists.Filter(p.Values, func(c plans.ValueChange) bool { return c.LosesData() }),
+	}
 }
 
 // checkPolicies evaluates the current policies for a saved or resumed plan, because they may have changed

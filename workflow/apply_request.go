@@ -80,25 +80,32 @@ func (q ApplyRequest) withDefaults() ApplyRequest {
 
 // check refuses settings that contradict each other. Its errors name the flags of `ballast apply`.
 func (q ApplyRequest) check(o Options) error {
-	rehearses, hasTargets, hasFile := o.Sandbox != "", len(o.Targets) > 0, q.PlanFile != ""
+	const onlyForRehearsals = "This flag works only when you rehearse an apply with -sandbox. " +
+		"Leave it out for a live cluster."
+	rehearses := o.Sandbox != ""
+	hasTargets := len(o.Targets) > 0
+	hasFile := q.PlanFile != ""
 	switch {
 	case o.Snapshot != "":
 		return diag.Fail("A snapshot file cannot be changed", "To rehearse on it, use -sandbox.")
 	case o.WhatIf:
 		return diag.Fail("A plan with -what-if cannot be applied", "Start the new brokers first.")
 	case q.Speed != 0 && !rehearses:
-		return diag.Fail("-speed needs -sandbox", "This flag works only when you rehearse an apply with -sandbox. Leave it out for a live cluster.")
+		return diag.Fail("-speed needs -sandbox", onlyForRehearsals)
 	case q.Link != 0 && !rehearses:
-		return diag.Fail("-link needs -sandbox", "This flag works only when you rehearse an apply with -sandbox. Leave it out for a live cluster.")
+		return diag.Fail("-link needs -sandbox", onlyForRehearsals)
 	case q.Resume && rehearses:
 		return diag.Fail("-resume and -sandbox cannot be used together", "A rehearsal leaves nothing to resume.")
 	case q.Resume && hasTargets:
-		return diag.Fail("-resume and -target cannot be used together", "-resume continues the plan of the run that stopped.")
+		return diag.Fail("-resume and -target cannot be used together",
+			"-resume continues the plan of the run that stopped.")
 	case q.Resume && hasFile:
-		return diag.Fail("-resume cannot be used with a PLAN_FILE", "It continues the plan in the journal: ballast apply -resume [DIR]")
+		return diag.Fail("-resume cannot be used with a PLAN_FILE",
+			"It continues the plan in the journal: ballast apply -resume [DIR]")
 	case hasFile && hasTargets:
 		return diag.Fail("-target cannot be used with a PLAN_FILE",
-			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s", phrase.ShellWord(q.PlanFile))
+			"A saved plan is applied as a whole. To save a partial plan: ballast plan -target 'topic.NAME' -out %s",
+			phrase.ShellWord(q.PlanFile))
 	case q.Changed:
 		return q.checkChanged(o)
 	case q.Since != "":
@@ -114,7 +121,8 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	}
 	switch {
 	case q.PlanFile != "":
-		return diag.Fail("-changed cannot be used with a PLAN_FILE", "It plans from git. Give it the DIR of the configuration.")
+		return diag.Fail("-changed cannot be used with a PLAN_FILE",
+			"It plans from git. Give it the DIR of the configuration.")
 	case q.Resume:
 		return refuse("resume", "-changed resumes unfinished work by itself.")
 	case len(o.Targets) > 0:
@@ -122,7 +130,8 @@ func (q ApplyRequest) checkChanged(o Options) error {
 	case q.Commit != "":
 		return refuse("commit", "-changed applies the commit that is checked out.")
 	case o.Sandbox != "":
-		return refuse("sandbox", "To rehearse a merge, save its review with plan -base -out FILE, and apply that file with -sandbox.")
+		return refuse("sandbox",
+			"To rehearse a merge, save its review with plan -base -out FILE, and apply that file with -sandbox.")
 	}
 	return nil
 }

@@ -26,7 +26,8 @@ func Check(ctx context.Context, o Options, asked check.Options, wait time.Durati
 		return ws.checkLive(ctx, asked, wait)
 	}
 	if wait > 0 {
-		return nil, diag.Fail("-wait and -snapshot cannot be used together", "A snapshot does not change. Leave out one of the two flags.")
+		return nil, diag.Fail("-wait and -snapshot cannot be used together",
+			"A snapshot does not change. Leave out one of the two flags.")
 	}
 	snap, err := ws.readWithUsers(ctx)
 	if err != nil {
@@ -72,8 +73,8 @@ func (ws *workspace) checkLive(ctx context.Context, o check.Options, wait time.D
 		}
 		passedBefore = passed
 
-		// Wait longer between checks if the cluster is slow to read, or if only full checks find its problem.
-		pause := max(time.Second<<min(c.fullFailures/2, 3), time.Since(began))
+		// Wait longer between checks if the cluster is slow to read.
+		pause := max(c.backoff(), time.Since(began))
 		if (apply.WallClock{}).Sleep(ctx, min(pause, time.Until(deadline))) != nil {
 			return nil, diag.Interrupted()
 		}
@@ -109,6 +110,13 @@ type liveCheck struct {
 	fullFailures int
 	// wasQuick means that the last report is from a quick check.
 	wasQuick bool
+}
+
+// backoff returns the shortest pause before the next check. It doubles with every second failure that only a full
+// check finds, from 1 second up to 8.
+func (c *liveCheck) backoff() time.Duration {
+	const maxDoublings = 3
+	return time.Second << min(c.fullFailures/2, maxDoublings)
 }
 
 // next returns the next report. A report that passes, or that is the last one, is always from a full check.

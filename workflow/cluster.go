@@ -55,7 +55,11 @@ const controllerTimeout = 15 * time.Second
 // StatusSource returns what status.Read needs to report on the cluster.
 func (c *Cluster) StatusSource() status.Source {
 	c.Client.LimitWaitForController(controllerTimeout)
-	return status.Source{Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic, ws: c.ws}, Journal: c.Journal, Config: c.ws.declarations()}
+	return status.Source{
+		Cluster: measuredCluster{Client: c.Client, Traffic: c.traffic, ws: c.ws},
+		Journal: c.Journal,
+		Config:  c.ws.declarations(),
+	}
 }
 
 // MarkCancelledChanges marks the pending changes whose copies `ballast cancel` has stopped, and returns

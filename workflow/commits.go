@@ -48,14 +48,16 @@ func loadHead(ctx context.Context, ws *workspace) (h *git.History, options plann
 	// The error is ignored. One team can cause it with a .gitattributes file, and that must not block the
 	// other teams.
 	if changed, _ := checkout.Uncommitted(ctx); len(changed) > 0 {
-		options.ConfigDiagnostics = append(options.ConfigDiagnostics, warning("uncommitted_changes", "Uncommitted changes are ignored",
-			"This command reads commit %.12s. To include %s, commit first.", h.Head, phrase.List("%q", changed)))
+		ignored := warning("uncommitted_changes", "Uncommitted changes are ignored",
+			"This command reads commit %.12s. To include %s, commit first.", h.Head, phrase.List("%q", changed))
+		options.ConfigDiagnostics = append(options.ConfigDiagnostics, ignored)
 	}
 	return h, options, nil
 }
 
 func warning(code, summary, detail string, args ...any) diag.Diagnostic {
-	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Summary: summary, Detail: fmt.Sprintf(detail, args...)}
+	detail = fmt.Sprintf(detail, args...)
+	return diag.Diagnostic{Severity: diag.SeverityWarning, Code: code, Summary: summary, Detail: detail}
 }
 
 // failedPlan returns a plan that has nothing but an error. An error without a code gets the code "git".
@@ -63,7 +65,8 @@ func failedPlan(ctx context.Context, ws *workspace, err error) Planned {
 	if ctx.Err() != nil {
 		err = diag.Interrupted()
 	}
-	return Planned{Plan: planner.Errored(planner.Options{Tool: ws.Options.Tool}, []diag.Diagnostic{diag.FromError(err, "git")})}
+	options := planner.Options{Tool: ws.Options.Tool}
+	return Planned{Plan: planner.Errored(options, []diag.Diagnostic{diag.FromError(err, "git")})}
 }
 
 // readerOf returns the function with which package merge reads the configuration of an earlier commit.
@@ -132,27 +135,28 @@ func (ws *workspace) addLastApplied(ctx context.Context, snap *state.Snapshot) e
 // chooseCursor returns the cursor that a merge continues from, and its name in the journal. For the first
 // merge of a label, the cursor has no commit. It returns an error if the label's cursor belongs to another
 // repository or directory, or if the head does not contain the last applied commit.
-func (m *mergeRun) chooseCursor(ctx context.Context, cursors map[string]journal.Cursor) (name string, c journal.Cursor, err error) {
+func (m *mergeRun) chooseCursor(
+	ctx context.Context, cursors map[string]journal.Cursor,
+) (name string, c journal.Cursor, err error) {
 	h, label := m.history, m.ws.Loaded.Desired.Cluster.Name
-	// A cursor keeps its name if the label or the directory changes later.
-	newName := fmt.Sprintf("%s@%.12s", label, h.Head)
-	if name, c = cursorOf(cursors, label); name == "" {
+	name, c = cursorOf(cursors, label)
+	if name == "" {
+		// A cursor keeps its name if the label or the directory changes later.
+		newName := fmt.Sprintf("%s@%.12s", label, h.Head)
 		name, c, err = renamedCursor(ctx, h, cursors)
 		return cmp.Or(name, newName), c, err
 	}
 	err = h.CheckAncestor(ctx, c.Commit)
-	// A foreign commit is one that the head does not contain.
-	switch isForeign := errors.Is(err, merge.ErrUnusableCommit); {
-	case err != nil && !isForeign:
-		return "", c, err
-	case !isForeign && c.Dir == h.Dir:
-		return name, c, nil
-	case !isForeign:
-		if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
-			return name, c, err
-		}
-	default:
+	switch {
+	case errors.Is(err, merge.ErrUnusableCommit): // The head does not contain the last applied commit.
 		c, err = m.continueInOtherHistory(ctx, c, err)
+		return name, c, err
+	case err != nil:
+		return "", c, err
+	case c.Dir == h.Dir:
+		return name, c, nil
+	}
+	if moved, err := h.HasMoved(ctx, c.Commit, c.Dir); moved || err != nil {
 		return name, c, err
 	}
 	return "", c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
@@ -160,13 +164,16 @@ func (m *mergeRun) chooseCursor(ctx context.Context, cursors map[string]journal.
 
 // renamedCursor returns the cursor of the cluster's previous label. The name is "" if the cluster block was
 // not renamed.
-func renamedCursor(ctx context.Context, h *git.History, cursors map[string]journal.Cursor) (string, journal.Cursor, error) {
+func renamedCursor(
+	ctx context.Context, h *git.History, cursors map[string]journal.Cursor,
+) (string, journal.Cursor, error) {
 	for _, name := range slices.Sorted(maps.Keys(cursors)) {
 		c := cursors[name]
 		if h.CheckAncestor(ctx, c.Commit) != nil {
 			continue
 		}
-		if was, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir); err != nil || (found && was == c.Cluster) {
+		label, found, err := h.EarlierLabel(ctx, c.Commit, c.Dir)
+		if err != nil || (found && label == c.Cluster) {
 			return name, c, err
 		}
 	}
@@ -175,7 +182,8 @@ func renamedCursor(ctx context.Context, h *git.History, cursors map[string]journ
 
 func (m *mergeRun) labelIsTaken(by string) error {
 	return diag.Fail("Another configuration has the label "+phrase.Quote(m.ws.Loaded.Desired.Cluster.Name),
-		"On this Kafka cluster, that label belongs to %s. Nothing was written. If this is a rerun of an old job, you can ignore this error.\n"+
+		"On this Kafka cluster, that label belongs to %s. Nothing was written. "+
+			"If this is a rerun of an old job, you can ignore this error.\n"+
 			"If the directory has moved here, commit it exactly as it was applied last, and run this job again.\n"+
 			"Otherwise, give this cluster block another label. Then pass the last commit that was applied:\n  %s",
 		by, m.suggestSince("COMMIT"))
@@ -224,8 +232,10 @@ func (m *mergeRun) readStart(ctx context.Context) (v *merge.Version, err error) 
 		return nil, err
 	}
 	if errs := merge.SharedErrors(v.Loaded); len(errs) > 0 {
-		at := diag.Source{File: errs[0].File, Line: errs[0].Line}
-		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)", commit, errs[0].Summary, at.Place())
+		first := errs[0]
+		place := diag.Source{File: first.File, Line: first.Line}.Place()
+		return nil, merge.Unusable("the configuration of commit %.12s has errors: %s (%s)",
+			commit, first.Summary, place)
 	}
 	// A new or rebuilt cluster can start from a commit that declares only other clusters, even after its first job.
 	isBeforeCluster := m.options.Since != "" && len(v.Clusters) > 0

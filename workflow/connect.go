@@ -41,16 +41,19 @@ func checkIdentity(f ConnectFlags, d *config.Desired, bootstrap []string, found 
 	}
 	brokers := phrase.Safe(strings.Join(bootstrap, ", "))
 	if other, exists := d.Identities.WithID(found); exists {
-		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", fmt.Sprintf("This is cluster %q, not %q", other.Label, own.Label),
-			"The brokers at %s report the cluster id %q. Nothing was written. Check -cluster and the addresses.", brokers, found)
+		summary := fmt.Sprintf("This is cluster %q, not %q", other.Label, own.Label)
+		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", summary,
+			"The brokers at %s report the cluster id %q. Nothing was written. Check -cluster and the addresses.",
+			brokers, found)
 	}
 	if !f.Writes || f.Embedded {
 		return nil
 	}
-	return diag.WithRemedies(diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
+	err := diag.FailAt(d.Cluster.Source, "missing_attribute", fmt.Sprintf("Cluster %q needs its cluster_id", own.Label),
 		"With several clusters, a wrong address could make ballast change the wrong cluster. Nothing was written.\n"+
-			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label),
-		diag.Remedy{Purpose: "If they are", In: "the cluster block", Declare: fmt.Sprintf("cluster_id = %q", found)})
+			"Check that the brokers at %s are part of cluster %q.", brokers, own.Label)
+	line := fmt.Sprintf("cluster_id = %q", found)
+	return diag.WithRemedies(err, diag.Remedy{Purpose: "If they are", In: "the cluster block", Declare: line})
 }
 
 // codeUnreachable is the diagnostic code for a cluster that cannot be reached.
@@ -66,7 +69,8 @@ func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootst
 	case errors.As(err, &other):
 		return diag.FailAt(d.Cluster.Source, "cluster_id_mismatch", "This is the wrong cluster",
 			"The configuration is for cluster %s, but the brokers at %s belong to cluster %s. "+
-				"Nothing was written. Check the addresses and the cluster_id. If you use -sandbox, check which cluster the snapshot came from.",
+				"Nothing was written. Check the addresses and the cluster_id. "+
+				"If you use -sandbox, check which cluster the snapshot came from.",
 			strconv.Quote(other.Want), phrase.Safe(strings.Join(bootstrap, ", ")), strconv.Quote(other.Found))
 	case errors.As(err, &unreachable) && unreachable.Denied:
 		return diag.Fail("The cluster rejected the credentials", "%v", err)
@@ -76,7 +80,8 @@ func connectError(ctx context.Context, f ConnectFlags, d *config.Desired, bootst
 				"There, security.protocol, ssl.* and sasl.* take the place of the tls and sasl blocks.", unreachable)
 	case unreachable != nil:
 		return diag.FailAt(diag.Source{}, codeUnreachable, "Cannot connect to the cluster",
-			"%v\nCheck that the addresses are correct and that this machine can reach them.\nTo plan without a cluster: ballast plan -snapshot FILE",
+			"%v\nCheck that the addresses are correct and that this machine can reach them.\n"+
+				"To plan without a cluster: ballast plan -snapshot FILE",
 			unreachable)
 	}
 	return diag.Fail("Cannot use the cluster", "%v", err)

@@ -13,7 +13,9 @@ import (
 // Consumers reads the groups that match the globs, or all groups, with the cluster before and after a plan. The
 // plan comes from the given file, or from the configuration if file is "". isComplete is false if the plan has
 // errors, or if a group was missed. It fails if the plan or the cluster cannot be read.
-func Consumers(ctx context.Context, o Options, file string, globs []string) (r *consumers.Reading, isComplete bool, err error) {
+func Consumers(
+	ctx context.Context, o Options, file string, globs []string,
+) (r *consumers.Reading, isComplete bool, err error) {
 	if o.Snapshot != "" {
 		return nil, false, diag.Fail("A snapshot does not have the members of groups", "Read a live cluster instead.")
 	}
@@ -29,14 +31,17 @@ func Consumers(ctx context.Context, o Options, file string, globs []string) (r *
 		r.After = consumers.After(snap, p)
 	}
 	missed, err := r.ReadGroups(ctx, ws.Client, globs)
-	return r, !missed && (p == nil || !p.Errored), err
+	hasErrors := p != nil && p.Errored
+	return r, !missed && !hasErrors, err
 }
 
 // planForConsumers returns the plan and the current cluster state for `ballast consumers`, which predicts the
 // plan's effect on consumer groups. It reads the plan from the given file, or makes a new plan if file is "".
 // If there is no file and no configuration, it only reads the cluster that the flags specify, and the plan is
 // nil.
-func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans.Plan, snap *state.Snapshot, err error) {
+func planForConsumers(
+	ctx context.Context, ws *workspace, file string,
+) (p *plans.Plan, snap *state.Snapshot, err error) {
 	onlyCluster := ws.Options.Connect.SpecifiesCluster() && !files.HasConfiguration(ws.Options.Dir)
 	if file == "" && !onlyCluster {
 		p, seen := planTargets(ctx, ws, extraReads{onlyEdits: true})
@@ -58,7 +63,8 @@ func planForConsumers(ctx context.Context, ws *workspace, file string) (p *plans
 	}
 	if p != nil && p.Cluster.ID != ws.Client.ClusterID() {
 		return nil, nil, diag.Fail("The plan is for another cluster",
-			"It is for cluster %q, but the brokers belong to cluster %q. Check -config and -bootstrap.", p.Cluster.ID, ws.Client.ClusterID())
+			"It is for cluster %q, but the brokers belong to cluster %q. Check -config and -bootstrap.",
+			p.Cluster.ID, ws.Client.ClusterID())
 	}
 	if p != nil && p.Errored {
 		ws.Options.Reporter.Notice("Warning: the plan has errors, so the prediction can be incomplete.")

@@ -53,6 +53,6 @@ func (c *Cluster) WarnOfReturningLeaders(ctx context.Context, cancelled []state.
 		return
 	}
 	if snap, err := c.Client.Metadata(ctx, nil); err == nil {
-		c.ws.Options.Reporter.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.ReturningLeaders(c.ws.declarations(), snap, cancelled)))
+		c.ws.showFindings(findings.ReturningLeaders(c.ws.declarations(), snap, cancelled)...)
 	}
 }

@@ -25,7 +25,8 @@ type factReader struct {
 
 // newFactReader returns the reader for a snapshot that was just read.
 func (ws *workspace) newFactReader(t *trafficMeter, snap *state.Snapshot) *factReader {
-	r := &factReader{client: ws.Client, hasOffsets: snap.TrafficPeriod > 0 && ws.Options.Sandbox == "", asked: map[string]diag.Facts{}}
+	r := &factReader{client: ws.Client, asked: map[string]diag.Facts{}}
+	r.hasOffsets = snap.TrafficPeriod > 0 && ws.Options.Sandbox == ""
 	// A rehearsal has a simulated clock, and takes its rates from the snapshot file.
 	if ws.Options.Traffic == "" && ws.Options.Sandbox == "" && snap.TrafficPeriod == 0 {
 		r.traffic = t
@@ -44,9 +45,17 @@ func (r *factReader) add(ctx context.Context, snap *state.Snapshot, needs findin
 	if r.traffic == nil {
 		facts &= diag.Groups
 	}
-	// The topics of this snapshot share their partitions with snap.
-	part := &state.Snapshot{Brokers: snap.Brokers, TakenAt: snap.TakenAt, TrafficPeriod: snap.TrafficPeriod, Unread: slices.Clone(snap.Unread)}
-	part.Topics = lists.Filter(snap.Topics, func(t state.Topic) bool { return needs.Of(t.Name)&facts&^r.asked[t.Name] != 0 })
+	lacksFacts := func(t state.Topic) bool {
+		needed := needs.Of(t.Name) & facts
+		return needed&^r.asked[t.Name] != 0
+	}
+	part := &state.Snapshot{
+		Brokers:       snap.Brokers,
+		TakenAt:       snap.TakenAt,
+		TrafficPeriod: snap.TrafficPeriod,
+		Unread:        slices.Clone(snap.Unread),
+		Topics:        lists.Filter(snap.Topics, lacksFacts), // These topics share their partitions with snap.
+	}
 	if len(part.Topics) == 0 {
 		return hasRead
 	}

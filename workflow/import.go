@@ -63,7 +63,8 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	} else if !o.Update {
 		o.ClusterID = snap.ClusterID
 	}
-	if err := ws.checkUnreadForImport(ctx, cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster).EffectiveSnapshot(snap)); err != nil {
+	block := cmp.Or(o.NewCluster, &ws.Loaded.Desired.Cluster)
+	if err := ws.checkUnreadForImport(ctx, block.EffectiveSnapshot(snap)); err != nil {
 		return nil, err
 	}
 	r, err := importer.Import(ws.Options.Dir, inputs, snap, o)
@@ -80,8 +81,9 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 	}
 	ws.warnOfHosted(whyHosted)
 	if len(r.ChangedDefaults) > 0 {
-		ws.Options.Reporter.Notice(fmt.Sprintf("Check the defaults in %s. New topics in this cluster will now default to: %s.",
-			r.Loaded.Desired.Defaults.Source.Place(), strings.Join(r.ChangedDefaults, ", ")))
+		const format = "Check the defaults in %s. New topics in this cluster will now default to: %s."
+		place := r.Loaded.Desired.Defaults.Source.Place()
+		ws.Options.Reporter.Notice(fmt.Sprintf(format, place, strings.Join(r.ChangedDefaults, ", ")))
 	}
 	result := &Imported{Result: r, SavedConnection: isNew && ws.Client != nil}
 	if isNew && len(r.Loaded.Clusters) > 1 {
@@ -98,7 +100,8 @@ func (ws *workspace) reportSkipped(skipped []importer.Skipped) {
 		if group[0].Glob != "" { // ballast has guessed from the names, so a person must be able to check each topic.
 			list = strings.Join(names, ", ")
 		}
-		ws.Options.Reporter.Notice(fmt.Sprintf("Skipped %s, %s: %s", phrase.Count(len(names), "topic"), group[0].Reason, list))
+		count := phrase.Count(len(names), "topic")
+		ws.Options.Reporter.Notice(fmt.Sprintf("Skipped %s, %s: %s", count, group[0].Reason, list))
 	}
 	if slices.ContainsFunc(skipped, func(s importer.Skipped) bool { return s.Glob != "" }) {
 		ws.Options.Reporter.Notice("To manage a skipped topic with ballast anyway, import it with -topic NAME.")
@@ -156,7 +159,8 @@ func (ws *workspace) loadForImport(update bool) (isNew bool, err error) {
 			return false, err
 		case name != "" && declaresSomething(ws.Loaded.Desired):
 			return false, diag.Fail("The configuration does not say which cluster it is for",
-				"No file was changed. Add a block for the cluster that the files describe, and import again: cluster \"NAME\" { … }")
+				"No file was changed. Add a block for the cluster that the files describe, and import again: "+
+					`cluster "NAME" { … }`)
 		case declaresSomething(ws.Loaded.Desired) || !hasSource:
 			return false, nil
 		}
@@ -273,15 +277,16 @@ func (ws *workspace) whyHosted(ctx context.Context, snap *state.Snapshot) (strin
 // warnOfHosted explains a new place_replicas = false, given the result of whyHosted.
 func (ws *workspace) warnOfHosted(why string) {
 	if why != "" {
-		ws.Options.Reporter.Diagnostics(ws.Loaded, []diag.Diagnostic{warning("", "The new cluster block has place_replicas = false",
+		ws.show(warning("", "The new cluster block has place_replicas = false",
 			"%s\nWith that line, ballast plans no moves, drains or elections. "+
-				"If you run the brokers yourself and only a right is missing, remove it.", why)})
+				"If you run the brokers yourself and only a right is missing, remove it.", why))
 	}
 }
 
 // importedParts are the parts of a cluster that must be read for a complete import.
 var importedParts = []state.Part{
-	state.PartTopic, state.PartTopicList, state.PartTopicConfig, state.PartMetadata, state.PartReassignments, state.PartACLs,
+	state.PartTopic, state.PartTopicList, state.PartTopicConfig,
+	state.PartMetadata, state.PartReassignments, state.PartACLs,
 }
 
 // checkUnreadForImport warns of the parts of the cluster that could not be read. It returns an error if
@@ -291,40 +296,51 @@ var importedParts = []state.Part{
 func (ws *workspace) checkUnreadForImport(ctx context.Context, snap *state.Snapshot) error {
 	unread := snap.UnexpectedUnread()
 	missing := lists.Filter(unread, func(u state.Unread) bool {
-		return (slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil) && !u.Cause.IsDenial() && u.Cause != ""
+		isImported := slices.Contains(importedParts, u.What) || u.What.ValueKind() != nil
+		return isImported && !u.Cause.IsDenial() && u.Cause != ""
 	})
 	if len(missing) > 0 {
 		first := findings.Unread(missing)[0]
 		return diag.Fail(first.Summary, "%s\nNothing was written.", first.Detail)
 	}
 	if len(snap.Topics) == 0 && snap.IsUnread(state.PartTopic, state.PartTopicList) {
-		principal := ""
-		if ws.Client != nil {
-			principal = ws.principal(ctx)
-		}
-		advice := "Kafka hides the topics on which it lacks Describe. Nothing was written. To import all, grant it these rights:"
-		for _, on := range []string{state.Wildcard, ""} {
-			for _, operation := range []state.Operation{state.OpDescribe, state.OpDescribeConfigs} {
-				advice += "\n  " + state.Right{Operation: operation, Topic: on}.GrantCommand(principal)
-			}
-		}
-		return diag.Fail("ballast's principal cannot see any topic", "%s", advice)
+		return ws.noVisibleTopicError(ctx)
 	}
 	// Package importer has its own warning for unread ACLs.
-	ws.Options.Reporter.Diagnostics(ws.Loaded, findings.Unread(lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })))
+	others := lists.Filter(unread, func(u state.Unread) bool { return u.What != state.PartACLs })
+	ws.show(findings.Unread(others)...)
 	return nil
+}
+
+// noVisibleTopicError returns an error with the commands that let ballast see all topics.
+func (ws *workspace) noVisibleTopicError(ctx context.Context) error {
+	principal := ""
+	if ws.Client != nil {
+		principal = ws.principal(ctx)
+	}
+	advice := "Kafka hides the topics on which it lacks Describe. " +
+		"Nothing was written. To import all, grant it these rights:"
+	for _, on := range []string{state.Wildcard, ""} {
+		for _, operation := range []state.Operation{state.OpDescribe, state.OpDescribeConfigs} {
+			advice += "\n  " + state.Right{Operation: operation, Topic: on}.GrantCommand(principal)
+		}
+	}
+	return diag.Fail("ballast's principal cannot see any topic", "%s", advice)
 }
 
 // checkImportedID refuses to import one Kafka cluster under the label of another.
 func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 	d := ws.Loaded.Desired
 	if want := d.Cluster.ClusterID; want != "" && want != snap.ClusterID {
-		return diag.Fail("This is the wrong cluster", "The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
-			"To add it to the same files, give it a name with -cluster NAME.", want, snap.ClusterID)
+		return diag.Fail("This is the wrong cluster",
+			"The configuration is for cluster %q, but the snapshot is of %q. No file was changed.\n"+
+				"To add it to the same files, give it a name with -cluster NAME.", want, snap.ClusterID)
 	}
-	if other, exists := config.ReadIdentities(ws.Options.Dir, nil).WithID(snap.ClusterID); exists && other.Label != d.Cluster.Name {
+	other, exists := config.ReadIdentities(ws.Options.Dir, nil).WithID(snap.ClusterID)
+	if exists && other.Label != d.Cluster.Name {
 		return diag.Fail("This is cluster "+strconv.Quote(other.Label),
-			"Both have the id %q. No file was changed. Check -bootstrap or -snapshot.\n%s", snap.ClusterID, config.OneBlockAdvice)
+			"Both have the id %q. No file was changed. Check -bootstrap or -snapshot.\n%s",
+			snap.ClusterID, config.OneBlockAdvice)
 	}
 	return nil
 }
@@ -332,7 +348,8 @@ func (ws *workspace) checkImportedID(snap *state.Snapshot) error {
 // checkImportResult returns an error if an import has nothing to write, or if the new files would have
 // errors.
 func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, o importer.Options) error {
-	onlyConnects := o.NewCluster != nil && ws.Options.Config.Cluster == "" && r.Topics+r.Principals == 0 && len(snap.Topics) == 0
+	isEmpty := r.Topics+r.Principals == 0 && len(snap.Topics) == 0
+	onlyConnects := isEmpty && o.NewCluster != nil && ws.Options.Config.Cluster == ""
 	switch {
 	case diag.HasErrors(r.Diagnostics):
 		first := r.Diagnostics[slices.IndexFunc(r.Diagnostics, diag.IsError)]
@@ -346,6 +363,7 @@ func (ws *workspace) checkImportResult(r importer.Result, snap *state.Snapshot, 
 		return diag.Fail("The cluster has no topics yet",
 			"To create some, declare them and run `%s`. `ballast help topic` shows how.", ws.Suggest("apply"))
 	}
-	return diag.Fail("No topics to import", "All topics are declared already, managed by Kafka or applications, or not selected.\n"+
-		"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")
+	return diag.Fail("No topics to import",
+		"All topics are declared already, managed by Kafka or applications, or not selected.\n"+
+			"Use -topic GLOB for other names, -internal for managed topics, and -update for declared ones.")
 }

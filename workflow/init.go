@@ -37,7 +37,8 @@ func Init(ctx context.Context, o Options) (Initialized, error) {
 			return result, err
 		}
 	}
-	result.Topics = len(lists.Filter(live.Topics, func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }))
+	isOfUsers := func(t state.Topic) bool { return !t.Internal && t.Name != config.DefaultJournalTopic }
+	result.Topics = len(lists.Filter(live.Topics, isOfUsers))
 	text := config.Starter(*block, len(live.Brokers), ws.canKeepJournal(ctx, block))
 	if err := checkStarterFits(o.Dir, text); err != nil {
 		return result, err
@@ -81,7 +82,8 @@ func checkStarterFits(dir string, text []byte) error {
 	isRepeated := func(d diag.Diagnostic) bool { return d.Code == "duplicate_block" }
 	if len(config.ClusterNames(dir)) > 0 || slices.ContainsFunc(with.Diagnostics, isRepeated) {
 		return diag.Fail("Directory "+strconv.Quote(dir)+" already has a configuration",
-			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s", phrase.ShellWord(dir))
+			"No file was changed. To add a cluster to it: ballast import -cluster NAME -bootstrap HOST:PORT %s",
+			phrase.ShellWord(dir))
 	}
 	return nil
 }

@@ -58,7 +58,8 @@ func (ws *workspace) openJournal(ctx context.Context, p *plans.Plan) error {
 func (ws *workspace) openLocalJournal(dir string) error {
 	// Taking the lock would create a missing directory, and hide a typo in its name.
 	if _, err := os.Stat(dir); err != nil {
-		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. The directory of the journal must exist.", err)
+		return diag.Fail("Cannot read "+strconv.Quote(dir),
+			"%v\nNothing was written. The directory of the journal must exist.", err)
 	}
 	log, err := journal.OpenFile(dir, ws.Client.ClusterID())
 	if err != nil {
@@ -93,7 +94,8 @@ func (ws *workspace) declaredMinISR() journal.DeclaredMinISR {
 		if t == nil {
 			return state.ConfigValue{}, false
 		}
-		if value, isSet := t.Config[state.MinISRConfig]; isSet || topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
+		value, isSet := t.Config[state.MinISRConfig]
+		if isSet || topicconfig.IsForeignKey(state.MinISRConfig, t.IgnoreConfig) {
 			return state.ConfigValue{Value: value, Source: state.SourceTopic}, isSet
 		}
 		if inheritance == nil {
@@ -135,18 +137,17 @@ func siteOf(d *config.Desired, p *plans.Plan) func(rack string) string {
 	return func(rack string) string { return cmp.Or(planned[rack], d.Sites.Of(rack)) }
 }
 
-// adviseOnJournal adds advice to the error of a journal topic that is unavailable. It never suggests a full apply, which
-// would also reset the fixes that were made by hand during the incident.
+// adviseOnJournal adds advice to the error of a journal topic that is unavailable. It never suggests a full apply,
+// which would also reset the fixes that were made by hand during the incident.
 func (ws *workspace) adviseOnJournal(ctx context.Context, err error) error {
-
 	down, isLost := ws.downJournalBrokers(ctx)
 	if len(down) == 0 && ws.Client.IsOverQuota() {
 		return fmt.Errorf("%w. The brokers delay ballast's requests because of a quota. "+
 			"Raise request_percentage and the byte rates for its principal or its client id, with kafka-configs", err)
 	}
 	if len(down) == 0 {
-		return fmt.Errorf("%w. Check its brokers, and those of __consumer_offsets.\nAn urgent apply can use -local-journal DIR, with a -target. %s",
-			err, localJournalCaution)
+		return fmt.Errorf("%w. Check its brokers, and those of __consumer_offsets.\n"+
+			"An urgent apply can use -local-journal DIR, with a -target. %s", err, localJournalCaution)
 	}
 
 	var blocks []string

@@ -74,7 +74,7 @@ func (ws *workspace) loadValid() error {
 // there are errors.
 func (ws *workspace) checkLoaded(scope plans.Scope) error {
 	diags := planner.DiagnosticsIn(scope, ws.Loaded.Desired, ws.Loaded.Diagnostics)
-	ws.Options.Reporter.Diagnostics(ws.Loaded, diags)
+	ws.show(diags...)
 	if ws.Loaded.Desired == nil || diag.HasErrors(diags) {
 		return shownError(diags)
 	}
@@ -102,7 +102,8 @@ func (ws *workspace) checkLabel(what, label string) error {
 	if !d.IsOtherCluster(label) {
 		return nil
 	}
-	return diag.FailAt(diag.Source{}, "other_cluster", fmt.Sprintf("The %s is of cluster %q, not %q", what, label, d.Cluster.Name),
+	summary := fmt.Sprintf("The %s is of cluster %q, not %q", what, label, d.Cluster.Name)
+	return diag.FailAt(diag.Source{}, "other_cluster", summary,
 		"Nothing was written. Use a %s of cluster %q, or -cluster %s.", what, d.Cluster.Name, phrase.ShellWord(label))
 }
 
@@ -114,7 +115,8 @@ func (ws *workspace) loadOptional() error {
 		return ws.loadValid()
 	}
 	if _, err := os.ReadDir(dir); err != nil {
-		return diag.Fail("Cannot read "+strconv.Quote(dir), "%v\nNothing was written. Pass the directory that has your *.hcl files.", err)
+		return diag.Fail("Cannot read "+strconv.Quote(dir),
+			"%v\nNothing was written. Pass the directory that has your *.hcl files.", err)
 	}
 	ws.setLoaded(config.Empty())
 	ws.Loaded.Desired.Cluster.Name = ws.Options.Config.Cluster

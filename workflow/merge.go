@@ -40,11 +40,13 @@ func (r *applyRun) applyMerge(ctx context.Context) (Applied, error) {
 		return Applied{}, err
 	}
 	r.Plan.Unmet = notes.Unmet(r.Plan)
-	result, refused := r.run(ctx, apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, Throttle: m.decision.Throttle})
+	options := apply.Options{Env: r.env(m.history.Head), Live: m.live, Began: began, Throttle: m.decision.Throttle}
+	result, refused := r.run(ctx, options)
 	unrecorded := m.recordResult(context.WithoutCancel(ctx), result, refused)
 	if refused != nil {
 		// The cluster is unchanged, but the journal now has pending changes.
-		return Applied{Result: apply.Result{Exit: apply.ExitRefused}, Unapplied: refused, Notes: m.Notes, Unrecorded: unrecorded}, nil
+		notStarted := apply.Result{Exit: apply.ExitRefused}
+		return Applied{Result: notStarted, Unapplied: refused, Notes: m.Notes, Unrecorded: unrecorded}, nil
 	}
 	// The way to continue is -changed, so the result must not suggest -resume.
 	result.CanResume = false
@@ -123,7 +125,9 @@ func planMerge(ctx context.Context, ws *workspace, o mergeOptions) (Planned, *me
 }
 
 // observe takes the lock, and reads the base configurations and as much of the cluster as the merge needs.
-func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base merge.Versions, seen observation, err error) {
+func (m *mergeRun) observe(
+	ctx context.Context, options planner.Options,
+) (base merge.Versions, seen observation, err error) {
 	if err := m.ws.openForPlan(ctx); err != nil {
 		return nil, seen, err
 	}
@@ -154,7 +158,10 @@ func (m *mergeRun) observe(ctx context.Context, options planner.Options) (base m
 // nothing to do. Otherwise, or if a read fails, it returns nil.
 func (m *mergeRun) metadataIfIdle(ctx context.Context, base merge.Versions) *state.Snapshot {
 	recorded, err := m.ws.Journal.Latest(ctx)
-	if err != nil || recorded.Unfinished() || recorded.Outstanding() || m.cursor.Stale || slices.ContainsFunc(m.cursor.Open, journal.OpenChange.IsPending) {
+	if err != nil || recorded.Unfinished() || recorded.Outstanding() {
+		return nil
+	}
+	if m.cursor.Stale || slices.ContainsFunc(m.cursor.Open, journal.OpenChange.IsPending) {
 		return nil
 	}
 	// A run with -since lists all drift.
@@ -203,8 +210,8 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	}
 	m.decision, err = run.Decide(func(declared *config.Desired, scope plans.Scope) *plans.Plan {
 		d := *declared
-		if m.isIdle { // The metadata is not enough to judge any other block.
-			d = config.Desired{Cluster: d.Cluster, Apply: d.Apply, Journal: d.Journal, Files: d.Files, Brokers: d.Brokers, IgnoredWarnings: d.IgnoredWarnings}
+		if m.isIdle {
+			d = blocksForMetadata(declared)
 		}
 		if m.ws.Options.Throttle != nil {
 			d.Apply.Throttle = *m.ws.Options.Throttle
@@ -214,7 +221,8 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	if err != nil {
 		return nil, err
 	}
-	if p = m.decision.Plan; p.Errored {
+	p = m.decision.Plan
+	if p.Errored {
 		return p, nil
 	}
 	m.Notes = m.decision.Notes
@@ -227,6 +235,18 @@ func (m *mergeRun) decide(ctx context.Context, base merge.Versions, seen observa
 	return p, nil
 }
 
+// blocksForMetadata returns a configuration without the blocks that cannot be judged from the cluster's metadata alone.
+func blocksForMetadata(d *config.Desired) config.Desired {
+	return config.Desired{
+		Cluster:         d.Cluster,
+		Apply:           d.Apply,
+		Journal:         d.Journal,
+		Files:           d.Files,
+		Brokers:         d.Brokers,
+		IgnoredWarnings: d.IgnoredWarnings,
+	}
+}
+
 // withRefusal adds an error to a plan that apply would refuse, such as for a missing right. The changes that
 // cause the refusal then stay pending, instead of stopping every later merge.
 func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *plans.Plan) *plans.Plan {
@@ -235,7 +255,8 @@ func withRefusal(ctx context.Context, ws *workspace, snap *state.Snapshot, p *pl
 		for i := range refusal {
 			refusal[i].Code = plans.RefusedByKafka
 		}
-		p.Diagnostics, p.Errored = append(p.Diagnostics, refusal...), len(refusal) > 0
+		p.Diagnostics = append(p.Diagnostics, refusal...)
+		p.Errored = len(refusal) > 0
 	}
 	return p
 }
@@ -333,13 +354,18 @@ func (m *mergeRun) unappliedError(result apply.Result) error {
 		lines = append(lines, "Each later job retries the pending changes.")
 	}
 	if result.StoppedBy == "cancel" {
-		lines = append(lines, "No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
+		lines = append(lines,
+			"No later job starts the cancelled copies again. `ballast drift` shows the command that restarts them.")
 	}
 	if len(own.With(merge.Pending)) > 0 || !result.Finished {
-		remedies = append(remedies, diag.Remedy{Purpose: "The next run continues with the pending changes", Command: phrase.ApplyChangedCommand})
+		remedies = append(remedies, diag.Remedy{
+			Purpose: "The next run continues with the pending changes",
+			Command: phrase.ApplyChangedCommand,
+		})
 	}
 	if len(lines) == 0 && result.Finished {
 		lines = []string{"The result names them, and says what to do."}
 	}
-	return diag.WithRemedies(diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n")), remedies...)
+	err := diag.Fail("Some merged changes are not applied", "%s", strings.Join(lines, "\n"))
+	return diag.WithRemedies(err, remedies...)
 }

@@ -1,7 +1,6 @@
 package workflow
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -63,7 +62,11 @@ func (ws *workspace) loadWithSnapshot(load func()) planner.Options {
 	}
 	load()
 	reading.Wait()
-	options := planner.Options{Tool: ws.Options.Tool, WhatIf: ws.Options.WhatIf, ConfigDiagnostics: slices.Clone(ws.Loaded.Diagnostics)}
+	options := planner.Options{
+		Tool:              ws.Options.Tool,
+		WhatIf:            ws.Options.WhatIf,
+		ConfigDiagnostics: slices.Clone(ws.Loaded.Diagnostics),
+	}
 	if d := ws.Loaded.Desired; d != nil {
 		options.Journal = d.Journal
 	}
@@ -99,7 +102,8 @@ func observe(ctx context.Context, ws *workspace, options planner.Options, extra 
 	}
 	seen.snapshot = ws.Loaded.Desired.Cluster.EffectiveSnapshot(seen.snapshot)
 	journal := ws.Loaded.Desired.Journal
-	seen.lacksJournal = journal.Backend == config.KafkaJournal && ws.Options.LocalJournal == "" && seen.snapshot.Topic(journal.Topic) == nil
+	usesTopic := journal.Backend == config.KafkaJournal && ws.Options.LocalJournal == ""
+	seen.lacksJournal = usesTopic && seen.snapshot.Topic(journal.Topic) == nil
 	return seen, nil
 }
 
@@ -109,7 +113,10 @@ func (seen *observation) readSaved(ws *workspace) error {
 	if saved.err != nil {
 		return diag.WithCode("snapshot_unreadable", saved.err)
 	}
-	if err := cmp.Or(ws.checkLabel("snapshot", saved.snapshot.ClusterName), checkSnapshotAge(saved.snapshot, ws.Options.MaxSnapshotAge)); err != nil {
+	if err := ws.checkLabel("snapshot", saved.snapshot.ClusterName); err != nil {
+		return err
+	}
+	if err := checkSnapshotAge(saved.snapshot, ws.Options.MaxSnapshotAge); err != nil {
 		return err
 	}
 	seen.snapshot = saved.snapshot
@@ -131,8 +138,10 @@ func (seen *observation) readLive(ctx context.Context, ws *workspace, t *traffic
 	if err == nil && (extra.acls || d.HasPrincipals()) {
 		err = ws.Client.AddAccess(ctx, snap)
 	}
-	if kinds := slices.Concat(extra.values, d.ValueKinds()); err == nil {
-		err = ws.Client.AddValues(ctx, snap, lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return slices.Contains(kinds, k) }))
+	if err == nil {
+		needed := lists.Set(slices.Concat(extra.values, d.ValueKinds()))
+		kinds := lists.Filter(state.ValueKinds, func(kind *state.ValueKind) bool { return needed[kind] })
+		err = ws.Client.AddValues(ctx, snap, kinds)
 	}
 	if err != nil {
 		return ReadError(ctx, err)
@@ -182,12 +191,12 @@ func declaredNames(d *config.Desired) (names []string) {
 
 // readCluster reads the live or embedded cluster. It adds the traffic rates if the flags or the balance need
 // them.
-func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, options planner.Options) (*state.Snapshot, error) {
+func (ws *workspace) readCluster(ctx context.Context, t *trafficMeter, o planner.Options) (*state.Snapshot, error) {
 	if file := ws.Options.Sandbox; file != "" {
 		return readRehearsal(ctx, ws.Client, file)
 	}
 	snap, err := t.read(ctx, ws.Client)
-	if d := ws.Loaded.Desired; err == nil && ws.Options.Traffic == "" && balancesTraffic(d, options) {
+	if err == nil && ws.Options.Traffic == "" && balancesTraffic(ws.Loaded.Desired, o) {
 		err = t.addLastDay(ctx, ws.Client, snap)
 	}
 	return snap, err
@@ -235,4 +244,5 @@ func checkSnapshotAge(snap *state.Snapshot, limit time.Duration) error {
 		snap.TakenAt.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), limit)
 }
 
-const newSnapshotAdvice = "In CI, run the drift job, and then this job again.\nTo take a snapshot yourself: ballast snapshot -out FILE"
+const newSnapshotAdvice = "In CI, run the drift job, and then this job again.\n" +
+	"To take a snapshot yourself: ballast snapshot -out FILE"

@@ -14,10 +14,10 @@ import (
 func (c *Cluster) WarnOfUnguardedDisks(ctx context.Context, length time.Duration) {
 	snap, err := c.traffic.read(ctx, c.Client)
 	if err != nil {
-		c.ws.Options.Reporter.Diagnostics(c.ws.Loaded, findings.Unread([]state.Unread{state.NewUnread(state.PartLogDirs, "", err)}))
+		c.ws.show(unreadWarnings(state.PartLogDirs, err)...)
 		return
 	}
-	c.ws.Options.Reporter.Diagnostics(c.ws.Loaded, findings.Diagnostics(findings.UnguardedDisks(c.ws.declarations(), snap, length)))
+	c.ws.showFindings(findings.UnguardedDisks(c.ws.declarations(), snap, length)...)
 }
 
 // CheckController reports whether the controller answers within 15 seconds. If not, it shows an error.
@@ -28,6 +28,6 @@ func (c *Cluster) CheckController(ctx context.Context) bool {
 	}
 	cause := findings.NoController
 	cause.Detail += " To wait for a slow controller, add -lock-timeout 5m."
-	c.ws.Options.Reporter.Diagnostics(c.ws.Loaded, findings.Diagnostics([]findings.Finding{cause}))
+	c.ws.showFindings(cause)
 	return false
 }

@@ -123,11 +123,12 @@ func (seen observation) plan(ctx context.Context, d *config.Desired, scope plans
 	var valuesUnanswered error
 	options.RefusedValues, valuesUnanswered = seen.valueRefusalsOf(ctx, p)
 	noAnswer = cmp.Or(noAnswer, valuesUnanswered)
-	if options.Refused = refused; len(refused)+len(options.RefusedValues) > 0 {
+	options.Refused = refused
+	if len(options.Refused) > 0 || len(options.RefusedValues) > 0 {
 		p = planner.Make(d, seen.snapshot, options)
 	}
 	if noAnswer != nil {
-		p.Diagnostics = append(p.Diagnostics, findings.Unread([]state.Unread{state.NewUnread(state.PartValidation, "", noAnswer)})...)
+		p.Diagnostics = append(p.Diagnostics, unreadWarnings(state.PartValidation, noAnswer)...)
 	}
 	return p
 }

@@ -56,11 +56,12 @@ func (seen observation) refusalsOf(ctx context.Context, p *plans.Plan) (_ map[st
 }
 
 // valueRefusalsOf is like refusalsOf, but for plain values such as quotas.
-func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (_ map[state.Entity]string, noAnswer error) {
+func (seen observation) valueRefusalsOf(ctx context.Context, p *plans.Plan) (map[state.Entity]string, error) {
 	if seen.client == nil {
 		return nil, nil
 	}
-	refusals, noAnswer := seen.client.ValueRefusals(ctx, lists.Map(p.Values, func(c plans.ValueChange) state.AlterValues { return c.Alteration() }))
+	requests := lists.Map(p.Values, func(c plans.ValueChange) state.AlterValues { return c.Alteration() })
+	refusals, noAnswer := seen.client.ValueRefusals(ctx, requests)
 	reasons := map[state.Entity]string{}
 	for e, err := range refusals {
 		reasons[e] = phrase.Safe(err.Error())
@@ -145,8 +146,14 @@ func asDiagnostics(err error) []diag.Diagnostic {
 	if !ok {
 		return nil
 	}
-	detail := strings.Fields(strings.Join(refusal.Items, " ") + " " + refusal.Next)
-	return []diag.Diagnostic{{Severity: diag.SeverityError, Code: refusal.Code, Summary: refusal.Summary, Detail: strings.Join(detail, " "), Remedies: refusal.Remedies}}
+	words := strings.Fields(strings.Join(refusal.Items, " ") + " " + refusal.Next)
+	return []diag.Diagnostic{{
+		Severity: diag.SeverityError,
+		Code:     refusal.Code,
+		Summary:  refusal.Summary,
+		Detail:   strings.Join(words, " "),
+		Remedies: refusal.Remedies,
+	}}
 }
 
 func creationOf(change *plans.Change) state.NewTopic {

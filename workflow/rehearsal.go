@@ -42,7 +42,8 @@ func (r *applyRun) startRehearsal() error {
 		return nil
 	}
 	if !(speed >= 0 && speed <= MaxSpeed) {
-		return diag.Fail("Invalid -speed", "Use a number from 0 to %d. 1 is real time; without -speed it runs as fast as possible.", MaxSpeed)
+		return diag.Fail("Invalid -speed",
+			"Use a number from 0 to %d. 1 is real time; without -speed it runs as fast as possible.", MaxSpeed)
 	}
 	snap, _, err := files.ReadSnapshot(file)
 	if err != nil {
@@ -56,7 +57,8 @@ func (r *applyRun) startRehearsal() error {
 	if speed == 0 {
 		clock = sandbox.NewVirtual(time.Now())
 	}
-	box, err := r.request.StartCluster(sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock, Link: r.request.Link})
+	options := sandbox.Options{Listen: "127.0.0.1:0", Snapshot: snap, Clock: clock, Link: r.request.Link}
+	box, err := r.request.StartCluster(options)
 	if err != nil {
 		return diag.Fail("Cannot start the sandbox", "%v", err)
 	}
@@ -92,5 +94,6 @@ func (r *applyRun) prepareRehearsal() {
 	if speed := r.request.Speed; speed > 0 {
 		pace = fmt.Sprintf("%g times as fast as real time", speed)
 	}
-	r.ws.Options.Reporter.Notice("This is a rehearsal on an embedded cluster with " + speeds + ".\nIt runs " + pace + ". Your cluster is not changed.\n")
+	const format = "This is a rehearsal on an embedded cluster with %s.\nIt runs %s. Your cluster is not changed.\n"
+	r.ws.Options.Reporter.Notice(fmt.Sprintf(format, speeds, pace))
 }

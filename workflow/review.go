@@ -62,10 +62,12 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	if r.request.Target, err = r.history.Read(ctx, commit, r.history.Dir, config.Part{}); err != nil {
 		return Planned{}, err
 	}
-	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), func(d diag.Diagnostic) bool { return d.File != "" })
+	isInFile := func(d diag.Diagnostic) bool { return d.File != "" }
+	isBaseBroken := slices.ContainsFunc(merge.SharedErrors(r.request.Target.Loaded), isInFile)
 	if len(merge.SharedErrors(r.ws.Loaded)) > 0 {
 		if isBaseBroken {
-			r.warn("base_unreadable", "The base branch has errors, too", "No merge is applied until they are fixed. Merge their fix first.")
+			r.warn("base_unreadable", "The base branch has errors, too",
+				"No merge is applied until they are fixed. Merge their fix first.")
 		}
 		return Planned{Plan: planner.Errored(r.options, nil)}, nil
 	}
@@ -77,7 +79,8 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 	r.checkClusterID(commit)
 	if r.lacksCluster(ctx) {
 		r.warn("no_snapshot", "This cluster has no snapshot yet",
-			"Without one, the review cannot show copies or conflicts, or check policies. To compare with the live cluster, run `ballast plan`.")
+			"Without one, the review cannot show copies or conflicts, or check policies. "+
+				"To compare with the live cluster, run `ballast plan`.")
 		return r.planWithoutCluster(ctx)
 	}
 	lastApplied, err := r.lastApplied(ctx)
@@ -88,11 +91,13 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		return Planned{}, err
 	}
 	r.options.Scope = balanceScope(r.request.Base, r.request.Head, nil)
-	seen, err := observe(ctx, r.ws, r.options, extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()})
+	neededByBase := extraReads{acls: r.request.Base.HasPrincipals(), values: r.request.Base.ValueKinds()}
+	seen, err := observe(ctx, r.ws, r.options, neededByBase)
 	if err != nil {
 		return r.planAfterFailedRead(ctx, err)
 	}
-	p := r.planWith(ctx, &seen, len(lastApplied) > 0 && r.history.Precedes(ctx, lastApplied[0].Commit, commit))
+	isBehind := len(lastApplied) > 0 && r.history.Precedes(ctx, lastApplied[0].Commit, commit)
+	p := r.planWith(ctx, &seen, isBehind)
 	// The base configuration can be large, so its memory is released before the next plan.
 	r.request = merge.PullRequest{}
 	p.Outside = merge.Outside(p, driftPlan(r.ws.Loaded, seen.snapshot))
@@ -129,7 +134,8 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	common, err := r.history.CommonAncestor(ctx, commit)
 	if err == nil && common != commit {
 		r.warn("branch_behind", "The branch is behind its base",
-			"This review compares with commit %.12s, the last one that both branches share. The merge can have a different result. Update the branch.", common)
+			"This review compares with commit %.12s, the last one that both branches share. "+
+				"The merge can have a different result. Update the branch.", common)
 	}
 	return common, err
 }
@@ -155,7 +161,8 @@ func (r *review) lacksCluster(ctx context.Context) bool {
 // isSnapshotMissing reports whether -snapshot names a file that does not exist, or that has another cluster id.
 func (r *review) isSnapshotMissing() bool {
 	_, err := os.Stat(r.ws.Options.Snapshot)
-	return r.ws.Options.Snapshot != "" && (errors.Is(err, fs.ErrNotExist) || errors.Is(r.ws.saved.err, errOtherCluster))
+	isUnusable := errors.Is(err, fs.ErrNotExist) || errors.Is(r.ws.saved.err, errOtherCluster)
+	return r.ws.Options.Snapshot != "" && isUnusable
 }
 
 var errOtherCluster = errors.New("the snapshot has another cluster id")
@@ -165,18 +172,26 @@ var errOtherCluster = errors.New("the snapshot has another cluster id")
 func (r *review) checkClusterID(baseCommit string) {
 	base, snap, head := r.request.Target, r.ws.saved.snapshot, r.ws.Loaded.Desired
 	own := head.Identity()
-	if own.ID == "" || (snap != nil && (snap.ClusterID == own.ID || snap.ClusterID == "" || head.IsOtherCluster(snap.ClusterName))) {
+	if own.ID == "" {
 		return
 	}
+	if snap != nil && (snap.ClusterID == own.ID || snap.ClusterID == "" || head.IsOtherCluster(snap.ClusterName)) {
+		return // The snapshot fits, or checkLabel refuses it.
+	}
+	isBaseReadable := base.Desired != nil
+	replacesCluster := isBaseReadable && base.IsEmpty() && slices.Contains(base.Clusters, own.Label)
+	baseLacksID := isBaseReadable && !base.IsEmpty() && base.Desired.Identity().ID == ""
 	switch {
-	case base.Desired != nil && base.IsEmpty() && slices.Contains(base.Clusters, own.Label):
+	case replacesCluster:
 		r.warn("stops_merges", "The new cluster_id makes this a new cluster",
-			"Merges no longer reach the old one. To create everything on the new one, run its first job with -since %.12s.", baseCommit)
-	case base.Desired != nil && !base.IsEmpty() && base.Desired.Identity().ID == "" && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap):
+			"Merges no longer reach the old one. "+
+				"To create everything on the new one, run its first job with -since %.12s.", baseCommit)
+	case baseLacksID && slices.Equal(base.Desired.Cluster.Bootstrap, head.Cluster.Bootstrap):
 		return // The pull request adds a cluster_id that the brokers do not have. The plan reports that as an error.
 	case snap != nil:
 		r.warn("no_snapshot", "The snapshot is of another cluster",
-			"Its id is %q, so this review does not use it. If the addresses still lead to that cluster, every job stops.", snap.ClusterID)
+			"Its id is %q, so this review does not use it. "+
+				"If the addresses still lead to that cluster, every job stops.", snap.ClusterID)
 	}
 	if snap != nil {
 		r.ws.saved = savedSnapshot{err: errOtherCluster}
@@ -195,7 +210,8 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 	}
 	if r.isSnapshotMissing() {
 		failure = diag.FailAt(diag.Source{}, "snapshot_unreadable", "This review needs a snapshot of the cluster",
-			"The -snapshot file does not exist, or comes from another cluster. It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
+			"The -snapshot file does not exist, or comes from another cluster. "+
+				"It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
 	}
 	return Planned{Plan: unreadablePlan(r.options, failure)}, nil
 }
@@ -214,7 +230,8 @@ func (r *review) planWithoutCluster(ctx context.Context) (Planned, error) {
 	if err := r.readBase(ctx, nil); err != nil {
 		return Planned{}, err
 	}
-	return Planned{Plan: r.request.Review(func(d *config.Desired, _ plans.Scope) *plans.Plan { return planner.WithoutCluster(d, r.options) })}, nil
+	makePlan := func(d *config.Desired, _ plans.Scope) *plans.Plan { return planner.WithoutCluster(d, r.options) }
+	return Planned{Plan: r.request.Review(makePlan)}, nil
 }
 
 // lastApplied returns the last applied commits, from the snapshot file or else from the journal.
@@ -224,10 +241,11 @@ func (r *review) lastApplied(ctx context.Context) ([]state.AppliedCommit, error)
 		if r.ws.saved.err != nil {
 			return nil, diag.WithCode("snapshot_unreadable", r.ws.saved.err)
 		}
-		snap := r.ws.saved.snapshot
-		if base := r.request.Target; base.Desired != nil && base.IsEmpty() && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
-			// The pull request adds this configuration. The snapshot was taken for a different configuration of the same
-			// Kafka cluster, so its last applied commits do not apply here.
+		snap, base := r.ws.saved.snapshot, r.request.Target
+		addsConfiguration := base.Desired != nil && base.IsEmpty()
+		if addsConfiguration && snap.ClusterName != r.ws.Loaded.Desired.Cluster.Name {
+			// The snapshot was taken for a different configuration of the same Kafka cluster, so its last applied
+			// commits do not apply here.
 			return nil, nil
 		}
 		return snap.LastApplied, nil

@@ -31,7 +31,8 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	}
 	stop := func(advice string) error {
 		return diag.Fail("Cannot compare with the commit that was applied last",
-			"Nothing was written, because %v. If this is a rerun of an old job, you can ignore this error.\n%s", why, advice)
+			"Nothing was written, because %v. If this is a rerun of an old job, you can ignore this error.\n%s",
+			why, advice)
 	}
 	// Do not suggest the commit with the same files if the head has a later applied commit. In that case, the
 	// files are the same only because of a revert that the head lacks. Continuing from there would apply the
@@ -39,14 +40,17 @@ func (m *mergeRun) continueInOtherHistory(ctx context.Context, c journal.Cursor,
 	same, left := byTree[c.Trees[c.Commit]], m.lastCommitLeft(ctx, c)
 	switch {
 	case same != "" && left != h.Head && !h.Precedes(ctx, same, left):
-		return c, stop("After a force push or a move to this repository, continue from the commit that has the same files:\n  " + m.suggestSince(same))
+		return c, stop("After a force push or a move to this repository, " +
+			"continue from the commit that has the same files:\n  " + m.suggestSince(same))
 	case isOtherRepository:
 		return c, m.labelIsTaken(fmt.Sprintf("another repository, whose first commit is %.12s", c.FirstCommit))
 	case !isInPlace && !h.IsOlderThan(ctx, c.Commit):
 		return c, m.labelIsTaken("the directory " + phrase.Quote(c.Dir))
 	case left != "":
-		return c, stop("After a force push, continue from the last applied commit that is left. The changes of dropped commits stay in " +
-			"the cluster. Those of rewritten commits can be repeated, although somebody has undone them by hand:\n  " + m.suggestSince(left))
+		return c, stop("After a force push, continue from the last applied commit that is left. " +
+			"The changes of dropped commits stay in the cluster. " +
+			"Those of rewritten commits can be repeated, although somebody has undone them by hand:\n  " +
+			m.suggestSince(left))
 	}
 	return c, stop("After a force push, " + m.adviseFreshStart())
 }
@@ -63,7 +67,7 @@ func (m *mergeRun) lastCommitLeft(ctx context.Context, c journal.Cursor) string 
 
 // moveCursor replaces the commits of a cursor with commits that have the same files, if the history of -since
 // has any. It reports whether the commit of -since has the same files as the last applied commit.
-func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (moved journal.Cursor, hasSameFiles bool, err error) {
+func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (_ journal.Cursor, hasSameFiles bool, err error) {
 	since, err := m.history.Resolve(ctx, m.options.Since)
 	if err != nil {
 		return c, false, err
@@ -81,7 +85,8 @@ func (m *mergeRun) moveCursor(ctx context.Context, c journal.Cursor) (moved jour
 	for i, applied := range c.Behind {
 		move(&c.Behind[i].Commit, &c.Behind[i].Dir, c.Trees[applied.Commit])
 	}
-	if hasSameFiles = byTree[c.Trees[c.Commit]] == since; hasSameFiles {
+	hasSameFiles = byTree[c.Trees[c.Commit]] == since
+	if hasSameFiles {
 		// c.Commit is kept, so it ends up in c.Earlier. A job in the old repository then sees that it is behind.
 		c.Dir, c.FirstCommit = m.history.Dir, ""
 	}

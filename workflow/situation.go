@@ -80,7 +80,8 @@ func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 		r.Notes = append(r.Notes, "The pause stops the run that holds the lock. End it after the repair.")
 	case r.Repairs && isPaused:
 		r.Command = r.Command.With("-ignore-pause")
-		r.Notes = append(r.Notes, "Copies are paused, and this command overrides the pause. Find out why they were paused before you run it.")
+		r.Notes = append(r.Notes,
+			"Copies are paused, and this command overrides the pause. Find out why they were paused before you run it.")
 	case isDown:
 		r.Notes = append(r.Notes, "Wait for the journal first: too few of its replicas are in sync.")
 	case isLocked:
@@ -91,11 +92,13 @@ func (ws *workspace) pastObstacles(r diag.Remedy) diag.Remedy {
 	return r
 }
 
-const localJournalCaution = "A local journal bypasses the cluster's lock and any pause. First make sure that no other run is active."
+const localJournalCaution = "A local journal bypasses the cluster's lock and any pause. " +
+	"First make sure that no other run is active."
 
 // withLocalJournal makes a repair work without the journal's topic.
 func (ws *workspace) withLocalJournal(r diag.Remedy) diag.Remedy {
-	r.Command = phrase.ApplyCommand.With("-local-journal", ws.Options.Dir).With(phrase.TargetFlags(r.Command.Targets())...).With(ws.repairFlags...)
+	targets := phrase.TargetFlags(r.Command.Targets())
+	r.Command = phrase.ApplyCommand.With("-local-journal", ws.Options.Dir).With(targets...).With(ws.repairFlags...)
 	r.Notes = append(r.Notes, localJournalCaution)
 	return r
 }
@@ -112,7 +115,11 @@ func (ws *workspace) lastUnfinishedPlan() *plans.Plan {
 // isInUnfinishedPlan reports whether the unfinished apply empties all of the brokers with the given addresses.
 func (ws *workspace) isInUnfinishedPlan(brokers []string) bool {
 	p := ws.lastUnfinishedPlan()
-	return p != nil && !slices.ContainsFunc(brokers, func(b string) bool { return !slices.Contains(p.Drains(), plans.Address(b)) })
+	if p == nil {
+		return false
+	}
+	isNotDrained := func(broker string) bool { return !slices.Contains(p.Drains(), plans.Address(broker)) }
+	return !slices.ContainsFunc(brokers, isNotDrained)
 }
 
 // fitToUnfinishedPlan replaces the advice to continue a plan if the files no longer ask for that plan, or if
@@ -127,10 +134,17 @@ func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 		return r
 	}
 	if dead := deadBrokersInTheWay(d, p); isResume && len(dead) > 0 {
-		return diag.Remedy{Purpose: "First rebuild the replicas of dead brokers", Command: phrase.ApplyBrokersCommand(dead...), Repairs: true}
+		return diag.Remedy{
+			Purpose: "First rebuild the replicas of dead brokers",
+			Command: phrase.ApplyBrokersCommand(dead...),
+			Repairs: true,
+		}
 	}
 	if isWithdrawn(d, p) {
-		return diag.Remedy{Purpose: "The files no longer ask for that plan. To see what is left", Command: phrase.PlanCommand}
+		return diag.Remedy{
+			Purpose: "The files no longer ask for that plan. To see what is left",
+			Command: phrase.PlanCommand,
+		}
 	}
 	return r
 }
@@ -138,7 +152,8 @@ func (ws *workspace) fitToUnfinishedPlan(r diag.Remedy) diag.Remedy {
 // canResume reports whether -resume would finish the work that the files ask for. It would not if the plan had to
 // leave partitions out, for instance during a restart.
 func canResume(d *config.Desired, p *plans.Plan, live *state.Snapshot) bool {
-	return !p.IsIncomplete() && !plans.HasStaleReplicas(p, live) && !isWithdrawn(d, p) && len(deadBrokersInTheWay(d, p)) == 0
+	isStillRight := !p.IsIncomplete() && !plans.HasStaleReplicas(p, live) && !isWithdrawn(d, p)
+	return isStillRight && len(deadBrokersInTheWay(d, p)) == 0
 }
 
 // isWithdrawn reports whether a plan does something that the files no longer ask for.
@@ -165,7 +180,8 @@ func deadBrokersInTheWay(d *config.Desired, p *plans.Plan) (dead []state.BrokerI
 			return a.Copies() > 0 && slices.Contains(a.Before, b.ID) && slices.Contains(a.After, b.ID)
 		}
 		isLeftOut := b.Dead && !slices.Contains(p.Drains(), plans.BrokerAddress(b.ID))
-		if isLeftOut && slices.ContainsFunc(p.Changes, func(c plans.Change) bool { return slices.ContainsFunc(c.Assignments, keepsIt) }) {
+		waitsForIt := func(c plans.Change) bool { return slices.ContainsFunc(c.Assignments, keepsIt) }
+		if isLeftOut && slices.ContainsFunc(p.Changes, waitsForIt) {
 			dead = append(dead, b.ID)
 		}
 	}

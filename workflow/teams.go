@@ -17,11 +17,13 @@ import (
 // This file keeps the errors of one team from stopping the others, by leaving that team out of the plan. For
 // `apply -changed`, package merge does the same for each single change.
 
+// objectionsFunc returns the reasons why a plan cannot be applied.
+type objectionsFunc func(*plans.Plan) []diag.Diagnostic
+
 // leaveOutTeams returns a plan without the teams that have errors. The new plan still lists those errors. It
-// returns p itself if an error belongs to no team, or if the other teams have no changes. The callback
-// objections returns the reasons why a plan cannot be applied.
+// returns p itself if an error belongs to no team, or if the other teams have no changes.
 func leaveOutTeams(
-	ctx context.Context, seen observation, d *config.Desired, p *plans.Plan, objections func(*plans.Plan) []diag.Diagnostic,
+	ctx context.Context, seen observation, d *config.Desired, p *plans.Plan, objections objectionsFunc,
 ) *plans.Plan {
 	if seen.snapshot == nil || len(d.Teams) == 0 {
 		return p
@@ -32,7 +34,8 @@ func leaveOutTeams(
 		return p
 	}
 	if early := s.earlyRevocations(rest); len(early) > 0 {
-		p.Diagnostics, p.Errored = append(p.Diagnostics, early...), true
+		p.Diagnostics = append(p.Diagnostics, early...)
+		p.Errored = true
 		return p
 	}
 	for _, team := range s.teams {
@@ -48,7 +51,8 @@ func attributeErrors(ctx context.Context, seen observation, d *config.Desired, p
 	if len(d.Teams) == 0 || !slices.ContainsFunc(p.Diagnostics, diag.IsGeneralError) {
 		return
 	}
-	if s := (&teamFilter{seen: seen, desired: d, objections: errorsOf}); s.separate(ctx, p) != nil {
+	s := &teamFilter{seen: seen, desired: d, objections: errorsOf}
+	if s.separate(ctx, p) != nil {
 		p.Diagnostics = slices.Concat(s.errors, slices.DeleteFunc(p.Diagnostics, diag.IsError))
 	}
 }
@@ -61,7 +65,7 @@ type teamFilter struct {
 	// seen is a copy of the observation, so the filter can change its options.
 	seen       observation
 	desired    *config.Desired
-	objections func(*plans.Plan) []diag.Diagnostic
+	objections objectionsFunc
 
 	// teams has the sorted names of the teams that are left out, and the field errors has the reasons.
 	teams  []string
@@ -163,11 +167,16 @@ func (s *teamFilter) earlyRevocations(rest *plans.Plan) (errs []diag.Diagnostic)
 		)
 		for _, revoked := range revocations {
 			if slices.ContainsFunc(leftOut, plans.ACLChange{ACL: revoked, Revokes: true}.Needs) {
-				errs = append(errs, diag.FromError(diag.Fail(
-					fmt.Sprintf("Cannot revoke %s from %q while team %q has errors", revoked, revoked.Principal, a.Team),
-					"The team has a pending change to an overlapping ACL, which must be applied first. Correct the team's errors, or apply only unrelated changes with -target."), "revocation_waits"))
+				errs = append(errs, revocationWaits(revoked, a.Team))
 			}
 		}
 	}
 	return errs
+}
+
+func revocationWaits(acl state.ACL, team string) diag.Diagnostic {
+	err := diag.Fail(fmt.Sprintf("Cannot revoke %s from %q while team %q has errors", acl, acl.Principal, team),
+		"The team has a pending change to an overlapping ACL, which must be applied first. "+
+			"Correct the team's errors, or apply only unrelated changes with -target.")
+	return diag.FromError(err, "revocation_waits")
 }

@@ -60,19 +60,23 @@ type trafficMeter struct {
 // of the last day if byDefault is set, and otherwise measures nothing.
 func (ws *workspace) trafficMeter(byDefault bool) (*trafficMeter, error) {
 	text := ws.Options.Traffic
-	t := &trafficMeter{reporter: ws.Options.Reporter, isOn: text != NoTraffic && (text != "" || byDefault), sampleInterval: ws.Options.SampleInterval}
+	t := &trafficMeter{reporter: ws.Options.Reporter, sampleInterval: ws.Options.SampleInterval}
+	t.isOn = text != NoTraffic && (text != "" || byDefault)
 	if text == "" || text == NoTraffic {
 		return t, nil
 	}
 	if text != DayTraffic {
-		var err error
-		if t.window, err = units.ParseDuration(text); err != nil || t.window < minTrafficWindow || t.window > maxTrafficWindow {
+		window, err := units.ParseDuration(text)
+		if err != nil || window < minTrafficWindow || window > maxTrafficWindow {
 			return nil, diag.Fail("Invalid -traffic "+strconv.Quote(text),
-				"Use `day` for the mean of the last 24 hours. To measure the current traffic, give a duration from 1s to 1h. To skip measuring, use `none`.")
+				"Use `day` for the mean of the last 24 hours. "+
+					"To measure the current traffic, give a duration from 1s to 1h. To skip measuring, use `none`.")
 		}
+		t.window = window
 	}
 	if ws.Options.Snapshot != "" || ws.Options.Sandbox != "" {
-		return nil, diag.Fail("-traffic needs a live cluster", "Leave it out: a snapshot has the rates that were measured when it was taken.")
+		return nil, diag.Fail("-traffic needs a live cluster",
+			"Leave it out: a snapshot has the rates that were measured when it was taken.")
 	}
 	return t, nil
 }
@@ -109,7 +113,9 @@ func (t *trafficMeter) addLastDay(ctx context.Context, client *kafka.Client, sna
 }
 
 // measureLastDay is like addLastDay, but has no cache. Without the groups, read rates stay unknown.
-func (t *trafficMeter) measureLastDay(ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool) error {
+func (t *trafficMeter) measureLastDay(
+	ctx context.Context, client *kafka.Client, snap *state.Snapshot, withGroups bool,
+) error {
 	addOffsets := client.AddLogOffsets
 	if withGroups {
 		addOffsets = client.AddOffsets
@@ -127,7 +133,9 @@ func (t *trafficMeter) measureLastDay(ctx context.Context, client *kafka.Client,
 
 // sample measures how fast the queried partitions grow, by reading them again after one sampleInterval. If
 // any of them was written to, it takes a few more readings.
-func (t *trafficMeter) sample(ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery) *state.Samples {
+func (t *trafficMeter) sample(
+	ctx context.Context, client *kafka.Client, snap *state.Snapshot, queries []state.OffsetQuery,
+) *state.Samples {
 	if len(queries) == 0 {
 		return nil
 	}
@@ -140,7 +148,10 @@ func (t *trafficMeter) sample(ctx context.Context, client *kafka.Client, snap *s
 		if isLate {
 			continue
 		}
-		if (apply.WallClock{}).Sleep(ctx, time.Until(due)) != nil || !samples.Add(client.ReadLogs(ctx, snap, queries)) {
+		if err := (apply.WallClock{}).Sleep(ctx, time.Until(due)); err != nil {
+			break
+		}
+		if isWritten := samples.Add(client.ReadLogs(ctx, snap, queries)); !isWritten {
 			break
 		}
 	}

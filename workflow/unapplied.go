@@ -45,12 +45,14 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 	reading, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	j.OnPreempt(reading, func(by journal.Holder) {
-		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()), "Nothing was written. The next job applies the merged changes."))
+		stop(diag.Fail("This job has given its lock to "+phrase.Safe(by.String()),
+			"Nothing was written. The next job applies the merged changes."))
 	})
 	// An unreviewed commit can be very slow to evaluate. The limit grows with the work for the base and the head.
 	const timesOwnWork, minWork = 30, 10
 	limit := timesOwnWork*h.Cache.Work() + minWork
-	skipped, err := merge.ReadSkipped(base, commits, h.Latest, read, func() bool { return reading.Err() == nil && h.Cache.Work() < limit })
+	canContinue := func() bool { return reading.Err() == nil && h.Cache.Work() < limit }
+	skipped, err := merge.ReadSkipped(base, commits, h.Latest, read, canContinue)
 	if ctx.Err() != nil {
 		return skipped, diag.Interrupted()
 	}
@@ -59,7 +61,9 @@ func readSkipped(ctx context.Context, h *git.History, j *journal.Journal, base m
 
 // assessOpenChanges judges the cursor's open changes, and those of the commits that the checkout has after the last
 // applied one. It fails if git cannot confirm them.
-func (ws *workspace) assessOpenChanges(ctx context.Context, cursor journal.Cursor, seen observation) ([]merge.Open, error) {
+func (ws *workspace) assessOpenChanges(
+	ctx context.Context, cursor journal.Cursor, seen observation,
+) ([]merge.Open, error) {
 	if len(cursor.Open) == 0 && ws.checkoutApartFrom(ctx, cursor.Commit) == nil {
 		return nil, nil
 	}
@@ -80,7 +84,8 @@ func (ws *workspace) assessOpenChanges(ctx context.Context, cursor journal.Curso
 		return nil, fmt.Errorf("commit %.12s has errors", h.Head)
 	}
 	m := merge.Merge{Head: h.Latest, Cursor: cursor, Read: readerOf(ctx, h), Live: new(*seen.snapshot), Now: time.Now()}
-	if m.Base, err = merge.ReadBase(nil, cursor.Applied(), m.Read); len(m.Base) == 0 {
+	m.Base, err = merge.ReadBase(nil, cursor.Applied(), m.Read)
+	if len(m.Base) == 0 {
 		return nil, cmp.Or(err, fmt.Errorf("the configuration of commit %.12s cannot be read", cursor.Commit))
 	}
 	if seen.client != nil { // A change can remove the last block of a kind of values.
@@ -89,7 +94,11 @@ func (ws *workspace) assessOpenChanges(ctx context.Context, cursor journal.Curso
 			return nil, err
 		}
 	}
-	open, err := m.Assess(planner.Options{Ours: seen.options.Ours, OursInLogDir: seen.options.OursInLogDir, InheritedCopies: seen.options.InheritedCopies})
+	open, err := m.Assess(planner.Options{
+		Ours:            seen.options.Ours,
+		OursInLogDir:    seen.options.OursInLogDir,
+		InheritedCopies: seen.options.InheritedCopies,
+	})
 	for i := range open {
 		if len(merged) > 0 && open[i].Opened.Equal(m.Now) { // No job has seen the change.
 			open[i].Opened = merged[0].At
@@ -135,15 +144,17 @@ func (r *applyRun) checkCheckout(ctx context.Context, isConfirmed bool) error {
 	commit := phrase.Safe(fmt.Sprintf("%.12s", cursor.Commit))
 	d := warning("checkout_behind", "This checkout lacks commit "+commit+", which was applied last",
 		"The plan can undo merged changes, such as a revocation. To update the checkout: git pull")
-	targets := r.Plan.Targets
-	onlyBrokers := len(targets) > 0 && !slices.ContainsFunc(targets, func(t string) bool { return !plans.Address(t).IsBroker() })
+	isNotBroker := func(target string) bool { return !plans.Address(target).IsBroker() }
+	onlyBrokers := len(r.Plan.Targets) > 0 && !slices.ContainsFunc(r.Plan.Targets, isNotBroker)
 	switch {
 	case checkout.IsShallow(ctx):
 		d.Summary = "This shallow clone may lack commit " + commit + ", which was applied last"
 		d.Detail += " --unshallow"
 	case !isConfirmed && !onlyBrokers:
-		return diag.Fail(d.Summary, "Nothing was written. %s\nTo apply these files anyway, run the command again without -auto-approve.", d.Detail)
+		return diag.Fail(d.Summary,
+			"Nothing was written. %s\nTo apply these files anyway, run the command again without -auto-approve.",
+			d.Detail)
 	}
-	r.ws.Options.Reporter.Diagnostics(r.ws.Loaded, []diag.Diagnostic{d})
+	r.ws.show(d)
 	return nil
 }

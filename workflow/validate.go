@@ -33,14 +33,16 @@ func Validate(options Options) Validation {
 	o := options.Config
 	o.Offline = true
 	v := Validation{}
-	if v.Dir, v.Team = topFolderOf(options.Dir); v.Team != "" {
+	v.Dir, v.Team = topFolderOf(options.Dir)
+	if v.Team != "" {
 		o.Only.Team = func(t *config.Team) bool { return t.Name == v.Team }
 	}
 	v.Loaded = load(v.Dir, o)
 	loads := []*config.Loaded{v.Loaded}
 	if o.Cluster == "" && len(v.Loaded.Clusters) > 1 {
 		loads = nil
-		for _, o.Cluster = range v.Loaded.Clusters {
+		for _, label := range v.Loaded.Clusters {
+			o.Cluster = label
 			loaded := load(v.Dir, o)
 			v.Loaded.AddFilesOf(loaded)
 			loads = append(loads, loaded)
@@ -83,8 +85,10 @@ func (v *Validation) checkTeamIsDeclared() {
 	if v.Team == "" || len(v.Declared) == 0 || slices.ContainsFunc(v.Declared, hasTeam) {
 		return
 	}
-	v.Diagnostics = append(v.Diagnostics, diag.ErrorAt("file_not_read", "Team "+phrase.Quote(v.Team)+" is not declared",
-		fmt.Sprintf("ballast reads only the folders of declared teams. To declare this team, add this block to a file in %s: team %q { topics = […] }", v.Dir, v.Team), diag.Source{}.Range()))
+	summary := "Team " + phrase.Quote(v.Team) + " is not declared"
+	detail := "ballast reads only the folders of declared teams. " +
+		fmt.Sprintf("To declare this team, add this block to a file in %s: team %q { topics = […] }", v.Dir, v.Team)
+	v.Diagnostics = append(v.Diagnostics, diag.ErrorAt("file_not_read", summary, detail, diag.Source{}.Range()))
 }
 
 // topFolderOf returns the top folder and the team's name if dir is within a configuration's folder
@@ -106,7 +110,11 @@ func topFolderOf(dir string) (top, team string) {
 // isIndependent reports whether a directory below teams/NAME is a separate configuration. It must have a
 // cluster block, and the top folder must not declare that team.
 func isIndependent(dir, top, team string) bool {
-	return len(config.ClusterNames(dir)) > 0 && !declaresTeam(config.Load(top, config.Options{Offline: true, Blocks: []string{"team"}}).Desired, team)
+	if len(config.ClusterNames(dir)) == 0 {
+		return false
+	}
+	teams := config.Load(top, config.Options{Offline: true, Blocks: []string{"team"}})
+	return !declaresTeam(teams.Desired, team)
 }
 
 func declaresTeam(d *config.Desired, name string) bool {

@@ -62,6 +62,14 @@ func (ws *workspace) setLoaded(loaded *config.Loaded) {
 	ws.Options.Reporter.Loaded(ws.Invocation)
 }
 
+// show passes diagnostics about the loaded configuration, or about its cluster, to the reporter.
+func (ws *workspace) show(diags ...diag.Diagnostic) {
+	ws.Options.Reporter.Diagnostics(ws.Loaded, diags)
+}
+
+// showFindings is show for findings about the cluster.
+func (ws *workspace) showFindings(found ...findings.Finding) { ws.show(findings.Diagnostics(found)...) }
+
 // close closes the journal and the connection, if they are open.
 func (ws *workspace) close() {
 	if ws.Journal != nil {
@@ -127,7 +135,7 @@ func (ws *workspace) readSnapshotFile() (*state.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	ws.Options.Reporter.Diagnostics(ws.Loaded, warnings)
+	ws.show(warnings...)
 	return snap, ws.checkLabel("snapshot", snap.ClusterName)
 }
 
@@ -187,7 +195,12 @@ func (ws *workspace) describeCluster() string {
 // warnOfUnread shows a warning for the parts of a snapshot that could not be read. It is for commands whose
 // result does not list them.
 func (ws *workspace) warnOfUnread(snap *state.Snapshot) {
-	ws.Options.Reporter.Diagnostics(ws.Loaded, findings.Unread(snap.UnexpectedUnread()))
+	ws.show(findings.Unread(snap.UnexpectedUnread())...)
+}
+
+// unreadWarnings returns the warnings about one part of the cluster that could not be read.
+func unreadWarnings(part state.Part, err error) []diag.Diagnostic {
+	return findings.Unread([]state.Unread{state.NewUnread(part, "", err)})
 }
 
 // ReadError turns a failed read of the cluster into an error for the user. If ctx has ended, it reports the
