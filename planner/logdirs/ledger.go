@@ -22,7 +22,13 @@ type Ledger struct {
 
 // NewLedger returns the ledger at the start of a run. Call [Order] first. Entries that are nil never wait.
 func NewLedger(moves []*Move, headroom float64) *Ledger {
-	l := &Ledger{moves: moves, headroom: headroom, taken: map[*Dir]int64{}, queues: map[*Dir][]int{}, lacking: make([]int, len(moves))}
+	l := &Ledger{
+		moves:    moves,
+		headroom: headroom,
+		taken:    map[*Dir]int64{},
+		queues:   map[*Dir][]int{},
+		lacking:  make([]int, len(moves)),
+	}
 	for i, m := range moves {
 		if m == nil || m.Turn == 0 {
 			continue
@@ -67,7 +73,8 @@ func (l *Ledger) release(d *Dir, bytes int64) (ready []int) {
 		}
 		l.taken[d] += state.DiskNeeded(size, l.headroom)
 		l.queues[d] = l.queues[d][1:]
-		if l.lacking[i]--; l.HasSpace(i) {
+		l.lacking[i]--
+		if l.HasSpace(i) {
 			ready = append(ready, i)
 		}
 	}

@@ -88,7 +88,8 @@ func (b *balancer) setShares() {
 // capacity is known, and a broker of unknown capacity then gets no share. Everything else is
 // divided by weight.
 func (b *balancer) setFractions(m Measure) {
-	byCapacity := m == DiskUse && slices.ContainsFunc(b.usable, func(broker int16) bool { return b.disks[broker].capacity() > 0 })
+	hasCapacity := func(broker int16) bool { return b.disks[broker].capacity() > 0 }
+	byCapacity := m == DiskUse && slices.ContainsFunc(b.usable, hasCapacity)
 	weight := func(broker int16) float64 {
 		switch {
 		case byCapacity:

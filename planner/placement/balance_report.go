@@ -74,7 +74,11 @@ func (b *balancer) report(m *model, overBudget bool) *BalanceReport {
 	}
 	out := &BalanceReport{}
 	for _, measure := range m.Balance.Measures {
-		r := MeasureReport{Measure: measure, Before: b.largestDeviation(before, measure), After: b.largestDeviation(after, measure)}
+		r := MeasureReport{
+			Measure: measure,
+			Before:  b.largestDeviation(before, measure),
+			After:   b.largestDeviation(after, measure),
+		}
 		if r.After.Matters {
 			r.Obstacle = b.obstacle(measure, r.After.Broker, overBudget)
 		}

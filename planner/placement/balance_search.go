@@ -64,7 +64,9 @@ func (c *constraint) slope() float64 {
 // descend resets the multipliers to firstMultiplier, and searches while it raises them up to the ceiling.
 // It reports whether all loads end within their bands.
 func (b *balancer) descend(firstMultiplier, ceiling float64) bool {
-	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 { return min(firstMultiplier, ceiling*importance[m]) })
+	b.updateMultipliers(func(_ int16, m Measure, _ *constraint) float64 {
+		return min(firstMultiplier, ceiling*importance[m])
+	})
 	return b.takeSteps(ceiling)
 }
 
@@ -197,7 +199,9 @@ func (b *balancer) raiseMultipliers(ceiling float64) (rose bool) {
 		highest = max(highest, multiplier)
 		return multiplier
 	})
-	b.updateMultipliers(func(_ int16, _ Measure, c *constraint) float64 { return max(c.multiplier, highest*minMultiplierRatio) })
+	b.updateMultipliers(func(_ int16, _ Measure, c *constraint) float64 {
+		return max(c.multiplier, highest*minMultiplierRatio)
+	})
 	return rose
 }
 

@@ -106,9 +106,11 @@ func (l *loads) leaderPenaltyBound(load *loads) float64 {
 func (b *balancer) canGain(it *item) bool {
 	load := &it.load
 	handover := it.electionCost - b.slopes[it.oldLeader].leaderPenaltyBound(load)
-	arrival := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
+	leaderArrival := min(0, handover+b.lowestSlopes.leaderPenaltyBound(load))
+	arrival := it.copyCost + b.lowestSlopes.replicaPenaltyBound(load) + leaderArrival
 	for _, broker := range it.brokers {
-		if slopes := &b.slopes[broker]; arrival < slopes.replicaPenaltyBound(load) || handover+slopes.leaderPenaltyBound(load) < 0 {
+		slopes := &b.slopes[broker]
+		if arrival < slopes.replicaPenaltyBound(load) || handover+slopes.leaderPenaltyBound(load) < 0 {
 			return true
 		}
 	}

@@ -49,7 +49,9 @@ type topicTotals struct{ units, weight int64 }
 // Otherwise the broker with the highest weight would get every small topic.
 func (m *model) marginalTopicSkew(totals topicTotals, b int16, count int32) int64 {
 	if totals.weight > 0 {
-		if share, held := totals.units*max(1, m.Brokers[b].Weight), int64(count)*totals.weight; held < share && share < held+totals.weight {
+		share := totals.units * max(1, m.Brokers[b].Weight)
+		held := int64(count) * totals.weight
+		if held < share && share < held+totals.weight {
 			return 2 * totals.units * fixedPoint / totals.weight
 		}
 	}

@@ -48,7 +48,8 @@ func (m *model) orderChangedLists() []int16 {
 		m.orderByCounts(changed, lists)
 	}
 	if len(busy) > 0 {
-		m.loadsAfterFailures(NetworkOut, lists).search(failoverChoices(busy, NetworkOut, lists), fixedReorderCost, roundsFor(len(busy), maxRounds))
+		loads, choices := m.loadsAfterFailures(NetworkOut, lists), failoverChoices(busy, NetworkOut, lists)
+		loads.search(choices, fixedReorderCost, roundsFor(len(busy), maxRounds))
 		if quiet := quietest(changed); len(quiet) > 0 {
 			m.orderByCounts(quiet, lists)
 		}
@@ -138,7 +139,9 @@ func (m *model) successorRank(p *partition, b int16) int32 {
 
 // sortBySuccessorRank sorts the followers of a list by successorRank.
 func (m *model) sortBySuccessorRank(p *partition, list []int16) {
-	slices.SortStableFunc(list[1:], func(a, b int16) int { return cmp.Compare(m.successorRank(p, a), m.successorRank(p, b)) })
+	slices.SortStableFunc(list[1:], func(a, b int16) int {
+		return cmp.Compare(m.successorRank(p, a), m.successorRank(p, b))
+	})
 }
 
 // fixedReorderCost is the cost of reordering a list, which keeps the search from changing many
@@ -153,7 +156,8 @@ func (m *model) reorder(measure Measure, lists []int16) {
 	var movable []*partition
 	for i := range m.partitions {
 		p := &m.partitions[i]
-		if p.Movable && p.canBalance() && !p.reorderingElects() && m.hasFailoverChoice(p) && p.loadWith(len(p.brokers))[measure] > 0 {
+		canReorder := p.Movable && p.canBalance() && !p.reorderingElects()
+		if canReorder && m.hasFailoverChoice(p) && p.loadWith(len(p.brokers))[measure] > 0 {
 			movable = append(movable, p)
 		}
 	}

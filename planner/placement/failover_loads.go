@@ -234,7 +234,8 @@ func (f *failoverLoads) penaltyChange(leader int16, present, next successors) (s
 	for kind, from := range present.brokers {
 		if to := next.brokers[kind]; to != from {
 			failure, load := f.failureOf(leader, kind), present.loads[kind]
-			sum += f.penalty(failure, from, -load) - f.penalty(failure, from, 0) + f.penalty(failure, to, load) - f.penalty(failure, to, 0)
+			sum += f.penalty(failure, from, -load) - f.penalty(failure, from, 0) +
+				f.penalty(failure, to, load) - f.penalty(failure, to, 0)
 		}
 	}
 	return sum

@@ -43,7 +43,9 @@ func (f *failoverLoads) searchTies(partitions []failoverPartition, round int) (g
 // whether that was a gain. The argument first has the successors at the start of the search. An order with
 // any other successors costs fixedCost. If takesTies is set, an equally good order also replaces the
 // present one.
-func (f *failoverLoads) takeBestOrder(p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool) bool {
+func (f *failoverLoads) takeBestOrder(
+	p *failoverPartition, first [failureKinds]int16, fixedCost float64, takesTies bool,
+) bool {
 	list := p.list
 	present := f.successorsOf(p, list)
 	costOf := func(s successors) float64 {
@@ -117,12 +119,15 @@ func moveForward(list []int16, from, to int) {
 //
 // The candidates must be in the rack of the second replica, and not in the list. isAllowed must
 // also accept the new broker. It can be slow, so it is called last.
-func (f *failoverLoads) redirect(p *failoverPartition, candidates []int16, fixedCost float64, isAllowed func(to int16) bool) int16 {
+func (f *failoverLoads) redirect(
+	p *failoverPartition, candidates []int16, fixedCost float64, isAllowed func(to int16) bool,
+) int16 {
 	present := f.successorsOf(p, p.list)
 	best, lowest := int16(none), -fixedCost*f.meanPartition
 	for _, to := range candidates {
 		tried := present.replace(p.list[1], to)
-		if delta := f.penaltyChange(p.list[0], present, tried); delta < lowest && f.ranksNoWorse(p, tried, present) && isAllowed(to) {
+		delta := f.penaltyChange(p.list[0], present, tried)
+		if delta < lowest && f.ranksNoWorse(p, tried, present) && isAllowed(to) {
 			best, lowest = to, delta
 		}
 	}

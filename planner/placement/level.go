@@ -41,7 +41,8 @@ func (m *model) levelReplicas() {
 			return u.topic.Eligible
 		},
 		canMove: func(u openChoice, to int16) bool {
-			return u.isFreeMove(*u.broker, to) && m.canMove(u.partition, *u.broker, to) && m.hasSpace(u.partition, *u.broker, to, atPeak)
+			from := *u.broker
+			return u.isFreeMove(from, to) && m.canMove(u.partition, from, to) && m.hasSpace(u.partition, from, to, atPeak)
 		},
 		move: func(u openChoice, to int16) { m.assign(u.partition, slices.Index(u.brokers, *u.broker), to) },
 	})
@@ -245,7 +246,13 @@ func (m *model) assumedLoad() (load loads) {
 // smallestShare is the lowest share that leveling assumes for each measure. It keeps tiny
 // differences from looking large in a cluster with almost no data and no traffic. The counts of
 // replicas and leaders then decide.
-var smallestShare = loads{DiskUse: 10e6, NetworkIn: negligibleRate, ReplicaCount: 1, NetworkOut: negligibleRate, LeaderCount: 1}
+var smallestShare = loads{
+	DiskUse:      10e6,
+	NetworkIn:    negligibleRate,
+	ReplicaCount: 1,
+	NetworkOut:   negligibleRate,
+	LeaderCount:  1,
+}
 
 // setShares divides a measure among the usable brokers: bytes by capacity if all capacities are
 // known, and everything else by weight.
@@ -307,7 +314,9 @@ func (l *leveler) pairGain(u *openChoice, to int16) float64 {
 		return 0
 	}
 	from := *u.broker
-	fewer := l.shared.with(from, u.brokers) - int32(len(u.brokers)-1) - l.shared.with(to, u.brokers) + l.shared.with(to, []int16{from})
+	sharedBefore := l.shared.with(from, u.brokers) - int32(len(u.brokers)-1)
+	sharedAfter := l.shared.with(to, u.brokers) - l.shared.with(to, []int16{from})
+	fewer := sharedBefore - sharedAfter
 	return weight * l.weights[ReplicaCount] * l.perShare[to][ReplicaCount] * float64(fewer)
 }
 
@@ -323,7 +332,9 @@ func (l *leveler) moveToBest(u *openChoice, tries int, round int32) bool {
 		if skew > leastSkew || (skew == 0 && u.isNew() && l.upsetsCounts(*u.broker, to)) {
 			continue
 		}
-		if gain := l.gain(*u.broker, to, &u.load) + l.pairGain(u, to); (skew < leastSkew || gain > most) && l.unitKind.canMove(*u, to) {
+		gain := l.gain(*u.broker, to, &u.load) + l.pairGain(u, to)
+		isBetter := skew < leastSkew || gain > most
+		if isBetter && l.unitKind.canMove(*u, to) {
 			best, leastSkew, most = to, skew, gain
 		}
 	}

@@ -287,7 +287,11 @@ func appendKey(key []byte, numbers ...int16) []byte {
 
 // newBrokerSet groups the eligible brokers of a topic.
 func (m *model) newBrokerSet(t *Topic) *brokerSet {
-	s := &brokerSet{eligible: make([]bool, len(m.Brokers)), eligibleIn: make([]int16, m.domains.Len()), ranks: t.LeaderRank}
+	s := &brokerSet{
+		eligible:   make([]bool, len(m.Brokers)),
+		eligibleIn: make([]int16, m.domains.Len()),
+		ranks:      t.LeaderRank,
+	}
 	for _, b := range t.Eligible {
 		rack := m.rackOf[b]
 		s.eligible[b] = true

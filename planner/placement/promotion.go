@@ -70,7 +70,8 @@ func (m *model) promote(place int, lists []int16) {
 
 // canPromote reports whether a partition can get another order without waiting for any of its replicas.
 func (p *partition) canPromote() bool {
-	return p.Reorderable && !slices.ContainsFunc(p.brokers, func(b int16) bool { return !p.allows(b) || has(p.OutOfISR, b) || p.topic.restarts(b) })
+	isObstacle := func(b int16) bool { return !p.allows(b) || has(p.OutOfISR, b) || p.topic.restarts(b) }
+	return p.Reorderable && !slices.ContainsFunc(p.brokers, isObstacle)
 }
 
 // promoter moves Promoted brokers forward to one place in the replica lists: firstPlace or secondPlace.

@@ -17,12 +17,14 @@ func (m *model) relieveDisks(isPaused bool) {
 		return
 	}
 	lacking := func(broker int16) int64 {
-		switch d := &m.disks[broker]; {
-		case d.Disk == nil, m.Brokers[broker].Restarts, d.NeededSoon == 0 && !isPaused:
+		d := &m.disks[broker]
+		if d.Disk == nil || m.Brokers[broker].Restarts {
 			return 0
-		default:
-			return max(d.NeededSoon, state.DiskReserve(d.Capacity)) - d.freeAtEnd
 		}
+		if d.NeededSoon == 0 && !isPaused {
+			return 0
+		}
+		return max(d.NeededSoon, state.DiskReserve(d.Capacity)) - d.freeAtEnd
 	}
 	full := slices.DeleteFunc(slices.Clone(m.usable), func(broker int16) bool { return lacking(broker) <= 0 })
 	if len(full) == 0 {
@@ -67,7 +69,8 @@ func (b *balancer) quickestToMove(from int16, lacking int64) []*item {
 // receives least, so that the copies run in parallel.
 func (b *balancer) reliefStep(it *item, from int16) (best step, found bool) {
 	for _, to := range it.topic.Eligible {
-		if b.disks[to].Disk == nil || b.Brokers[to].Refills || b.Brokers[to].Restarts || b.pressureWith(it.partition, to, atPeak) != plentyOfSpace {
+		canReceive := b.disks[to].Disk != nil && !b.Brokers[to].Refills && !b.Brokers[to].Restarts
+		if !canReceive || b.pressureWith(it.partition, to, atPeak) != plentyOfSpace {
 			continue
 		}
 		if found && b.disks[to].arriving >= b.disks[best.to].arriving {

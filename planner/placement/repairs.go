@@ -18,7 +18,12 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	}
 	trial := newModel(m.Problem)
 	trial.keepReplicas()
-	f := filler{model: trial, byFreeSpace: true, ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
+	f := filler{
+		model:       trial,
+		byFreeSpace: true,
+		ofTopic:     make([]int32, len(m.Brokers)),
+		inDomain:    make([]int16, m.domains.Len()),
+	}
 	var repairs []*partition
 	for i := range trial.partitions {
 		if p := &trial.partitions[i]; p.Repair != nil && has(p.brokers, none) {
@@ -27,14 +32,16 @@ func (m *model) repairsWithoutSpace() map[int][]int32 {
 	}
 	// Among equally urgent repairs, small partitions come first, so that as many repairs as possible fit.
 	slices.SortStableFunc(repairs, func(a, b *partition) int {
-		return cmp.Or(schedule.Compare(&schedule.Move{Need: *a.Repair}, &schedule.Move{Need: *b.Repair}), cmp.Compare(a.Size, b.Size))
+		byUrgency := schedule.Compare(&schedule.Move{Need: *a.Repair}, &schedule.Move{Need: *b.Repair})
+		return cmp.Or(byUrgency, cmp.Compare(a.Size, b.Size))
 	})
 	unrepaired := map[int][]int32{}
 	for _, p := range repairs {
 		kept := slices.Clone(p.brokers)
+		f.complete(p)
 		// A full disk would stop far more partitions than one repair protects. Only an outage justifies
 		// using up the reserve.
-		if f.complete(p); !trial.copiesFit(p, !p.Repair.Unwritable) {
+		if !trial.copiesFit(p, !p.Repair.Unwritable) {
 			trial.assignAll(p, kept)
 			unrepaired[p.topic.index] = append(unrepaired[p.topic.index], p.id)
 		}
@@ -59,7 +66,8 @@ func (m *model) copiesFit(p *partition, keepsReserve bool) bool {
 			return false
 		}
 		d := &m.disks[b]
-		fits := logdirs.Fits(p.bytes(), d.freeAtEnd-d.Deleted+p.bytes(), m.Headroom) && (d.dirs == nil || d.dirs.fits(0, m.Headroom))
+		freeBeforeCopy := d.freeAtEnd - d.Deleted + p.bytes()
+		fits := logdirs.Fits(p.bytes(), freeBeforeCopy, m.Headroom) && (d.dirs == nil || d.dirs.fits(0, m.Headroom))
 		return !fits || (keepsReserve && d.freeAtEnd < d.Capacity/100*peakReservePercent)
 	})
 }

@@ -168,7 +168,8 @@ func (m *model) boundsOf(t *topic, p *Partition) (bounds []Bound, brokersIn []in
 	// If the replica is dropped, its broker is subtracted first, and does not count for the bounds. If the
 	// replica will be rebuilt elsewhere, its broker is subtracted last, so the loss does not change the bounds.
 	leaveOutLost(true)
-	if bounds = slices.Clone(p.Bounds); bounds == nil {
+	bounds = slices.Clone(p.Bounds)
+	if bounds == nil {
 		bounds = t.Bounds(m.domains, p.RF, brokersIn)
 	}
 	leaveOutLost(false)
@@ -301,7 +302,8 @@ func (m *model) admitsRequiredLeader(t *topic, p *Partition, bounds []Bound) boo
 	for b := range int16(len(m.Brokers)) {
 		canGet := t.isEligibleFor(p, b) && !has(p.Lost, b)
 		canKeep := p.wasOn(b) && m.isExempt(p, b)
-		if (canGet || canKeep) && t.rank(b) < t.LeaderRanks && m.domains.fitsOneMore(bounds, int(p.RF), noReplicas, m.rackOf[b]) {
+		canLead := (canGet || canKeep) && t.rank(b) < t.LeaderRanks
+		if canLead && m.domains.fitsOneMore(bounds, int(p.RF), noReplicas, m.rackOf[b]) {
 			return true
 		}
 	}

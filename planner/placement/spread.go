@@ -35,7 +35,12 @@ type spreader struct {
 }
 
 func newSpreader(m *model) *spreader {
-	return &spreader{model: m, flow: newFlow(len(m.Brokers)), ofTopic: make([]int32, len(m.Brokers)), inDomain: make([]int16, m.domains.Len())}
+	return &spreader{
+		model:    m,
+		flow:     newFlow(len(m.Brokers)),
+		ofTopic:  make([]int32, len(m.Brokers)),
+		inDomain: make([]int16, m.domains.Len()),
+	}
 }
 
 // maxReturnTests limits the time that is spent per topic on looking for replicas that can return to

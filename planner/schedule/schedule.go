@@ -197,7 +197,8 @@ func (w *Window) Start(waiting []*Move) (chosen []int) {
 		for _, i := range started {
 			chosen = append(chosen, first+i)
 		}
-		if first += len(alike); first < len(waiting) {
+		first += len(alike)
+		if first < len(waiting) {
 			w.reserveBrokers(alike, started)
 		}
 	}
@@ -393,7 +394,10 @@ const MeasuredAfter = 30 * time.Second
 // their order.
 func (w *Window) UncertainBytes(m *Move) int64 {
 	const slowdown = 10
-	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency() >= LacksRedundancy || (w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0) {
+	if w.Seconds <= 0 || len(m.To) == 0 || m.Urgency() >= LacksRedundancy {
+		return 0
+	}
+	if isMeasured := w.ReceiveRates != nil && w.ReceiveRates[m.To[0]] > 0; isMeasured {
 		return 0
 	}
 	if float64(m.size())/w.rate(m.To[0]) <= max(w.Seconds/slowdown, MeasuredAfter.Seconds()) {

@@ -87,5 +87,9 @@ func (m *Move) Rank() Rank {
 
 // Compare returns a negative number if a move of rank r starts before a move of the other rank.
 func (r Rank) Compare(other Rank) int {
-	return cmp.Or(cmp.Compare(other.urgency, r.urgency), cmp.Compare(r.first, other.first), cmp.Compare(r.second, other.second))
+	return cmp.Or(
+		cmp.Compare(other.urgency, r.urgency),
+		cmp.Compare(r.first, other.first),
+		cmp.Compare(r.second, other.second),
+	)
 }

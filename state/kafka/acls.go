@@ -140,7 +140,12 @@ func describeACLsOf(ctx context.Context, from requester, principal *string) ([]s
 // CreateACLs adds ACLs. Adding an existing ACL succeeds. CreateACLs returns one error per item, and a separate error if
 // the whole request has failed.
 func (c *Client) CreateACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
-	writer := batchWriter[state.ACL, state.ACL]{name: "CreateAcls", key: identity[state.ACL], check: checkACL, send: sendCreateACLs}
+	writer := batchWriter[state.ACL, state.ACL]{
+		name:  "CreateAcls",
+		key:   identity[state.ACL],
+		check: checkACL,
+		send:  sendCreateACLs,
+	}
 	return writer.write(ctx, c, anyBroker, acls)
 }
 
@@ -164,7 +169,12 @@ func sendCreateACLs(ctx context.Context, to requester, acls []state.ACL) (map[st
 // DeleteACLs removes exactly these ACLs. Deleting a missing ACL succeeds. DeleteACLs returns one error per item, and a
 // separate error if the whole request has failed.
 func (c *Client) DeleteACLs(ctx context.Context, acls []state.ACL) ([]error, error) {
-	writer := batchWriter[state.ACL, state.ACL]{name: "DeleteAcls", key: identity[state.ACL], check: checkACL, send: sendDeleteACLs}
+	writer := batchWriter[state.ACL, state.ACL]{
+		name:  "DeleteAcls",
+		key:   identity[state.ACL],
+		check: checkACL,
+		send:  sendDeleteACLs,
+	}
 	return writer.write(ctx, c, anyBroker, acls)
 }
 

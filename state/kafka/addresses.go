@@ -46,7 +46,8 @@ func (c *Client) checkAddresses(ctx context.Context, s *state.Snapshot) error {
 			failures[i] = state.NewUnread(state.PartLogDirs, name, err)
 		}
 	})
-	if misrouted := lists.Filter(failures, func(u state.Unread) bool { return u.Cause == state.CauseMisrouted }); len(misrouted) > 0 {
+	misrouted := lists.Filter(failures, func(u state.Unread) bool { return u.Cause == state.CauseMisrouted })
+	if len(misrouted) > 0 {
 		return &AddressError{Failures: misrouted}
 	}
 	if s.NoBrokerAnswers() {
@@ -66,7 +67,12 @@ func (c *Client) checkIdentity(ctx context.Context, s *state.Snapshot, live []st
 	}
 	misrouted := func(format string, other state.BrokerID) error {
 		address := net.JoinHostPort(b.Host, strconv.Itoa(b.Port))
-		return &state.NoAnswerError{Broker: b.ID, Address: address, Cause: state.CauseMisrouted, Err: fmt.Errorf(format, other)}
+		return &state.NoAnswerError{
+			Broker:  b.ID,
+			Address: address,
+			Cause:   state.CauseMisrouted,
+			Err:     fmt.Errorf(format, other),
+		}
 	}
 	others := lists.Filter(live, func(other state.Broker) bool { return other.ID != b.ID })
 	if unread.Cause == state.CauseRejected && len(others) > 0 {

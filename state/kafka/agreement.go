@@ -45,7 +45,12 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 		if took := time.Since(began); took > agreementTimeout {
 			reason := fmt.Sprintf("for %.0f s it and another broker have shown different metadata of %s: one of them is behind",
 				took.Seconds(), place)
-			s.Unread = append(s.Unread, state.Unread{What: state.PartMetadata, Name: fmt.Sprint(from), Reason: reason, Cause: state.CauseError})
+			s.Unread = append(s.Unread, state.Unread{
+				What:   state.PartMetadata,
+				Name:   fmt.Sprint(from),
+				Reason: reason,
+				Cause:  state.CauseError,
+			})
 			return s, nil
 		}
 		if err := sleep(ctx, backoff); err != nil {
@@ -58,7 +63,9 @@ func (c *Client) agreedTopics(ctx context.Context, moves []state.OngoingReassign
 // slower. It returns the first answer, the broker that gave it, and the second answer, which is nil
 // if only one broker answers. Unlike MetadataFromTwo, it does not cancel a slow request, since
 // reading all topics of a large cluster can take a long time.
-func (c *Client) topicsFromTwo(ctx context.Context) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
+func (c *Client) topicsFromTwo(
+	ctx context.Context,
+) (first *state.Snapshot, from state.BrokerID, second *state.Snapshot, err error) {
 	if _, _, err := c.liveBrokers(ctx); err != nil {
 		return nil, 0, nil, err
 	}

@@ -108,7 +108,8 @@ func (d *directory) checkOutage(slow *connection.Broker) {
 	if !slow.Hangs() {
 		return
 	}
-	if other := d.find(func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Answering }); other != nil {
+	isOtherAndAnswers := func(b *connection.Broker) bool { return b != slow && b.Health() == connection.Answering }
+	if other := d.find(isOtherAndAnswers); other != nil {
 		other.Probe()
 	}
 	time.AfterFunc(time.Second, d.probeIfSeveralHang)

@@ -69,7 +69,12 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 	if len(o.Bootstrap) == 0 {
 		return nil, errors.New("no bootstrap address to connect to")
 	}
-	dialer := &connection.Dialer{Timeout: min(o.Timeout, connection.SilenceTimeout), TLS: o.TLS, SASL: o.SASL, Proxy: o.Proxy}
+	dialer := &connection.Dialer{
+		Timeout: min(o.Timeout, connection.SilenceTimeout),
+		TLS:     o.TLS,
+		SASL:    o.SASL,
+		Proxy:   o.Proxy,
+	}
 	if err := dialer.Check(); err != nil {
 		return nil, err
 	}
@@ -78,11 +83,17 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 		return nil, err
 	}
 	c := &Client{opts: o, clusterID: orEmpty(m.ClusterID), versions: bootstrap.Versions()}
-	c.brokers = &directory{dialer: dialer, clusterID: c.clusterID, bootstrap: bootstrap, byID: map[state.BrokerID]*connection.Broker{}}
+	c.brokers = &directory{
+		dialer:    dialer,
+		clusterID: c.clusterID,
+		bootstrap: bootstrap,
+		byID:      map[state.BrokerID]*connection.Broker{},
+	}
 	c.brokers.update(m)
 	// kafka-go's consumer groups use the first address that accepts a connection, so the address
 	// that is known to work goes first.
-	advertised := slices.DeleteFunc(lists.Map(m.Brokers, addressOf), func(address string) bool { return address == bootstrap.Address })
+	isBootstrap := func(address string) bool { return address == bootstrap.Address }
+	advertised := slices.DeleteFunc(lists.Map(m.Brokers, addressOf), isBootstrap)
 	c.addresses = append([]string{bootstrap.Address}, advertised...)
 	return c, nil
 }
@@ -90,7 +101,9 @@ func Dial(ctx context.Context, o Options) (*Client, error) {
 // findCluster returns the first bootstrap address that answers, with its list of brokers. The other
 // addresses are not used again. They could lead to a different cluster, and most answers have no
 // cluster id that would reveal that.
-func findCluster(ctx context.Context, dialer *connection.Dialer, o Options) (found *connection.Broker, _ *kmsg.MetadataResponse, _ error) {
+func findCluster(
+	ctx context.Context, dialer *connection.Dialer, o Options,
+) (found *connection.Broker, _ *kmsg.MetadataResponse, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
 	defer cancel()
 	type answer struct {

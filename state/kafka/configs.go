@@ -102,7 +102,9 @@ type configResult struct {
 }
 
 // describeConfigs sends one request, and returns a result for each resource.
-func describeConfigs(ctx context.Context, from requester, resources []state.ConfigResource, keys []string) ([]configResult, error) {
+func describeConfigs(
+	ctx context.Context, from requester, resources []state.ConfigResource, keys []string,
+) ([]configResult, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	for _, res := range resources {
 		r := kmsg.NewDescribeConfigsRequestResource()
@@ -126,10 +128,11 @@ func describeConfigs(ctx context.Context, from requester, resources []state.Conf
 	}
 	out := make([]configResult, len(resources))
 	for i, res := range resources {
-		var ok bool
-		if out[i], ok = byResource[res]; !ok {
-			out[i].err = fmt.Errorf("the answer does not mention %q", res.Name)
+		result, isMentioned := byResource[res]
+		if !isMentioned {
+			result.err = fmt.Errorf("the answer does not mention %q", res.Name)
 		}
+		out[i] = result
 	}
 	return out, nil
 }
@@ -176,7 +179,8 @@ func checkValueLength(name, value string) error {
 // sent, and get kerr.InvalidRequest. It returns one error per resource. The last result is set if
 // a whole request has failed, unless that request was for the configs of one particular broker.
 func (c *Client) AlterConfigs(ctx context.Context, alters []state.AlterConfigs) ([]error, error) {
-	return configWriter(execute).writeByBroker(ctx, c, alters, func(a state.AlterConfigs) state.BrokerID { return brokerOf(a.Resource) })
+	target := func(a state.AlterConfigs) state.BrokerID { return brokerOf(a.Resource) }
+	return configWriter(execute).writeByBroker(ctx, c, alters, target)
 }
 
 func configWriter(mode requestMode) batchWriter[state.AlterConfigs, state.ConfigResource] {
@@ -215,7 +219,9 @@ func weighConfigChanges(alter state.AlterConfigs) int {
 	return weight
 }
 
-func sendConfigs(ctx context.Context, to requester, alters []state.AlterConfigs, mode requestMode) (map[state.ConfigResource]error, error) {
+func sendConfigs(
+	ctx context.Context, to requester, alters []state.AlterConfigs, mode requestMode,
+) (map[state.ConfigResource]error, error) {
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly = mode == validateOnly
 	for _, alter := range alters {
@@ -242,7 +248,11 @@ func encodeConfigChanges(alter state.AlterConfigs) kmsg.IncrementalAlterConfigsR
 		if change.Value == nil {
 			op = kmsg.IncrementalAlterConfigOpDelete
 		}
-		out.Configs = append(out.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: change.Name, Op: op, Value: change.Value})
+		out.Configs = append(out.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
+			Name:  change.Name,
+			Op:    op,
+			Value: change.Value,
+		})
 	}
 	return out
 }

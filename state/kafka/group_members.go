@@ -31,7 +31,8 @@ func (c *Client) AddMembers(ctx context.Context, s *state.Snapshot) error {
 	if rest := lists.Filter(active, func(g state.GroupListing) bool { return !described[g.Name] }); len(rest) > 0 {
 		more, errs, _ := c.DescribeGroups(ctx, rest)
 		groups = append(groups, more...)
-		if i := slices.IndexFunc(errs, func(err error) bool { return err != nil && !errors.Is(err, kerr.GroupIDNotFound) }); i >= 0 {
+		isFailure := func(err error) bool { return err != nil && !errors.Is(err, kerr.GroupIDNotFound) }
+		if i := slices.IndexFunc(errs, isFailure); i >= 0 {
 			s.AddUnread(state.NewUnread(state.PartGroupMembers, rest[i].Name, errs[i]))
 		}
 	}
@@ -79,7 +80,9 @@ func (c *Client) describeInBatches(ctx context.Context, listed []state.GroupList
 }
 
 // describeBatch sends one request for groups of the same type, and returns those without an error.
-func describeBatch(ctx context.Context, from requester, groupType state.GroupType, names []string) (groups []state.Group) {
+func describeBatch(
+	ctx context.Context, from requester, groupType state.GroupType, names []string,
+) (groups []state.Group) {
 	switch groupType {
 	case state.ShareGroup, state.StreamsGroup:
 	case state.ConsumerGroup:

@@ -16,7 +16,9 @@ import (
 // committedOffsets reads the offsets of all consumer groups, by partition and group. If any group
 // cannot be read, it returns no offsets and only the reason, because that group could be reading
 // any partition. It also sets Topic.ShareGroups in the snapshot.
-func (c *Client) committedOffsets(ctx context.Context, s *state.Snapshot) (map[state.TopicPartition]map[string]int64, []state.Unread) {
+func (c *Client) committedOffsets(
+	ctx context.Context, s *state.Snapshot,
+) (map[state.TopicPartition]map[string]int64, []state.Unread) {
 	// Without Describe on the cluster, Kafka lists only some of the groups, and does not say so.
 	missing, err := c.MissingRights(ctx, []state.Right{{Operation: state.OpDescribe}})
 	if len(missing) > 0 {
@@ -197,7 +199,9 @@ func (c *Client) shareGroupOffsets(ctx context.Context, group string) (out group
 }
 
 // readShareGroups calls add with the offsets of each share group in a list, and sets Topic.ShareGroups.
-func (c *Client) readShareGroups(ctx context.Context, s *state.Snapshot, listed []state.GroupListing, add func(string, groupOffsets)) {
+func (c *Client) readShareGroups(
+	ctx context.Context, s *state.Snapshot, listed []state.GroupListing, add func(string, groupOffsets),
+) {
 	topics := make([][]string, len(listed))
 	inParallel(len(listed), func(i int) {
 		var offsets groupOffsets

@@ -51,7 +51,12 @@ func (c *Client) groupsOf(ctx context.Context, id state.BrokerID) (list []state.
 	}
 	for _, g := range resp.Groups {
 		c.coordinators.Store(g.Group, id)
-		list = append(list, state.GroupListing{Name: g.Group, Type: state.GroupType(g.GroupType), ProtocolType: g.ProtocolType, State: g.GroupState})
+		list = append(list, state.GroupListing{
+			Name:         g.Group,
+			Type:         state.GroupType(g.GroupType),
+			ProtocolType: g.ProtocolType,
+			State:        g.GroupState,
+		})
 	}
 	return list, kafkaError(resp.ErrorCode, nil)
 }
@@ -145,7 +150,13 @@ func describeShareGroup(ctx context.Context, from requester, listing state.Group
 	g.State = answer.GroupState
 	for i := range answer.Members {
 		m := &answer.Members[i]
-		member := state.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Rack: orEmpty(m.RackID), Topics: lists.SortedUnique(m.SubscribedTopicNames)}
+		member := state.GroupMember{
+			ID:       m.MemberID,
+			ClientID: m.ClientID,
+			Host:     m.ClientHost,
+			Rack:     orEmpty(m.RackID),
+			Topics:   lists.SortedUnique(m.SubscribedTopicNames),
+		}
 		for _, t := range m.Assignment.TopicPartitions {
 			member.Assigned = addPartitions(member.Assigned, t.Topic, t.Partitions)
 		}
@@ -219,12 +230,22 @@ func noSuchGroup(name string) error {
 // subscriptions and assignments only if the members are consumers and the group is stable.
 func classicGroup(a *kmsg.DescribeGroupsResponseGroup) state.Group {
 	g := state.Group{
-		GroupListing: state.GroupListing{Name: a.Group, Type: state.ClassicGroup, ProtocolType: a.ProtocolType, State: a.State},
-		Assignor:     a.Protocol,
+		GroupListing: state.GroupListing{
+			Name:         a.Group,
+			Type:         state.ClassicGroup,
+			ProtocolType: a.ProtocolType,
+			State:        a.State,
+		},
+		Assignor: a.Protocol,
 	}
 	for i := range a.Members {
 		m := &a.Members[i]
-		member := state.GroupMember{ID: m.MemberID, InstanceID: orEmpty(m.InstanceID), ClientID: m.ClientID, Host: m.ClientHost}
+		member := state.GroupMember{
+			ID:         m.MemberID,
+			InstanceID: orEmpty(m.InstanceID),
+			ClientID:   m.ClientID,
+			Host:       m.ClientHost,
+		}
 		if a.ProtocolType == state.ConsumerProtocol && a.State == state.GroupStable {
 			readMember(&member, m.ProtocolMetadata, m.MemberAssignment)
 		}
@@ -260,8 +281,13 @@ func readMember(m *state.GroupMember, subscription, assignment []byte) {
 // consumerGroup converts a group whose coordinator assigns the partitions (KIP-848).
 func consumerGroup(a *kmsg.ConsumerGroupDescribeResponseGroup) state.Group {
 	g := state.Group{
-		GroupListing: state.GroupListing{Name: a.Group, Type: state.ConsumerGroup, ProtocolType: state.ConsumerProtocol, State: a.State},
-		Assignor:     a.AssignorName,
+		GroupListing: state.GroupListing{
+			Name:         a.Group,
+			Type:         state.ConsumerGroup,
+			ProtocolType: state.ConsumerProtocol,
+			State:        a.State,
+		},
+		Assignor: a.AssignorName,
 	}
 	partitions := func(a kmsg.Assignment) (list []state.TopicPartition) {
 		for _, t := range a.TopicPartitions {

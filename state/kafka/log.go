@@ -157,7 +157,11 @@ func (l *Log) Lock(ctx context.Context, holder []byte) error {
 
 func (l *Log) lockWith(ctx context.Context, c claim) error {
 	seen, err := l.prepareLock(ctx)
-	for began := time.Now(); l.awaitsFailover(c, cmp.Or(err, seen.err), time.Since(began)) && sleep(ctx, time.Second) == nil; {
+	began := time.Now()
+	for l.awaitsFailover(c, cmp.Or(err, seen.err), time.Since(began)) {
+		if sleep(ctx, time.Second) != nil {
+			break
+		}
 		seen, err = l.prepareLock(ctx)
 	}
 	if err != nil {

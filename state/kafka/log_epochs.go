@@ -132,7 +132,8 @@ func (c *logContents) latest() (last recordID, texts [][]byte) {
 		}
 	}
 	valid := map[recordID]record{}
-	for _, p := range slices.SortedFunc(maps.Keys(c.messages), func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }) {
+	bySequence := func(a, b messageID) int { return cmp.Compare(a.seq, b.seq) }
+	for _, p := range slices.SortedFunc(maps.Keys(c.messages), bySequence) {
 		previous := recordID{epoch: cmp.Or(c.messages[p].follows, p.epoch), seq: p.seq - 1}
 		if _, isLinked := valid[previous]; p.index != 0 || (p.seq != 1 && !isLinked) {
 			continue

@@ -31,12 +31,18 @@ func (l *Log) fetch(ctx context.Context, offset int64) (*kafka.FetchResponse, er
 			return resp, nil
 		}
 		l.knownLeader = nil
-		switch refusal, isRefusal := errors.AsType[*state.Error](err); {
+		refusal, isRefusal := errors.AsType[*state.Error](err)
+		isFinalRefusal := isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code))
+		isOverdue := time.Since(began) >= 2*l.client.opts.Timeout
+		switch {
 		case lacksRight(err):
 			return nil, l.missingRight(ctx, state.Right{Operation: state.OpRead, Topic: l.opts.Topic})
-		case isRefusal && !kerr.IsRetriable(kerr.ErrorForCode(refusal.Code)), errors.Is(err, connection.ErrClientClosed):
+		case isFinalRefusal || errors.Is(err, connection.ErrClientClosed):
 			return nil, fmt.Errorf("reading the journal's topic %q: %w", l.opts.Topic, err)
-		case l.lock == nil && l.isPermanent(err), time.Since(began) >= 2*l.client.opts.Timeout, sleep(ctx, 100*time.Millisecond) != nil:
+		case isOverdue || (l.lock == nil && l.isPermanent(err)):
+			return nil, l.unavailable(err)
+		}
+		if sleep(ctx, 100*time.Millisecond) != nil {
 			return nil, l.unavailable(err)
 		}
 	}
@@ -80,11 +86,13 @@ func (l *Log) leader(ctx context.Context) (state.BrokerID, error) {
 func (l *Log) fetchFrom(ctx context.Context, leader state.BrokerID, offset int64) (*kafka.FetchResponse, error) {
 	if offset == kafka.LastOffset {
 		tp := state.TopicPartition{Topic: l.opts.Topic}
-		ends, err := l.client.listOffsets(ctx, []state.OffsetQuery{{TopicPartition: tp, Leader: leader}}, consumerReplica, latestOffset)
+		query := []state.OffsetQuery{{TopicPartition: tp, Leader: leader}}
+		ends, err := l.client.listOffsets(ctx, query, consumerReplica, latestOffset)
 		if err != nil {
 			return nil, err
 		}
-		if offset = ends[tp]; offset > 0 && offset == l.contents.end {
+		offset = ends[tp]
+		if offset > 0 && offset == l.contents.end {
 			return &kafka.FetchResponse{HighWatermark: offset}, nil // With no new messages, the start is not needed.
 		}
 	}

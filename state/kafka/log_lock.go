@@ -173,12 +173,19 @@ func (l *Log) joinLockGroup(c claim) (lock *groupLock, err error) {
 	if c.Preempts {
 		heartbeat = l.opts.Session / 30 // Only a heartbeat shows that the holder has left.
 	}
-	lock = &groupLock{topic: l.opts.Topic, holder: c.Holder, preempts: c.Preempts, changed: make(chan struct{}), done: make(chan struct{})}
+	lock = &groupLock{
+		topic:    l.opts.Topic,
+		holder:   c.Holder,
+		preempts: c.Preempts,
+		changed:  make(chan struct{}),
+		done:     make(chan struct{}),
+	}
+	dial := l.client.dialResponsive(answerTimeout(l.opts.Session))
 	lock.group, err = kafka.NewConsumerGroup(kafka.ConsumerGroupConfig{
 		ID:                l.opts.Topic,
 		Topics:            []string{l.opts.Topic},
 		Brokers:           l.client.addresses,
-		Dialer:            &kafka.Dialer{ClientID: connection.ClientID, DialFunc: l.client.dialResponsive(answerTimeout(l.opts.Session))},
+		Dialer:            &kafka.Dialer{ClientID: connection.ClientID, DialFunc: dial},
 		GroupBalancers:    []kafka.GroupBalancer{lock},
 		SessionTimeout:    l.opts.Session,
 		RebalanceTimeout:  l.opts.Session,

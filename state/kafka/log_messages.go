@@ -123,7 +123,9 @@ func (l *Log) read(ctx context.Context, from int64, visit func(message) bool) (i
 
 // visitMessages calls visit for the messages of one fetch, from an offset on. It returns the offset
 // of the next message, and whether visit returned false.
-func visitMessages(records kafka.RecordReader, from int64, visit func(message) bool) (next int64, stopped bool, err error) {
+func visitMessages(
+	records kafka.RecordReader, from int64, visit func(message) bool,
+) (next int64, stopped bool, err error) {
 	next = from
 	for !stopped {
 		record, err := records.ReadRecord()

@@ -62,7 +62,8 @@ func (l *Log) checkGroupsWork(ctx context.Context) error {
 	}
 	// A hosted cluster can have groups, whatever its configs say.
 	if _, err := l.client.findCoordinator(ctx, l.opts.Topic); errors.Is(err, kerr.CoordinatorNotAvailable) {
-		return fmt.Errorf("the journal's lock needs a consumer group\n%s To work without groups, remove the journal block", why)
+		return fmt.Errorf("the journal's lock needs a consumer group\n"+
+			"%s To work without groups, remove the journal block", why)
 	}
 	return nil
 }
@@ -76,13 +77,14 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 		return ""
 	}
 	id := s.Brokers[0].ID
-	configs, _ := c.ConfigsFrom(ctx, id, []state.ConfigResource{{Type: state.BrokerResource, Name: fmt.Sprint(id)}}, []string{key})
+	resource := state.ConfigResource{Type: state.BrokerResource, Name: fmt.Sprint(id)}
+	configs, _ := c.ConfigsFrom(ctx, id, []state.ConfigResource{resource}, []string{key})
 	factor, _ := strconv.Atoi(configs[0][key].Value) // It is 0 after any error.
 	if factor <= len(s.Brokers) {
 		return ""
 	}
-	return fmt.Sprintf("No consumer group works, because %s is %d, and the cluster has only %s. Lower that setting, and restart Kafka.",
-		key, factor, phrase.Count(len(s.Brokers), "live broker"))
+	return fmt.Sprintf("No consumer group works, because %s is %d, and the cluster has only %s. "+
+		"Lower that setting, and restart Kafka.", key, factor, phrase.Count(len(s.Brokers), "live broker"))
 }
 
 // chooseBrokers returns the replicas of a new topic. It spreads them over sites and racks, and
@@ -90,7 +92,8 @@ func (c *Client) WhyNoGroups(ctx context.Context) string {
 // stays writable if either site fails.
 func (l *Log) chooseBrokers(ctx context.Context, brokers []state.Broker) []state.BrokerID {
 	alive := slices.DeleteFunc(brokers, func(b state.Broker) bool { return !b.Alive })
-	candidates := slices.DeleteFunc(slices.Clone(alive), func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) })
+	isAvoided := func(b state.Broker) bool { return slices.Contains(l.avoid, b.ID) }
+	candidates := slices.DeleteFunc(slices.Clone(alive), isAvoided)
 	if len(candidates) == 0 {
 		candidates = alive
 	}
@@ -131,12 +134,15 @@ func (l *Log) isUnsuitable(ctx context.Context, id state.BrokerID) bool {
 // less, because a hosted cluster may refuse a choice of brokers, a min ISR or a replication factor.
 func (l *Log) newTopics(replicas []state.BrokerID) (choices []state.NewTopic) {
 	plain := map[string]string{state.CleanupPolicy: "compact"}
-	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(max(1, min(logMinISR, len(replicas)-1)))}
+	minISR := max(1, min(logMinISR, len(replicas)-1))
+	strict := map[string]string{state.CleanupPolicy: "compact", state.MinISRConfig: strconv.Itoa(minISR)}
 	for _, config := range []map[string]string{strict, plain} {
 		if !l.hosted {
-			choices = append(choices, state.NewTopic{Name: l.opts.Topic, Assignments: [][]state.BrokerID{replicas}, Config: config})
+			placed := state.NewTopic{Name: l.opts.Topic, Assignments: [][]state.BrokerID{replicas}, Config: config}
+			choices = append(choices, placed)
 		}
-		choices = append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, ReplicationFactor: int16(len(replicas)), Config: config})
+		counted := state.NewTopic{Name: l.opts.Topic, Partitions: 1, ReplicationFactor: int16(len(replicas)), Config: config}
+		choices = append(choices, counted)
 	}
 	return append(choices, state.NewTopic{Name: l.opts.Topic, Partitions: 1, Config: plain})
 }
@@ -148,7 +154,8 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 		}
 	}
 	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return fmt.Errorf("%w. Nothing was written", l.missingRight(ctx, state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}))
+		create := state.Right{Operation: state.OpCreate, Topic: l.opts.Topic}
+		return fmt.Errorf("%w. Nothing was written", l.missingRight(ctx, create))
 	}
 	if err == nil && l.opts.Created != nil {
 		l.opts.Created()
@@ -163,7 +170,8 @@ func (l *Log) createTopic(ctx context.Context, replicas []state.BrokerID) (err e
 // checkConfigs returns an error unless the topic keeps its records and accepts new ones.
 func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 	resource := state.ConfigResource{Type: state.TopicResource, Name: t.Name}
-	values, errs, err := l.client.Configs(ctx, []state.ConfigResource{resource}, []string{state.CleanupPolicy, state.MinISRConfig})
+	keys := []string{state.CleanupPolicy, state.MinISRConfig}
+	values, errs, err := l.client.Configs(ctx, []state.ConfigResource{resource}, keys)
 	if err == nil {
 		err = errs[0]
 	}
@@ -173,7 +181,8 @@ func (l *Log) checkConfigs(ctx context.Context, t state.Topic) error {
 	t.Config = values[0]
 	if policy := t.Config[state.CleanupPolicy].Value; policy != "compact" {
 		return fmt.Errorf("the journal's topic %q has cleanup.policy=%s, which deletes its records. "+
-			"Name a topic that does not exist yet, or one that was created for the journal with cleanup.policy=compact", t.Name, policy)
+			"Name a topic that does not exist yet, or one that was created for the journal with cleanup.policy=compact",
+			t.Name, policy)
 	}
 	p := &t.Partitions[0]
 	if minISR, known := t.MinISR(); known && len(p.ISR) < min(minISR, len(p.Replicas)) {
@@ -222,7 +231,8 @@ func (l *Log) readTopic(ctx context.Context, t *state.Topic) error {
 }
 
 func (l *Log) notAJournal(why string) error {
-	return fmt.Errorf("topic %q is not a journal: %s. In the journal block, name a topic that does not exist yet", l.opts.Topic, why)
+	return fmt.Errorf("topic %q is not a journal: %s. In the journal block, name a topic that does not exist yet",
+		l.opts.Topic, why)
 }
 
 // unavailable returns the error for a journal whose brokers cannot serve it at the moment.

@@ -45,7 +45,9 @@ func (c *Client) ReplicaSizes(
 }
 
 // logDirsOf asks one broker about the given partitions, or about all if none are given.
-func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state.TopicPartition) (out state.BrokerLogDirs, err error) {
+func (c *Client) logDirsOf(
+	ctx context.Context, id state.BrokerID, only ...state.TopicPartition,
+) (out state.BrokerLogDirs, err error) {
 	out.Broker = id
 	if !c.Supports(state.DescribeLogDirsAPI) {
 		// Callers take UnsupportedVersion as proof that the broker is running, but the client
@@ -99,8 +101,9 @@ func (c *Client) logDirsOf(ctx context.Context, id state.BrokerID, only ...state
 }
 
 func topicsWithData(dir *kmsg.DescribeLogDirsResponseDir) (topics []string) {
+	hasData := func(p kmsg.DescribeLogDirsResponseDirTopicPartition) bool { return p.Size != 0 }
 	for _, t := range dir.Topics {
-		if slices.ContainsFunc(t.Partitions, func(p kmsg.DescribeLogDirsResponseDirTopicPartition) bool { return p.Size != 0 }) {
+		if slices.ContainsFunc(t.Partitions, hasData) {
 			topics = append(topics, t.Topic)
 		}
 	}
@@ -129,7 +132,9 @@ func (c *Client) AlterLogDirs(ctx context.Context, alters []state.AlterLogDir) (
 }
 
 // sendLogDirs sends one AlterReplicaLogDirs request.
-func sendLogDirs(ctx context.Context, to requester, alters []state.AlterLogDir) (map[state.TopicPartition]error, error) {
+func sendLogDirs(
+	ctx context.Context, to requester, alters []state.AlterLogDir,
+) (map[state.TopicPartition]error, error) {
 	byPath := map[string][]state.TopicPartition{}
 	for _, a := range alters {
 		byPath[a.Path] = append(byPath[a.Path], a.TopicPartition)

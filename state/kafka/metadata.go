@@ -233,7 +233,12 @@ func addTopic(s *state.Snapshot, t *kmsg.MetadataResponseTopic, known map[string
 			return err
 		}
 	}
-	s.Topics = append(s.Topics, state.Topic{Name: name, ID: state.TopicID(t.TopicID), Internal: t.IsInternal, Partitions: partitions})
+	s.Topics = append(s.Topics, state.Topic{
+		Name:       name,
+		ID:         state.TopicID(t.TopicID),
+		Internal:   t.IsInternal,
+		Partitions: partitions,
+	})
 	return nil
 }
 
@@ -269,7 +274,8 @@ func decodePartitions(t *kmsg.MetadataResponseTopic) ([]state.Partition, error) 
 		p := &t.Partitions[i]
 		inRange := p.Partition >= 0 && int(p.Partition) < len(partitions)
 		if !inRange || partitions[p.Partition].Replicas != nil {
-			return nil, fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d", orEmpty(t.Topic), len(partitions), p.Partition)
+			return nil, fmt.Errorf("the metadata of topic %q lists %d partitions, but one has the number %d",
+				orEmpty(t.Topic), len(partitions), p.Partition)
 		}
 		partitions[p.Partition] = state.Partition{
 			ID:       p.Partition,

@@ -90,7 +90,8 @@ func addMoves(s *state.Snapshot, before, after []state.OngoingReassignment) bool
 // endedUnseen returns the moves that ended between two listings, but for which the snapshot still shows both the old
 // and the new replicas. Such a partition would seem to have a higher replication factor.
 func endedUnseen(s *state.Snapshot, before, after []state.OngoingReassignment) []state.OngoingReassignment {
-	listed := lists.Set(lists.Map(after, func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }))
+	partitionOf := func(m state.OngoingReassignment) state.TopicPartition { return m.TopicPartition }
+	listed := lists.Set(lists.Map(after, partitionOf))
 	return lists.Filter(before, func(m state.OngoingReassignment) bool {
 		p := s.Partition(m.TopicPartition)
 		return p != nil && !listed[m.TopicPartition] && len(m.Removing) > 0 && slices.Equal(p.Replicas, m.Replicas)
@@ -123,7 +124,9 @@ func (c *Client) Reassign(ctx context.Context, moves []state.Reassignment) ([]er
 	return writer.write(ctx, c, anyBroker, moves)
 }
 
-func (c *Client) sendReassignments(ctx context.Context, to requester, moves []state.Reassignment) (map[state.TopicPartition]error, error) {
+func (c *Client) sendReassignments(
+	ctx context.Context, to requester, moves []state.Reassignment,
+) (map[state.TopicPartition]error, error) {
 	byTopic := map[string][]kmsg.AlterPartitionAssignmentsRequestTopicPartition{}
 	for _, m := range moves {
 		p := kmsg.AlterPartitionAssignmentsRequestTopicPartition{Partition: m.Partition, Replicas: state.Int32s(m.Replicas)}
@@ -164,7 +167,9 @@ func (c *Client) ElectPreferred(ctx context.Context, partitions []state.TopicPar
 	return writer.write(ctx, c, anyBroker, partitions)
 }
 
-func (c *Client) sendElections(ctx context.Context, to requester, batch []state.TopicPartition) (map[state.TopicPartition]error, error) {
+func (c *Client) sendElections(
+	ctx context.Context, to requester, batch []state.TopicPartition,
+) (map[state.TopicPartition]error, error) {
 	const preferredElection = 0
 	req := kmsg.NewPtrElectLeadersRequest()
 	req.ElectionType = preferredElection

@@ -34,14 +34,18 @@ const (
 // PartitionOffsets reads the earliest and latest offsets of partitions, with up to three requests
 // per leader. A partition whose offsets cannot be read is missing from the result. PartitionOffsets
 // returns an error only if ctx has ended.
-func (c *Client) PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error) {
+func (c *Client) PartitionOffsets(
+	ctx context.Context, queries []state.OffsetQuery,
+) (map[state.TopicPartition]state.Offsets, error) {
 	offsets, _ := c.partitionOffsets(ctx, queries)
 	return offsets, ctx.Err()
 }
 
 // partitionOffsets is like PartitionOffsets, but returns an error for each leader that did not
 // return all of its offsets.
-func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, map[state.BrokerID]error) {
+func (c *Client) partitionOffsets(
+	ctx context.Context, queries []state.OffsetQuery,
+) (map[state.TopicPartition]state.Offsets, map[state.BrokerID]error) {
 	offsets := make(map[state.TopicPartition]state.Offsets, len(queries))
 	var mu sync.Mutex
 	errs := askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
@@ -52,7 +56,9 @@ func (c *Client) partitionOffsets(ctx context.Context, queries []state.OffsetQue
 		}
 		// A new replica first asks for offset 0. It skips the tiered records only if that offset is
 		// no longer on the leader's disk.
-		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0 })
+		skipping := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
+			return q.Tiered && q.SkipsTiered && earliest[q.TopicPartition] > 0
+		})
 		// If this request fails, CopyFrom stays 0, and a copy counts with its full size.
 		copyFrom, _ := c.listOffsets(ctx, skipping, consumerReplica, pendingUploadOffset)
 		mu.Lock()
@@ -127,7 +133,9 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 			}
 		}
 		// Not every cluster can look up the newest record. The rate is then approximate.
-		unanswered := lists.Filter(ofLeader, func(q state.OffsetQuery) bool { return answers[q.TopicPartition] == nil && !q.Newest })
+		unanswered := lists.Filter(ofLeader, func(q state.OffsetQuery) bool {
+			return answers[q.TopicPartition] == nil && !q.Newest
+		})
 		return missingOffsets(err, len(ofLeader)-len(unanswered), len(ofLeader))
 	}))
 	return found
@@ -136,7 +144,9 @@ func (c *Client) FirstRecords(ctx context.Context, s *state.Snapshot, queries []
 // ReadLogs reads the latest offsets and the sizes of the given partitions from their leaders.
 // Leaders that do not return all offsets are listed in the snapshot's Unread. Sizes that cannot be
 // read are unknown.
-func (c *Client) ReadLogs(ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery) map[state.TopicPartition]state.LogReading {
+func (c *Client) ReadLogs(
+	ctx context.Context, s *state.Snapshot, queries []state.OffsetQuery,
+) map[state.TopicPartition]state.LogReading {
 	logs := make(map[state.TopicPartition]state.LogReading, len(queries))
 	var mu sync.Mutex
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
@@ -173,13 +183,17 @@ const (
 // LogEnds reads the end of each partition's log from their leader, including records that followers
 // have not fetched yet. It needs Describe on the topics. Partitions that the leader does not report
 // are missing from the result. If it reports none, LogEnds returns an error.
-func (c *Client) LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (c *Client) LogEnds(
+	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return c.listOffsets(ctx, queriesOf(leader, partitions), debugReplica, latestOffset)
 }
 
 // HighWatermarks is like [Client.LogEnds], but counts only the records that all in-sync replicas
 // have. It fails if the leader does not answer.
-func (c *Client) HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error) {
+func (c *Client) HighWatermarks(
+	ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+) (map[state.TopicPartition]int64, error) {
 	return c.listOffsets(ctx, queriesOf(leader, partitions), consumerReplica, latestOffset)
 }
 
@@ -193,7 +207,9 @@ func queriesOf(leader state.BrokerID, partitions []state.TopicPartition) (querie
 // listOffsets returns the offsets that one leader reports for a special timestamp. It returns an
 // error only if the leader reports none. All queries must have the same leader, and be sorted by
 // topic.
-func (c *Client) listOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64) (map[state.TopicPartition]int64, error) {
+func (c *Client) listOffsets(
+	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp int64,
+) (map[state.TopicPartition]int64, error) {
 	if len(queries) == 0 {
 		return map[state.TopicPartition]int64{}, nil
 	}
@@ -220,7 +236,9 @@ type offsetAnswers map[state.TopicPartition]*kmsg.ListOffsetsResponseTopicPartit
 
 // requestOffsets sends one ListOffsets request. It returns the answers that have no error, and the
 // first error of any other partition.
-func (c *Client) requestOffsets(ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64) (offsetAnswers, error) {
+func (c *Client) requestOffsets(
+	ctx context.Context, queries []state.OffsetQuery, replica int32, timestamp func(state.OffsetQuery) int64,
+) (offsetAnswers, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.ReplicaID = replica
 	for i, q := range queries {
@@ -280,7 +298,8 @@ func (c *Client) AddOffsets(ctx context.Context, s *state.Snapshot) error {
 		if p.Offsets == nil || len(unread) > 0 {
 			continue
 		}
-		if p.Offsets.Committed = committed[tp]; committed[tp] == nil {
+		p.Offsets.Committed = committed[tp]
+		if p.Offsets.Committed == nil {
 			p.Offsets.Committed = noGroups
 		}
 	}
@@ -312,12 +331,17 @@ func (c *Client) AddLogOffsets(ctx context.Context, s *state.Snapshot) error {
 // addRemoteOffsets sets Positions.Start and Positions.Uploaded of the tiered partitions that have
 // offsets. Leaders answer both from memory, without asking remote storage.
 func (c *Client) addRemoteOffsets(ctx context.Context, s *state.Snapshot) {
-	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool { return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil })
+	queries := lists.Filter(s.OffsetQueries(), func(q state.OffsetQuery) bool {
+		return q.Tiered && s.Partition(q.TopicPartition).Offsets != nil
+	})
 	addUnreadOffsets(s, askLeaders(queries, func(ofLeader []state.OffsetQuery) error {
-		starts, err := c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return earliestOffset })
+		request := func(timestamp int64) (offsetAnswers, error) {
+			return c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return timestamp })
+		}
+		starts, err := request(earliestOffset)
 		var uploads offsetAnswers
 		if err == nil {
-			uploads, _ = c.requestOffsets(ctx, ofLeader, consumerReplica, func(state.OffsetQuery) int64 { return lastUploadedOffset })
+			uploads, _ = request(lastUploadedOffset)
 		}
 		for _, q := range ofLeader {
 			positions := s.Partition(q.TopicPartition).Offsets

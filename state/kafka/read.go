@@ -110,7 +110,9 @@ func (c *Client) readFromAny() requester {
 			case r := <-results:
 				pending--
 				switch cause := state.CauseOf(r.err); {
-				case r.err == nil, cause.IsDenial() && refusal != nil:
+				case r.err == nil:
+					return r.resp, nil
+				case cause.IsDenial() && refusal != nil:
 					return r.resp, r.err
 				case cause.IsDenial():
 					refusal = r.err
@@ -149,7 +151,9 @@ func (c *Client) readFromController(ctx context.Context, read func(requester) er
 func (c *Client) LimitWaitForController(limit time.Duration) { c.controllerTimeout = limit }
 
 // withinControllerLimit runs a read with the timeout that LimitWaitForController has set, if any.
-func withinControllerLimit[T any](ctx context.Context, c *Client, read func(context.Context) ([]T, error)) ([]T, error) {
+func withinControllerLimit[T any](
+	ctx context.Context, c *Client, read func(context.Context) ([]T, error),
+) ([]T, error) {
 	if c.controllerTimeout == 0 {
 		return read(ctx)
 	}
@@ -159,7 +163,8 @@ func withinControllerLimit[T any](ctx context.Context, c *Client, read func(cont
 	limited, cancel := context.WithTimeout(ctx, c.controllerTimeout)
 	defer cancel()
 	list, err := read(limited)
-	if ctx.Err() == nil && (state.CauseOf(err) == state.CauseTimeout || isAny(err, []error{kerr.NotController, kerr.RequestTimedOut})) {
+	isMissed := state.CauseOf(err) == state.CauseTimeout || isAny(err, []error{kerr.NotController, kerr.RequestTimedOut})
+	if isMissed && ctx.Err() == nil {
 		c.controllerMissedAt.Store(time.Now().UnixNano())
 		return nil, state.ErrNoController
 	}
@@ -167,7 +172,12 @@ func withinControllerLimit[T any](ctx context.Context, c *Client, read func(cont
 }
 
 // coordinatorChanges are the errors of a group's coordinator that is starting or has moved.
-var coordinatorChanges = []error{kerr.NotCoordinator, kerr.CoordinatorNotAvailable, kerr.CoordinatorLoadInProgress, kerr.BrokerNotAvailable}
+var coordinatorChanges = []error{
+	kerr.NotCoordinator,
+	kerr.CoordinatorNotAvailable,
+	kerr.CoordinatorLoadInProgress,
+	kerr.BrokerNotAvailable,
+}
 
 // readFromCoordinator runs a read that only the coordinator of a group can serve.
 func (c *Client) readFromCoordinator(ctx context.Context, group string, read func(requester) error) error {

@@ -69,7 +69,9 @@ func (c *Client) MissingRights(ctx context.Context, needed []state.Right) ([]sta
 // right first, and would charge a valid request to the quota for new partitions.
 func (c *Client) deniedCreations(ctx context.Context, names []string) (map[string]bool, error) {
 	const invalidCount = -2 // -1 would be valid: it stands for the brokers' default.
-	trial := lists.Map(names, func(name string) state.NewTopic { return state.NewTopic{Name: name, Partitions: invalidCount} })
+	trial := lists.Map(names, func(name string) state.NewTopic {
+		return state.NewTopic{Name: name, Partitions: invalidCount}
+	})
 	errs, err := c.createTopics(ctx, trial, validateOnly)
 	if err != nil && !state.CauseOf(err).IsDenial() {
 		return nil, err
@@ -133,7 +135,9 @@ func (c *Client) topicOperations(ctx context.Context, names []string) (map[strin
 // hiddenTopics returns Unread entries for the topics that the client has no right to describe, and
 // for the brokers that hold their replicas. Metadata leaves such topics out, but log dirs show
 // them. The argument onDisk has the topics that appear only in log dirs, each with its brokers.
-func (c *Client) hiddenTopics(ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID) []state.Unread {
+func (c *Client) hiddenTopics(
+	ctx context.Context, s *state.Snapshot, onDisk map[string][]state.BrokerID,
+) []state.Unread {
 	names := slices.Sorted(maps.Keys(onDisk))
 	names = slices.DeleteFunc(names, func(name string) bool { return s.Topic(name) != nil })
 	if len(names) == 0 {

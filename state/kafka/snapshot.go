@@ -51,7 +51,8 @@ func (c *Client) SnapshotOf(ctx context.Context, isWanted func(*state.Topic) boo
 	s.TopicConfigKeys = s.ShownConfigKeys()
 	s.NotOffered.Configs = missingConfigs(s)
 	s.Unread = append(s.Unread, slices.Concat(unread...)...)
-	if s, err = normalized(s); err == nil {
+	s, err = normalized(s)
+	if err == nil {
 		err = c.checkAddresses(ctx, s)
 	}
 	if err != nil {
@@ -101,7 +102,8 @@ var brokerConfigs = append(state.RetentionDefaults(),
 // state.BrokerDefaults that are set on a broker itself, since these hide the cluster-wide default.
 func (c *Client) addBrokerConfigs(ctx context.Context, s *state.Snapshot) []state.Unread {
 	resources := brokerResources(s.Brokers)
-	keys := lists.SortedUnique(append(lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name }), brokerConfigs...))
+	defaultKeys := lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) string { return k.Name })
+	keys := lists.SortedUnique(append(defaultKeys, brokerConfigs...))
 	values, errs, _ := c.Configs(ctx, resources, keys)
 	for i := range s.Brokers {
 		maps.DeleteFunc(values[i], func(key string, v state.ConfigValue) bool {
@@ -212,7 +214,8 @@ func (c *Client) addELR(ctx context.Context, s *state.Snapshot) []state.Unread {
 			break
 		}
 		req.Cursor = &kmsg.DescribeTopicPartitionsRequestCursor{Topic: next.Topic, Partition: next.Partition}
-		req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic })
+		isDone := func(t kmsg.DescribeTopicPartitionsRequestTopic) bool { return t.Topic < next.Topic }
+		req.Topics = slices.DeleteFunc(req.Topics, isDone)
 	}
 	return unread
 }

@@ -27,7 +27,8 @@ func (c *Client) CreateTopics(ctx context.Context, topics []state.NewTopic) ([]e
 func (c *Client) createWithinQuota(ctx context.Context, topic state.NewTopic) error {
 	for began := time.Now(); ; {
 		errs, _ := c.CreateTopics(ctx, []state.NewTopic{topic}) // errs[0] also has the error of the whole request.
-		if !errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) || time.Since(began) >= c.writeTimeout() || sleep(ctx, time.Second) != nil {
+		canRetry := errors.Is(errs[0], kerr.ThrottlingQuotaExceeded) && time.Since(began) < c.writeTimeout()
+		if !canRetry || sleep(ctx, time.Second) != nil {
 			return errs[0]
 		}
 	}
@@ -56,7 +57,9 @@ func checkNewTopic(t state.NewTopic) error {
 	return nil
 }
 
-func (c *Client) sendCreateTopics(ctx context.Context, to requester, topics []state.NewTopic, mode requestMode) (map[string]error, error) {
+func (c *Client) sendCreateTopics(
+	ctx context.Context, to requester, topics []state.NewTopic, mode requestMode,
+) (map[string]error, error) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.ValidateOnly = mode == validateOnly
 	req.TimeoutMillis = c.brokerTimeoutMillis()
@@ -94,7 +97,8 @@ func checkFactor(t state.NewTopic, given int16) error {
 	if wanted <= 0 || given <= 0 || given == wanted {
 		return nil
 	}
-	return kafkaError(kerr.InvalidReplicationFactor.Code, new(fmt.Sprintf("the cluster would use replication_factor = %d, not %d", given, wanted)))
+	message := fmt.Sprintf("the cluster would use replication_factor = %d, not %d", given, wanted)
+	return kafkaError(kerr.InvalidReplicationFactor.Code, &message)
 }
 
 func encodeNewTopic(t state.NewTopic) kmsg.CreateTopicsRequestTopic {
@@ -138,7 +142,9 @@ func (c *Client) addPartitions(ctx context.Context, adds []state.NewPartitions, 
 	return writer.write(ctx, c, anyBroker, adds)
 }
 
-func (c *Client) sendCreatePartitions(ctx context.Context, to requester, adds []state.NewPartitions, mode requestMode) (map[string]error, error) {
+func (c *Client) sendCreatePartitions(
+	ctx context.Context, to requester, adds []state.NewPartitions, mode requestMode,
+) (map[string]error, error) {
 	req := kmsg.NewPtrCreatePartitionsRequest()
 	req.ValidateOnly = mode == validateOnly
 	req.TimeoutMillis = c.brokerTimeoutMillis()

@@ -42,7 +42,8 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 			continue
 		}
 		var err error
-		if set.Entities, err = c.ValuesFrom(ctx, anyBroker, kind); err == nil {
+		set.Entities, err = c.ValuesFrom(ctx, anyBroker, kind)
+		if err == nil {
 			continue
 		}
 		switch unread := state.NewUnread(kind.Part(), "", err); unread.Cause {
@@ -61,7 +62,9 @@ func (c *Client) AddValues(ctx context.Context, s *state.Snapshot, kinds []*stat
 // ValuesFrom reads the plain values of a kind as one broker shows them, by entity and key. It leaves out
 // the keys that the kind does not have, and entities without values. It fails if the request is refused or
 // not answered.
-func (c *Client) ValuesFrom(ctx context.Context, broker state.BrokerID, kind *state.ValueKind) (map[string]map[string]string, error) {
+func (c *Client) ValuesFrom(
+	ctx context.Context, broker state.BrokerID, kind *state.ValueKind,
+) (map[string]map[string]string, error) {
 	entities, err := valueRequests[kind].read(ctx, c.readFrom(broker))
 	if err != nil {
 		return nil, err
@@ -82,7 +85,9 @@ func (c *Client) AlterValues(ctx context.Context, alters []state.AlterValues) ([
 }
 
 // ValueRefusals is like Refusals, but for plain values.
-func (c *Client) ValueRefusals(ctx context.Context, alters []state.AlterValues) (refusals map[state.Entity]error, noAnswer error) {
+func (c *Client) ValueRefusals(
+	ctx context.Context, alters []state.AlterValues,
+) (refusals map[state.Entity]error, noAnswer error) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
 	refusals = map[state.Entity]error{}
@@ -142,8 +147,11 @@ func describeDefaults(ctx context.Context, from requester) (entityValues, error)
 	return entityValues{"": values}, results[0].err
 }
 
-func sendDefaults(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error) {
-	results, err := sendConfigs(ctx, to, []state.AlterConfigs{{Resource: clusterDefaults, Changes: alters[0].Changes}}, mode)
+func sendDefaults(
+	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
+) (map[string]error, error) {
+	alter := state.AlterConfigs{Resource: clusterDefaults, Changes: alters[0].Changes}
+	results, err := sendConfigs(ctx, to, []state.AlterConfigs{alter}, mode)
 	if result, found := results[clusterDefaults]; found {
 		return map[string]error{"": result}, nil
 	}
@@ -178,7 +186,9 @@ func describeQuotas(ctx context.Context, from requester) (entityValues, error) {
 	return entities, kafkaError(resp.ErrorCode, resp.ErrorMessage)
 }
 
-func sendQuotas(ctx context.Context, to requester, alters []state.AlterValues, mode requestMode) (map[string]error, error) {
+func sendQuotas(
+	ctx context.Context, to requester, alters []state.AlterValues, mode requestMode,
+) (map[string]error, error) {
 	req := kmsg.NewPtrAlterClientQuotasRequest()
 	req.ValidateOnly = mode == validateOnly
 	for _, alter := range alters {
@@ -192,7 +202,11 @@ func sendQuotas(ctx context.Context, to requester, alters []state.AlterValues, m
 		for _, change := range alter.Changes {
 			// An invalid value becomes 0, which Kafka refuses.
 			value, _ := strconv.ParseFloat(orEmpty(change.Value), 64)
-			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{Key: change.Name, Value: value, Remove: change.Value == nil})
+			entry.Ops = append(entry.Ops, kmsg.AlterClientQuotasRequestEntryOp{
+				Key:    change.Name,
+				Value:  value,
+				Remove: change.Value == nil,
+			})
 		}
 		req.Entries = append(req.Entries, entry)
 	}

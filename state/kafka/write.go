@@ -51,7 +51,9 @@ func (c *Client) write(ctx context.Context, broker state.BrokerID, send func(req
 // With KRaft, the metadata names a random broker as the controller, and every broker forwards
 // writes. So a write for the controller can go to any other broker, too. With ZooKeeper, other
 // brokers answer NotController. The retry then sets controllerOnly.
-func (c *Client) writeTargets(ctx context.Context, broker state.BrokerID, controllerOnly bool) ([]*connection.Broker, error) {
+func (c *Client) writeTargets(
+	ctx context.Context, broker state.BrokerID, controllerOnly bool,
+) ([]*connection.Broker, error) {
 	_, controller, err := c.liveBrokers(ctx)
 	if err != nil {
 		return nil, err
@@ -65,7 +67,8 @@ func (c *Client) writeTargets(ctx context.Context, broker state.BrokerID, contro
 		targets = append(targets, b)
 	}
 	if broker == anyBroker && (!controllerOnly || len(targets) == 0) {
-		targets = append(targets, lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })...)
+		others := lists.Filter(c.brokers.rankedAlive(), func(b *connection.Broker) bool { return b.ID != id })
+		targets = append(targets, others...)
 	}
 	if len(targets) == 0 {
 		return nil, notAlive(id)
@@ -124,7 +127,9 @@ type batchWriter[Item any, Key comparable] struct {
 
 // write sends items to a broker, or to the controller for anyBroker. If a whole request fails,
 // it sends no more, and all remaining items get that error.
-func (w batchWriter[Item, Key]) write(ctx context.Context, c *Client, broker state.BrokerID, items []Item) ([]error, error) {
+func (w batchWriter[Item, Key]) write(
+	ctx context.Context, c *Client, broker state.BrokerID, items []Item,
+) ([]error, error) {
 	errs := w.checkAll(items)
 	var failure error
 	for _, batch := range w.batches(items, errs) {
@@ -170,7 +175,9 @@ func (w batchWriter[Item, Key]) writeByBroker(
 	return errs, controllerErr
 }
 
-func (w batchWriter[Item, Key]) writeBatch(ctx context.Context, c *Client, broker state.BrokerID, batch []Item) (map[Key]error, error) {
+func (w batchWriter[Item, Key]) writeBatch(
+	ctx context.Context, c *Client, broker state.BrokerID, batch []Item,
+) (map[Key]error, error) {
 	var results map[Key]error
 	send := func(to requester) (err error) {
 		results, err = w.send(ctx, to, batch)

@@ -163,8 +163,10 @@ func deleteACLs(c *call, req *kmsg.DeleteACLsRequest, resp *kmsg.DeleteACLsRespo
 func answerACLs(req kmsg.Request, resp kmsg.Response, code int16) {
 	switch req := req.(type) {
 	case *kmsg.CreateACLsRequest:
-		resp.(*kmsg.CreateACLsResponse).Results = slices.Repeat([]kmsg.CreateACLsResponseResult{{ErrorCode: code}}, len(req.Creations))
+		result := []kmsg.CreateACLsResponseResult{{ErrorCode: code}}
+		resp.(*kmsg.CreateACLsResponse).Results = slices.Repeat(result, len(req.Creations))
 	case *kmsg.DeleteACLsRequest:
-		resp.(*kmsg.DeleteACLsResponse).Results = slices.Repeat([]kmsg.DeleteACLsResponseResult{{ErrorCode: code}}, len(req.Filters))
+		result := []kmsg.DeleteACLsResponseResult{{ErrorCode: code}}
+		resp.(*kmsg.DeleteACLsResponse).Results = slices.Repeat(result, len(req.Filters))
 	}
 }

@@ -35,7 +35,9 @@ type api struct {
 
 // The function on adapts a handler with concrete request and response types to the type of
 // api.handle.
-func on[Request kmsg.Request, Response kmsg.Response](f func(*call, Request, Response)) func(*call, kmsg.Request, kmsg.Response) {
+func on[Request kmsg.Request, Response kmsg.Response](
+	f func(*call, Request, Response),
+) func(*call, kmsg.Request, kmsg.Response) {
 	return func(c *call, req kmsg.Request, resp kmsg.Response) { f(c, req.(Request), resp.(Response)) }
 }
 
@@ -93,7 +95,8 @@ func init() {
 
 func servedVersions() (list []kmsg.ApiVersionsResponseApiKey) {
 	for _, key := range slices.Sorted(maps.Keys(apiOf)) {
-		list = append(list, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: apiOf[key].min, MaxVersion: apiOf[key].max})
+		served := apiOf[key]
+		list = append(list, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MinVersion: served.min, MaxVersion: served.max})
 	}
 	return list
 }

@@ -138,7 +138,9 @@ func (c *cluster) refusesConfig(key string, value *string) bool {
 	if value == nil && slices.Contains(c.Snapshot.NotOffered.ConfigResets, key) {
 		return true
 	}
-	return (key == fixedKey && c.behaves(FixSegmentBytes)) || (key == state.MinISRConfig && value != nil && c.behaves(RefuseMinISR))
+	isFixed := key == fixedKey && c.behaves(FixSegmentBytes)
+	setsMinISR := key == state.MinISRConfig && value != nil
+	return isFixed || (setsMinISR && c.behaves(RefuseMinISR))
 }
 
 // listedReplicas returns the replicas of a partition as the cluster lists them in its responses.

@@ -165,7 +165,8 @@ func checkBrokerConfig(key string, value *string, forAllBrokers bool) error {
 	case k.readOnly:
 		return refuse(kerr.InvalidRequest, "Cannot update these configs dynamically: [%s]", key)
 	case k.perBroker && forAllBrokers:
-		return refuse(kerr.InvalidRequest, "Cannot update these configs at default cluster level, broker id must be specified: [%s]", key)
+		return refuse(kerr.InvalidRequest,
+			"Cannot update these configs at default cluster level, broker id must be specified: [%s]", key)
 	case value == nil:
 		return nil
 	}

@@ -163,7 +163,8 @@ func entry(name string, kind state.ConfigType, set []setting) configEntry {
 
 func alterConfigs(c *call, req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.IncrementalAlterConfigsResponse) {
 	for i := range req.Resources {
-		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = encodeError(c.alter(&req.Resources[i], req.ValidateOnly))
+		err := c.alter(&req.Resources[i], req.ValidateOnly)
+		resp.Resources[i].ErrorCode, resp.Resources[i].ErrorMessage = encodeError(err)
 	}
 }
 
@@ -210,7 +211,9 @@ func (c *call) alter(r *kmsg.IncrementalAlterConfigsRequestResource, validateOnl
 
 // checkedValue returns the value of a config after a change, or nil if it is deleted. t is nil
 // if the resource is not a topic.
-func (c *call) checkedValue(r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, before string) (*string, error) {
+func (c *call) checkedValue(
+	r *kmsg.IncrementalAlterConfigsRequestResource, t *topic, change configChange, before string,
+) (*string, error) {
 	kind := typeOf(change.Name)
 	if k := topicConfigs[change.Name]; t != nil && k != nil {
 		kind = k.Type
@@ -305,7 +308,8 @@ func altered(change configChange, base string, kind state.ConfigType) (*string, 
 	value := strings.Join(have, ",")
 	if len(value) > state.MaxConfigBytes {
 		return nil, refuse(kerr.InvalidConfig,
-			"The configuration value cannot be added because it exceeds the maximum value size of %d bytes.", state.MaxConfigBytes)
+			"The configuration value cannot be added because it exceeds the maximum value size of %d bytes.",
+			state.MaxConfigBytes)
 	}
 	return &value, nil
 }

@@ -103,7 +103,12 @@ func (g *group) showsSimulatedMembers() bool { return len(g.subscriptions) > 0 &
 
 // listing returns the group as ListGroups shows it.
 func (g *group) listing() kmsg.ListGroupsResponseGroup {
-	out := kmsg.ListGroupsResponseGroup{Group: g.name, ProtocolType: g.protocolType, GroupState: g.state, GroupType: string(state.ClassicGroup)}
+	out := kmsg.ListGroupsResponseGroup{
+		Group:        g.name,
+		ProtocolType: g.protocolType,
+		GroupState:   g.state,
+		GroupType:    string(state.ClassicGroup),
+	}
 	if g.showsSimulatedMembers() {
 		out.ProtocolType, out.GroupState = state.ConsumerProtocol, groupStable
 	}
@@ -118,7 +123,10 @@ func (g *group) describeSimulatedMembers(out *kmsg.DescribeGroupsResponseGroup) 
 	out.State, out.ProtocolType, out.Protocol = groupStable, state.ConsumerProtocol, "range"
 	for i, topics := range g.subscriptions {
 		subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
-		out.Members = append(out.Members, kmsg.DescribeGroupsResponseGroupMember{MemberID: simulatedID(i), ProtocolMetadata: subscription.AppendTo(nil)})
+		out.Members = append(out.Members, kmsg.DescribeGroupsResponseGroupMember{
+			MemberID:         simulatedID(i),
+			ProtocolMetadata: subscription.AppendTo(nil),
+		})
 	}
 }
 
@@ -137,22 +145,29 @@ func describeShareGroups(c *call, req *kmsg.ShareGroupDescribeRequest, resp *kms
 	for i, name := range req.GroupIDs {
 		out := &resp.Groups[i]
 		g, code := c.shareGroup(name)
-		if out.GroupID, out.ErrorCode = name, code; code != 0 {
+		out.GroupID, out.ErrorCode = name, code
+		if code != 0 {
 			continue
 		}
 		out.GroupState = g.listing().GroupState
 		for j, topics := range g.subscriptions {
-			out.Members = append(out.Members, kmsg.ShareGroupDescribeResponseGroupMember{MemberID: simulatedID(j), SubscribedTopicNames: topics})
+			out.Members = append(out.Members, kmsg.ShareGroupDescribeResponseGroupMember{
+				MemberID:             simulatedID(j),
+				SubscribedTopicNames: topics,
+			})
 		}
 	}
 }
 
 // describeShareGroupOffsets returns all offsets of each group, even if the request names some topics.
-func describeShareGroupOffsets(c *call, _ *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse) {
+func describeShareGroupOffsets(
+	c *call, _ *kmsg.DescribeShareGroupOffsetsRequest, resp *kmsg.DescribeShareGroupOffsetsResponse,
+) {
 	for i := range resp.Groups {
 		out := &resp.Groups[i]
 		g, code := c.shareGroup(out.GroupID)
-		if out.Topics, out.ErrorCode = nil, code; code != 0 {
+		out.Topics, out.ErrorCode = nil, code
+		if code != 0 {
 			continue
 		}
 		c.catchUp(g)

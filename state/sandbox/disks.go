@@ -110,7 +110,9 @@ func (b *broker) nextDir() *logDir {
 		}
 		return 0
 	}
-	return slices.MinFunc(b.dirs, func(x, y *logDir) int { return cmp.Or(rank(x)-rank(y), len(x.replicas)-len(y.replicas)) })
+	return slices.MinFunc(b.dirs, func(x, y *logDir) int {
+		return cmp.Or(rank(x)-rank(y), len(x.replicas)-len(y.replicas))
+	})
 }
 
 // createLogs gives new replicas their log directories. If AlterReplicaLogDirs has chosen one in

@@ -234,7 +234,12 @@ func describeGroups(c *call, req *kmsg.DescribeGroupsRequest, resp *kmsg.Describ
 			g.describeSimulatedMembers(out)
 		}
 		for _, m := range g.active() {
-			x := kmsg.DescribeGroupsResponseGroupMember{MemberID: m.id, InstanceID: m.instance, ClientID: m.client, ClientHost: m.host}
+			x := kmsg.DescribeGroupsResponseGroupMember{
+				MemberID:   m.id,
+				InstanceID: m.instance,
+				ClientID:   m.client,
+				ClientHost: m.host,
+			}
 			if g.state == groupStable {
 				x.ProtocolMetadata = m.metadata(g.protocol)
 				x.MemberAssignment = m.assigned

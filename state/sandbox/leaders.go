@@ -247,7 +247,10 @@ func electLeaders(c *call, req *kmsg.ElectLeadersRequest, resp *kmsg.ElectLeader
 			})
 		}
 	}
-	resp.Topics = slices.DeleteFunc(resp.Topics, func(t kmsg.ElectLeadersResponseTopic) bool { return all && len(t.Partitions) == 0 })
+	if all {
+		isEmpty := func(t kmsg.ElectLeadersResponseTopic) bool { return len(t.Partitions) == 0 }
+		resp.Topics = slices.DeleteFunc(resp.Topics, isEmpty)
+	}
 }
 
 func (c *cluster) elect(name string, id int32, kind int8) error {

@@ -209,7 +209,8 @@ func (c *cluster) loadTopic(from *state.Topic) error {
 
 func (c *cluster) loadPartition(t *topic, fromTopic *state.Topic, from *state.Partition) error {
 	if int(from.ID) != len(t.partitions) {
-		return fmt.Errorf("sandbox: partitions of topic %q are not 0, 1, 2, …: found %d in place of %d", t.name, from.ID, len(t.partitions))
+		return fmt.Errorf("sandbox: partitions of topic %q are not 0, 1, 2, …: found %d in place of %d",
+			t.name, from.ID, len(t.partitions))
 	}
 	p := &partition{
 		topic:    t,

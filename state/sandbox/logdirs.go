@@ -35,7 +35,9 @@ func describeLogDirs(c *call, req *kmsg.DescribeLogDirsRequest, resp *kmsg.Descr
 // replicasIn returns the replicas in a log directory that belong to the wanted partitions, or all
 // replicas if that list is nil. A replica that is copying from its leader shows an offset lag of 0,
 // as it did in every measurement on real Kafka.
-func (c *call) replicasIn(d *logDir, wanted []kmsg.DescribeLogDirsRequestTopic) (out []kmsg.DescribeLogDirsResponseDirTopic) {
+func (c *call) replicasIn(
+	d *logDir, wanted []kmsg.DescribeLogDirsRequestTopic,
+) (out []kmsg.DescribeLogDirsResponseDirTopic) {
 	asked := map[string][]int32{}
 	for _, t := range wanted {
 		asked[t.Topic] = append(asked[t.Topic], t.Partitions...)

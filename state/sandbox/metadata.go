@@ -28,7 +28,12 @@ func metadata(c *call, req *kmsg.MetadataRequest, resp *kmsg.MetadataResponse) {
 	resp.ClusterID = &c.id
 	resp.ControllerID = c.controller
 	for _, b := range c.live() {
-		resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: b.id, Host: b.host, Port: b.port, Rack: b.rackPtr()})
+		resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{
+			NodeID: b.id,
+			Host:   b.host,
+			Port:   b.port,
+			Rack:   b.rackPtr(),
+		})
 	}
 	if all {
 		resp.Topics = make([]kmsg.MetadataResponseTopic, len(c.names))
@@ -127,7 +132,9 @@ func describeCluster(c *call, req *kmsg.DescribeClusterRequest, resp *kmsg.Descr
 // max.request.partition.size.limit.
 const pageLimit = 2000
 
-func describeTopicPartitions(c *call, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse) {
+func describeTopicPartitions(
+	c *call, req *kmsg.DescribeTopicPartitionsRequest, resp *kmsg.DescribeTopicPartitionsResponse,
+) {
 	resp.Topics = nil
 	names := slices.Clone(c.names)
 	if len(req.Topics) > 0 {
@@ -203,8 +210,13 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 		voters = []int32{separateController}
 	}
 	member := func(id int32) kmsg.DescribeQuorumResponseTopicPartitionReplicaState {
-		if slices.Contains(c.Snapshot.Voters, state.Voter{ID: state.BrokerID(id)}) && c.Snapshot.Broker(state.BrokerID(id)) == nil {
-			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id, LastFetchTimestamp: -1, LastCaughtUpTimestamp: -1}
+		voter := state.Voter{ID: state.BrokerID(id)}
+		if slices.Contains(c.Snapshot.Voters, voter) && c.Snapshot.Broker(voter.ID) == nil {
+			return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+				ReplicaID:             id,
+				LastFetchTimestamp:    -1,
+				LastCaughtUpTimestamp: -1,
+			}
 		}
 		return kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
 			ReplicaID:             id,
@@ -235,7 +247,9 @@ func describeQuorum(c *call, _ *kmsg.DescribeQuorumRequest, resp *kmsg.DescribeQ
 
 // ballast does not send the requests below, but Kafka's own tools do.
 
-func describeScram(_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse) {
+func describeScram(
+	_ *call, req *kmsg.DescribeUserSCRAMCredentialsRequest, resp *kmsg.DescribeUserSCRAMCredentialsResponse,
+) {
 	for _, u := range req.Users {
 		r := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: u.Name}
 		r.ErrorCode, r.ErrorMessage = encodeError(refuse(kerr.ResourceNotFound,

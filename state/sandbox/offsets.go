@@ -106,7 +106,9 @@ func fetchOffsets(c *call, req *kmsg.OffsetFetchRequest, resp *kmsg.OffsetFetchR
 }
 
 // offsetsOfGroup returns a group's offsets in the given topics, or all of its offsets if asked is nil.
-func (c *call) offsetsOfGroup(name string, asked []kmsg.OffsetFetchRequestTopic) (topics []kmsg.OffsetFetchResponseTopic, code int16) {
+func (c *call) offsetsOfGroup(
+	name string, asked []kmsg.OffsetFetchRequestTopic,
+) (topics []kmsg.OffsetFetchResponseTopic, code int16) {
 	g, code := c.coordinatedGroup(name)
 	if code != 0 {
 		return nil, code

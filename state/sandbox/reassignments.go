@@ -16,7 +16,9 @@ const maxEntries = 10_000
 
 // alterReassignments checks every entry against the state before the request, as the
 // controller does. Of several valid entries for one partition, the last wins.
-func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse) {
+func alterReassignments(
+	c *call, req *kmsg.AlterPartitionAssignmentsRequest, resp *kmsg.AlterPartitionAssignmentsResponse,
+) {
 	targets := map[*partition][]int32{}
 	entries := 0
 	for i, t := range req.Topics {
@@ -45,7 +47,9 @@ func alterReassignments(c *call, req *kmsg.AlterPartitionAssignmentsRequest, res
 
 // checkReassignment returns the partition of the n-th entry of a request, or the reason why the
 // entry is refused.
-func (c *call) checkReassignment(name string, entry kmsg.AlterPartitionAssignmentsRequestTopicPartition, n int) (*partition, error) {
+func (c *call) checkReassignment(
+	name string, entry kmsg.AlterPartitionAssignmentsRequestTopicPartition, n int,
+) (*partition, error) {
 	if c.topics[name] == nil {
 		return nil, refuse(kerr.UnknownTopicOrPartition, "Unable to find a topic named %s.", name)
 	}
@@ -62,7 +66,9 @@ func (c *call) checkReassignment(name string, entry kmsg.AlterPartitionAssignmen
 	return p, c.checkTarget(entry.Replicas, anyRF)
 }
 
-func listReassignments(c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse) {
+func listReassignments(
+	c *call, req *kmsg.ListPartitionReassignmentsRequest, resp *kmsg.ListPartitionReassignmentsResponse,
+) {
 	resp.Topics = nil
 	for _, p := range c.movesInFlight() {
 		asks := func(t kmsg.ListPartitionReassignmentsRequestTopic) bool {
@@ -83,7 +89,8 @@ func listReassignments(c *call, req *kmsg.ListPartitionReassignmentsRequest, res
 
 // movesInFlight returns the partitions that are being reassigned, by topic and id.
 func (c *cluster) movesInFlight() []*partition {
-	c.moved = slices.DeleteFunc(c.moved, func(p *partition) bool { return !p.inFlight() || c.topics[p.topic.name] != p.topic })
+	hasEnded := func(p *partition) bool { return !p.inFlight() || c.topics[p.topic.name] != p.topic }
+	c.moved = slices.DeleteFunc(c.moved, hasEnded)
 	slices.SortFunc(c.moved, (*partition).compare)
 	c.moved = slices.Compact(c.moved)
 	return c.moved
@@ -179,7 +186,8 @@ func (c *cluster) reverted(p *partition) (replicas, isr []int32, err error) {
 	if len(isr) == 0 {
 		if unclean, _ := c.topicValue(p.topic, state.UncleanElection, nil); unclean != "true" {
 			return nil, nil, refuse(kerr.InvalidReplicaAssignment,
-				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.", p.topic.name, p.id)
+				"Unable to revert partition assignment for %s:%d because it would require an unclean leader election.",
+				p.topic.name, p.id)
 		}
 		isr = replicas[:1:1]
 	}
@@ -218,7 +226,8 @@ func (c *cluster) checkAssignment(list []int32, rf int) error {
 				"The manual partition assignment includes broker %d, but no such broker is registered.", id)
 		}
 		if i > 0 && id == sorted[i-1] {
-			return refuse(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", id)
+			return refuse(kerr.InvalidReplicaAssignment,
+				"The manual partition assignment includes the broker %d more than once.", id)
 		}
 	}
 	if rf != anyRF && len(list) != rf {

@@ -343,12 +343,14 @@ func (l *log) newestRecord(now time.Time) (offset, recordTime int64) {
 // decode the records, and assumes that their times are evenly spread between the batch's first and
 // highest timestamp.
 func (b batch) offsetAt(timestamp, start int64) (offset, recordTime int64) {
-	first, highest := int64(binary.BigEndian.Uint64(b.data[atFirstTime:])), int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
+	first := int64(binary.BigEndian.Uint64(b.data[atFirstTime:]))
+	highest := int64(binary.BigEndian.Uint64(b.data[atMaxTime:]))
 	timeOf := func(offset int64) int64 {
 		return highest - int64(float64(highest-first)*float64(b.last-offset)/float64(max(1, b.last-b.first)))
 	}
 	start = max(start, b.first)
-	offset = start + int64(sort.Search(int(b.last-start+1), func(i int) bool { return timeOf(start+int64(i)) >= timestamp }))
+	isLateEnough := func(i int) bool { return timeOf(start+int64(i)) >= timestamp }
+	offset = start + int64(sort.Search(int(b.last-start+1), isLateEnough))
 	if offset > b.last {
 		return -1, -1
 	}

@@ -116,7 +116,13 @@ func Start(o Options) (*Sandbox, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Sandbox{clock: o.Clock, cluster: c, loads: map[int16]Load{}, groups: map[string]*group{}, hidden: map[hiddenKey]*hiddenConfig{}}
+	s := &Sandbox{
+		clock:   o.Clock,
+		cluster: c,
+		loads:   map[int16]Load{},
+		groups:  map[string]*group{},
+		hidden:  map[hiddenKey]*hiddenConfig{},
+	}
 	s.disableRequests()
 	if o.Link == 0 {
 		s.SetLink(s.WideLink(0))

@@ -138,7 +138,8 @@ func (s *Sandbox) answer(broker int32, host string, raw []byte) ([]byte, bool) {
 	}
 	resp := answerTo(r.request, fault.Code)
 	if fault.Code == 0 {
-		s.handle(&call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}, r.request, resp)
+		c := &call{cluster: s.cluster, sandbox: s, broker: s.cluster.byID[broker], client: r.client, host: host}
+		s.handle(c, r.request, resp)
 	}
 	if fault.Rewrite != nil {
 		fault.Rewrite(resp)

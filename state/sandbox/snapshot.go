@@ -47,7 +47,12 @@ var sourceName = map[kmsg.ConfigSource]state.ConfigSource{
 func (s *Sandbox) Snapshot() *state.Snapshot {
 	c, unlock := s.lock()
 	defer unlock()
-	out := &state.Snapshot{ClusterID: c.id, Access: c.accessState(), TakenAt: c.now.UTC(), MinISRCapped: new(c.Snapshot.CapsMinISR())}
+	out := &state.Snapshot{
+		ClusterID:    c.id,
+		Access:       c.accessState(),
+		TakenAt:      c.now.UTC(),
+		MinISRCapped: new(c.Snapshot.CapsMinISR()),
+	}
 	out.Values = c.valuesState()
 	for _, b := range c.brokers {
 		out.Brokers = append(out.Brokers, c.brokerState(b))
@@ -87,11 +92,16 @@ func (c *cluster) brokerState(b *broker) state.Broker {
 func (c *cluster) topicState(t *topic) state.Topic {
 	out := state.Topic{Name: t.name, ID: state.TopicID(t.id), Internal: t.internal}
 	for _, p := range t.partitions {
-		v := state.Partition{ID: p.id, Replicas: state.BrokerIDs(p.replicas), ISR: state.BrokerIDs(p.isr), Leader: state.BrokerID(p.leader)}
-		v.Adding = state.BrokerIDs(p.adding)
-		v.Removing = state.BrokerIDs(p.removing)
-		v.Offline = state.BrokerIDs(c.offline(p, p.replicas))
-		v.ELR = state.BrokerIDs(p.elr)
+		v := state.Partition{
+			ID:       p.id,
+			Replicas: state.BrokerIDs(p.replicas),
+			ISR:      state.BrokerIDs(p.isr),
+			Leader:   state.BrokerID(p.leader),
+			Adding:   state.BrokerIDs(p.adding),
+			Removing: state.BrokerIDs(p.removing),
+			Offline:  state.BrokerIDs(c.offline(p, p.replicas)),
+			ELR:      state.BrokerIDs(p.elr),
+		}
 		if p.leader >= 0 {
 			v.Size = state.KnownSize(p.size)
 			v.Skipped = p.skipped

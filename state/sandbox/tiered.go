@@ -67,7 +67,8 @@ func (d *logDir) lacks(p *partition) int64 {
 func (d *logDir) reportedFree(now time.Time) int64 {
 	free, known := d.free()
 	for p := range d.startsAt {
-		if p.applyTurnover(now); known {
+		p.applyTurnover(now)
+		if known {
 			free += d.lacks(p)
 		}
 	}
@@ -94,7 +95,9 @@ func (p *partition) lastUploaded() int64 {
 // waitsForLocalRecord reports whether a new replica cannot start, because it skips tiered records and the leader has no
 // local records. Kafka 4.4 behaves like this.
 func (c *cluster) waitsForLocalRecord(f *follower) bool {
-	if p := f.p; p.size > 0 || p.turnover > 0 || p.log.start == 0 || !p.topic.isTiered() || !slices.Contains(p.adding, f.broker) {
+	p := f.p
+	hasOnlyRemoteRecords := p.size <= 0 && p.turnover <= 0 && p.log.start != 0 && p.topic.isTiered()
+	if !hasOnlyRemoteRecords || !slices.Contains(p.adding, f.broker) {
 		return false
 	}
 	set := c.brokerSettings(c.byID[f.broker], state.SkipTieredConfig)

@@ -111,16 +111,19 @@ func (c *call) autoTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 
 func (c *call) manualTopic(t *kmsg.CreateTopicsRequestTopic) ([][]int32, error) {
 	if t.ReplicationFactor != -1 {
-		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but replication factor was not set to -1.")
+		return nil, refuse(kerr.InvalidRequest,
+			"A manual partition assignment was specified, but replication factor was not set to -1.")
 	}
 	if t.NumPartitions != -1 {
-		return nil, refuse(kerr.InvalidRequest, "A manual partition assignment was specified, but numPartitions was not set to -1.")
+		return nil, refuse(kerr.InvalidRequest,
+			"A manual partition assignment was specified, but numPartitions was not set to -1.")
 	}
 	lists := map[int32][]int32{}
 	rf := anyRF
 	for _, a := range t.ReplicaAssignment {
 		if _, twice := lists[a.Partition]; twice {
-			return nil, refuse(kerr.InvalidReplicaAssignment, "Found multiple manual partition assignments for partition %d", a.Partition)
+			return nil, refuse(kerr.InvalidReplicaAssignment,
+				"Found multiple manual partition assignments for partition %d", a.Partition)
 		}
 		if err := c.checkNewPartition(a.Partition, a.Replicas, rf); err != nil {
 			return nil, err
@@ -146,12 +149,15 @@ func (c *cluster) checkNewPartition(id int32, list []int32, rf int) error {
 	}
 	if !slices.ContainsFunc(list, c.alive) {
 		return refuse(kerr.InvalidReplicaAssignment,
-			"All brokers specified in the manual partition assignment for partition %d are fenced or in controlled shutdown.", id)
+			"All brokers specified in the manual partition assignment for partition %d "+
+				"are fenced or in controlled shutdown.", id)
 	}
 	return nil
 }
 
-func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic) {
+func (c *call) create(
+	t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validateOnly bool, out *kmsg.CreateTopicsResponseTopic,
+) {
 	made := &topic{overrides: map[string]string{}}
 	if !validateOnly {
 		made = c.addTopic(t.Topic)
@@ -172,7 +178,11 @@ func (c *call) create(t *kmsg.CreateTopicsRequestTopic, lists [][]int32, validat
 	out.NumPartitions = int32(len(lists))
 	out.ReplicationFactor = int16(len(lists[0]))
 	for _, e := range c.topicEntries(made, nil) {
-		out.Configs = append(out.Configs, kmsg.CreateTopicsResponseTopicConfig{Name: e.Name, Value: e.Value, Source: int8(e.Source)})
+		out.Configs = append(out.Configs, kmsg.CreateTopicsResponseTopicConfig{
+			Name:   e.Name,
+			Value:  e.Value,
+			Source: int8(e.Source),
+		})
 	}
 }
 
@@ -269,7 +279,8 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 	live := c.live()
 	switch {
 	case rf <= 0:
-		return nil, refuse(kerr.InvalidReplicationFactor, "Replication factor must be larger than 0, or -1 to use the default value.")
+		return nil, refuse(kerr.InvalidReplicationFactor,
+			"Replication factor must be larger than 0, or -1 to use the default value.")
 	case len(c.brokers) < rf:
 		return nil, refuse(kerr.InvalidReplicationFactor,
 			"Unable to replicate the partition %d time(s): The target replication factor of %d cannot be reached because only"+
@@ -285,7 +296,9 @@ func (c *cluster) autoAssign(t *topic, count, rf int) ([][]int32, error) {
 		inRack[b.rack]++
 	}
 	order := slices.Clone(live)
-	slices.SortStableFunc(order, func(a, b *broker) int { return cmp.Or(place[a]-place[b], strings.Compare(a.rack, b.rack)) })
+	slices.SortStableFunc(order, func(a, b *broker) int {
+		return cmp.Or(place[a]-place[b], strings.Compare(a.rack, b.rack))
+	})
 	for _, b := range c.brokers {
 		if b.fenced { // Fenced brokers are used only if there are too few live ones.
 			order = append(order, b)

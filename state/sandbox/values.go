@@ -111,7 +111,8 @@ func (c *cluster) valuesError(kind *state.ValueKind) error {
 var quotaParts = map[string]string{"user": state.QuotaPrincipal, "client-id": state.QuotaClientID, "ip": state.QuotaIP}
 
 func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.DescribeClientQuotasResponse) {
-	if resp.ErrorCode, resp.ErrorMessage = encodeError(c.valuesError(state.Quotas)); resp.ErrorCode != 0 {
+	resp.ErrorCode, resp.ErrorMessage = encodeError(c.valuesError(state.Quotas))
+	if resp.ErrorCode != 0 {
 		return
 	}
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
@@ -138,7 +139,8 @@ func describeQuotas(c *call, req *kmsg.DescribeClientQuotasRequest, resp *kmsg.D
 func matchesQuota(filter *kmsg.DescribeClientQuotasRequest, entity state.QuotaEntity) bool {
 	for _, wanted := range filter.Components {
 		name, has := entity[quotaParts[wanted.EntityType]]
-		isOther := wanted.MatchType == kmsg.QuotasMatchTypeExact && (name == nil || wanted.Match == nil || *name != *wanted.Match)
+		hasWantedName := name != nil && wanted.Match != nil && *name == *wanted.Match
+		isOther := wanted.MatchType == kmsg.QuotasMatchTypeExact && !hasWantedName
 		if !has || isOther || (wanted.MatchType == kmsg.QuotasMatchTypeDefault && name != nil) {
 			return false
 		}

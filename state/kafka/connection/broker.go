@@ -81,7 +81,14 @@ type Broker struct {
 // NewBroker returns the Broker at an address, without connecting. clusterID is "" for a bootstrap
 // address. The caller must Close it.
 func (d *Dialer) NewBroker(id state.BrokerID, address, clusterID string) *Broker {
-	b := &Broker{ID: id, Address: address, dialer: d, clusterID: clusterID, changed: make(chan struct{}), refuses: map[int16]bool{}}
+	b := &Broker{
+		ID:        id,
+		Address:   address,
+		dialer:    d,
+		clusterID: clusterID,
+		changed:   make(chan struct{}),
+		refuses:   map[int16]bool{},
+	}
 	b.lifetime, b.stop = context.WithCancel(context.Background())
 	return b
 }
@@ -209,7 +216,9 @@ func (b *Broker) Write(ctx context.Context, req kmsg.Request, timeout time.Durat
 
 // exchange sends a request on a connection, and reads the answer. It gives up if no byte arrives
 // within the timeout.
-func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+func (b *Broker) exchange(
+	ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration,
+) (kmsg.Response, error) {
 	req, err := c.versions.negotiate(req)
 	if err != nil {
 		return nil, err
@@ -229,7 +238,9 @@ func (b *Broker) exchange(ctx context.Context, c *conn, req kmsg.Request, timeou
 }
 
 // exchangeUnlessSilent is like exchange, but gives up as soon as the broker turns out to be silent.
-func (b *Broker) exchangeUnlessSilent(ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+func (b *Broker) exchangeUnlessSilent(
+	ctx context.Context, c *conn, req kmsg.Request, timeout time.Duration,
+) (kmsg.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	sent := time.Now()
@@ -292,8 +303,9 @@ func (b *Broker) acquire(ctx context.Context) (*conn, error) {
 		}
 		hasFailed := b.failure != nil && b.attempts > earlier
 		hasEnded := ctx.Err() != nil || b.lifetime.Err() != nil
+		hasNoConnection := b.busy+len(b.idle) == 0
 		switch last := len(b.idle) - 1; {
-		case b.silent, hasFailed && b.busy+len(b.idle) == 0, hasEnded && b.failure != nil:
+		case b.silent || (hasFailed && hasNoConnection) || (hasEnded && b.failure != nil):
 			return nil, b.unlessStopped(ctx, b.failure)
 		case hasEnded:
 			return nil, b.unlessStopped(ctx, b.noAnswer(state.CauseTimeout, errNoAnswerInTime))

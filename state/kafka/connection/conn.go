@@ -86,7 +86,8 @@ func (v Versions) negotiate(req kmsg.Request) (kmsg.Request, error) {
 	version := min(newestVersion(req), supported.MaxVersion)
 	if !ok || version < supported.MinVersion {
 		code := kerr.UnsupportedVersion
-		return nil, &state.Error{Code: code.Code, Name: code.Message, Message: "this cluster does not support " + kmsg.NameForKey(req.Key())}
+		message := "this cluster does not support " + kmsg.NameForKey(req.Key())
+		return nil, &state.Error{Code: code.Code, Name: code.Message, Message: message}
 	}
 	duplicate := reflect.New(reflect.TypeOf(req).Elem())
 	duplicate.Elem().Set(reflect.ValueOf(req).Elem())

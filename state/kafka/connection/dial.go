@@ -62,7 +62,9 @@ func (b *Broker) open(ctx context.Context, timeout time.Duration) (*conn, error)
 	return c, err
 }
 
-func (b *Broker) openWith(ctx context.Context, req *kmsg.ApiVersionsRequest, timeout time.Duration) (_ *conn, err error) {
+func (b *Broker) openWith(
+	ctx context.Context, req *kmsg.ApiVersionsRequest, timeout time.Duration,
+) (_ *conn, err error) {
 	began := time.Now()
 	defer func() { logDebug("connect", began, err, "address", b.Address) }()
 	tcp, err := b.dialer.connect(ctx, b.Address)

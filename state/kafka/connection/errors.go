@@ -30,7 +30,8 @@ var ErrClosed = errors.New("it closes the connection")
 
 var (
 	errNoAnswerInTime = errors.New("no answer in time")
-	errNoCertificate  = errors.New("this listener asks for a client certificate: set cert_file and key_file in the tls block")
+	errNoCertificate  = errors.New("this listener asks for a client certificate: " +
+		"set cert_file and key_file in the tls block")
 )
 
 // explainConnect returns why a TCP connection could not be opened.
@@ -54,11 +55,13 @@ func (d *Dialer) explainTLS(ctx context.Context, err error) (state.Cause, error)
 	case ctx.Err() != nil, isTimeout(err):
 		return d.explainFirstExchange(ctx, err, d.Timeout)
 	case errors.As(err, &otherName):
-		err = fmt.Errorf("its certificate is for another name (%w): use that address, or set server_name in the tls block", otherName)
+		err = fmt.Errorf("its certificate is for another name (%w): "+
+			"use that address, or set server_name in the tls block", otherName)
 	case errors.As(err, new(tls.RecordHeaderError)), isClosed(err):
 		err = errors.New("this listener does not use TLS: remove the tls block, or use the port with TLS")
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		err = errors.New("its certificate is from an unknown authority: set ca_file in the tls block to the authority's certificate")
+		err = errors.New("its certificate is from an unknown authority: " +
+			"set ca_file in the tls block to the authority's certificate")
 	default:
 		err = fmt.Errorf("the TLS handshake failed: %w", socketError(err))
 	}
@@ -85,11 +88,14 @@ func (d *Dialer) explainSASL(ctx context.Context, err error) (state.Cause, error
 	case authFailed && s.Mechanism == OAuthBearer:
 		err = &DeniedError{"it refuses our token (SASL OAUTHBEARER)"}
 	case authFailed && s.Mechanism == AWSMSKIAM:
-		err = &DeniedError{"it refuses the IAM signature for region " + s.Region + " (does the policy allow kafka-cluster:Connect?)"}
+		err = &DeniedError{"it refuses the IAM signature for region " + s.Region + "" +
+			" (does the policy allow kafka-cluster:Connect?)"}
 	case authFailed && s.Mechanism == GSSAPI:
-		err = &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: check the service name, and the broker's log", s.Kerberos.Principal)}
+		err = &DeniedError{fmt.Sprintf("it refuses the Kerberos ticket of %q: "+
+			"check the service name, and the broker's log", s.Kerberos.Principal)}
 	case authFailed:
-		err = &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)", s.Username, s.Mechanism)}
+		err = &DeniedError{fmt.Sprintf("authentication failed: it refuses user %q with this password (SASL %s)",
+			s.Username, s.Mechanism)}
 	case errors.Is(err, kafka.UnsupportedSASLMechanism):
 		err = &DeniedError{fmt.Sprintf("this listener does not offer SASL %s", s.Mechanism)}
 	}

@@ -104,7 +104,8 @@ func (s *SASL) scram(algorithm scram.Algorithm) (sasl.Mechanism, error) {
 	mechanism, err := scram.Mechanism(algorithm, s.Username, s.Password)
 	// The error is not passed on, because it quotes the password.
 	if err != nil {
-		return nil, errors.New("the username or the password has a character that SCRAM does not allow: check for a line break at its end")
+		return nil, errors.New("the username or the password has a character that SCRAM does not allow: " +
+			"check for a line break at its end")
 	}
 	return mechanism, nil
 }
@@ -181,14 +182,16 @@ func mskToken(region string, id AWSIdentity) func(context.Context) (string, erro
 		var problem string
 		switch {
 		case id.RoleARN != "":
-			token, _, err = signer.GenerateAuthTokenFromRoleWithExternalId(ctx, region, id.RoleARN, id.SessionName, id.ExternalID)
+			token, _, err = signer.GenerateAuthTokenFromRoleWithExternalId(
+				ctx, region, id.RoleARN, id.SessionName, id.ExternalID)
 			problem = "cannot assume the role of awsRoleArn (check that it trusts this process' AWS credentials)"
 		case id.Profile != "":
 			token, _, err = signer.GenerateAuthTokenFromProfile(ctx, region, id.Profile)
 			problem = "the profile of awsProfileName has no credentials (check the files in ~/.aws)"
 		default:
 			token, _, err = signer.GenerateAuthToken(ctx, region)
-			problem = "no AWS credentials found (set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role)"
+			problem = "no AWS credentials found " +
+				"(set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or run under a role)"
 		}
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", problem, err)
