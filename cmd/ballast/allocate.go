@@ -16,9 +16,10 @@ import (
 func allocateCommand() *cli.Command {
 	allocator := stringFlag("allocator", "compare with `ALLOCATOR`: striped (KRaft) or classic (ZooKeeper)")
 	return &cli.Command{
-		Name:      "allocate",
-		Usage:     "compare ballast's placement of partitions with Kafka's own",
-		UsageText: "ballast allocate -partitions N [flags] [-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
+		Name:  "allocate",
+		Usage: "compare ballast's placement of partitions with Kafka's own",
+		UsageText: "ballast allocate -partitions N [flags] " +
+			"[-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
 		Description: "Compares where Kafka and ballast would put a new topic or added partitions. ballast follows the\n" +
 			"placement rules in DIR. The command changes nothing. Kafka places replicas at random. To see a\n" +
 			"different random placement, use -seed, -start-index or -shift.\n\n" +
@@ -28,14 +29,17 @@ func allocateCommand() *cli.Command {
 		Flags: append([]cli.Flag{
 			stringFlag("topic", "add partitions to the topic `NAME` (default: a new topic)"),
 			intFlag("partitions", "give the topic `N` partitions in total (default: as declared)", 0),
-			between(1, math.MaxInt16, intFlag("replication-factor", "give each partition `N` replicas (default: as declared, else 3)", 0)),
+			between(1, math.MaxInt16,
+				intFlag("replication-factor", "give each partition `N` replicas (default: as declared, else 3)", 0)),
 			oneOf(withDefault(string(allocation.Striped), allocator), string(allocation.Striped), string(allocation.Classic)),
 			intFlag("seed", "use `N` as the random seed of striped (default: 0)", 0),
 			between(0, maxIndex,
-				intFlag("start-index", "start classic at broker index `N` (default: 0, or the first leader of an existing topic)", 0)),
+				intFlag("start-index",
+					"start classic at broker index `N` (default: 0, or the first leader of an existing topic)", 0)),
 			between(0, maxIndex,
 				intFlag("shift", "put the second replica of classic `N` brokers after the first (default: the start index)", 0)),
-			between(0, maxRequested, intFlag("draws", "try `N` random placements to show what to expect; 0 turns this off", 100)),
+			between(0, maxRequested,
+				intFlag("draws", "try `N` random placements to show what to expect; 0 turns this off", 100)),
 			jsonFlag(),
 			fullFlag(),
 		}, brokerFlags()...),
@@ -59,7 +63,8 @@ func runAllocate(c *cli.Context) error {
 	}
 	if given(c, "draws") && r.Allocator == allocation.Classic && snap.Topic(r.Topic.Name) != nil {
 		return fail("-draws has no effect on an existing topic with -allocator classic",
-			"For an existing topic, the classic allocator always starts at the leader of partition 0, so every draw would be the same. Leave out -draws.")
+			"For an existing topic, the classic allocator always starts at the leader of partition 0, "+
+				"so every draw would be the same. Leave out -draws.")
 	}
 	d := allocation.Make(r)
 	if err := printDocument(c, d, render.Allocation); err != nil {
@@ -143,7 +148,8 @@ func allocatedTopic(c *cli.Context, d *config.Desired, snap *state.Snapshot) (co
 		return t, fail(fmt.Sprintf("Topic %q already has %s", t.Name, phrase.Count(existing, "partition")),
 			"-partitions is the new total. Use a larger number.")
 	case added < 1, added > maxRequested:
-		return t, fail(fmt.Sprintf("Cannot place %d partitions", added), "Kafka accepts 1 to %d partitions in one request.", maxRequested)
+		return t, fail(fmt.Sprintf("Cannot place %d partitions", added),
+			"Kafka accepts 1 to %d partitions in one request.", maxRequested)
 	}
 	return t, nil
 }

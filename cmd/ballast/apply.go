@@ -26,7 +26,8 @@ func applyCommand() *cli.Command {
 		Name:      "apply",
 		Usage:     "change the cluster as planned",
 		UsageText: "ballast apply [flags] [DIR|PLAN_FILE]",
-		Description: "Plans, asks for confirmation and applies the plan. With a PLAN_FILE, it applies exactly that plan.\n\n" +
+		Description: "Plans, asks for confirmation and applies the plan. " +
+			"With a PLAN_FILE, it applies exactly that plan.\n\n" +
 			"With -changed, it applies the git commits that are new since the last such run, without asking. It\n" +
 			"exits with 3 if a change must wait for a later run, or conflicts with a manual change.\n\n" +
 			"After Ctrl-C, it starts nothing new and exits with 3. Moves in progress continue with their\n" +
@@ -43,10 +44,7 @@ func applyCommand() *cli.Command {
 			boolFlag("changed", "apply only what has changed in git since the last run with -changed"),
 			stringFlag("since", "start -changed from `COMMIT`, for its first run or after a force push"),
 			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…"),
-			withCheck(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none"), func(text string) error {
-				_, err := config.ParseThrottle(text)
-				return err
-			}),
+			withCheck(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none"), checkThrottle),
 			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`"),
 			hidden(floatFlag("speed", "run -sandbox at `X` times real speed (default: as fast as possible)", 0)),
 			hidden(linkFlag()),
@@ -55,14 +53,18 @@ func applyCommand() *cli.Command {
 			stringFlag("commit", "record `COMMIT` in the history (default: the one checked out in DIR)"),
 			stringFlag("report", "write the result to `FILE` as Markdown"),
 			timeLimitFlag("max-duration", "start only work that can finish within `TIME`, such as 5h, then exit with 3"),
-			listFlag("target",
-				"apply only `ADDRESS`, such as topic.NAME[:SETTING], team.NAME, broker.ID or balance; * matches any text (repeatable)"),
+			listFlag("target", "apply only "+targetUsage),
 			trafficFlag(),
 			fullFlag(),
 			quietFlag(),
 		),
 		Action: runApply,
 	}
+}
+
+func checkThrottle(text string) error {
+	_, err := config.ParseThrottle(text)
+	return err
 }
 
 // Tests replace these functions, so that package checker can watch runs and rehearsals.
@@ -220,7 +222,8 @@ func checkApplyFlags(c *cli.Context, file string) error {
 		return fail("-sandbox and -bootstrap cannot be used together", "A rehearsal runs on its own embedded cluster.")
 	case given(c, "traffic") && (c.Bool("resume") || file != ""):
 		return fail("-traffic cannot be used with -resume or a PLAN_FILE",
-			"This flag affects only planning, and the plan already exists. Leave out -traffic: apply takes its own measurements to set the throttle.")
+			"This flag affects only planning, and the plan already exists. "+
+				"Leave out -traffic: apply takes its own measurements to set the throttle.")
 	}
 	return nil
 }

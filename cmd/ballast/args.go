@@ -171,7 +171,8 @@ func hintOr(kind habits.Kind, word, guess string) string {
 
 // invalidValue matches the errors of the flag and cli libraries for an invalid
 // value on the command line or in an environment variable.
-var invalidValue = regexp.MustCompile(`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
+var invalidValue = regexp.MustCompile(
+	`(?s)^(invalid|could not parse) [a-z ]*("(?:[^"\\]|\\.)*") .*?for (?:flag )?-?([a-z-]+): `)
 
 // explainFlagError rewrites a usage error of the cli library, so that it says which flags and values are
 // valid.

@@ -32,7 +32,8 @@ func brokerSource(c *cli.Context) (source string, err error) {
 			continue
 		}
 		if source != "" {
-			return "", fail("-"+source+" and -"+name+" cannot be used together", "Both flags specify the brokers. Use one of them.")
+			return "", fail("-"+source+" and -"+name+" cannot be used together",
+				"Both flags specify the brokers. Use one of them.")
 		}
 		source = name
 	}
@@ -74,11 +75,13 @@ func readBrokers(c *cli.Context) (*config.Loaded, *state.Snapshot, error) {
 // assumedBrokers returns the empty cluster that -brokers and -racks describe. Its disk sizes are unknown.
 func assumedBrokers(c *cli.Context) (*state.Snapshot, error) {
 	if c.NArg() > 0 {
-		return nil, fail("-brokers cannot be used with a DIR", "With -brokers, ballast reads no configuration. Leave out %s.", strconv.Quote(c.Args().First()))
+		return nil, fail("-brokers cannot be used with a DIR",
+			"With -brokers, ballast reads no configuration. Leave out %s.", strconv.Quote(c.Args().First()))
 	}
 	for _, name := range []string{"var", "var-file"} {
 		if given(c, name) {
-			return nil, fail("-"+name+" has no effect with -brokers", "With -brokers, ballast reads no configuration. Leave out one of the two flags.")
+			return nil, fail("-"+name+" has no effect with -brokers",
+				"With -brokers, ballast reads no configuration. Leave out one of the two flags.")
 		}
 	}
 	snap, err := emptyCluster(c.Int("brokers"), c.Int("racks"))

@@ -44,9 +44,10 @@ func runCancel(c *cli.Context) error {
 	if err := confirmCancel(c, cluster); err != nil {
 		return err
 	}
-	result, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
+	cancel := func(ctx context.Context, env apply.Env) (apply.CancelResult, error) {
 		return apply.Cancel(ctx, withStopTimeout(env), c.Bool("all"))
-	})
+	}
+	result, err := runOn(c, cluster, onlyWarnings(c), cancel)
 	if err != nil {
 		return err
 	}
@@ -79,7 +80,8 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	dirMoves := plans.LogDirMovesInFlight(snap)
 	if len(moves)+len(dirMoves) == 0 {
 		if holder != nil || holderErr != nil || c.Duration("lock-timeout") > 0 {
-			return confirm(c, "No move is in progress. Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
+			return confirm(c, "No move is in progress. "+
+				"Stop the run that holds the lock, and cancel any moves that it starts in the meantime?")
 		}
 		return nil
 	}
@@ -97,14 +99,17 @@ func confirmCancel(c *cli.Context, cluster *workflow.Cluster) error {
 	}
 	fmt.Fprintln(c.App.ErrWriter)
 	if len(repairs) > 0 {
-		printNotice(c, "After the cancel, writes to %s keep failing, and the repair must copy everything again.", phrase.List("%s", repairs))
+		printNotice(c, "After the cancel, writes to %s keep failing, and the repair must copy everything again.",
+			phrase.List("%s", repairs))
 	}
 	return confirm(c, fmt.Sprintf("Cancel %d of these %d moves on %s?", chosen, len(moves)+len(dirMoves), cluster))
 }
 
 // listMoves shows the moves between brokers. It returns how many the command would cancel, and which of them repair
 // partitions that refuse writes.
-func listMoves(c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State) (chosen int, repairs []state.TopicPartition) {
+func listMoves(
+	c *cli.Context, moves []state.OngoingReassignment, snap *state.Snapshot, recorded *journal.State,
+) (chosen int, repairs []state.TopicPartition) {
 	minISR, inherited := snap.MinISRs(), recorded.InheritedCopies(snap)
 	for _, m := range moves {
 		p, target := snap.Partition(m.TopicPartition), state.Without(m.Replicas, m.Removing)

@@ -68,11 +68,12 @@ func runConsumers(c *cli.Context) error {
 // assignorsOf returns the values of -assignor. The result is nil without the flag, which means each group's
 // own assignor.
 func assignorsOf(c *cli.Context) (out []consumers.Assignor, err error) {
+	choices := []string{"range", "roundrobin", "sticky", "cooperative-sticky", "all"}
 	for _, name := range c.StringSlice("assignor") {
 		if name == "all" {
 			return consumers.Assignors, nil
 		}
-		if err := checkChoice("assignor", name, []string{"range", "roundrobin", "sticky", "cooperative-sticky", "all"}); err != nil {
+		if err := checkChoice("assignor", name, choices); err != nil {
 			return nil, err
 		}
 		out = append(out, consumers.Assignor(name))

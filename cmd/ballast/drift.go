@@ -15,6 +15,8 @@ import (
 )
 
 func driftCommand() *cli.Command {
+	include := stringFlag("include",
+		"with `transient`, also count temporary differences and unused throttles or cordons as drift")
 	return &cli.Command{
 		Name:  "drift",
 		Usage: "report differences between the cluster and its configuration",
@@ -29,7 +31,7 @@ func driftCommand() *cli.Command {
 		Flags: clusterFlags(
 			jsonFlag(),
 			stringFlag("metrics", "write Prometheus metrics to `FILE`"),
-			oneOf(stringFlag("include", "with `transient`, also count temporary differences and unused throttles or cordons as drift"), "transient"),
+			oneOf(include, "transient"),
 			targetFlag(),
 			trafficFlag(),
 			snapshotFlag(),
@@ -66,7 +68,8 @@ func runDrift(c *cli.Context) error {
 	case r.Errored || r.Drifted || othersCount:
 		return exit(exitChanges)
 	case c.String("include") != "" && r.MayHideTransient():
-		return fail("It is unknown whether there are temporary differences", "Parts of the cluster could not be read. See the warnings.")
+		return fail("It is unknown whether there are temporary differences",
+			"Parts of the cluster could not be read. See the warnings.")
 	}
 	return nil
 }

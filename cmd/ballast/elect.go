@@ -20,7 +20,8 @@ func electCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "elect",
 		Usage: "give partitions back to their preferred leaders",
-		Description: "Makes the preferred leader lead each partition again, if that replica is in sync. No data is copied.\n" +
+		Description: "Makes the preferred leader lead each partition again, if that replica is in sync. " +
+			"No data is copied.\n" +
 			"To limit the rate of elections, set `elections` in the apply block.\n\n" +
 			"Examples:\n" +
 			"  ballast elect prod\tall topics\n" +
@@ -68,7 +69,9 @@ func runElect(c *cli.Context) error {
 
 // confirmElections lists the partitions that are not led by their preferred leader, and asks for confirmation.
 // It returns how many preferred leaders can be elected.
-func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID) (int, error) {
+func confirmElections(
+	c *cli.Context, cluster *workflow.Cluster, snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
+) (int, error) {
 	electable, blocked, kept := render.Elections(snap, chosen, demoted)
 	if lines := slices.Concat(electable, blocked, kept); len(lines) > 0 {
 		printNotice(c, "%s", phrase.Lines(lines, 20))
@@ -88,5 +91,6 @@ func confirmElections(c *cli.Context, cluster *workflow.Cluster, snap *state.Sna
 		return len(electable), nil
 	}
 	fmt.Fprintln(c.App.ErrWriter)
-	return len(electable), confirm(c, fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), cluster))
+	question := fmt.Sprintf("Elect %s on %s?", phrase.Count(len(electable), "preferred leader"), cluster)
+	return len(electable), confirm(c, question)
 }

@@ -118,7 +118,8 @@ func checkChoice(flag, text string, valid []string) error {
 	if text == "" || slices.Contains(valid, text) {
 		return nil
 	}
-	return fail("Invalid -"+flag+" "+strconv.Quote(text), "%sUse %s.", phrase.DidYouMeanAs("%s", text, valid), english.WordSeries(valid, "or"))
+	return fail("Invalid -"+flag+" "+strconv.Quote(text),
+		"%sUse %s.", phrase.DidYouMeanAs("%s", text, valid), english.WordSeries(valid, "or"))
 }
 
 // between makes a flag accept only the numbers from least to most.
@@ -171,8 +172,12 @@ func jsonFlag() cli.Flag {
 
 func quietFlag() cli.Flag { return boolFlag("quiet", "show only warnings and the summary") }
 
+// targetUsage ends the help of -target in every command that has the flag.
+const targetUsage = "`ADDRESS`, such as topic.NAME[:SETTING], team.NAME, broker.ID or balance; " +
+	"* matches any text (repeatable)"
+
 func targetFlag() cli.Flag {
-	return listFlag("target", "plan only `ADDRESS`, such as topic.NAME[:SETTING], team.NAME, broker.ID or balance; * matches any text (repeatable)")
+	return listFlag("target", "plan only "+targetUsage)
 }
 
 func snapshotFlag() cli.Flag {
@@ -196,8 +201,8 @@ const (
 )
 
 func planFormatFlag() cli.Flag {
-	return oneOf(stringFlag("format", "print the plan as `FORMAT`: text, markdown (for a pull request), html (one page) or json"),
-		formatText, formatMarkdown, formatHTML, formatJSON)
+	const usage = "print the plan as `FORMAT`: text, markdown (for a pull request), html (one page) or json"
+	return oneOf(stringFlag("format", usage), formatText, formatMarkdown, formatHTML, formatJSON)
 }
 
 // formatOf returns the format that -format and -json ask for.
@@ -216,10 +221,13 @@ func splitList(list string) []string {
 	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 }
 
+// targetStart is a regular expression for the start of an address.
+var targetStart = strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern), "|")
+
 // nextTarget matches commas or spaces that are followed by the start of an address, such as "topic.", or by
 // the end of the text. A comma or a space alone does not end a target, because it can be part of a principal,
 // as in User:CN=app,OU=eu.
-var nextTarget = regexp.MustCompile(`[,\s]+(` + strings.Join(lists.Map(plans.TargetPrefixes(), prefixPattern), "|") + `|$)`)
+var nextTarget = regexp.MustCompile(`[,\s]+(` + targetStart + `|$)`)
 
 // prefixPattern returns the regular expression for one of plans.TargetPrefixes.
 func prefixPattern(prefix string) string {
@@ -249,11 +257,14 @@ func targets(c *cli.Context) []string {
 func checkSource(c *cli.Context) error {
 	switch {
 	case c.String("snapshot") != "" && given(c, "bootstrap"):
-		return fail("-snapshot and -bootstrap cannot be used together", "Use one of them: a snapshot replaces the live cluster.")
+		return fail("-snapshot and -bootstrap cannot be used together",
+			"Use one of them: a snapshot replaces the live cluster.")
 	case c.String("snapshot") != "" && given(c, "command-config"):
-		return fail("-snapshot and -command-config cannot be used together", "Use one of them: a snapshot replaces the live cluster.")
+		return fail("-snapshot and -command-config cannot be used together",
+			"Use one of them: a snapshot replaces the live cluster.")
 	case given(c, "max-snapshot-age") && c.String("snapshot") == "":
-		return fail("-max-snapshot-age needs -snapshot", "The age limit applies only to a snapshot file. Add -snapshot FILE, or leave out the limit.")
+		return fail("-max-snapshot-age needs -snapshot",
+			"The age limit applies only to a snapshot file. Add -snapshot FILE, or leave out the limit.")
 	}
 	return nil
 }
@@ -263,9 +274,11 @@ func commandConfigFlag() cli.Flag {
 }
 
 func localJournalFlag() cli.Flag {
-	return stringFlag("local-journal", "use a journal in `DIR` instead of the configured one; its lock works only on this machine")
+	return stringFlag("local-journal",
+		"use a journal in `DIR` instead of the configured one; its lock works only on this machine")
 }
 
 func trafficFlag() cli.Flag {
-	return stringFlag("traffic", "measure traffic over `PERIOD`: \"day\" (the last 24 hours), a duration such as 60s (a live sample), or \"none\"")
+	return stringFlag("traffic", "measure traffic over `PERIOD`: "+
+		`"day" (the last 24 hours), a duration such as 60s (a live sample), or "none"`)
 }

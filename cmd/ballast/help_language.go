@@ -54,7 +54,9 @@ func showWarning(c *cli.Context, code string) error {
 	off := map[diag.Switch]string{
 		diag.Never:      "It cannot be turned off.",
 		diag.Everywhere: "To turn it off:\n```\nignore_warning \"" + code + "\" {}\n```",
-		diag.ByTopic:    "To turn off this warning for some topics:\n```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
+		diag.ByTopic: "To turn off this warning for some topics:\n" +
+			"```\nignore_warning \"" + code + "\" { topics = [\"NAME\"] }\n```",
 	}
-	return render.Reference(c.App.Writer, "Warning "+code, docs.Warning(code)+"\n\n"+off[diag.Lookup(code).Off], helpOptions(c.App.Writer))
+	text := docs.Warning(code) + "\n\n" + off[diag.Lookup(code).Off]
+	return render.Reference(c.App.Writer, "Warning "+code, text, helpOptions(c.App.Writer))
 }

@@ -52,9 +52,11 @@ func runImport(c *cli.Context) error {
 		Separator: c.String("separator"),
 	}
 	if o.Update && (given(c, "separator") || given(c, "internal")) {
-		return fail("-update cannot be used with -separator or -internal", "-update adds no topics. To add topics, run import again without -update.")
+		return fail("-update cannot be used with -separator or -internal",
+			"-update adds no topics. To add topics, run import again without -update.")
 	}
-	r, err := workflow.Import(c.Context, optionsOf(c, pathArgument(c)), o, func(path string) { fmt.Fprintln(c.App.Writer, phrase.Safe(path)) })
+	printPath := func(path string) { fmt.Fprintln(c.App.Writer, phrase.Safe(path)) }
+	r, err := workflow.Import(c.Context, optionsOf(c, pathArgument(c)), o, printPath)
 	if err != nil {
 		return err
 	}

@@ -34,12 +34,14 @@ func runInit(c *cli.Context) error {
 	fmt.Fprintln(c.App.Writer, phrase.Safe(result.File))
 	in := invocationOf(c.App)
 	if !in.Options.Connect.SpecifiesCluster() {
-		printNotice(c, "You did not pass -bootstrap, so the new file assumes a three-broker cluster at localhost:9092. Check the bootstrap address and the defaults block.")
+		printNotice(c, "You did not pass -bootstrap, so the new file assumes a three-broker cluster at localhost:9092. "+
+			"Check the bootstrap address and the defaults block.")
 	}
 	in.Options.Connect = workflow.ConnectFlags{} // The new file has these settings.
 	printNotice(c, "Next: declare topics in that file, then run `%s`.", in.Suggest("plan"))
 	if result.Topics > 0 {
-		printNotice(c, "To declare the cluster's %s, run `%s`.", phrase.Count(result.Topics, "existing topic"), in.Suggest("import"))
+		printNotice(c, "To declare the cluster's %s, run `%s`.",
+			phrase.Count(result.Topics, "existing topic"), in.Suggest("import"))
 	}
 	return nil
 }

@@ -50,7 +50,8 @@ func saveMemoryInLargeRun(next func(event.Event)) func(event.Event) {
 	const largeHeap, percent = 250 << 20, 15
 	check := func() {
 		var memory runtime.MemStats
-		if runtime.ReadMemStats(&memory); tunesGarbageCollection && memory.HeapSys > largeHeap {
+		runtime.ReadMemStats(&memory)
+		if tunesGarbageCollection && memory.HeapSys > largeHeap {
 			debug.SetGCPercent(percent)
 		}
 	}
@@ -68,7 +69,8 @@ func commands() []*cli.Command {
 	return slices.Concat(
 		category("Configure", initCommand(), importCommand(), fmtCommand(), validateCommand()),
 		category("Plan and apply", planCommand(), showCommand(), applyCommand()),
-		category("Inspect", statusCommand(), topicsCommand(), checkCommand(), historyCommand(), driftCommand(), consumersCommand()),
+		category("Inspect", statusCommand(), topicsCommand(), checkCommand(), historyCommand(),
+			driftCommand(), consumersCommand()),
 		category("Recover", pauseCommand(), unpauseCommand(), cancelCommand(), electCommand(), throttleCommand()),
 		category("Tools", snapshotCommand(), sandboxCommand(), sizeCommand(), allocateCommand(), reassignmentCommand(),
 			completionCommand(), versionCommand(), helpCommand()),
@@ -84,9 +86,10 @@ func category(name string, commands ...*cli.Command) []*cli.Command {
 
 func newApp() *cli.App {
 	app := &cli.App{
-		Name:      "ballast",
-		Usage:     "plan and apply changes to Kafka topics, ACLs and brokers",
-		UsageText: "ballast COMMAND [flags] [DIR]\n\nDIR has the configuration in *.hcl files. It defaults to the current directory.",
+		Name:  "ballast",
+		Usage: "plan and apply changes to Kafka topics, ACLs and brokers",
+		UsageText: "ballast COMMAND [flags] [DIR]\n\n" +
+			"DIR has the configuration in *.hcl files. It defaults to the current directory.",
 		Description: "`ballast help COMMAND` shows examples and flags. With -full, it also lists flags meant for testing.\n" +
 			"`ballast help topic` explains a block, and `ballast help language` lists all blocks.\n\n" +
 			"Every flag can also be set by an environment variable, such as BALLAST_LOCK_TIMEOUT for -lock-timeout.\n" +

@@ -47,7 +47,10 @@ func optionsOf(c *cli.Context, dir string) workflow.Options {
 			VarFiles: c.StringSlice("var-file"),
 			Env:      os.LookupEnv,
 		},
-		Connect:        workflow.ConnectFlags{Bootstrap: splitList(c.String("bootstrap")), CommandConfig: c.String("command-config")},
+		Connect: workflow.ConnectFlags{
+			Bootstrap:     splitList(c.String("bootstrap")),
+			CommandConfig: c.String("command-config"),
+		},
 		LocalJournal:   c.String("local-journal"),
 		LockSession:    lockSession,
 		Snapshot:       c.String("snapshot"),

@@ -64,7 +64,8 @@ func runPause(c *cli.Context) error {
 		return apply.Pause(ctx, withStopTimeout(env), length, c.String("reason"))
 	})
 	if err != nil && lacksController {
-		return fail("The pause is not recorded", "Repeat this command when a controller answers. The attempt ended with: %v", err)
+		return fail("The pause is not recorded",
+			"Repeat this command when a controller answers. The attempt ended with: %v", err)
 	}
 	if err != nil {
 		return err
@@ -101,9 +102,10 @@ func runUnpause(c *cli.Context) error {
 		return err
 	}
 	defer cluster.Close()
-	result, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) (apply.UnpauseResult, error) {
+	unpause := func(ctx context.Context, env apply.Env) (apply.UnpauseResult, error) {
 		return apply.Unpause(ctx, withStopTimeout(env))
-	})
+	}
+	result, err := runOn(c, cluster, onlyWarnings(c), unpause)
 	if err != nil {
 		return err
 	}

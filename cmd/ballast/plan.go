@@ -54,8 +54,9 @@ func planCommand() *cli.Command {
 
 func runPlan(c *cli.Context) error {
 	out := c.String("out")
-	if err := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c), checkWhatIf(c)); err != nil {
-		return err
+	flagErrors := errors.Join(files.Plan.Check(out), checkSource(c), checkBase(c), checkExplain(c), checkWhatIf(c))
+	if flagErrors != nil {
+		return flagErrors
 	}
 	o := optionsOf(c, pathArgument(c))
 	var planned workflow.Planned
@@ -72,7 +73,8 @@ func runPlan(c *cli.Context) error {
 		planned.Plan.Config.Dir = o.Dir
 	}
 	if planned.Snapshot != nil {
-		if err := files.Plan.Write(c.App.Writer, out, func(w io.Writer) error { return writePlan(w, planned.Plan) }); err != nil {
+		write := func(w io.Writer) error { return writePlan(w, planned.Plan) }
+		if err := files.Plan.Write(c.App.Writer, out, write); err != nil {
 			return err
 		}
 	}
@@ -92,13 +94,21 @@ func runPlan(c *cli.Context) error {
 	} else if out != "" {
 		printNotice(c, "\nNo plan was made, so %s was not written.", strconv.Quote(out))
 	}
+	return planExit(c, planned.Plan)
+}
+
+// planExit returns the error that gives the plan command its exit code, or nil for 0.
+func planExit(c *cli.Context, p *plans.Plan) error {
 	switch {
-	case planned.Plan.Errored:
+	case p.Errored:
 		return exit(exitError)
-	case c.Bool("detailed-exitcode") && (!planned.Plan.Empty() || len(planned.Plan.ReviewedKeys()) > 0 || planned.Plan.LeavesLostReplicas()):
+	case !c.Bool("detailed-exitcode"):
+		return nil
+	case !p.Empty() || len(p.ReviewedKeys()) > 0 || p.LeavesLostReplicas():
 		return exit(exitChanges)
-	case c.Bool("detailed-exitcode") && slices.ContainsFunc(planned.Plan.Diagnostics, plans.HidesDifferences):
-		return fail("It is unknown whether there are changes", "Some declarations could not be compared with the cluster. See the warnings.")
+	case slices.ContainsFunc(p.Diagnostics, plans.HidesDifferences):
+		return fail("It is unknown whether there are changes",
+			"Some declarations could not be compared with the cluster. See the warnings.")
 	}
 	return nil
 }
@@ -204,7 +214,8 @@ func printPlan(c *cli.Context, p *plans.Plan, o layout.Options) error {
 // checkBase refuses -base with -target, which would review only a part of a pull request.
 func checkBase(c *cli.Context) error {
 	if c.String("base") != "" && len(targets(c)) > 0 {
-		return fail("-base and -target cannot be used together", "A review must show everything that the merge will apply. Leave out one of the two flags.")
+		return fail("-base and -target cannot be used together",
+			"A review must show everything that the merge will apply. Leave out one of the two flags.")
 	}
 	return nil
 }

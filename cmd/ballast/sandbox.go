@@ -54,7 +54,8 @@ func behaviorNames() (text string) {
 }
 
 func linkFlag() cli.Flag {
-	const usage = "give each embedded broker a network link of `RATE`, such as 125MB/s (default: 10 Gbit/s, or more if needed)"
+	const usage = "give each embedded broker a network link of `RATE`, such as 125MB/s " +
+		"(default: 10 Gbit/s, or more if needed)"
 	return withCheck(stringFlag("link", usage), func(text string) error {
 		rate, err := units.ParseRate(text)
 		if err == nil && rate == 0 {

@@ -25,7 +25,8 @@ var brokenPipes = make(chan os.Signal, 1)
 
 // runOn runs a command of package apply on a cluster, and shows its events.
 func runOn[T any](
-	c *cli.Context, cluster *workflow.Cluster, o render.EventOptions, do func(ctx context.Context, env apply.Env) (T, error),
+	c *cli.Context, cluster *workflow.Cluster, o render.EventOptions,
+	do func(ctx context.Context, env apply.Env) (T, error),
 ) (T, error) {
 	events := render.NewEvents(c.App.ErrWriter, o)
 	env := apply.Env{
@@ -41,7 +42,9 @@ func runOn[T any](
 
 // runInterruptibly calls a function that changes a cluster. The first signal ends c.Context, which closes
 // Env.Stop, so that the run starts nothing new. The second signal cancels the function's context.
-func runInterruptibly[T any](c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error)) (result T, err error) {
+func runInterruptibly[T any](
+	c *cli.Context, events *render.Events, do func(ctx context.Context) (T, error),
+) (result T, err error) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context))
 	defer cancel()
 	signals := make(chan os.Signal, 2)

@@ -16,9 +16,10 @@ import (
 
 func sizeCommand() *cli.Command {
 	return &cli.Command{
-		Name:      "size",
-		Usage:     "calculate how many partitions a throughput needs",
-		UsageText: "ballast size -throughput RATE [flags] [-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
+		Name:  "size",
+		Usage: "calculate how many partitions a throughput needs",
+		UsageText: "ballast size -throughput RATE [flags] " +
+			"[-snapshot FILE | -brokers N -racks N | -bootstrap HOST:PORT,…] [DIR]",
 		Description: "Also checks that the topic fits the brokers' limits for replicas, network and disk, even if one\n" +
 			"broker fails. Exits with 1 if a limit is exceeded. To measure how much one partition can handle, use\n" +
 			"kafka-producer-perf-test and kafka-consumer-perf-test.\n\n" +
@@ -32,15 +33,18 @@ func sizeCommand() *cli.Command {
 			between(0, sizing.MaxPartitions, intFlag("consumer-groups", "expect `N` consumer groups that read everything", 1)),
 			between(0, sizing.MaxPartitions,
 				intFlag("consumers", "expect `N` members in the largest group (default: as many as needed)", 0)),
-			stringFlag("topic", "size the existing topic `NAME`, without going below its current partition count (default: a new topic)"),
+			stringFlag("topic", "size the existing topic `NAME`, without going below its current partition count "+
+				"(default: a new topic)"),
 			between(1, sizing.MaxReplicationFactor,
 				intFlag("replication-factor", "give each partition `N` replicas (default: as declared or as now, else 3)", 0)),
 			durationFlag("retention", "keep records for `TIME` (default: 7d, like Kafka)"),
 			floatFlag("growth", "leave room for the throughput to grow by `FACTOR`", 1),
 			between(1, sizing.MaxPartitions,
-				intFlag("multiple", "round up to a multiple of `N` (default: the number of brokers, or of racks for a small topic)", 0)),
+				intFlag("multiple", "round up to a multiple of `N` "+
+					"(default: the number of brokers, or of racks for a small topic)", 0)),
 			between(1, math.MaxInt32, intFlag("max-replicas", "allow up to `N` replicas per broker", sizing.DefaultMaxReplicas)),
-			rateFlag("broker-network", "check against a network capacity of `RATE` per broker and direction, such as 1250MB/s", ""),
+			rateFlag("broker-network",
+				"check against a network capacity of `RATE` per broker and direction, such as 1250MB/s", ""),
 			between(0, sizing.MaxHeadroom, intFlag("headroom", "keep `PERCENT` of the network free", 20)),
 			jsonFlag(),
 			fullFlag(),
@@ -90,7 +94,8 @@ func sizingInput(c *cli.Context) (in sizing.Input, err error) {
 	case c.String("throughput") == "":
 		return in, fail("-throughput is missing", "Use a rate such as 200MB/s. Usage: %s", c.Command.UsageText)
 	case given(c, "headroom") && c.String("broker-network") == "":
-		return in, fail("-headroom needs -broker-network", "The headroom is a percentage of the rate that you pass with -broker-network.")
+		return in, fail("-headroom needs -broker-network",
+			"The headroom is a percentage of the rate that you pass with -broker-network.")
 	case !(growth >= 1 && growth <= sizing.MaxGrowth):
 		return in, fail("Invalid -growth", "Use a number from 1 to %d, such as 1.5 for 50 %% growth.", sizing.MaxGrowth)
 	case retention < time.Second:

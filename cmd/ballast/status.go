@@ -84,7 +84,8 @@ func runStatus(c *cli.Context) error {
 // savedStatus prints the status of the file of -snapshot.
 func savedStatus(c *cli.Context, o workflow.Options) error {
 	if c.Bool("watch") {
-		return fail("-watch and -snapshot cannot be used together", "A snapshot does not change. Leave out one of the two flags.")
+		return fail("-watch and -snapshot cannot be used together",
+			"A snapshot does not change. Leave out one of the two flags.")
 	}
 	r, err := workflow.SavedStatus(c.Context, o)
 	if err != nil {

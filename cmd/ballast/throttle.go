@@ -27,7 +27,8 @@ func throttleCommand() *cli.Command {
 		Flags: writeFlags(),
 		Before: func(c *cli.Context) error {
 			if c.Args().First() != "clear" || c.NArg() > 2 {
-				return fail("`ballast throttle` needs the subcommand `clear`", "Usage: %s\nTo list throttles: ballast status -full", c.Command.UsageText)
+				return fail("`ballast throttle` needs the subcommand `clear`",
+					"Usage: %s\nTo list throttles: ballast status -full", c.Command.UsageText)
 			}
 			return nil
 		},
@@ -50,14 +51,16 @@ func runThrottle(c *cli.Context) error {
 
 // clearThrottles removes the throttles that the user chooses.
 func clearThrottles(c *cli.Context, cluster *workflow.Cluster) error {
-	removed, err := runOn(c, cluster, onlyWarnings(c), func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
-		return apply.ClearThrottles(ctx, env, func(t temporary.Throttle) (bool, error) {
-			if c.Bool("auto-approve") {
-				return true, nil
-			}
-			return ask(c, "Remove "+t.Name+" = "+render.ThrottleValue(t.Name, t.Value)+" from "+render.Resource(t.Resource)+"?")
-		})
-	})
+	shouldRemove := func(t temporary.Throttle) (bool, error) {
+		if c.Bool("auto-approve") {
+			return true, nil
+		}
+		return ask(c, "Remove "+t.Name+" = "+render.ThrottleValue(t.Name, t.Value)+" from "+render.Resource(t.Resource)+"?")
+	}
+	remove := func(ctx context.Context, env apply.Env) ([]temporary.Throttle, error) {
+		return apply.ClearThrottles(ctx, env, shouldRemove)
+	}
+	removed, err := runOn(c, cluster, onlyWarnings(c), remove)
 	if err != nil && len(removed) == 0 {
 		return err
 	}

@@ -16,7 +16,8 @@ func topicsCommand() *cli.Command {
 	return &cli.Command{
 		Name:  "topics",
 		Usage: "list topics with their size, traffic and users, or describe one",
-		Description: "It lists the consumer groups with committed offsets, and the principals that ACLs allow to write or read.\n\n" +
+		Description: "It lists the consumer groups with committed offsets, " +
+			"and the principals that ACLs allow to write or read.\n\n" +
 			"Examples:\n" +
 			"  ballast topics -topic orders prod\tits partitions and configs\n" +
 			"  ballast topics -topic 'orders.*' prod\twho uses these topics?\n" +

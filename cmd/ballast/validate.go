@@ -69,7 +69,8 @@ func validSentence(d *config.Desired, team string) string {
 		valid += " for cluster " + phrase.Quote(d.Cluster.Name)
 	}
 	if team == "" {
-		return fmt.Sprintf("The configuration is %s: %s in %s.", valid, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file"))
+		return fmt.Sprintf("The configuration is %s: %s in %s.",
+			valid, phrase.Count(len(d.Topics), "topic"), phrase.Count(len(d.Files), "file"))
 	}
 	own := lists.Filter(d.Topics, func(t config.Topic) bool { return d.TeamOf(t.Name) == team })
 	return fmt.Sprintf("The files of team %q are %s: %s.", team, valid, phrase.Count(len(own), "topic"))

@@ -152,7 +152,8 @@ func writeFigures(t *layout.Writer, d *allocation.Document) {
 	if x := d.Draws; x != nil {
 		t.Wrapped("", fmt.Sprintf("Kafka spread the leaders evenly in %s of %s. "+
 			"In those placements, the highest leader count on a broker was %s, and the highest replica count was %s.",
-			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "random placement"), rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
+			humanize.Comma(int64(x.EvenLeaders)), phrase.Count(x.Count, "random placement"),
+			rangeWords(&x.MostLeaders), rangeWords(&x.MostReplicas)))
 		t.Blank()
 	}
 }

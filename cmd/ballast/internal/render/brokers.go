@@ -179,7 +179,9 @@ func brokerTable(list []plans.Broker) (t layout.Table) {
 	}
 	add(layout.Left("leaders"), func(b row) any { return arrowInt(b.Before.Leaders, b.After.Leaders) })
 	if anyRow(func(b row) bool { return b.Before.Bytes+b.After.Bytes > 0 }) {
-		add(layout.Left("data").Optional(2), func(b row) any { return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes)) })
+		add(layout.Left("data").Optional(2), func(b row) any {
+			return arrow(phrase.Bytes(b.Before.Bytes), phrase.Bytes(b.After.Bytes))
+		})
 	}
 	if anyRow(func(b row) bool { return b.Peak.Bytes > max(b.Before.Bytes, b.After.Bytes) }) {
 		add(layout.Right("peak").Optional(4), func(b row) any { return phrase.Bytes(b.Peak.Bytes) })
@@ -264,7 +266,9 @@ func usageNote(usages []state.Usage) string {
 		return ""
 	}
 	showsEstimate := func(u state.Usage) bool {
-		return slices.ContainsFunc(measures, func(m measure) bool { return strings.HasPrefix(m.text(u), approximately(true)) })
+		return slices.ContainsFunc(measures, func(m measure) bool {
+			return strings.HasPrefix(m.text(u), approximately(true))
+		})
 	}
 	return trafficNote(usages[known].Seconds, slices.ContainsFunc(usages, showsEstimate))
 }

@@ -62,7 +62,8 @@ func writeLeaderChanges(t *layout.Writer, changes []check.LeaderChange) {
 	if len(changes) == 0 {
 		return
 	}
-	busiest := slices.SortedStableFunc(slices.Values(changes), func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) })
+	mostLeadersFirst := func(a, b check.LeaderChange) int { return cmp.Compare(b.After, a.After) }
+	busiest := slices.SortedStableFunc(slices.Values(changes), mostLeadersFirst)
 	n := t.ShownCount(len(busiest), layout.FoldItems)
 	type row = check.LeaderChange
 	var rows layout.Table

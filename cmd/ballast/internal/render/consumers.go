@@ -93,7 +93,8 @@ func writeGroup(t *layout.Writer, g *consumers.Group) {
 	if g.Error == "" {
 		parts = append(parts, phrase.Count(len(g.Members), "member"))
 	}
-	t.Line("%s", t.Paint(layout.Bold, strings.TrimSuffix("Group "+strconv.Quote(g.Group)+": "+strings.Join(parts, ", "), ": ")))
+	title := strings.TrimSuffix("Group "+strconv.Quote(g.Group)+": "+strings.Join(parts, ", "), ": ")
+	t.Line("%s", t.Paint(layout.Bold, title))
 	if g.Error != "" {
 		t.Wrapped("  ", "Cannot read this group: "+g.Error+".")
 		return
@@ -134,7 +135,10 @@ func writeForecast(t *layout.Writer, g *consumers.Group, f *consumers.Forecast) 
 	if len(f.Moved) > 0 {
 		colour = layout.Yellow
 	}
-	changes := NonEmpty(CountIfAny("%s", len(f.Added), "new partition"), CountIfAny("%s removed", len(f.Gone), "partition"))
+	changes := NonEmpty(
+		CountIfAny("%s", len(f.Added), "new partition"),
+		CountIfAny("%s removed", len(f.Gone), "partition"),
+	)
 	moves := english.Plural(len(f.Moved), "partition moves", "partitions move") + " to another member"
 	t.Painted(colour, "  ", "  ", strings.Join(append([]string{moves}, changes...), ", ")+".")
 	switch {

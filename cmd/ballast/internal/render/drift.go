@@ -26,7 +26,8 @@ func Drift(w io.Writer, r *drift.Report, o layout.Options) error {
 			writeNotice(t, n)
 		}
 		temporary := drift.Summarize(r.Transient, t.ShownCount(len(r.Transient), layout.FoldItems))
-		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", lists.Filter(temporary, drift.Item.IsOutage), layout.Red)
+		outages := lists.Filter(temporary, drift.Item.IsOutage)
+		writeDifferences(t, "Outages (for their causes, run "+t.Mention(phrase.StatusCommand)+")", outages, layout.Red)
 		urgent, standing := r.SplitWarnings()
 		writeBriefNotices(t, urgent)
 		writeDifferences(t, "Differences", r.Durable, layout.Yellow)
@@ -52,7 +53,8 @@ func writeStandingRisks(t *layout.Writer, list []diag.Diagnostic) {
 		writeBriefNotices(t, list)
 		return
 	}
-	line := "Not shown: " + phrase.Count(len(diag.Group(list)), "warning") + " unrelated to drift. See " + t.Mention(phrase.StatusCommand)
+	warnings := phrase.Count(len(diag.Group(list)), "warning")
+	line := "Not shown: " + warnings + " unrelated to drift. See " + t.Mention(phrase.StatusCommand)
 	if slices.ContainsFunc(list, func(d diag.Diagnostic) bool { return diag.Needs(d.Code)&diag.ACLs != 0 }) {
 		line += ". To see the warnings about ACLs as well, use -full" // status reads no ACLs.
 	}
@@ -166,7 +168,8 @@ func writeOpenChanges(t *layout.Writer, title string, open []drift.OpenChange) {
 	t.Line("%s", title)
 	n := t.ShownCount(len(open), layout.FoldTopics)
 	for _, c := range open[:n] {
-		t.Line("  %s, %s for %s: %s", t.Paint(layout.Yellow, c.Words()), c.Cause, formatSeconds(max(1, c.AgeSeconds)), phrase.JoinLines(c.Reason))
+		age := formatSeconds(max(1, c.AgeSeconds))
+		t.Line("  %s, %s for %s: %s", t.Paint(layout.Yellow, c.Words()), c.Cause, age, phrase.JoinLines(c.Reason))
 		if c.Target != "" {
 			t.Command("    Change its declaration, or apply it", phrase.ApplyCommand.With("-target", c.Target))
 		}

@@ -11,7 +11,9 @@ import (
 // Elections returns a line for each partition of the chosen topics that is not led by its preferred leader.
 // The first list has the partitions whose preferred leader can be elected now. The second has those that
 // must wait, each with the reason. The third has those whose preferred leader is demoted, by leaders = false.
-func Elections(snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID) (electable, blocked, kept []string) {
+func Elections(
+	snap *state.Snapshot, chosen map[string]bool, demoted []state.BrokerID,
+) (electable, blocked, kept []string) {
 	for _, t := range snap.Topics {
 		if !chosen[t.Name] {
 			continue

@@ -137,7 +137,8 @@ func (v *Events) showsRoutine(e event.Event) bool {
 	case v.Bar && e.Batch == nil:
 		return false
 	}
-	if v.routine++; v.routine == routineLines+1 {
+	v.routine++
+	if v.routine == routineLines+1 {
 		v.line(e.At, layout.Dim, "From here on, only progress and exceptions are shown; -full shows every move")
 	}
 	return v.routine <= routineLines
@@ -177,7 +178,8 @@ func (v *Events) waiting(e event.Event) (message, blockers string) {
 	if gates := lists.SortedUnique(lists.Map(e.Blockers, func(b event.Blocker) string { return b.Gate })); len(gates) > 0 {
 		message += " at " + phrase.NounAndList("gate", "%s", gates)
 	}
-	return fmt.Sprintf("%s: %s of at most %s", message, formatSeconds(int64(e.Waited)), formatSeconds(int64(e.Timeout))), blockers
+	waited, timeout := formatSeconds(int64(e.Waited)), formatSeconds(int64(e.Timeout))
+	return fmt.Sprintf("%s: %s of at most %s", message, waited, timeout), blockers
 }
 
 // writeBlockers writes each reason to wait once, with the partitions that it affects and the advice for it.
@@ -272,7 +274,8 @@ func barWords(p *event.Progress, width int) string {
 	if p.Left >= 0 && p.MovesDone < p.Moves {
 		parts = append(parts, formatSeconds(max(int64(p.Left), 1))+" left")
 	}
-	parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s", p.Reason(), fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move")))
+	moves := fmt.Sprintf("%d of %s", p.MovesDone, phrase.Count(p.Moves, "move"))
+	parts = append(parts, phrase.Bytes(int64(p.Rate))+"/s", p.Reason(), moves)
 	if p.Bytes > 0 {
 		parts = append(parts, phrase.Bytes(p.BytesDone)+" of "+phrase.Bytes(p.Bytes))
 	}

@@ -40,7 +40,8 @@ func writeRun(t *layout.Writer, r journal.Run) {
 		result += ", took " + elapsed(r.Ended.Sub(r.Started).Seconds())
 	}
 	who := quoteIfNeeded(r.User) + " on " + quoteIfNeeded(r.Host)
-	t.Line("%s  %s by %s: %s", r.Started.UTC().Format(time.RFC3339), r.Command, who, t.Paint(resultColours[r.Result], result))
+	started := r.Started.UTC().Format(time.RFC3339)
+	t.Line("%s  %s by %s: %s", started, r.Command, who, t.Paint(resultColours[r.Result], result))
 	if r.Reason != "" {
 		t.Wrapped("  reason:  ", r.Reason)
 	}

@@ -40,10 +40,14 @@ func planLogDirs(p *plans.Plan) []layout.TitledTable {
 				continue
 			}
 			used := arrow(phrase.Bytes(d.UsedBefore), phrase.Bytes(d.UsedAfter))
-			dirs.Add(int32(b.ID), d.Path, used, arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes)))
+			percent := arrow(percentUsed(d.UsedBefore, d.TotalBytes), percentUsed(d.UsedAfter, d.TotalBytes))
+			dirs.Add(int32(b.ID), d.Path, used, percent)
 		}
 	}
-	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: "Log dirs", Table: dirs})
+	return layout.WithRows(
+		layout.TitledTable{Title: "Moves between log dirs", Table: moves},
+		layout.TitledTable{Title: "Log dirs", Table: dirs},
+	)
 }
 
 // brokersWithChangedLogDirs returns the brokers whose log dirs a plan fills or empties. If their table is too long to
@@ -78,9 +82,8 @@ func logDirWork(p *plans.Plan) []string {
 	if len(p.LogDirMoves) == 0 {
 		return nil
 	}
-	return []string{
-		fmt.Sprintf("moves %s (%s) between log dirs", phrase.Count(len(p.LogDirMoves), "replica"), phrase.Bytes(p.LogDirBytes())),
-	}
+	replicas := phrase.Count(len(p.LogDirMoves), "replica")
+	return []string{fmt.Sprintf("moves %s (%s) between log dirs", replicas, phrase.Bytes(p.LogDirBytes()))}
 }
 
 // brokerDir is a log dir with its broker.
@@ -153,7 +156,10 @@ func statusLogDirs(r *status.Report, o layout.Options) []layout.TitledTable {
 			dirs.Add(int32(d.broker), d.Path, *d.Replicas, sizeWords(d.UsableBytes), percentUsed(d.used()), d.state())
 		}
 	}
-	return layout.WithRows(layout.TitledTable{Title: "Moves between log dirs", Table: moves}, layout.TitledTable{Title: title, Table: dirs})
+	return layout.WithRows(
+		layout.TitledTable{Title: "Moves between log dirs", Table: moves},
+		layout.TitledTable{Title: title, Table: dirs},
+	)
 }
 
 // LogDirMoveWords describes a move between log dirs.

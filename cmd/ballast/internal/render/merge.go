@@ -86,7 +86,8 @@ func keyLines(o layout.Options, keys []plans.KeyChange) []changeLine {
 		text := shorten(phrase.OneLine(line), maxDiffLine)
 		lines = append(lines, changeLine{text: text, keys: alike, isCut: text != line})
 		if k.Conflict != "" {
-			lines = append(lines, changeLine{text: shorten(phrase.OneLine("!   likely conflict: in the snapshot, "+k.Conflict), maxDiffLine)})
+			conflict := phrase.OneLine("!   likely conflict: in the snapshot, " + k.Conflict)
+			lines = append(lines, changeLine{text: shorten(conflict, maxDiffLine)})
 		}
 	}
 	return lines
@@ -159,6 +160,15 @@ func shownKeys(p *plans.Plan) []plans.KeyChange {
 	})
 }
 
+// markStyles has the style of a line of changes by its first character.
+var markStyles = map[byte]layout.Style{
+	'+': layout.Green,
+	'-': layout.Red,
+	'!': layout.Yellow,
+	'~': layout.Plain,
+	' ': layout.Dim,
+}
+
 func writeReviewedKeys(t *layout.Writer, p *plans.Plan) {
 	keys := shownKeys(p)
 	if len(keys) == 0 {
@@ -167,8 +177,7 @@ func writeReviewedKeys(t *layout.Writer, p *plans.Plan) {
 	t.Line("%s", t.Paint(layout.Bold, "This merge changes:"))
 	t.Blank()
 	for _, line := range keyLines(t.Options, keys) {
-		t.Line("  %s", t.Paint(map[byte]layout.Style{'+': layout.Green, '-': layout.Red, '!': layout.Yellow, '~': layout.Plain,
-			' ': layout.Dim}[line.text[0]], line.text))
+		t.Line("  %s", t.Paint(markStyles[line.text[0]], line.text))
 	}
 	t.Blank()
 }

@@ -17,7 +17,8 @@ import (
 
 // allNotices returns the diagnostics of a plan, the most severe first.
 func allNotices(p *plans.Plan) []diag.Diagnostic {
-	return slices.SortedStableFunc(slices.Values(p.Diagnostics), func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) })
+	byRank := func(a, b diag.Diagnostic) int { return cmp.Compare(noticeRank(a), noticeRank(b)) }
+	return slices.SortedStableFunc(slices.Values(p.Diagnostics), byRank)
 }
 
 // noticesByTopic returns the diagnostics of a plan for each topic.
@@ -35,8 +36,20 @@ func notices(p *plans.Plan) []diag.Diagnostic { return MergeSimilar(allNotices(p
 // noticeRank returns the position of a notice in the sort order. Among notices with the same label, an incomplete
 // repair comes first, and then the notices that describe a change.
 func noticeRank(d diag.Diagnostic) int {
-	isFirst := []bool{d.Code == plans.RepairIncomplete, d.Effect != "", true}
-	return len(isFirst)*slices.Index(noticeWords, noticeWord(d)) + slices.Index(isFirst, true)
+	const (
+		incompleteRepair = iota
+		describesChange
+		other
+		ranksPerLabel
+	)
+	rank := other
+	switch {
+	case d.Code == plans.RepairIncomplete:
+		rank = incompleteRepair
+	case d.Effect != "":
+		rank = describesChange
+	}
+	return ranksPerLabel*slices.Index(noticeWords, noticeWord(d)) + rank
 }
 
 // severityClass returns "error", "loss" or "warning" for a notice. The HTML page uses the result as a CSS
@@ -93,7 +106,8 @@ func writeNotice(t *layout.Writer, d diag.Diagnostic) {
 	if d.Severity == diag.SeverityError {
 		colour = layout.Red
 	}
-	t.Painted(layout.Plain, t.Paint(colour, noticeWord(d)+": "), "  ", d.Summary+sourceSuffix(d.File, d.Line)+codeSuffix(d))
+	label := t.Paint(colour, noticeWord(d)+": ")
+	t.Painted(layout.Plain, label, "  ", d.Summary+sourceSuffix(d.File, d.Line)+codeSuffix(d))
 	if d.Detail != "" {
 		t.Wrapped("  ", d.Detail)
 	}

@@ -30,7 +30,9 @@ func sortedChanges(changes []plans.Change) []plans.Change {
 	for i, c := range changes {
 		order[i] = ranked{index: i, rank: changeRank(c), bytes: c.HeldBytes + copiedBytes(c.Assignments)}
 	}
-	slices.SortStableFunc(order, func(a, b ranked) int { return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.bytes, a.bytes)) })
+	slices.SortStableFunc(order, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(b.bytes, a.bytes))
+	})
 	out := make([]plans.Change, len(order))
 	for i, r := range order {
 		out[i] = changes[r.index]

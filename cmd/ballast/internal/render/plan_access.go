@@ -111,10 +111,18 @@ func accessTable(p *plans.Plan) layout.Table {
 	rows := layout.NewTable(layout.Left("change"), layout.Left("principal"), layout.Left("access"))
 	grants, revocations := plans.ChangedACLs(p.Access)
 	for _, acl := range revocations {
-		rows.Add(map[bool]string{false: "revoke", true: "widen: remove"}[acl.Deny], acl.Principal, acl.String())
+		change := "revoke"
+		if acl.Deny {
+			change = "widen: remove"
+		}
+		rows.Add(change, acl.Principal, acl.String())
 	}
 	for _, acl := range grants {
-		rows.Add(map[bool]string{false: "grant", true: "restrict: add"}[acl.Deny], acl.Principal, acl.String())
+		change := "grant"
+		if acl.Deny {
+			change = "restrict: add"
+		}
+		rows.Add(change, acl.Principal, acl.String())
 	}
 	return rows
 }

@@ -43,8 +43,8 @@ func costFacts(p *plans.Plan, isFull bool) (out []layout.Fact) {
 		add("Takeover", words)
 	}
 	if n := reorderings(p); n > 0 {
-		add("Order", fmt.Sprintf("The followers of %s are reordered. Their order decides which broker leads after a failure. "+
-			"This copies no data", phrase.Count(n, "partition")))
+		add("Order", fmt.Sprintf("The followers of %s are reordered. "+
+			"Their order decides which broker leads after a failure. This copies no data", phrase.Count(n, "partition")))
 	}
 	if p.Balance != nil && len(p.Balance.Measures) > 0 {
 		add("Balance", balanceWords(p.Balance))
@@ -112,7 +112,8 @@ func handoverWords(p *plans.Plan) string {
 	if early == 0 {
 		return ""
 	}
-	words := ". " + english.Plural(early, "leaves before its copy", "leave before their copies") + ", so that more brokers send"
+	leave := english.Plural(early, "leaves before its copy", "leave before their copies")
+	words := ". " + leave + ", so that more brokers send"
 	if twice > 0 {
 		words += "; " + english.Plural(twice, "of them moves", "of them move") + " again afterwards"
 	}
@@ -163,16 +164,19 @@ func takeoverWords(p *plans.Plan) string {
 		}
 	}
 	if len(retargeted) > 0 {
-		sentences = append(sentences, fmt.Sprintf("Apply changes the target of %s of an earlier run, and keeps what was copied: %s. "+
-			"Such a move cannot be cancelled", phrase.Count(len(retargeted), "move"), phrase.List("%s", retargeted)))
+		sentence := fmt.Sprintf("Apply changes the target of %s of an earlier run, and keeps what was copied: %s. "+
+			"Such a move cannot be cancelled", phrase.Count(len(retargeted), "move"), phrase.List("%s", retargeted))
+		sentences = append(sentences, sentence)
 	}
 	if len(replaced) > 0 {
-		sentences = append(sentences, fmt.Sprintf("Apply cancels and replaces %s of an earlier run, and discards what was copied: %s",
-			phrase.Count(len(replaced), "move"), phrase.List("%s", replaced)))
+		sentence := fmt.Sprintf("Apply cancels and replaces %s of an earlier run, and discards what was copied: %s",
+			phrase.Count(len(replaced), "move"), phrase.List("%s", replaced))
+		sentences = append(sentences, sentence)
 	}
 	for _, b := range p.Brokers {
 		if b.LiftsCordon && b.Cordons == nil {
-			sentences = append(sentences, fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID))
+			sentence := fmt.Sprintf("Apply lifts the cordon of broker %d while leaders move, and then restores it", b.ID)
+			sentences = append(sentences, sentence)
 		}
 	}
 	return strings.Join(sentences, ". ")
@@ -246,7 +250,8 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 	case e.UnknownSizes > 0 && e.Bytes == 0:
 		return "unknown, since the sizes of partitions are not known"
 	case e.UnknownSizes > 0:
-		s = fmt.Sprintf("at least %s (the sizes of %s are not known)", formatSeconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
+		s = fmt.Sprintf("at least %s (the sizes of %s are not known)",
+			formatSeconds(e.Seconds), phrase.Count(e.UnknownSizes, "partition"))
 	}
 	switch {
 	case e.Bytes == 0:
@@ -259,7 +264,8 @@ func timeWords(e plans.Estimate, a config.Apply) string {
 		s += fmt.Sprintf("; broker %d is the busiest", *e.BottleneckBroker)
 	}
 	if e.WriteRate > 0 {
-		s += fmt.Sprintf(". The new replicas must also keep up with the %s that producers write to these partitions", perSecond(e.WriteRate))
+		s += fmt.Sprintf(". The new replicas must also keep up with the %s that producers write to these partitions",
+			perSecond(e.WriteRate))
 	}
 	if e.RestoredSeconds > 0 {
 		s += fmt.Sprintf(". Rebuilding the lost replicas takes %s", formatSeconds(e.RestoredSeconds))
@@ -283,7 +289,8 @@ func limitWords(limit plans.Limit, a config.Apply) string {
 	case plans.LimitThrottle:
 		what = "the throttle on the busiest broker"
 	case plans.LimitElections:
-		what = fmt.Sprintf("the pace of elections, %d every %s", a.Elections.Count, phrase.Round(a.Elections.Every.Duration()))
+		every := phrase.Round(a.Elections.Every.Duration())
+		what = fmt.Sprintf("the pace of elections, %d every %s", a.Elections.Count, every)
 	case plans.LimitMovesPerBroker:
 		what = phrase.Count(a.MaxMovesPerBroker, "move") + " at a time per broker"
 	case plans.LimitBatchPartitions:
@@ -309,8 +316,9 @@ func writableWords(e plans.Estimate) string {
 	if e.UnknownSizes > 0 {
 		about = "at least"
 	}
+	partitions := english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse")
 	return fmt.Sprintf("Apply first repairs %s writes with acks=all. Writes work again after %s %s",
-		english.Plural(e.Unwritable, "partition that refuses", "partitions that refuse"), about, formatSeconds(e.WritableSeconds))
+		partitions, about, formatSeconds(e.WritableSeconds))
 }
 
 // copiesWords says how many replicas a plan copies. The proven minimum covers only the placement rules, so it
@@ -334,7 +342,8 @@ func balanceWords(b *plans.Balance) string {
 		change := arrow(fmt.Sprintf("%.0f", m.BeforePercent), fmt.Sprintf("%.0f", m.AfterPercent))
 		parts = append(parts, fmt.Sprintf("%s %s %%", m.Measure.Words(), change))
 	}
-	words := fmt.Sprintf("Largest deviation of a broker from its even share (tolerance %g %%): %s", b.TolerancePercent, strings.Join(parts, ", "))
+	words := fmt.Sprintf("Largest deviation of a broker from its even share (tolerance %g %%): %s",
+		b.TolerancePercent, strings.Join(parts, ", "))
 	if names := negligibleMeasures(b); len(names) > 0 {
 		words += ". The remaining amounts are too small to balance: " + strings.Join(names, ", ")
 	}

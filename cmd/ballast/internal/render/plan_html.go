@@ -53,7 +53,13 @@ func planData(p *plans.Plan) *pageData {
 	d := newPageData(list)
 	byTopic := noticesByTopic(p)
 	for _, c := range sortedChanges(withoutReorderings(p.Changes)) {
-		t := pageTopic{Name: phrase.OneLine(c.Topic), Action: c.Action, Words: changeWords(c), Loss: deletesData(c), Values: changedSettings(c)}
+		t := pageTopic{
+			Name:   phrase.OneLine(c.Topic),
+			Action: c.Action,
+			Words:  changeWords(c),
+			Loss:   deletesData(c),
+			Values: changedSettings(c),
+		}
 		for _, n := range byTopic[c.Topic] {
 			t.Notices = append(t.Notices, topicNotice{Loss: n.Kind() == diag.Loss, Text: n.Message()})
 		}

@@ -77,7 +77,8 @@ func originLine(p *plans.Plan) string {
 	format, args := "%s", []any{p.Tool}
 	if p.Config.Digest != "" {
 		format += ", plan %s, configuration %s of %s"
-		args = append(args, layout.Code(p.Digest), layout.Code(p.Config.Digest), truncateMessage(layout.Options{}.List(p.Config.Files)))
+		files := truncateMessage(layout.Options{}.List(p.Config.Files))
+		args = append(args, layout.Code(p.Digest), layout.Code(p.Config.Digest), files)
 	}
 	if p.Cluster.TakenAt != "" {
 		format += ", cluster %s as of %s"
@@ -113,7 +114,8 @@ func (b *markdown) notices(list []diag.Similar) {
 			b.folded = true
 			break
 		}
-		text := truncateTo(maxMessageLength*len(d.Codes()), d.Summary+sourceSuffix(d.File, d.Line)+codeSuffix(d.Diagnostic)+". "+d.FullDetail())
+		title := d.Summary + sourceSuffix(d.File, d.Line) + codeSuffix(d.Diagnostic)
+		text := truncateTo(maxMessageLength*len(d.Codes()), title+". "+d.FullDetail())
 		if len(d.Others) > 0 {
 			text += "\n" + truncateMessage(othersSentence(d))
 		}
@@ -140,7 +142,8 @@ func (b *markdown) overview(p *plans.Plan) {
 			break
 		}
 		names := namesWithSizes(g, func(name string) string { return string(layout.Code(shorten(name, 100))) })
-		b.line("| %s | %s | %s |", verbs[g[0].Action], layout.Raw(layout.Options{}.List(names)), truncateMessage(changeWords(g...)))
+		topics := layout.Raw(layout.Options{}.List(names))
+		b.line("| %s | %s | %s |", verbs[g[0].Action], topics, truncateMessage(changeWords(g...)))
 	}
 	if n := onlyReordered(p); n > 0 {
 		b.line("| change | %s | only the order of followers |", more(n, "topic"))

@@ -79,7 +79,9 @@ func outsideWords(p *plans.Plan, o layout.Options) string {
 	if len(found) == 0 {
 		return ""
 	}
-	return "Outside the scope of this plan, and left alone: " + strings.Join(found, " and ") + ". For details: " + o.Complete(diag.Remedy{Command: phrase.DriftCommand}).Command.String()
+	command := o.Complete(diag.Remedy{Command: phrase.DriftCommand}).Command
+	return "Outside the scope of this plan, and left alone: " + strings.Join(found, " and ") +
+		". For details: " + command.String()
 }
 
 // writeReview writes the blocks and the settings that a pull request changes. It writes nothing for other
@@ -113,7 +115,8 @@ func planTitle(p *plans.Plan) string {
 	if conflicts := lists.Filter(keys, func(k plans.KeyChange) bool { return k.Conflict != "" }); len(conflicts) > 0 {
 		parts = append(parts, "has "+phrase.Count(len(conflicts), "likely conflict"))
 	}
-	if slices.ContainsFunc(p.Brokers, func(b plans.Broker) bool { return b.BytesIn > 0 && valueOr(b.Peak.DiskPercent, 0) >= 100 }) {
+	fillsDisk := func(b plans.Broker) bool { return b.BytesIn > 0 && valueOr(b.Peak.DiskPercent, 0) >= 100 }
+	if slices.ContainsFunc(p.Brokers, fillsDisk) {
 		parts = append(parts, "fills a disk")
 	}
 	if p.LeavesLostReplicas() {

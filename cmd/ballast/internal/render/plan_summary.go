@@ -47,7 +47,8 @@ func summary(p *plans.Plan, withWork bool) string {
 	case len(shownKeys(p)) > 0 && p.Cluster.TakenAt == "":
 		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + "."
 	case len(shownKeys(p)) > 0:
-		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") + ". The cluster already matched when it was read."
+		line = "Plan: change " + phrase.Count(len(shownKeys(p)), "setting") +
+			". The cluster already matched when it was read."
 	case len(changedBlocks(p)) > 0:
 		line = "Plan: " + blockWords(changedBlocks(p)) + ". The cluster does not change."
 	case len(p.Steps) > 0 && len(p.InFlight) > 0:
@@ -77,7 +78,8 @@ func outlook(p *plans.Plan) string {
 	case p.Errored:
 		return " Left out because of errors: " + phrase.List("%s", p.LeftOut()) + "."
 	case p.IsIncomplete():
-		return " Apply cannot make all the declared changes to " + phrase.List("%s", lists.Map(p.UnmetAddresses(), plans.Address.Words)) + "."
+		unmet := lists.Map(p.UnmetAddresses(), plans.Address.Words)
+		return " Apply cannot make all the declared changes to " + phrase.List("%s", unmet) + "."
 	}
 	return ""
 }

@@ -198,7 +198,8 @@ func writeAssignments(t *layout.Writer, c plans.Change) {
 	}
 	t.Table("      ", rows)
 	if rest := len(c.Assignments) - n; rest > 0 {
-		t.Line("      … %s%s; use -full to see all", more(rest, "partition"), sizeSuffix(copiedBytes(c.Assignments)-copiedBytes(shown)))
+		restBytes := copiedBytes(c.Assignments) - copiedBytes(shown)
+		t.Line("      … %s%s; use -full to see all", more(rest, "partition"), sizeSuffix(restBytes))
 	}
 }
 
@@ -222,7 +223,8 @@ func writeInFlight(t *layout.Writer, moves []plans.InFlight) {
 	t.Line("Moves already in progress:")
 	n := t.ShownCount(len(moves), layout.FoldItems)
 	for _, m := range moves[:n] {
-		t.Line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), moveChange(m.Adding, m.Removing), Initiator(m.Ours))
+		change := moveChange(m.Adding, m.Removing)
+		t.Line("  %s: %s (started by %s)", partitionName(m.Topic, m.Partition), change, Initiator(m.Ours))
 	}
 	t.Folded("  ", len(moves)-n, "move")
 	t.Blank()

@@ -66,7 +66,8 @@ func writeBatches(t *layout.Writer, r apply.Result) {
 		return
 	}
 	if b := r.Batches; len(b.Gates) > 0 {
-		t.Wrapped("", english.Plural(b.Count, "batch", "batches")+" passed these gates: "+gateWords(b.Gates, r.Plan.Apply)+".")
+		batches := english.Plural(b.Count, "batch", "batches")
+		t.Wrapped("", batches+" passed these gates: "+gateWords(b.Gates, r.Plan.Apply)+".")
 	}
 	for _, gate := range slices.Sorted(maps.Keys(r.Waits)) {
 		t.Line("Waited up to %s at gate %s.", formatSeconds(int64(r.Waits[gate])), gate)
@@ -91,7 +92,8 @@ func writeVerdict(t *layout.Writer, r apply.Result) {
 func verifiedWords(v apply.Verified) string {
 	var sentences []string
 	if v.Partitions > 0 {
-		sentences = append(sentences, phrase.Count(v.Partitions, "partition")+english.PluralWord(v.Partitions, " is", " are")+" as planned and in sync.")
+		verb := english.PluralWord(v.Partitions, " is", " are")
+		sentences = append(sentences, phrase.Count(v.Partitions, "partition")+verb+" as planned and in sync.")
 	}
 	if n := v.Topics + v.Settings + v.ACLs + v.LogDirMoves; n > 0 {
 		others := NonEmpty(CountIfAny("%s", v.Topics, "topic"), CountIfAny("%s", v.Settings, "setting"),
@@ -196,7 +198,8 @@ func writeStopped(t *layout.Writer, r apply.Result) {
 		t.Wrapped("  ", "Moves between log dirs that continue: "+moves)
 	}
 	if n := len(r.Throttles); n > 0 {
-		t.Line("  %s until the run is resumed or cancelled.", english.Plural(n, "throttle config stays", "throttle configs stay"))
+		t.Line("  %s until the run is resumed or cancelled.",
+			english.Plural(n, "throttle config stays", "throttle configs stay"))
 	}
 	writeHeldMinISR(t, r.HeldMinISR)
 	writeNotStarted(t, r.Left)
@@ -325,7 +328,8 @@ func CancelResult(w io.Writer, r apply.CancelResult, o layout.Options) error {
 		t.Wrapped("", fmt.Sprintf("Cancelled %s%s and restored %s.",
 			phrase.Count(len(r.Canceled), "move"), names, phrase.Count(len(r.Restored), "throttle config")))
 		if len(r.Repairs) > 0 {
-			t.Wrapped("", fmt.Sprintf("The repair of %s continues, because writes fail without it. -all cancels that, too.", t.List(partitionNames(r.Repairs))))
+			t.Wrapped("", fmt.Sprintf("The repair of %s continues, because writes fail without it. -all cancels that, too.",
+				t.List(partitionNames(r.Repairs))))
 		}
 		if n := len(r.Throttles); n > 0 {
 			t.Wrapped("", english.Plural(n, "throttle config stays", "throttle configs stay")+
@@ -373,7 +377,7 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 	switch {
 	case r.Exit == apply.ExitStopped && !r.Finished:
 		title = "Stopped part way"
-	case r.Exit == apply.ExitStopped, r.Exit == apply.ExitDone && failed != nil:
+	case r.Exit == apply.ExitStopped || (r.Exit == apply.ExitDone && failed != nil):
 		title = "Applied in part"
 	case failed != nil:
 		title = "Refused: nothing was written"
@@ -386,8 +390,9 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 	var b, result bytes.Buffer
 	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
 	if p != nil && p.Cluster.ID != "" {
+		name, id := layout.EscapeMarkdown(p.Cluster.Name), layout.EscapeMarkdown(p.Cluster.ID)
 		fmt.Fprintf(&b, "Plan %s of cluster %s (%s): %s\n\n",
-			layout.Code(p.Digest), layout.EscapeMarkdown(p.Cluster.Name), layout.EscapeMarkdown(p.Cluster.ID), layout.EscapeMarkdown(Changes(p)))
+			layout.Code(p.Digest), name, id, layout.EscapeMarkdown(Changes(p)))
 	}
 	if failed != nil {
 		result.WriteString(phrase.Safe(diag.Text(failed.Error(), lists.Map(diag.RemediesOf(failed), o.Complete))) + "\n\n")

@@ -129,7 +129,8 @@ func changedRules(k *plans.KeyChange) (words []string) {
 	before, after := ruleAttributes(k.Before), ruleAttributes(k.After)
 	for _, name := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(before)), maps.Keys(after))) {
 		if before[name] != after[name] {
-			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")))
+			from, to := cmp.Or(before[name], "unset"), cmp.Or(after[name], "unset")
+			words = append(words, fmt.Sprintf("%s.%s: %s -> %s", k.Field, name, from, to))
 		}
 	}
 	return words

@@ -42,7 +42,8 @@ func Size(w io.Writer, r *sizing.Report, o layout.Options) error {
 // writeSizeNotes writes the assumptions behind the figures.
 func writeSizeNotes(t *layout.Writer, r *sizing.Report) {
 	if r.Brokers > 1 {
-		t.Wrapped("- ", "The column 'one dead' shows the highest load after a broker fails and the others take over its replicas.")
+		t.Wrapped("- ", "The column 'one dead' shows the highest load "+
+			"after a broker fails and the others take over its replicas.")
 	}
 	for _, c := range r.Checks {
 		if c.Code == "network_in" && c.Unchecked == "" {
@@ -90,13 +91,14 @@ func writeNeeds(t *layout.Writer, r *sizing.Report) {
 
 // multipleWords returns a suffix that says why the number of partitions was rounded up, or "".
 func multipleWords(r *sizing.Report) string {
+	const evenLeaders = ": a multiple of the %s, so that each leads the same number of partitions"
 	switch r.MultipleOf {
 	case sizing.OfBrokers:
-		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number of partitions", phrase.Count(r.Multiple, "broker"))
+		return fmt.Sprintf(evenLeaders, phrase.Count(r.Multiple, "broker"))
 	case sizing.OfWeights:
 		return fmt.Sprintf(": a multiple of %d, the sum of the broker weights, so that each leads its share", r.Multiple)
 	case sizing.OfRacks:
-		return fmt.Sprintf(": a multiple of the %s, so that each leads the same number of partitions", phrase.Count(r.Multiple, "rack"))
+		return fmt.Sprintf(evenLeaders, phrase.Count(r.Multiple, "rack"))
 	case sizing.OfGiven:
 		return fmt.Sprintf(": a multiple of %d, as asked", r.Multiple)
 	case sizing.OfNothing:

@@ -80,14 +80,17 @@ func writeCauses(t *layout.Writer, d *status.Report) {
 		writeNotice(t, cause)
 	}
 	if symptoms := lists.Filter(d.Findings, isSymptom); len(symptoms) > 0 && !t.Full {
-		t.Wrapped("", strings.Join(lists.Map(symptoms, func(s diag.Diagnostic) string { return s.Summary + ". " }), "")+"Use -full to list them.")
+		sentences := lists.Map(symptoms, func(s diag.Diagnostic) string { return s.Summary + ". " })
+		t.Wrapped("", strings.Join(sentences, "")+"Use -full to list them.")
 		t.Blank()
 	}
 }
 
 // isSymptom reports whether a finding only counts unhealthy partitions, and has no remedy of its own.
 func isSymptom(d diag.Diagnostic) bool {
-	codes := []string{findings.Offline, findings.UnderMinISR, findings.AtMinISR, findings.UnderReplicated, findings.NotPreferred}
+	codes := []string{
+		findings.Offline, findings.UnderMinISR, findings.AtMinISR, findings.UnderReplicated, findings.NotPreferred,
+	}
 	return slices.Contains(codes, d.Code) && d.Remedies == nil
 }
 
@@ -103,7 +106,9 @@ func writeProgress(t *layout.Writer, d *status.Report) {
 func statusNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	unread := d.UnexpectedUnread()
 	if d.Causes > 0 && d.Findings[0].Code == findings.NoController.Code {
-		unread = slices.DeleteFunc(unread, func(u state.Unread) bool { return u.What == state.PartReassignments || u.What == state.PartQuorum })
+		unread = slices.DeleteFunc(unread, func(u state.Unread) bool {
+			return u.What == state.PartReassignments || u.What == state.PartQuorum
+		})
 	}
 	return slices.Concat(
 		findingNotices(d, o),
@@ -128,7 +133,8 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 		out = append(out, newNotice(diag.SeverityWarning, summary, o.List(partitionNames(behind))))
 	}
 	if brokers := p.Pace.AtLowestRate; len(brokers) > 0 {
-		out = append(out, newNotice(diag.SeverityWarning, "The write delay of "+phrase.Brokers(brokers)+" keeps copies at the lowest rate",
+		summary := "The write delay of " + phrase.Brokers(brokers) + " keeps copies at the lowest rate"
+		out = append(out, newNotice(diag.SeverityWarning, summary,
 			"Check the load, the network and the disks. To copy faster anyway, raise max_write_delay."))
 	}
 	return out
@@ -138,7 +144,8 @@ func paceNotices(p *status.Progress, o layout.Options) (out []diag.Diagnostic) {
 // partitions.
 func findingNotices(d *status.Report, o layout.Options) []diag.Diagnostic {
 	if !o.Full {
-		return MergeSimilar(lists.Filter(d.Findings[d.Causes:], func(f diag.Diagnostic) bool { return d.Causes == 0 || !isSymptom(f) }))
+		isShown := func(f diag.Diagnostic) bool { return d.Causes == 0 || !isSymptom(f) }
+		return MergeSimilar(lists.Filter(d.Findings[d.Causes:], isShown))
 	}
 	partitions := map[string][]state.TopicPartition{
 		findings.Offline:         d.Offline,
@@ -219,8 +226,10 @@ func partitionLoads(list []status.PartitionLoad) (t layout.Table) {
 	layout.AddColumn(&t, list, layout.Left("partition"), func(p row) any { return partitionName(p.Topic, p.Partition) })
 	layout.AddColumn(&t, list, layout.Right("size"), func(p row) any { return sizeWords(p.Bytes) })
 	if slices.ContainsFunc(list, func(p row) bool { return p.WriteRate != nil }) {
-		layout.AddColumn(&t, list, layout.Right("writes"), func(p row) any { return rateOrUnknown(p.WriteRate, p.Approximate) })
-		layout.AddColumn(&t, list, layout.Right("reads"), func(p row) any { return rateOrUnknown(p.ReadRate, p.Approximate) })
+		writes := func(p row) any { return rateOrUnknown(p.WriteRate, p.Approximate) }
+		reads := func(p row) any { return rateOrUnknown(p.ReadRate, p.Approximate) }
+		layout.AddColumn(&t, list, layout.Right("writes"), writes)
+		layout.AddColumn(&t, list, layout.Right("reads"), reads)
 	}
 	layout.AddColumn(&t, list, layout.Right("leader").Optional(1), func(p row) any { return leaderName(p.Leader) })
 	return t
@@ -288,7 +297,8 @@ func writeMoves(t *layout.Writer, moves []status.Move) {
 	t.Table("  ", rows)
 	t.Folded("  ", len(moves)-n, "move")
 	if slices.ContainsFunc(moves[:n], hasIdleCopy) {
-		t.Wrapped("  ", "Throttled copies advance in bursts, so 0 B/s for some seconds is normal. To follow them, add -watch.")
+		t.Wrapped("  ", "Throttled copies advance in bursts, so 0 B/s for some seconds is normal. "+
+			"To follow them, add -watch.")
 	}
 	t.Blank()
 }

@@ -38,7 +38,8 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 		} else if len(r.Topics) > 0 {
 			notes = append(notes, NonEmpty(trafficNote(r.TrafficSeconds, sum.Approximate))...)
 		}
-		for _, note := range append(notes, NonEmpty(CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic"))...) {
+		leftOut := CountIfAny("Left out: %s whose traffic is not known for the whole period.", r.Unmeasured, "topic")
+		for _, note := range append(notes, NonEmpty(leftOut)...) {
 			t.Wrapped("", note)
 		}
 		line := phrase.Count(len(r.Topics), "topic") + ", " + phrase.Count(sum.Partitions, "partition")
@@ -51,8 +52,8 @@ func Topics(w io.Writer, r *topics.Report, o layout.Options) error {
 
 // writeTopicDetails writes the partitions and configs of one topic, and where it is declared.
 func writeTopicDetails(t *layout.Writer, d *topics.Details) {
-	rows := layout.NewTable(layout.Right("partition"), layout.Right("leader"), layout.Left("replicas"), layout.Left("in sync"),
-		layout.Right("size"), layout.Left(""))
+	rows := layout.NewTable(layout.Right("partition"), layout.Right("leader"), layout.Left("replicas"),
+		layout.Left("in sync"), layout.Right("size"), layout.Left(""))
 	for _, p := range d.Partitions {
 		var notes []string
 		if behind := state.Without(p.Replicas, slices.Concat(p.ISR, p.Adding)); len(behind) > 0 {
@@ -61,7 +62,8 @@ func writeTopicDetails(t *layout.Writer, d *topics.Details) {
 		if len(p.Adding)+len(p.Removing) > 0 {
 			notes = append(notes, "a move "+moveChange(p.Adding, p.Removing))
 		}
-		rows.Add(p.ID, leaderName(p.Leader), fmt.Sprint(p.Replicas), fmt.Sprint(p.ISR), sizeWords(p.Bytes), strings.Join(notes, "; "))
+		rows.Add(p.ID, leaderName(p.Leader), fmt.Sprint(p.Replicas), fmt.Sprint(p.ISR),
+			sizeWords(p.Bytes), strings.Join(notes, "; "))
 	}
 	t.Table("", rows)
 	t.Blank()
@@ -91,17 +93,25 @@ func topicTable(o layout.Options, list []topics.Topic) (t layout.Table, notes []
 		}
 	}
 	add(layout.Left("topic"), nil, func(r row) any { return quoteIfNeeded(r.Name) })
-	add(layout.Left("team").Optional(1), func(r row) bool { return r.Team != "" }, func(r row) any { return quoteIfNeeded(r.Team) })
+	add(layout.Left("team").Optional(1),
+		func(r row) bool { return r.Team != "" },
+		func(r row) any { return quoteIfNeeded(r.Team) })
 	add(layout.Right("partitions").Optional(2), nil, func(r row) any { return r.Partitions })
 	add(layout.Right("replicas").Optional(3), nil, func(r row) any { return r.ReplicationFactor })
 	add(layout.Right("size"), nil, func(r row) any { return sizeWords(r.Bytes) })
 	add(layout.Right("remote"), func(r row) bool { return r.Tiered }, remoteCell)
-	add(layout.Right("writes"), func(r row) bool { return r.Writes != nil }, func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
-	add(layout.Right("reads"), func(r row) bool { return r.Reads != nil }, func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
-	add(layout.Left("groups").Optional(4), func(r row) bool { return r.Groups != nil }, func(r row) any {
-		return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name })
-	})
-	add(layout.Left("managed by").Optional(7), func(r row) bool { return r.ManagedBy != "" }, func(r row) any { return r.ManagedBy })
+	add(layout.Right("writes"),
+		func(r row) bool { return r.Writes != nil },
+		func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
+	add(layout.Right("reads"),
+		func(r row) bool { return r.Reads != nil },
+		func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })
+	add(layout.Left("groups").Optional(4),
+		func(r row) bool { return r.Groups != nil },
+		func(r row) any { return cellOf(o, r.Groups, func(g findings.Group) string { return g.Name }) })
+	add(layout.Left("managed by").Optional(7),
+		func(r row) bool { return r.ManagedBy != "" },
+		func(r row) any { return r.ManagedBy })
 	addPrincipals := func(c layout.Column, verb string, of func(row) []string) {
 		common := commonPrincipals(list, of)
 		if len(common) > 0 {
@@ -160,7 +170,8 @@ func teamTable(list []topics.Team) (t layout.Table) {
 	layout.AddColumn(&t, list, layout.Right("topics"), func(r row) any { return r.Topics })
 	layout.AddColumn(&t, list, layout.Right("partitions").Optional(1), func(r row) any { return r.Partitions })
 	layout.AddColumn(&t, list, layout.Right("size"), func(r row) any { return sizeWords(r.Bytes) })
-	layout.AddColumn(&t, list, layout.Right("with replicas").Optional(2), func(r row) any { return sizeWords(r.StoredBytes) })
+	layout.AddColumn(&t, list, layout.Right("with replicas").Optional(2),
+		func(r row) any { return sizeWords(r.StoredBytes) })
 	if slices.ContainsFunc(list, func(r row) bool { return r.Writes != nil }) {
 		layout.AddColumn(&t, list, layout.Right("writes"), func(r row) any { return rateOrUnknown(r.Writes, r.Approximate) })
 		layout.AddColumn(&t, list, layout.Right("reads"), func(r row) any { return rateOrUnknown(r.Reads, r.Approximate) })

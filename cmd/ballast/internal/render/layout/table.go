@@ -103,7 +103,8 @@ func (t *Writer) Table(indent string, x Table) {
 		t.row(indent+line(row), row[shown[len(shown)-1]])
 	}
 	if len(hidden) > 0 {
-		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+strings.Join(slices.Compact(hidden), ", ")+"; use -full to see all"))
+		names := strings.Join(slices.Compact(hidden), ", ")
+		t.Line("%s%s", indent, t.Paint(Dim, "hidden columns: "+names+"; use -full to see all"))
 	}
 }
 

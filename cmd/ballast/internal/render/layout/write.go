@@ -142,7 +142,8 @@ func (t *Writer) Verbatim(format string, args ...any) {
 // Remedies completes remedies, and writes them. Several problems can share a repair, which is written only once.
 func (t *Writer) Remedies(indent string, remedies ...diag.Remedy) {
 	for _, r := range remedies {
-		if r = t.Complete(r); r.Repairs {
+		r = t.Complete(r)
+		if r.Repairs {
 			repair := r.Declare + r.Command.String()
 			if slices.Contains(t.repairs, repair) {
 				continue
