@@ -116,13 +116,16 @@ func warnOfUnknownOrder(s *session.Session, partitions []state.TopicPartition) {
 	if len(partitions) == 0 {
 		return
 	}
-	message := fmt.Sprintf("The preferred leader of %s can differ from before, because another tool started these moves", phrase.List("%s", partitions))
+	message := fmt.Sprintf("The preferred leader of %s can differ from before, "+
+		"because another tool started these moves", phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Warning, Partitions: partitions, Message: message})
 }
 
 // movesToCancel returns the moves to cancel, and marks the partitions whose replica order before the move
 // is unknown. It adds the moves that it leaves alone to res.Others.
-func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
+func movesToCancel(
+	s *session.Session, all bool, res *CancelResult,
+) (moves []plans.Move, unordered map[state.TopicPartition]bool) {
 	before := lastKnownReplicas(s)
 	unordered = map[state.TopicPartition]bool{}
 	for tp, p := range s.View.Partitions {
@@ -139,7 +142,12 @@ func movesToCancel(s *session.Session, all bool, res *CancelResult) (moves []pla
 			// A cancel restores the set of replicas, but not their order. For another tool's move, the
 			// order is only known if there is a single replica, or if the journal's plan has the
 			// partition.
-			m = plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: state.Without(p.Replicas, p.Adding), After: p.Target()}
+			m = plans.Move{
+				Topic:     tp.Topic,
+				Partition: tp.Partition,
+				Before:    state.Without(p.Replicas, p.Adding),
+				After:     p.Target(),
+			}
 			if list := before[tp]; state.SameSet(list, m.Before) {
 				m.Before = list
 			} else {

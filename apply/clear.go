@@ -23,7 +23,9 @@ import (
 // It calls choose for each throttle that can be removed. A cluster-wide default is passed once, as a
 // broker without a name. If a move in progress needs a chosen throttle, the error is a *Refusal, because
 // the copy would otherwise run at full speed.
-func ClearThrottles(ctx context.Context, e Env, choose func(temporary.Throttle) (bool, error)) ([]temporary.Throttle, error) {
+func ClearThrottles(
+	ctx context.Context, e Env, choose func(temporary.Throttle) (bool, error),
+) ([]temporary.Throttle, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {
 		return nil, err
@@ -62,7 +64,9 @@ func ClearThrottles(ctx context.Context, e Env, choose func(temporary.Throttle) 
 
 // chooseThrottles calls choose for each throttle that can be removed, and returns the chosen ones. It
 // warns of the throttles that must stay.
-func chooseThrottles(s *session.Session, snap *state.Snapshot, choose func(temporary.Throttle) (bool, error)) ([]temporary.Throttle, error) {
+func chooseThrottles(
+	s *session.Session, snap *state.Snapshot, choose func(temporary.Throttle) (bool, error),
+) ([]temporary.Throttle, error) {
 	var chosen []temporary.Throttle
 	asked := map[temporary.Key]bool{}
 	kept := 0
@@ -126,7 +130,8 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 	}
 	for _, b := range v.Brokers {
 		if b.Alive && b.LogDirs == nil {
-			noteUse(fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID), temporary.LogDirRateKey(b.ID))
+			use := fmt.Sprintf("broker %d does not report its log dirs, and a move between them", b.ID)
+			noteUse(use, temporary.LogDirRateKey(b.ID))
 		}
 	}
 	if len(uses) > 0 {
@@ -155,7 +160,9 @@ func checkUnused(throttles []temporary.Throttle, v *session.View) error {
 
 // removeThrottles removes the chosen throttles, except those whose value has changed in the meantime. It
 // returns the keys whose removal Kafka has accepted.
-func removeThrottles(s *session.Session, temp *settings.Settings, chosen []temporary.Throttle) ([]temporary.Key, error) {
+func removeThrottles(
+	s *session.Session, temp *settings.Settings, chosen []temporary.Throttle,
+) ([]temporary.Key, error) {
 	records := lists.Map(chosen, func(t temporary.Throttle) temporary.Setting {
 		return temporary.Setting{Key: t.Key(), Prior: t.Prior, Ours: []string{t.Value}}
 	})
@@ -179,7 +186,8 @@ func removeThrottles(s *session.Session, temp *settings.Settings, chosen []tempo
 	}
 	temp.ReportRestored(removed)
 	if left := len(chosen) - len(removed); left > 0 {
-		return settings.KeysOf(removed), diag.WithRemedies(fmt.Errorf("%s could not be removed", phrase.Count(left, "throttle")),
+		err := fmt.Errorf("%s could not be removed", phrase.Count(left, "throttle"))
+		return settings.KeysOf(removed), diag.WithRemedies(err,
 			diag.Remedy{Purpose: "To see what is left", Command: phrase.FullStatusCommand})
 	}
 	return settings.KeysOf(removed), temp.Forget(settings.KeysOf(removed))

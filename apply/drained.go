@@ -38,7 +38,8 @@ func reportDrained(s *session.Session, plan *plans.Plan, live *state.Snapshot) (
 		broker := []state.BrokerID{id}
 		if slices.Contains(voters, id) {
 			message := fmt.Sprintf("Broker %d votes in the metadata quorum, with %v. "+
-				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller", id, state.Without(voters, broker))
+				"Before you stop it for good, remove its vote: kafka-metadata-quorum remove-controller",
+				id, state.Without(voters, broker))
 			s.Emit(event.Event{Kind: event.Warning, Brokers: broker, Message: message})
 		}
 		message := awaitEmptyLogDirs(s, id, deadline)

@@ -26,7 +26,9 @@ type ElectResult struct {
 // Elect elects the preferred leader of every partition that has another leader. It skips a partition unless
 // the function wanted accepts its topic and its preferred leader. The argument pace limits how many leaders
 // change per interval. The elections are never unclean (KIP-460). An error means that nothing was written.
-func Elect(ctx context.Context, e Env, wanted func(topic string, leader state.BrokerID) bool, pace config.Elections) (ElectResult, error) {
+func Elect(
+	ctx context.Context, e Env, wanted func(topic string, leader state.BrokerID) bool, pace config.Elections,
+) (ElectResult, error) {
 	s, err := startSession(ctx, e)
 	if err != nil {
 		return ElectResult{}, err
@@ -87,7 +89,12 @@ func electionSteps(v *session.View, wanted func(topic string, leader state.Broke
 			continue
 		}
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
-			out = append(out, plans.Step{ID: n + 1, Kind: plans.ElectLeaders, Address: plans.TopicAddress(tp.Topic), Topic: tp.Topic})
+			out = append(out, plans.Step{
+				ID:      n + 1,
+				Kind:    plans.ElectLeaders,
+				Address: plans.TopicAddress(tp.Topic),
+				Topic:   tp.Topic,
+			})
 		}
 		s := &out[len(out)-1]
 		s.Moves = append(s.Moves, plans.Move{Topic: tp.Topic, Partition: tp.Partition, Before: p.Replicas, After: p.Replicas})

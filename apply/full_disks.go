@@ -42,7 +42,8 @@ func fullDisks(l *loop) (warnings []string) {
 	if len(filling) > 0 {
 		slices.SortStableFunc(filling, func(a, b fullDisk) int { return cmp.Compare(a.left, b.left) })
 		first := filling[0]
-		when := fmt.Sprintf(", and fills up in %s. %s", phrase.Roughly(first.left), findings.FastestGrowing(first.forecast, first.left))
+		growing := findings.FastestGrowing(first.forecast, first.left)
+		when := fmt.Sprintf(", and fills up in %s. %s", phrase.Roughly(first.left), growing)
 		warnings = append(warnings, describeFullDisks(filling, when, "Also full within an hour"))
 	}
 	if len(nearlyFull) > 0 {
@@ -72,7 +73,8 @@ func newFullDisk(dir *disks.LogDir, forecast *state.Disk) fullDisk {
 // describeFullDisks returns one warning, with the figures of the first log dir and the names of the others.
 func describeFullDisks(full []fullDisk, ending, also string) string {
 	first := full[0]
-	text := fmt.Sprintf("The %s has only %s of %s free%s", first, phrase.Bytes(first.Usable.Bytes), phrase.Bytes(first.Total.Bytes), ending)
+	free, total := phrase.Bytes(first.Usable.Bytes), phrase.Bytes(first.Total.Bytes)
+	text := fmt.Sprintf("The %s has only %s of %s free%s", first, free, total, ending)
 	if len(full) > 1 {
 		text += fmt.Sprintf(" %s: %s.", also, phrase.List("%s", full[1:]))
 	}

@@ -187,7 +187,8 @@ func (l *loop) finish() error {
 func (l *loop) startSweep() bool {
 	const largePlan, rounds, longestPause = 5000, 8, 30 * time.Second
 	now := l.session.View.At
-	if len(l.tasks) > largePlan && !l.session.Stopping && now.Sub(l.lastSweep) < min(l.session.Poll.Every(0, rounds), longestPause) {
+	isDue := now.Sub(l.lastSweep) >= min(l.session.Poll.Every(0, rounds), longestPause)
+	if len(l.tasks) > largePlan && !l.session.Stopping && !isDue {
 		return false
 	}
 	l.lastSweep = now
@@ -202,7 +203,8 @@ func (l *loop) check(t *step.Task) step.Observation {
 		return step.Unreadable("topic %q is missing from the metadata, but the brokers do not confirm its deletion", t.Topic)
 	}
 	seen := t.Kind.Check(t)
-	if topic := l.session.View.Topic(t.Topic); topic != nil && l.job.IsRecreated(topic) && seen.Stage != step.StageCompleted {
+	topic := l.session.View.Topic(t.Topic)
+	if topic != nil && l.job.IsRecreated(topic) && seen.Stage != step.StageCompleted {
 		return step.Recreated
 	}
 	return seen
@@ -357,7 +359,8 @@ func (l *loop) failUnconsented(tasks []*step.Task) ([]*step.Task, error) {
 	if len(destructive) == 0 {
 		return tasks, nil
 	}
-	ofTopics := lists.Filter(destructive, func(t *step.Task) bool { return t.Topic != "" }) // A broker default has no topic.
+	// A broker default has no topic.
+	ofTopics := lists.Filter(destructive, func(t *step.Task) bool { return t.Topic != "" })
 	live, err := l.session.SnapshotOf(lists.Map(ofTopics, func(t *step.Task) string { return t.Topic }))
 	if err != nil {
 		return nil, err
@@ -404,7 +407,8 @@ func (l *loop) send(kind step.Kind, tasks []*step.Task) error {
 			l.failOutdated(t, step.TopicMissing.Why)
 		case errors.Is(err, kerr.InvalidReplicaAssignment) && len(l.downBrokers(t)) > 0:
 			down := l.downBrokers(t)[0]
-			l.failOutdated(t, fmt.Sprintf("%v. Broker %d is down, and may be unregistered", err, down), plans.ReplaceBroker(down))
+			why := fmt.Sprintf("%v. Broker %d is down, and may be unregistered", err, down)
+			l.failOutdated(t, why, plans.ReplaceBroker(down))
 		case len(t.Step.Moves) > 0 && (state.CauseOf(err).IsDenial() || errors.Is(err, kerr.InvalidReplicaAssignment)):
 			l.fail(t, err.Error(), plans.HostedAdvice)
 		default:
@@ -495,8 +499,9 @@ func (l *loop) checkDeadlines() error {
 	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
 	mayFinish := func(t *step.Task) bool { return isNext(t) && (t.Turn != step.TooLong || t.Blocker != nil) }
 	if !slices.ContainsFunc(l.tasks, mayFinish) {
+		timeLeft := max(l.session.MaxDuration-l.session.Elapsed(), 0)
 		return fmt.Errorf("the %s would not finish in time (-max-duration is %s, with %s left)",
-			describeTasks(lists.Filter(l.tasks, isNext)), l.session.MaxDuration, phrase.Round(max(l.session.MaxDuration-l.session.Elapsed(), 0)))
+			describeTasks(lists.Filter(l.tasks, isNext)), l.session.MaxDuration, phrase.Round(timeLeft))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At

@@ -52,7 +52,11 @@ func Pause(ctx context.Context, e Env, length time.Duration, reason string) (Pau
 	}
 	slowdown, err := slowCopies(s)
 	if err != nil {
-		return PauseResult{Exit: ExitStopped, Pause: s.Pause, Reason: fmt.Sprintf("copies in progress may not be slowed: %v", err)}, nil
+		return PauseResult{
+			Exit:   ExitStopped,
+			Pause:  s.Pause,
+			Reason: fmt.Sprintf("copies in progress may not be slowed: %v", err),
+		}, nil
 	}
 	return PauseResult{Pause: s.Pause, Slowdown: slowdown}, nil
 }

@@ -89,7 +89,8 @@ func (p preflight) valid() error { return CheckPlan(p.job.Plan) }
 func (p preflight) knownKinds() error {
 	known := lists.Set(lists.Map(p.kinds, func(k step.Kind) plans.Kind { return k.Info().Kind }))
 	unknown := lists.Filter(p.job.Plan.Steps, func(s plans.Step) bool { return !known[s.Kind] })
-	return session.RefuseIfAny(lists.Map(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) }),
+	items := lists.Map(unknown, func(s plans.Step) string { return fmt.Sprintf("step %d: %s", s.ID, s.Kind) })
+	return session.RefuseIfAny(items,
 		"unknown_step", "This version of ballast cannot apply all steps of this plan", "", session.PlanAgain)
 }
 
@@ -157,8 +158,9 @@ func (p preflight) notStale() error {
 		})
 		live, _ := p.session.View.Topic(topic).MinISR()
 		if !shown && live > needed.Value {
-			items = append(items, fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
-				"The plan does not show that", topic, needed.Before, needed.Value))
+			item := fmt.Sprintf("topic %q: min.insync.replicas is %d, so it must be held at %d during the copies. "+
+				"The plan does not show that", topic, needed.Before, needed.Value)
+			items = append(items, item)
 		}
 	}
 	return session.RefuseIfStale(items)
@@ -196,8 +198,8 @@ func (p preflight) movesReadable() error {
 			denials = append(denials, u.Reason)
 		}
 	}
-	return session.RefuseIfAny(denials, "unsupported", "This plan moves replicas, but the cluster denies the list of its moves",
-		"", plans.HostedAdvice)
+	return session.RefuseIfAny(denials, "unsupported",
+		"This plan moves replicas, but the cluster denies the list of its moves", "", plans.HostedAdvice)
 }
 
 // warnOfSkippedGates warns of the safety checks that are skipped for moves, because the cluster does not
@@ -207,8 +209,8 @@ func (p preflight) warnOfSkippedGates() {
 		return
 	}
 	if p.session.View.Lacks(state.DescribeLogDirsAPI) {
-		p.session.Warn("The cluster does not offer %s, so apply cannot check disk space, and a copy must end within stall_timeout",
-			state.DescribeLogDirsAPI.Name)
+		p.session.Warn("The cluster does not offer %s, so apply cannot check disk space, "+
+			"and a copy must end within stall_timeout", state.DescribeLogDirsAPI.Name)
 	}
 	if p.session.View.LacksConfig(state.MinISRConfig) {
 		p.session.Warn("The cluster does not offer %s, so no gate checks it", state.MinISRConfig)
@@ -241,10 +243,11 @@ func (p preflight) authorized() error {
 	if len(needed) == 0 {
 		return nil
 	}
-	err := p.session.RetryRead("the rights of ballast's principal", session.MetadataGracePeriod, func(ctx context.Context) (err error) {
+	readRights := func(ctx context.Context) (err error) {
 		missing, err = p.session.Cluster.MissingRights(ctx, needed)
 		return err
-	})
+	}
+	err := p.session.RetryRead("the rights of ballast's principal", session.MetadataGracePeriod, readRights)
 	if err != nil || len(missing) == 0 {
 		return err
 	}
@@ -252,7 +255,11 @@ func (p preflight) authorized() error {
 	for _, right := range missing {
 		next += fmt.Sprintf("\n%s:\n  %s", right, right.GrantCommand(p.options.Principal))
 	}
-	return &Refusal{Code: "missing_rights", Summary: "This plan needs rights that ballast's principal does not have", Next: next}
+	return &Refusal{
+		Code:    "missing_rights",
+		Summary: "This plan needs rights that ballast's principal does not have",
+		Next:    next,
+	}
 }
 
 // warnOfLeftovers warns of throttles that are not in the journal, and of low min ISRs on the throttled
@@ -273,7 +280,8 @@ func (p preflight) warnOfLeftovers() {
 	low, inherited := temporary.LowMinISRs(live)
 	for _, t := range low {
 		if key := temporary.MinISRKey(t.Name); slices.Contains(throttles, temporary.TopicKey(t.Name, state.FollowerList)) {
-			p.session.Warn("%s is below the inherited %d. If an earlier apply has lowered it, restore it after the topic's moves: %s",
+			p.session.Warn("%s is below the inherited %d. "+
+				"If an earlier apply has lowered it, restore it after the topic's moves: %s",
 				key, inherited, temporary.Setting{Key: key}.UndoCommand())
 		}
 	}

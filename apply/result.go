@@ -38,8 +38,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 		stop = cmp.Or(stop, l.settings.PrepareToStop(l.wantedSettings()), l.settings.ReleaseAll(l.wantedSettings()))
 	}
 	if lost := l.settings.LostThrottles(); len(lost) > 0 && stop != nil {
-		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w", phrase.List("%s",
-			lost), stop)
+		stop = fmt.Errorf("copies in progress are not throttled as planned, because %s is not ballast's value. %w",
+			phrase.List("%s", lost), stop)
 	}
 	res := Result{Plan: l.job.Plan, Wrote: l.session.Wrote, Moves: countMoves(l.tasks), WriteDelay: writeDelayOf(l.queues)}
 	res.Batches, res.Waits = l.batches, l.waiting.longest
@@ -49,7 +49,8 @@ func finishRun(l *loop, o Options, stop error) Result {
 	res.notePause(l.session)
 	res.Throttles, res.HeldMinISR = l.settings.Remaining()
 	if stop == nil && l.onlyUnrelatedRemain() {
-		l.session.Advise(phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")+" of an earlier run still in progress, with temporary settings",
+		moves := phrase.Count(len(lists.Filter(l.tasks, isUnfinished)), "move")
+		l.session.Advise(moves+" of an earlier run still in progress, with temporary settings",
 			diag.Remedy{Purpose: "To watch", Command: phrase.StatusCommand})
 		res.Pause = nil
 		res.Blockers = nil
@@ -64,16 +65,20 @@ func finishRun(l *loop, o Options, stop error) Result {
 	}
 	res.Elapsed = (l.session.Elapsed() + l.session.Recorded.Spent).Seconds()
 	res.Earlier = l.session.Recorded.Spent.Seconds()
-	if res.Reason = res.reason(stop); res.Reason == "" {
+	res.Reason = res.reason(stop)
+	if res.Reason == "" {
 		res.conclude(l.session)
 		return res
 	}
 	res.Exit = ExitStopped
-	res.OnlyPostponed = stop == nil && len(res.Failed)+len(res.Left)+res.movesInProgress()+len(res.Throttles)+len(res.HeldMinISR) == 0
+	unfinished := len(res.Failed) + len(res.Left) + res.movesInProgress()
+	temporarySettings := len(res.Throttles) + len(res.HeldMinISR)
+	res.OnlyPostponed = stop == nil && unfinished == 0 && temporarySettings == 0
 	res.CanResume = true
 	res.CanCancel = res.movesInProgress() > 0
 	if writable && !l.session.JournalLost && l.session.Recorded.Begin != nil {
-		if err := l.session.Record(journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}); err != nil {
+		record := journal.Record{Kind: journal.KindStop, Holder: &l.session.Holder, Note: res.Reason}
+		if err := l.session.Record(record); err != nil {
 			res.Reason += "; " + err.Error()
 		}
 	}
@@ -101,7 +106,8 @@ func (l *loop) cleanUp(stop error) error {
 // conclude sets the verdict of a run that has carried out all its steps.
 func (res *Result) conclude(s *session.Session) {
 	res.Finished = true
-	if res.Reason = res.unmetReason(); res.Reason == "" {
+	res.Reason = res.unmetReason()
+	if res.Reason == "" {
 		s.Emit(event.Event{Kind: event.Done, Message: "The cluster matches the plan"})
 		return
 	}

@@ -113,9 +113,12 @@ func resume(s *session.Session, o *Options) (err error) {
 	}
 	if o.Plan, err = begin.DecodePlan(s.Journal.Name()); err != nil {
 		return &Refusal{
-			Code:     "journal_plan",
-			Summary:  err.Error(),
-			Remedies: []diag.Remedy{{Purpose: "To end that apply, and cancel its moves", Command: phrase.CancelCommand}, seeWhatIsLeft},
+			Code:    "journal_plan",
+			Summary: err.Error(),
+			Remedies: []diag.Remedy{
+				{Purpose: "To end that apply, and cancel its moves", Command: phrase.CancelCommand},
+				seeWhatIsLeft,
+			},
 		}
 	}
 	if o.Settings != nil {
@@ -130,7 +133,8 @@ func resume(s *session.Session, o *Options) (err error) {
 	case earlier > 0 && (configured == 0 || earlier < configured):
 		o.Throttle = begin.Throttle
 	case earlier != configured:
-		s.Warn("This run uses the configured throttle, %s. To keep the throttle that the apply started with, add: -throttle %s",
+		s.Warn("This run uses the configured throttle, %s. "+
+			"To keep the throttle that the apply started with, add: -throttle %s",
 			throttleFlag(configured), throttleFlag(earlier))
 	}
 	return nil

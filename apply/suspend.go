@@ -42,7 +42,8 @@ func suspendedPlans(s *session.Session, plan *plans.Plan) []journal.Suspended {
 				delete(p.Assumptions.Overrides, c.Topic)
 			}
 		}
-		if earlier.Plan, err = journal.EncodePlan(p); err == nil {
+		earlier.Plan, err = journal.EncodePlan(p)
+		if err == nil {
 			kept = append(kept, earlier)
 		}
 	}

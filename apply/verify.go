@@ -51,7 +51,11 @@ func (res *Result) verify(s *session.Session, awaitAgreement func(context.Contex
 			res.Remainder = plan.Remainder(withResults(s, plan, live))
 			res.Verified = countVerified(plan, res.Remainder)
 		} else {
-			unread := plans.Unmet{Key: plans.Key{Address: "cluster"}, State: plans.Unverified, Reason: "it cannot be read: " + err.Error()}
+			unread := plans.Unmet{
+				Key:    plans.Key{Address: "cluster"},
+				State:  plans.Unverified,
+				Reason: "it cannot be read: " + err.Error(),
+			}
 			res.Remainder, res.Verified = append([]plans.Unmet{unread}, plan.Unmet...), Verified{}
 		}
 		if !slices.ContainsFunc(res.Remainder, isSurprise) || !s.Clock.Now().Before(deadline) || s.Sleep(wait) != nil {
@@ -164,7 +168,9 @@ func countVerified(plan *plans.Plan, remainder []plans.Unmet) (v Verified) {
 			v.ACLs++
 		case e.LogDirMove != nil:
 			v.LogDirMoves++
-		case e.Change == nil, e.Config != nil, e.Change.Hosted && e.Field == plans.FieldPartitions:
+		case e.Change == nil || e.Config != nil:
+			v.Settings++
+		case e.Change.Hosted && e.Field == plans.FieldPartitions:
 			v.Settings++
 		}
 	}

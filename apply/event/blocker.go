@@ -52,8 +52,17 @@ const (
 
 // PartitionBlocker returns a blocker that is about a partition. The advice says what an operator can do.
 // The last arguments are a format and its values, which say what is wrong.
-func PartitionBlocker(gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any) *Blocker {
-	return &Blocker{Gate: gate, Topic: tp.Topic, Partition: tp.Partition, Broker: broker, Why: fmt.Sprintf(why, args...), Do: advice}
+func PartitionBlocker(
+	gate string, tp state.TopicPartition, broker state.BrokerID, advice, why string, args ...any,
+) *Blocker {
+	return &Blocker{
+		Gate:      gate,
+		Topic:     tp.Topic,
+		Partition: tp.Partition,
+		Broker:    broker,
+		Why:       fmt.Sprintf(why, args...),
+		Do:        advice,
+	}
 }
 
 // ClusterBlocker is like PartitionBlocker, for a problem of a broker or of the whole cluster.

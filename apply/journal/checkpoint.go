@@ -58,7 +58,7 @@ type requestOutcome struct {
 // checkpoint returns a record that can replace all records so far. Do not use it between a write record
 // and its answer, because an answer refers to the record before it.
 func (s *State) checkpoint(cluster string) Record {
-	return Record{Seq: 1, At: s.Last.At, Kind: KindCheckpoint, Pause: s.pause, Unknown: s.unknownInRecords, Checkpoint: &Checkpoint{
+	checkpoint := &Checkpoint{
 		Version:     Version,
 		Cluster:     cluster,
 		Moves:       s.SortedMoves(),
@@ -71,7 +71,15 @@ func (s *State) checkpoint(cluster string) Record {
 		History:     s.history.runs,
 		Progress:    s.progress(),
 		Unknown:     s.unknownInCheckpoint,
-	}}
+	}
+	return Record{
+		Seq:        1,
+		At:         s.Last.At,
+		Kind:       KindCheckpoint,
+		Pause:      s.pause,
+		Unknown:    s.unknownInRecords,
+		Checkpoint: checkpoint,
+	}
 }
 
 // progress returns the state of the current plan for a checkpoint. Once the plan has ended, it leaves out

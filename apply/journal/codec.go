@@ -112,7 +112,9 @@ func (r *Record) checkContent() error {
 // isTooOld reports whether the first record of a journal was written before oldestVersion. The earliest
 // formats had their version in a begin record.
 func (r *Record) isTooOld() bool {
-	return (r.Checkpoint != nil && r.Checkpoint.Version < oldestVersion) || (r.Begin != nil && r.Begin.Unknown["version"] != nil)
+	hasOldCheckpoint := r.Checkpoint != nil && r.Checkpoint.Version < oldestVersion
+	hasVersionInBegin := r.Begin != nil && r.Begin.Unknown["version"] != nil
+	return hasOldCheckpoint || hasVersionInBegin
 }
 
 // compressedPlan is the form of Begin.Plan.

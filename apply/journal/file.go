@@ -29,8 +29,8 @@ var safeID = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,99}$`)
 // name, or if the journal's paths are not safe to use.
 func OpenFile(dir, clusterID string) (Log, error) {
 	if !safeID.MatchString(clusterID) {
-		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, so it can have only letters, digits, dots, _ and -",
-			clusterID)
+		return nil, fmt.Errorf("invalid cluster id %q: the journal is named after it, "+
+			"so it can have only letters, digits, dots, _ and -", clusterID)
 	}
 	base := filepath.Join(dir, LocalDir, clusterID)
 	f := &file{

@@ -121,7 +121,8 @@ func (j *Journal) lock(ctx context.Context, h Holder, take func(context.Context,
 	err = take(ctx, who)
 	j.locked = err == nil
 	var held interface{ HeldBy() []byte }
-	if j.heldByAnother = errors.As(err, &held); j.heldByAnother {
+	j.heldByAnother = errors.As(err, &held)
+	if j.heldByAnother {
 		return &LockedError{Holder: holderOf(held.HeldBy()), Expires: j.log.Session()}
 	}
 	return err
@@ -200,8 +201,8 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 		r, err := Decode(text)
 		if err == nil && i == 0 && r.isTooOld() {
 			return nil, 0, fmt.Errorf("%s is too old: this ballast reads journals from version %d on. Nothing was written. "+
-				"Finish or cancel its run with the ballast that wrote it, and then delete the journal. After that, -changed needs -since",
-				j.Name(), oldestVersion)
+				"Finish or cancel its run with the ballast that wrote it, and then delete the journal. "+
+				"After that, -changed needs -since", j.Name(), oldestVersion)
 		}
 		if err == nil {
 			err = j.checkPosition(r, int64(i+1))
@@ -220,8 +221,9 @@ func (j *Journal) replay(texts [][]byte) (s *State, version int, err error) {
 		s.add(r)
 	}
 	if version > Version && (s.Unfinished() || s.Outstanding()) {
-		return nil, 0, fmt.Errorf("%s has an unfinished run of a newer ballast: its journal version is %d, and this ballast has %d. "+
-			"Nothing was written. Upgrade this ballast, or use the newer one to finish or cancel that run", j.Name(), version, Version)
+		return nil, 0, fmt.Errorf("%s has an unfinished run of a newer ballast: "+
+			"its journal version is %d, and this ballast has %d. Nothing was written. "+
+			"Upgrade this ballast, or use the newer one to finish or cancel that run", j.Name(), version, Version)
 	}
 	return s, version, nil
 }

@@ -54,9 +54,10 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 	if len(refills) == 0 {
 		return needed
 	}
+	rateOfList := map[string]string{state.FollowerList: state.FollowerRate, state.LeaderList: state.LeaderRate}
 	for i := range s.Topics {
 		t := &s.Topics[i]
-		for list, rate := range map[string]string{state.FollowerList: state.FollowerRate, state.LeaderList: state.LeaderRate} {
+		for list, rate := range rateOfList {
 			for throttled, refilling := range listedForRefill(t, list, refills) {
 				value := cmp.Or(s.Broker(throttled), &state.Broker{}).Config[rate]
 				if value.Value == "" || value.Source == state.SourceDefault {
@@ -74,7 +75,9 @@ func RefillThrottles(s *state.Snapshot) map[Key]state.BrokerID {
 
 // listedForRefill yields each broker that a topic's throttled replica list slows during a refill, together with the
 // refilling broker. The follower list slows the refilling broker, and the leader list slows its sources.
-func listedForRefill(t *state.Topic, list string, refills map[state.BrokerID]bool) iter.Seq2[state.BrokerID, state.BrokerID] {
+func listedForRefill(
+	t *state.Topic, list string, refills map[state.BrokerID]bool,
+) iter.Seq2[state.BrokerID, state.BrokerID] {
 	return func(yield func(throttled, refilling state.BrokerID) bool) {
 		entries := entriesOf(t.Config[list].Value)
 		for i := range t.Partitions {

@@ -200,7 +200,7 @@ func Release(record Setting, seen Observed, inherited int) Action {
 		return Yield
 	case !seen.Known:
 		return Wait
-	case seen.Deleted, asBefore && record.Restored:
+	case seen.Deleted || (asBefore && record.Restored):
 		return Forget
 	case asBefore:
 		// Write the earlier value anyway. The broker may lag, and ballast's value may still arrive there.

@@ -180,7 +180,8 @@ func (r *Rates) cut(now time.Time, id state.BrokerID, wasHigh bool) {
 		b.threshold = max(cutFactor*r.rateOf(b), r.floor())
 		r.lower(b, b.rate, deepCutFactor)
 	}
-	if b.paused = sinceCut < relapseTime || b.isRamping(now); b.paused {
+	b.paused = sinceCut < relapseTime || b.isRamping(now)
+	if b.paused {
 		b.ramp(now)
 	}
 	b.cutAt = now
@@ -267,7 +268,8 @@ func (r *Rates) updateUsual(now time.Time) {
 			rates = append(rates, min(b.rate, 2*r.achieved(now, id)))
 		}
 	}
-	if slices.Sort(rates); len(rates) > 0 {
+	if len(rates) > 0 {
+		slices.Sort(rates)
 		r.usual = max(rates[(len(rates)-1)/2], firstRate)
 	}
 }

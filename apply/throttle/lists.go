@@ -33,9 +33,11 @@ type Side struct {
 // while an old replica catches up. A leader throttles every follower that is out of sync
 // (ReplicaManager.shouldLeaderThrottle), and would keep that replica out of the ISR.
 func (c *Copy) Sides(both bool) []Side {
-	sides := []Side{{List: temporary.TopicKey(c.Topic, state.FollowerList), Rate: state.FollowerRate, Brokers: c.Receivers}}
+	followerList := temporary.TopicKey(c.Topic, state.FollowerList)
+	sides := []Side{{List: followerList, Rate: state.FollowerRate, Brokers: c.Receivers}}
 	if both && !c.Lagging {
-		sides = append(sides, Side{List: temporary.TopicKey(c.Topic, state.LeaderList), Rate: state.LeaderRate, Brokers: c.Sources})
+		leaderList := temporary.TopicKey(c.Topic, state.LeaderList)
+		sides = append(sides, Side{List: leaderList, Rate: state.LeaderRate, Brokers: c.Sources})
 	}
 	return sides
 }
@@ -43,7 +45,9 @@ func (c *Copy) Sides(both bool) []Side {
 // Lists returns the lists of throttled replicas for copies, in the form PARTITION:BROKER,…. It
 // also returns the copies that fit into them, in their order. The function capacity returns how many bytes
 // a list can have.
-func Lists(copies []*Copy, bothSides bool, capacity func(temporary.Key) int) (lists map[temporary.Key]string, listed []*Copy) {
+func Lists(
+	copies []*Copy, bothSides bool, capacity func(temporary.Key) int,
+) (lists map[temporary.Key]string, listed []*Copy) {
 	entries := map[temporary.Key][]string{}
 	length := map[temporary.Key]int{}
 	for _, c := range copies {

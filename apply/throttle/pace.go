@@ -25,14 +25,20 @@ const (
 
 // Pace is how fast the copies of a run are at one moment, and why.
 type Pace struct {
-	Rate       float64                `json:"rate"`                          // bytes per second over the last seconds
-	WriteDelay *float64               `json:"write_delay_seconds,omitempty"` // the slowest broker's delay; nil if it is not measured
-	LimitedBy  Limit                  `json:"limited_by,omitempty"`          // "" if it is none of the limits
-	Slowed     []state.BrokerID       `json:"slowed_brokers,omitempty"`      // set for ByProducers
-	Gate       string                 `json:"gate,omitempty"`                // set for ByGate: the gate's name
-	Behind     []state.TopicPartition `json:"falling_behind,omitempty"`      // copies that do not catch up with their leader
-
-	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"` // brokers that have copied at the lowest rate for five minutes
+	// Rate is in bytes per second, over the last seconds.
+	Rate float64 `json:"rate"`
+	// WriteDelay is the slowest broker's delay. It is nil if it is not measured.
+	WriteDelay *float64 `json:"write_delay_seconds,omitempty"`
+	// LimitedBy is "" if it is none of the limits.
+	LimitedBy Limit `json:"limited_by,omitempty"`
+	// Slowed is set for ByProducers.
+	Slowed []state.BrokerID `json:"slowed_brokers,omitempty"`
+	// Gate is set for ByGate. It is the gate's name.
+	Gate string `json:"gate,omitempty"`
+	// Behind has the copies that do not catch up with their leader.
+	Behind []state.TopicPartition `json:"falling_behind,omitempty"`
+	// AtLowestRate has the brokers that have copied at the lowest rate for five minutes.
+	AtLowestRate []state.BrokerID `json:"lowest_rate_brokers,omitempty"`
 }
 
 // String returns words such as "42 MB/s, write delay 31ms, limited by the throttle".
@@ -81,7 +87,8 @@ func (r *Rates) Limit(now time.Time) (limit Limit, slowed []state.BrokerID) {
 			limit = cmp.Or(limit, ByCeiling)
 		}
 	}
-	if slices.Sort(slowed); len(slowed) > 0 {
+	if len(slowed) > 0 {
+		slices.Sort(slowed)
 		return ByProducers, slowed
 	}
 	return limit, nil
@@ -122,7 +129,8 @@ type Report struct {
 // Add counts a delay that has lasted for the given time, and the brokers that were slowed because of it.
 func (r *Report) Add(delay, lasted time.Duration, slowed []state.BrokerID) {
 	r.Highest = max(r.Highest, delay.Seconds())
-	if r.Seconds += lasted.Seconds(); r.Seconds > 0 {
+	r.Seconds += lasted.Seconds()
+	if r.Seconds > 0 {
 		r.Mean += (delay.Seconds() - r.Mean) * lasted.Seconds() / r.Seconds
 	}
 	if len(slowed) > 0 {

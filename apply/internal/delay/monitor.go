@@ -132,10 +132,13 @@ func (m *Monitor) Due() bool {
 //
 // A delay above its limit only counts if all probes during confirmFor stay above [NearLimit]. A delay that
 // is gone by the next probe was a pause of a broker or a short burst, and not a queue.
-func (m *Monitor) Measure(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
+func (m *Monitor) Measure(
+	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
+) (map[state.BrokerID]Reading, error) {
 	began := m.clock.Now()
 	readings, err := m.probe(ctx, cluster, brokers)
-	unconfirmed := lists.Filter(brokers, func(id state.BrokerID) bool { return readings[id].Ratio() > 1 && m.last[id].Ratio() <= 1 })
+	isNewlyHigh := func(id state.BrokerID) bool { return readings[id].Ratio() > 1 && m.last[id].Ratio() <= 1 }
+	unconfirmed := lists.Filter(brokers, isNewlyHigh)
 	for len(unconfirmed) > 0 && err == nil && m.clock.Now().Sub(began) < confirmFor {
 		var again map[state.BrokerID]Reading
 		again, err = m.probe(ctx, cluster, brokers)
@@ -162,7 +165,9 @@ func (m *Monitor) before(id state.BrokerID) time.Duration {
 }
 
 // probe returns one reading for each of the brokers that has a partition to measure.
-func (m *Monitor) probe(ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID) (map[state.BrokerID]Reading, error) {
+func (m *Monitor) probe(
+	ctx context.Context, cluster *state.Snapshot, brokers []state.BrokerID,
+) (map[state.BrokerID]Reading, error) {
 	m.probedAt = m.clock.Now()
 	partitions := m.sampler.choose(m.probedAt, cluster, brokers)
 	if len(partitions) == 0 {

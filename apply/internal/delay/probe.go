@@ -15,8 +15,12 @@ import (
 // Cluster reads the offsets of partitions from their leader. A partition that the leader does not report is
 // missing from the result. The methods return an error only if the leader reports no partition at all.
 type Cluster interface {
-	LogEnds(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
-	HighWatermarks(ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition) (map[state.TopicPartition]int64, error)
+	LogEnds(
+		ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+	) (map[state.TopicPartition]int64, error)
+	HighWatermarks(
+		ctx context.Context, leader state.BrokerID, partitions []state.TopicPartition,
+	) (map[state.TopicPartition]int64, error)
 }
 
 // Clock is real or simulated time.
@@ -104,7 +108,9 @@ func (p probe) follow(ctx context.Context, leaders ...*leaderProbe) {
 }
 
 // askAll asks leaders in parallel, and returns those with partitions that still wait.
-func (p probe) askAll(ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe)) []*leaderProbe {
+func (p probe) askAll(
+	ctx context.Context, leaders []*leaderProbe, ask func(context.Context, *leaderProbe),
+) []*leaderProbe {
 	limited, cancel := context.WithTimeout(ctx, 2*p.longest)
 	defer cancel()
 	inParallel(leaders, func(l *leaderProbe) { ask(limited, l) })

@@ -29,7 +29,9 @@ type sampler struct {
 }
 
 // choose returns a sample of the partitions that each of the brokers leads or follows.
-func (s *sampler) choose(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.TopicPartition]*state.Partition {
+func (s *sampler) choose(
+	now time.Time, cluster *state.Snapshot, brokers []state.BrokerID,
+) map[state.TopicPartition]*state.Partition {
 	if now.Sub(s.turnedAt) >= turnEvery {
 		s.turn++
 		s.turnedAt = now
@@ -51,7 +53,9 @@ type candidates struct{ all, busy []position }
 // position locates a partition in a snapshot by index. It needs less memory than a state.TopicPartition.
 type position struct{ topic, partition int32 }
 
-func (s *sampler) candidatesOf(now time.Time, cluster *state.Snapshot, brokers []state.BrokerID) map[state.BrokerID]*candidates {
+func (s *sampler) candidatesOf(
+	now time.Time, cluster *state.Snapshot, brokers []state.BrokerID,
+) map[state.BrokerID]*candidates {
 	byBroker := map[state.BrokerID]*candidates{}
 	for _, id := range brokers {
 		byBroker[id] = &candidates{}
@@ -118,7 +122,9 @@ type attribution map[state.BrokerID]time.Duration
 // A partition's full delay counts only for its brokers with about the highest sum. For its other brokers,
 // the delay is capped at the argument harmless.
 func (excess attribution) byBroker(
-	delays map[state.TopicPartition]time.Duration, partitions map[state.TopicPartition]*state.Partition, harmless time.Duration,
+	delays map[state.TopicPartition]time.Duration,
+	partitions map[state.TopicPartition]*state.Partition,
+	harmless time.Duration,
 ) map[state.BrokerID]time.Duration {
 	for id := range excess {
 		excess[id] -= excess[id] / 5

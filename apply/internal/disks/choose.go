@@ -90,7 +90,8 @@ func (d *Disks) Choose(c Copy) (dir *LogDir, hasSpace bool) {
 	case dir == nil || !dir.Open():
 		dir = slices.MaxFunc(open, d.compareUnclaimed)
 	case !d.hasSpace(dir, c, c.Turn):
-		if spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) }); len(spare) > 0 {
+		spare := lists.Filter(open, func(other *LogDir) bool { return d.hasSpace(other, c, unplannedTurn) })
+		if len(spare) > 0 {
 			return slices.MaxFunc(spare, d.compareUnclaimed), true
 		}
 	}

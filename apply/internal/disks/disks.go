@@ -263,9 +263,10 @@ func (d *Disks) NoSpace(dir *LogDir, tp state.TopicPartition, size int64) *event
 	if dir.refill > 0 {
 		afterRefill = fmt.Sprintf(" once it has fetched %s for replicas out of sync", phrase.Bytes(dir.refill))
 	}
+	free, needed := phrase.Bytes(d.Unclaimed(dir)), phrase.Bytes(d.withHeadroom(size))
 	return event.ClusterBlocker(plans.GateDiskSpace, dir.Broker, "Free space on it.",
 		"broker %d has only %s free in log dir %q%s, but %s needs %s (disk_headroom = %g)",
-		dir.Broker, phrase.Bytes(d.Unclaimed(dir)), dir.Path, afterRefill, tp, phrase.Bytes(d.withHeadroom(size)), d.job.Limits.DiskHeadroom)
+		dir.Broker, free, dir.Path, afterRefill, tp, needed, d.job.Limits.DiskHeadroom)
 }
 
 // WhyUnsafe returns the reason why not all copies into a log dir can continue, or "" if they can.

@@ -27,8 +27,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 		return h.RunningMove(tp)
 	}
 	if p.Leader == state.NoLeader {
-		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from").
-			LastingIf(h.WasOffline[tp])
+		return event.PartitionBlocker("offline", tp, event.NoBroker, "Start a broker that has its data.",
+			"it has no leader to copy from").LastingIf(h.WasOffline[tp])
 	}
 	added := state.Without(m.After, m.Before)
 	if down := h.targetsGate(added); down != nil {
@@ -41,8 +41,8 @@ func (h *Health) MoveGate(m plans.Move) *event.Blocker {
 	// it can end with fewer live replicas than it began with.
 	kept := state.Without(m.After, added)
 	if behind := state.Without(kept, p.ISR); len(behind) > 0 {
-		return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica, "its replica on broker %d is out of sync", behind[0]).
-			LastingIf(h.IsLost(p, behind[0]))
+		return event.PartitionBlocker(plans.GateInSync, tp, behind[0], event.CheckReplica,
+			"its replica on broker %d is out of sync", behind[0]).LastingIf(h.IsLost(p, behind[0]))
 	}
 	if h.Unhealthy != nil || len(added) == 0 {
 		return h.Unhealthy
@@ -67,8 +67,8 @@ func (h *Health) NeedsSync(m plans.Move) bool {
 func (h *Health) targetsGate(brokers []state.BrokerID) *event.Blocker {
 	for _, id := range brokers {
 		if !h.View.Alive[id] {
-			return event.ClusterBlocker(plans.GateBrokersAlive, id, "Start it, or plan without it.", "broker %d is down, but should get replicas", id).
-				LastingIf(h.WasDead[id])
+			return event.ClusterBlocker(plans.GateBrokersAlive, id, "Start it, or plan without it.",
+				"broker %d is down, but should get replicas", id).LastingIf(h.WasDead[id])
 		}
 	}
 	return nil

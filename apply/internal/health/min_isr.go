@@ -35,7 +35,8 @@ func (h *Health) MinISRGate(topic string, before, after int) *event.Blocker {
 func (h *Health) DefaultMinISRGate(after int) *event.Blocker {
 	whole := h.wholeCluster()
 	if len(whole.Brokers) == 0 || after == 0 {
-		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.", "the topics that inherit it cannot be read")
+		return event.ClusterBlocker("unknown", event.NoBroker, "Check that the brokers answer.",
+			"the topics that inherit it cannot be read")
 	}
 	for i := range whole.Topics {
 		t := &whole.Topics[i]
@@ -94,7 +95,8 @@ func (h *Health) MinISRHoldGate(topic string, before, held int) *event.Blocker {
 		p := &t.Partitions[i]
 		behind := p.OutOfSync()
 		if len(behind) > 0 && !h.session.View.Writable(p, before) && h.session.View.Writable(p, held) {
-			return event.PartitionBlocker("min_isr_hold", state.TopicPartition{Topic: topic, Partition: p.ID}, behind[0], event.CheckReplica,
+			tp := state.TopicPartition{Topic: topic, Partition: p.ID}
+			return event.PartitionBlocker("min_isr_hold", tp, behind[0], event.CheckReplica,
 				"its replica on broker %d is out of sync, so min.insync.replicas cannot be held at %d", behind[0], held)
 		}
 	}
@@ -139,7 +141,8 @@ func (h *Health) InheritedMinISR(topic string) int {
 	if len(leaders) == 0 {
 		leaders = h.session.SomeBrokers()
 	}
-	keys := lists.Map(leaders, func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) })
+	keyOf := func(id state.BrokerID) temporary.Key { return temporary.BrokerKey(id, state.MinISRConfig) }
+	keys := lists.Map(leaders, keyOf)
 	cache := h.session.View.BrokerConfigs
 	// The error only means that the run must stop, which the loop notices by itself.
 	shown, _ := h.session.ReadConfigs(lists.Filter(keys, func(k temporary.Key) bool { return !cache[k].Known }), nil)

@@ -56,7 +56,12 @@ func (k *ChangeACLs) Info() step.Info {
 			WhyReverted: "somebody has added its ACLs again",
 		}
 	}
-	return step.Info{Kind: plans.Grant, Noun: "grant to", Done: "Granted access to", WhyReverted: "somebody has removed its ACLs again"}
+	return step.Info{
+		Kind:        plans.Grant,
+		Noun:        "grant to",
+		Done:        "Granted access to",
+		WhyReverted: "somebody has removed its ACLs again",
+	}
 }
 
 func (*ChangeACLs) Rights(*plans.Step) []state.Right {

@@ -67,7 +67,8 @@ func (k *SetConfig) Unconsented(s *plans.Step, live *state.Snapshot) string {
 
 func (k *SetConfig) Read(tasks []*step.Task) (err error) {
 	k.unfinished = tasks
-	k.shown, err = k.session.ReadConfigs(configKeys(lists.Filter(tasks, func(t *step.Task) bool { return !t.Blocked() })), nil)
+	unblocked := lists.Filter(tasks, func(t *step.Task) bool { return !t.Blocked() })
+	k.shown, err = k.session.ReadConfigs(configKeys(unblocked), nil)
 	return err
 }
 
@@ -100,10 +101,13 @@ func configsUnknown(topic string) step.Observation {
 func droppedConfig(c plans.StepConfig, own *string) step.Observation {
 	if c.After == nil {
 		return step.Altered("the cluster accepted the removal of %s, but it is still %s. "+
-			"Either somebody has set it again, or the cluster enforces it. If the cluster does, add it to ignore_config", c.Name, state.QuoteValue(own))
+			"Either somebody has set it again, or the cluster enforces it. If the cluster does, add it to ignore_config",
+			c.Name, state.QuoteValue(own))
 	}
 	return step.Altered("the cluster accepted %s = %q, but it is %s. "+
-		"Either somebody has changed it, or the cluster ignores it. If the cluster does, remove it from the declaration", c.Name, *c.After, state.QuoteValue(own))
+		"Either somebody has changed it, or the cluster ignores it. "+
+		"If the cluster does, remove it from the declaration",
+		c.Name, *c.After, state.QuoteValue(own))
 }
 
 // wasRead reports whether this round has read the configs of a task.

@@ -112,16 +112,18 @@ func (k *Cordon) Read(tasks []*step.Task) (err error) {
 func (k *Cordon) Check(t *step.Task) step.Observation {
 	shown := k.shown[cordonKey(t)]
 	value, known := k.value(t)
+	isAsPlanned := state.SameOverride(shown.Own, value)
 	switch {
 	case !shown.Known:
 		return step.Unreadable("%s cannot be read", cordonKey(t))
 	case !known:
-		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. Remove those with kafka-configs",
-			state.CordonConfig, *shown.Own)
-	case !state.SameOverride(shown.Own, value) && *t.Step.Cordon && t.Reply != step.Unconfirmed && t.MismatchLasts(k.session.View.At):
-		k.session.Warn("Something has removed the cordon of broker %d, as Strimzi's operator does. The drain does not need it, "+
-			"but new topics can get replicas there. Plan again before you stop the broker", *t.Step.Broker)
-	case !state.SameOverride(shown.Own, value):
+		return step.Conflict("%s is %q, and the journal does not say which of these a drain has added. "+
+			"Remove those with kafka-configs", state.CordonConfig, *shown.Own)
+	case !isAsPlanned && *t.Step.Cordon && t.Reply != step.Unconfirmed && t.MismatchLasts(k.session.View.At):
+		k.session.Warn("Something has removed the cordon of broker %d, as Strimzi's operator does. "+
+			"The drain does not need it, but new topics can get replicas there. "+
+			"Plan again before you stop the broker", *t.Step.Broker)
+	case !isAsPlanned:
 		return step.NotStarted
 	case shown.Own == nil && shown.Effective.Value != "" && len(k.uncordoned(t, shown.Effective.Value)) == 0:
 		return step.Conflict("its server.properties has %s. Remove it there", state.CordonConfig)

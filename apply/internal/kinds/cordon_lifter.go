@@ -155,12 +155,18 @@ func (c *cordonLifter) write(id state.BrokerID, value *string) (accepted bool, e
 	if err != nil {
 		return false, err
 	}
-	if c.failure = errs[0]; c.failure != nil {
+	c.failure = errs[0]
+	if c.failure != nil {
 		c.retryAt = c.session.Clock.Now().Add(heartbeat)
 	}
 	return c.failure == nil, nil
 }
 
 func (c *cordonLifter) report(kind event.Kind, id state.BrokerID, message string) {
-	c.session.Emit(event.Event{Kind: kind, Address: plans.BrokerAddress(id), Brokers: []state.BrokerID{id}, Message: fmt.Sprintf(message, id)})
+	c.session.Emit(event.Event{
+		Kind:    kind,
+		Address: plans.BrokerAddress(id),
+		Brokers: []state.BrokerID{id},
+		Message: fmt.Sprintf(message, id),
+	})
 }

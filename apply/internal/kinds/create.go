@@ -63,9 +63,11 @@ func (k *CreateTopic) Check(t *step.Task) step.Observation {
 	if topic == nil {
 		return step.NotStarted
 	}
-	if why, remedy := differsFrom(k.session.View, topic, t.Step); why != "" && t.Reply == step.CarriedOut && remedy != nil {
+	why, remedy := differsFrom(k.session.View, topic, t.Step)
+	if why != "" && t.Reply == step.CarriedOut && remedy != nil {
 		return step.Altered("the cluster has created it, but %s", why).With(remedy)
-	} else if why != "" {
+	}
+	if why != "" {
 		return step.Conflict("it already exists, but %s", why)
 	}
 	for _, c := range t.Step.Config {
@@ -139,7 +141,8 @@ func awaitLeaders(t *state.Topic, s *plans.Step) step.Observation {
 	for _, p := range t.Partitions {
 		if int(p.ID) >= s.Growth().Before && p.Leader == state.NoLeader {
 			tp := state.TopicPartition{Topic: t.Name, Partition: p.ID}
-			return step.InProgress(event.PartitionBlocker("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet"))
+			blocker := event.PartitionBlocker("leader", tp, event.NoBroker, "Start one of its brokers.", "it has no leader yet")
+			return step.InProgress(blocker)
 		}
 	}
 	return step.Completed

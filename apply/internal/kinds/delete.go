@@ -93,7 +93,8 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 	case !t.Size().Known:
 		return "its size cannot be read"
 	case t.Size().Bytes > *s.MaxBytes:
-		return fmt.Sprintf("it holds %s bytes, more than max_bytes = %s", humanize.Comma(t.Size().Bytes), humanize.Comma(*s.MaxBytes))
+		return fmt.Sprintf("it holds %s bytes, more than max_bytes = %s",
+			humanize.Comma(t.Size().Bytes), humanize.Comma(*s.MaxBytes))
 	case *s.MaxBytes == 0:
 		return k.whyNotEmpty(t, "max_bytes is 0")
 	}
@@ -105,10 +106,11 @@ func (k *DeleteTopic) whyNotDeletable(s *plans.Step, live *state.Snapshot) strin
 // rule says why the topic must be empty, and becomes part of the reason.
 func (k *DeleteTopic) whyNotEmpty(t *state.Topic, rule string) string {
 	var offsets map[int32]state.Offsets
-	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, func(ctx context.Context) (err error) {
+	readOffsets := func(ctx context.Context) (err error) {
 		offsets, err = k.session.Cluster.Offsets(ctx, t.Name)
 		return err
-	})
+	}
+	err := k.session.RetryRead("the offsets of topic "+t.Name, session.MeasureTimeout, readOffsets)
 	if err != nil {
 		return err.Error()
 	}

@@ -92,10 +92,11 @@ func (k *Demote) Gate(t *step.Task) *event.Blocker {
 	case p.InFlight() && !k.session.OwnsMove(tp):
 		return k.health.RunningMove(tp).LastingIf(true)
 	case isMoved, !state.SameSet(p.Target(), t.Move.After):
-		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.", "its replicas have changed").LastingIf(true)
+		return event.PartitionBlocker("replicas_changed", tp, event.NoBroker, "Plan again.",
+			"its replicas have changed").LastingIf(true)
 	case !slices.Contains(p.ISR, leader) || !k.session.View.Alive[leader]:
-		return event.PartitionBlocker(plans.GateInSync, tp, leader, event.CheckReplica, "its new leader, broker %d, is out of sync", leader).
-			LastingIf(true)
+		return event.PartitionBlocker(plans.GateInSync, tp, leader, event.CheckReplica,
+			"its new leader, broker %d, is out of sync", leader).LastingIf(true)
 	case k.isHandover(t):
 		return k.handoverGate(t)
 	}

@@ -80,7 +80,8 @@ func (k *ElectLeaders) Gate(t *step.Task) *event.Blocker {
 
 // Admit starts as many elections as the limit on leader changes allows.
 func (k *ElectLeaders) Admit(ready []*step.Task) ([]*step.Task, error) {
-	return lists.Filter(ready, func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }), nil
+	isAllowed := func(t *step.Task) bool { return k.leaderChanges.Allows(t.Partition(), k.session.View.At) }
+	return lists.Filter(ready, isAllowed), nil
 }
 
 func (k *ElectLeaders) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {

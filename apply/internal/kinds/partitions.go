@@ -51,9 +51,11 @@ func (k *AddPartitions) Check(t *step.Task) step.Observation {
 	if len(topic.Partitions) == t.Step.Growth().Before {
 		return step.NotStarted
 	}
-	if why, remedy := differsFrom(k.session.View, topic, t.Step); why != "" && t.Reply == step.CarriedOut && remedy != nil {
+	why, remedy := differsFrom(k.session.View, topic, t.Step)
+	if why != "" && t.Reply == step.CarriedOut && remedy != nil {
 		return step.Altered("the cluster has added them, but %s", why).With(remedy)
-	} else if why != "" {
+	}
+	if why != "" {
 		return step.Conflict("%s. Somebody else has changed it", why)
 	}
 	return awaitLeaders(topic, t.Step)
@@ -84,9 +86,11 @@ func (k *AddPartitions) Gate(t *step.Task) *event.Blocker {
 	}
 	has := len(topic.Partitions[0].Replicas)
 	if planned := len(t.Step.Moves[0].After); has != planned {
-		return event.PartitionBlocker("topic_still", state.TopicPartition{Topic: t.Topic}, event.NoBroker, "Check why it was not moved.",
+		first := state.TopicPartition{Topic: t.Topic}
+		isLasting := t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= session.MetadataGracePeriod
+		return event.PartitionBlocker("topic_still", first, event.NoBroker, "Check why it was not moved.",
 			"it has %s, and Kafka gives new partitions the same number, not %d", phrase.Count(has, "replica"), planned).
-			LastingIf(t.Blocker != nil && k.session.View.At.Sub(t.BlockedSince) >= session.MetadataGracePeriod)
+			LastingIf(isLasting)
 	}
 	return k.health.NewPartitionsGate(t.Step.Moves)
 }
@@ -98,6 +102,10 @@ func (k *AddPartitions) Admit(ready []*step.Task) ([]*step.Task, error) {
 
 func (k *AddPartitions) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
 	return k.session.Cluster.AddPartitions(ctx, lists.Map(tasks, func(t *step.Task) state.NewPartitions {
-		return state.NewPartitions{Topic: t.Topic, Count: int32(t.Step.Growth().After), Assignments: step.ReplicaLists(t.Step.Moves)}
+		return state.NewPartitions{
+			Topic:       t.Topic,
+			Count:       int32(t.Step.Growth().After),
+			Assignments: step.ReplicaLists(t.Step.Moves),
+		}
 	}))
 }

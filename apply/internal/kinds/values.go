@@ -49,10 +49,11 @@ func NewSetValues(s *session.Session, job *step.Job, h *health.Health) *SetValue
 
 func (*SetValues) Info() step.Info {
 	return step.Info{
-		Kind:        plans.SetValues,
-		Noun:        "change of",
-		Done:        "Changed",
-		WhyReverted: "the cluster has accepted its values, but does not show them. Somebody has changed them back, or the brokers do not know them",
+		Kind: plans.SetValues,
+		Noun: "change of",
+		Done: "Changed",
+		WhyReverted: "the cluster has accepted its values, but does not show them. " +
+			"Somebody has changed them back, or the brokers do not know them",
 	}
 }
 
@@ -72,7 +73,7 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 	})
 	live := *s
 	live.Unread = slices.Clip(live.Unread)
-	err := k.session.RetryRead("the values that the plan changes", session.MetadataGracePeriod, func(ctx context.Context) error {
+	read := func(ctx context.Context) error {
 		err := k.session.Cluster.AddValues(ctx, &live, kinds)
 		for _, kind := range kinds {
 			if set := live.Values[kind.Block]; err == nil && set.Unreadable != "" && !set.Denied {
@@ -80,7 +81,8 @@ func (k *SetValues) withValues(s *state.Snapshot) (*state.Snapshot, error) {
 			}
 		}
 		return err
-	})
+	}
+	err := k.session.RetryRead("the values that the plan changes", session.MetadataGracePeriod, read)
 	return &live, err
 }
 
@@ -103,7 +105,8 @@ func (k *SetValues) Precondition() error {
 		}
 	}
 	return cmp.Or(
-		session.RefuseIfAny(slices.Compact(unknown), "unsupported", "This plan changes values that cannot be read", "", session.PlanAgain),
+		session.RefuseIfAny(slices.Compact(unknown), "unsupported",
+			"This plan changes values that cannot be read", "", session.PlanAgain),
 		session.RefuseIfStale(plans.StaleValues(k.job.Plan, live)),
 		session.RefuseIfLosses(losses),
 	)
@@ -111,7 +114,9 @@ func (k *SetValues) Precondition() error {
 
 func (k *SetValues) Destroys(s *plans.Step) bool {
 	kind := k.change(s).Kind()
-	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool { return plans.CanDeleteRecords(kind.Key(c.Name).Topic) })
+	return slices.ContainsFunc(s.Config, func(c plans.StepConfig) bool {
+		return plans.CanDeleteRecords(kind.Key(c.Name).Topic)
+	})
 }
 
 // Unconsented checks whether a new default would delete records in the topics that inherit it. It takes
@@ -195,5 +200,6 @@ func (k *SetValues) Gate(t *step.Task) *event.Blocker {
 }
 
 func (k *SetValues) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
-	return k.session.Cluster.AlterValues(ctx, lists.Map(tasks, func(t *step.Task) state.AlterValues { return k.change(t.Step).Alteration() }))
+	alters := lists.Map(tasks, func(t *step.Task) state.AlterValues { return k.change(t.Step).Alteration() })
+	return k.session.Cluster.AlterValues(ctx, alters)
 }

@@ -45,8 +45,8 @@ func Cancel(s *session.Session, moves []plans.Move) (cancelled []plans.Move, ref
 	message := fmt.Sprintf("Cancelled %s: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
 	s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
 	if len(c.unordered) > 0 {
-		s.Warn("The preferred leader of %s can differ from before, because Kafka does not reorder replicas on a cordoned broker",
-			phrase.List("%s", c.unordered))
+		s.Warn("The preferred leader of %s can differ from before, "+
+			"because Kafka does not reorder replicas on a cordoned broker", phrase.List("%s", c.unordered))
 	}
 	return c.cancelled, c.refused, err
 }
@@ -140,7 +140,9 @@ func (c *cancellation) send(stage cancelStage, moves []plans.Move) error {
 		return nil
 	}
 	write := journal.Write{Op: journal.OpCancel, Moves: moves}
-	requests := lists.Map(moves, func(m plans.Move) state.Reassignment { return state.Reassignment{TopicPartition: m.Key()} })
+	requests := lists.Map(moves, func(m plans.Move) state.Reassignment {
+		return state.Reassignment{TopicPartition: m.Key()}
+	})
 	if stage == sendReorder {
 		write.Op = journal.OpReorder
 		for i, m := range moves {
@@ -225,7 +227,8 @@ func ObserveMoves(s *session.Session) error {
 	return s.RetryRead("the moves in progress", CancelTimeout, func(context.Context) error {
 		err := s.Observe(0)
 		if err == nil && s.View.MovesUnknown && (len(s.Recorded.Moves) > 0 || !s.View.DeniesMoves()) {
-			return errors.New("the controller does not list them. Check that it runs, and that ballast has Describe on the cluster")
+			return errors.New("the controller does not list them. " +
+				"Check that it runs, and that ballast has Describe on the cluster")
 		}
 		return err
 	})

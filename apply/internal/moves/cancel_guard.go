@@ -30,7 +30,8 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 	answers := append(s.Cluster.MetadataFromTwo(s.ReadCtx, s.View.LiveBrokers(), topics), s.View.Snapshot)
 	for _, m := range moves {
 		if s.View.Inherited[m.Key()] != nil {
-			refused = append(refused, refusedCancel(m, "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"))
+			const why = "its move was given a new target, so Kafka's cancel would leave too many replicas. Let it finish"
+			refused = append(refused, refusedCancel(m, why))
 			continue
 		}
 		minISR := shown[temporary.MinISRKey(m.Topic)].Number()
@@ -53,7 +54,9 @@ func SafeToCancel(s *session.Session, moves []plans.Move) (safe []plans.Move, re
 
 // SpareRepairs splits moves into the running repairs of partitions that refuse writes, and all others. An error means
 // that the command must stop.
-func SpareRepairs(s *session.Session, moves []plans.Move) (others []plans.Move, repairs []state.TopicPartition, err error) {
+func SpareRepairs(
+	s *session.Session, moves []plans.Move,
+) (others []plans.Move, repairs []state.TopicPartition, err error) {
 	topics := lists.SortedUnique(lists.Map(moves, func(m plans.Move) string { return m.Topic }))
 	shown, err := s.ReadConfigs(lists.Map(topics, temporary.MinISRKey), nil)
 	for _, m := range moves {

@@ -30,14 +30,17 @@ func LogDirMovesToCancel(s *session.Session, all bool) ([]plans.LogDirMove, erro
 	if err != nil {
 		return nil, err
 	}
-	others := lists.Filter(plans.LogDirMovesInFlight(snap), func(m plans.LogDirMove) bool { return !s.Recorded.HasLogDirMove(m.Request()) })
+	isOthers := func(m plans.LogDirMove) bool { return !s.Recorded.HasLogDirMove(m.Request()) }
+	others := lists.Filter(plans.LogDirMovesInFlight(snap), isOthers)
 	return append(moves, others...), nil
 }
 
 // CancelLogDirMoves cancels moves between log dirs, and waits until the brokers show that. Kafka has no
 // cancel request for them. Instead, a move is cancelled by asking for the log dir that the replica is
 // still in. Moves that are already over are returned neither as cancelled nor as refused.
-func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
+func CancelLogDirMoves(
+	s *session.Session, moves []plans.LogDirMove,
+) (cancelled []plans.LogDirMove, refused []step.Left, err error) {
 	var over []plans.LogDirMove
 	sent := map[state.AlterLogDir]error{}
 	for began := s.Clock.Now(); len(moves) > 0; {
@@ -79,11 +82,9 @@ func CancelLogDirMoves(s *session.Session, moves []plans.LogDirMove) (cancelled 
 		}
 	}
 	if partitions := PartitionsOfDirMoves(cancelled); len(partitions) > 0 {
-		s.Emit(event.Event{
-			Kind:       event.Canceled,
-			Partitions: partitions,
-			Message:    fmt.Sprintf("Cancelled %s between log dirs: %s", phrase.Count(len(partitions), "move"), phrase.List("%s", partitions)),
-		})
+		message := fmt.Sprintf("Cancelled %s between log dirs: %s",
+			phrase.Count(len(partitions), "move"), phrase.List("%s", partitions))
+		s.Emit(event.Event{Kind: event.Canceled, Partitions: partitions, Message: message})
 	}
 	return cancelled, refused, recordLogDirMoves(s, journal.KindLost, slices.Concat(cancelled, over))
 }
@@ -112,7 +113,13 @@ func refusedDirCancel(m plans.LogDirMove, err error) step.Left {
 	} else if err != nil {
 		why = fmt.Sprintf("broker %d refuses the cancel: %v", m.Broker, err)
 	}
-	return step.Left{Kind: plans.MoveLogDir, Topic: m.Topic, Partitions: []int32{m.Partition}, Why: why, Remedies: remedies}
+	return step.Left{
+		Kind:       plans.MoveLogDir,
+		Topic:      m.Topic,
+		Partitions: []int32{m.Partition},
+		Why:        why,
+		Remedies:   remedies,
+	}
 }
 
 // recordLogDirMoves writes a record of the given kind about moves between log dirs. It writes nothing if

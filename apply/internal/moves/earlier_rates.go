@@ -59,7 +59,8 @@ func (t *throttles) wasThrottled(m *move) bool {
 	if topic := t.job.Initial.Topic(m.Topic); topic != nil {
 		entries = listEntries(topic.Config[state.FollowerList].Value)
 	}
-	if record := t.session.Recorded.Setting(temporary.TopicKey(m.Topic, state.FollowerList)); record != nil && record.Latest() != nil {
+	record := t.session.Recorded.Setting(temporary.TopicKey(m.Topic, state.FollowerList))
+	if record != nil && record.Latest() != nil {
 		entries = append(entries, listEntries(*record.Latest())...)
 	}
 	isListed := func(id state.BrokerID) bool { return slices.Contains(entries, listEntry(m.Move.Partition, id)) }

@@ -171,7 +171,8 @@ func (k *MoveLogDir) Read(tasks []*step.Task) error {
 	took := k.session.Clock.Now().Sub(now)
 	for id := range ask {
 		b := k.brokers[id]
-		if _, b.answered = answers[id]; !b.answered {
+		_, b.answered = answers[id]
+		if !b.answered {
 			b.askAgain = now.Add(2 * took) // A broker that hangs must not slow down every round.
 		}
 	}
@@ -310,8 +311,13 @@ func (k *MoveLogDir) Gate(t *step.Task) *event.Blocker {
 	case !k.disks.Fits(to, m.size) && len(to.Claims) == 0:
 		return k.disks.NoSpace(to, t.Partition(), m.size)
 	}
-	return cmp.Or(k.brokers[id].stalled, k.health.Unhealthy, k.health.CatchingUp[id], k.settings.Gate(settings.ThrottleGate,
-		temporary.LogDirRateKey(id), id))
+	return cmp.Or(
+		k.brokers[id].stalled,
+		k.health.Unhealthy,
+		k.health.CatchingUp[id],
+		k.settings.Gate(settings.ThrottleGate,
+			temporary.LogDirRateKey(id), id),
+	)
 }
 
 // Admit starts one move per broker, or several if they are small. Kafka would queue further moves, and
@@ -331,7 +337,8 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		t.SetTurnIf(k.session.TimeLeft() > 0 && queued[id]+k.timeToCopy(m) > k.session.TimeLeft(), step.TooLong)
-		isBusy := queued[id] >= k.session.Poll.Every(time.Second, 1) || len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
+		hasFullQueue := queued[id] >= k.session.Poll.Every(time.Second, 1)
+		isBusy := hasFullQueue || len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
 		isAwaited[to] = isAwaited[to] || !k.disks.Fits(to, m.size)
 		if t.Turn == step.TooLong || isBusy || isAwaited[to] {
 			continue
@@ -363,7 +370,8 @@ func (*MoveLogDir) Annotate(w *journal.Write, tasks []*step.Task) {
 }
 
 func (k *MoveLogDir) Request(ctx context.Context, tasks []*step.Task) ([]error, error) {
-	return k.session.Cluster.AlterLogDirs(ctx, lists.Map(tasks, func(t *step.Task) state.AlterLogDir { return t.DirMove.Request() }))
+	requests := lists.Map(tasks, func(t *step.Task) state.AlterLogDir { return t.DirMove.Request() })
+	return k.session.Cluster.AlterLogDirs(ctx, requests)
 }
 
 // whyUnsafe returns the reason why a move in progress must be cancelled, or "" if it can continue.
@@ -440,20 +448,21 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	uses := rateUses{}
 	for _, m := range k.moves {
 		id := m.replica.Broker
+		key := temporary.LogDirRateKey(id)
 		inFlight := m.Status == step.Submitted && k.startedByUs(m)
 		next := m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.brokers[id].throttled
 		if m.Status == step.Pending && m.WillRun(k.session.Stopping) && k.limit() > 0 {
-			uses.add(temporary.LogDirRateKey(id), false) // It queues behind earlier moves, so they get this run's rate.
+			uses.add(key, false) // It queues behind earlier moves, so they get this run's rate.
 		}
 		switch {
 		case inFlight && k.session.Pause != nil:
-			k.reassign.throttles.slower.lower(wanted, temporary.LogDirRateKey(id))
+			k.reassign.throttles.slower.lower(wanted, key)
 		case k.limit() > 0 && (inFlight || next):
 			writeRates[id] += m.writeRate
 			awaited[id] = awaited[id] || next
-			uses.add(temporary.LogDirRateKey(id), m.Unrelated)
-		case inFlight && m.Unrelated, inFlight && !k.job.ThrottleGiven && !isLeftByPause(k.session, k.job, temporary.LogDirRateKey(id)):
-			wanted.Keep(temporary.LogDirRateKey(id)) // Keep the rate of the earlier run that started the move.
+			uses.add(key, m.Unrelated)
+		case inFlight && (m.Unrelated || (!k.job.ThrottleGiven && !isLeftByPause(k.session, k.job, key))):
+			wanted.Keep(key) // Keep the rate of the earlier run that started the move.
 		}
 	}
 	if k.limit() > 0 {
@@ -469,7 +478,8 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 	k.reassign.throttles.keepEarlierRates(wanted, uses)
 	for _, m := range k.moves {
 		if m.stuck != nil && m.Status == step.Submitted {
-			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"} // The lowest possible rate almost pauses the move.
+			// The lowest possible rate almost pauses the move.
+			wanted[temporary.LogDirRateKey(m.replica.Broker)] = temporary.Want{Value: "1"}
 		}
 	}
 }

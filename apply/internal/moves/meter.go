@@ -244,7 +244,8 @@ const pendingPerReading = 300
 // size, and a rotating sample of the rest. So a reading costs about the same for a plan of any size.
 func (m *meter) pendingToMeasure() (due []*move) {
 	pending := m.queue.where(func(mv *move) bool { return mv.Status == step.Pending && len(mv.receivers) > 0 })
-	if m.turn += pendingPerReading; m.turn >= len(pending) {
+	m.turn += pendingPerReading
+	if m.turn >= len(pending) {
 		m.turn = pendingPerReading
 	}
 	for i, mv := range pending {
@@ -419,7 +420,12 @@ type outline struct {
 }
 
 func outlineOf(p *state.Partition) outline {
-	return outline{leader: p.Leader, replicas: int16(len(p.Replicas)), inSync: int16(len(p.ISR)), offline: int16(len(p.Offline))}
+	return outline{
+		leader:   p.Leader,
+		replicas: int16(len(p.Replicas)),
+		inSync:   int16(len(p.ISR)),
+		offline:  int16(len(p.Offline)),
+	}
 }
 
 // updateCopies recomputes mv.remaining and the move's progress from the partition's metadata and
@@ -509,20 +515,26 @@ func (m *meter) stall(mv *move, p *state.Partition) *event.Blocker {
 	if m.job.Limits.StallTimeout == 0 || !stalled {
 		return nil
 	}
-	const advice = "Check the logs of its brokers. If producers write more than the brokers can copy, move it at a quieter time."
-	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice, "its copy does not catch up with the leader")
+	const advice = "Check the logs of its brokers. " +
+		"If producers write more than the brokers can copy, move it at a quieter time."
+	blocker := event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, advice,
+		"its copy does not catch up with the leader")
 	added := state.Without(p.Adding, p.Removing)
 	silent := lists.Filter(added, m.isUnresponsive)
 	waiting := lists.Filter(added, func(id state.BrokerID) bool {
 		was := m.job.Initial.Partition(mv.Partition())
-		return was != nil && m.sizes[mv.Partition()] == 0 && m.job.Initial.Topic(mv.Topic).CannotStartCopy(was, m.job.Initial.Broker(id))
+		if was == nil || m.sizes[mv.Partition()] != 0 {
+			return false
+		}
+		return m.job.Initial.Topic(mv.Topic).CannotStartCopy(was, m.job.Initial.Broker(id))
 	})
 	switch down := state.Without(added, m.session.View.Live(added)); {
 	case len(down) > 0:
 		blocker = event.ClusterBlocker(stallGate, down[0], "Start it.",
 			"broker %d is down, but should get replicas", down[0]).With(plans.ReplaceBroker(down[0]))
 	case p.Leader == state.NoLeader:
-		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.", "it has no leader to copy from")
+		blocker = event.PartitionBlocker(stallGate, mv.Partition(), event.NoBroker, "Start a broker that has its data.",
+			"it has no leader to copy from")
 	case len(silent) > 0:
 		blocker = event.ClusterBlocker(stallGate, silent[0], "Check that it answers, or raise stall_timeout.",
 			"broker %d does not report the progress of its copies", silent[0])
@@ -572,6 +584,7 @@ func (m *meter) warnOfBacklogs() {
 		writeRate += mv.writeRate
 	}
 	partitions := lists.Map(behind, func(mv *move) state.TopicPartition { return mv.Partition() })
-	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). Check the network and the disks of their brokers",
+	m.session.Warn("Copies are not catching up: %s (%s behind, while producers add %s/s). "+
+		"Check the network and the disks of their brokers",
 		phrase.List("%s", partitions), phrase.Bytes(backlog), phrase.Bytes(writeRate))
 }

@@ -81,7 +81,8 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 	if len(planned) == 0 {
 		return
 	}
-	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), p.job.Limits.MaxWriteDelay.Duration())
+	maxDelay := p.job.Limits.MaxWriteDelay.Duration()
+	monitor := delay.NewMonitor(p.session.Cluster, p.session.Clock, p.session.IsRealTime(), maxDelay)
 	switch err := monitor.MeasureBaseline(p.session.ReadCtx, p.session.View.Snapshot, planned); {
 	case p.session.StopReason() != nil:
 	case errors.Is(err, delay.ErrNoFollowers):
@@ -90,7 +91,8 @@ func (p *pacer) measureBaseline(rates *throttle.Rates) {
 			Message: "The throttle stays at a fixed rate, because ballast cannot measure the write delay: " + err.Error(),
 		})
 	case err != nil:
-		p.session.Warn("The throttle stays at a fixed rate, even if writes slow down. ballast cannot measure the write delay: %v", err)
+		p.session.Warn("The throttle stays at a fixed rate, even if writes slow down. "+
+			"ballast cannot measure the write delay: %v", err)
 	default:
 		p.monitor = monitor
 		p.measured = p.session.Clock.Now()
@@ -130,14 +132,13 @@ func (p *pacer) steer(rates *throttle.Rates) {
 // broker again only after its rate has recovered in between.
 func (p *pacer) warnOfLowestRate(brokers []state.BrokerID, readings map[state.BrokerID]delay.Reading) {
 	for _, id := range state.Without(brokers, p.atLowest) {
-		p.session.Emit(event.Event{
-			Kind:    event.Warning,
-			Brokers: []state.BrokerID{id},
-			Message: fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, because its write delay stays high: %d ms now, and %d ms "+
-				"before the copies. Check its load, network and disks. To copy faster anyway, "+
-				"raise max_write_delay (now %s) for the next run",
-				id, lowestRateFor.Minutes(), readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds(), p.job.Limits.MaxWriteDelay.Duration()),
-		})
+		now, before := readings[id].Delay.Milliseconds(), readings[id].Before.Milliseconds()
+		message := fmt.Sprintf("Broker %d has copied at the lowest rate for %.0f minutes, "+
+			"because its write delay stays high: %d ms now, and %d ms before the copies. "+
+			"Check its load, network and disks. "+
+			"To copy faster anyway, raise max_write_delay (now %s) for the next run",
+			id, lowestRateFor.Minutes(), now, before, p.job.Limits.MaxWriteDelay.Duration())
+		p.session.Emit(event.Event{Kind: event.Warning, Brokers: []state.BrokerID{id}, Message: message})
 	}
 	p.atLowest = brokers
 }
@@ -203,7 +204,9 @@ func (p *pacer) recordPace(pace throttle.Pace) error {
 	if p.recorded.IsZero() {
 		p.recorded = p.session.View.At
 	}
-	anyLeft := len(p.queue.back) > 0 || slices.ContainsFunc(p.queue.front, (*move).Active) || slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
+	anyLeft := len(p.queue.back) > 0 ||
+		slices.ContainsFunc(p.queue.front, (*move).Active) ||
+		slices.ContainsFunc(p.dirMoves, (*dirMove).Active)
 	if p.session.View.At.Sub(p.recorded) < paceEvery || !anyLeft {
 		return nil
 	}

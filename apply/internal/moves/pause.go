@@ -22,7 +22,9 @@ func pauseBlocker(s *session.Session) *event.Blocker {
 }
 
 // GateWithPause returns what a pending task must wait for, or nil. The argument gate is its kind's Gate method.
-func GateWithPause(s *session.Session, job *step.Job, t *step.Task, gate func(*step.Task) *event.Blocker) *event.Blocker {
+func GateWithPause(
+	s *session.Session, job *step.Job, t *step.Task, gate func(*step.Task) *event.Blocker,
+) *event.Blocker {
 	if s.Pause == nil {
 		return gate(t)
 	}
@@ -30,7 +32,10 @@ func GateWithPause(s *session.Session, job *step.Job, t *step.Task, gate func(*s
 		return pauseBlocker(s)
 	}
 	blocker := gate(t)
-	if blocker != nil && blocker.AwaitsMove && isSlowed(s, job, state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}) {
+	if blocker == nil || !blocker.AwaitsMove {
+		return blocker
+	}
+	if isSlowed(s, job, state.TopicPartition{Topic: blocker.Topic, Partition: blocker.Partition}) {
 		return pauseBlocker(s)
 	}
 	return blocker

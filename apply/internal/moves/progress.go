@@ -85,7 +85,8 @@ func (pr *progressReporter) report(s *session.Session, pace throttle.Pace) {
 		p.Left = float64(p.Bytes-p.BytesDone) / p.Rate
 	}
 	pr.rate = p.Rate
-	message := fmt.Sprintf("%d of %s done, %s of %s copied", p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
+	message := fmt.Sprintf("%d of %s done, %s of %s copied",
+		p.MovesDone, phrase.Count(p.Moves, "move"), phrase.Bytes(p.BytesDone), phrase.Bytes(p.Bytes))
 	if len(pr.samples) > 1 { // A rate needs two samples.
 		message += ", " + p.Pace.String()
 	}

@@ -61,9 +61,18 @@ var _ step.Copier = (*Reassign)(nil)
 // NewReassign returns the kind for one run. The throttle is multiplied by each factor that arrives on
 // rateFactors.
 func NewReassign(
-	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings, leaders *step.LeaderBudget, rateFactors <-chan float64,
+	s *session.Session, job *step.Job, h *health.Health, d *disks.Disks, temp *settings.Settings,
+	leaders *step.LeaderBudget, rateFactors <-chan float64,
 ) *Reassign {
-	return &Reassign{session: s, job: job, health: h, disks: d, settings: temp, leaderChanges: leaders, rateFactors: rateFactors}
+	return &Reassign{
+		session:       s,
+		job:           job,
+		health:        h,
+		disks:         d,
+		settings:      temp,
+		leaderChanges: leaders,
+		rateFactors:   rateFactors,
+	}
 }
 
 // move is a task of Reassign, with the progress of its copies.
@@ -130,7 +139,13 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 		if later != nil && isSameMove(later.Move, &recorded) {
 			continue
 		}
-		t := &step.Task{Address: plans.TopicAddress(recorded.Topic), Topic: recorded.Topic, Move: &recorded, Status: step.Submitted, Reply: step.Confirmed}
+		t := &step.Task{
+			Address: plans.TopicAddress(recorded.Topic),
+			Topic:   recorded.Topic,
+			Move:    &recorded,
+			Status:  step.Submitted,
+			Reply:   step.Confirmed,
+		}
 		tasks = append(tasks, t)
 		if earlier := k.addMove(t); later != nil {
 			earlier.later, later.earlier = later, earlier
@@ -138,7 +153,13 @@ func (k *Reassign) Tasks(steps []*plans.Step) []*step.Task {
 	}
 	k.meter = newMeter(k.session, k.job, k.disks, k.queue)
 	k.throttles = newThrottles(k.session, k.job, k.settings, k.rateFactors, k.queue)
-	k.window = &window{session: k.session, job: k.job, leaderChanges: k.leaderChanges, meter: k.meter, rates: k.throttles.rates}
+	k.window = &window{
+		session:       k.session,
+		job:           k.job,
+		leaderChanges: k.leaderChanges,
+		meter:         k.meter,
+		rates:         k.throttles.rates,
+	}
 	k.pacer = &pacer{session: k.session, job: k.job, queue: k.queue, throttles: k.throttles}
 	k.progress = &progressReporter{queue: k.queue}
 	k.space = newSpaceGuard(k.session, k.job, k.health, k.disks, k.meter)
@@ -153,8 +174,9 @@ func (k *Reassign) addMove(t *step.Task) *move {
 	}
 	m := &move{Task: t, receivers: state.Without(t.Move.After, before), sources: before}
 	if c := k.job.Changes[t.Topic]; c != nil {
-		m.planned = schedule.Need{Awaited: c.AwaitsMoves(k.job.Limits), DiskFullIn: k.job.Assignment(t.Partition()).DiskFullIn}
-		m.diskTurn = k.job.Assignment(t.Partition()).DiskTurn
+		assignment := k.job.Assignment(t.Partition())
+		m.planned = schedule.Need{Awaited: c.AwaitsMoves(k.job.Limits), DiskFullIn: assignment.DiskFullIn}
+		m.diskTurn = assignment.DiskTurn
 	}
 	k.byTask[t] = m
 	k.queue.add(m)
@@ -208,7 +230,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 		return step.InProgress(k.meter.stall(m, p))
 	case k.hasArrived(t, p):
 		k.completeRetarget(m, p)
-		if behind := k.session.View.CatchingUp(p); len(behind) > 0 && t.Status == step.Submitted && !t.Move.OnlyReordersFollowers() {
+		behind := k.session.View.CatchingUp(p)
+		if len(behind) > 0 && t.Status == step.Submitted && !t.Move.OnlyReordersFollowers() {
 			return step.InProgress(event.PartitionBlocker(plans.GateInSync, t.Partition(), behind[0], event.WaitForReplica,
 				"its replica on broker %d is not in sync yet", behind[0]))
 		}
@@ -223,7 +246,8 @@ func (k *Reassign) Check(t *step.Task) step.Observation {
 	case slices.Equal(t.Move.Before, t.Move.After):
 		return step.Conflict("its move to %v was in progress when the plan was made, and was cancelled since", t.Move.After)
 	}
-	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v", p.Replicas, t.Move.Before, t.Move.After)
+	return step.Conflict("its replicas are now %v, but the plan changes them from %v to %v",
+		p.Replicas, t.Move.Before, t.Move.After)
 }
 
 // isAtStartOrInterim reports whether a partition has the replicas that the plan started from, or the interim replicas
@@ -312,7 +336,8 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 	// the same urgency.
 	isNext := func(m *move) bool { return k.throttles.next[m] }
 	candidates = append(lists.Filter(candidates, isNext), slices.DeleteFunc(candidates, isNext)...)
-	slices.SortStableFunc(candidates, func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) })
+	mostUrgentFirst := func(a, b *move) int { return cmp.Compare(b.remaining.Urgency(), a.remaining.Urgency()) }
+	slices.SortStableFunc(candidates, mostUrgentFirst)
 	chosen := k.window.choose(candidates)
 	k.queue.setAside(candidates, chosen)
 	k.meter.measureBeforeStart(chosen)
@@ -323,7 +348,8 @@ func (k *Reassign) Admit(ready []*step.Task) ([]*step.Task, error) {
 
 	chosen = lists.Filter(chosen, k.throttles.inPlace)
 	chosen, err := k.writes.confirm(chosen)
-	if replacing := lists.Filter(chosen, func(m *move) bool { return m.replacement == plans.CancelFirst }); len(replacing) > 0 {
+	replacing := lists.Filter(chosen, func(m *move) bool { return m.replacement == plans.CancelFirst })
+	if len(replacing) > 0 {
 		// All chosen moves start in the next round, after the gates have seen the result of the cancel.
 		return nil, k.cancelEarlier(replacing)
 	}
@@ -385,8 +411,8 @@ func (k *Reassign) CancelUnsafe() (bool, error) {
 		// Cancel the move even if producers need its new replica, because a full disk would stop the
 		// producers of many more partitions.
 		if k.space.producersNeed(m) {
-			k.session.Warn("After the cancel, %s can refuse writes with acks=all. Start its brokers %v, or lower its min.insync.replicas",
-				m.Partition(), m.sources)
+			k.session.Warn("After the cancel, %s can refuse writes with acks=all. "+
+				"Start its brokers %v, or lower its min.insync.replicas", m.Partition(), m.sources)
 		}
 		if inherited := k.session.View.Inherited[m.Partition()]; inherited != nil {
 			k.session.Warn("After the cancel, %s keeps its new replicas on %s, without a throttle. Free space, and plan again",

@@ -131,9 +131,11 @@ func (g *spaceGuard) targets(m *move) (targets []*disks.LogDir, fits bool, block
 		switch dir, hasSpace := g.disks.Choose(g.copyOf(m, id)); {
 		case g.plannedUnchecked(m):
 		case len(g.disks.Dirs[id]) == 0, g.meter.isUnresponsive(id):
-			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.", "broker %d does not report its free space", id)
+			return nil, false, event.ClusterBlocker("unknown", id, "Check that it answers.",
+				"broker %d does not report its free space", id)
 		case !sized:
-			return nil, false, event.PartitionBlocker("unknown", m.Partition(), g.session.View.Leader(m.Partition()), "Check that it answers.",
+			leader := g.session.View.Leader(m.Partition())
+			return nil, false, event.PartitionBlocker("unknown", m.Partition(), leader, "Check that it answers.",
 				"its leader does not report its size")
 		case dir == nil:
 			return nil, false, event.ClusterBlocker(plans.GateDiskSpace, id, "Repair it, or plan again.",
@@ -221,7 +223,8 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 			g.disks.Release(disks.ReplicaOf(r.TopicPartition, id)) // With this space released, the remaining copies may fit.
 		}
 	}
-	for _, r := range lists.Filter(copies, func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }) {
+	isOfOtherTool := func(r disks.Replica) bool { return !startedByBallast(g.session, g.inFlight[r].Task) }
+	for _, r := range lists.Filter(copies, isOfOtherTool) {
 		if why := g.whyCopyUnsafe(r, rate); why != "" && !g.warned[g.disks.Claims[r].Dir] {
 			g.warned[g.disks.Claims[r].Dir] = true
 			g.session.Advise(fmt.Sprintf("Another tool is moving %s, and %s", r.TopicPartition, why),
@@ -235,7 +238,8 @@ func (g *spaceGuard) findUnsafe(rate int64) (map[*move]string, error) {
 func (g *spaceGuard) warnOfInherited(r disks.Replica, why string) {
 	if dir := g.disks.Claims[r].Dir; !g.warned[dir] {
 		g.warned[dir] = true
-		g.session.Warn("Free space now: %s. Kafka cannot cancel the copy of %s, because its move was given a new target", why, r.TopicPartition)
+		g.session.Warn("Free space now: %s. Kafka cannot cancel the copy of %s, because its move was given a new target",
+			why, r.TopicPartition)
 	}
 }
 
@@ -289,7 +293,8 @@ func (g *spaceGuard) whyCopyUnsafe(r disks.Replica, rate int64) string {
 	}
 	// While a copy is being redirected, it also keeps growing in the wrong log dir.
 	untilNextCheck := min(c.Left, cmp.Or(rate, schedule.Unthrottled)*int64(2*sizesEvery/time.Second))
-	if wrong := g.disks.Logs[r].Dir; wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
+	wrong := g.disks.Logs[r].Dir
+	if wrong != nil && wrong != c.Dir && wrong.Usable.Known && wrong.Usable.Bytes < untilNextCheck {
 		return fmt.Sprintf("Kafka has put it into %s, which has only %s free", wrong, phrase.Bytes(wrong.Usable.Bytes))
 	}
 	return g.disks.WhyUnsafe(c.Dir)

@@ -29,7 +29,9 @@ const (
 // isSameMove reports whether a planned move is the one in the journal, or only waits for it. A planned reorder does not
 // match a recorded move that copies data to the same brokers.
 func isSameMove(planned, recorded *plans.Move) bool {
-	onlyReorders := func(m *plans.Move) bool { return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After) }
+	onlyReorders := func(m *plans.Move) bool {
+		return state.SameSet(m.Before, m.After) && !slices.Equal(m.Before, m.After)
+	}
 	return state.SameSet(planned.After, recorded.After) && (!onlyReorders(planned) || onlyReorders(recorded))
 }
 
@@ -63,14 +65,18 @@ func (k *Reassign) replacementOf(m *move, p *state.Partition) plans.Replacement 
 		Inherited: k.session.View.Inherited[m.Partition()],
 		IsOnline:  func(id state.BrokerID) bool { return slices.Contains(online, id) },
 	}.ReplacementBy(m.Move.After)
-	if replacement == plans.CancelFirst && !state.SameSet(k.originOf(m.Partition()), k.job.Assignment(m.Partition()).Origin) {
+	tp := m.Partition()
+	if replacement == plans.CancelFirst && !state.SameSet(k.originOf(tp), k.job.Assignment(tp).Origin) {
 		return plans.FinishFirst
 	}
 	return replacement
 }
 
 func (k *Reassign) isEarlierRunning(m *move) bool {
-	return m.earlier != nil && k.session.OwnsMove(m.Partition()) && k.isRunning(m.earlier.Task, k.session.View.Partition(m.Partition()))
+	if m.earlier == nil || !k.session.OwnsMove(m.Partition()) {
+		return false
+	}
+	return k.isRunning(m.earlier.Task, k.session.View.Partition(m.Partition()))
 }
 
 // replacesEarlier reports whether the move starts while the earlier one is still running.
@@ -101,7 +107,10 @@ func (k *Reassign) sharesRecord(m *move) bool {
 	if m.later == nil {
 		return k.isEarlierRunning(m)
 	}
-	return m.later.Status == step.Submitted || (m.later.Status == step.Succeeded && startedByBallast(k.session, m.later.Task))
+	if m.later.Status == step.Succeeded {
+		return startedByBallast(k.session, m.later.Task)
+	}
+	return m.later.Status == step.Submitted
 }
 
 // replacementGate closes if the earlier move of a partition cannot be replaced safely.
@@ -114,7 +123,8 @@ func (k *Reassign) replacementGate(m *move) *event.Blocker {
 		return nil
 	}
 	if state.CountWithout(p.ISR, p.Adding) == 0 || k.space.producersNeed(m.earlier) {
-		return event.PartitionBlocker(takeoverGate, m.Partition(), event.NoBroker, "Start its brokers, or lower its min.insync.replicas.",
+		const advice = "Start its brokers, or lower its min.insync.replicas."
+		return event.PartitionBlocker(takeoverGate, m.Partition(), event.NoBroker, advice,
 			"its move to %v cannot be cancelled, because producers need a new replica", p.Target())
 	}
 	if m.cancelRefused != nil && k.session.View.At.Before(m.cancelRefused.Until) {
@@ -129,7 +139,8 @@ func (k *Reassign) cannotReplace(tp state.TopicPartition, p *state.Partition) *e
 	const why = "its move to %v waits for a lost replica on broker %d, and a cancel would %s"
 	lost := state.Without(p.Target(), k.session.View.Online(p, p.Target()))[0]
 	if k.session.View.Inherited[tp] != nil {
-		return event.PartitionBlocker(takeoverGate, tp, lost, repair+" Or cancel the move with kafka-reassign-partitions, and apply again.",
+		const orCancel = " Or cancel the move with kafka-reassign-partitions, and apply again."
+		return event.PartitionBlocker(takeoverGate, tp, lost, repair+orCancel,
 			why, p.Target(), lost, "leave too many replicas").LastingIf(true)
 	}
 	discard := diag.Remedy{Purpose: "To discard the copies instead", Command: phrase.CancelCommand}
@@ -145,7 +156,12 @@ func (k *Reassign) cancelEarlier(moves []*move) error {
 		byPartition[m.Partition()] = m
 		// Use the replica order that Kafka's cancel leaves. The next move follows at once, so a reorder is needless.
 		p := k.session.View.Partition(m.Partition())
-		earlier = append(earlier, plans.Move{Topic: m.Topic, Partition: p.ID, Before: state.Without(p.Replicas, p.Adding), After: p.Target()})
+		earlier = append(earlier, plans.Move{
+			Topic:     m.Topic,
+			Partition: p.ID,
+			Before:    state.Without(p.Replicas, p.Adding),
+			After:     p.Target(),
+		})
 	}
 	safe, unsafe, err := SafeToCancel(k.session, earlier)
 	if err != nil {

@@ -49,7 +49,9 @@ type throttles struct {
 
 // newThrottles returns the throttles for a run's moves. Moves that an earlier run has started keep that
 // run's rates at first, unless -throttle is given.
-func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, q *queue) *throttles {
+func newThrottles(
+	s *session.Session, job *step.Job, temp *settings.Settings, factors <-chan float64, q *queue,
+) *throttles {
 	t := &throttles{session: s, job: job, settings: temp, rateFactors: factors, queue: q}
 	t.slower = &slower{session: s, job: job, settings: temp}
 	t.earlier, t.afterCut = earlierRates(s, job), map[temporary.Key]int64{}
@@ -58,7 +60,9 @@ func newThrottles(s *session.Session, job *step.Job, temp *settings.Settings, fa
 		return t
 	}
 	earlier := maps.Clone(t.earlier)
-	maps.DeleteFunc(earlier, func(key temporary.Key, _ int64) bool { return job.ThrottleGiven || isLeftByPause(s, job, key) })
+	maps.DeleteFunc(earlier, func(key temporary.Key, _ int64) bool {
+		return job.ThrottleGiven || isLeftByPause(s, job, key)
+	})
 	t.rates = throttle.NewRates(job.Limits.BytesPerSecond, t.bothSides())
 	t.rates.Inherit(earlier) // These rates apply until this run starts a move of its own.
 	return t
@@ -84,7 +88,8 @@ func (t *throttles) followSignal() {
 			return
 		}
 		t.rates.SetCeiling(max(1, int64(float64(before)*factor)))
-		t.session.Warn("Throttle changed from %s/s to %s/s per broker by a signal", phrase.Bytes(before), phrase.Bytes(t.ceiling()))
+		t.session.Warn("Throttle changed from %s/s to %s/s per broker by a signal",
+			phrase.Bytes(before), phrase.Bytes(t.ceiling()))
 	default:
 	}
 }
@@ -236,7 +241,10 @@ func (t *throttles) temporary(wanted temporary.Wanted) {
 			if isRate && isAwaited && t.isUnconfirmed(key, t.asked[key], brokers...) {
 				values[key] = t.asked[key]
 			}
-			wanted[key] = temporary.Want{Brokers: state.Union(wanted[key].Brokers, brokers...), Awaited: wanted[key].Awaited || isAwaited}
+			wanted[key] = temporary.Want{
+				Brokers: state.Union(wanted[key].Brokers, brokers...),
+				Awaited: wanted[key].Awaited || isAwaited,
+			}
 		}
 	}
 	wanted.Keep(rateKeys(keepingRates)...)
@@ -268,7 +276,9 @@ func (t *throttles) isSteered(rate string) bool { return rate != strconv.FormatI
 func (t *throttles) choose() map[temporary.Key]string {
 	t.listed = map[*move]*throttle.Copy{}
 	near := t.queue.front
-	inFlight := lists.Filter(near, func(m *move) bool { return m.Status != step.Pending || startedByBallast(t.session, m.Task) })
+	inFlight := lists.Filter(near, func(m *move) bool {
+		return m.Status != step.Pending || startedByBallast(t.session, m.Task)
+	})
 	next := lists.Filter(near, func(m *move) bool {
 		return m.Status == step.Pending && t.next[m] && !startedByBallast(t.session, m.Task)
 	})
@@ -295,7 +305,9 @@ func (t *throttles) choose() map[temporary.Key]string {
 
 // ThrottleKeys returns all throttles that a copy between the given brokers can depend on.
 func ThrottleKeys(topic string, brokers []state.BrokerID) []temporary.Key {
-	return append(rateKeys(brokers), temporary.TopicKey(topic, state.FollowerList), temporary.TopicKey(topic, state.LeaderList))
+	followerList := temporary.TopicKey(topic, state.FollowerList)
+	leaderList := temporary.TopicKey(topic, state.LeaderList)
+	return append(rateKeys(brokers), followerList, leaderList)
 }
 
 func rateKeys(brokers []state.BrokerID) (keys []temporary.Key) {

@@ -34,7 +34,13 @@ type writeGuard struct {
 }
 
 func newWriteGuard(s *session.Session, job *step.Job, temp *settings.Settings) *writeGuard {
-	return &writeGuard{session: s, job: job, settings: temp, holding: map[string]bool{}, unsafe: map[*move]*event.Blocker{}}
+	return &writeGuard{
+		session:  s,
+		job:      job,
+		settings: temp,
+		holding:  map[string]bool{},
+		unsafe:   map[*move]*event.Blocker{},
+	}
 }
 
 // needsMinISRHold reports whether a move would stop producers without its topic's hold.
@@ -112,7 +118,8 @@ func (g *writeGuard) askLeaders(moves []*move) error {
 		case minISR.Number() == 0, !slices.Contains(minISR.Brokers, g.session.View.Leader(m.Partition())):
 			g.unsafe[m] = health.MinISRUnknown(m.Topic)
 		case g.stopsWrites(m, minISR.Number()):
-			g.unsafe[m] = event.PartitionBlocker("writable", m.Partition(), event.NoBroker, "Plan again: the cluster has changed.",
+			const advice = "Plan again: the cluster has changed."
+			g.unsafe[m] = event.PartitionBlocker("writable", m.Partition(), event.NoBroker, advice,
 				"its move would stop writes with acks=all, because min.insync.replicas is %d", minISR.Number())
 		default:
 			delete(g.unsafe, m)

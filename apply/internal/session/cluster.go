@@ -29,10 +29,14 @@ type Cluster interface {
 	// It returns one snapshot per broker, or none if too few brokers answer.
 	MetadataFromTwo(ctx context.Context, brokers []state.BrokerID, topics []string) []*state.Snapshot
 	// ConfigsFrom reads the named configs of resources as one broker shows them.
-	ConfigsFrom(ctx context.Context, broker state.BrokerID, resources []state.ConfigResource, keys []string) ([]map[string]state.ConfigValue, []error)
+	ConfigsFrom(
+		ctx context.Context, broker state.BrokerID, resources []state.ConfigResource, keys []string,
+	) ([]map[string]state.ConfigValue, []error)
 	// ReplicaSizes reads the log dirs of each given broker, with the sizes of the given partitions in
 	// them. A broker that does not answer is missing from the result.
-	ReplicaSizes(ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition) map[state.BrokerID]state.BrokerLogDirs
+	ReplicaSizes(
+		ctx context.Context, partitions map[state.BrokerID][]state.TopicPartition,
+	) map[state.BrokerID]state.BrokerLogDirs
 	// PartitionOffsets reads offsets from the partitions' leaders. A partition whose offsets cannot be
 	// read is missing from the result.
 	PartitionOffsets(ctx context.Context, queries []state.OffsetQuery) (map[state.TopicPartition]state.Offsets, error)

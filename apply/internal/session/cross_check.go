@@ -29,7 +29,8 @@ func ConfirmedByOthers[T any](s *Session, items []T, topicOf func(T) string) []T
 		}
 		for _, name := range chunk {
 			contradicts := func(answer *state.Snapshot) bool { return contradictsISRs(s.View.Topic(name), answer.Topic(name)) }
-			if unconfirmed[name] = slices.ContainsFunc(answers, contradicts); unconfirmed[name] {
+			unconfirmed[name] = slices.ContainsFunc(answers, contradicts)
+			if unconfirmed[name] {
 				slog.Debug("two brokers do not confirm the ISRs", "topic", name)
 			}
 		}

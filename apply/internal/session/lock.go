@@ -76,5 +76,6 @@ func (s *Session) lockRefusal(held *journal.LockedError, summary, next string, r
 	if held.Expires > 0 {
 		next += fmt.Sprintf(" (the lock of a dead run expires within %s)", held.Expires)
 	}
-	return RefuseIfAny([]string{held.Holder.String(), "journal: " + s.Journal.Name()}, "locked", summary, next+".", remedies...)
+	items := []string{held.Holder.String(), "journal: " + s.Journal.Name()}
+	return RefuseIfAny(items, "locked", summary, next+".", remedies...)
 }

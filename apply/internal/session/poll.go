@@ -92,7 +92,8 @@ func (p *Poller) Hurry(wait time.Duration, wroteSettings bool, untilElections ti
 		return wait
 	}
 	needed := cmp.Or(untilElections, wait)
-	if p.confirmsSettings = wroteSettings && !p.confirmsSettings && p.Interval > 2*LongestWait; p.confirmsSettings {
+	p.confirmsSettings = wroteSettings && !p.confirmsSettings && p.Interval > 2*LongestWait
+	if p.confirmsSettings {
 		needed = LongestWait
 	}
 	if needed >= wait {

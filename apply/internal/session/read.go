@@ -62,7 +62,8 @@ func (s *Session) confirmDeletions(previous *View) error {
 	if len(missing) == 0 {
 		return nil
 	}
-	shown, err := s.ReadConfigs(lists.Map(missing, func(t state.Topic) temporary.Key { return temporary.MinISRKey(t.Name) }), nil)
+	keys := lists.Map(missing, func(t state.Topic) temporary.Key { return temporary.MinISRKey(t.Name) })
+	shown, err := s.ReadConfigs(keys, nil)
 	for _, t := range missing {
 		if !shown[temporary.MinISRKey(t.Name)].Deleted {
 			s.View.Topics = append(s.View.Topics, t)
@@ -134,7 +135,9 @@ func (r Reading) add(from state.BrokerID, key temporary.Key, configs map[string]
 // ReadConfigs reads configs without retrying, and returns a Reading for every key. A broker's config is
 // read from that broker. A topic's config is read from the live brokers in ask[key], or from SomeBrokers
 // if there are none. A failed read gives an unknown Reading. The error is set only if the run must stop.
-func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) (map[temporary.Key]Reading, error) {
+func (s *Session) ReadConfigs(
+	keys []temporary.Key, ask map[temporary.Key][]state.BrokerID,
+) (map[temporary.Key]Reading, error) {
 	readings := map[temporary.Key]Reading{}
 	if len(keys) == 0 {
 		return readings, nil
@@ -168,7 +171,9 @@ func (s *Session) ReadConfigs(keys []temporary.Key, ask map[temporary.Key][]stat
 }
 
 // keysByBroker returns the sorted keys that ReadConfigs asks each live broker for.
-func (s *Session) keysByBroker(keys []temporary.Key, ask map[temporary.Key][]state.BrokerID) map[state.BrokerID][]temporary.Key {
+func (s *Session) keysByBroker(
+	keys []temporary.Key, ask map[temporary.Key][]state.BrokerID,
+) map[state.BrokerID][]temporary.Key {
 	byBroker := map[state.BrokerID][]temporary.Key{}
 	fallback := s.SomeBrokers()
 	sorted := slices.SortedFunc(slices.Values(keys), temporary.Key.Compare)

@@ -131,7 +131,8 @@ func (s *Session) StopReason() error {
 		return nil
 	}
 	if by := s.PreemptedBy(); by != nil {
-		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, journal.Holder{Command: by.Command, User: by.User, Host: by.Host})
+		who := journal.Holder{Command: by.Command, User: by.User, Host: by.Host}
+		return fmt.Errorf("%w: %s has asked this run to stop", errInterrupted, who)
 	}
 	return errInterrupted
 }

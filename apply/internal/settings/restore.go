@@ -50,7 +50,8 @@ func (s *Settings) Unused(wanted temporary.Wanted) []temporary.Setting {
 			s.session.Emit(event.Event{
 				Kind:    event.Skipped,
 				Brokers: []state.BrokerID{id},
-				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. Once the broker is back, the next run removes the throttle", id),
+				Message: fmt.Sprintf("Broker %d is down and keeps its throttle. "+
+					"Once the broker is back, the next run removes the throttle", id),
 			})
 		}
 		return s.reachable(record)
@@ -118,7 +119,8 @@ func (s *Settings) markReturnedBrokers() {
 	for id, key := range down {
 		showsAlive := func(answer *state.Snapshot) bool { return answer.Broker(id) != nil && answer.Broker(id).Alive }
 		if slices.ContainsFunc(answers, showsAlive) {
-			_, errs := s.session.Cluster.ConfigsFrom(s.session.ReadCtx, id, []state.ConfigResource{key.Resource()}, []string{key.Name})
+			resources := []state.ConfigResource{key.Resource()}
+			_, errs := s.session.Cluster.ConfigsFrom(s.session.ReadCtx, id, resources, []string{key.Name})
 			s.session.View.Alive[id] = errs[0] == nil
 		}
 	}
@@ -150,10 +152,16 @@ func (s *Settings) release(records []temporary.Setting) error {
 			}
 		case temporary.Yield:
 			finished = append(finished, record.Key)
+			change := event.ThrottleChange{
+				Resource: record.Resource(),
+				Name:     record.Name,
+				Before:   record.Prior,
+				After:    seen.Own,
+			}
 			s.session.Emit(event.Event{
 				Kind:      event.ThrottleLeft,
 				Message:   fmt.Sprintf("Kept %s, because somebody has changed it", record.Key),
-				Throttles: []event.ThrottleChange{{Resource: record.Resource(), Name: record.Name, Before: record.Prior, After: seen.Own}},
+				Throttles: []event.ThrottleChange{change},
 			})
 		case temporary.Wait, temporary.InPlace, temporary.Write, temporary.PutBack, temporary.Correct:
 		}

@@ -159,9 +159,11 @@ func (s *Settings) Gate(name string, key temporary.Key, brokers ...state.BrokerI
 	}
 	if !v.accepted.IsZero() && v.missing.Sub(v.accepted) > s.session.Poll.Every(droppedAfter, 8) {
 		return event.ClusterBlocker(name, event.NoBroker, "",
-			"the cluster accepted %s, and has dropped it. No copy starts without it", key).With(plans.HostedAdvice).LastingIf(true)
+			"the cluster accepted %s, and has dropped it. No copy starts without it", key).
+			With(plans.HostedAdvice).LastingIf(true)
 	}
-	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.", "%s is not in effect yet. No copy starts without it", key)
+	return event.ClusterBlocker(name, late[0], "Check the logs of the brokers.",
+		"%s is not in effect yet. No copy starts without it", key)
 }
 
 // Prior returns the override that a config would have without ballast's temporary value. The argument own
@@ -412,7 +414,8 @@ func (s *Settings) write(values []temporary.Setting) error {
 		case value.Type == state.TopicResource && !v.lost && (v.Awaited || v.attempt.Confirmed):
 			v.refusedUntil = s.Written.Add(refusedFor)
 			v.blocker = event.ClusterBlocker(ThrottleGate, event.NoBroker, "Fix the cause of that error, and apply again.",
-				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v", value.Of, errs[i]).LastingIf(true)
+				"Kafka refuses the throttle of topic %q, and no copy starts without its throttle: %v",
+				value.Of, errs[i]).LastingIf(true)
 		default:
 			return fmt.Errorf("cannot set %s, and no copy starts without its throttle: %w", value.Key, errs[i])
 		}
@@ -482,14 +485,16 @@ func (s *Settings) mayLowerMinISR(d decision) bool {
 // the run.
 func (v *wantedValue) giveUp(why string, args ...any) {
 	v.yielded = true
-	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, "Check the topic's min.insync.replicas, and plan again.", why, args...).
-		LastingIf(true)
+	const advice = "Check the topic's min.insync.replicas, and plan again."
+	v.blocker = event.ClusterBlocker("min_isr_hold", event.NoBroker, advice, why, args...).LastingIf(true)
 }
 
 // Alter writes one value for each record, and returns one error per record. The last argument is a
 // function that picks the value from a record, such as PriorValue. The records must be sorted by key.
 // Every write of a temporary setting goes through Alter, which refuses configs that cannot be temporary.
-func (s *Settings) Alter(op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string) ([]error, error) {
+func (s *Settings) Alter(
+	op journal.Op, records []temporary.Setting, value func(temporary.Setting) *string,
+) ([]error, error) {
 	if len(records) == 0 {
 		return nil, nil
 	}

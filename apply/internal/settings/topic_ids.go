@@ -40,7 +40,9 @@ func (s *Settings) recordOf(key temporary.Key) *temporary.Setting {
 // topic lacks ballast's values, which looks as if somebody had removed them. The view can be too old to
 // show the new id, so two brokers are asked before such values are put back.
 func (s *Settings) withoutRecreated(decisions []decision) []decision {
-	corrected := lists.Filter(decisions, func(d decision) bool { return d.action != temporary.Write && s.topicOf(d.key) != nil })
+	corrected := lists.Filter(decisions, func(d decision) bool {
+		return d.action != temporary.Write && s.topicOf(d.key) != nil
+	})
 	if len(corrected) == 0 {
 		return decisions
 	}
