@@ -192,7 +192,7 @@ func TestAConfigDifferenceSaysWhatIsDeclared(t *testing.T) {
 	} {
 		c.Name = "k"
 		c.Before = new("1")
-		if got := describeConfig(c); got != want {
+		if got := c.DescribeDrift(); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
