@@ -67,22 +67,25 @@ func brokersDown(c *cluster) (found []Finding) {
 func spareBrokerAdvice(c *cluster, partitions []state.TopicPartition) string {
 	live := len(c.snapshot.LiveBrokers())
 	needsMore := func(tp state.TopicPartition) bool { return len(c.snapshot.Partition(tp).Target()) > live }
-	return sentenceIf(slices.ContainsFunc(partitions, needsMore), "Too few brokers are left to rebuild all replicas: add a broker before a rebuild.")
+	return sentenceIf(slices.ContainsFunc(partitions, needsMore),
+		"Too few brokers are left to rebuild all replicas: add a broker before a rebuild.")
 }
 
 func adviceForDownBroker(c *cluster, id state.BrokerID, partitions []state.TopicPartition) (string, []diag.Remedy) {
-	has := fmt.Sprintf("It has replicas of %s.", phrase.Count(len(partitions), "partition"))
-	switch latest := c.withLatestRecordsOn(id, partitions); {
-	case c.config.Cluster.Hosted:
-		return has, nil
-	case len(partitions) == 0:
-		has = "It gets no new replicas."
-	case len(latest) > 0:
-		has += fmt.Sprintf(" Try to start it first, because no live broker has a complete copy of %s. "+
-			"ballast can rebuild only partitions that still have a complete copy.", phrase.List("%s", latest))
-		return joinSentences(has, spareBrokerAdvice(c, partitions)), []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
+	effect := fmt.Sprintf("It has replicas of %s.", phrase.Count(len(partitions), "partition"))
+	if c.config.Cluster.Hosted {
+		return effect, nil
 	}
-	return joinSentences(has, "Start it.", spareBrokerAdvice(c, partitions)), []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
+	if len(partitions) == 0 {
+		effect = "It gets no new replicas."
+	}
+	advice := "Start it."
+	if latest := c.withLatestRecordsOn(id, partitions); len(latest) > 0 {
+		advice = fmt.Sprintf("Try to start it first, because no live broker has a complete copy of %s. "+
+			"ballast can rebuild only partitions that still have a complete copy.", phrase.List("%s", latest))
+	}
+	detail := joinSentences(effect, advice, spareBrokerAdvice(c, partitions))
+	return detail, []diag.Remedy{plans.ReplaceLostBrokers(id, c.snapshot)}
 }
 
 // withLatestRecordsOn returns the given partitions that have no leader, and that a broker can lead without a loss once
@@ -104,7 +107,8 @@ func (c *cluster) withLatestRecordsOn(id state.BrokerID, partitions []state.Topi
 func EmptyBrokers(d *config.Desired, s *state.Snapshot) (found []Finding) {
 	loads := s.Loads()
 	for _, b := range s.Brokers {
-		if !b.Alive && loads[b.ID].Replicas == 0 && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
+		isDownAndEmpty := !b.Alive && loads[b.ID].Replicas == 0
+		if isDownAndEmpty && !d.DeclaredBroker(b.ID).Dead && !d.IgnoredWarnings.Has(BrokerEmpty, "") {
 			detail := "If it is gone for good, unregister it"
 			if s.IsVoter(b.ID) {
 				detail = "It votes in the KRaft quorum. If it is gone for good, " + replaceVote + ". Then unregister it"
@@ -141,7 +145,8 @@ func failedLogDir(c *cluster, id state.BrokerID, path string) Finding {
 	case len(offline) == 0:
 		detail = "No replica remains in this log dir. Replace the disk or remove it from log.dirs, and restart the broker."
 	case block.Empties():
-		detail += "To be rebuilt, they need a leader and another broker. All failed log dirs of the broker must have dead = true."
+		detail += "To be rebuilt, they need a leader and another broker. " +
+			"All failed log dirs of the broker must have dead = true."
 	default:
 		detail += "Repair the disk, and restart the broker."
 		remedies = append(remedies, diag.Remedy{
@@ -173,6 +178,7 @@ func lostPartitions(c *cluster) (found []Finding) {
 		"  1. Run an unclean election for each partition that has a live replica.\n" +
 		"  2. Start an empty broker with the dead broker's id, and remove dead = true.\n" +
 		"  3. Run an unclean election for each partition that still has no leader."
+	const effect = "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back."
 	advice := map[string]string{"": keepTheRest}
 	// The key is the name of a special topic, or "" for all ordinary topics.
 	lost := map[string][]state.TopicPartition{}
@@ -189,7 +195,7 @@ func lostPartitions(c *cluster) (found []Finding) {
 		found = append(found, Finding{
 			Code:       "partitions_lost",
 			Summary:    fmt.Sprintf("%s cannot be recovered: %s", phrase.Count(len(list), "partition"), phrase.List("%s", list)),
-			Detail:     "No live broker has an in-sync replica, so the data stays unavailable unless a dead broker comes back. " + advice[group],
+			Detail:     joinSentences(effect, advice[group]),
 			Remedies:   c.uncleanElections(list),
 			Partitions: list,
 			subject:    group,
@@ -298,8 +304,7 @@ func overloadedBrokers(c *cluster) (found []Finding) {
 // brokersWithoutLeaders names the brokers that could lead their share but lead nothing. That happens
 // to new brokers, and after leaders = false is removed.
 func brokersWithoutLeaders(c *cluster) (found []Finding) {
-	prefersLeaders := func(t config.Topic) bool { return t.Leaders.Places() > 0 }
-	if slices.ContainsFunc(c.config.Topics, prefersLeaders) {
+	if c.hasLeaderPreference() {
 		return nil // A leader preference can keep leaders off a broker on purpose.
 	}
 	loads := c.countReplicas()

@@ -27,7 +27,14 @@ func Triage(d *config.Desired, s *state.Snapshot) (causes, others []Finding) {
 	c := newCluster(d, s, s)
 	found := Diagnose(d, s)
 	h := harm{offline: lists.Set(PartitionsOf(found, Offline)), unwritable: lists.Set(PartitionsOf(found, UnderMinISR))}
-	for _, f := range slices.Concat(joinDownBrokers(c, found), brokersNotRebuilt(c), returnedBrokers(c), laggingBrokers(c), unevenLoad(c)) {
+	all := slices.Concat(
+		joinDownBrokers(c, found),
+		brokersNotRebuilt(c),
+		returnedBrokers(c),
+		laggingBrokers(c),
+		unevenLoad(c),
+	)
+	for _, f := range all {
 		if f.Code == "rf_below_min_isr" {
 			f.Partitions = lists.Filter(PartitionsOf(found, UnderMinISR), func(tp state.TopicPartition) bool {
 				p := s.Partition(tp)
@@ -62,8 +69,14 @@ type harm struct{ offline, unwritable map[state.TopicPartition]bool }
 
 // split returns the given partitions that are offline, and those that only refuse writes.
 func (h harm) split(partitions []state.TopicPartition) (offline, unwritable []state.TopicPartition) {
-	return lists.Filter(partitions, func(tp state.TopicPartition) bool { return h.offline[tp] }),
-		lists.Filter(partitions, func(tp state.TopicPartition) bool { return h.unwritable[tp] && !h.offline[tp] })
+	for _, tp := range partitions {
+		if h.offline[tp] {
+			offline = append(offline, tp)
+		} else if h.unwritable[tp] {
+			unwritable = append(unwritable, tp)
+		}
+	}
+	return offline, unwritable
 }
 
 // effect says what the clients of the given partitions notice. The result is empty, or ends with a line break.
@@ -106,16 +119,21 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 		return id
 	}
 	isDown := func(f Finding) bool { return f.Code == BrokerDown }
+	domainOf := func(f Finding) string { return c.failedDomain(brokerOf(f)) }
 	var joined []Finding
-	for _, group := range lists.GroupBy(lists.Filter(found, isDown), func(f Finding) string { return c.failedDomain(brokerOf(f)) }) {
+	for _, group := range lists.GroupBy(lists.Filter(found, isDown), domainOf) {
 		ids := lists.Map(group, brokerOf)
 		domain := c.failedDomain(ids[0])
 		if domain == "" || len(ids) == 1 {
 			joined = append(joined, group...)
 			continue
 		}
-		f := Finding{Code: BrokerDown, Summary: fmt.Sprintf("%s is down (%s)", domain, phrase.Brokers(ids)), Remedies: group[0].Remedies}
-		f.Partitions = c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) })
+		f := Finding{
+			Code:       BrokerDown,
+			Summary:    fmt.Sprintf("%s is down (%s)", domain, phrase.Brokers(ids)),
+			Remedies:   group[0].Remedies,
+			Partitions: c.partitionsWhere(func(p *state.Partition) bool { return hasAny(p.Target(), ids) }),
+		}
 		first := lists.Filter(ids, func(id state.BrokerID) bool {
 			return len(c.withLatestRecordsOn(id, group[slices.Index(ids, id)].Partitions)) > 0
 		})
@@ -132,7 +150,10 @@ func joinDownBrokers(c *cluster, found []Finding) []Finding {
 // failedDomain names a broker's site if the whole site is down, or its rack if the whole rack is. Otherwise it
 // returns "".
 func (c *cluster) failedDomain(id state.BrokerID) string {
-	rack := cmp.Or(cmp.Or(c.snapshot.Broker(id), &state.Broker{}).Rack, c.config.DeclaredBroker(id).Rack)
+	rack := c.config.DeclaredBroker(id).Rack
+	if b := c.snapshot.Broker(id); b != nil {
+		rack = cmp.Or(b.Rack, rack)
+	}
 	site := c.config.Sites.Of(rack)
 	liveRacks := lists.Map(c.snapshot.LiveBrokers(), func(id state.BrokerID) string { return c.snapshot.Broker(id).Rack })
 	switch {
@@ -152,20 +173,23 @@ func hasAny(replicas, ids []state.BrokerID) bool {
 // one finding, because only one run for all of them repairs the most urgent partitions first.
 func brokersNotRebuilt(c *cluster) []Finding {
 	leftOn := func(ids ...state.BrokerID) []state.TopicPartition {
-		return c.partitionsWhere(func(p *state.Partition) bool { return p.Leader != state.NoLeader && hasAny(p.Replicas, ids) })
+		canRebuild := func(p *state.Partition) bool { return p.Leader != state.NoLeader && hasAny(p.Replicas, ids) }
+		return c.partitionsWhere(canRebuild)
 	}
-	blocks := lists.Filter(c.config.Brokers, func(b config.Broker) bool { return b.Dead && !c.alive.Get(b.ID) && len(leftOn(b.ID)) > 0 })
+	awaitsRebuild := func(b config.Broker) bool { return b.Dead && !c.alive.Get(b.ID) && len(leftOn(b.ID)) > 0 }
+	blocks := lists.Filter(c.config.Brokers, awaitsRebuild)
 	if len(blocks) == 0 {
 		return nil
 	}
 	dead := lists.Map(blocks, func(b config.Broker) state.BrokerID { return b.ID })
 	left := leftOn(dead...)
+	stillHas := english.PluralWord(len(dead), "is dead, and still has", "are dead, and still have")
 	return []Finding{{
 		Code:    "broker_not_rebuilt",
 		Address: plans.BrokerAddress(dead[0]),
 		Source:  blocks[0].Source,
-		Summary: fmt.Sprintf("%s %s replicas of %s", phrase.Capitalize(phrase.Brokers(dead)),
-			english.PluralWord(len(dead), "is dead, and still has", "are dead, and still have"), phrase.Count(len(left), "partition")),
+		Summary: fmt.Sprintf("%s %s replicas of %s",
+			phrase.Capitalize(phrase.Brokers(dead)), stillHas, phrase.Count(len(left), "partition")),
 		Detail:     spareBrokerAdvice(c, left),
 		Remedies:   []diag.Remedy{{Purpose: "If no run is rebuilding them", Command: phrase.ApplyBrokersCommand(dead...), Repairs: true}},
 		Partitions: left,
@@ -181,7 +205,8 @@ func returnedBrokers(c *cluster) (found []Finding) {
 				Address: plans.BrokerAddress(b.ID),
 				Source:  b.Source,
 				Summary: fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
-				Detail:  "Plans that include this broker fail until you remove dead = true, or stop the broker. To empty it while it runs, drain it instead.",
+				Detail: "Plans that include this broker fail until you remove dead = true, or stop the broker. " +
+					"To empty it while it runs, drain it instead.",
 			})
 		}
 	}
@@ -194,7 +219,8 @@ func StuckMoves(d *config.Desired, s *state.Snapshot, foreign []state.TopicParti
 	isDead := func(id state.BrokerID) bool {
 		return d.DeclaredBroker(id).Dead && !slices.Contains(s.LiveBrokers(), id)
 	}
-	stuck := lists.Filter(foreign, func(tp state.TopicPartition) bool { return slices.ContainsFunc(s.Partition(tp).Adding, isDead) })
+	addsDeadBroker := func(tp state.TopicPartition) bool { return slices.ContainsFunc(s.Partition(tp).Adding, isDead) }
+	stuck := lists.Filter(foreign, addsDeadBroker)
 	if len(stuck) == 0 {
 		return nil
 	}
@@ -222,10 +248,11 @@ func laggingBrokers(c *cluster) (found []Finding) {
 	}
 	for _, b := range c.snapshot.Brokers {
 		if partitions := lagging[b.ID]; len(partitions) > 0 {
+			summary := fmt.Sprintf("Broker %d is out of sync on %s", b.ID, phrase.Count(len(partitions), "partition"))
 			found = append(found, Finding{
 				Code:       "broker_lags",
 				Address:    plans.BrokerAddress(b.ID),
-				Summary:    fmt.Sprintf("Broker %d is out of sync on %s", b.ID, phrase.Count(len(partitions), "partition")) + c.backlogWords(b.ID, partitions),
+				Summary:    summary + c.backlogWords(b.ID, partitions),
 				Detail:     c.adviceForLag(&b, partitions),
 				Partitions: partitions,
 			})
@@ -257,7 +284,8 @@ func (c *cluster) adviceForLag(b *state.Broker, partitions []state.TopicPartitio
 	advice := "After a restart, or with a new disk, it catches up by itself. Restart no other broker until then. " +
 		"If it makes no progress, check its log, disk and network."
 	isListed := func(tp state.TopicPartition) bool {
-		entries := strings.Split(strings.ReplaceAll(c.snapshot.Topic(tp.Topic).Config[state.FollowerList].Value, " ", ""), ",")
+		throttled := c.snapshot.Topic(tp.Topic).Config[state.FollowerList].Value
+		entries := strings.Split(strings.ReplaceAll(throttled, " ", ""), ",")
 		return entries[0] == "*" || slices.Contains(entries, fmt.Sprintf("%d:%d", tp.Partition, b.ID))
 	}
 	rate, err := strconv.ParseInt(b.Config[state.FollowerRate].Value, 10, 64)

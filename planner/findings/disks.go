@@ -91,7 +91,10 @@ func describeFilling(c *cluster, d *state.Disk, left time.Duration) Finding {
 	}
 	// The cause is the topic that grows most. A topic that the plan changes comes before all others.
 	topics := d.Growing(state.ForecastPeriod)
-	cause := topics[max(0, slices.IndexFunc(topics, func(t state.TopicGrowth) bool { return t.Changed }))]
+	cause := topics[0]
+	if i := slices.IndexFunc(topics, func(t state.TopicGrowth) bool { return t.Changed }); i >= 0 {
+		cause = topics[i]
+	}
 	why := fmt.Sprintf("%s has a capacity of %s, and needs %s within a year. Topic %q adds %s of the growth.",
 		name, phrase.Bytes(d.Capacity), phrase.Bytes(d.Capacity+d.Lacking()), cause.Topic, phrase.Bytes(cause.Bytes))
 	untilFull := d.Growing(max(left, time.Second))
@@ -152,8 +155,9 @@ func spaceAdvice(c *cluster, topic string) string {
 	case t.Compacted():
 		return "Slow down its producers, or add disk space."
 	case r.Segment.Bytes > r.Local.Bytes:
+		limit, excess := phrase.Bytes(int64(r.Local.Bytes)), phrase.Bytes(int64(r.Segment.Bytes))
 		return fmt.Sprintf("Kafka deletes only whole segments, so each replica of %q can exceed its limit of %s by %s. "+
-			"Lower its segment.bytes, or add disk space.", topic, phrase.Bytes(int64(r.Local.Bytes)), phrase.Bytes(int64(r.Segment.Bytes)))
+			"Lower its segment.bytes, or add disk space.", topic, limit, excess)
 	case t.Tiered():
 		return "Lower the local retention, which deletes no records, or add disk space."
 	}

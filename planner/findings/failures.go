@@ -97,7 +97,9 @@ func failureDomains(c *cluster) (brokers, racks, sites *domains) {
 
 // groupBrokers returns the racks or the sites, sorted by name. nameOf returns the name of a broker's rack or site,
 // or "".
-func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(name string) plans.FailureImpact) *domains {
+func groupBrokers(
+	c *cluster, nameOf func(*state.Broker) string, newImpact func(name string) plans.FailureImpact,
+) *domains {
 	members := map[string][]state.BrokerID{}
 	for i := range c.snapshot.Brokers {
 		b := &c.snapshot.Brokers[i]
@@ -107,7 +109,7 @@ func groupBrokers(c *cluster, nameOf func(*state.Broker) string, newLoss func(na
 	}
 	groups := &domains{}
 	for i, name := range slices.Sorted(maps.Keys(members)) {
-		groups.impacts = append(groups.impacts, newLoss(name))
+		groups.impacts = append(groups.impacts, newImpact(name))
 		for _, id := range members[name] {
 			groups.numberOf.Set(id, i+1)
 		}
@@ -140,7 +142,8 @@ func (d *domains) addPartition(tp state.TopicPartition, inSync []state.BrokerID,
 		switch remaining := len(inSync) - lost; {
 		case remaining == 0:
 			worst = goesOffline
-			if loss.Offline++; loss.Offline <= maxNamedOffline {
+			loss.Offline++
+			if loss.Offline <= maxNamedOffline {
 				loss.Partitions = append(loss.Partitions, tp.String())
 			}
 		case len(inSync) >= needed && remaining < needed:
@@ -203,7 +206,10 @@ type failureRisk struct {
 
 // harmed counts the partitions on which the failure of a domain has the effect.
 func (r *failureRisk) harmed(domain int) int {
-	return [numEffects]int{r.impacts[domain].Offline, r.impacts[domain].BelowMinISR}[r.effect]
+	if r.effect == goesOffline {
+		return r.impacts[domain].Offline
+	}
+	return r.impacts[domain].BelowMinISR
 }
 
 func (r *failureRisk) worst() (worst int) {
@@ -218,7 +224,10 @@ func (r *failureRisk) worst() (worst int) {
 // total adds up, over all domains, the partitions that suffer the effect or a worse one.
 func (r *failureRisk) total() (sum int) {
 	for _, impact := range r.impacts {
-		sum += [numEffects]int{impact.Offline, impact.Offline + impact.BelowMinISR}[r.effect]
+		sum += impact.Offline
+		if r.effect == refusesWrites {
+			sum += impact.BelowMinISR
+		}
 	}
 	return sum
 }
@@ -241,11 +250,12 @@ func (r *failureRisk) harmWords(domain int) string {
 }
 
 func (r *failureRisk) finding() Finding {
+	partitions := lists.Map(r.exposed[r.effect], func(e exposure) state.TopicPartition { return e.TopicPartition })
 	return Finding{
 		Code:       r.noun + "_failure",
 		Summary:    fmt.Sprintf("If a %s fails, up to %s", r.noun, r.harmWords(r.worst())),
 		Detail:     r.detail(r.exposed[r.effect]),
-		Partitions: slices.Compact(lists.Map(r.exposed[r.effect], func(e exposure) state.TopicPartition { return e.TopicPartition })),
+		Partitions: slices.Compact(partitions),
 		subject:    fmt.Sprint(r.effect),
 		risk:       r,
 	}
@@ -257,7 +267,8 @@ func exposedTopics(list []exposure) []string {
 
 func (r *failureRisk) detail(list []exposure) string {
 	topics := exposedTopics(list)
-	return fmt.Sprintf("The worst case is a failure of %s. Topics at risk: %s. %s", r.name(r.worst()), fewNames(topics), r.advice(topics))
+	return fmt.Sprintf("The worst case is a failure of %s. Topics at risk: %s. %s",
+		r.name(r.worst()), fewNames(topics), r.advice(topics))
 }
 
 // markIfWorse is Finding.markIfWorse for the risk of a failure. The risk is worse if the worst failure harms more
@@ -268,15 +279,18 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 		before = old.risk
 	}
 	known := lists.Set(before.exposed[r.effect])
-	added := lists.Filter(r.exposed[r.effect], func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) })
+	isNew := func(e exposure) bool { return !known[e] && r.harmed(e.domain) > before.harmed(e.domain) }
+	added := lists.Filter(r.exposed[r.effect], isNew)
 	was := before.harmed(before.worst())
 	switch {
 	case len(added) == 0:
 		return false
 	case r.harmed(r.worst()) > was:
 	case r.total() > before.total():
-		domain := slices.MaxFunc(added, func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }).domain
-		f.Summary, was = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain)), before.harmed(domain)
+		byHarm := func(a, b exposure) int { return cmp.Compare(r.harmed(a.domain), r.harmed(b.domain)) }
+		domain := slices.MaxFunc(added, byHarm).domain
+		f.Summary = fmt.Sprintf("If %s fails, %s", r.name(domain), r.harmWords(domain))
+		was = before.harmed(domain)
 	default:
 		return false
 	}
@@ -289,7 +303,8 @@ func (r *failureRisk) markIfWorse(f, old *Finding) bool {
 // different fixes, the advice is for the first topic that needs more than a better placement.
 func (r *failureRisk) advice(topics []string) string {
 	if r.noun == "site" {
-		return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. For example, put 2 replicas in each of two sites."
+		return "Each partition needs enough replicas to meet min.insync.replicas after any one site fails. " +
+			"For example, put 2 replicas in each of two sites."
 	}
 	sizes := r.usableBrokers()
 	for _, name := range topics {
@@ -299,9 +314,11 @@ func (r *failureRisk) advice(topics []string) string {
 		}
 		switch needed := replicasToSurvive(sizes, survivors); {
 		case needed == 0:
-			return fmt.Sprintf("The cluster is too small to prevent that. Add a %s%s.", r.noun, sentenceIf(survivors > 1, ", or lower min_insync_replicas"))
+			alternative := sentenceIf(survivors > 1, ", or lower min_insync_replicas")
+			return fmt.Sprintf("The cluster is too small to prevent that. Add a %s%s.", r.noun, alternative)
 		case needed > t.ReplicationFactor() && r.noun == "rack":
-			return fmt.Sprintf("With %s, min.insync.replicas = %d needs %d replicas to survive a rack failure. Raise replication_factor, or add a rack.",
+			return fmt.Sprintf("With %s, min.insync.replicas = %d needs %d replicas to survive a rack failure. "+
+				"Raise replication_factor, or add a rack.",
 				phrase.Count(len(sizes), "rack"), survivors, needed)
 		}
 	}

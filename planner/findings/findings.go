@@ -177,7 +177,8 @@ func Compare(d *config.Desired, c Change) (shown []Finding) {
 	for _, f := range after {
 		old := before[key{f.Code, f.subject}]
 		isBroken := f.Kind() == diag.Broken || f.Kind() == diag.Ineffective || f.failsNow
-		if f.markIfWorse(old) || c.copiesTo(f.fullSoon) || (isBroken && f.Concerns(c.InScope) && !c.leavesAlone(f.settings)) {
+		isBrokenInScope := isBroken && f.Concerns(c.InScope) && !c.leavesAlone(f.settings)
+		if f.markIfWorse(old) || c.copiesTo(f.fullSoon) || isBrokenInScope {
 			shown = append(shown, f)
 		}
 	}
@@ -190,8 +191,9 @@ func (c Change) copiesTo(brokers []state.BrokerID) bool {
 		return false
 	}
 	isListed := func(id state.BrokerID) bool { return slices.Contains(brokers, id) }
-	return slices.ContainsFunc(c.Plan.LogDirMoves, func(m plans.LogDirMove) bool { return isListed(m.Broker) }) ||
-		slices.ContainsFunc(c.Plan.Changes, func(change plans.Change) bool { return slices.ContainsFunc(receivers(change.Assignments), isListed) })
+	movesOnListed := func(m plans.LogDirMove) bool { return isListed(m.Broker) }
+	copiesToListed := func(c plans.Change) bool { return slices.ContainsFunc(receivers(c.Assignments), isListed) }
+	return slices.ContainsFunc(c.Plan.LogDirMoves, movesOnListed) || slices.ContainsFunc(c.Plan.Changes, copiesToListed)
 }
 
 // leavesAlone reports whether the plan belongs to a merge that changes none of the given settings.

@@ -163,12 +163,13 @@ func DiagnosePlacement(d *config.Desired, live *state.Snapshot, plan *plans.Plan
 	return found
 }
 
-// aboutBroker returns a Limitation that points to the block of a broker.
+// aboutBroker returns a finding that points to the block of a broker.
 func (p *placedPlan) aboutBroker(code string, id state.BrokerID, summary, detail string) Finding {
-	return Finding{Code: code, Address: plans.BrokerAddress(id), Source: p.config.DeclaredBroker(id).Source, Summary: summary, Detail: detail}
+	source := p.config.DeclaredBroker(id).Source
+	return Finding{Code: code, Address: plans.BrokerAddress(id), Source: source, Summary: summary, Detail: detail}
 }
 
-// aboutPlan returns a Limitation that no single line of the configuration causes.
+// aboutPlan returns a finding that no single line of the configuration causes.
 func aboutPlan(code, summary, detail string) Finding {
 	return Finding{Code: code, Summary: summary, Detail: detail}
 }

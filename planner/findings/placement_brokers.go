@@ -23,16 +23,20 @@ func incompleteDrains(p *placedPlan) (found []Finding) {
 		if outside := remaining.OutOfScope; len(outside) > 0 && p.plan.Scope.ByKeys {
 			widenScope = fmt.Sprintf("The change is pending until the rules of %s let them move.", phrase.List("%q", outside))
 		} else if len(outside) > 0 {
-			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.", phrase.List("%q", outside), plans.TopicAddress(outside[0]))
+			widenScope = fmt.Sprintf("A plan that also covers %s may move more: add -target %s.",
+				phrase.List("%q", outside), plans.TopicAddress(outside[0]))
 		}
-		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), joinSentences(
+		mayBeExcluded := remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0
+		detail := joinSentences(
 			fmt.Sprintf("These topics will still have replicas on the broker: %s.", phrase.List("%q", remaining.All)),
 			sentenceIf(len(remaining.WithErrors) > 0, "Fix the errors of %s.", phrase.List("%q", remaining.WithErrors)),
-			sentenceIf(remaining.HasUndeclared && len(p.config.Unmanaged.Exclude) > 0, "Topics in unmanaged.exclude stay until you remove them from that list."),
-			widenScope)))
+			sentenceIf(mayBeExcluded, "Topics in unmanaged.exclude stay until you remove them from that list."),
+			widenScope)
+		f := p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("Broker %d will not be empty", row.ID), detail)
 		if remaining.HasUndeclared && p.config.Unmanaged.Keeps() {
-			found[len(found)-1].Remedies = []diag.Remedy{drainUndeclared}
+			f.Remedies = []diag.Remedy{drainUndeclared}
 		}
+		found = append(found, f)
 	}
 	return found
 }
@@ -71,7 +75,8 @@ var stuckWords = [...]struct {
 	PinOutOfScope: {
 		code:    "pin_outside_scope",
 		summary: "Broker %d keeps %s with a pin outside of the scope",
-		detail:  "This plan cannot follow the pins of %s. Change a pin that names the broker. To follow any other one, add its topic with -target.",
+		detail: "This plan cannot follow the pins of %s. Change a pin that names the broker. " +
+			"To follow any other one, add its topic with -target.",
 	},
 	Cordoned: {
 		code:     "broker_cordoned",
@@ -135,8 +140,8 @@ func incompleteLogDirDrains(p *placedPlan) (found []Finding) {
 		default:
 			continue
 		}
-		found = append(found, p.aboutBroker("drain_incomplete", row.ID, fmt.Sprintf("A draining log dir of broker %d will not be empty", row.ID), detail).
-			with(remedies...))
+		summary := fmt.Sprintf("A draining log dir of broker %d will not be empty", row.ID)
+		found = append(found, p.aboutBroker("drain_incomplete", row.ID, summary, detail).with(remedies...))
 	}
 	return found
 }
@@ -148,7 +153,8 @@ func unevenLogDirs(p *placedPlan) []Finding {
 		return nil
 	}
 	f := aboutPlan("balance_out_of_reach", "Log dirs stay uneven on broker "+phrase.List("%d", uneven),
-		"No other move helps within max_copy. Large partitions, undeclared topics and data that is not Kafka's can also prevent it.")
+		"No other move helps within max_copy. "+
+			"Large partitions, undeclared topics and data that is not Kafka's can also prevent it.")
 	f.Source = p.config.Balance.Source
 	return []Finding{f}
 }
@@ -189,9 +195,11 @@ func unevenBytes(p *placedPlan) []Finding {
 func unevenForLackOfSpace(p *placedPlan) (found []Finding) {
 	for i, row := range p.plan.Brokers {
 		if topics := p.Brokers[i].LacksSpaceFor; len(topics) > 0 {
-			f := aboutPlan("balance_out_of_reach", fmt.Sprintf("Broker %d has too little disk space for its share of %s", row.ID, phrase.Count(len(topics), "topic")),
-				fmt.Sprintf(`These stay uneven despite balance = "topic": %s. Free some space, or give the other brokers a higher weight.`,
-					phrase.List("%q", topics)))
+			summary := fmt.Sprintf("Broker %d has too little disk space for its share of %s",
+				row.ID, phrase.Count(len(topics), "topic"))
+			detail := fmt.Sprintf(`These stay uneven despite balance = "topic": %s. `, phrase.List("%q", topics)) +
+				"Free some space, or give the other brokers a higher weight."
+			f := aboutPlan("balance_out_of_reach", summary, detail)
 			f.Source = p.config.DeclaredBroker(row.ID).Source
 			found = append(found, f)
 		}
@@ -228,11 +236,12 @@ func smallDomains(p *placedPlan) (found []Finding) {
 		}
 		if ratio := float64(d.RequiredReplicas) * otherWeight / (weight * otherReplicas); ratio > maxRatio {
 			named = append(named, growing...)
-			found = append(found, aboutPlan("small_rack",
-				fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss", phrase.List("%d", growing), ratio, d.Kind),
-				fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
-					"Add brokers to the %[2]s first, or set replicas.racks so that topics avoid it.",
-					phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack)))
+			summary := fmt.Sprintf("Broker %s will hold %.1f times as many replicas as a broker in other %ss",
+				phrase.List("%d", growing), ratio, d.Kind)
+			detail := fmt.Sprintf("Rack-aware placement requires %s in %s %q, which has few brokers (brokers in %s). "+
+				"Add brokers to the %[2]s first, or set replicas.racks so that topics avoid it.",
+				phrase.Count(d.RequiredReplicas, "replica"), d.Kind, d.Name, p.BrokersByRack)
+			found = append(found, aboutPlan("small_rack", summary, detail))
 		}
 	}
 	return found

@@ -30,8 +30,8 @@ func unknownSizes(p *placedPlan) []Finding {
 	if n == 0 {
 		return nil
 	}
-	return []Finding{aboutPlan("sizes_unknown", fmt.Sprintf("The size of %s to copy is unknown", phrase.Count(n, "partition")),
-		"Estimates and disk space checks do not include unknown sizes.")}
+	summary := fmt.Sprintf("The size of %s to copy is unknown", phrase.Count(n, "partition"))
+	return []Finding{aboutPlan("sizes_unknown", summary, "Estimates and disk space checks do not include unknown sizes.")}
 }
 
 func stuckForeignMoves(p *placedPlan) []Finding {
@@ -50,10 +50,12 @@ func slowCopies(p *placedPlan) []Finding {
 		return nil
 	}
 	writeRate := func(tp state.TopicPartition) int64 { return p.live.Partition(tp).WriteRate.BytesPerSecond }
-	busiest := slices.MaxFunc(p.SlowCopies, func(a, b state.TopicPartition) int { return cmp.Compare(writeRate(a), writeRate(b)) })
+	byWriteRate := func(a, b state.TopicPartition) int { return cmp.Compare(writeRate(a), writeRate(b)) }
+	busiest := slices.MaxFunc(p.SlowCopies, byWriteRate)
 	writes := writeRate(busiest)
 	needed := max(schedule.NeededThrottle(writes), p.config.Apply.BytesPerSecond)
-	f := aboutPlan("copy_too_slow", fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", p.SlowCopies)),
+	summary := fmt.Sprintf("The copy of %s may never catch up with its producers", phrase.List("%s", p.SlowCopies))
+	f := aboutPlan("copy_too_slow", summary,
 		fmt.Sprintf("They write up to %s/s to one partition, so its copy needs %s/s. "+
 			"Set throttle to at least %s/s, which comes on top of the writes, and check that the brokers can carry both.",
 			phrase.Bytes(writes), phrase.Bytes(writes+needed), phrase.Bytes(needed)))
@@ -75,7 +77,8 @@ func existingThrottles(p *placedPlan) []Finding {
 		b := p.live.Broker(row.ID)
 		addIf := func(copies bool, key string) {
 			if copies && b != nil && b.Config[key].Value != "" && !slices.Contains(copying, b.ID) {
-				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(int64(topicconfig.IntValue(b.Config[key].Value))), b.ID, key))
+				rate := int64(topicconfig.IntValue(b.Config[key].Value))
+				rates = append(rates, fmt.Sprintf("%s/s on broker %d (%s)", phrase.Bytes(rate), b.ID, key))
 			}
 		}
 		addIf(row.BytesIn > 0, state.FollowerRate)
@@ -169,9 +172,11 @@ func sharedFileSystems(p *placedPlan) (found []Finding) {
 				}
 			}
 			if free := dirs[first].Usable.Bytes; len(paths) > 1 && arriving > free {
-				found = append(found, aboutPlan("log_dirs_may_share", fmt.Sprintf("Log dirs of broker %d may share a file system", row.ID),
-					fmt.Sprintf("%s each report %s free, and together they get %s. That fits only if they are separate disks. "+
-						"Check this before you apply.", phrase.List("%q", paths), phrase.Bytes(free), phrase.Bytes(arriving))))
+				summary := fmt.Sprintf("Log dirs of broker %d may share a file system", row.ID)
+				detail := fmt.Sprintf("%s each report %s free, and together they get %s. "+
+					"That fits only if they are separate disks. Check this before you apply.",
+					phrase.List("%q", paths), phrase.Bytes(free), phrase.Bytes(arriving))
+				found = append(found, aboutPlan("log_dirs_may_share", summary, detail))
 				break
 			}
 		}
@@ -184,11 +189,13 @@ func filledLogDirs(p *placedPlan) (found []Finding) {
 	for _, row := range p.plan.Brokers {
 		for _, d := range row.LogDirs {
 			written := p.Disks.LogDir(row.ID, d.Path).WrittenIn(p.plan.Estimate.Duration())
-			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(d.TotalBytes - d.UsedAfter - written)}
+			free := d.TotalBytes - d.UsedAfter - written
+			after := state.LogDir{Total: state.KnownSize(d.TotalBytes), Usable: state.KnownSize(free)}
 			if d.UsedAfter > d.UsedBefore && after.NearlyFull() {
-				found = append(found, aboutPlan("log_dir_nearly_full", fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, row.ID),
-					fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",
-						phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.TotalBytes))))
+				summary := fmt.Sprintf("Log dir %q of broker %d will be nearly full", d.Path, row.ID)
+				detail := fmt.Sprintf("It will have %s of %s free. Free some space, or allow other brokers.",
+					phrase.Bytes(after.Usable.Bytes), phrase.Bytes(d.TotalBytes))
+				found = append(found, aboutPlan("log_dir_nearly_full", summary, detail))
 			}
 		}
 	}

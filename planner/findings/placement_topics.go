@@ -28,9 +28,10 @@ func misplacedLeaders(p *placedPlan) (found []Finding) {
 				with(diag.Remedy{Purpose: "To copy replicas there", In: "its block", Declare: "leaders { required = true }"}))
 		}
 		if list := t.LosingLeaderPlace; len(list) > 0 {
-			found = append(found, t.about("leaders_no_replica", "leaders.required", "%s will have no replica where leaders are required", list,
-				fmt.Sprintf("Leaders must be %s, but this plan moves %s away. To enforce the rule, add -target %s.",
-					t.Rules.Leaders.Words(), phrase.List("%s", list), plans.TopicAddress(t.Name))))
+			const problem = "%s will have no replica where leaders are required"
+			detail := fmt.Sprintf("Leaders must be %s, but this plan moves %s away. To enforce the rule, add -target %s.",
+				t.Rules.Leaders.Words(), phrase.List("%s", list), plans.TopicAddress(t.Name))
+			found = append(found, t.about("leaders_no_replica", "leaders.required", problem, list, detail))
 		}
 	}
 	return found
@@ -41,18 +42,22 @@ func waitingPartitions(p *placedPlan) (found []Finding) {
 	const advice = " Wait for %s to catch up, and plan again."
 	for _, t := range p.Topics {
 		if w := t.LaggingLeaders; len(w.Partitions) > 0 {
-			found = append(found, t.about("leader_lags", "", "the declared leader of %s is out of sync", w.Partitions,
-				fmt.Sprintf("Replicas in sync lead them for now: %s."+advice, phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))))
+			const problem = "the declared leader of %s is out of sync"
+			detail := fmt.Sprintf("Replicas in sync lead them for now: %s."+advice,
+				phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))
+			found = append(found, t.about("leader_lags", "", problem, w.Partitions, detail))
 		}
 		if w := t.AwaitingSync; len(w.Partitions) > 0 {
-			found = append(found, t.about(plans.AwaitsSync, "replication_factor", "%s would keep no replica in sync", w.Partitions,
-				fmt.Sprintf("Nothing changes for now in %s."+advice, phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))))
+			const problem = "%s would keep no replica in sync"
+			detail := fmt.Sprintf("Nothing changes for now in %s."+advice,
+				phrase.List("%s", w.Partitions), phrase.Brokers(w.Brokers))
+			found = append(found, t.about(plans.AwaitsSync, "replication_factor", problem, w.Partitions, detail))
 		}
 	}
 	return found
 }
 
-// about returns a Limitation that points to an attribute of the topic. The argument problem is a format
+// about returns a finding that points to an attribute of the topic. The argument problem is a format
 // with one %s, for a text such as "3 partitions".
 func (t *PlacedTopic) about(code, attribute, problem string, partitions []state.TopicPartition, detail string) Finding {
 	f := Finding{
@@ -84,6 +89,8 @@ func unknownMoves(p *placedPlan) []Finding {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Finding{aboutPlan(plans.MovesUnknown, "Moves can be in progress for "+phrase.NounAndList("topic", "%q", names),
-		"Some replicas are out of sync, and the list of moves could not be read. The plan assumes that no move is in progress.")}
+	summary := "Moves can be in progress for " + phrase.NounAndList("topic", "%q", names)
+	const detail = "Some replicas are out of sync, and the list of moves could not be read. " +
+		"The plan assumes that no move is in progress."
+	return []Finding{aboutPlan(plans.MovesUnknown, summary, detail)}
 }

@@ -15,7 +15,8 @@ import (
 const VoterDown = "voter_down"
 
 // replaceVote says how to replace a retired node in the KRaft quorum.
-const replaceVote = "add another voter and remove this one, with kafka-metadata-quorum add-controller and remove-controller"
+const replaceVote = "add another voter and remove this one, " +
+	"with kafka-metadata-quorum add-controller and remove-controller"
 
 // NoController is the finding for a cluster whose brokers answer, but whose controller does not.
 var NoController = Finding{
@@ -58,11 +59,12 @@ func drainedVoters(c *cluster, p *plans.Plan) (found []Finding) {
 	for _, v := range c.live.Voters {
 		address := plans.BrokerAddress(v.ID)
 		if block := c.config.DeclaredBroker(v.ID); block.Drain && p.Scope.Has(address) {
+			voters := phrase.Count(len(c.live.Voters), "voter")
 			found = append(found, Finding{
 				Code:    "voter_drained",
 				Address: address,
 				Source:  block.Source,
-				Summary: fmt.Sprintf("Broker %d keeps its vote in the KRaft quorum, as 1 of %s", v.ID, phrase.Count(len(c.live.Voters), "voter")),
+				Summary: fmt.Sprintf("Broker %d keeps its vote in the KRaft quorum, as 1 of %s", v.ID, voters),
 				Detail:  "Before you retire it, " + replaceVote + ".",
 			})
 		}

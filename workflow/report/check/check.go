@@ -63,11 +63,20 @@ func Make(seen Observation, o Options) (*Report, error) {
 	needed, notNeeded := c.unreadFindings(unread)
 	reasons := slices.Concat(c.missingBrokers(), c.quorumFindings(), needed, partitions)
 	if seen.Snapshot.NotOffered.Replicas && len(stopping) > 0 {
-		reasons = []Finding{{Code: NotOffered, Summary: "The cluster does not list its replicas, so the effect of a stop is unknown"}}
+		const summary = "The cluster does not list its replicas, so the effect of a stop is unknown"
+		reasons = []Finding{{Code: NotOffered, Summary: summary}}
 	}
 	r := newReport(seen.Snapshot.ClusterID, seen.Snapshot.TakenAt, o, reasons)
 	r.Without = state.NotNil(stopping)
-	r.Warnings = state.NotNil(slices.Concat(c.unfinishedDrains(d), c.emptyBrokers(d), c.missingVoters(len(stopping) > 0), accepted, notNeeded, c.notOffered(), c.notChecked(o)))
+	r.Warnings = state.NotNil(slices.Concat(
+		c.unfinishedDrains(d),
+		c.emptyBrokers(d),
+		c.missingVoters(len(stopping) > 0),
+		accepted,
+		notNeeded,
+		c.notOffered(),
+		c.notChecked(o),
+	))
 	r.Removable = r.OK && c.areUnused()
 	r.Unread = unread
 	r.Leaders = state.NotNil(c.leaderChanges())
@@ -90,7 +99,8 @@ func otherFindings(d *config.Desired, s *state.Snapshot) (warnings []diag.Diagno
 
 // Unreadable returns the failed check of a cluster that could not be read.
 func Unreadable(clusterID string, at time.Time, o Options, why error) *Report {
-	return newReport(clusterID, at, o, []Finding{{Code: Unknown, Summary: "Cannot read the cluster", Detail: findings.WhyUnread(state.NewUnread(state.PartMetadata, "", why))}})
+	detail := findings.WhyUnread(state.NewUnread(state.PartMetadata, "", why))
+	return newReport(clusterID, at, o, []Finding{{Code: Unknown, Summary: "Cannot read the cluster", Detail: detail}})
 }
 
 func newReport(clusterID string, at time.Time, o Options, reasons []Finding) *Report {
@@ -214,10 +224,11 @@ func (c checker) unfinishedDrains(d *config.Desired) (warnings []Finding) {
 		if len(kept) == 0 {
 			continue
 		}
+		names := lists.Map(kept, func(t state.Topic) string { return t.Name })
 		warnings = append(warnings, Finding{
 			Code:    NotDrained,
 			Summary: fmt.Sprintf("Broker %d is not empty, so do not remove it", b.ID),
-			Detail:  "It drains, but still has replicas of " + phrase.List("%q", lists.Map(kept, func(t state.Topic) string { return t.Name })) + ".",
+			Detail:  "It drains, but still has replicas of " + phrase.List("%q", names) + ".",
 			Brokers: []state.BrokerID{b.ID},
 		})
 	}
@@ -229,7 +240,12 @@ func (c checker) unfinishedDrains(d *config.Desired) (warnings []Finding) {
 func (c checker) emptyBrokers(d *config.Desired) (warnings []Finding) {
 	for _, f := range findings.EmptyBrokers(d, c.Snapshot) {
 		if id, _ := f.Address.Broker(); !c.stops(id) {
-			warnings = append(warnings, Finding{Code: BrokerEmpty, Summary: f.Summary, Detail: f.Detail, Brokers: []state.BrokerID{id}})
+			warnings = append(warnings, Finding{
+				Code:    BrokerEmpty,
+				Summary: f.Summary,
+				Detail:  f.Detail,
+				Brokers: []state.BrokerID{id},
+			})
 		}
 	}
 	return warnings
@@ -284,7 +300,8 @@ func (c checker) quorumFindings() []Finding {
 		Code: QuorumLost,
 		Summary: fmt.Sprintf("The KRaft quorum would lose its majority: %d of %s left, %d needed",
 			left, phrase.Count(len(c.Snapshot.Voters), "voter"), majority),
-		Detail:  "Voters that stop, are down or lag: " + phrase.List("%d", missing) + ". See: kafka-metadata-quorum describe --replication",
+		Detail: "Voters that stop, are down or lag: " + phrase.List("%d", missing) +
+			". See: kafka-metadata-quorum describe --replication",
 		Brokers: missing,
 	}}
 }
@@ -309,7 +326,9 @@ func (c checker) unreadFindings(unread []state.Unread) (needed, notNeeded []Find
 		return !ofBroker || c.brokers[id].noAnswer == nil || c.stops(id) || u.What == state.PartMetadata
 	})
 	describe := func(list []state.Unread) []Finding {
-		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding { return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail} })
+		return lists.Map(findings.Unread(list), func(d diag.Diagnostic) Finding {
+			return Finding{Code: Unknown, Summary: d.Summary, Detail: d.Detail}
+		})
 	}
 	return describe(lists.Filter(unread, c.needs)), describe(slices.DeleteFunc(unread, c.needs))
 }
@@ -321,7 +340,9 @@ func (c checker) needs(u state.Unread) bool {
 		return false
 	}
 	switch u.What {
-	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets, state.PartValidation:
+	case state.PartBrokerConfig, state.PartELR, state.PartACLs, state.PartValidation:
+		return false
+	case state.PartGroups, state.PartGroupOffsets, state.PartGroupMembers, state.PartOffsets:
 		return false
 	case state.PartTopicConfig:
 		return false // The method outage already fails the check for each partition whose min ISR is unknown.
@@ -353,7 +374,8 @@ func (c checker) notOffered() []Finding {
 	if len(skipped) == 0 {
 		return nil
 	}
-	return []Finding{{Code: NotOffered, Summary: "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")}}
+	summary := "Not checked, because the cluster does not offer it: " + strings.Join(skipped, ", ")
+	return []Finding{{Code: NotOffered, Summary: summary}}
 }
 
 // notChecked warns of the controllers that the check cannot judge. A snapshot file can lack the

@@ -19,8 +19,8 @@ const (
 	version = 1
 )
 
-// Report is the result of a check, as docs/schemas/check.schema.json describes it. Only the lists Findings and Unread can
-// be nil.
+// Report is the result of a check, as docs/schemas/check.schema.json describes it. Only the lists Findings and Unread
+// can be nil.
 type Report struct {
 	Format    string    `json:"format"`
 	Version   int       `json:"version"`
@@ -73,14 +73,14 @@ const (
 	QuorumLost         Code = "quorum_lost"
 	VoterDown          Code = findings.VoterDown
 	Unknown            Code = "unknown"
-	NotOffered         Code = "not_offered" // The cluster never reports some data. The check fails only if it needs that data.
+	NotOffered         Code = "not_offered" // The cluster never reports some data, which the check may need.
 	Offline            Code = "offline"
 	UnderMinISR        Code = "under_min_isr"
 	WouldBeOffline     Code = "would_be_offline"
 	WouldBeUnderMinISR Code = "would_be_under_min_isr"
 	Lagging            Code = "lagging"
 	CannotSurvive      Code = "cannot_survive"   // The stop causes an outage even if all replicas are in sync.
-	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than min.insync.replicas, before Kafka 3.7.
+	TooFewReplicas     Code = "too_few_replicas" // A partition has fewer replicas than its min ISR, before Kafka 3.7.
 	Accepted           Code = "accepted"         // A partition cannot survive the stop, but Options.Accept has its topic.
 )
 
