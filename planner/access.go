@@ -26,22 +26,26 @@ func planAccess(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnost
 	live := s.Access
 	if live == nil {
 		r.warn(plans.ACLsUnknown, "", compared[0].Block.Source, "The snapshot does not have the cluster's ACLs",
-			"The plan grants every declared ACL, and cannot show revocations. Take a new snapshot with `ballast snapshot -out FILE`.")
+			"The plan grants every declared ACL, and cannot show revocations. "+newSnapshotAdvice)
 	} else if code, summary, advice := plans.WhyACLsCannotChange(live); code != "" {
 		r.fail(code, "", compared[0].Block.Source, summary, advice)
 		return
 	}
 	own := live.OwnPrincipals()
 	for _, a := range compared {
-		change := plans.AccessChange{Grantee: a.Grantee, Source: a.Block.Source, Grants: a.Missing(), Revocations: a.Surplus()}
-		if a.Block.Folder != "" && slices.Contains(own, a.Principal) {
-			r.failAbout(plans.AccessAddress(a.Grantee), "not_allowed_in_team", change.Source,
+		address, at := plans.AccessAddress(a.Grantee), a.Block.Source
+		change := plans.AccessChange{Grantee: a.Grantee, Source: at, Grants: a.Missing(), Revocations: a.Surplus()}
+		switch {
+		case a.Block.Folder != "" && slices.Contains(own, a.Principal):
+			r.failAbout(address, "not_allowed_in_team", at,
 				fmt.Sprintf("A team cannot declare principal %q", a.Principal),
-				"It is ballast's own, or can change ACLs as ballast does. Move the block out of the team's folder, into the top folder.")
-		} else if a.IsAbsent && live != nil && slices.Contains(live.Reader, a.Principal) {
-			r.failAbout(plans.AccessAddress(a.Grantee), "locks_out_ballast", change.Source, fmt.Sprintf("Principal %q is ballast's own", a.Principal),
+				"It is ballast's own, or can change ACLs as ballast does. "+
+					"Move the block out of the team's folder, into the top folder.")
+		case a.IsAbsent && live != nil && slices.Contains(live.Reader, a.Principal):
+			r.failAbout(address, "locks_out_ballast", at,
+				fmt.Sprintf("Principal %q is ballast's own", a.Principal),
 				"Give ballast other credentials first, or remove the absent_principal block.")
-		} else if len(change.Grants)+len(change.Revocations) > 0 {
+		case len(change.Grants)+len(change.Revocations) > 0:
 			change.AllowClusterLockout = a.Team == "" && d.AllowsClusterLockout(a.Principal)
 			p.Access = append(p.Access, change)
 		}
@@ -102,8 +106,11 @@ func accessInScope(d *config.Desired, s *state.Snapshot, scope plans.Scope) []*c
 	}
 	byGrantee := map[config.Grantee]*config.Access{}
 	for _, a := range all {
-		if declared := slices.DeleteFunc(a.Declared, isOutside); len(declared) > 0 || (a.IsAbsent && scope.Has(plans.AccessAddress(a.Grantee))) {
-			byGrantee[a.Grantee] = &config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
+		declared := slices.DeleteFunc(a.Declared, isOutside)
+		losesAllAccess := a.IsAbsent && scope.Has(plans.AccessAddress(a.Grantee))
+		if len(declared) > 0 || losesAllAccess {
+			inScope := config.Access{Grantee: a.Grantee, Declared: declared, Block: a.Block, IsAbsent: a.IsAbsent}
+			byGrantee[a.Grantee] = &inScope
 		}
 	}
 	// The plan of a merge can revoke an ACL whose principal no longer has a block.

@@ -94,7 +94,8 @@ func balanceGoal(c *clusterModel, shortfall *findings.Balance) *placement.Balanc
 		}
 		if len(unmeasured) > 0 && !recorded[m.declared] {
 			recorded[m.declared] = true
-			shortfall.Unmeasured = append(shortfall.Unmeasured, findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: usable})
+			load := findings.UnmeasuredLoad{Measure: m.shown, Partitions: unmeasured, IsBalanced: usable}
+			shortfall.Unmeasured = append(shortfall.Unmeasured, load)
 		}
 	}
 	return goal

@@ -43,7 +43,8 @@ func (b *brokerModel) closeLogDirs(blocks config.LogDirs) {
 
 // drainsLogDir reports whether the plan empties a log dir of the broker that still works.
 func (b *brokerModel) drainsLogDir() bool {
-	return slices.ContainsFunc(b.LogDirs, func(d state.LogDir) bool { return !d.Offline && b.logDirBlocks.At(d.Path).Drain })
+	drains := func(d state.LogDir) bool { return !d.Offline && b.logDirBlocks.At(d.Path).Drain }
+	return slices.ContainsFunc(b.LogDirs, drains)
 }
 
 // replacesFailed reports whether the plan rebuilds a partition's replica elsewhere because its log dir has failed.

@@ -122,12 +122,16 @@ func factorChange(t *topicModel) *plans.BeforeAfter {
 
 // newAssignment returns the assignment of an existing partition, and whether anything changes. That can be its
 // replica list, or only its leader.
-func newAssignment(c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID) (plans.Assignment, bool) {
+func newAssignment(
+	c *clusterModel, t *topicModel, p *state.Partition, after []state.BrokerID,
+) (plans.Assignment, bool) {
 	before := p.Target()
-	a := plans.Assignment{Partition: p.ID, Before: before, After: after, LeaderBefore: p.Leader, LeaderAfter: c.firstAlive(after)}
+	a := plans.Assignment{Partition: p.ID, Before: before, After: after}
+	a.LeaderBefore, a.LeaderAfter = p.Leader, c.firstAlive(after)
 	a.Interim = demotionOf(c, t, p, after)
 	markReplacement(c, t, p, &a)
-	if a.Origin != nil || a.Retargets || (p.InFlight() && a.Interim != nil && state.SameSet(before, after)) {
+	reordersRunningMove := p.InFlight() && a.Interim != nil && state.SameSet(before, after)
+	if a.Origin != nil || a.Retargets || reordersRunningMove {
 		a.Reasons = []plans.Reason{plans.ReasonTakeover}
 	} else if p.InFlight() {
 		a.Reasons = []plans.Reason{plans.ReasonInFlight}

@@ -86,7 +86,12 @@ func (r configResolver) changes(t *topicModel) []plans.ConfigChange {
 		if topicconfig.IsForeignKey(key, t.ignoredKeys()) || slices.Contains(r.fixed, key) {
 			continue
 		}
-		reset := plans.ConfigChange{Name: key, Before: new(now.Value), BeforeSource: state.SourceTopic, AfterSource: state.SourceDefault}
+		reset := plans.ConfigChange{
+			Name:         key,
+			Before:       new(now.Value),
+			BeforeSource: state.SourceTopic,
+			AfterSource:  state.SourceDefault,
+		}
 		if inherited, known := r.inheritance.Inherited(key); known {
 			reset.After = &inherited.Value
 			reset.AfterSource = inherited.Source
@@ -111,7 +116,9 @@ func (r configResolver) after(t *topicModel, changes []plans.ConfigChange) map[s
 }
 
 // afterStep returns a topic's configs after a step. It does not modify its arguments.
-func (r configResolver) afterStep(configs map[string]state.ConfigValue, changes []plans.StepConfig) map[string]state.ConfigValue {
+func (r configResolver) afterStep(
+	configs map[string]state.ConfigValue, changes []plans.StepConfig,
+) map[string]state.ConfigValue {
 	if len(changes) == 0 {
 		return configs
 	}

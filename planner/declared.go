@@ -78,8 +78,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 		return "breaks Kafka's own"
 	}
 	if change.Action == plans.Delete {
-		withinLimit := t.role == roleAbsent && change.MaxBytes != nil && *change.MaxBytes <= t.absent.MaxBytes
-		if !withinLimit || (change.AllowRemote && !t.absent.AllowRemote) || (change.AllowUnknownSize && !t.absent.AllowUnknownSize) {
+		if t.role != roleAbsent || !allowsDeletion(t.absent, change) {
 			return "deletes"
 		}
 		return ""
@@ -96,7 +95,7 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 	if change.Hosted && change.Action == plans.Create && change.ReplicationFactor.After != t.want.ReplicationFactor {
 		return "changes the number of replicas of"
 	}
-	if change.AllowDataLoss && (t.want == nil || !t.want.AllowDataLoss.IsGiven() || !t.want.AllowDataLoss.Covers(change.NeededConsent())) {
+	if change.AllowDataLoss && (t.want == nil || !givesConsent(t.want.AllowDataLoss, change.NeededConsent())) {
 		return "allows data loss in"
 	}
 	for i := range change.Config {
@@ -118,6 +117,14 @@ func undeclaredChange(c *clusterModel, t *topicModel, change *plans.Change) stri
 	return ""
 }
 
+// allowsDeletion reports whether an absent_topic block allows everything that the deletion of its topic may remove.
+func allowsDeletion(block *config.AbsentTopic, change *plans.Change) bool {
+	isWithinLimit := change.MaxBytes != nil && *change.MaxBytes <= block.MaxBytes
+	addsRemote := change.AllowRemote && !block.AllowRemote
+	addsUnknownSize := change.AllowUnknownSize && !block.AllowUnknownSize
+	return isWithinLimit && !addsRemote && !addsUnknownSize
+}
+
 // undeclaredMove says what a change of a partition does that the topic's rules do not allow.
 func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plans.Assignment) string {
 	added := state.Without(a.After, a.Before)
@@ -126,7 +133,8 @@ func undeclaredMove(c *clusterModel, t *topicModel, action plans.Action, a *plan
 		return "" // Only the leader changes.
 	}
 	isBeingEmptied := func(id state.BrokerID) bool { return c.broker(id).drains || len(c.broker(id).logDirBlocks) > 0 }
-	endsDrain := a.OnlyCancels() && !slices.ContainsFunc(added, func(id state.BrokerID) bool { return !c.config.DeclaredBroker(id).Undrain })
+	lacksUndrain := func(id state.BrokerID) bool { return !c.config.DeclaredBroker(id).Undrain }
+	endsDrain := a.OnlyCancels() && !slices.ContainsFunc(added, lacksUndrain)
 	switch {
 	case t.want == nil: // Without rules, replicas can only leave brokers that are being emptied.
 		canMove := slices.Contains([]topicRole{roleLeavesDraining, roleLeavesDead, roleAbsent, roleBroken}, t.role)

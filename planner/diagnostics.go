@@ -25,20 +25,35 @@ func (r *diagnostics) warn(code, topic string, at diag.Source, summary, detail s
 }
 
 // failAbout adds an error about an address other than a topic, such as a broker or a principal.
-func (r *diagnostics) failAbout(address plans.Address, code string, at diag.Source, summary, detail string, remedies ...diag.Remedy) {
+func (r *diagnostics) failAbout(
+	address plans.Address, code string, at diag.Source, summary, detail string, remedies ...diag.Remedy,
+) {
 	r.fail(code, "", at, summary, detail, remedies...)
 	r.list[len(r.list)-1].Address = string(address)
 }
 
 // warnAbout adds a warning about an address other than a topic.
-func (r *diagnostics) warnAbout(address plans.Address, code string, at diag.Source, summary, detail string, remedies ...diag.Remedy) {
+func (r *diagnostics) warnAbout(
+	address plans.Address, code string, at diag.Source, summary, detail string, remedies ...diag.Remedy,
+) {
 	r.warn(code, "", at, summary, detail, remedies...)
 	r.list[len(r.list)-1].Address = string(address)
 }
 
 // newDiagnostic returns an error or a warning with the address of its topic, if it has one.
-func newDiagnostic(severity diag.Severity, code, topic string, at diag.Source, summary, detail string, remedies ...diag.Remedy) diag.Diagnostic {
-	d := diag.Diagnostic{Severity: severity, Code: code, Topic: topic, File: at.File, Line: at.Line, Summary: summary, Detail: detail, Remedies: remedies}
+func newDiagnostic(
+	severity diag.Severity, code, topic string, at diag.Source, summary, detail string, remedies ...diag.Remedy,
+) diag.Diagnostic {
+	d := diag.Diagnostic{
+		Severity: severity,
+		Code:     code,
+		Topic:    topic,
+		File:     at.File,
+		Line:     at.Line,
+		Summary:  summary,
+		Detail:   detail,
+		Remedies: remedies,
+	}
 	if topic != "" {
 		d.Address = string(plans.TopicAddress(topic))
 	}
@@ -53,6 +68,8 @@ func (r *diagnostics) supersedes(warning *diag.Diagnostic) bool {
 		return d.Code == "config_key_unsupported" && d.File == warning.File && d.Line == warning.Line
 	})
 }
+
+const newSnapshotAdvice = "Take a new snapshot with `ballast snapshot -out FILE`."
 
 // waitAdvice says what to do about brokers that are restarting.
 func waitAdvice(ids []state.BrokerID) string {

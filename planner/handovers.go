@@ -31,7 +31,8 @@ func planHandovers(c *clusterModel, topics []*topicModel) {
 	limits := plans.LimitsOf(c.config.Apply)
 	handovers := schedule.Handovers(scheduled, successors, len(c.brokers), limits)
 	// A disk that is about to fill cannot wait for the elections either.
-	if wait := duration(runMargin * limits.ElectionSeconds(len(handovers))); wait > 0 && len(fillingDisks(c, moves, wait)) > 0 {
+	wait := duration(runMargin * limits.ElectionSeconds(len(handovers)))
+	if wait > 0 && len(fillingDisks(c, moves, wait)) > 0 {
 		return
 	}
 	for _, h := range handovers {
@@ -53,12 +54,17 @@ func successorsOf(c *clusterModel, m *move) []state.BrokerID {
 	if a.Interim != nil || p.InFlight() || slices.ContainsFunc(a.Before, preventsReorder) {
 		return nil
 	}
-	staying := lists.Filter(a.After, func(id state.BrokerID) bool { return slices.Contains(a.Before, id) && c.broker(id).acceptsLeaders() })
-	placesLeader := func(t *config.Topic) bool { return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil) }
-	switch {
-	case slices.Contains(staying, a.After[0]):
+	staying := lists.Filter(a.After, func(id state.BrokerID) bool {
+		return slices.Contains(a.Before, id) && c.broker(id).acceptsLeaders()
+	})
+	if slices.Contains(staying, a.After[0]) {
 		return a.After[:1]
-	case !c.declared.DeclaredBroker(p.Leader).Drain, placesLeader(m.topic.want), placesLeader(c.declared.Topic(m.topic.name)):
+	}
+	placesLeader := func(t *config.Topic) bool {
+		return t != nil && (t.Leaders.Places() > 0 || t.Replicas.Pin[p.ID] != nil)
+	}
+	hasLeaderRule := placesLeader(m.topic.want) || placesLeader(c.declared.Topic(m.topic.name))
+	if hasLeaderRule || !c.declared.DeclaredBroker(p.Leader).Drain {
 		return nil
 	}
 	return staying

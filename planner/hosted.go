@@ -34,7 +34,8 @@ func unknownFactors(c *clusterModel, topics []*topicModel) (unmet []plans.Unmet)
 	for _, t := range topics {
 		if t.keys != nil && len(t.keys.factor) > 0 && c.snapshot.HostedFactor(t.live) == 0 {
 			key := plans.TopicKey(t.name, plans.FieldReplicationFactor, "")
-			unmet = append(unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: "the cluster does not show the replication factor"})
+			const reason = "the cluster does not show the replication factor"
+			unmet = append(unmet, plans.Unmet{Key: key, State: plans.Blocked, Reason: reason})
 		}
 	}
 	return unmet

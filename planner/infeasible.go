@@ -27,7 +27,8 @@ func checkPlacement(topo *topology, t *topicModel) bool {
 		if topo.countOnline(p, t.after[i]) == 0 && topo.countOnline(p, was) > 0 {
 			t.reject("no_live_replica", t.source("replication_factor"),
 				fmt.Sprintf("The rules would leave %s without a live replica", partitionName(t.name, int32(i))),
-				fmt.Sprintf("It is on brokers %v now. Of these, %v are alive but must not keep it, and no other broker is eligible. "+
+				fmt.Sprintf("It is on brokers %v now. "+
+					"Of these, %v are alive but must not keep it, and no other broker is eligible. "+
 					"Nothing is planned for this topic. Add brokers, drain later, or drain those that are down, too.",
 					was, topo.online(p, was)))
 			return false
@@ -74,10 +75,12 @@ func whyFrozen(topo *topology, t *topicModel, partition int32) (string, []diag.R
 	case t.awaitsSync[partition] != nil:
 		return "the replicas that it would keep are out of sync. Wait until they have caught up.", nil
 	case topo.namesUnregistered(p.Target()):
-		unregistered := lists.Filter(p.Target(), func(id state.BrokerID) bool { return topo.namesUnregistered([]state.BrokerID{id}) })
-		return "one of its brokers is not registered. Start that broker.", []diag.Remedy{plans.ReplaceBroker(unregistered[0])}
+		unregistered := lists.Filter(p.Target(), func(id state.BrokerID) bool { return topo.broker(id).Unregistered })
+		replace := plans.ReplaceBroker(unregistered[0])
+		return "one of its brokers is not registered. Start that broker.", []diag.Remedy{replace}
 	case t.awaitsRack, slices.ContainsFunc(p.Target(), hasUnknownRack):
-		return `the rack of a broker that is down is unknown. Start the broker, or declare its rack with broker "ID" { rack = … }.`, nil
+		return "the rack of a broker that is down is unknown. " +
+			`Start the broker, or declare its rack with broker "ID" { rack = … }.`, nil
 	case slices.ContainsFunc(p.Target(), isCordoned):
 		return "one of its brokers is cordoned. Drain that broker, or lift the cordon.", nil
 	}
@@ -126,7 +129,11 @@ var infeasibleRules = map[placement.Rule]struct {
 		attribute: "leaders.required",
 		problem:   "no eligible broker in the required place for leaders",
 		fix:       "allow replicas there",
-		relax:     []diag.Remedy{{Purpose: "To make the topic's rule for leaders a preference", In: "its block", Declare: "leaders { required = false }"}},
+		relax: []diag.Remedy{{
+			Purpose: "To make the topic's rule for leaders a preference",
+			In:      "its block",
+			Declare: "leaders { required = false }",
+		}},
 	},
 }
 
@@ -158,12 +165,6 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 		}
 	}
 	eligible := c.eligible(t.want)
-	unusable := ""
-	for _, why := range []ineligibility{down, dead, draining, cordoned} {
-		if n := len(c.brokersWhere(func(b *brokerModel) bool { return c.allows(t.want, b) && c.whyIneligible(t.want, b) == why })); n > 0 {
-			unusable += fmt.Sprintf(" %s %s.", english.Plural(n, "other broker is", "other brokers are"), why)
-		}
-	}
 	advice := "To fix this, " + rule.fix + "."
 	restarts := func(b *brokerModel) bool {
 		return b.isEligibleOnceBack() && (b.hasUnknownRack() || c.allows(t.want, b))
@@ -180,7 +181,20 @@ func rejectInfeasible(c *clusterModel, problem *placement.Problem, t *topicModel
 		fmt.Sprintf("Cannot place %s of %s: %s (%d needed%s, %d possible)",
 			phrase.Count(in.RF, "replica"), partitionName(t.name, in.Partition), rule.problem, in.Need, where, in.Have),
 		fmt.Sprintf("The topic can use %s (%s).%s Nothing is planned for this topic. %s",
-			phrase.Count(len(eligible), "broker"), c.byRack(eligible), unusable, advice), rule.relax...)
+			phrase.Count(len(eligible), "broker"), c.byRack(eligible), describeUnusable(c, t.want), advice),
+		rule.relax...)
+}
+
+// describeUnusable counts the brokers that a topic's rules allow, but that it cannot use now. It returns a sentence
+// for each reason, with a space before it, such as " 2 other brokers are down."
+func describeUnusable(c *clusterModel, want *config.Topic) (sentences string) {
+	for _, why := range []ineligibility{down, dead, draining, cordoned} {
+		hasReason := func(b *brokerModel) bool { return c.allows(want, b) && c.whyIneligible(want, b) == why }
+		if n := len(c.brokersWhere(hasReason)); n > 0 {
+			sentences += fmt.Sprintf(" %s %s.", english.Plural(n, "other broker is", "other brokers are"), why)
+		}
+	}
+	return sentences
 }
 
 // brokersThatHelp returns the ineligible candidates that would make a topic's placement possible, or nil if none help.

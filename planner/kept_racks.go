@@ -28,7 +28,10 @@ func keptBounds(topo *topology, p *placement.Partition, eligible []int16) []plac
 	// holds for a rack whose drain is outside of the scope.
 	absent := 0
 	if len(p.Replicas) == int(p.RF) {
-		absent = len(topo.brokersWhere(func(b *brokerModel) bool { return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0 }))
+		isInAbsentRack := func(b *brokerModel) bool {
+			return (b.isDown() || b.noNewReplicas) && eligibleIn[b.rackIndex] == 0
+		}
+		absent = len(topo.brokersWhere(isInAbsentRack))
 	}
 	switch racks := bounds[:len(topo.racks)]; {
 	case mustKeepRacks(topo, p, eligible):
@@ -64,7 +67,7 @@ func canStayOn(topo *topology, p *placement.Partition, eligible []int16, at int1
 // New replicas go to the emptiest rack of the emptiest site. Surplus replicas leave the fullest rack of the
 // fullest site.
 func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []int16 {
-	staying := slices.DeleteFunc(slices.Clone(p.Replicas), func(at int16) bool { return !canStayOn(topo, p, eligible, at) })
+	staying := lists.Filter(p.Replicas, func(at int16) bool { return canStayOn(topo, p, eligible, at) })
 	held := topo.countByDomain(staying)
 	byReplicas := func(a, b int16) int { return topo.compareReplicas(held, a, b) }
 	rackOf := func(at int16) int16 { return topo.brokers[at].rackIndex }
@@ -75,7 +78,8 @@ func evenestSpread(topo *topology, p *placement.Partition, eligible []int16) []i
 		}
 		return held
 	}
-	unused := lists.Map(slices.DeleteFunc(slices.Clone(eligible), func(at int16) bool { return slices.Contains(p.Replicas, at) }), rackOf)
+	candidates := lists.Filter(eligible, func(at int16) bool { return !slices.Contains(p.Replicas, at) })
+	unused := lists.Map(candidates, rackOf)
 	for n := len(staying); n < int(p.RF) && len(unused) > 0; n++ {
 		rack := slices.MinFunc(unused, byReplicas)
 		topo.domains.Add(held, rack, 1)

@@ -29,7 +29,9 @@ func openLeaderChoices(topo *topology, t *topicModel, partitions []placement.Par
 			hasStandIn = needsNewLeader(topo, t, &live[i], p)
 		}
 		if (hasStandIn || promotes) && !t.hasFixedOrder(int32(i)) {
-			p.HasStandIn, p.Reorderable, found = hasStandIn, promotes, true
+			p.HasStandIn = hasStandIn
+			p.Reorderable = promotes
+			found = true
 		}
 	}
 	return found
@@ -57,7 +59,8 @@ func withAllowedOrder(topo *topology, t *topicModel, p *state.Partition, list []
 // withOrderedSuccessors returns the orderOfSuccessors of a replica list, or the list itself if it must keep
 // its order for now.
 func withOrderedSuccessors(topo *topology, t *topicModel, p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	if ordered := orderOfSuccessors(topo, t, p, list); !slices.Equal(ordered, list) && canReorderFollowers(topo, p, list) {
+	ordered := orderOfSuccessors(topo, t, p, list)
+	if !slices.Equal(ordered, list) && canReorderFollowers(topo, p, list) {
 		return ordered
 	}
 	return list
@@ -94,7 +97,9 @@ func orderOfSuccessors(topo *topology, t *topicModel, p *state.Partition, list [
 // canReorderFollowers reports whether the followers of a list can be reordered now. Apply elects the first replica of a
 // changed list, so that replica must be able to lead.
 func canReorderFollowers(topo *topology, p *state.Partition, list []state.BrokerID) bool {
-	if first := topo.broker(list[0]); !first.canLead(p) && (first.ID != p.Leader || !first.Alive) {
+	first := topo.broker(list[0])
+	leadsAlready := first.ID == p.Leader && first.Alive
+	if !leadsAlready && !first.canLead(p) {
 		return false
 	}
 	// Kafka refuses a list with a cordoned broker, and a drain sets the cordon.
@@ -146,7 +151,7 @@ func prefersDemoted(topo *topology, list []state.BrokerID) bool {
 func ledBy(topo *topology, list []state.BrokerID, first state.BrokerID) []state.BrokerID {
 	leader := []state.BrokerID{first}
 	followers := state.Without(list, leader)
-	last := slices.DeleteFunc(slices.Clone(followers), func(id state.BrokerID) bool { return topo.broker(id).acceptsLeaders() })
+	last := lists.Filter(followers, func(id state.BrokerID) bool { return !topo.broker(id).acceptsLeaders() })
 	return slices.Concat(leader, state.Without(followers, last), last)
 }
 
@@ -194,5 +199,6 @@ func leaderRank(b *brokerModel, l *config.Leaders) int16 {
 
 // hasPreferredPlace reports whether a list has a broker that the topic's leader preference names.
 func hasPreferredPlace(topo *topology, rules *placement.Topic, list []state.BrokerID) bool {
-	return slices.ContainsFunc(list, func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rules.LeaderRanks })
+	isPreferred := func(id state.BrokerID) bool { return rules.LeaderRank[topo.broker(id).index] < rules.LeaderRanks }
+	return slices.ContainsFunc(list, isPreferred)
 }

@@ -21,7 +21,9 @@ import (
 // before and after the move.
 func needOf(c *clusterModel, t *topicModel, p *state.Partition, live, liveAfter int) schedule.Need {
 	n := schedule.Need{Live: live, LiveAfter: liveAfter}
-	n.Unwritable = n.IsRepair() && p.Leader != state.NoLeader && !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
+	if n.IsRepair() && p.Leader != state.NoLeader {
+		n.Unwritable = !c.snapshot.Writable(p, c.configs.minISR(t.live.Config))
+	}
 	return n
 }
 
@@ -57,7 +59,9 @@ func spaceNeededSoon(c *clusterModel, id state.BrokerID) int64 {
 	if left, fills := d.FullIn(); !fills || left > runMargin*largeCopy {
 		return 0
 	}
-	if needed := max(state.DiskReserve(d.Capacity), min(d.WrittenIn(largeCopy), d.Capacity/4)); needed > d.Capacity-d.Planned {
+	duringCopy := min(d.WrittenIn(largeCopy), d.Capacity/4)
+	needed := max(state.DiskReserve(d.Capacity), duringCopy)
+	if free := d.Capacity - d.Planned; needed > free {
 		return needed
 	}
 	return 0
@@ -145,12 +149,15 @@ func (sim *simulation) lateRelief() (late []findings.LateRelief) {
 	for _, d := range sim.filling {
 		var freed, freedRate int64
 		isFull := func(at time.Duration) bool {
-			return d.UsedAt(at)-freed-min(d.WrittenIn(at), freedRate*int64(at.Seconds())) >= d.Capacity
+			notWritten := min(d.WrittenIn(at), freedRate*int64(at.Seconds()))
+			return d.UsedAt(at)-freed-notWritten >= d.Capacity
 		}
-		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }) {
+		byEnd := func(a, b *move) int { return cmp.Compare(ended[a], ended[b]) }
+		for _, m := range slices.SortedStableFunc(slices.Values(d.moves), byEnd) {
 			if isFull(ended[m]) {
-				fullIn := sort.Search(int(ended[m].Seconds()), func(s int) bool { return isFull(duration(float64(s))) })
-				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: duration(float64(fullIn)), RelievedIn: ended[m]})
+				isFullAfter := func(seconds int) bool { return isFull(duration(float64(seconds))) }
+				fullIn := duration(float64(sort.Search(int(ended[m].Seconds()), isFullAfter)))
+				late = append(late, findings.LateRelief{Disk: d.Disk, FullIn: fullIn, RelievedIn: ended[m]})
 				break
 			}
 			freed += m.Space()
@@ -168,11 +175,12 @@ func unrepairedFacts(c *clusterModel, topics []*topicModel, layouts []*layout) (
 			tp, p := state.TopicPartition{Topic: t.name, Partition: id}, &t.live.Partitions[id]
 			need := repairOf(c, t, p)
 			facts.Partitions = append(facts.Partitions, tp)
-			facts.Bytes += p.Size.Bytes * int64(need.LiveAfter-need.Live)
+			missing := need.LiveAfter - need.Live
+			facts.Bytes += p.Size.Bytes * int64(missing)
 			if need.Unwritable {
 				facts.Unwritable = append(facts.Unwritable, tp)
 			}
-			if t.planned() && !slices.Contains(heldByRacks, t) && fitsWithoutRackRule(c, layouts, t, id, need.LiveAfter-need.Live) {
+			if t.planned() && !slices.Contains(heldByRacks, t) && fitsWithoutRackRule(c, layouts, t, id, missing) {
 				heldByRacks = append(heldByRacks, t)
 			}
 		}

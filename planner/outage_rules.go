@@ -20,7 +20,9 @@ func isLost(topo *topology, p *state.Partition) bool {
 // down or on failed disks. It starts with the site and the rack that have the most replicas. Otherwise a rack rule
 // could keep a dead replica instead of a live one, and Kafka would not end that move before the broker is back. It
 // keeps the brokers for which isAwaited returns true.
-func withoutSurplusDead(topo *topology, p *state.Partition, list []state.BrokerID, rf int, isAwaited func(*brokerModel) bool) []state.BrokerID {
+func withoutSurplusDead(
+	topo *topology, p *state.Partition, list []state.BrokerID, rf int, isAwaited func(*brokerModel) bool,
+) []state.BrokerID {
 	list = slices.Clone(list)
 	for len(list) > rf {
 		held := topo.countByDomain(topo.indexes(list))

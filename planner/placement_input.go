@@ -110,13 +110,15 @@ func newTopicInput(c *clusterModel, t *topicModel, balance *placement.Balance) *
 		Passive:  !t.startsMoves(),
 		Eligible: eligible,
 		Unusable: c.brokersWhere(func(b *brokerModel) bool {
-			return !b.Unregistered && c.whyIneligible(t.want, b) != usable && c.allows(t.want, b) && !slices.Contains(eligible, b.index)
+			isAllowed := !b.Unregistered && c.allows(t.want, b)
+			return isAllowed && c.whyIneligible(t.want, b) != usable && !slices.Contains(eligible, b.index)
 		}),
 		EvenReplicas:    in.want.Replicas.Balance == config.BalanceTopic,
 		EvenLeaders:     in.want.Leaders.Balance == config.BalanceTopic,
 		BalancesLeaders: balancesLeaders(c.declared, t),
 	}
-	in.duringRestart = slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.isRestarting() }) && t.live != nil
+	isRestarting := func(b brokerModel) bool { return b.isRestarting() }
+	in.duringRestart = t.live != nil && slices.ContainsFunc(c.brokers, isRestarting)
 	in.constraint = vendorConstraint(t)
 	in.eligibleIn = c.countByDomain(in.rules.Eligible)
 	if hasUnknownShares(c, in.want) {
@@ -173,12 +175,13 @@ func (in *topicInput) lacksRackOfSite() bool {
 // partition returns an existing or a new partition with its rules.
 func (in *topicInput) partition(id int) placement.Partition {
 	topo := in.cluster.topology
-	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: -1, Movable: in.balance != nil, Urgent: in.duringRestart}
+	p := placement.Partition{RF: in.newFactor, Leader: -1, Size: -1}
+	p.Movable = in.balance != nil
+	p.Urgent = in.duringRestart
 	pin, pinned := in.want.Replicas.Pin[int32(id)]
 	if live := in.topic.livePartitions(); id < len(live) {
-		awaitsBroker := pinned && pinWaits(topo, in.topic, int32(id))
-		awaitsScope := pinned && !in.topic.choosesBrokers(int32(id)) && !in.onlyEvacuates(&live[id], pin) && !in.onlyPromotes(&live[id], pin)
-		if awaitsBroker || awaitsScope || in.topic.unmoved || in.topic.awaitsRack || in.topic.waits(int32(id)) {
+		isHeldByPin := pinned && in.pinMustWait(int32(id), pin)
+		if isHeldByPin || in.topic.unmoved || in.topic.awaitsRack || in.topic.waits(int32(id)) {
 			return frozenPartition(topo, in.topic, &live[id])
 		}
 		p = in.existing(withoutRevertedDrain(in.cluster, in.topic, &live[id]), pinned)
@@ -194,16 +197,37 @@ func (in *topicInput) partition(id int) placement.Partition {
 		p.RF = int16(len(pin))
 		p.Movable = false
 	}
+	p.Bounds = in.ownBounds(&p, int32(id), pinned)
+	return p
+}
+
+// pinMustWait reports whether an existing partition cannot follow its pin yet. Either the pin needs a broker that is
+// down, or it is outside of the scope, and does more than the scope asks for.
+func (in *topicInput) pinMustWait(id int32, pin []state.BrokerID) bool {
+	if pinWaits(in.cluster.topology, in.topic, id) {
+		return true
+	}
+	live := &in.topic.live.Partitions[id]
+	return !in.topic.choosesBrokers(id) && !in.onlyEvacuates(live, pin) && !in.onlyPromotes(live, pin)
+}
+
+// ownBounds returns the bounds that a partition has in place of those of its topic's rack rule, or nil.
+func (in *topicInput) ownBounds(p *placement.Partition, id int32, pinned bool) []placement.Bound {
+	topo := in.cluster.topology
+	followsRules := in.topic.choosesBrokers(id)
+	hasUnknownRack := followsRules && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf)
+	movesForOtherReason := p.Replicas != nil && !followsRules && !p.Frozen
 	switch {
 	case p.Frozen && !p.Movable: // A partition that cannot move needs no bounds.
+		return nil
 	case in.constraint != nil && !in.declaresRacks():
-		p.Bounds = in.constraint.bounds(topo, p.Replicas, p.RF)
-	case in.keepsRacks(), in.topic.choosesBrokers(int32(id)) && !pinned && slices.ContainsFunc(p.Replicas, in.lacksRackOf):
-		p.Bounds = keptBounds(topo, &p, topo.eligibleFor(&p, &in.rules))
-	case p.Replicas != nil && !in.topic.choosesBrokers(int32(id)) && !p.Frozen && in.rules.RackSpread != placement.SpreadNone:
-		p.Bounds = in.relaxedBounds(&p)
+		return in.constraint.bounds(topo, p.Replicas, p.RF)
+	case in.keepsRacks(), hasUnknownRack:
+		return keptBounds(topo, p, topo.eligibleFor(p, &in.rules))
+	case movesForOtherReason && in.rules.RackSpread != placement.SpreadNone:
+		return in.relaxedBounds(p)
 	}
-	return p
+	return nil
 }
 
 // frozenPartition returns a partition that stays on its brokers.
@@ -227,14 +251,16 @@ func (in *topicInput) onlyPromotes(live *state.Partition, pin []state.BrokerID) 
 // effect of a pin needs a plan that has the topic in its scope, because only such a plan validates the pin.
 func (in *topicInput) onlyEvacuates(live *state.Partition, pin []state.BrokerID) bool {
 	before := live.Target()
-	canStay := func(id state.BrokerID) bool { return !in.mustLeave(live, id) }
-	if in.cluster.scope.ByKeys && slices.ContainsFunc(pin, func(id state.BrokerID) bool { return in.mustLeave(live, id) }) {
+	mustLeave := func(id state.BrokerID) bool { return in.mustLeave(live, id) }
+	canStay := func(id state.BrokerID) bool { return !mustLeave(id) }
+	if in.cluster.scope.ByKeys && slices.ContainsFunc(pin, mustLeave) {
 		return false // This partition stays, so that a merge can still move the topic's other partitions.
 	}
 	isUnknown := func(id state.BrokerID) bool { return in.cluster.broker(id).Unregistered }
 	keepsLeader := slices.Index(pin, before[0]) == 0 || !canStay(before[0])
 	keepsOthers := !slices.ContainsFunc(state.Without(before, pin), canStay)
-	return len(pin) == len(before) && keepsLeader && keepsOthers && !slices.ContainsFunc(state.Without(pin, before), isUnknown)
+	addsUnknown := slices.ContainsFunc(state.Without(pin, before), isUnknown)
+	return len(pin) == len(before) && keepsLeader && keepsOthers && !addsUnknown
 }
 
 // declaresRacks reports whether the plan follows a declared rule that moves replicas between racks.
@@ -285,7 +311,8 @@ func (in *topicInput) existing(live *state.Partition, pinned bool) placement.Par
 	} else {
 		p.Frozen = blocked
 	}
-	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, func(at int16) bool { return c.brokers[at].staysUnregistered() })
+	staysUnregistered := func(at int16) bool { return c.brokers[at].staysUnregistered() }
+	keepsUnregistered := !pinned && slices.ContainsFunc(p.Replicas, staysUnregistered)
 	if p.Frozen || keepsUnregistered || isLost(c.topology, live) || awaitsFailedDisk(c.topology, live) {
 		p.Frozen = true
 		p.Replicas = c.indexes(unmovedList(c.topology, in.topic, live))
@@ -317,7 +344,8 @@ func (in *topicInput) staysCordoned(at int16) bool {
 // racks, because that broker is down and its rack is unknown.
 func (in *topicInput) lacksRackOf(at int16) bool {
 	b := &in.cluster.brokers[at]
-	needsRacks := in.rules.RackSpread != placement.SpreadNone || len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
+	prefersLeadersInRacks := len(in.want.Leaders.Racks)+len(in.want.Leaders.Sites) > 0
+	needsRacks := in.rules.RackSpread != placement.SpreadNone || prefersLeadersInRacks
 	return needsRacks && b.hasUnknownRack() && !b.drains
 }
 
@@ -329,7 +357,8 @@ func (in *topicInput) overrulesUnknownRack(live *state.Partition, p *placement.P
 		return false
 	}
 	online := in.cluster.countOnline(live, live.Target())
-	return p.Repair != nil || needOf(in.cluster, in.topic, live, online, online+int(p.RF)-len(live.Target())).Unwritable
+	added := int(p.RF) - len(live.Target())
+	return p.Repair != nil || needOf(in.cluster, in.topic, live, online, online+added).Unwritable
 }
 
 // mustLeave reports whether a replica must leave its broker even if the topic's own rules start no moves.

@@ -45,7 +45,8 @@ func FailuresAsDeclared(d *config.Desired, s *state.Snapshot, checks []PolicyChe
 		return nil
 	}
 	addresses := lists.Map(checks, func(check PolicyCheck) plans.Address { return plans.TopicAddress(check.Topic) })
-	p := Make(d, s, Options{OnlyEdits: true, Scope: plans.Only(append(addresses, plans.Address(state.BrokerDefaults.Block))...)})
+	addresses = append(addresses, plans.Address(state.BrokerDefaults.Block))
+	p := Make(d, s, Options{OnlyEdits: true, Scope: plans.Only(addresses...)})
 	p.Steps = plans.Order(p)
 	c := newClusterModel(d, s)
 	after := newReplay(c.snapshot, c.topology).snapshotAfter(p)

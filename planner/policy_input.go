@@ -38,7 +38,9 @@ func addPolicyFailures(c *clusterModel, topics []*topicModel, p *plans.Plan, aft
 
 // evaluatePolicies returns the diagnostics of all policies for a plan and the given topics. The argument
 // warnings has the plan's diagnostics so far.
-func evaluatePolicies(c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot) (out []diag.Diagnostic) {
+func evaluatePolicies(
+	c *clusterModel, topics []*topicModel, p *plans.Plan, warnings []diag.Diagnostic, after *state.Snapshot,
+) (out []diag.Diagnostic) {
 	totals := policyPlan(p)
 	allRisks, risks := riskCodesOf(warnings)
 	totals.Risks = state.NotNil(allRisks)
@@ -102,19 +104,28 @@ func policyPlan(p *plans.Plan) config.PolicyPlan {
 		CordonsChanged:  p.Summary.CordonsChanged,
 		LogDirMoves:     p.Summary.LogDirMoves,
 		ValuesChanged:   p.Summary.ValuesChanged,
-		Edits: &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
-			for e := range p.Edits() {
-				if !yield(config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item, Before: e.Before, After: e.After}) {
-					return
-				}
-			}
-		}},
+		Edits:           policyEdits(p),
 	}
+}
+
+// policyEdits returns the edits of a plan as policies see them.
+func policyEdits(p *plans.Plan) *config.PolicyEdits {
+	return &config.PolicyEdits{All: func(yield func(config.PolicyEdit) bool) {
+		for e := range p.Edits() {
+			edit := config.PolicyEdit{Address: string(e.Address), Field: string(e.Field), Item: e.Item}
+			edit.Before, edit.After = e.Before, e.After
+			if !yield(edit) {
+				return
+			}
+		}
+	}}
 }
 
 // evaluateForTopic returns the diagnostics of a policy for one topic. A failure that the topic had before is only
 // a warning, unless the plan changes a value that the condition reads.
-func evaluateForTopic(c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope) []diag.Diagnostic {
+func evaluateForTopic(
+	c *clusterModel, t *topicModel, policy *config.Policy, input config.PolicyInput, scope plans.Scope,
+) []diag.Diagnostic {
 	failures := policy.Evaluate(input)
 	if len(failures) == 0 {
 		return nil
@@ -124,11 +135,12 @@ func evaluateForTopic(c *clusterModel, t *topicModel, policy *config.Policy, inp
 	if failedBefore && !scope.Has(plans.TopicAddress(t.name)) {
 		return nil // A topic outside of the scope must not stop a drain.
 	}
+	isOldFailure := failedBefore && input.Change.Action != string(plans.Delete)
 	for i := range failures {
 		switch d := &failures[i]; {
 		case d.Code != "policy" && d.Topic != "":
 			d.Detail += fmt.Sprintf(" The policy cannot be evaluated for topic %q.", d.Topic)
-		case d.Code == "policy" && failedBefore && input.Change.Action != string(plans.Delete) && policy.ReadsTheSame(unchanged, input):
+		case d.Code == "policy" && isOldFailure && policy.ReadsTheSame(unchanged, input):
 			d.Severity = diag.SeverityWarning
 		}
 	}

@@ -32,15 +32,18 @@ func checkConfigKeys(c *clusterModel, t *topicModel, r *diagnostics) {
 		if meant := topicconfig.SuggestKey(key); slices.Contains(complete, meant) {
 			advice = fmt.Sprintf("Did you mean %q?", meant)
 		}
-		if c.snapshot.LacksConfig(key) {
-			t.reject("not_offered", at, fmt.Sprintf("The cluster does not offer %s, which topic %q declares", key, t.name),
+		switch {
+		case c.snapshot.LacksConfig(key):
+			t.reject("not_offered", at,
+				fmt.Sprintf("The cluster does not offer %s, which topic %q declares", key, t.name),
 				"No topic shows that config, so it would have no effect. Remove the line.")
-		} else if complete != nil {
-			t.reject("config_key_unsupported", at, summary, "The brokers of this cluster have no such topic config. "+advice)
-		} else if seemsToLack(c, key) {
-			r.warn("config_key_unsupported", t.name, at,
-				summary,
-				"Only some releases of Kafka have it, and no topic of the snapshot shows it. To be sure, take a new snapshot.")
+		case complete != nil:
+			t.reject("config_key_unsupported", at, summary,
+				"The brokers of this cluster have no such topic config. "+advice)
+		case seemsToLack(c, key):
+			r.warn("config_key_unsupported", t.name, at, summary,
+				"Only some releases of Kafka have it, and no topic of the snapshot shows it. "+
+					"To be sure, take a new snapshot.")
 		}
 	}
 }
@@ -71,14 +74,12 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q: %s", t.name, conflict.Problem),
 			conflict.Advice)
 	}
-	// A cluster runs Kafka 4 if its complete list of keys has none that Kafka 4 removed. Without that list, the
-	// release is unknown, and the brokers decide.
-	keys := c.snapshot.TopicConfigKeys
 	for _, k := range changes {
 		info, exists := topicconfig.KnownKey(k.Name)
-		if value, isSet := t.want.Config[k.Name]; exists && isSet && topicconfig.NeedsKafka3(k.Name, value) &&
-			keys != nil && !slices.ContainsFunc(keys, topicconfig.IsRemovedKey) {
-			t.reject("invalid_config_value", t.source("config."+k.Name), fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
+		value, isSet := t.want.Config[k.Name]
+		if exists && isSet && topicconfig.NeedsKafka3(k.Name, value) && runsKafka4(c.snapshot) {
+			t.reject("invalid_config_value", t.source("config."+k.Name),
+				fmt.Sprintf("Invalid value for config %q of topic %q", k.Name, t.name),
 				fmt.Sprintf("Since Kafka 4.0, it must be %.0f or more.", info.Valid.Min))
 		}
 	}
@@ -88,6 +89,12 @@ func checkConfigConflicts(c *clusterModel, t *topicModel) {
 			fmt.Sprintf("Topic %q cannot use tiered storage in this cluster", t.name),
 			"Set "+state.TieredStorageConfig+" on all brokers first, or remove "+state.RemoteStorage+".")
 	}
+}
+
+// runsKafka4 reports whether a cluster's complete list of keys has none that Kafka 4 removed. Without that list, the
+// release is unknown, and the result is false.
+func runsKafka4(s *state.Snapshot) bool {
+	return s.TopicConfigKeys != nil && !slices.ContainsFunc(s.TopicConfigKeys, topicconfig.IsRemovedKey)
 }
 
 // checkRefusal reports the reason for which the brokers have refused a topic's change, if any.
@@ -112,8 +119,10 @@ func checkCollisions(c *clusterModel, topics []*topicModel) {
 	}
 	for _, t := range topics {
 		if other, collides := existing[strings.ReplaceAll(t.name, ".", "_")]; collides && isNew(t) {
-			t.reject("topic_name_collision", t.source(""), fmt.Sprintf("Topic %q collides with the existing topic %q", t.name, other),
-				"Kafka does not allow names that differ only in '.' and '_'. Choose another name, or delete the other topic first.")
+			t.reject("topic_name_collision", t.source(""),
+				fmt.Sprintf("Topic %q collides with the existing topic %q", t.name, other),
+				"Kafka does not allow names that differ only in '.' and '_'. "+
+					"Choose another name, or delete the other topic first.")
 		}
 	}
 }
@@ -126,7 +135,8 @@ func checkInternalTopic(t *topicModel) {
 	}
 	kind, _ := specialtopics.Of(t.name)
 	refuse := func(attribute, what, detail string, remedies ...diag.Remedy) {
-		t.reject("internal_topic", t.source(attribute), fmt.Sprintf("Topic %q belongs to Kafka and %s", t.name, what), detail, remedies...)
+		summary := fmt.Sprintf("Topic %q belongs to Kafka and %s", t.name, what)
+		t.reject("internal_topic", t.source(attribute), summary, detail, remedies...)
 	}
 	switch {
 	case t.role == roleAbsent:
@@ -143,7 +153,8 @@ func checkInternalTopic(t *topicModel) {
 				Declare: fmt.Sprint("partitions = ", len(t.live.Partitions)),
 			})
 	case kind.Compacted && strings.Contains(t.want.Config[state.CleanupPolicy], "delete"):
-		refuse("config."+state.CleanupPolicy, "must stay compacted", kind.LostRecords+" Remove cleanup.policy from the block.")
+		refuse("config."+state.CleanupPolicy, "must stay compacted",
+			kind.LostRecords+" Remove cleanup.policy from the block.")
 	}
 }
 
@@ -154,8 +165,13 @@ func checkHostedFactor(c *clusterModel, t *topicModel) {
 	}
 	if live := c.snapshot.HostedFactor(t.live); live > 0 && live != t.want.ReplicationFactor {
 		t.reject("needs_placement", t.source("replication_factor"),
-			fmt.Sprintf("Topic %q has %s, but replication_factor is %d", t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
+			fmt.Sprintf("Topic %q has %s, but replication_factor is %d",
+				t.name, phrase.Count(live, "replica"), t.want.ReplicationFactor),
 			fmt.Sprintf("With %s, ballast moves no replicas. %s", c.config.Cluster.HostedLine(), config.NotHostedAdvice),
-			diag.Remedy{Purpose: "To keep the topic's replicas", In: "its block", Declare: fmt.Sprint("replication_factor = ", live)})
+			diag.Remedy{
+				Purpose: "To keep the topic's replicas",
+				In:      "its block",
+				Declare: fmt.Sprint("replication_factor = ", live),
+			})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"ballast/config"
+	"ballast/internal/lists"
 	"ballast/planner/plans"
 	"ballast/state"
 )
@@ -206,7 +207,8 @@ func (r *replay) setLogDir(tp state.TopicPartition, dir state.ReplicaDir) {
 		return
 	}
 	dirs := &t.Partitions[tp.Partition].LogDirs
-	*dirs = append(slices.DeleteFunc(slices.Clone(*dirs), func(d state.ReplicaDir) bool { return d.Broker == dir.Broker }), dir)
+	others := lists.Filter(*dirs, func(d state.ReplicaDir) bool { return d.Broker != dir.Broker })
+	*dirs = append(others, dir)
 	dirs.Sort()
 }
 

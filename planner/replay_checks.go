@@ -15,7 +15,8 @@ type violation struct{ topic, problem string }
 // without a live replica, or takes it below min.insync.replicas for a while.
 func checkSteps(replayed *replay, steps []plans.Step) (violations []violation) {
 	fail := func(s *plans.Step, problem string) {
-		violations = append(violations, violation{topic: s.Topic, problem: fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)})
+		problem = fmt.Sprintf("step %d (%s) %s", s.ID, s.Kind, problem)
+		violations = append(violations, violation{topic: s.Topic, problem: problem})
 	}
 	type drop struct {
 		step      *plans.Step

@@ -58,7 +58,8 @@ func cannotWait(c *clusterModel, t *topicModel, p *state.Partition) bool {
 		return c.broker(id).Alive && p.Size.Bytes > 0 && (isNearlyFull || spaceNeededSoon(c, id) > 0)
 	}
 	onlineAfter := c.countOnline(p, state.Without(after, added)) + len(added)
-	return needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable || slices.ContainsFunc(state.Without(before, after), isFull)
+	restoresWrites := needOf(c, t, p, c.countOnline(p, before), onlineAfter).Unwritable
+	return restoresWrites || slices.ContainsFunc(state.Without(before, after), isFull)
 }
 
 // awaitRestarts postpones the change of each partition that needs a restarting broker. The other
@@ -84,7 +85,8 @@ func neededRestarts(c *clusterModel, t *topicModel) map[int32][]state.BrokerID {
 		if state.SameSet(p.Target(), t.after[i]) {
 			continue
 		}
-		if ids := lists.Filter(restarting, func(id state.BrokerID) bool { return needsBroker(c.topology, t, p, c.broker(id)) }); len(ids) > 0 {
+		isNeeded := func(id state.BrokerID) bool { return needsBroker(c.topology, t, p, c.broker(id)) }
+		if ids := lists.Filter(restarting, isNeeded); len(ids) > 0 {
 			needed[p.ID] = ids
 		}
 	}

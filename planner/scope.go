@@ -150,7 +150,8 @@ func warnPartial(c *clusterModel, topics []*topicModel, p *plans.Plan, r *diagno
 		detail += fmt.Sprintf("\nNot deleted: %s.", phrase.List("%q", kept))
 	}
 	isLeft := func(b *brokerModel) bool {
-		return b.noNewReplicas && slices.ContainsFunc(topics, func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) })
+		isOnBroker := func(t *topicModel) bool { return t.live != nil && t.live.HasReplicasOn(b.ID) }
+		return b.noNewReplicas && slices.ContainsFunc(topics, isOnBroker)
 	}
 	if closed := c.brokersWhere(isLeft); len(closed) > 0 {
 		detail += fmt.Sprintf("\nThis plan does not drain broker %s.", phrase.List("%d", c.ids(closed)))

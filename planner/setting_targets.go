@@ -25,7 +25,9 @@ func settingsMatching(d *config.Desired, s *state.Snapshot, address, setting str
 	}
 	defaults := state.Entity{Block: state.BrokerDefaults.Block}
 	if address == defaults.Block && d.ValueBlock(defaults) != nil {
-		keys = lists.Map(state.BrokerDefaults.Keys, func(k state.ValueKey) plans.Key { return plans.ValueKey(defaults, k.Name) })
+		for _, k := range state.BrokerDefaults.Keys {
+			keys = append(keys, plans.ValueKey(defaults, k.Name))
+		}
 	}
 	for _, t := range selectTopics(d, s) {
 		isDeclared := t.followsDeclaration() || t.role == roleBroken
@@ -77,8 +79,10 @@ func missingTargetForMinISR(c *clusterModel, t *topicModel, factor, minISR int) 
 func checkPartialLosses(d *config.Desired, s *state.Snapshot, p *plans.Plan, r *diagnostics) {
 	refuse := func(other plans.Key, at diag.Source) {
 		r.failAbout(other.Address, plans.ValueUnsafe, at,
-			fmt.Sprintf("The change of %s deletes records, and its %s is not as declared", other.Address.Words(), other.Item),
-			"Together, they can delete more than allow_data_loss covers. Declare the live value, or add -target "+other.Target()+".")
+			fmt.Sprintf("The change of %s deletes records, and its %s is not as declared",
+				other.Address.Words(), other.Item),
+			"Together, they can delete more than allow_data_loss covers. "+
+				"Declare the live value, or add -target "+other.Target()+".")
 	}
 	for i := range p.Changes {
 		c := &p.Changes[i]

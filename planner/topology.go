@@ -234,7 +234,8 @@ func (t *topology) countByDomain(indexes []int16) []int16 {
 // online returns those of a partition's replicas in a list that can be in sync: their broker is
 // alive, and their log dir has not failed.
 func (t *topology) online(p *state.Partition, list []state.BrokerID) []state.BrokerID {
-	return slices.DeleteFunc(slices.Clone(list), func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() })
+	isOffline := func(id state.BrokerID) bool { return !t.broker(id).ReplicaState(p).Online() }
+	return slices.DeleteFunc(slices.Clone(list), isOffline)
 }
 
 // countOnline counts the replicas that online would return, without allocating a list.
@@ -280,7 +281,8 @@ func (t *topology) namesUnregistered(list []state.BrokerID) bool {
 
 // listBrokers returns a sentence that names the registered brokers.
 func listBrokers(topo *topology) string {
-	return "The cluster has brokers " + phrase.List("%d", topo.ids(topo.brokersWhere(func(b *brokerModel) bool { return !b.Unregistered }))) + "."
+	registered := topo.brokersWhere(func(b *brokerModel) bool { return !b.Unregistered })
+	return "The cluster has brokers " + phrase.List("%d", topo.ids(registered)) + "."
 }
 
 // futureBrokers returns the blocks of brokers that the cluster does not have yet. It skips blocks with drain =

@@ -124,7 +124,8 @@ func siteAdvice(d *config.Desired, given string) string {
 // unknown rack must be down, and the topic must need no new replicas until the broker is back.
 func canAwaitRack(topo *topology, t *topicModel) bool {
 	keepsCounts := t.live != nil && t.partitionCount() == len(t.live.Partitions) && t.factor() == t.live.UsualFactor()
-	needsRebuild := slices.ContainsFunc(topo.brokers, func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) })
+	hasLostReplicas := func(b brokerModel) bool { return b.dead && t.live.HasReplicasOn(b.ID) }
+	needsRebuild := slices.ContainsFunc(topo.brokers, hasLostReplicas)
 	canHaveRack := func(b brokerModel) bool { return b.hasUnknownRack() && !b.drains }
 	return keepsCounts && !needsRebuild && slices.ContainsFunc(topo.brokers, canHaveRack)
 }

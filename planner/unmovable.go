@@ -54,7 +54,9 @@ func servesBrokers(p *plans.Plan) bool {
 
 // isPlacementError reports whether an error says that a topic does not fit on the brokers that it can use.
 func isPlacementError(d diag.Diagnostic) bool {
-	others := []string{"invalid_pin", "pin_not_eligible", "no_live_replica", "growth_factor", "placement_constraint", "rack_missing"}
+	others := []string{
+		"invalid_pin", "pin_not_eligible", "no_live_replica", "growth_factor", "placement_constraint", "rack_missing",
+	}
 	return strings.HasPrefix(d.Code, "infeasible_") || slices.Contains(others, d.Code)
 }
 

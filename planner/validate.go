@@ -107,7 +107,8 @@ func checkBrokers(c *clusterModel, r *diagnostics) {
 	for _, b := range c.config.Brokers {
 		live := c.broker(b.ID)
 		checkCordon(c, &b, r)
-		if hidden, found := c.snapshot.FindUnread(state.PartReplicas, strconv.Itoa(int(b.ID))); b.Drain && found {
+		hidden, hasHidden := c.snapshot.FindUnread(state.PartReplicas, strconv.Itoa(int(b.ID)))
+		if b.Drain && hasHidden {
 			r.failAbout(plans.BrokerAddress(b.ID), "drain_hidden", b.Source,
 				fmt.Sprintf("Broker %d cannot be drained completely", b.ID),
 				fmt.Sprintf("On broker %d, %s. "+
@@ -120,15 +121,17 @@ func checkBrokers(c *clusterModel, r *diagnostics) {
 				listBrokers(c.topology)+" If the broker is gone for good, remove its block.")
 		}
 		if b.Dead && live.Alive {
-			r.failAbout(plans.BrokerAddress(b.ID), "broker_alive", b.Source, fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
+			r.failAbout(plans.BrokerAddress(b.ID), "broker_alive", b.Source,
+				fmt.Sprintf("Broker %d is alive, but declared dead", b.ID),
 				"Remove dead = true.",
 				diag.Remedy{Purpose: "To empty the broker while it runs", In: "its block", Declare: "drain = true"})
 		}
 		if b.Rack != "" && live.Rack != "" && b.Rack != live.Rack {
 			r.warnAbout(plans.BrokerAddress(b.ID), "rack_differs", b.Source,
 				fmt.Sprintf("Broker %d is in rack %q, not %q as declared", b.ID, live.Rack, b.Rack),
-				fmt.Sprintf("The cluster's rack always wins, so correct or remove the declared one. "+
-					"To group racks into a larger unit, use site blocks, for instance: site %q { racks = [%q] }", b.Rack, live.Rack))
+				"The cluster's rack always wins, so correct or remove the declared one. "+
+					"To group racks into a larger unit, use site blocks, for instance: "+
+					fmt.Sprintf("site %q { racks = [%q] }", b.Rack, live.Rack))
 		}
 	}
 }
@@ -143,7 +146,9 @@ func checkRacks(c *clusterModel, t *topicModel) {
 	if _, rackless := rackRule(c, t.want); len(rackless) > 0 {
 		t.reject("rack_missing", t.source("replicas.rack_spread"),
 			"Brokers without a rack: "+phrase.List("%d", rackless),
-			"Without racks for these brokers, the topic's replicas cannot be spread over racks. Set broker.rack on them.", relaxSpread)
+			"Without racks for these brokers, the topic's replicas cannot be spread over racks. "+
+				"Set broker.rack on them.",
+			relaxSpread)
 	}
 }
 
@@ -161,7 +166,8 @@ const maxNewReplicasOfTeam = maxNewReplicas / 20
 // newReplicas returns the topics that get new partitions, and the total number of their new replicas.
 func newReplicas(topics []*topicModel) (growing []*topicModel, replicas int) {
 	for _, t := range topics {
-		if added := t.partitionCount() - len(t.livePartitions()); added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
+		added := t.partitionCount() - len(t.livePartitions())
+		if added > 0 && added <= maxNewPartitions && len(t.errors) == 0 {
 			growing = append(growing, t)
 			replicas += added * max(t.newFactor(), 1)
 		}
@@ -182,9 +188,11 @@ func checkTeamSizes(c *clusterModel, topics []*topicModel) {
 		if team == "" || replicas <= maxNewReplicasOfTeam {
 			continue
 		}
+		summary := fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica"))
+		limit := phrase.Count(maxNewReplicasOfTeam, "replica")
+		detail := fmt.Sprintf("One plan can create at most %s per team. %s", limit, createFewerAdvice)
 		for _, t := range growing {
-			t.reject("plan_too_large", t.source("partitions"), fmt.Sprintf("Team %q would create %s", team, phrase.Count(replicas, "replica")),
-				fmt.Sprintf("One plan can create at most %s per team. %s", phrase.Count(maxNewReplicasOfTeam, "replica"), createFewerAdvice))
+			t.reject("plan_too_large", t.source("partitions"), summary, detail)
 		}
 	}
 }
@@ -198,7 +206,8 @@ func checkPlanSize(topics []*topicModel, r *diagnostics) {
 		return
 	}
 	r.fail("plan_too_large", "", growing[0].source("partitions"),
-		fmt.Sprintf("The plan would create %s in %s", phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
+		fmt.Sprintf("The plan would create %s in %s",
+			phrase.Count(replicas, "replica"), phrase.Count(len(growing), "topic")),
 		fmt.Sprintf("The limit is %s. %s", phrase.Count(maxNewReplicas, "replica"), createFewerAdvice))
 	for _, t := range growing {
 		t.role = roleBroken
@@ -214,7 +223,8 @@ func checkPartitions(t *topicModel) {
 			fmt.Sprintf("New topic %q has no number of partitions", t.name),
 			"Add partitions = N.")
 	case t.live == nil && t.want.ReplicationFactor <= 0:
-		t.reject("replication_factor_missing", t.want.Source, fmt.Sprintf("New topic %q has no replication factor", t.name),
+		t.reject("replication_factor_missing", t.want.Source,
+			fmt.Sprintf("New topic %q has no replication factor", t.name),
 			"Add replication_factor = N to the topic or to defaults.")
 	case t.want.Partitions-existing > maxNewPartitions:
 		t.reject("partitions_too_many", t.source("partitions"),
@@ -235,24 +245,25 @@ func checkConfigsReadable(c *clusterModel, t *topicModel, r *diagnostics) {
 	if t.role == roleFollowsDefaults && len(t.want.Config) == 0 {
 		return
 	}
-	keys := slices.Sorted(maps.Keys(t.want.Config))
-	if t.live != nil && t.live.Config == nil {
-		summary := fmt.Sprintf("The configs of topic %q could not be read", t.name)
-		advice := "Grant ballast's principal DescribeConfigs on the topic."
-		if u, found := c.snapshot.FindUnread(state.PartTopicConfig, t.name); found {
-			summary += ": " + u.Reason
-			if u.Cause != state.CauseUnauthorized && u.Cause != "" {
-				advice = u.Cause.Advice()
-			}
-		}
-		if len(keys) == 0 {
-			r.warn(plans.ConfigUnreadable, t.name, t.want.Source, summary, "It can have undeclared configs, which the plan does not change.")
-		} else {
-			t.reject(plans.ConfigUnreadable, t.source("config."+keys[0]),
-				summary,
-				strings.TrimSpace("ballast cannot compare them with the declared configs, so the plan does not change this topic. "+advice))
+	if t.live == nil || t.live.Config != nil {
+		return
+	}
+	summary := fmt.Sprintf("The configs of topic %q could not be read", t.name)
+	advice := "Grant ballast's principal DescribeConfigs on the topic."
+	if u, found := c.snapshot.FindUnread(state.PartTopicConfig, t.name); found {
+		summary += ": " + u.Reason
+		if u.Cause != state.CauseUnauthorized && u.Cause != "" {
+			advice = u.Cause.Advice()
 		}
 	}
+	declared := slices.Sorted(maps.Keys(t.want.Config))
+	if len(declared) == 0 {
+		r.warn(plans.ConfigUnreadable, t.name, t.want.Source, summary,
+			"It can have undeclared configs, which the plan does not change.")
+		return
+	}
+	const effect = "ballast cannot compare them with the declared configs, so the plan does not change this topic."
+	t.reject(plans.ConfigUnreadable, t.source("config."+declared[0]), summary, strings.TrimSpace(effect+" "+advice))
 }
 
 // checkMinISR refuses a topic with fewer replicas than min.insync.replicas. Kafka accepts such a topic, but
@@ -271,8 +282,10 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	case c.snapshot.NotOffered.Replicas && t.want.ReplicationFactor == 0:
 		if inheritsMore && c.declaredFactor(t) < minimum {
 			t.reject("rf_below_min_isr", t.source(attribute),
-				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas", t.name, minimum),
-				"The cluster does not list them. Declare the topic's replication_factor, or keep its min_insync_replicas.")
+				fmt.Sprintf("Topic %q would inherit min.insync.replicas = %d, and may have fewer replicas",
+					t.name, minimum),
+				"The cluster does not list them. "+
+					"Declare the topic's replication_factor, or keep its min_insync_replicas.")
 		}
 		return
 	case declares:
@@ -283,12 +296,14 @@ func checkMinISR(c *clusterModel, t *topicModel) {
 	if minimum <= rf {
 		return
 	}
-	summary := fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, phrase.Count(rf, "replica"), minimum)
+	const effect = "Producers with acks=all would fail. "
+	replicas := phrase.Count(rf, "replica")
+	summary := fmt.Sprintf("Topic %q would have %s, but min.insync.replicas is %d", t.name, replicas, minimum)
 	if target := missingTargetForMinISR(c, t, rf, minimum); target != "" {
-		t.reject("rf_below_min_isr", t.source(attribute), summary, "Producers with acks=all would fail. Add -target "+target+".")
+		t.reject("rf_below_min_isr", t.source(attribute), summary, effect+"Add -target "+target+".")
 		return
 	}
-	t.reject("rf_below_min_isr", t.source(attribute), summary, "Producers with acks=all would fail. Give the topic more replicas.",
+	t.reject("rf_below_min_isr", t.source(attribute), summary, effect+"Give the topic more replicas.",
 		diag.Remedy{
 			Purpose: "To accept fewer copies of each record instead",
 			In:      "its block",
@@ -320,13 +335,14 @@ func checkPins(c *clusterModel, t *topicModel) {
 		}
 	}
 	for _, b := range slices.Sorted(maps.Keys(unusable)) {
-		advice := "Pins can only use brokers that are alive, not draining, and allowed by the topic's racks, brokers and class."
+		advice := "Pins can only use brokers that are alive, not draining, " +
+			"and allowed by the topic's racks, brokers and class."
 		if c.broker(b).isEligibleOnceBack() {
 			advice = waitAdvice([]state.BrokerID{b})
 		}
-		t.reject("pin_not_eligible", at,
-			fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, c.whyIneligible(t.want, c.broker(b))),
-			advice)
+		why := c.whyIneligible(t.want, c.broker(b))
+		summary := fmt.Sprintf("Cannot pin %s to broker %d, which is %s", phrase.List("%s", unusable[b]), b, why)
+		t.reject("pin_not_eligible", at, summary, advice)
 	}
 }
 
@@ -363,7 +379,11 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 		t.reject("absent_topic_size_unknown", a.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
 			"The cluster offers no sizes, and the topic's offsets do not show that it is empty.",
-			diag.Remedy{Purpose: "To delete the topic with all its records", In: "its block", Declare: "allow_unknown_size = true"})
+			diag.Remedy{
+				Purpose: "To delete the topic with all its records",
+				In:      "its block",
+				Declare: "allow_unknown_size = true",
+			})
 	case !held.Known && !offersNoSizes:
 		t.reject("absent_topic_size_unknown", a.Source,
 			fmt.Sprintf("Topic %q will not be deleted because its size is unknown", t.name),
@@ -376,9 +396,15 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 		}
 		t.reject("absent_topic_too_large", a.Source,
 			fmt.Sprintf("Topic %q %s (%s), so it will not be deleted", t.name, problem, phrase.Bytes(held.Bytes)),
-			"", diag.Remedy{Purpose: "To delete it anyway", In: "its block", Declare: fmt.Sprint("max_bytes = ", held.Bytes)})
+			"",
+			diag.Remedy{
+				Purpose: "To delete it anyway",
+				In:      "its block",
+				Declare: fmt.Sprint("max_bytes = ", held.Bytes),
+			})
 	case t.live.HasRemoteData() && !a.AllowRemote:
-		t.reject("absent_topic_remote", a.Source, fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
+		t.reject("absent_topic_remote", a.Source,
+			fmt.Sprintf("Topic %q has data in tiered storage, so it will not be deleted", t.name),
 			"max_bytes does not cover that data.",
 			diag.Remedy{Purpose: "To delete it, too", In: "its block", Declare: "allow_remote = true"})
 	}
@@ -388,7 +414,8 @@ func checkDeletion(c *clusterModel, t *topicModel) {
 // Apply has the same rule. The plan keeps the deletion, so that it can still name the topic's users.
 func checkRemoteRecords(topics []*topicModel, r *diagnostics) {
 	for _, t := range topics {
-		if t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0 && t.live.Size().Known && t.live.HasRemoteData() && !t.live.HasNoRecords() {
+		mustBeEmpty := t.isDeleted() && t.live != nil && t.absent.MaxBytes == 0
+		if mustBeEmpty && t.live.Size().Known && t.live.HasRemoteData() && !t.live.HasNoRecords() {
 			r.fail("absent_topic_too_large", t.name, t.absent.Source,
 				fmt.Sprintf("Topic %q can have records in tiered storage, so it will not be deleted", t.name),
 				"Without max_bytes, the topic must be empty. That limit counts only the data on the brokers.",
@@ -414,7 +441,8 @@ func checkMinISRWithBrokersDown(c *clusterModel, t *topicModel) {
 			t.reject("rf_below_min_isr", t.source("config."+state.MinISRConfig),
 				fmt.Sprintf("Partition %s keeps %s, but min.insync.replicas would be %d",
 					partitionName(t.name, int32(partition)), phrase.Count(len(replicas), "replica"), minISR),
-				fmt.Sprintf("Broker %d is down, so producers with acks=all would fail. Start or drain that broker first.", down[0]))
+				fmt.Sprintf("Broker %d is down, so producers with acks=all would fail. ", down[0])+
+					"Start or drain that broker first.")
 			return
 		}
 	}
@@ -435,7 +463,8 @@ func checkLogDirBlocks(b *brokerModel, r *diagnostics) {
 		case b.LogDirs == nil:
 			r.failAbout(plans.BrokerAddress(b.ID), "log_dirs_unknown", block.Source,
 				fmt.Sprintf("The log dirs of broker %d are unknown", b.ID),
-				"ballast cannot see which replicas must move. It needs an answer from the broker, and Describe on the cluster.")
+				"ballast cannot see which replicas must move. "+
+					"It needs an answer from the broker, and Describe on the cluster.")
 		case dir == nil:
 			r.warnAbout(plans.BrokerAddress(b.ID), "log_dir_not_found", block.Source,
 				fmt.Sprintf("Broker %d has no log dir %q", b.ID, block.Path),

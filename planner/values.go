@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"ballast/config"
 	"ballast/config/diag"
@@ -58,14 +57,21 @@ func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostic
 	switch {
 	case set == nil:
 		r.warnAbout(address, plans.ValuesUnknown, b.Source, "The snapshot does not have the cluster's "+kind.Noun,
-			"The plan sets every declared value, but cannot show all of the values that it replaces. Take a new snapshot with `ballast snapshot -out FILE`.")
+			"The plan sets every declared value, but cannot show all of the values that it replaces. "+
+				newSnapshotAdvice)
 		return true
 	case set.NotOffered:
-		r.failAbout(address, "not_offered", b.Source, strings.TrimSuffix("The cluster does not offer "+kind.Noun+": "+set.Unreadable, ": "),
+		summary := "The cluster does not offer " + kind.Noun
+		if set.Unreadable != "" {
+			summary += ": " + set.Unreadable
+		}
+		r.failAbout(address, "not_offered", b.Source, summary,
 			fmt.Sprintf("Remove the %s blocks, or limit them to other clusters with clusters = [\"NAME\"].", kind.Block))
 	case set.Unreadable != "":
-		r.failAbout(address, "values_unreadable", b.Source, fmt.Sprintf("The %s could not be read: %s", kind.Noun, set.Unreadable),
-			fmt.Sprintf("Check the rights of ballast's principal. If the cluster does not offer them, remove the %s blocks.", kind.Block))
+		r.failAbout(address, "values_unreadable", b.Source,
+			fmt.Sprintf("The %s could not be read: %s", kind.Noun, set.Unreadable),
+			"Check the rights of ballast's principal. "+
+				fmt.Sprintf("If the cluster does not offer them, remove the %s blocks.", kind.Block))
 	}
 	return set.IsKnown()
 }
@@ -75,11 +81,15 @@ func checkValuesOffered(b *config.ValueBlock, set *state.ValueSet, r *diagnostic
 func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, cause plans.Address) {
 	live, _ := s.ValuesOf(b.Entity)
 	c := plans.ValueChange{Entity: b.Entity, Source: b.Source, Cause: cause}
-	for _, name := range lists.SortedUnique(slices.AppendSeq(slices.Collect(maps.Keys(b.Values)), maps.Keys(live))) {
-		before, after := plans.ValueIn(live, name), plans.ValueIn(b.Values, name)
-		isManaged := (after != nil || b.Kind().Removes(name)) && (cause != "" || p.Scope.HasKey(plans.ValueKey(b.Entity, name)))
-		if isManaged && !config.SameValue(b.Kind().Key(name), before, after) {
-			c.Values = append(c.Values, plans.ValueEdit{StepConfig: plans.StepConfig{Name: name, Before: before, After: after}})
+	names := slices.Collect(maps.Keys(b.Values))
+	names = slices.AppendSeq(names, maps.Keys(live))
+	for _, name := range lists.SortedUnique(names) {
+		key := plans.ValueKey(b.Entity, name)
+		edit := plans.StepConfig{Name: name, Before: plans.ValueIn(live, name), After: plans.ValueIn(b.Values, name)}
+		isManaged := edit.After != nil || b.Kind().Removes(name)
+		isInScope := cause != "" || p.Scope.HasKey(key)
+		if isManaged && isInScope && !key.Same(edit.Own()) {
+			c.Values = append(c.Values, plans.ValueEdit{StepConfig: edit})
 		}
 	}
 	if len(c.Values) > 0 {
@@ -89,15 +99,19 @@ func addValueChange(p *plans.Plan, s *state.Snapshot, b *config.ValueBlock, caus
 
 // removeValuesOf adds the removal of all plain values of an absent principal to a plan. If those values are
 // unknown, it only warns, so that the principal still loses its access.
-func removeValuesOf(d *config.Desired, s *state.Snapshot, absent config.AbsentPrincipal, p *plans.Plan, r *diagnostics) {
+func removeValuesOf(
+	d *config.Desired, s *state.Snapshot, absent config.AbsentPrincipal, p *plans.Plan, r *diagnostics,
+) {
 	key := plans.AbsentKey(absent.Name)
 	// A merge can already have changes for these values, if the same commit removed their blocks. They must not be
 	// planned twice.
 	p.Values = slices.DeleteFunc(p.Values, func(c plans.ValueChange) bool { return c.Principal() == absent.Name })
 	for _, kind := range lists.Filter(state.ValueKinds, func(k *state.ValueKind) bool { return k.PrincipalOf != nil }) {
 		set := s.Values[kind.Block]
-		if hasNone := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted)); !set.IsKnown() && !hasNone {
-			r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source, fmt.Sprintf("The %s of principal %q are unknown, and stay", kind.Noun, absent.Name),
+		hasNone := set != nil && (set.NotOffered || (set.Denied && d.Cluster.Hosted))
+		if !set.IsKnown() && !hasNone {
+			r.warnAbout(key.Address, plans.ValuesUnknown, absent.Source,
+				fmt.Sprintf("The %s of principal %q are unknown, and stay", kind.Noun, absent.Name),
 				"Check that ballast's principal has "+kind.ToRead.String()+", and that the snapshot is recent.")
 		}
 		for _, e := range s.Entities(kind) {
@@ -117,22 +131,27 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 		fail := func(summary, detail string, remedies ...diag.Remedy) {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.At(v.Name), summary, detail, remedies...)
 		}
-		switch before, after := v.NumberBefore(), v.NumberAfter(); {
+		before, after := v.NumberBefore(), v.NumberAfter()
+		isBigJump := before > 0 && (after > 2*before || after < before/2)
+		switch {
 		case v.Name == state.MinISRConfig && v.After == nil:
 			fail("The cluster's min.insync.replicas cannot be reset",
-				"Kafka refuses the reset if eligible leader replicas are enabled, and ballast does not know which value would apply instead.",
+				"Kafka refuses the reset if eligible leader replicas are enabled, "+
+					"and ballast does not know which value would apply instead.",
 				diag.Remedy{
 					Purpose: "To keep the value",
 					In:      "its block",
 					Declare: fmt.Sprintf("config = { %q = %d }", v.Name, before),
 				})
-		case slices.Contains(state.ThreadCounts, v.Name) && before > 0 && (after > 2*before || after < before/2):
+		case slices.Contains(state.ThreadCounts, v.Name) && isBigJump:
 			fail(fmt.Sprintf("%s cannot change from %d to %d at once", v.Name, before, after),
-				fmt.Sprintf("In one step, Kafka can at most double or halve a thread count. Apply a value from %d to %d first.", max(1, before/2), 2*before))
+				"In one step, Kafka can at most double or halve a thread count. "+
+					fmt.Sprintf("Apply a value from %d to %d first.", max(1, before/2), 2*before))
 		}
 	}
 	if refusal != "" && len(r.list) == reported {
-		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source, "The brokers refuse the change to "+c.Entity.Words(),
+		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueRefused, b.Source,
+			"The brokers refuse the change to "+c.Entity.Words(),
 			refusal+"\nCorrect the block so that Kafka accepts it.")
 	}
 }
@@ -142,20 +161,23 @@ func checkValueRefusals(c *plans.ValueChange, b *config.ValueBlock, refusal stri
 func checkOverridesFirst(d *config.Desired, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
 	for _, v := range c.Values {
 		key := c.Kind().Key(v.Name).Topic
+		mayDeclareOwnValue := func(name string) bool {
+			if t := d.Topic(name); t != nil {
+				return t.Config[key] != ""
+			}
+			return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
+		}
 		var early []string
 		for _, lost := range v.Losses {
-			early = append(early, lists.Filter(lost.Topics, func(name string) bool {
-				if t := d.Topic(name); t != nil {
-					return t.Config[key] != ""
-				}
-				return slices.Contains(d.Broken, name) || d.IsOfBrokenTeam(name)
-			})...)
+			early = append(early, lists.Filter(lost.Topics, mayDeclareOwnValue)...)
 		}
-		if len(early) > 0 {
-			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
-				fmt.Sprintf("%s would delete records of %s", v.Name, phrase.NounAndList("topic", "%q", lists.SortedUnique(early))),
-				fmt.Sprintf("Their blocks declare %s, or have errors, but they still inherit it. Apply their blocks first.", key))
+		if len(early) == 0 {
+			continue
 		}
+		topics := phrase.NounAndList("topic", "%q", lists.SortedUnique(early))
+		r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
+			fmt.Sprintf("%s would delete records of %s", v.Name, topics),
+			"Their blocks declare "+key+", or have errors, but they still inherit it. Apply their blocks first.")
 	}
 }
 
@@ -169,14 +191,17 @@ var journalLimits = map[string]int64{
 }
 
 // checkJournalLimits refuses a default with which the journal could not be written. No run could then undo it.
-func checkJournalLimits(j config.Journal, s *state.Snapshot, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics) {
+func checkJournalLimits(
+	j config.Journal, s *state.Snapshot, c *plans.ValueChange, b *config.ValueBlock, r *diagnostics,
+) {
 	for _, v := range c.Values {
 		key := c.Kind().Key(v.Name).Topic
 		inherits := j.Backend == config.KafkaJournal && (s.Topic(j.Topic) == nil || slices.Contains(v.Topics, j.Topic))
 		if lowest := journalLimits[key]; inherits && v.After != nil && plans.ParseLimit(*v.After) < lowest {
 			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, b.At(v.Name),
 				fmt.Sprintf("%s = %s would keep ballast from writing its journal", v.Name, *v.After),
-				fmt.Sprintf("Topic %q inherits it, so no later run could undo the change. Use at least %d, or set %s on single topics.", j.Topic, lowest, key))
+				fmt.Sprintf("Topic %q inherits it, so no later run could undo the change. ", j.Topic)+
+					fmt.Sprintf("Use at least %d, or set %s on single topics.", lowest, key))
 		}
 	}
 }
@@ -211,7 +236,8 @@ func valuesAfter(before map[string]string, edits []plans.ValueEdit) map[string]s
 	after := map[string]string{}
 	maps.Copy(after, before)
 	for _, v := range edits {
-		if delete(after, v.Name); v.After != nil {
+		delete(after, v.Name)
+		if v.After != nil {
 			after[v.Name] = *v.After
 		}
 	}
@@ -225,7 +251,8 @@ func withDefaults(t state.Topic, c *plans.ValueChange) state.Topic {
 		if key == "" || t.Config == nil || t.Config[key].Source == state.SourceTopic {
 			continue
 		}
-		if delete(t.Config, key); v.After != nil {
+		delete(t.Config, key)
+		if v.After != nil {
 			t.Config[key] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
 		}
 	}
@@ -239,7 +266,8 @@ func withClusterConfigs(b state.Broker, c *plans.ValueChange) state.Broker {
 		if len(b.Config) == 0 || b.Config[v.Name].Source == state.SourceBroker {
 			continue
 		}
-		if delete(b.Config, v.Name); v.After != nil {
+		delete(b.Config, v.Name)
+		if v.After != nil {
 			b.Config[v.Name] = state.ConfigValue{Value: *v.After, Source: state.SourceCluster}
 		}
 	}
@@ -256,24 +284,39 @@ func checkDefaultMinISR(d *config.Desired, p *plans.Plan, after *state.Snapshot,
 		if v == nil || v.NumberAfter() <= v.NumberBefore() || after.NotOffered.Replicas {
 			continue
 		}
-		var short []string
-		for j := range after.Topics {
-			t := &after.Topics[j]
-			hasFewer := slices.ContainsFunc(t.Partitions, func(p state.Partition) bool { return len(p.Target()) < v.NumberAfter() })
-			if hasFewer && t.Config[state.MinISRConfig].Source != state.SourceTopic {
-				short = append(short, t.Name)
-			}
+		fail := func(problem string, topics []string, detail string) {
+			summary := fmt.Sprintf("The default min.insync.replicas = %s %s %s",
+				*v.After, problem, phrase.NounAndList("topic", "%q", topics))
+			at := d.ValueBlock(c.Entity).At(v.Name)
+			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, at, summary, detail)
 		}
-		if len(short) > 0 {
-			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
-				fmt.Sprintf("The default min.insync.replicas = %s is above the replicas of %s", *v.After, phrase.NounAndList("topic", "%q", short)),
-				"Writes with acks=all would fail, or be confirmed by too few replicas. Give these topics more replicas or their own min_insync_replicas.")
-		} else if hidden := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil }); len(hidden) > 0 && v.NumberAfter() > 1 {
-			r.failAbout(plans.EntityAddress(c.Entity), plans.ValueUnsafe, d.ValueBlock(c.Entity).At(v.Name),
-				fmt.Sprintf("The default min.insync.replicas = %s cannot be checked for %s", *v.After, phrase.NounAndList("topic", "%q", hidden)),
-				"If they have fewer replicas, producers with acks=all would fail. Give ballast's principal Describe and DescribeConfigs on all topics.")
+		short := inheritorsWithFewerReplicas(after, v.NumberAfter())
+		hidden := lists.Filter(v.Topics, func(name string) bool { return after.Topic(name) == nil })
+		switch {
+		case len(short) > 0:
+			fail("is above the replicas of", short,
+				"Writes with acks=all would fail, or be confirmed by too few replicas. "+
+					"Give these topics more replicas or their own min_insync_replicas.")
+		case len(hidden) > 0 && v.NumberAfter() > 1:
+			fail("cannot be checked for", hidden,
+				"If they have fewer replicas, producers with acks=all would fail. "+
+					"Give ballast's principal Describe and DescribeConfigs on all topics.")
 		}
 	}
+}
+
+// inheritorsWithFewerReplicas returns the topics that inherit their min ISR, and have a partition with fewer than
+// minISR replicas.
+func inheritorsWithFewerReplicas(s *state.Snapshot, minISR int) (names []string) {
+	hasFewer := func(p state.Partition) bool { return len(p.Target()) < minISR }
+	for i := range s.Topics {
+		t := &s.Topics[i]
+		inherits := t.Config[state.MinISRConfig].Source != state.SourceTopic
+		if inherits && slices.ContainsFunc(t.Partitions, hasFewer) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
 }
 
 // undeclaredValues names the first change of plain values that a configuration does not ask for, or returns "".
@@ -284,16 +327,29 @@ func undeclaredValues(d *config.Desired, changes []plans.ValueChange) string {
 			b = &config.ValueBlock{}
 		}
 		for _, v := range c.Values {
-			if b == nil || !config.SameValue(c.Kind().Key(v.Name), v.After, plans.ValueIn(b.Values, v.Name)) || (v.After == nil && !c.Kind().Removes(v.Name)) {
+			if b == nil || !asksForValue(b, c.Entity, v.StepConfig) {
 				return fmt.Sprintf("changes %s of %s", v.Name, c.Entity.Words())
 			}
 		}
-		if c.AllowDataLoss && (!b.AllowDataLoss.IsGiven() || !b.AllowDataLoss.Covers(c.NeededConsent())) {
+		if c.AllowDataLoss && !givesConsent(b.AllowDataLoss, c.NeededConsent()) {
 			return "allows data loss in " + c.Entity.Words()
 		}
 	}
 	return ""
 }
+
+// asksForValue reports whether a block asks for the edit of one of an entity's values.
+func asksForValue(b *config.ValueBlock, entity state.Entity, edit plans.StepConfig) bool {
+	_, planned := edit.Own()
+	if planned == plans.Absent && !entity.Kind().Removes(edit.Name) {
+		return false // The block leaves such a value alone if it does not declare it.
+	}
+	declared := plans.SetOrAbsent(plans.ValueIn(b.Values, edit.Name))
+	return plans.ValueKey(entity, edit.Name).Same(planned, declared)
+}
+
+// givesConsent reports whether a block has an allow_data_loss that covers what a change needs.
+func givesConsent(given, needed config.Consent) bool { return given.IsGiven() && given.Covers(needed) }
 
 // warnUnusedConsent warns of a block that allows any loss, if no change of the plan needs that. Consent that
 // names its values can stay.
@@ -301,8 +357,11 @@ func warnUnusedConsent(d *config.Desired, p *plans.Plan, r *diagnostics) {
 	for i := range d.Values {
 		b := &d.Values[i]
 		address := plans.EntityAddress(b.Entity)
-		if c := p.ValueChangeAt(address); b.AllowDataLoss.Any && p.Scope.Has(address) && (c == nil || !c.LosesData()) {
-			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"), b.Words()+" has allow_data_loss = true, but this plan does not need it",
+		c := p.ValueChangeAt(address)
+		isNeeded := c != nil && c.LosesData()
+		if b.AllowDataLoss.Any && p.Scope.Has(address) && !isNeeded {
+			r.warnAbout(address, "consent_unused", b.At("allow_data_loss"),
+				b.Words()+" has allow_data_loss = true, but this plan does not need it",
 				"Remove that line. Otherwise, any future change is allowed to delete records.")
 		}
 	}

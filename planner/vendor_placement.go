@@ -109,11 +109,14 @@ func checkObservers(t *topicModel) bool {
 			return true
 		}
 		before := t.live.Partitions[i].Target()
-		return !state.SameSet(before, t.after[i]) || (t.rules.Partitions[i].Pin != nil && !slices.Equal(before, t.after[i]))
+		isReorderedByPin := t.rules.Partitions[i].Pin != nil && !slices.Equal(before, t.after[i])
+		return !state.SameSet(before, t.after[i]) || isReorderedByPin
 	})
 	if len(changed) > 0 {
-		t.reject("placement_constraint", t.source(""), fmt.Sprintf("Topic %q has observers, so ballast cannot place its replicas", t.name),
-			fmt.Sprintf("Its %s asks for observers, and ballast could make one a leader. Create or move %s with Confluent's tools.",
+		t.reject("placement_constraint", t.source(""),
+			fmt.Sprintf("Topic %q has observers, so ballast cannot place its replicas", t.name),
+			fmt.Sprintf("Its %s asks for observers, and ballast could make one a leader. "+
+				"Create or move %s with Confluent's tools.",
 				constraintKey, phrase.List("%s", changed)))
 	}
 	return len(changed) == 0

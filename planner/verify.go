@@ -139,7 +139,8 @@ func electable(topo *topology, t *topicModel, end *state.Partition) []state.Brok
 	if live := t.livePartitions(); int(end.ID) < len(live) {
 		before = &live[end.ID]
 	}
-	return slices.DeleteFunc(topo.online(end, end.ISR), func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) })
+	cannotLead := func(id state.BrokerID) bool { return !topo.broker(id).canLead(before) }
+	return slices.DeleteFunc(topo.online(end, end.ISR), cannotLead)
 }
 
 // brokenPlacement says which rule the placement of a partition breaks, or returns "". A replica can stay on a
@@ -192,7 +193,8 @@ func worsePlacement(topo *topology, t *topicModel, p *placement.Partition, list 
 		return "" // The bounds ignore the racks of replicas that stay on ineligible brokers.
 	}
 	if bounds := boundsOf(topo, t, p, len(list)); bounds != nil {
-		if d, isBroken := brokenBound(topo, widenToInclude(bounds, topo.countByDomain(p.Replicas)), list, len(list)); isBroken {
+		bounds = widenToInclude(bounds, topo.countByDomain(p.Replicas))
+		if d, isBroken := brokenBound(topo, bounds, list, len(list)); isBroken {
 			return fmt.Sprintf("breaks the %s rule", d.kind)
 		}
 	}

@@ -41,22 +41,25 @@ func checkWhatIf(c *clusterModel, assumed []state.BrokerID, r *diagnostics) {
 		detail += " To see them take over data, add -target balance."
 	}
 	if racks := newRacks(c, assumed); len(racks) > 0 {
-		detail += fmt.Sprintf(" No existing broker is in %s %s.", english.PluralWord(len(racks), "rack", ""), phrase.List("%q", racks))
+		noun := english.PluralWord(len(racks), "rack", "")
+		detail += fmt.Sprintf(" No existing broker is in %s %s.", noun, phrase.List("%q", racks))
 	}
 	if rackless := c.withoutRack(c.indexes(assumed)); len(rackless) > 0 && len(c.usedRacks()) > 0 {
-		detail += fmt.Sprintf(` Declare their racks, for instance: broker "%d" { rack = %q }`, rackless[0], c.usedRacks()[0])
+		example := fmt.Sprintf(`broker "%d" { rack = %q }`, rackless[0], c.usedRacks()[0])
+		detail += " Declare their racks, for instance: " + example
 	}
 	var remedies []diag.Remedy
 	if c.declared.Balance == nil {
 		remedies = append(remedies, diag.Remedy{Purpose: "To see them take over data", Declare: "balance {}"})
 	}
-	r.warn("what_if", "", diag.Source{}, fmt.Sprintf("This plan assumes new, empty %s", phrase.Brokers(assumed)), detail, remedies...)
+	r.warn("what_if", "", diag.Source{}, "This plan assumes new, empty "+phrase.Brokers(assumed), detail, remedies...)
 }
 
 // newRacks returns the racks that have only assumed brokers. The warning names them, because a typo in a rack
 // would change the forecast.
 func newRacks(c *clusterModel, assumed []state.BrokerID) []string {
 	return slices.DeleteFunc(c.usedRacks(), func(rack string) bool {
-		return slices.ContainsFunc(c.brokers, func(b brokerModel) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) })
+		existsInRack := func(b brokerModel) bool { return b.Rack == rack && !slices.Contains(assumed, b.ID) }
+		return slices.ContainsFunc(c.brokers, existsInRack)
 	})
 }
