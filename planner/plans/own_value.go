@@ -15,9 +15,8 @@ import (
 // This file is the one place that reads the value of a key from a cluster, compares two values, and words them.
 // Staleness, the steps of a run, its verification, merges and drift all use it, so they cannot disagree.
 
-// OwnValue is the value that is set at a key's own address. It is never inherited: a topic without an override has
-// the own value Absent, whichever value is in effect. Values in effect are plain strings, so the two cannot be
-// compared by mistake.
+// OwnValue is the value that is set at a key's own address. It is never inherited: for a topic without an override, it
+// is Absent, whichever value is in effect. Values in effect are plain strings, so comparing the two does not compile.
 //
 // An OwnValue is Absent, Present, a Number, or the result of SetTo. Journals store it in this form.
 type OwnValue string
