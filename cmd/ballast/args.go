@@ -182,7 +182,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 		return unknownFlag(command, strings.TrimPrefix(name, "-"), inCommand)
 	}
 	if name, missing := strings.CutPrefix(err.Error(), "flag needs an argument: "); missing {
-		return fail("Flag "+name+" needs a value", "`ballast help %s` describes the flag.", command.Name)
+		return fail("Flag "+name+" needs a value", "`ballast help -full %s` describes the flag.", command.Name)
 	}
 	m := invalidValue.FindStringSubmatch(err.Error())
 	if m == nil {
@@ -205,7 +205,7 @@ func explainFlagError(c *cli.Context, err error, inCommand bool) error {
 	case *cli.GenericFlag:
 		valid = "a duration, such as 90s, 30m, 24h or 7d"
 	}
-	return fail("Invalid "+source+" "+quotedValue, "Use %s. `ballast help %s` lists the flags.", valid, command.Name)
+	return fail("Invalid "+source+" "+quotedValue, "Use %s. `ballast help -full %s` lists the flags.", valid, command.Name)
 }
 
 // unknownFlag returns the error for a flag that a command does not have, or that comes before the command.
@@ -224,7 +224,7 @@ func unknownFlag(command *cli.Command, name string, inCommand bool) error {
 	hint := hintOr(habits.Flag, name, phrase.DidYouMeanAs("-%s", name, names))
 	hint = hintOr(habits.Flag, command.Name+" "+name, hint)
 	return fail("`ballast "+command.Name+"` has no flag "+strconv.Quote("-"+name),
-		"%s`ballast help %s` lists its flags.", hint, command.Name)
+		"%s`ballast help -full %s` lists its flags.", hint, command.Name)
 }
 
 // requireArgs returns a hook that checks the number of arguments. Its error message assumes that the upper

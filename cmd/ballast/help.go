@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/urfave/cli/v2"
@@ -29,7 +30,7 @@ func helpCommand() *cli.Command {
 			"  ballast help topic\tthe attributes of a block\n" +
 			"  ballast help keys_remapped\tthe meaning of a warning's code\n" +
 			"  ballast help language\tthe list of blocks",
-		Flags:  []cli.Flag{boolFlag("full", "show all flags, including those for tests")},
+		Flags:  []cli.Flag{boolFlag("full", "show all flags of a command, and the block that has its name")},
 		Action: runHelp,
 	}
 }
@@ -43,7 +44,7 @@ func runWithoutCommand(c *cli.Context) error {
 }
 
 // runHelp explains the command or the block in the first argument, or lists all commands. For a name such as
-// "apply", it explains both.
+// "apply", -full explains both.
 func runHelp(c *cli.Context) error {
 	name := c.Args().First()
 	command := c.App.Command(name)
@@ -62,15 +63,48 @@ func runHelp(c *cli.Context) error {
 			"%s`ballast help` lists the commands. `ballast help language` lists the blocks.",
 			hintOr(habits.Command, name, hintOr(habits.Name, name, guess)))
 	}
-	flags := command.VisibleFlags()
-	if c.Bool("full") {
-		flags = command.Flags
+	if !c.Bool("full") {
+		return printShortHelp(c.App.Writer, command)
 	}
-	if err := printCommandHelp(c.App.Writer, command, flags); err != nil || !isBlock {
+	if err := printCommandHelp(c.App.Writer, command, command.Flags); err != nil || !isBlock {
 		return err
 	}
 	fmt.Fprintln(c.App.Writer)
 	return showSection(c, section)
+}
+
+// rareFlags has the flags that the short help of a command leaves out, so that it fits one screen. Unlike hidden
+// flags, they are still completed by the shell.
+var rareFlags = map[string][]string{
+	"allocate": {"seed", "start-index", "shift", "draws", "var", "var-file"},
+	"apply": {
+		"config", "expect-digest", "ignore-pause", "commit", "traffic", "full", "quiet",
+		"local-journal", "log-format", "bootstrap", "command-config", "var", "var-file",
+	},
+	"check": {"traffic", "command-config", "var", "var-file"},
+	"plan":  {"traffic", "max-snapshot-age", "command-config", "var", "var-file"},
+	"size":  {"growth", "multiple", "max-replicas", "broker-network", "headroom", "command-config", "var", "var-file"},
+}
+
+// printShortHelp explains a command with its flags of everyday use, and says what -full adds.
+func printShortHelp(w io.Writer, c *cli.Command) error {
+	rare := rareFlags[c.Name]
+	everyday := lists.Filter(c.VisibleFlags(), func(f cli.Flag) bool { return !slices.Contains(rare, f.Names()[0]) })
+	if err := printCommandHelp(w, c, everyday); err != nil {
+		return err
+	}
+	var more []string
+	if len(rare) > 0 {
+		more = append(more, "the other flags")
+	}
+	if _, isBlock := findSection(c.Name); isBlock {
+		more = append(more, "the "+c.Name+" block")
+	}
+	if len(more) == 0 {
+		return nil
+	}
+	_, err := fmt.Fprintf(w, "\nFor %s: ballast help -full %s\n", strings.Join(more, " and "), c.Name)
+	return err
 }
 
 func init() {
@@ -79,7 +113,7 @@ func init() {
 		case *cli.App:
 			_ = printAppHelp(w, s)
 		case *cli.Command:
-			_ = printCommandHelp(w, s, s.VisibleFlags())
+			_ = printShortHelp(w, s)
 		}
 	}
 	cli.HelpFlag.(*cli.BoolFlag).Hidden = true

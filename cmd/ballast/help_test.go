@@ -35,7 +35,7 @@ func TestHelpHasExamplesThatWork(t *testing.T) {
 
 func TestHelpNamesDefaultsOnce(t *testing.T) {
 	for _, command := range newApp().Commands {
-		_, out, _ := ballast("help", command.Name)
+		_, out, _ := ballast("help", "-full", command.Name)
 		for line := range strings.SplitSeq(out, "\n") {
 			emptyDefault := strings.Contains(line, "(default: 0s)") || strings.Contains(line, "(default: )")
 			rawPlaceholder := strings.HasPrefix(line, "  -") && strings.Contains(line, "`")
@@ -51,7 +51,7 @@ func TestHelpNamesDefaultsOnce(t *testing.T) {
 
 func TestHelpExplainsEveryBlock(t *testing.T) {
 	for path, body := range schema.ByPath {
-		code, out, problem := ballast("help", path)
+		code, out, problem := ballast("help", "-full", path)
 		name := path[strings.LastIndex(path, ".")+1:]
 		example := regexp.MustCompile(`(?m)^ {4,}` + name + ` ("[^"]*" )?\{`)
 		if code != exitDone || !example.MatchString(out) || strings.Contains(out, "](") || strings.Contains(out, "|--") {
@@ -79,13 +79,33 @@ func TestOnlyTheFullHelpHasFlagsForTests(t *testing.T) {
 	}
 }
 
+func TestTheHelpOfACommandFitsOneScreen(t *testing.T) {
+	const maxLines = 45
+	for _, command := range newApp().Commands {
+		_, short, _ := ballast("help", command.Name)
+		_, full, _ := ballast("help", "-full", command.Name)
+		if n := strings.Count(short, "\n"); n > maxLines {
+			t.Errorf("help %s has %d lines, want at most %d. Add some flags to rareFlags", command.Name, n, maxLines)
+		}
+		if _, asFlag, _ := ballast(command.Name, "-h"); asFlag != short && command.Name != "help" {
+			t.Errorf("%s -h differs from its help:\n%s", command.Name, asFlag)
+		}
+		for _, name := range rareFlags[command.Name] {
+			row := "\n  -" + name + " "
+			if strings.Contains(short, row) || !strings.Contains(full, row) || !strings.Contains(short, "help -full") {
+				t.Errorf("want -%s only in the second of these, which the first must name:\n%s\n%s", name, short, full)
+			}
+		}
+	}
+}
+
 func TestHelpFitsEightyColumns(t *testing.T) {
 	subjects := slices.Concat([]string{""}, sectionNames(), diag.WarningCodes())
 	for _, command := range newApp().Commands {
 		subjects = append(subjects, command.Name)
 	}
 	for _, subject := range subjects {
-		code, out, problem := ballast("help", subject)
+		code, out, problem := ballast("help", "-full", subject)
 		if code != exitDone {
 			t.Errorf("help %s fails: %s", subject, problem)
 		}

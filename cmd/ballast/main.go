@@ -90,7 +90,7 @@ func newApp() *cli.App {
 		Usage: "plan and apply changes to Kafka topics, ACLs and brokers",
 		UsageText: "ballast COMMAND [flags] [DIR]\n\n" +
 			"DIR has the configuration in *.hcl files. It defaults to the current directory.",
-		Description: "`ballast help COMMAND` shows examples and flags. With -full, it also lists flags meant for testing.\n" +
+		Description: "`ballast help COMMAND` shows examples and flags. With -full, it also lists the rare flags.\n" +
 			"`ballast help topic` explains a block, and `ballast help language` lists all blocks.\n\n" +
 			"Every flag can also be set by an environment variable, such as BALLAST_LOCK_TIMEOUT for -lock-timeout.\n" +
 			"Every command takes -no-color. BALLAST_LOG=debug logs requests and gates.\n\n" +
