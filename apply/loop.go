@@ -492,6 +492,17 @@ func (l *loop) wantedSettings() temporary.Wanted {
 	return wanted
 }
 
+// outOfTime returns the reason to stop a run whose next tasks would not finish within -max-duration.
+func (l *loop) outOfTime(next []*step.Task) error {
+	limit := l.session.MaxDuration
+	if never := lists.Filter(next, func(t *step.Task) bool { return t.NeverFits }); len(never) > 0 {
+		return fmt.Errorf("the %s would not finish in time, and no later run can start it while -max-duration is %s. "+
+			"Raise -max-duration or the throttle", describeTasks(never), limit)
+	}
+	return fmt.Errorf("the %s would not finish in time (-max-duration is %s, with %s left)",
+		describeTasks(next), limit, phrase.Round(max(limit-l.session.Elapsed(), 0)))
+}
+
 // checkDeadlines returns an error if none of the tasks that could start would finish within -max-duration.
 // It also returns one if nothing has happened for a long time, for example because a gate keeps opening
 // and closing.
@@ -499,9 +510,7 @@ func (l *loop) checkDeadlines() error {
 	isNext := func(t *step.Task) bool { return t.Active() && !t.Blocked() }
 	mayFinish := func(t *step.Task) bool { return isNext(t) && (t.Turn != step.TooLong || t.Blocker != nil) }
 	if !slices.ContainsFunc(l.tasks, mayFinish) {
-		timeLeft := max(l.session.MaxDuration-l.session.Elapsed(), 0)
-		return fmt.Errorf("the %s would not finish in time (-max-duration is %s, with %s left)",
-			describeTasks(lists.Filter(l.tasks, isNext)), l.session.MaxDuration, phrase.Round(timeLeft))
+		return l.outOfTime(lists.Filter(l.tasks, isNext))
 	}
 	if slices.ContainsFunc(l.tasks, func(t *step.Task) bool { return t.Status == step.Submitted && !t.Postponed }) {
 		l.lastInProgress = l.session.View.At

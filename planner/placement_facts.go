@@ -45,7 +45,7 @@ func placementFacts(c *clusterModel, topics []*topicModel, layouts []*layout, si
 			facts.Brokers[at].LacksSpaceFor = append(facts.Brokers[at].LacksSpaceFor, t.name)
 		}
 		if t.planned() {
-			facts.Topics = append(facts.Topics, topicFacts(c.topology, t))
+			facts.Topics = append(facts.Topics, topicFacts(c, t))
 			facts.EvensReplicaCounts = facts.EvensReplicaCounts || (t.rules.EvenReplicas && !t.rules.Passive)
 			isRestricted = isRestricted || len(t.rules.Eligible) < len(eligible)
 		}
@@ -150,7 +150,8 @@ func logDirFacts(c *clusterModel, l *layout, p *plans.Plan) (facts findings.Plac
 }
 
 // topicFacts returns the partitions of a planned topic that do not end as its rules ask.
-func topicFacts(topo *topology, t *topicModel) findings.PlacedTopic {
+func topicFacts(c *clusterModel, t *topicModel) findings.PlacedTopic {
+	topo := c.topology
 	facts := findings.PlacedTopic{Name: t.name, Rules: t.want, LaggingLeaders: laggingLeaders(topo, t)}
 	for _, id := range slices.Sorted(maps.Keys(t.awaitsSync)) {
 		facts.AwaitingSync.Partitions = append(facts.AwaitingSync.Partitions, state.TopicPartition{Topic: t.name, Partition: id})
@@ -161,6 +162,9 @@ func topicFacts(topo *topology, t *topicModel) findings.PlacedTopic {
 	}
 	if !t.outOfScope {
 		facts.WithoutLeaderPlace = t.partitionsWhere(func(i int) bool { return !hasPreferredPlace(topo, t.rules, t.after[i]) })
+		facts.LeaderPlaceIsClosed = !slices.ContainsFunc(topo.brokers, func(b brokerModel) bool {
+			return hasPreferredPlace(topo, t.rules, []state.BrokerID{b.ID}) && !b.drains && c.allows(t.want, &b)
+		})
 	}
 	// Keeping a replica in the required place can take further moves, which a topic outside of the scope cannot start.
 	if t.role == rolePassive && t.want.Leaders.Required {

@@ -306,7 +306,11 @@ func unmetOfBalance(b *plans.Balance) []plans.Unmet {
 	case len(b.PausedFor) > 0:
 		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Temporary, Reason: phrase.Brokers(b.PausedFor) + " must be back first"}}
 	case slices.ContainsFunc(b.Measures, func(m plans.MeasureBalance) bool { return m.Obstacle == "max_copy" }):
-		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Exempt, Reason: "max_copy leaves the rest to later runs"}}
+		reason := "max_copy leaves the rest to later runs"
+		if b.Copies == 0 {
+			reason = "every copy that would help is larger than max_copy. Raise max_copy to balance further"
+		}
+		return []plans.Unmet{{Key: plans.BalanceKey, State: plans.Exempt, Reason: reason}}
 	}
 	return nil
 }

@@ -80,6 +80,7 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		return nil, err
 	}
 	ws.warnOfHosted(whyHosted)
+	ws.warnOfFragileTopics(r, snap)
 	if len(r.ChangedDefaults) > 0 {
 		const format = "Check the defaults in %s. New topics in this cluster will now default to: %s."
 		place := r.Loaded.Desired.Defaults.Source.Place()
@@ -90,6 +91,24 @@ func Import(ctx context.Context, from Options, o importer.Options, written func(
 		result.AddedCluster = inputs.Cluster
 	}
 	return result, nil
+}
+
+// warnOfFragileTopics warns of the topics in the written files that refuse writes if one broker is down. The check of
+// the files cannot find those that inherit their min ISR from the brokers.
+func (ws *workspace) warnOfFragileTopics(r importer.Result, snap *state.Snapshot) {
+	if len(r.Files) == 0 {
+		return
+	}
+	written := lists.Set(lists.Map(r.Files, func(f importer.File) string { return filepath.ToSlash(f.Name) }))
+	isReported := map[[2]string]bool{}
+	for _, d := range r.Diagnostics {
+		isReported[[2]string{d.Code, d.Address}] = true
+	}
+	found := lists.Filter(findings.Diagnose(r.Loaded.Desired, snap), func(f findings.Finding) bool {
+		hasNoSpareReplica := f.Code == "min_isr_equals_rf" || f.Code == "rf_below_min_isr"
+		return hasNoSpareReplica && written[f.Source.File] && !isReported[[2]string{f.Code, string(f.Address)}]
+	})
+	ws.Options.Reporter.GroupedDiagnostics(r.Loaded, findings.Diagnostics(found))
 }
 
 // reportSkipped says which topics an import leaves undeclared, and why.

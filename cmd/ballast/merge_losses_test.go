@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"ballast/state"
 )
 
 // These tests check that a merge deletes only the records that its review has shown.
@@ -188,4 +190,17 @@ func TestAResetToADefaultThatWasSetByHandDeletesNoRecords(t *testing.T) {
 	b.setValueByHand(defaultKey, anHour)
 	b.job(exitPartWay, "a default that broker_defaults does not declare")
 	b.checkConfig("a", "retention.ms", thirtyDays)
+}
+
+func TestAConflictSaysIfOverwritingItNeedsConsent(t *testing.T) {
+	retention := func(days string) string { return topicWith("a", retentionOf(days)) }
+	const needsConsent = "needs allow_data_loss"
+	b := newBranch(t, retention("8d"))
+	b.setByHand("a", state.RetentionMs, thirtyDays)
+	b.merge(exitPartWay, needsConsent, retention("10d"))
+	b.ballast(exitChanges, needsConsent, "drift")
+	b.commit(retention("40d"))
+	if out := b.job(exitPartWay, "Conflict"); strings.Contains(out, "allow_data_loss") {
+		t.Errorf("a longer retention needs no consent:\n%s", out)
+	}
 }

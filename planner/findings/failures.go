@@ -325,7 +325,17 @@ func (r *failureRisk) advice(topics []string) string {
 	if r.noun == "broker" {
 		return "These topics need more in-sync replicas."
 	}
+	for _, name := range topics {
+		if t := r.cluster.config.Topic(name); t != nil && ignoresUnevenRacks(t.Replicas.RackSpread) {
+			return fmt.Sprintf("Topic %q has rack_spread = %q, so ballast does not spread its replicas over the racks. "+
+				"Remove that setting.", name, t.Replicas.RackSpread)
+		}
+	}
 	return "Spread their replicas evenly over the racks."
+}
+
+func ignoresUnevenRacks(spread config.RackSpread) bool {
+	return spread == config.SpreadKeep || spread == config.SpreadNone
 }
 
 // usableBrokers returns the number of brokers that are meant to stay, for each domain that has any.

@@ -154,3 +154,14 @@ func TestTheAdviceAgainstARackFailureIsPossible(t *testing.T) {
 		expect(t, only(t, "rack_failure", findings.Diagnose(&config.Desired{}, s)).Detail, want)
 	}
 }
+
+func TestTheAdviceNamesARackSpreadThatPreventsIt(t *testing.T) {
+	for spread, want := range map[config.RackSpread]string{
+		config.SpreadDefault: "Spread their replicas",
+		config.SpreadKeep:    `rack_spread = "keep"`,
+		config.SpreadNone:    `rack_spread = "none"`,
+	} {
+		d := &config.Desired{Topics: []config.Topic{{Name: "a", Replicas: config.Replicas{RackSpread: spread}}}}
+		expect(t, only(t, "rack_failure", findings.Diagnose(d, cluster(topic("a", "", ids{1, 4})))).Detail, want)
+	}
+}

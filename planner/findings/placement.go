@@ -120,6 +120,8 @@ type PlacedTopic struct {
 	Rules *config.Topic
 	// WithoutLeaderPlace are the partitions without a replica on the brokers, racks or sites that should lead.
 	WithoutLeaderPlace []state.TopicPartition
+	// LeaderPlaceIsClosed is true if no broker in that place can take a replica of the topic.
+	LeaderPlaceIsClosed bool
 	// LosingLeaderPlace are the partitions of a topic outside of the scope that lose their last replica
 	// in a place that leaders.required demands.
 	LosingLeaderPlace []state.TopicPartition

@@ -22,10 +22,17 @@ func misplacedLeaders(p *placedPlan) (found []Finding) {
 			} else if len(t.Rules.Leaders.Racks) > 0 {
 				attribute = "leaders.racks"
 			}
-			found = append(found, t.about("leaders_no_replica", attribute, "%s without a replica in the preferred place for leaders", list,
-				fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. ballast does not copy data just to meet a preference.",
-					t.Rules.Leaders.Words(), phrase.List("%s", list))).
-				with(diag.Remedy{Purpose: "To copy replicas there", In: "its block", Declare: "leaders { required = true }"}))
+			const problem = "%s without a replica in the preferred place for leaders"
+			detail := fmt.Sprintf("Leaders are preferred %s, but these have no replica there: %s. ",
+				t.Rules.Leaders.Words(), phrase.List("%s", list))
+			f := t.about("leaders_no_replica", attribute, problem, list, detail)
+			if t.LeaderPlaceIsClosed {
+				f.Detail += "No broker there can take a replica of this topic. Correct " + attribute + "."
+			} else {
+				f.Detail += "ballast does not copy data just to meet a preference."
+				f = f.with(diag.Remedy{Purpose: "To copy replicas there", In: "its block", Declare: "leaders { required = true }"})
+			}
+			found = append(found, f)
 		}
 		if list := t.LosingLeaderPlace; len(list) > 0 {
 			const problem = "%s will have no replica where leaders are required"

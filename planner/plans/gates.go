@@ -27,7 +27,7 @@ func (p *Plan) Gates() (gates []string) {
 	if copies {
 		gates = append(gates, GateBrokersAlive)
 	}
-	if p.MovesReplicasOrLeaders() {
+	if p.MovesReplicasOrLeaders() && p.waitsForSync() {
 		gates = append(gates, GateInSync)
 	}
 	if copies && !lacksFacts {
@@ -37,4 +37,19 @@ func (p *Plan) Gates() (gates []string) {
 		gates = append(gates, GateWriteDelay)
 	}
 	return gates
+}
+
+// waitsForSync reports whether any move must pass GateInSync. A move that adds live replicas need not, because it
+// makes its partition safer. NeedsSync in package health is the same rule for a running apply.
+func (p *Plan) waitsForSync() bool {
+	for _, c := range p.Changes {
+		for _, a := range c.Assignments {
+			addsLiveReplicas := len(a.After) > len(a.Before)
+			onlyReorders := Move{Before: a.Before, After: a.After}.OnlyReordersFollowers()
+			if !addsLiveReplicas && !onlyReorders {
+				return true
+			}
+		}
+	}
+	return false
 }

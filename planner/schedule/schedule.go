@@ -367,16 +367,16 @@ func (w *Window) waitsForSingleCopy(b int32, t *transfers) bool {
 
 // endsInTime reports whether the brokers of a move can finish both the move and their copies in flight
 // before the deadline. An emergency does not wait for the copies in flight, but shares the rate with them.
-func (w *Window) endsInTime(m *Move) bool {
-	if w.Seconds <= 0 {
-		return true
-	}
+func (w *Window) endsInTime(m *Move) bool { return w.Seconds <= 0 || w.EndsWithin(m, w.Seconds) }
+
+// EndsWithin is like endsInTime, for a deadline that is the given number of seconds away.
+func (w *Window) EndsWithin(m *Move, seconds float64) bool {
 	isLate := func(t *transfers, copies int, rate float64) bool {
 		others := t.bytes
 		if m.Urgency().IsEmergency() {
 			others = min(others, int64(len(t.peers))*m.size())
 		}
-		return float64(others+int64(copies)*m.size())/rate > w.Seconds
+		return float64(others+int64(copies)*m.size())/rate > seconds
 	}
 	if m.Source != None && isLate(&w.out[m.Source], len(m.To), w.expectedRate(w.SendRates, m.Source)) {
 		return false

@@ -68,8 +68,9 @@ func (m *Merge) Assess(options planner.Options) (open []Open, err error) {
 			c.Reason = cmp.Or(w.unfinished[c.Key], reasonToWaitForJob(last))
 			isBlocked = w.blocked[c.Key] || last.Refused
 		}
-		target := c.note(c.Cause, c.Reason, m.Live).Target
-		open = append(open, Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: target})
+		note := c.note(c.Cause, c.Reason, m.Live)
+		c.Reason = note.Reason
+		open = append(open, Open{OpenChange: c.OpenChange, IsBlocked: isBlocked, Target: note.Target})
 	}
 	return open, nil
 }

@@ -21,6 +21,24 @@ func (c *change) setsLimit() bool {
 	return c.Field == plans.FieldConfig && plans.CanDeleteRecords(c.Item)
 }
 
+// wouldDeleteRecords reports whether writing only this change to the live cluster would delete records. It reports
+// false if the live value was not read.
+func (c *change) wouldDeleteRecords(live *state.Snapshot) bool {
+	if !c.setsLimit() {
+		return false
+	}
+	if c.Field == plans.FieldValue {
+		_, isRead := live.ValuesOf(entityOf(c.Key))
+		return isRead && len(inheritedEdits([]*change{c}, live)[0].Losses) > 0
+	}
+	t := live.Topic(topicOf(c.Key))
+	if t == nil || t.Config == nil {
+		return false
+	}
+	transition := plans.NewConfigTransition(t, []plans.ConfigChange{c.configChange()}, state.NewInheritance(live))
+	return transition.Loss(c.Item).String() != ""
+}
+
 // writtenLimits returns the changes that are about to be written and for which setsLimit is true, grouped by address.
 func writtenLimits(changes []*change) [][]*change {
 	written := lists.Filter(changes, func(c *change) bool { return c.verdict == writes && c.setsLimit() })

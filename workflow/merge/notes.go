@@ -65,6 +65,9 @@ func (c *change) note(cause journal.Cause, reason string, live *state.Snapshot) 
 		n.Own = n.Own || c.Started
 	} else if c.target.isDeclared() && !c.removesPartitions(live) {
 		n.Target = shownKey(c.Key, live).Target()
+		if c.wouldDeleteRecords(live) {
+			n.Reason += ". Overwriting it deletes records, which needs allow_data_loss in its block"
+		}
 	}
 	return n
 }

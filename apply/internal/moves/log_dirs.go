@@ -337,6 +337,7 @@ func (k *MoveLogDir) Admit(ready []*step.Task) (start []*step.Task, err error) {
 		id := m.replica.Broker
 		to := k.disks.Dir(id, t.DirMove.To)
 		t.SetTurnIf(k.session.TimeLeft() > 0 && queued[id]+k.timeToCopy(m) > k.session.TimeLeft(), step.TooLong)
+		t.NeverFits = t.Turn == step.TooLong && k.timeToCopy(m) > k.session.MaxDuration
 		hasFullQueue := queued[id] >= k.session.Poll.Every(time.Second, 1)
 		isBusy := hasFullQueue || len(inFlight)+len(start) >= k.job.Limits.MaxBatchPartitions
 		isAwaited[to] = isAwaited[to] || !k.disks.Fits(to, m.size)

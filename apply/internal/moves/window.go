@@ -95,6 +95,7 @@ func (w *window) choose(candidates []*move) []*move {
 	outOfTime := s.Seconds > 0 && len(chosen) == 0 && nothingInTheWay
 	for _, m := range candidates {
 		m.SetTurnIf(outOfTime, step.TooLong)
+		m.NeverFits = outOfTime && !s.EndsWithin(&m.remaining, w.session.MaxDuration.Seconds())
 		if outOfTime {
 			m.diskTurn = 0 // For the rest of the run, shorter copies can take its space.
 		}

@@ -125,3 +125,15 @@ func TestAMoveIsTooLongOnlyIfNothingButTheTimeKeepsItBack(t *testing.T) {
 		Expect(t, name+", too long", m.Turn == step.TooLong, c.tooLong)
 	}
 }
+
+func TestAMoveNeverFitsOnlyIfAWholeRunIsTooShort(t *testing.T) {
+	for limit, neverFits := range map[time.Duration]bool{2 * time.Second: true, time.Hour: false} {
+		f := sizedFixture(t, 1_000_000_000, "1,2")
+		k := planMoves(f, "3,2")
+		f.MaxDuration = limit
+		f.Advance(limit - time.Second)
+		m := moveOf(k, 0)
+		Expect(t, limit.String()+", started", len(k.window.choose([]*move{m})), 0)
+		Expect(t, limit.String(), m.NeverFits, neverFits)
+	}
+}

@@ -51,6 +51,8 @@ type Task struct {
 	NextTry  time.Time
 
 	Turn Turn
+	// NeverFits is true if Turn is TooLong, and even the whole of -max-duration is too short for the task.
+	NeverFits bool
 	// UnmetNeed is a task that this one needs, and that has failed or was postponed.
 	UnmetNeed *Task
 	// Blocker is set while a gate is closed for the task. BlockedSince is when the wait began.

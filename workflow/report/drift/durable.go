@@ -2,6 +2,7 @@ package drift
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"ballast/config/diag"
@@ -27,7 +28,7 @@ func differencesOf(p *plans.Plan) []Item {
 	for e := range p.Edits() {
 		if e.Change != moves.change {
 			items = append(items, moves.differences()...)
-			moves = topicMoves{change: e.Change}
+			moves = topicMoves{change: e.Change, brokers: p.Brokers}
 		}
 		switch {
 		// A missing topic counts as one difference, without its settings. Values that could not be read are
@@ -124,6 +125,7 @@ func valueDifference(e *plans.Edit) Item {
 // replicas are in the wrong order.
 type topicMoves struct {
 	change                *plans.Change
+	brokers               []plans.Broker
 	misplaced, misordered []plans.Assignment
 }
 
@@ -143,21 +145,65 @@ func (m *topicMoves) add(a *plans.Assignment) {
 
 func (m *topicMoves) differences() (items []Item) {
 	if len(m.misplaced) > 0 {
-		items = append(items, partitionsItem(Placement, m.change.Topic, m.misplaced))
+		items = append(items, m.partitionsItem(Placement, m.misplaced))
 	}
 	if len(m.misordered) > 0 {
-		items = append(items, partitionsItem(Order, m.change.Topic, m.misordered))
+		items = append(items, m.partitionsItem(Order, m.misordered))
 	}
 	return items
 }
 
-func partitionsItem(kind Kind, topic string, assignments []plans.Assignment) Item {
+func (m *topicMoves) partitionsItem(kind Kind, assignments []plans.Assignment) Item {
+	topic := m.change.Topic
 	item := Item{Kind: kind, Topic: topic, Count: len(assignments)}
 	item.Detail = phrase.Fold(assignments, 3, func(a plans.Assignment) string {
-		return fmt.Sprintf("partition %d is on %v, declared %v", a.Partition, a.Before, a.After)
+		return fmt.Sprintf("partition %d %s", a.Partition, m.describe(&a))
 	})
 	for _, a := range assignments {
 		item.causes = append(item.causes, a.ChargedTo(topic)...)
 	}
 	return item
+}
+
+// describe says which rule a partition breaks, in words that follow "partition 0". It names the planned brokers only
+// for a pin. Otherwise they are the planner's choice, and no file has them.
+func (m *topicMoves) describe(a *plans.Assignment) string {
+	has := func(reason plans.Reason) bool { return slices.Contains(a.Reasons, reason) }
+	site, inSite := m.fullestDomain(a, func(b plans.Broker) string { return b.Site })
+	rack, inRack := m.fullestDomain(a, func(b plans.Broker) string { return b.Rack })
+	switch {
+	case has(plans.ReasonPin):
+		return fmt.Sprintf("is on %v, declared %v", a.Before, a.After)
+	case len(a.Before) != len(a.After):
+		return fmt.Sprintf("has %s (%v), declared %d", phrase.Count(len(a.Before), "replica"), a.Before, len(a.After))
+	case has(plans.ReasonSite) && inSite > 1:
+		return fmt.Sprintf("has %d replicas in site %q (%v)", inSite, site, a.Before)
+	case has(plans.ReasonRack) && inRack > 1:
+		return fmt.Sprintf("has %d replicas in rack %q (%v)", inRack, rack, a.Before)
+	case has(plans.ReasonBalance):
+		return fmt.Sprintf("is on %v, so the topic is not spread evenly", a.Before)
+	case state.SameSet(a.Before, a.After), slices.Equal(a.Reasons, []plans.Reason{plans.ReasonLeader}):
+		return fmt.Sprintf("is on %v, which breaks its leaders rules", a.Before)
+	}
+	return fmt.Sprintf("is on %v, which breaks its replicas rules", a.Before)
+}
+
+// fullestDomain returns the rack or site with the most replicas among those that lose one, and that number of
+// replicas. The number is 0 if none loses a replica.
+func (m *topicMoves) fullestDomain(a *plans.Assignment, domainOf func(plans.Broker) string) (name string, most int) {
+	before, after := map[string]int{}, map[string]int{}
+	for _, b := range m.brokers {
+		if slices.Contains(a.Before, b.ID) {
+			before[domainOf(b)]++
+		}
+		if slices.Contains(a.After, b.ID) {
+			after[domainOf(b)]++
+		}
+	}
+	for _, domain := range slices.Sorted(maps.Keys(before)) {
+		if n := before[domain]; n > after[domain] && n > most {
+			name, most = domain, n
+		}
+	}
+	return name, most
 }
