@@ -12,8 +12,8 @@ inputs:
     description: The label of the cluster block, if the configuration has several. Give the job only this cluster's secrets.
   since:
     description: >-
-      With apply, the last commit that was applied. The first run needs it. Nobody has
-      reviewed this input, so take it only in a job whose environment requires an approval.
+      With apply, the last commit that was applied, if a job has asked for it. Nobody has reviewed
+      this input. If not everybody who can start the job is trusted, require an approval for the job.
   targets:
     description: >-
       With apply, the addresses to apply instead of the merged changes, such as "balance" or
@@ -29,7 +29,9 @@ inputs:
   pushgateway:
     description: With drift, the URL of a Prometheus Pushgateway for the metrics.
   snapshot:
-    description: With review, a snapshot file outside of the checkout, if CI cannot reach Kafka to run drift.
+    description: >-
+      By default, drift saves a snapshot of the cluster, and review reads the latest one. With none, drift saves
+      no snapshot, and review reads the live cluster. Review also accepts a file outside of the checkout.
   drift-workflow:
     description: With review, the file of the workflow that runs drift.
     default: drift.yml
@@ -42,6 +44,7 @@ runs:
   steps:
     - name: Install ballast
       id: setup
+      if: always() # a report can be a step of a job that was cancelled
       shell: bash
       env:
         COMMAND: ${{ inputs.command }}
@@ -56,9 +59,10 @@ runs:
         esac
         work=$(mktemp -d "$RUNNER_TEMP/ballast.XXXXXX")
         name=${DIR//[^A-Za-z0-9_]/-}
-        journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name # if it is not in the cluster
+        journal=$RUNNER_TOOL_CACHE/ballast/$GITHUB_REPOSITORY/$name
         name+=${BALLAST_CLUSTER:+.${BALLAST_CLUSTER//[^A-Za-z0-9_.-]/-}} # of snapshots, comments and metrics
-        mkdir -p "$work/bin" "$journal"
+        mkdir "$work/bin"
+        mkdir -p "$journal" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
         if [ "$COMMAND" = report ]; then
           echo "A report does not need the program."
         elif [[ $REF =~ ^v[0-9]+\.[0-9]+\.[0-9]+ ]]; then
@@ -114,14 +118,16 @@ runs:
         QUEUE_BASE: ${{ github.event.merge_group.base_sha }}
         REQUEST_HEAD: ${{ github.event.pull_request.head.sha }}
         WORK: ${{ steps.setup.outputs.work }}
+        BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
         # An updated branch also ends in a merge commit. Its first parent is not the base.
         if [ -z "$QUEUE_BASE" ] && [ "$(git rev-parse --quiet --verify HEAD^2 || echo none)" != "$REQUEST_HEAD" ]; then
           echo "The checkout does not merge the pull request into its base. Check out its merge commit with fetch-depth: 0." >&2
           exit 1
         fi
+        if [ "$SNAPSHOT" != none ]; then set -- -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h; fi
         gate=0
-        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-HEAD^1}" -snapshot "${SNAPSHOT:-$WORK/snapshot.json}" -max-snapshot-age 24h \
+        "$WORK/bin/ballast" plan -base "${QUEUE_BASE:-HEAD^1}" "$@" \
           -out "$WORK/plan" -format markdown "$DIR" > "$WORK/summary.md" || gate=$?
         if [ -f "$WORK/plan" ]; then
           "$WORK/bin/ballast" show -format html "$WORK/plan" > "$WORK/plan.html"
@@ -132,6 +138,7 @@ runs:
 
     - id: page
       if: ${{ !cancelled() && steps.review.outputs.page != '' }}
+      continue-on-error: true # the job's color is that of the review
       uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-plan-${{ steps.setup.outputs.name }}
@@ -143,8 +150,6 @@ runs:
       shell: bash
       env:
         GH_TOKEN: ${{ github.token }}
-        GH_ENTERPRISE_TOKEN: ${{ github.token }}
-        GH_REPO: ${{ github.repository }}
         NUMBER: ${{ github.event.pull_request.number }}
         UNCHANGED: ${{ steps.review.outputs.unchanged }}
         PAGE: ${{ steps.page.outputs.artifact-url }}
@@ -152,7 +157,6 @@ runs:
         NAME: ${{ steps.setup.outputs.name }}
       run: |
         if [ ! -s "$WORK/summary.md" ]; then exit 0; fi
-        export GH_HOST=${GITHUB_SERVER_URL#*://}
         cp "$WORK/summary.md" "$WORK/comment.md"
         if [ -n "$PAGE" ]; then printf '\n[The whole plan as a web page](%s)\n' "$PAGE" >> "$WORK/comment.md"; fi
         "$GITHUB_ACTION_PATH/.github/comment.sh" "$NUMBER" plan "$NAME" "$WORK/comment.md" "$UNCHANGED"
@@ -166,9 +170,11 @@ runs:
         SINCE: ${{ inputs.since }}
         TARGETS: ${{ inputs.targets }}
         WORK: ${{ steps.setup.outputs.work }}
+        NAME: ${{ steps.setup.outputs.name }}
         BALLAST_JOURNAL_DIR: ${{ steps.setup.outputs.journal }}
       run: |
         if [ -n "$TARGETS" ]; then set -- -auto-approve -target "$TARGETS"; else set -- -changed; fi
+        echo "$WORK" > "$RUNNER_TEMP/ballast-apply.$NAME" # A report in this job finds the result there.
         # With exec, ballast gets the signal if the job is cancelled.
         exec "$WORK/bin/ballast" apply "$@" ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report "$WORK/summary.md" "$DIR"
 
@@ -182,7 +188,7 @@ runs:
         overwrite: true
 
     - name: Comment with the result of the apply
-      if: inputs.command == 'report'
+      if: always() && inputs.command == 'report' && steps.setup.outputs.work != ''
       shell: bash
       env:
         GH_TOKEN: ${{ github.token }}
@@ -192,15 +198,22 @@ runs:
         WORK: ${{ steps.setup.outputs.work }}
         NAME: ${{ steps.setup.outputs.name }}
       run: |
-        export GH_HOST=${GITHUB_SERVER_URL#*://}
-        gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" ||
-          printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$WORK/summary.md"
-        awk 'NR == 2 && ENVIRON["CLUSTER"] { $1 = $1 " " ENVIRON["CLUSTER"] ":" } 1' "$WORK/summary.md" > "$WORK/comment.md"
+        if [ -f "$RUNNER_TEMP/ballast-apply.$NAME" ]; then # The apply was a step of this job.
+          result=$(cat "$RUNNER_TEMP/ballast-apply.$NAME")/summary.md
+        else
+          result=$WORK/summary.md
+          GH_HOST=${GITHUB_SERVER_URL#*://} gh run download "$GITHUB_RUN_ID" --name "ballast-result-$NAME" --dir "$WORK" || true
+        fi
+        if [ ! -f "$result" ]; then
+          printf '\n### No result\n\nThe job failed or was replaced before it left a result. The next job applies what is missing.\n' > "$result"
+        fi
+        awk 'NR == 2 && ENVIRON["CLUSTER"] { $1 = $1 " " ENVIRON["CLUSTER"] ":" } 1' "$result" > "$WORK/comment.md"
         printf '\n[The job](%s)\n' "$GITHUB_SERVER_URL/$GH_REPO/actions/runs/$GITHUB_RUN_ID" >> "$WORK/comment.md"
         unchanged=false
-        if grep -q '^### Nothing to apply' "$WORK/summary.md"; then unchanged=true; fi
+        if grep -q '^### Nothing to apply' "$result"; then unchanged=true; fi
         for commit in $(jq --raw-output '.commits[].id' "$GITHUB_EVENT_PATH"); do # a merge queue pushes several at once
-          gh api "repos/{owner}/{repo}/commits/$commit/pulls" --jq ".[] | select(.merge_commit_sha == \"$commit\") | .number"
+          "$GITHUB_ACTION_PATH/.github/api.sh" "commits/$commit/pulls" |
+            jq --arg commit "$commit" '.[] | select(.merge_commit_sha == $commit) | .number'
         done | while read -r number; do
           "$GITHUB_ACTION_PATH/.github/comment.sh" "$number" apply "$NAME" "$WORK/comment.md" "$unchanged"
         done
@@ -238,7 +251,7 @@ runs:
       run: exec "$WORK/bin/ballast" cancel -auto-approve -lock-timeout 5m "$DIR"
 
     - name: Take a snapshot
-      if: inputs.command == 'drift'
+      if: inputs.command == 'drift' && inputs.snapshot != 'none'
       shell: bash
       env:
         DIR: ${{ inputs.dir }}
@@ -249,7 +262,7 @@ runs:
       run: |
         "$WORK/bin/ballast" snapshot -traffic "$TRAFFIC" -out "$WORK/snapshot.json" "$DIR"
 
-    - if: inputs.command == 'drift'
+    - if: inputs.command == 'drift' && inputs.snapshot != 'none'
       uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
       with:
         name: ballast-snapshot-${{ steps.setup.outputs.name }}

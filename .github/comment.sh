@@ -4,17 +4,26 @@
 # If UNCHANGED is true, it comments only if an earlier plan has shown changes of this cluster.
 set -euo pipefail
 number=$1 kind=$2 name=$3 file=$4 unchanged=$5
-issues="repos/{owner}/{repo}/issues"
+api=$(dirname "${BASH_SOURCE[0]}")/api.sh
 
+page_size=100
+: > "$file.comments"
+for ((page = 1; ; page++)); do
+  "$api" "issues/$number/comments?per_page=$page_size&page=$page" > "$file.page"
+  jq '.[]' "$file.page" >> "$file.comments"
+  if [ "$(jq length "$file.page")" -lt "$page_size" ]; then break; fi
+done
+
+# find_comment KIND prints the id of the cluster's comment of that kind, if there is one.
 find_comment() {
-  gh api --paginate "$issues/$number/comments" \
-    --jq ".[] | select(.user.login == \"github-actions[bot]\" and (.body | startswith(\"<!-- ballast-$1 $name -->\"))) | .id" | tail -n 1
+  jq --arg marker "<!-- ballast-$1 $name -->" \
+    'select(.user.login == "github-actions[bot]" and (.body | startswith($marker))) | .id' "$file.comments" | tail -n 1
 }
 
-sed "1s/.*/<!-- ballast-$kind $name -->/" "$file" > "$file.marked"
+sed "1s/.*/<!-- ballast-$kind $name -->/" "$file" | jq --raw-input --slurp '{body: .}' > "$file.json"
 comment=$(find_comment "$kind")
 if [ -n "$comment" ]; then
-  gh api --method PATCH "$issues/comments/$comment" --field "body=@$file.marked" --silent
+  "$api" "issues/comments/$comment" --request PATCH --data-binary "@$file.json" --output /dev/null
 elif [ "$unchanged" != true ] || [ -n "$(find_comment plan)" ]; then
-  gh api --method POST "$issues/$number/comments" --field "body=@$file.marked" --silent
+  "$api" "issues/$number/comments" --data-binary "@$file.json" --output /dev/null
 fi

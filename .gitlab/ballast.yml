@@ -1,6 +1,6 @@
-# Jobs that review, apply and watch the Kafka configuration in a directory. The comments need the
-# variable GITLAB_TOKEN: a token with the role Reporter and the scope api. If the variable PUSHGATEWAY
-# has the URL of a Prometheus Pushgateway, the drift job sends its metrics there.
+# Jobs that review, apply and watch the Kafka configuration in a directory. Reviews and comments need the
+# variable GITLAB_TOKEN: a token with the role Reporter and the scope api. Do not protect that variable.
+# If the variable PUSHGATEWAY has the URL of a Prometheus Pushgateway, the drift job sends its metrics there.
 #
 # These jobs take inputs, not variables. Allow no one to use pipeline variables: they can replace
 # any other variable, such as PATH, and so choose the program that gets Kafka's credentials.
@@ -28,7 +28,7 @@ spec:
       default: nothing
       options: [nothing, apply, balance]
     since:
-      description: For the manual job, the last commit that was applied. The first run needs it.
+      description: For the manual job, the last commit that was applied, if a job has asked for it.
       default: ""
       regex: ^[\w~^]*$
     targets:
@@ -67,6 +67,16 @@ workflow:
         path=$1; shift
         curl --fail --silent --show-error --location --header "PRIVATE-TOKEN: $token" "$@" "$CI_API_V4_URL/projects/$CI_PROJECT_ID/$path"
       }
+      # require_token ends the job with advice, unless GitLab accepts the token.
+      require_token() {
+        if [ -z "$token" ]; then
+          echo "GITLAB_TOKEN is not set. Add this variable, and do not protect it: merge requests get no protected variables." >&2
+          exit 1
+        elif ! gitlab "merge_requests?per_page=1" --output /dev/null; then
+          echo "Cannot use GitLab's API. Check that GITLAB_TOKEN has the role Reporter and the scope api, and has not expired." >&2
+          exit 1
+        fi
+      }
       find_note() {
         gitlab "$notes?sort=asc&per_page=100" |
           jq --arg marker "<!-- ballast-$1 $CLUSTER -->" '[.[] | select(.body | startswith($marker)) | .id][0] // empty'
@@ -83,14 +93,15 @@ workflow:
           gitlab "$notes" --data-urlencode "body@$work/marked.md" --output /dev/null
         fi
       }
-    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}" # if it is not in the cluster
+    - export BALLAST_JOURNAL_DIR="$HOME/.local/state/ballast/$CI_PROJECT_ID/${dir//[^A-Za-z0-9_]/-}"
+    - mkdir -p "$BALLAST_JOURNAL_DIR" 2> /dev/null || true # Only a local journal needs it, and then ballast reports the error.
     - |
       if [ "$CI_COMMIT_BRANCH" = "$CI_DEFAULT_BRANCH" ]; then # with the merges since this job was created
         git fetch --quiet origin "$CI_DEFAULT_BRANCH"
         git checkout --quiet --force --detach FETCH_HEAD
       fi
     - rm -rf .ballast-out # GitLab takes artifacts only from the checkout
-    - mkdir -p .ballast-out "$BALLAST_JOURNAL_DIR"
+    - mkdir .ballast-out
   artifacts:
     when: always
     paths: [.ballast-out]
@@ -119,6 +130,7 @@ review:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event" # also in a merge train
   script:
+    - require_token
     - >-
       gitlab "jobs/artifacts/${CI_DEFAULT_BRANCH//\//%2F}/raw/.ballast-out/snapshot.json"
       --get --data-urlencode "job=drift: [$CLUSTER]" --output "$work/snapshot.json" ||
@@ -159,6 +171,7 @@ report:
     GIT_STRATEGY: empty # so that no committed file can pass for a result
   before_script: [*functions]
   script:
+    - require_token
     - result=.ballast-out/$CLUSTER.md unchanged=false
     - |
       if [ ! -f "$result" ]; then

@@ -198,13 +198,46 @@ func (m *mergeRun) suggestSince(commit string) string {
 	return m.ws.Suggest("apply", "-changed", "-since", fmt.Sprintf("%.12s", commit))
 }
 
+// commitBeforeCluster returns the head's first parent, and reports whether the head adds the cluster block.
+// No job can have run before such a merge, so the parent is the right place to start.
+//
+// It reports false in case of doubt. If a renamed or moved block passed for a new one, the removals in its merge
+// would never be applied.
+func commitBeforeCluster(ctx context.Context, h *git.History) (parent string, addsCluster bool) {
+	// This fails for a repository's first commit, which nobody has reviewed, and in a shallow clone.
+	parent, err := h.Resolve(ctx, h.Head+"^1")
+	if err != nil {
+		return "", false
+	}
+	if dir, err := h.Find(ctx, parent, ""); err != nil || dir != h.Dir {
+		return "", false
+	}
+	before, err := h.Read(ctx, parent, h.Dir, config.Part{})
+	if err != nil || len(merge.SharedErrors(before.Loaded)) > 0 {
+		return "", false
+	}
+	label := h.Latest.Desired.Cluster.Name
+	isNewLabel := label != "" && !slices.Contains(before.Clusters, label)
+	hadOtherLabel := !before.IsEmpty() && len(before.Clusters) > 0
+	removesBlock := slices.ContainsFunc(before.Clusters, func(earlier string) bool {
+		return !slices.Contains(h.Latest.Clusters, earlier)
+	})
+	return parent, isNewLabel && !hadOtherLabel && !removesBlock
+}
+
 // readBase returns the configurations that a merge compares the head with. The first is that of the commit
 // given with -since, or else of the last applied commit. Earlier ones follow if parts of it have errors.
+// For the merge that adds the cluster block, readBase sets m.options.Since itself.
 func (m *mergeRun) readBase(ctx context.Context) (merge.Versions, error) {
 	if m.options.Since == "" && m.cursor.Commit == "" {
-		return nil, diag.Fail("The journal does not say which commit was applied last",
-			"This is the first run for this cluster block, or the journal was lost. Nothing was written.\n"+
-				"Pass the last commit that was applied. With HEAD, nothing is applied:\n  %s", m.suggestSince("COMMIT"))
+		parent, isFirstMerge := commitBeforeCluster(ctx, m.history)
+		if !isFirstMerge {
+			return nil, diag.Fail("The journal does not say which commit was applied last",
+				"No job has applied a merge for this cluster block, or the journal was lost. Nothing was written.\n"+
+					"Pass the last commit that was applied. In a CI workflow, use the input `since`. "+
+					"With HEAD, nothing is applied:\n  %s", m.suggestSince("COMMIT"))
+		}
+		m.options.Since = parent
 	}
 	first, err := m.readStart(ctx)
 	if errors.Is(err, merge.ErrUnusableCommit) {

@@ -136,6 +136,45 @@ func TestAMergeNeedsAUsableCommitToCompareWith(t *testing.T) {
 	}
 }
 
+func TestOnlyTheMergeThatAddsTheClusterBlockNeedsNoLastAppliedCommit(t *testing.T) {
+	t.Parallel()
+	const topicA = "topic \"a\" {}\n"
+	withID := func(label, id string) string { return "cluster \"" + label + "\" { cluster_id = \"" + id + "\" }\n" }
+	in := func(hcl string) configs { return configs{"kafka": hcl} }
+	for name, test := range map[string]struct {
+		history []configs
+		starts  bool
+	}{
+		"the first configuration":        {[]configs{nil, in(prodBlock)}, true},
+		"topics that had no block":       {[]configs{in(topicA), in(prodBlock + topicA)}, true},
+		"a second cluster":               {[]configs{in(devBlock), in(devBlock + prodBlock)}, true},
+		"a second directory":             {[]configs{{"dev": devBlock}, {"dev": devBlock, "kafka": prodBlock}}, true},
+		"the repository's first commit":  {[]configs{in(prodBlock)}, false},
+		"the merge after the first":      {[]configs{nil, in(prodBlock), in(prodBlock + topicA)}, false},
+		"a parent with errors":           {[]configs{in("{"), in(prodBlock)}, false},
+		"a new label":                    {[]configs{in(devBlock), in(prodBlock)}, false},
+		"a new label and a second block": {[]configs{in(`cluster "old" {}`), in(devBlock + prodBlock)}, false},
+		"a label that another block got": {[]configs{in(withID("dev", "A")), in(withID("prod", "A") + withID("dev", "B"))}, false},
+		"a new directory":                {[]configs{{"old": prodBlock}, in(prodBlock)}, false},
+		"a new directory and label":      {[]configs{{"old": devBlock}, in(prodBlock)}, false},
+		"a rebuilt cluster":              {[]configs{in(withID("prod", "A")), in(withID("prod", "B"))}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newRepository(t)
+			for _, commit := range test.history {
+				r.commit(commit)
+			}
+			base, err := r.merge().readBase(t.Context())
+			if !test.starts {
+				expectError(t, "the refusal", err, "-since COMMIT")
+			} else if parent := r.git("rev-parse", "HEAD^1"); err != nil || base[0].Commit != parent {
+				t.Errorf("got %+v, %v, want the job to start from commit %s", base, err, parent)
+			}
+		})
+	}
+}
+
 func TestASnapshotNamesTheLastAppliedCommit(t *testing.T) {
 	t.Parallel()
 	r := newRepository(t)

@@ -77,7 +77,7 @@ func (r *review) plan(ctx context.Context, base string) (Planned, error) {
 		r.ws.Options.MaxSnapshotAge = 0
 	}
 	r.checkClusterID(commit)
-	if r.lacksCluster(ctx) {
+	if r.awaitsFirstSnapshot() {
 		r.warn("no_snapshot", "This cluster has no snapshot yet",
 			"Without one, the review cannot show copies or conflicts, or check policies. "+
 				"To compare with the live cluster, run `ballast plan`.")
@@ -140,22 +140,13 @@ func (r *review) resolve(ctx context.Context, base string) (string, error) {
 	return common, err
 }
 
-// lacksCluster reports whether the review must go on without the cluster's state. With -snapshot, it must if
-// the file is missing and the base branch could not have produced it: the base has errors, or does not declare
-// this cluster. Without -snapshot, it must if the pull request adds the configuration, and no flag says where
-// to connect.
-func (r *review) lacksCluster(ctx context.Context) bool {
+// awaitsFirstSnapshot reports whether the file of -snapshot is missing, and the base branch could not have produced
+// it: the base has errors, or does not declare this cluster. The review then goes on without the cluster's state.
+func (r *review) awaitsFirstSnapshot() bool {
 	base := r.request.Target
 	isBroken := len(merge.SharedErrors(base.Loaded)) > 0
-	if r.ws.Options.Snapshot != "" {
-		isNew := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
-		return isNew && r.isSnapshotMissing()
-	}
-	if isBroken || !base.IsEmpty() || r.ws.Options.Connect.SpecifiesCluster() {
-		return false
-	}
-	dir, err := r.history.Find(ctx, base.Commit, "")
-	return err == nil && dir == base.Dir
+	isNew := isBroken || base.IsEmpty() || base.Desired.Cluster.Name != r.ws.Loaded.Desired.Cluster.Name
+	return isNew && r.isSnapshotMissing()
 }
 
 // isSnapshotMissing reports whether -snapshot names a file that does not exist, or that has another cluster id.
@@ -200,9 +191,15 @@ func (r *review) checkClusterID(baseCommit string) {
 
 // planAfterFailedRead ends a review that could not read its cluster or its snapshot. If the pull request
 // changes nothing on this cluster, the review passes. So an outage of one cluster does not block pull
-// requests for other clusters.
+// requests for other clusters. So does the review of a new cluster, which need not be running yet.
 func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planned, error) {
-	code := diag.FromError(failure, "").Code
+	cause := diag.FromError(failure, "")
+	code := cause.Code
+	if code == codeUnreachable && r.addsConfiguration(ctx) {
+		r.warn("no_snapshot", "Cannot read the new cluster, so this review shows only what the files declare",
+			"%s. %s\nFix that before you merge, or the first job fails.", cause.Summary, cause.Detail)
+		return r.planWithoutCluster(ctx)
+	}
 	if r.isSnapshotMissing() || code == "snapshot_too_old" || code == codeUnreachable {
 		if planned, err := r.planWithoutCluster(ctx); err != nil || r.changesNothing(planned.Plan) {
 			return planned, err
@@ -214,6 +211,16 @@ func (r *review) planAfterFailedRead(ctx context.Context, failure error) (Planne
 				"It may have expired, or its upload may have failed.\n"+newSnapshotAdvice)
 	}
 	return Planned{Plan: unreadablePlan(r.options, failure)}, nil
+}
+
+// addsConfiguration reports whether the base has no configuration of this cluster, in any directory.
+func (r *review) addsConfiguration(ctx context.Context) bool {
+	base := r.request.Target
+	if len(merge.SharedErrors(base.Loaded)) > 0 || !base.IsEmpty() {
+		return false
+	}
+	dir, err := r.history.Find(ctx, base.Commit, "")
+	return err == nil && dir == base.Dir
 }
 
 // changesNothing reports whether a review is known to have no change that the cluster's state could affect. The cluster

@@ -31,8 +31,7 @@ func applyCommand() *cli.Command {
 			"With -changed, it applies the git commits that are new since the last such run, without asking. It\n" +
 			"exits with 3 if a change must wait for a later run, or conflicts with a manual change.\n\n" +
 			"After Ctrl-C, it starts nothing new and exits with 3. Moves in progress continue with their\n" +
-			"throttle. ballast records each run in a journal, so that you can resume or cancel the run. By\n" +
-			"default, the journal is in DIR/.ballast. To keep it in a Kafka topic, declare a journal block.\n\n" +
+			"throttle. You can then resume or cancel the run.\n\n" +
 			"Examples:\n" +
 			"  ballast apply\tplan, ask for confirmation, apply\n" +
 			"  ballast apply prod.plan\tapply exactly the plan that was reviewed\n" +
@@ -41,8 +40,8 @@ func applyCommand() *cli.Command {
 			"  ballast apply -sandbox prod.json\trehearse on an embedded cluster",
 		Flags: writeFlags(
 			configFlag(),
-			boolFlag("changed", "apply only what has changed in git since the last run with -changed"),
-			stringFlag("since", "start -changed from `COMMIT`, for its first run or after a force push"),
+			boolFlag("changed", "apply only what has changed in git"),
+			stringFlag("since", "start -changed from `COMMIT`, if a run asks for that"),
 			stringFlag("expect-digest", "refuse every plan except the one with `DIGEST`, sha256:…"),
 			withCheck(stringFlag("throttle", "limit replication to `RATE` per broker, such as 50MB/s, or none"), checkThrottle),
 			stringFlag("sandbox", "rehearse on an embedded cluster that starts as the snapshot in `FILE`"),
@@ -152,7 +151,7 @@ func showNewPlan(c *cli.Context, p *plans.Plan, notes merge.Notes) error {
 // otherwise still show the success of an earlier run. The plan can be nil.
 func endRefused(c *cli.Context, p *plans.Plan, reason error) error {
 	printError(c.App, reason)
-	if errors.Is(reason, diag.ErrShown) {
+	if errors.Is(reason, diag.ErrShown) && !errors.As(reason, new(*diag.Failure)) {
 		reason = fail("Cannot read the configuration or the cluster", "The log of this run has the errors.")
 	}
 	if err := writeReport(c, p, apply.Result{Exit: apply.ExitRefused}, nil, reason); err != nil {
@@ -178,8 +177,13 @@ func printResult(c *cli.Context, a workflow.Applied) error {
 
 // writeReport writes the result as Markdown to the file of -report, if that flag is set.
 func writeReport(c *cli.Context, p *plans.Plan, result apply.Result, notes merge.Notes, failed error) error {
+	report := render.Report
+	gotSignal := c.Err() != nil
+	if c.Bool("changed") && gotSignal && !result.Finished {
+		report = render.InterruptedMergeReport
+	}
 	return files.Report.Write(c.App.Writer, c.String("report"), func(w io.Writer) error {
-		return render.Report(w, p, result, notes, failed, textOptions(c))
+		return report(w, p, result, notes, failed, textOptions(c))
 	})
 }
 

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -42,6 +41,8 @@ type forge struct {
 	metrics map[string]string
 	// refusesUploads makes GitHub refuse all artifacts.
 	refusesUploads bool
+	// gitlabVariables replace the variables that GitLab's jobs get otherwise.
+	gitlabVariables map[string]string
 }
 
 // request is a pull request on GitHub, or a merge request on GitLab.
@@ -73,6 +74,7 @@ func newForge(t *testing.T, kafka []string, files map[string]string) *forge {
 	mux.HandleFunc("POST /gh", f.gh)
 	f.metrics = map[string]string{}
 	mux.HandleFunc("/metrics/job/ballast/cluster/{name}", f.pushMetrics)
+	f.githubAPI(mux)
 	f.gitlabAPI(mux)
 	f.publishRelease(mux)
 	f.server = httptest.NewServer(mux)
@@ -268,11 +270,6 @@ func options(args []string) map[string]string {
 	return out
 }
 
-var (
-	issueComments = regexp.MustCompile(`/issues/(\d+)/comments$`)
-	oneComment    = regexp.MustCompile(`/issues/comments/(\d+)$`)
-)
-
 // gh answers the calls of gh, GitHub's command line tool.
 func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
@@ -299,7 +296,7 @@ func (f *forge) gh(w http.ResponseWriter, r *http.Request) {
 			http.Error(w, "no such artifact", http.StatusNotFound)
 		}
 	default:
-		f.ghAPI(w, args, o)
+		f.Errorf("the forge does not know gh %q", args)
 	}
 }
 
@@ -313,28 +310,6 @@ func (f *forge) listRuns(w http.ResponseWriter, o map[string]string) {
 		}
 	}
 	answer(w, list)
-}
-
-func (f *forge) ghAPI(w http.ResponseWriter, args []string, o map[string]string) {
-	i := slices.IndexFunc(args, func(a string) bool { return strings.HasPrefix(a, "repos/{owner}/{repo}/") })
-	if args[0] != "api" || i < 0 {
-		f.Errorf("the forge does not know gh %q", args)
-		return
-	}
-	file, _ := strings.CutPrefix(o["field"], "body=@")
-	text, _ := os.ReadFile(file)
-	switch path := args[i]; {
-	case issueComments.MatchString(path):
-		n, _ := strconv.Atoi(issueComments.FindStringSubmatch(path)[1])
-		f.comments(w, f.requests[n-1], o["method"] == "POST", 0, string(text))
-	case strings.HasSuffix(path, "/pulls"):
-		f.mergedBy(w, filepath.Base(filepath.Dir(path)))
-	case oneComment.MatchString(path):
-		id, _ := strconv.Atoi(oneComment.FindStringSubmatch(path)[1])
-		f.comments(w, f.requests[id/100-1], false, id, string(text))
-	default:
-		f.Errorf("the forge does not know gh %q", args)
-	}
 }
 
 // comments responds with the comments of a pull request. Before that, it adds a comment if add is true, or
@@ -354,24 +329,55 @@ func (f *forge) comments(w http.ResponseWriter, r *request, add bool, id int, te
 	answer(w, list)
 }
 
-// gitlabAPI serves the parts of GitLab's API that the pipeline uses. Every endpoint requires the token.
-func (f *forge) gitlabAPI(mux *http.ServeMux) {
-	handle := func(pattern string, serve func(w http.ResponseWriter, r *http.Request)) {
+// api returns a function that adds endpoints below a path. They refuse a request whose header lacks the token.
+func (f *forge) api(mux *http.ServeMux, root, header, token string) func(pattern string, serve http.HandlerFunc) {
+	return func(pattern string, serve http.HandlerFunc) {
 		method, path, _ := strings.Cut(pattern, " ")
-		mux.HandleFunc(method+" /api/v4/projects/1/"+path, func(w http.ResponseWriter, r *http.Request) {
+		mux.HandleFunc(method+" "+root+path, func(w http.ResponseWriter, r *http.Request) {
 			f.mu.Lock()
 			defer f.mu.Unlock()
-			if r.Header.Get("PRIVATE-TOKEN") != "token" {
+			if r.Header.Get(header) != token {
 				http.Error(w, "who are you?", http.StatusUnauthorized)
 				return
 			}
 			serve(w, r)
 		})
 	}
-	of := func(r *http.Request) *request {
-		n, _ := strconv.Atoi(r.PathValue("number"))
-		return f.requests[n-1]
+}
+
+// requestOf returns the pull request whose number is in the path of an API call.
+func (f *forge) requestOf(r *http.Request) *request {
+	n, _ := strconv.Atoi(r.PathValue("number"))
+	return f.requests[n-1]
+}
+
+// githubAPI serves the parts of GitHub's API that the action uses for comments.
+func (f *forge) githubAPI(mux *http.ServeMux) {
+	handle := f.api(mux, "/api/v3/repos/team/kafka/", "Authorization", "Bearer token")
+	bodyOf := func(r *http.Request) string {
+		var comment struct{ Body string }
+		if err := json.NewDecoder(r.Body).Decode(&comment); err != nil {
+			f.Errorf("the comment is not JSON: %v", err)
+		}
+		return comment.Body
 	}
+	handle("GET commits/{id}/pulls", func(w http.ResponseWriter, r *http.Request) { f.mergedBy(w, r.PathValue("id")) })
+	handle("GET issues/{number}/comments", func(w http.ResponseWriter, r *http.Request) {
+		f.comments(w, f.requestOf(r), false, 0, "")
+	})
+	handle("POST issues/{number}/comments", func(w http.ResponseWriter, r *http.Request) {
+		f.comments(w, f.requestOf(r), true, 0, bodyOf(r))
+	})
+	handle("PATCH issues/comments/{id}", func(w http.ResponseWriter, r *http.Request) {
+		id, _ := strconv.Atoi(r.PathValue("id"))
+		f.comments(w, f.requests[id/100-1], false, id, bodyOf(r))
+	})
+}
+
+// gitlabAPI serves the parts of GitLab's API that the pipelines use.
+func (f *forge) gitlabAPI(mux *http.ServeMux) {
+	handle, of := f.api(mux, "/api/v4/projects/1/", "PRIVATE-TOKEN", "token"), f.requestOf
+	handle("GET merge_requests", func(w http.ResponseWriter, _ *http.Request) { answer(w, []any{}) })
 	handle("GET jobs/artifacts/{ref}/raw/.ballast-out/{file}", func(w http.ResponseWriter, r *http.Request) {
 		for _, run := range slices.Backward(f.runs) {
 			if run.ok && run.ref == r.PathValue("ref") && run.artifacts[r.FormValue("job")] != "" {

@@ -514,6 +514,33 @@ func TestOnlyANewClusterIsReviewedWithoutASnapshot(t *testing.T) {
 	}
 }
 
+func TestAReviewOnGitLabNamesATokenThatDoesNotWork(t *testing.T) {
+	t.Parallel()
+	d := &day{forge: newForge(t, nil, map[string]string{"README.md": ""})}
+	review := job{name: "review", request: d.propose("Start", map[string]string{"kafka/main.hcl": `cluster "prod" {}`})}
+	for _, test := range []struct {
+		runner        runner
+		token, advice string
+	}{
+		{(*forge).gitlab, "", "do not protect it"},
+		{(*forge).gitlab, "expired", "has not expired"},
+		{(*forge).oneFileOnGitLab, "", "do not protect it"},
+	} {
+		d.gitlabVariables = map[string]string{"GITLAB_TOKEN": test.token}
+		out, code := test.runner(d.forge, t.Context(), review)
+		if d.checkContains(out, "GITLAB_TOKEN", test.advice); code == exitDone {
+			t.Errorf("the review passes with the token %q:\n%s", test.token, out)
+		}
+	}
+}
+
+func TestJobsOnGitLabNeedNoHomeDirectory(t *testing.T) {
+	t.Parallel()
+	d := &day{forge: newForge(t, nil, map[string]string{"README.md": ""}), runner: (*forge).gitlab}
+	d.gitlabVariables = map[string]string{"HOME": os.DevNull}
+	d.review(exitDone, "main.hcl", `cluster "prod" {}`)
+}
+
 func TestEachClusterHasItsOwnJobsAndComments(t *testing.T) {
 	for name, r := range map[string]runner{"GitHub": (*forge).github, "GitLab": (*forge).gitlab} {
 		t.Run(name, func(t *testing.T) {

@@ -22,7 +22,7 @@ import (
 	"ballast/workflow"
 )
 
-// This file runs the jobs of the example repository as GitHub and GitLab would.
+// This file runs the jobs of the examples as GitHub and GitLab would.
 
 const (
 	exampleRepository = "../../examples/repository/"
@@ -56,7 +56,7 @@ type runner func(f *forge, ctx context.Context, j job) (string, int)
 type githubWorkflow struct {
 	Permissions map[string]string
 	Jobs        map[string]struct {
-		Concurrency struct{ Group string }
+		Concurrency concurrency
 		Environment string
 		Needs       string
 		If          string
@@ -64,6 +64,21 @@ type githubWorkflow struct {
 		Permissions map[string]string
 		Steps       []step
 	}
+}
+
+// concurrency says which other jobs a job waits for, or interrupts.
+type concurrency struct {
+	Group            string
+	CancelInProgress string `yaml:"cancel-in-progress"`
+}
+
+// UnmarshalYAML also accepts the short form, which is only the name of the group.
+func (c *concurrency) UnmarshalYAML(node *yaml.Node) error {
+	if node.Kind == yaml.ScalarNode {
+		return node.Decode(&c.Group)
+	}
+	type fields concurrency
+	return node.Decode((*fields)(c))
 }
 
 // action is the part of action.yml that the tests read.
@@ -102,6 +117,9 @@ func TestWorkflowsArePinnedAndHaveFewRights(t *testing.T) {
 			}
 			steps = append(steps, job.Steps...)
 		}
+	}
+	for _, job := range readOneFileWorkflow(t).Jobs {
+		steps = append(steps, job.Steps...)
 	}
 	pinned := regexp.MustCompile(`^[\w./-]+@[0-9a-f]{40}$`)
 	runsBallast := regexp.MustCompile(`/bin/ballast" `)
@@ -163,6 +181,20 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 	id := cmp.Or(map[string]string{"unpause": "pause", "cancel": "manual"}[j.name], j.name)
 	file := cmp.Or(map[string]string{"report": "apply", "pause": "manual"}[id], id) + ".yml"
 	parseYAML(f.T, exampleWorkflows+file, &w)
+	g, values := f.newGitHubJob(ctx, j)
+	switch j.name {
+	case "review":
+		g.run = f.begin(file, fmt.Sprint("request-", j.request))
+	case "report":
+		g.run = f.lastRun(file)
+	default:
+		g.run = f.begin(file, "main")
+	}
+	return g.runJob(w, id, values)
+}
+
+// newGitHubJob returns a job that has not started yet, and the values of the names in its expressions.
+func (f *forge) newGitHubJob(ctx context.Context, j job) (*githubJob, map[string]string) {
 	g := &githubJob{forge: f, ctx: ctx, workspace: f.workspace(j), temp: f.TempDir()}
 	values := map[string]string{
 		"matrix.cluster": j.cluster, "inputs.cluster": j.cluster,
@@ -181,27 +213,24 @@ func (f *forge) github(ctx context.Context, j job) (string, int) {
 		values["github.event.merge_group.base_sha"] = f.git("rev-parse", "main")
 		values["github.event.pull_request.head.repo.full_name"] = ""
 	}
-	if file == "apply.yml" && j.schedule == "" {
+	if (j.name == "apply" || j.name == "report") && j.schedule == "" {
 		values["github.event_name"] = "push"
 		f.put(g.temp+"/event", fmt.Sprintf(`{"commits": [{"id": %q}]}`, f.git("rev-parse", "main")))
 	}
-	switch j.name {
-	case "review":
-		g.run = f.begin(file, fmt.Sprint("request-", j.request))
-	case "report":
-		g.run = f.lastRun(file)
-	default:
-		g.run = f.begin(file, "main")
-	}
+	return g, values
+}
+
+// runJob runs the job of a workflow that has the given id. It returns the output and the exit code.
+func (g *githubJob) runJob(w githubWorkflow, id string, values map[string]string) (string, int) {
 	definition := w.Jobs[id]
 	if !g.holds(definition.If, values, 0) {
 		return "The job is skipped.", -1
 	}
 	if environment := g.expand(map[string]string{"": definition.Environment}, values)[""]; environment != "" {
-		values["secrets.KAFKA_USER"], values["secrets.KAFKA_PASSWORD"] = f.secretOf(environment), "secret"
+		values["secrets.KAFKA_USER"], values["secrets.KAFKA_PASSWORD"] = g.secretOf(environment), "secret"
 	}
 	code := g.steps(definition.Steps, values, g.expand(definition.Env, values))
-	f.end(g.run, code == 0 && ctx.Err() == nil)
+	g.end(g.run, code == 0 && g.ctx.Err() == nil)
 	return g.output + read(g.temp+"/summary"), code
 }
 
@@ -250,6 +279,7 @@ func (g *githubJob) script(s step, values, env map[string]string) int {
 		"RUNNER_TEMP": g.temp, "RUNNER_TOOL_CACHE": g.home, "GITHUB_RUN_ID": fmt.Sprint(g.run.id),
 		"GITHUB_EVENT_PATH": g.temp + "/event", "GITHUB_OUTPUT": g.temp + "/output", "GITHUB_STEP_SUMMARY": g.temp + "/summary",
 		"GITHUB_REPOSITORY": "team/kafka", "GITHUB_ACTION_PATH": actionPath(g.T), "GITHUB_SERVER_URL": g.server.URL,
+		"GITHUB_API_URL": g.server.URL + "/api/v3",
 	})
 	ctx := g.ctx
 	// After a cancellation, only steps with always() get here, and they must run to their end.
@@ -289,8 +319,16 @@ func (g *githubJob) holds(condition string, values map[string]string, code int) 
 	return status
 }
 
-// value evaluates a string literal, or a name such as inputs.cluster.
+var choice = regexp.MustCompile(`^(.+) && (\S+) \|\| (\S+)$`)
+
+// value evaluates a string literal, a name such as inputs.cluster, or `CONDITION && VALUE || OTHER`.
 func (g *githubJob) value(name string, values map[string]string) string {
+	if parts := choice.FindStringSubmatch(name); parts != nil {
+		if g.holds(parts[1], values, 0) {
+			return g.value(parts[2], values)
+		}
+		return g.value(parts[3], values)
+	}
 	if strings.HasPrefix(name, "'") {
 		return strings.Trim(name, "'")
 	}
@@ -317,6 +355,9 @@ func (g *githubJob) expand(texts, values map[string]string) map[string]string {
 type gitlabJob struct {
 	BeforeScript []string `yaml:"before_script"`
 	Script       []string
+	AfterScript  []string `yaml:"after_script"`
+	Rules        []struct{ If string }
+	Variables    map[string]string
 	Extends      string
 	Environment  any
 	Needs        []struct {
@@ -391,21 +432,16 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 	if definition.BeforeScript == nil {
 		definition.BeforeScript = common.BeforeScript
 	}
-	temp := f.TempDir()
-	env := map[string]string{
-		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "CI_DEFAULT_BRANCH": "main", "GITLAB_TOKEN": "token",
-		"TMPDIR": temp, "PID_FILE": temp + "/pid", "PATH": f.home + "/image",
-		"CLUSTER": j.cluster, "PUSHGATEWAY": f.server.URL, "CI_COMMIT_SHA": f.git("rev-parse", "main"),
+	env := f.gitlabEnvironment(j)
+	maps.Copy(env, map[string]string{
+		"CLUSTER": j.cluster, "PUSHGATEWAY": f.server.URL,
 		// The job must ignore these variables, because a pipeline's variables must not set flags.
 		"BALLAST_BOOTSTRAP": "127.0.0.1:1", "BALLAST_SINCE": "HEAD",
-	}
+	})
 	ref := "main"
 	if j.name == "review" {
 		ref = fmt.Sprintf("refs/merge-requests/%d/merge", j.request)
-		env["CI_MERGE_REQUEST_IID"] = fmt.Sprint(j.request)
-		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = f.git("rev-parse", "main")
 	} else {
-		env["CI_COMMIT_BRANCH"] = "main"
 		env["KAFKA_USER"] = f.secretOf(strings.ReplaceAll(definition.environment(jobs), "$CLUSTER", j.cluster))
 	}
 	run := f.begin(name, ref)
@@ -417,7 +453,33 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 			}
 		}
 	}
-	cmd := f.command(ctx, workspace, strings.Join(slices.Concat(definition.BeforeScript, definition.Script), "\n"), env)
+	out, code := f.gitlabScript(ctx, workspace, slices.Concat(definition.BeforeScript, definition.Script), env)
+	f.keep(run, name, filepath.Join(workspace, common.Artifacts.Paths[0]))
+	f.end(run, code == 0 || slices.Contains(definition.AllowFailure.ExitCodes, code))
+	return out, code
+}
+
+// gitlabEnvironment returns the variables that a job gets from GitLab, its project and its image.
+func (f *forge) gitlabEnvironment(j job) map[string]string {
+	temp := f.TempDir()
+	env := map[string]string{
+		"CI_API_V4_URL": f.server.URL + "/api/v4", "CI_PROJECT_ID": "1", "GITLAB_TOKEN": "token",
+		"CI_DEFAULT_BRANCH": "main", "CI_COMMIT_SHA": f.git("rev-parse", "main"),
+		"TMPDIR": temp, "PID_FILE": temp + "/pid", "PATH": f.home + "/image",
+	}
+	if j.name == "review" {
+		env["CI_MERGE_REQUEST_IID"] = fmt.Sprint(j.request)
+		env["CI_MERGE_REQUEST_TARGET_BRANCH_SHA"] = f.git("rev-parse", "main")
+	} else {
+		env["CI_COMMIT_BRANCH"] = "main"
+	}
+	maps.Copy(env, f.gitlabVariables)
+	return env
+}
+
+// gitlabScript runs the lines of a script in one shell. If ctx ends, ballast gets the signal.
+func (f *forge) gitlabScript(ctx context.Context, dir string, lines []string, env map[string]string) (string, int) {
+	cmd := f.command(ctx, dir, strings.Join(lines, "\n"), env)
 	cmd.Cancel = func() error {
 		pid, err := strconv.Atoi(read(env["PID_FILE"]))
 		if err != nil {
@@ -427,10 +489,7 @@ func (f *forge) gitlab(ctx context.Context, j job) (string, int) {
 		ballast, _ := os.FindProcess(pid)
 		return ballast.Signal(syscall.SIGTERM)
 	}
-	out, code := f.wait(cmd)
-	f.keep(run, name, filepath.Join(workspace, common.Artifacts.Paths[0]))
-	f.end(run, code == 0 || slices.Contains(definition.AllowFailure.ExitCodes, code))
-	return out, code
+	return f.wait(cmd)
 }
 
 func parseYAML(t *testing.T, file string, into any) {

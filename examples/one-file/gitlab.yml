@@ -30,9 +30,9 @@ apply: # Applies what was merged, and retries pending changes.
   rules: [{ if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH }]
   resource_group: kafka
   timeout: 3 days # for a long drain
-  variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD }
+  variables: { KAFKA_USER: ballast-writer, KAFKA_PASSWORD: $KAFKA_WRITER_PASSWORD, SINCE: "$[[ inputs.since ]]" }
   script:
-    - ballast apply -changed -since '$[[ inputs.since ]]' -lock-timeout 5m -report .comment.md kafka
+    - ballast apply -changed ${SINCE:+-since "$SINCE"} -lock-timeout 5m -report .comment.md kafka
 
 drift: # Fails if the cluster differs from its configuration.
   rules: [{ if: $CI_PIPELINE_SOURCE == "schedule" }]

@@ -14,7 +14,7 @@ spec:
       description: For the manual jobs, revert the drift of these addresses, such as topic.orders.events or team.search
       default: ""
     since:
-      description: For the manual jobs, the last commit that was applied. Only for a first run, or if a job asks for it
+      description: For the manual jobs, the last commit that was applied. Only if a job asks for it
       default: ""
 ---
 include:

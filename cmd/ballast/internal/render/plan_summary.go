@@ -35,6 +35,7 @@ func summary(p *plans.Plan, withWork bool) string {
 	if p.HasUnread() {
 		line = "No changes in the parts that could be read."
 	}
+	comparesOnlyAPart := p.Scope.Limited || p.Review != nil
 	switch {
 	case !p.Empty():
 		line = "Plan: " + totals(p, withWork)
@@ -55,7 +56,7 @@ func summary(p *plans.Plan, withWork bool) string {
 		line = "No changes beyond the moves in progress. Apply waits for them."
 	case p.IsIncomplete():
 		line = "No changes are possible now."
-	case p.Scope.Limited && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
+	case comparesOnlyAPart && p.Summary.TopicsUnchanged == 0 && !p.HasUnread():
 		line = "No changes."
 	}
 	if names := p.MovesUndeclared; len(names) > 0 {

@@ -376,6 +376,12 @@ func TestTheSummaryOfAnEmptyPlanSaysWhatWasCompared(t *testing.T) {
 	}
 }
 
+func TestAReviewWithoutItsClusterDoesNotClaimThatNoTopicsAreDeclared(t *testing.T) {
+	if got := summary(&plans.Plan{Review: &plans.Review{}}, false); got != "No changes." {
+		t.Errorf("got %q, want %q", got, "No changes.")
+	}
+}
+
 func TestErrorsAreLeftOutOnlyIfTheCallerPrintsThem(t *testing.T) {
 	p := sample()
 	p.Diagnostics = append(p.Diagnostics, diag.Diagnostic{Severity: diag.SeverityError, Summary: "Too few racks"})

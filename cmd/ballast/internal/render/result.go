@@ -387,6 +387,21 @@ func Report(w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, faile
 	if n := len(lists.Filter(notes, isOfEarlierMerge)); n > 0 && failed == nil {
 		title += "; " + english.Plural(n, "merged change is", "merged changes are") + " still open"
 	}
+	return writeReport(w, title, p, r, notes, failed, o)
+}
+
+// InterruptedMergeReport is like Report, for a run of `apply -changed` that a signal has stopped. In CI, a later
+// merge does that, so the reader has nothing to do.
+func InterruptedMergeReport(
+	w io.Writer, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options,
+) error {
+	r.CanCancel = false // The report stays on its pull request long after these moves have ended.
+	return writeReport(w, "Interrupted: the next job continues the work", p, r, notes, failed, o)
+}
+
+func writeReport(
+	w io.Writer, title string, p *plans.Plan, r apply.Result, notes merge.Notes, failed error, o layout.Options,
+) error {
 	var b, result bytes.Buffer
 	fmt.Fprintf(&b, "<!-- ballast-apply -->\n### %s\n\n", title)
 	if p != nil && p.Cluster.ID != "" {

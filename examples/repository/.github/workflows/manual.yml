@@ -22,7 +22,7 @@ on:
       targets:
         description: With apply, revert the drift of these addresses, such as topic.orders.events or team.search
       since:
-        description: With apply, the last commit that was applied. Only for a first run, or if a job asks for it
+        description: With apply, the last commit that was applied. Only if a job asks for it
 
 permissions: {}
 
