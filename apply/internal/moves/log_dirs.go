@@ -462,8 +462,11 @@ func (k *MoveLogDir) Temporary(wanted temporary.Wanted) {
 			writeRates[id] += m.writeRate
 			awaited[id] = awaited[id] || next
 			uses.add(key, m.Unrelated)
-		case inFlight && (m.Unrelated || (!k.job.ThrottleGiven && !isLeftByPause(k.session, k.job, key))):
-			wanted.Keep(key) // Keep the rate of the earlier run that started the move.
+		case inFlight:
+			takesNewRate := !m.Unrelated && (k.job.ThrottleGiven || isLeftByPause(k.session, k.job, key))
+			if !takesNewRate {
+				wanted.Keep(key) // Keep the rate of the earlier run that started the move.
+			}
 		}
 	}
 	if k.limit() > 0 {

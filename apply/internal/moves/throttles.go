@@ -100,7 +100,9 @@ func (t *throttles) applies(m *move) bool {
 	switch p := t.session.View.Partition(m.Partition()); {
 	case len(m.receivers) == 0, p == nil:
 		return false
-	case t.keepsRate(m) && t.unthrottled[m], !t.keepsRate(m) && t.rates == nil:
+	case t.keepsRate(m) && t.unthrottled[m]: // It began without a throttle, and stays so.
+		return false
+	case !t.keepsRate(m) && t.rates == nil: // It follows this run, which has no throttle.
 		return false
 	case t.session.Pause != nil && !restoresWrites(t.session, t.job, *m.Move):
 		return false // slowForPause throttles it.
