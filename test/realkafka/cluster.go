@@ -125,6 +125,9 @@ func (c *Cluster) prepare() error {
 		if kdc := c.Options.KDC; kdc != nil {
 			n.flags = []string{"-Djava.security.krb5.conf=" + kdc.Path("krb5.conf")}
 		}
+		if c.Options.Heap != "" {
+			n.flags = append(n.flags, "-Xmx"+c.Options.Heap)
+		}
 		n.propertiesFile = filepath.Join(n.dir, "server.properties")
 		c.nodes[id] = n
 		if err := os.MkdirAll(n.dir, 0o755); err != nil {
@@ -221,8 +224,8 @@ func (c *Cluster) ControllerAddress() string { return c.Address(ControllerID) }
 // ID returns the cluster's id.
 func (c *Cluster) ID() string { return c.id }
 
-// Kill ends a node at once (SIGKILL). The other nodes notice when its session expires, after six
-// seconds.
+// Kill ends a node at once (SIGKILL). The other nodes notice when its session expires: after six
+// seconds, unless Options.KafkaDefaults is set.
 func (c *Cluster) Kill(id state.BrokerID) error { return c.nodes[id].end(syscall.SIGKILL) }
 
 // Stop ends a node as an operator would (SIGTERM). A broker first hands its partitions over to
@@ -262,6 +265,9 @@ func (c *Cluster) Pause(id state.BrokerID) error { return c.nodes[id].signal(sys
 
 // Resume continues a paused node.
 func (c *Cluster) Resume(id state.BrokerID) error { return c.nodes[id].signal(syscall.SIGCONT) }
+
+// LogFile returns the path of a node's log. The file is deleted when the test ends.
+func (c *Cluster) LogFile(id state.BrokerID) string { return c.nodes[id].log() }
 
 // logs returns the ends of all nodes' logs.
 func (c *Cluster) logs() string {

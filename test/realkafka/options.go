@@ -30,6 +30,12 @@ type Options struct {
 	Version string
 	// Config has more server properties for every node that runs Kafka.
 	Config map[string]string
+	// KafkaDefaults keeps Kafka's own defaults, except for memory and threads. Without it, the cluster
+	// notices failures sooner, has smaller internal topics, and creates and elects nothing by itself.
+	KafkaDefaults bool
+	// Heap is the largest heap of each node, as Java's -Xmx takes it, such as "512m". The default suits
+	// a few hundred partitions.
+	Heap string
 	// Disks gives each broker one log dir per entry, on a file system with that many bytes.
 	Disks []int64
 	// Links puts each broker behind a link that LimitLinks can slow down. It cannot be combined

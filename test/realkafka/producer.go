@@ -41,7 +41,7 @@ func (p *Producer) Write(ctx context.Context, to state.TopicPartition, value []b
 	request.Topics = []kmsg.ProduceRequestTopic{{
 		Topic:      to.Topic,
 		TopicID:    topic.ID,
-		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.Partition, Records: batchOf(value)}},
+		Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: to.Partition, Records: BatchOf(value)}},
 	}}
 	response, err := request.RequestWith(ctx, p.client.Broker(int(topic.Partitions[to.Partition].Leader)))
 	if err != nil {
@@ -50,8 +50,8 @@ func (p *Producer) Write(ctx context.Context, to state.TopicPartition, value []b
 	return kerr.ErrorForCode(response.Topics[0].Partitions[0].ErrorCode)
 }
 
-// batchOf encodes a record batch (KIP-98) with one record.
-func batchOf(value []byte) []byte {
+// BatchOf encodes a record batch (KIP-98) with one record.
+func BatchOf(value []byte) []byte {
 	// The batch's length and checksum cover the bytes after their own fields.
 	const (
 		lengthEnds   = 12

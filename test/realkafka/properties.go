@@ -24,33 +24,25 @@ func properties(n *node, o Options, controller string) map[string]string {
 		}
 	}
 	p := map[string]string{
-		"log.dirs":                                 n.dir + "/data",
-		"listener.security.protocol.map":           "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
-		"auto.create.topics.enable":                "false",
-		"auto.leader.rebalance.enable":             "false", // Leaders move only when a test asks for it.
-		"group.initial.rebalance.delay.ms":         "0",
-		"offsets.topic.replication.factor":         "1",
-		"offsets.topic.num.partitions":             "4",
-		"transaction.state.log.replication.factor": "1",
-		"transaction.state.log.min.isr":            "1",
-		"num.network.threads":                      "2",
-		"num.io.threads":                           "4",
-		"num.replica.alter.log.dirs.threads":       "1",
-		"background.threads":                       "2",
-		"log.cleaner.dedupe.buffer.size":           "10485760",
-		"replica.lag.time.max.ms":                  "10000",
+		"log.dirs":                           n.dir + "/data",
+		"listener.security.protocol.map":     "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SECURE:SASL_SSL",
+		"num.network.threads":                "2",
+		"num.io.threads":                     "4",
+		"num.replica.alter.log.dirs.threads": "1",
+		"background.threads":                 "2",
+		"log.cleaner.dedupe.buffer.size":     "10485760",
+	}
+	if !o.KafkaDefaults {
+		maps.Copy(p, quickTestProperties(o))
 	}
 	if o.ZooKeeper() {
 		p["broker.id"] = fmt.Sprint(n.id)
 		p["zookeeper.connect"] = controller
-		p["zookeeper.session.timeout.ms"] = fmt.Sprint(sessionMillis)
 	} else {
 		p["node.id"] = fmt.Sprint(n.id)
 		p["process.roles"] = "broker"
 		p["controller.quorum.voters"] = fmt.Sprintf("%d@%s", ControllerID, controller)
 		p["controller.listener.names"] = "CONTROLLER"
-		p["broker.session.timeout.ms"] = fmt.Sprint(sessionMillis)
-		p["broker.heartbeat.interval.ms"] = "1000"
 	}
 	if n.id == ControllerID {
 		p["process.roles"] = "controller"
@@ -74,6 +66,27 @@ func properties(n *node, o Options, controller string) map[string]string {
 		p["super.users"] = "User:ANONYMOUS" // These are the clients of the plain listener.
 	}
 	maps.Copy(p, o.Config)
+	return p
+}
+
+// quickTestProperties returns the settings that make a cluster quick and predictable in tests.
+func quickTestProperties(o Options) map[string]string {
+	p := map[string]string{
+		"auto.create.topics.enable":                "false",
+		"auto.leader.rebalance.enable":             "false", // Leaders move only when a test asks for it.
+		"group.initial.rebalance.delay.ms":         "0",
+		"offsets.topic.replication.factor":         "1",
+		"offsets.topic.num.partitions":             "4",
+		"transaction.state.log.replication.factor": "1",
+		"transaction.state.log.min.isr":            "1",
+		"replica.lag.time.max.ms":                  "10000",
+	}
+	if o.ZooKeeper() {
+		p["zookeeper.session.timeout.ms"] = fmt.Sprint(sessionMillis)
+	} else {
+		p["broker.session.timeout.ms"] = fmt.Sprint(sessionMillis)
+		p["broker.heartbeat.interval.ms"] = "1000"
+	}
 	return p
 }
 
