@@ -6,6 +6,8 @@
 # make test-versions  these and the most important stories on each older version
 # make properties  the property tests with new cases, from a random SEED
 # make soak     random plans under random faults, for TIME (1m), from a random SEED
+# make chaos    random edits under random faults on real Kafka, for TIME, from a random SEED;
+#               KAFKA=3.9.1-zookeeper chooses another version
 # make fuzz     each fuzzer for TIME
 # make vulncheck  known vulnerabilities in the code that ballast calls
 # make bench    benchmarks, such as those in docs/explanations/performance.md
@@ -45,7 +47,7 @@ SEED        := $(shell date +%s)000
 # Property tests draw the same cases in each run, so that the same commit gets the same result.
 export RAPID_SEED ?= 1
 
-.PHONY: build install release demo check lint test test-long test-oldest test-versions race race-build properties soak histories fuzz vulncheck bench bench-kafka bench-year clean
+.PHONY: build install release demo check lint test test-long test-oldest test-versions race race-build properties soak chaos histories fuzz vulncheck bench bench-kafka bench-year clean
 
 build:
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/ballast ./cmd/ballast
@@ -110,6 +112,11 @@ properties:
 
 soak:
 	cd apply && $(GO) test -timeout 0 -run '^TestSoak$$' -soak.time $(TIME) -soak.seed $(SEED)
+
+chaos: export BALLAST_TEST_KAFKA := $(KAFKA)
+chaos: build
+	cd test/chaos && $(GO) test -v -timeout 0 -run '^TestChaos$$' -chaos.time $(TIME) -chaos.seed $(SEED) \
+	  -chaos.ballast '$(abspath bin/ballast)' -chaos.output '$(abspath bin/chaos)'
 
 histories:
 	cd cmd/ballast && $(GO) test -timeout 0 -run '^TestRandomHistories$$' -histories $(HISTORIES) -histories.seed $(SEED)

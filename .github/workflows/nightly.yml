@@ -20,6 +20,8 @@ jobs:
         command:
           - make properties
           - make soak TIME=20m
+          - make chaos TIME=45m
+          - make chaos TIME=45m KAFKA=3.9.1-zookeeper
           - make histories HISTORIES=200
           - make fuzz TIME=2m
           - make vulncheck
@@ -35,7 +37,7 @@ jobs:
 
       - run: ${{ matrix.command }}
 
-      - name: Keep the inputs of failed property tests and fuzzers
+      - name: Keep the inputs of failed property tests and fuzzers, and the logs of failed chaos seeds
         if: failure()
         uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         with:
@@ -43,4 +45,5 @@ jobs:
           path: |
             **/testdata/rapid/
             **/testdata/fuzz/
+            bin/chaos/
           if-no-files-found: ignore

@@ -1,0 +1,167 @@
+package chaos
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	duration  = flag.Duration("chaos.time", 0, "start new rounds for this long")
+	firstSeed = flag.Uint64("chaos.seed", 1, "the first seed")
+	program   = flag.String("chaos.ballast", "", "the absolute path of the program to test")
+	outputDir = flag.String("chaos.output", os.TempDir(), "the directory in which failed seeds keep their files")
+)
+
+// Each part of a round draws from a stream of its own, so that the state of the cluster cannot shift the draws
+// of later parts.
+const (
+	setupStream = iota
+	editStream
+	roundStream
+	victimStream
+	streams
+)
+
+func TestChaos(t *testing.T) {
+	if *duration == 0 {
+		t.Skip("make chaos runs this test")
+	}
+	began := time.Now()
+	deadline := began.Add(*duration)
+	total := &tally{faults: map[faultKind]int{}}
+	stalls := &stallMeter{}
+	go stalls.run(t.Context())
+
+	for seed := *firstSeed; time.Now().Before(deadline); seed++ {
+		total.seeds++
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			tr := &trial{t: t, tally: total, stalls: stalls, faults: &faultClock{}}
+			tr.keepFilesOnFailure(seed)
+			tr.playSeed(seed, deadline)
+		})
+	}
+
+	fmt.Fprint(t.Output(), total.report(time.Since(began), stalls.total()))
+	// A short test has too few faults for a share to mean anything.
+	const enoughFaults = 20
+	if faults := total.allFaults(); faults >= enoughFaults && 2*total.faultsOnCopies < faults {
+		t.Errorf("only %d of %d faults hit a run with copies in flight", total.faultsOnCopies, faults)
+	}
+}
+
+// playSeed plays the rounds of a seed on a new cluster. It always plays the first, and starts no other after
+// the deadline.
+func (tr *trial) playSeed(seed uint64, deadline time.Time) {
+	random := func(round, stream int) *rand.Rand { return rand.New(rand.NewPCG(seed, uint64(round*streams+stream))) }
+	tr.setup = drawSetup(random(0, setupStream))
+	tr.startCluster()
+	tr.note("Kafka %s, %+v", tr.cluster.Options.Version, tr.setup)
+	tr.createTopics()
+
+	tr.traffic = &traffic{
+		observer:     tr.observer,
+		faults:       tr.faults,
+		hasTraffic:   hasTraffic,
+		acknowledged: map[uint64]position{},
+	}
+	tr.must(tr.traffic.fill(tr.t.Context()))
+	stopTraffic := tr.traffic.start(tr.t.Context())
+	defer stopTraffic()
+
+	previous := tr.request
+	for i := 0; i == 0 || (i < roundsPerSeed && time.Now().Before(deadline)); i++ {
+		edits := &editor{
+			random:    random(i, editStream),
+			minFactor: tr.setup.minFactor,
+			previous:  previous,
+			canLose:   tr.observe().canLose,
+		}
+		previous = tr.request
+		tr.note("round %d", i+1)
+		tr.play(drawRound(edits, random(i, roundStream), tr.request), random(i, victimStream))
+	}
+	if !tr.isSettled {
+		tr.followAdvice(tr.run(tr.applyArguments()))
+	}
+
+	stopTraffic()
+	tr.requireNoRefusals()
+	if err := tr.traffic.readBack(tr.t.Context(), tr.cluster.Bootstrap()); err != nil {
+		tr.fail("%v", err)
+	}
+	tr.tally.records += len(tr.traffic.acknowledged)
+}
+
+// keepFilesOnFailure creates the seed's directory and its transcript. They are deleted if the seed passes.
+func (tr *trial) keepFilesOnFailure(seed uint64) {
+	err := os.MkdirAll(*outputDir, 0o755)
+	if err == nil {
+		tr.dir, err = os.MkdirTemp(*outputDir, fmt.Sprintf("chaos-%d-", seed))
+	}
+	if err == nil {
+		tr.transcript, err = os.Create(filepath.Join(tr.dir, "transcript.log"))
+	}
+	if err != nil {
+		tr.t.Fatal(err)
+	}
+	tr.t.Cleanup(func() {
+		tr.transcript.Close()
+		if !tr.t.Failed() {
+			os.RemoveAll(tr.dir)
+			return
+		}
+		again := fmt.Sprintf("make chaos SEED=%d TIME=20m", seed)
+		if tr.cluster != nil {
+			again += " KAFKA=" + tr.cluster.Options.Version
+		}
+		tr.t.Logf("The edits, the faults, the output and the brokers' logs are in %s", tr.dir)
+		tr.t.Logf("To draw them again: %s", again)
+	})
+}
+
+// tally counts what the seeds have done, for the track record.
+type tally struct {
+	seeds          int
+	runs           int
+	faults         map[faultKind]int
+	faultsOnCopies int
+	// records counts the acknowledged records that were read back.
+	records int
+	// silencesInStalls counts the commands that were silent for too long only because the machine stalled.
+	silencesInStalls int
+}
+
+func (t *tally) addFault(kind faultKind, hitsCopies bool) {
+	t.faults[kind]++
+	if hitsCopies {
+		t.faultsOnCopies++
+	}
+}
+
+func (t *tally) allFaults() (sum int) {
+	for _, count := range t.faults {
+		sum += count
+	}
+	return sum
+}
+
+func (t *tally) report(elapsed, stalled time.Duration) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Time:    %s\n", elapsed.Round(time.Second))
+	fmt.Fprintf(&b, "Seeds:   %d, from %d\n", t.seeds, *firstSeed)
+	fmt.Fprintf(&b, "Runs:    %d\n", t.runs)
+	fmt.Fprintf(&b, "Records: %d acknowledged and read back\n", t.records)
+	fmt.Fprintf(&b, "Stalls:  the machine stalled for %s, which explains %d long silences\n",
+		stalled.Round(time.Second), t.silencesInStalls)
+	fmt.Fprintf(&b, "Faults:  %d, of which %d hit a run with copies in flight\n", t.allFaults(), t.faultsOnCopies)
+	for _, kind := range allFaults {
+		fmt.Fprintf(&b, "  %4d  %s\n", t.faults[kind], kind)
+	}
+	return b.String()
+}

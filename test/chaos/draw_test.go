@@ -1,0 +1,264 @@
+package chaos
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	roundsPerSeed = 6
+	// A large cluster has bulkTopics more topics, of bulkPartitions partitions each.
+	bulkTopics     = 20
+	bulkPartitions = 100
+	bulkPrefix     = "bulk-"
+)
+
+// setup is what a seed draws before its first round.
+type setup struct {
+	byMerge      bool
+	kafkaJournal bool
+	isLarge      bool
+	// minFactor is the lowest replication factor of a declared topic. With 3, any two brokers can fail.
+	minFactor int
+}
+
+func drawSetup(random *rand.Rand) setup {
+	s := setup{
+		byMerge:   chance(random, 0.5),
+		isLarge:   chance(random, 0.2),
+		minFactor: 2 + random.IntN(2),
+	}
+	s.kafkaJournal = chance(random, 0.5) || s.byMerge
+	return s
+}
+
+// firstRequest returns the topics that the cluster starts with.
+func (s setup) firstRequest() request {
+	r := request{
+		topics: map[string]topicRequest{
+			"orders":   {partitions: 6, factor: 3, minISR: 2, racks: allRacks},
+			"payments": {partitions: 4, factor: 3, minISR: 2, racks: allRacks},
+			"logs":     {partitions: 6, factor: s.minFactor, minISR: 1, racks: allRacks},
+		},
+		brokers: map[int32]brokerRequest{},
+	}
+	if s.isLarge {
+		bulk := topicRequest{partitions: bulkPartitions, factor: s.minFactor, minISR: 1, racks: allRacks}
+		for i := range bulkTopics {
+			r.topics[fmt.Sprint(bulkPrefix, i)] = bulk
+		}
+	}
+	return r
+}
+
+// editor draws edits of a request.
+type editor struct {
+	random    *rand.Rand
+	minFactor int
+	// previous is the request before the last round's edits.
+	previous request
+	// canLose reports whether each partition would keep an in-sync replica without these brokers.
+	canLose func(brokers []int32) bool
+}
+
+// edit changes a request, and describes the change. The result can be impossible, or no change at all.
+type edit func(*editor, request) string
+
+var (
+	copyingEdits = []edit{
+		(*editor).changeFactor, (*editor).changeFactor,
+		(*editor).changeRacks,
+		(*editor).drain, (*editor).drain,
+		(*editor).declareDead,
+		(*editor).revert,
+	}
+	otherEdits = []edit{
+		(*editor).addTopic,
+		(*editor).addPartitions,
+		(*editor).changeMinISR,
+		(*editor).preferLeaderRack,
+		(*editor).toggleDemotion,
+	}
+)
+
+// draw returns a possible request that differs from the given one by one of the edits.
+func (e *editor) draw(edits []edit, before request) (after request, description string) {
+	for {
+		after = before.clone()
+		description = pick(e.random, edits)(e, after)
+		if after.isPossible() && !reflect.DeepEqual(after, before) {
+			return after, description
+		}
+	}
+}
+
+// pickTopic returns a topic that has records.
+func (e *editor) pickTopic(r request) (string, topicRequest) {
+	names := slices.DeleteFunc(r.topicNames(), func(name string) bool { return strings.HasPrefix(name, bulkPrefix) })
+	name := pick(e.random, names)
+	return name, r.topics[name]
+}
+
+func (e *editor) changeFactor(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.factor = e.minFactor + e.random.IntN(5-e.minFactor)
+	r.topics[name] = topic
+	return fmt.Sprintf("replication factor of %s to %d", name, topic.factor)
+}
+
+func (e *editor) changeRacks(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.racks = pick(e.random, [][]string{allRacks, {"r1", "r2"}, {"r1", "r3"}, {"r2", "r3"}})
+	if !slices.Contains(topic.racks, topic.leaderRack) {
+		topic.leaderRack = ""
+	}
+	r.topics[name] = topic
+	return fmt.Sprintf("racks of %s to %v", name, topic.racks)
+}
+
+func (e *editor) drain(r request) string {
+	id := pick(e.random, allBrokers)
+	if broker := r.brokers[id]; !broker.dead {
+		broker.drained = true
+		r.brokers[id] = broker
+	}
+	return fmt.Sprintf("drain broker %d", id)
+}
+
+// declareDead loses one or two brokers for good. A cluster suffers that only once.
+func (e *editor) declareDead(r request) string {
+	count := 1 + e.random.IntN(2)
+	lost := chooseVictims(shuffled(e.random, allBrokers), count, e.canLose)
+	if len(r.deadBrokers()) > 0 {
+		return ""
+	}
+	for _, id := range lost {
+		r.brokers[id] = brokerRequest{dead: true}
+	}
+	return fmt.Sprintf("brokers %v are dead", lost)
+}
+
+// revert undoes the last round's edits, except those that Kafka cannot undo.
+func (e *editor) revert(r request) string {
+	for name, old := range e.previous.topics {
+		old.partitions = r.topics[name].partitions
+		r.topics[name] = old
+	}
+	for id, broker := range r.brokers {
+		if !broker.dead {
+			r.brokers[id] = e.previous.brokers[id]
+		}
+	}
+	return "revert"
+}
+
+func (e *editor) addTopic(r request) string {
+	name := fmt.Sprint("new-", len(r.topics))
+	r.topics[name] = topicRequest{partitions: 1 + e.random.IntN(8), factor: 3, minISR: 2, racks: allRacks}
+	return "add topic " + name
+}
+
+func (e *editor) addPartitions(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.partitions += 1 + e.random.IntN(3)
+	r.topics[name] = topic
+	return fmt.Sprintf("partitions of %s to %d", name, topic.partitions)
+}
+
+func (e *editor) changeMinISR(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.minISR = 1 + e.random.IntN(3)
+	r.topics[name] = topic
+	return fmt.Sprintf("min ISR of %s to %d", name, topic.minISR)
+}
+
+func (e *editor) preferLeaderRack(r request) string {
+	name, topic := e.pickTopic(r)
+	topic.leaderRack = pick(e.random, topic.racks)
+	r.topics[name] = topic
+	return fmt.Sprintf("leaders of %s to rack %s", name, topic.leaderRack)
+}
+
+func (e *editor) toggleDemotion(r request) string {
+	id := pick(e.random, allBrokers)
+	broker := r.brokers[id]
+	if !broker.dead {
+		broker.demoted = !broker.demoted
+		r.brokers[id] = broker
+	}
+	return fmt.Sprintf("leaders of broker %d to %t", id, !broker.demoted)
+}
+
+// round is what a seed draws for one run.
+type round struct {
+	request request
+	edits   []string
+	faults  []faultKind
+	// awaitsCopies is true if the faults begin only when copies are in flight.
+	awaitsCopies bool
+	// delay is the time until the faults begin, after the run or its copies have started.
+	delay time.Duration
+	// duration is how long the faults last, unless the run ends sooner.
+	duration time.Duration
+	// probe is a command that only reads, and runs during the faults.
+	probe string
+	// leavesWork is true if the next round starts at once, and finds whatever this run has left.
+	leavesWork bool
+}
+
+func drawRound(edits *editor, random *rand.Rand, before request) round {
+	r := round{
+		request:      before,
+		awaitsCopies: chance(random, 0.8),
+		delay:        between(random, 0, 3*time.Second),
+		duration:     between(random, 5*time.Second, 50*time.Second),
+		probe:        pick(random, []string{"status", "check", "drift", "plan"}),
+		leavesWork:   chance(random, 0.3),
+	}
+	addEdit := func(choices []edit) {
+		var description string
+		r.request, description = edits.draw(choices, r.request)
+		r.edits = append(r.edits, description)
+	}
+	if r.awaitsCopies {
+		addEdit(copyingEdits)
+	}
+	if chance(random, 0.5) || !r.awaitsCopies {
+		addEdit(otherEdits)
+	}
+	faults := pick(random, []int{0, 1, 1, 1, 2, 2})
+	if !r.awaitsCopies {
+		faults = min(faults, 1)
+	}
+	r.faults = shuffled(random, allFaults)[:faults]
+	return r
+}
+
+// chooseVictims returns the first candidates that the cluster can lose together, at most count of them.
+func chooseVictims(candidates []int32, count int, canLose func([]int32) bool) []int32 {
+	var victims []int32
+	for _, id := range candidates {
+		if with := append(slices.Clone(victims), id); len(with) <= count && canLose(with) {
+			victims = with
+		}
+	}
+	return victims
+}
+
+func chance(random *rand.Rand, probability float64) bool { return random.Float64() < probability }
+
+func pick[T any](random *rand.Rand, choices []T) T { return choices[random.IntN(len(choices))] }
+
+func shuffled[T any](random *rand.Rand, list []T) []T {
+	list = slices.Clone(list)
+	random.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
+
+func between(random *rand.Rand, shortest, longest time.Duration) time.Duration {
+	return (shortest + time.Duration(random.Int64N(int64(longest-shortest)))).Round(time.Millisecond)
+}

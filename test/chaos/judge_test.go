@@ -1,0 +1,164 @@
+package chaos
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// undeclaredTopics are the topics that no block declares. They must keep their replication factor and min ISR.
+var undeclaredTopics = map[string]topicRequest{
+	"app-events": {partitions: 3, factor: 3, minISR: 2},
+	// A move of this partition refuses writes, unless ballast lowers the min ISR meanwhile.
+	"app-single": {partitions: 1, factor: 1, minISR: 2},
+}
+
+// internalFactor is the replication factor of the offsets topic and of ballast's journal.
+const internalFactor = 3
+
+// mismatches returns each way in which the cluster differs from the request, or has a throttle. It accepts
+// throttles on the excused brokers.
+func mismatches(seen *observation, want request, excused []int32) []string {
+	var found []string
+	partitions := map[string]int{}
+	for _, p := range seen.partitions {
+		partitions[p.topic]++
+		if problem := partitionMismatch(p, want); problem != "" {
+			found = append(found, fmt.Sprintf("%s on %v %s", p.partitionID, p.replicas, problem))
+		}
+	}
+	for _, topics := range []map[string]topicRequest{want.topics, undeclaredTopics} {
+		for name, topic := range topics {
+			if partitions[name] != topic.partitions {
+				found = append(found, fmt.Sprintf("%s has %d partitions, not %d", name, partitions[name], topic.partitions))
+			} else if seen.minISR[name] != topic.minISR {
+				found = append(found, fmt.Sprintf("%s has min ISR %d, not %d", name, seen.minISR[name], topic.minISR))
+			}
+		}
+	}
+	for _, throttle := range seen.throttles {
+		if !slices.Contains(excused, throttle.broker) {
+			found = append(found, throttle.description)
+		}
+	}
+	slices.Sort(found)
+	return found
+}
+
+// partitionMismatch says how a partition differs from the request, or returns "".
+func partitionMismatch(p partition, want request) string {
+	topic, isDeclared := want.topics[p.topic]
+	factor := internalFactor
+	if isDeclared {
+		factor = topic.factor
+	} else if undeclared, found := undeclaredTopics[p.topic]; found {
+		factor = undeclared.factor
+	}
+	switch {
+	case p.isMoving():
+		return "is still moving"
+	case len(p.replicas) != factor:
+		return fmt.Sprintf("should have %d replicas", factor)
+	case slices.ContainsFunc(p.replicas, func(id int32) bool { return want.brokers[id].mustBeEmpty() }):
+		return "is on a broker that should be empty"
+	case factor > 1 && want.brokers[p.replicas[0]].demoted:
+		return "prefers a demoted leader"
+	case isDeclared:
+		return rackMismatch(p, topic, want)
+	}
+	return ""
+}
+
+// rackMismatch says how a partition breaks its topic's rules for racks, or returns "".
+func rackMismatch(p partition, topic topicRequest, want request) string {
+	replicasByRack := map[string]int{}
+	canLeadInPreferredRack := false
+	for _, id := range p.replicas {
+		if !slices.Contains(topic.racks, rackOf(id)) {
+			return fmt.Sprintf("should be in racks %v", topic.racks)
+		}
+		replicasByRack[rackOf(id)]++
+		if rackOf(id) == topic.leaderRack && !want.brokers[id].demoted {
+			canLeadInPreferredRack = true
+		}
+	}
+	// A rack has at most two brokers, so the spread is even if the replicas use as many racks as they can.
+	if len(replicasByRack) < min(len(topic.racks), topic.factor) {
+		return "is in too few racks"
+	}
+	if canLeadInPreferredRack && rackOf(p.replicas[0]) != topic.leaderRack {
+		return "should prefer a leader in rack " + topic.leaderRack
+	}
+	return ""
+}
+
+var (
+	blame = regexp.MustCompile(`(?i)\b(another\s+tool|other\s+tools|somebody|someone|conflicts?:|conflicts\s+with)`)
+	crash = regexp.MustCompile(`panic:|fatal error:|bug\s+in\s+ballast|is\s+not\s+safe\s+to\s+apply`)
+	// advisedCommand finds a command that ends a line, and that would finish or repair something.
+	advisedCommand = regexp.MustCompile(`(?m)(?:: |^\s+)ballast ((?:apply|elect|throttle clear)\b.*)$`)
+)
+
+// lineWith returns the line of the output in which the pattern first matches, or "".
+func lineWith(pattern *regexp.Regexp, output string) string {
+	match := pattern.FindStringIndex(output)
+	if match == nil {
+		return ""
+	}
+	start := strings.LastIndex(output[:match[0]], "\n") + 1
+	rest, _, _ := strings.Cut(output[match[1]:], "\n")
+	return output[start:match[1]] + rest
+}
+
+// adviceIn returns the arguments of the last command that the output advises, or "".
+func adviceIn(output string) string {
+	matches := advisedCommand.FindAllStringSubmatch(output, -1)
+	if len(matches) == 0 {
+		return ""
+	}
+	return matches[len(matches)-1][1]
+}
+
+func TestTheJudgeFindsEachMismatch(t *testing.T) {
+	want := request{
+		topics: map[string]topicRequest{
+			"orders": {partitions: 1, factor: 2, minISR: 2, racks: []string{"r1", "r2"}, leaderRack: "r2"},
+		},
+		brokers: map[int32]brokerRequest{4: {drained: true}, 6: {demoted: true}},
+	}
+	matching := func() *observation {
+		return &observation{
+			partitions: []partition{
+				{partitionID: partitionID{"orders", 0}, replicas: []int32{3, 1}},
+				{partitionID: partitionID{"app-single", 0}, replicas: []int32{6}},
+				{partitionID: partitionID{"app-events", 0}, replicas: []int32{1, 3, 5}},
+				{partitionID: partitionID{"app-events", 1}, replicas: []int32{1, 2, 6}},
+				{partitionID: partitionID{"app-events", 2}, replicas: []int32{5, 3, 1}},
+			},
+			minISR: map[string]int{"orders": 2, "app-single": 2, "app-events": 2},
+		}
+	}
+	if found := mismatches(matching(), want, nil); len(found) > 0 {
+		t.Fatalf("a cluster that matches the request has the mismatches %q", found)
+	}
+	for expected, spoil := range map[string]func(*observation){
+		"is still moving":          func(o *observation) { o.partitions[0].adding = []int32{1} },
+		"should have 3 replicas":   func(o *observation) { o.partitions[2].replicas = []int32{1, 3} },
+		"should be empty":          func(o *observation) { o.partitions[1].replicas = []int32{4} },
+		"prefers a demoted leader": func(o *observation) { o.partitions[2].replicas = []int32{6, 1, 3} },
+		"should be in racks":       func(o *observation) { o.partitions[0].replicas = []int32{3, 5} },
+		"is in too few racks":      func(o *observation) { o.partitions[0].replicas = []int32{1, 2} },
+		"a leader in rack r2":      func(o *observation) { o.partitions[0].replicas = []int32{1, 3} },
+		"has 0 partitions":         func(o *observation) { o.partitions = o.partitions[1:] },
+		"has min ISR 1":            func(o *observation) { o.minISR["app-single"] = 1 },
+		"a rate":                   func(o *observation) { o.throttles = []throttle{{1, "a rate"}, {2, "excused"}} },
+	} {
+		seen := matching()
+		spoil(seen)
+		if found := mismatches(seen, want, []int32{2}); len(found) != 1 || !strings.Contains(found[0], expected) {
+			t.Errorf("the judge should find only %q, but found %q", expected, found)
+		}
+	}
+}

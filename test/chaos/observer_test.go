@@ -1,0 +1,202 @@
+package chaos
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const requestTimeout = 20 * time.Second
+
+type partitionID struct {
+	topic     string
+	partition int32
+}
+
+func (p partitionID) String() string { return fmt.Sprintf("%s-%d", p.topic, p.partition) }
+
+// partition is the state of a partition, as one broker and the controller show it.
+type partition struct {
+	partitionID
+	leader   int32
+	replicas []int32
+	isr      []int32
+	adding   []int32
+	removing []int32
+}
+
+func (p partition) isMoving() bool { return len(p.adding)+len(p.removing) > 0 }
+
+// target returns the replicas that the partition has once its move has ended.
+func (p partition) target() []int32 { return without(p.replicas, p.removing) }
+
+// observation is the state of the cluster.
+type observation struct {
+	liveBrokers []int32
+	// controller is the true controller only with ZooKeeper.
+	controller int32
+	partitions []partition
+	// minISR and throttles are filled only by observeConfigs.
+	minISR    map[string]int
+	throttles []throttle
+}
+
+// throttle is a replication throttle that is set on a broker or on a topic.
+type throttle struct {
+	// broker is 0 for a topic's list of throttled replicas.
+	broker      int32
+	description string
+}
+
+// observer reads the cluster with a client of its own.
+type observer struct {
+	client *kgo.Client
+	admin  *kadm.Client
+}
+
+func newObserver(bootstrap []string) (*observer, error) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(bootstrap...), kgo.MetadataMinAge(100*time.Millisecond))
+	if err != nil {
+		return nil, err
+	}
+	return &observer{client: client, admin: kadm.NewClient(client)}, nil
+}
+
+// metadata returns the metadata of all topics. Unlike kadm, it never answers from a cache.
+func (o *observer) metadata(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return kmsg.NewPtrMetadataRequest().RequestWith(ctx, o.client)
+}
+
+// moves returns the partitions that the controller is moving.
+func (o *observer) moves(ctx context.Context) (map[partitionID]partition, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, o.client)
+	if err != nil {
+		return nil, err
+	}
+	if response.ErrorCode != 0 {
+		return nil, fmt.Errorf("listing reassignments: error %d", response.ErrorCode)
+	}
+	moves := map[partitionID]partition{}
+	for _, topic := range response.Topics {
+		for _, p := range topic.Partitions {
+			id := partitionID{topic.Topic, p.Partition}
+			moves[id] = partition{partitionID: id, adding: p.AddingReplicas, removing: p.RemovingReplicas}
+		}
+	}
+	return moves, nil
+}
+
+// observe reads the brokers, the partitions and their moves.
+func (o *observer) observe(ctx context.Context) (*observation, error) {
+	moves, err := o.moves(ctx)
+	if err != nil {
+		return nil, err
+	}
+	metadata, err := o.metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	seen := &observation{controller: metadata.ControllerID}
+	for _, broker := range metadata.Brokers {
+		seen.liveBrokers = append(seen.liveBrokers, broker.NodeID)
+	}
+	for _, topic := range metadata.Topics {
+		for _, p := range topic.Partitions {
+			id := partitionID{*topic.Topic, p.Partition}
+			seen.partitions = append(seen.partitions, partition{
+				partitionID: id,
+				leader:      p.Leader,
+				replicas:    p.Replicas,
+				isr:         p.ISR,
+				adding:      moves[id].adding,
+				removing:    moves[id].removing,
+			})
+		}
+	}
+	slices.SortFunc(seen.partitions, func(a, b partition) int { return strings.Compare(a.String(), b.String()) })
+	return seen, nil
+}
+
+// observeConfigs is like observe, but also reads each topic's min ISR, and all throttles.
+func (o *observer) observeConfigs(ctx context.Context) (*observation, error) {
+	seen, err := o.observe(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	var names []string
+	for _, p := range seen.partitions {
+		if p.partition == 0 {
+			names = append(names, p.topic)
+		}
+	}
+	topics, err := o.admin.DescribeTopicConfigs(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	brokers, err := o.admin.DescribeBrokerConfigs(ctx, seen.liveBrokers...)
+	if err != nil {
+		return nil, err
+	}
+	seen.minISR = map[string]int{}
+	for _, resource := range slices.Concat(topics, brokers) {
+		if resource.Err != nil {
+			return nil, fmt.Errorf("reading the configs of %s: %w", resource.Name, resource.Err)
+		}
+		seen.addConfigs(resource)
+	}
+	return seen, nil
+}
+
+// addConfigs notes the min ISR and the throttles of a topic or a broker. No topic has a number as its name.
+func (o *observation) addConfigs(resource kadm.ResourceConfig) {
+	broker, _ := strconv.Atoi(resource.Name)
+	for _, config := range resource.Configs {
+		if config.Key == "min.insync.replicas" {
+			o.minISR[resource.Name], _ = strconv.Atoi(config.MaybeValue())
+		}
+		isSet := config.Source != kmsg.ConfigSourceDefaultConfig
+		if isSet && strings.Contains(config.Key, ".replication.throttled.") {
+			description := fmt.Sprintf("%s has %s=%s", resource.Name, config.Key, config.MaybeValue())
+			o.throttles = append(o.throttles, throttle{int32(broker), description})
+		}
+	}
+}
+
+// canLose reports whether each partition would keep an in-sync replica without these brokers, also if its move
+// ended just now.
+func (o *observation) canLose(brokers []int32) bool {
+	for _, p := range o.partitions {
+		if len(without(p.isr, brokers)) == 0 || len(without(p.target(), brokers)) == 0 {
+			return false
+		}
+	}
+	return true
+}
+
+// outOfSync returns an error that names a replica that is not in sync, or nil. It ignores the new replicas of
+// moves, and the replicas on the given brokers.
+func (o *observation) outOfSync(ignored []int32) error {
+	for _, p := range o.partitions {
+		if missing := without(p.replicas, slices.Concat(p.isr, p.adding, ignored)); len(missing) > 0 {
+			return fmt.Errorf("%s is out of sync on brokers %v", p.partitionID, missing)
+		}
+	}
+	return nil
+}
+
+func without(brokers, excluded []int32) []int32 {
+	return slices.DeleteFunc(slices.Clone(brokers), func(id int32) bool { return slices.Contains(excluded, id) })
+}

@@ -1,0 +1,263 @@
+package chaos
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// maxAdvice is how many advised commands can be needed until nothing is left to do.
+	maxAdvice = 5
+	// metadataLag is how long the judge waits for the brokers to show what the controller has done.
+	metadataLag = time.Minute
+	// recoveryTime is how long Kafka gets to bring replicas back in sync.
+	recoveryTime = 10 * time.Minute
+)
+
+// play edits the files, runs ballast under the round's faults, and judges the outcome.
+func (tr *trial) play(r round, random *rand.Rand) {
+	tr.note("edits: %s", strings.Join(r.edits, "; "))
+	stayedCalm := tr.faults.watch()
+	wasSettled := tr.isSettled
+	tr.isSettled = false
+	tr.loseBrokers(without(r.request.deadBrokers(), tr.request.deadBrokers()))
+	tr.declare(r.request)
+
+	run := tr.start(tr.applyArguments())
+	in := &incident{trial: tr, random: random, run: run}
+	injected := in.unfold(r)
+	tr.finish(run)
+
+	// A merge's exit code covers only that merge, and not the work that an earlier job has left.
+	if run.exitCode == 0 && (wasSettled || !tr.setup.byMerge) {
+		tr.requireMatch("ballast exited with 0", in.victims())
+	}
+	if run.exitCode != 0 && wasSettled && injected == 0 && stayedCalm() {
+		tr.fail("ballast exited with %d, although there was no fault", run.exitCode)
+	}
+	tr.awaitRecovery()
+	if !r.leavesWork {
+		tr.followAdvice(run)
+	}
+	tr.requireNoRefusals()
+}
+
+func (tr *trial) applyArguments() string {
+	if tr.setup.byMerge {
+		return unattended("apply -changed")
+	}
+	return unattended("apply")
+}
+
+// unattended adds the flags with which a command asks no question, and waits for the lock of a killed run.
+func unattended(arguments string) string {
+	if !strings.Contains(arguments, "-changed") && !strings.Contains(arguments, "-resume") {
+		arguments += " -auto-approve"
+	}
+	if !strings.HasPrefix(arguments, "throttle") {
+		arguments += " -lock-timeout 2m"
+	}
+	return arguments
+}
+
+// loseBrokers kills brokers for good, and waits until Kafka has noticed.
+func (tr *trial) loseBrokers(brokers []int32) {
+	if len(brokers) == 0 {
+		return
+	}
+	tr.faults.begin()
+	tr.onBrokers(brokers, tr.cluster.Kill)
+	tr.note("killed brokers %v for good", brokers)
+	tr.must(tr.await(recoveryTime, func() error {
+		seen, err := tr.observer.observe(tr.t.Context())
+		if err == nil && len(without(brokers, seen.liveBrokers)) < len(brokers) {
+			return fmt.Errorf("the live brokers are still %v", seen.liveBrokers)
+		}
+		return err
+	}))
+}
+
+// unfold injects the round's faults at their time, lets them last, and heals them. It returns their number.
+func (in *incident) unfold(r round) (injected int) {
+	if len(r.faults) == 0 || !in.awaitMoment(r) {
+		return 0
+	}
+	hitsCopies := slices.ContainsFunc(in.seen.partitions, func(p partition) bool { return len(p.adding) > 0 })
+	for _, kind := range r.faults {
+		if description := in.inject(kind); description != "" {
+			in.note("fault: %s", description)
+			in.tally.addFault(kind, hitsCopies)
+			injected++
+		}
+	}
+	probe := in.start(r.probe)
+	in.run.runsFor(r.duration)
+	in.heal()
+	in.note("healed")
+	in.finish(probe)
+	return injected
+}
+
+// awaitMoment waits until the faults should begin, and reads the cluster. It returns false if the run ends first.
+func (in *incident) awaitMoment(r round) bool {
+	for r.awaitsCopies && in.run.runsFor(200*time.Millisecond) {
+		if moves, _ := in.observer.moves(in.t.Context()); len(moves) > 0 {
+			break
+		}
+	}
+	if !in.run.runsFor(r.delay) {
+		return false
+	}
+	in.seen = in.observe()
+	return !in.run.hasEnded()
+}
+
+// awaitRecovery waits until all replicas on live brokers are in sync. The faults are then over, unless a dead
+// broker still has replicas.
+func (tr *trial) awaitRecovery() {
+	var seen *observation
+	tr.must(tr.await(recoveryTime, func() (err error) {
+		if seen, err = tr.observer.observe(tr.t.Context()); err != nil {
+			return err
+		}
+		return seen.outOfSync(tr.request.deadBrokers())
+	}))
+	if seen.outOfSync(nil) == nil {
+		tr.faults.end()
+	}
+}
+
+// followAdvice runs the commands that ballast advises, until drift reports nothing. The cluster must then match
+// the request.
+func (tr *trial) followAdvice(last *command) {
+	var followed []string
+	for len(followed) <= maxAdvice {
+		advice := ""
+		if last.exitCode != 0 {
+			advice = adviceIn(last.output.String())
+		}
+		if advice == "" {
+			advice = tr.adviceOfDrift()
+		}
+		if advice == "" {
+			tr.requireMatch("drift reported nothing", nil)
+			tr.awaitRecovery()
+			tr.isSettled = true
+			tr.playedAnotherTool = false
+			return
+		}
+		followed = append(followed, advice)
+		last = tr.run(unattended(advice))
+	}
+	tr.fail("the advice does not converge: %q", followed)
+}
+
+// driftReport has the fields of `drift -json` that say whether work is left.
+type driftReport struct {
+	Drifted   bool
+	Errored   bool
+	Leftovers []any
+	Pending   []any
+	Transient []struct{ Kind string }
+}
+
+func (r driftReport) leavesWork() bool {
+	for _, item := range r.Transient {
+		if item.Kind == "applying" || item.Kind == "in_flight" {
+			return true
+		}
+	}
+	return r.Drifted || r.Errored || len(r.Leftovers)+len(r.Pending) > 0
+}
+
+// adviceOfDrift returns the arguments of the command that drift calls for, or "" if no work is left.
+func (tr *trial) adviceOfDrift() string {
+	var report driftReport
+	_, document, _ := strings.Cut(tr.run("drift -json").output.String(), "{")
+	if err := json.NewDecoder(strings.NewReader("{" + document)).Decode(&report); err != nil {
+		tr.fail("drift -json printed no document: %v", err)
+	}
+	if !report.leavesWork() {
+		return ""
+	}
+	if advice := adviceIn(tr.run("drift").output.String()); advice != "" {
+		return advice
+	}
+	return "apply" // Drift names no command for ordinary differences.
+}
+
+// requireMatch fails the test unless the cluster matches the request. The claim says what ballast has reported.
+// The excused brokers were down during the run, so they can still have a throttle.
+func (tr *trial) requireMatch(claim string, excused []int32) {
+	// The controller's list does not lag, so a move that ends a moment later must not pass.
+	if moves, _ := tr.observer.moves(tr.t.Context()); len(moves) > 0 && !tr.playedAnotherTool {
+		tr.fail("%s, but %d partitions are still moving", claim, len(moves))
+	}
+	err := tr.await(metadataLag, func() error {
+		seen, err := tr.observer.observeConfigs(tr.t.Context())
+		if err != nil {
+			return err
+		}
+		if found := mismatches(seen, tr.request, excused); len(found) > 0 {
+			return errors.New(firstLines(found))
+		}
+		return nil
+	})
+	if err != nil {
+		tr.fail("%s, but:\n%v", claim, err)
+	}
+}
+
+func (tr *trial) requireNoRefusals() {
+	if refusals := tr.traffic.takeRefusals(); len(refusals) > 0 {
+		tr.fail("writes were refused while no fault was in effect:\n%s", firstLines(refusals))
+	}
+}
+
+// finish waits until a command has ended, and judges how it behaved.
+func (tr *trial) finish(c *command) {
+	<-c.ended
+	tr.note("command %d exited with %d", c.number, c.exitCode)
+	output := c.output.String()
+	if c.timedOut {
+		tr.fail("`ballast %s` did not end within %s", c.arguments, commandTimeout)
+	}
+	if line := lineWith(crash, output); line != "" {
+		tr.fail("`ballast %s` crashed: %s", c.arguments, line)
+	}
+	if line := lineWith(blame, output); line != "" && !tr.playedAnotherTool {
+		tr.report("`ballast %s` blames somebody who did nothing: %s", c.arguments, line)
+	}
+	if c.longestOwnSilence > maxSilence {
+		tr.report("`ballast %s` was silent for %s", c.arguments, c.longestSilence.Round(time.Second))
+	} else if c.longestSilence > maxSilence {
+		tr.note("the machine stalled, so command %d was silent for %s", c.number, c.longestSilence.Round(time.Second))
+		tr.tally.silencesInStalls++
+	}
+}
+
+// await repeats a check until it passes. After the timeout, it returns the last error.
+func (tr *trial) await(timeout time.Duration, check func() error) error {
+	deadline := time.Now().Add(timeout)
+	ticker := time.NewTicker(500 * time.Millisecond)
+	defer ticker.Stop()
+	for {
+		if err := check(); err == nil || time.Now().After(deadline) {
+			return err
+		}
+		<-ticker.C
+	}
+}
+
+func firstLines(lines []string) string {
+	const shown = 10
+	if len(lines) > shown {
+		lines = append(lines[:shown:shown], fmt.Sprintf("and %d more", len(lines)-shown))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,195 @@
+package chaos
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"ballast/state"
+	"ballast/test/realkafka"
+)
+
+// settings is the part of the configuration that no edit changes. The throttle makes copies last long enough
+// for faults to hit them, and the timeouts keep a blocked run within commandTimeout.
+const settings = `cluster "chaos" {
+  bootstrap = ["%s"]
+}
+
+journal { backend = %q }
+
+apply {
+  throttle      = "1MB/s"
+  gate_timeout  = "5m"
+  stall_timeout = "5m"
+  elections     = { count = 200, every = "5s" }
+}
+`
+
+// trial is one seed: a cluster, its traffic, and a git repository with its configuration.
+type trial struct {
+	t      *testing.T
+	setup  setup
+	tally  *tally
+	stalls *stallMeter
+
+	cluster  *realkafka.Cluster
+	observer *observer
+	traffic  *traffic
+	faults   *faultClock
+
+	// dir has the repository and the transcript. It is kept if the seed fails.
+	dir        string
+	transcript *os.File
+	commands   int
+
+	request request
+	// isSettled is true if the cluster matches the request, and no work is left.
+	isSettled bool
+	// playedAnotherTool is true if the test has changed a move since the cluster was last settled.
+	playedAnotherTool bool
+}
+
+func (tr *trial) repository() string { return filepath.Join(tr.dir, "repository") }
+
+// startCluster starts Kafka and the judge's client. If the seed fails, the logs of all nodes are kept.
+func (tr *trial) startCluster() {
+	tr.cluster = realkafka.Start(tr.t, realkafka.Options{KafkaDefaults: true, Heap: "768m"})
+	tr.t.Cleanup(func() {
+		if !tr.t.Failed() {
+			return
+		}
+		for _, id := range append(tr.cluster.Brokers(), realkafka.ControllerID) {
+			log, _ := os.ReadFile(tr.cluster.LogFile(id))
+			tr.must(os.WriteFile(filepath.Join(tr.dir, fmt.Sprintf("node-%d.log", id)), log, 0o644))
+		}
+	})
+	var err error
+	tr.observer, err = newObserver(tr.cluster.Bootstrap())
+	tr.must(err)
+	tr.t.Cleanup(tr.observer.client.Close)
+}
+
+// createTopics creates the undeclared topics as an application would, and lets ballast create the others.
+func (tr *trial) createTopics() {
+	for name, topic := range undeclaredTopics {
+		configs := map[string]*string{"min.insync.replicas": new(strconv.Itoa(topic.minISR))}
+		_, err := tr.observer.admin.CreateTopic(tr.t.Context(), int32(topic.partitions), int16(topic.factor), configs, name)
+		tr.must(err)
+	}
+	backend := "local"
+	if tr.setup.kafkaJournal {
+		backend = "kafka"
+	}
+	tr.must(os.Mkdir(tr.repository(), 0o755))
+	tr.git("init", "--quiet")
+	tr.writeFile(".gitignore", ".ballast\n")
+	tr.writeFile("settings.hcl", fmt.Sprintf(settings, strings.Join(tr.cluster.Bootstrap(), `", "`), backend))
+	tr.declare(tr.setup.firstRequest())
+
+	firstRuns := []string{"apply"}
+	if tr.setup.byMerge {
+		firstRuns = append(firstRuns, "apply -changed -since HEAD")
+	}
+	for _, arguments := range firstRuns {
+		if run := tr.run(unattended(arguments)); run.exitCode != 0 {
+			tr.fail("`ballast %s` exited with %d on a new cluster", arguments, run.exitCode)
+		}
+	}
+	tr.requireMatch("ballast exited with 0", nil)
+	tr.awaitRecovery()
+	tr.isSettled = true
+}
+
+// hasTraffic reports whether the test writes to a partition. It leaves out the internal topics, and the bulk
+// of a large cluster.
+func hasTraffic(p partitionID) bool {
+	if strings.HasPrefix(p.topic, bulkPrefix) {
+		return p == partitionID{bulkPrefix + "0", 0}
+	}
+	return !strings.HasPrefix(p.topic, "__") && p.topic != "ballast-journal"
+}
+
+// declare writes a request into the files, and commits them.
+func (tr *trial) declare(r request) {
+	tr.request = r
+	tr.writeFile("main.hcl", r.hcl())
+	tr.git("add", "--all")
+	tr.git("commit", "--quiet", "--allow-empty", "--message", "Edit")
+}
+
+func (tr *trial) writeFile(name, text string) {
+	tr.must(os.WriteFile(filepath.Join(tr.repository(), name), []byte(text), 0o644))
+}
+
+func (tr *trial) git(arguments ...string) {
+	git := exec.Command("git", "-c", "user.name=test", "-c", "user.email=test@example.com", "-c", "commit.gpgsign=false")
+	git.Args = append(git.Args, arguments...)
+	git.Dir = tr.repository()
+	if output, err := git.CombinedOutput(); err != nil {
+		tr.fail("git %s: %v\n%s", arguments[0], err, output)
+	}
+}
+
+// start runs ballast in the background. Call finish for the command that it returns.
+func (tr *trial) start(arguments string) *command {
+	tr.commands++
+	c := &command{number: tr.commands, arguments: arguments, transcript: tr.transcript, stalls: tr.stalls}
+	tr.note("command %d: ballast %s", c.number, arguments)
+	tr.must(c.start(tr.t.Context(), tr.repository()))
+	if strings.HasPrefix(arguments, "apply") {
+		tr.tally.runs++
+	}
+	return c
+}
+
+// run runs ballast to its end.
+func (tr *trial) run(arguments string) *command {
+	c := tr.start(arguments)
+	tr.finish(c)
+	return c
+}
+
+// observe reads the cluster, with some patience for brokers that have just failed.
+func (tr *trial) observe() (seen *observation) {
+	tr.must(tr.await(metadataLag, func() (err error) {
+		seen, err = tr.observer.observe(tr.t.Context())
+		return err
+	}))
+	return seen
+}
+
+// onBrokers calls a method of the cluster, such as Kill, for each broker.
+func (tr *trial) onBrokers(brokers []int32, action func(state.BrokerID) error) {
+	for _, id := range brokers {
+		tr.must(action(state.BrokerID(id)))
+	}
+}
+
+// note adds a line to the transcript and to the test's log.
+func (tr *trial) note(format string, arguments ...any) {
+	line := timeOfDay() + " " + fmt.Sprintf(format, arguments...)
+	fmt.Fprintln(tr.transcript, line)
+	fmt.Fprintln(tr.t.Output(), line)
+}
+
+// report fails the seed, but lets it continue.
+func (tr *trial) report(format string, arguments ...any) {
+	tr.note("FOUND: "+format, arguments...)
+	tr.t.Fail()
+}
+
+// fail ends the seed.
+func (tr *trial) fail(format string, arguments ...any) {
+	tr.report(format, arguments...)
+	tr.t.FailNow()
+}
+
+func (tr *trial) must(err error) {
+	if err != nil {
+		tr.fail("the test cannot continue: %v", err)
+	}
+}
