@@ -13,14 +13,16 @@ concurrency:
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
-  checks:
-    name: ${{ matrix.command }}
+  # The stages of .ci/run, and the older versions of Kafka. Each has its own job, so that lint and the
+  # quick tests report first.
+  stages:
+    name: ${{ matrix.stage }}
     runs-on: ubuntu-24.04 # has Java 17, Maven, a C compiler and Chrome
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, make test-versions]
+        stage: [lint, test, test-long, test-oldest, race, test-versions]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
@@ -31,7 +33,7 @@ jobs:
           go-version: "1.26"
           check-latest: true
 
-      - run: ${{ matrix.command }}
+      - run: .ci/run ${{ matrix.stage }}
 
   systems:
     name: short test on ${{ matrix.system }}
